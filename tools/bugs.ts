@@ -11,7 +11,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { PLANTED_BUGS } from '@torc/base/ports/probe';
-import { detectPlantedBugs, type SeedsByBug } from '@torc/sim/bugs/detectors';
+import { detectPlantedBugs, type KnownSeedsByPlantedBug } from '@torc/sim/bugs/detectors';
 import { booleanFlag, flag, optionalFlag, parseCommandLine } from './command-line.ts';
 import { integer, subsetOf } from './flag-parsers.ts';
 import { Progress } from './progress.ts';
@@ -31,7 +31,7 @@ const options = await parseCommandLine({
 });
 
 const bugs = options.only ?? PLANTED_BUGS;
-const stored = JSON.parse(readFileSync(KNOWN_FILE, 'utf8')) as SeedsByBug;
+const stored = JSON.parse(readFileSync(KNOWN_FILE, 'utf8')) as KnownSeedsByPlantedBug;
 const seeds: Record<string, number> = { ...stored };
 let missed = 0;
 process.stdout.write(`${'bug'.padEnd(40)} ${'caught by'.padEnd(40)} runs  verdict\n`);

@@ -3,7 +3,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ResizableRing } from '@torc/testkit/processes/resizable-ring';
-import type { CheckedLoad } from '@torc/testkit/load/checked-load';
+import type { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 
 const STEADY_MS = 10_000;
 
@@ -18,7 +18,7 @@ export interface Phase {
 /** Grows and then shrinks the ring while `load` runs. Calls `told` at the end of each phase. */
 export async function growAndShrink(
   ring: ResizableRing,
-  load: CheckedLoad,
+  load: ReadVerifyingWorkload,
   told: (phase: Phase) => void,
 ): Promise<void> {
   const now = (): number => Math.round((performance.now() - load.beganMs) / 1000);

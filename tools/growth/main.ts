@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { SimRandom } from '@torc/sim/random';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
-import { CheckedLoad } from '@torc/testkit/load/checked-load';
+import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 import { defineCommand, flag, optionalFlag, createProgram, runProgram } from '../command-line.ts';
 import { anyText, integer } from '../flag-parsers.ts';
 import { freshSeed } from '../sim/fresh-seed.ts';
@@ -32,13 +32,13 @@ function say(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-function figures(load: CheckedLoad, from: number, to: number): string {
+function figures(load: ReadVerifyingWorkload, from: number, to: number): string {
   const times = Float64Array.from(load.seconds.slice(from, to).flat()).toSorted();
   const at = (share: number): string => `${(times[Math.floor((times.length - 1) * share)] ?? 0).toFixed(1)} ms`;
   return `${Math.round(times.length / Math.max(1, to - from))} requests/s, p50 ${at(0.5)}, p99 ${at(0.99)}, longest ${at(1)}`;
 }
 
-async function changes(ring: ResizableRing, load: CheckedLoad, count: number, seed: number): Promise<void> {
+async function changes(ring: ResizableRing, load: ReadVerifyingWorkload, count: number, seed: number): Promise<void> {
   say(`seed ${seed}`);
   const many = new MembershipChurn(ring, new SimRandom(seed));
   for (let number = 1; number <= count; number += 1) {
@@ -47,7 +47,7 @@ async function changes(ring: ResizableRing, load: CheckedLoad, count: number, se
   }
 }
 
-async function curve(ring: ResizableRing, load: CheckedLoad, svg: string | undefined): Promise<void> {
+async function curve(ring: ResizableRing, load: ReadVerifyingWorkload, svg: string | undefined): Promise<void> {
   const phases: Phase[] = [];
   await growAndShrink(ring, load, (phase) => phases.push(phase));
   await load.stop();
@@ -59,12 +59,17 @@ async function curve(ring: ResizableRing, load: CheckedLoad, svg: string | undef
 
 async function runUnderLoad(
   name: 'changes' | 'curve',
-  change: (ring: ResizableRing, load: CheckedLoad) => Promise<void>,
+  change: (ring: ResizableRing, load: ReadVerifyingWorkload) => Promise<void>,
 ): Promise<void> {
   const isCurve = name === 'curve';
   await using ring = new ResizableRing();
   await (isCurve ? ring.startStandalone() : ring.bootstrap(4));
-  const load = new CheckedLoad({ ports: () => ring.ports, clients: 16, thinkMs: isCurve ? 0 : 10, valueBytes: 256 });
+  const load = new ReadVerifyingWorkload({
+    ports: () => ring.ports,
+    clients: 16,
+    thinkMs: isCurve ? 0 : 10,
+    valueBytes: 256,
+  });
   try {
     await change(ring, load);
     await load.check();

@@ -11,7 +11,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { promisify } from 'node:util';
 import type { Store } from '@torc/client/api/store';
-import { connectWith } from '@torc/client/connect';
+import { connectOnPlatform } from '@torc/client/connect';
 import { NODE_JS_PLATFORM } from '@torc/client/socket';
 import { issueCertificate, createAuthority } from '@torc/server/tls/authority';
 import { until } from '@torc/testkit/until';
@@ -151,7 +151,7 @@ async function writeAll(value: string): Promise<void> {
 
 async function withStore(work: (store: Store) => Promise<void>): Promise<void> {
   const tls = { ca: readFileSync(join(folder, 'ring.crt'), 'utf8') };
-  const store = await connectWith(NODE_JS_PLATFORM, {
+  const store = await connectOnPlatform(NODE_JS_PLATFORM, {
     nodes: [`${hostOf('torc-1')}:7379`],
     user: 'admin',
     password: 'sesame',

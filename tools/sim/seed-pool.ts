@@ -6,7 +6,7 @@ import { fork, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { ClusterPlan } from '@torc/sim/cluster/plan';
-import { resultForException, type SeedResult } from '@torc/sim/cluster/seed-run';
+import { seedResultFromException, type SeedResult } from '@torc/sim/cluster/seed-run';
 import { root } from '../root.ts';
 
 /** The message that asks a worker process to simulate one plan, with the given deliberate bugs enabled. */
@@ -57,7 +57,7 @@ export class SeedPool {
       worker ??= this.#startWorker();
       const run = await runIn(worker, { plan, planted: this.#options.planted });
       if (this.#isStopped) return;
-      this.#options.onRun(typeof run === 'string' ? resultForException(plan, run) : run);
+      this.#options.onRun(typeof run === 'string' ? seedResultFromException(plan, run) : run);
       if (typeof run === 'string') worker = undefined;
     }
     worker?.disconnect();

@@ -1,7 +1,7 @@
 /** A growable buffer for encoding the fields of a message or document. Numbers are little-endian. */
 import { assert } from './assert.ts';
 import type { ByteRange } from './byte-range.ts';
-import { copyViewBytes, dataViewOf, writeF64, writeU16, writeU32, writeU53 } from './bytes.ts';
+import { copyBetweenDataViews, dataViewOf, writeF64, writeU16, writeU32, writeU53 } from './bytes.ts';
 import { MAX_VARINT_BYTES } from './byte-reader.ts';
 import { writeVarint } from './varint.ts';
 
@@ -76,7 +76,7 @@ export class ByteWriter {
       this.#viewed = this.bytes;
       this.#words = dataViewOf(this.bytes);
     }
-    copyViewBytes(words, start, end, this.#words, at);
+    copyBetweenDataViews(words, start, end, this.#words, at);
   }
 
   /**

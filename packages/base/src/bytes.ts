@@ -19,7 +19,7 @@ const MIN_DETACHED_BYTES = 1024 * 1024;
  * Frees a large array immediately instead of waiting for the garbage collector. Neither the array nor any other view of
  * its buffer may be used afterwards.
  */
-export function releaseBytes(bytes: Uint8Array): void {
+export function freeBufferNow(bytes: Uint8Array): void {
   if (bytes.length >= MIN_DETACHED_BYTES) (bytes.buffer as Transferable).transfer?.(0);
 }
 
@@ -40,7 +40,7 @@ export function dataViewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
-/** Bytes copied per iteration of `copyViewBytes`. */
+/** Bytes copied per iteration of `copyBetweenDataViews`. */
 const STEP_BYTES = 16;
 
 /**
@@ -53,7 +53,7 @@ const LONG_COPY_BYTES: number = 64 * 1024;
  * Like `copyBytes`, but between DataViews and without allocating. When one side is shared memory, it takes less than
  * half the time of `copyBytes` for 100 bytes, and three quarters for a few KiB. The ranges must not overlap.
  */
-export function copyViewBytes(from: DataView, start: number, end: number, into: DataView, at: number): void {
+export function copyBetweenDataViews(from: DataView, start: number, end: number, into: DataView, at: number): void {
   const length = end - start;
   if (length < STEP_BYTES) {
     for (let i = 0; i < length; i += 1) into.setUint8(at + i, from.getUint8(start + i));

@@ -6,14 +6,14 @@ import { printableText } from './bytes.ts';
 
 const PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 
-export function hexText(bytes: Uint8Array): string {
+export function encodeHex(bytes: Uint8Array): string {
   let text = '';
   for (let at = 0; at < bytes.length; at += 1) text += PAIRS[bytes[at] as number] as string;
   return text;
 }
 
 /** Returns `undefined` unless the text is an even number of hexadecimal digits. */
-export function hexBytes(digits: string): Uint8Array | undefined {
+export function decodeHex(digits: string): Uint8Array | undefined {
   if (digits.length % 2 !== 0) return undefined;
   const bytes = new Uint8Array(digits.length / 2);
   for (let at = 0; at < bytes.length; at += 1) {
@@ -37,5 +37,5 @@ function digitOf(code: number): number {
  */
 export function operationIdText(id: Uint8Array): string {
   const text = printableText(id);
-  return /^[\w.:-]+$/.test(text) && !/^0x/i.test(text) ? text : `0x${hexText(id)}`;
+  return /^[\w.:-]+$/.test(text) && !/^0x/i.test(text) ? text : `0x${encodeHex(id)}`;
 }

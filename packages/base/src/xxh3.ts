@@ -6,7 +6,7 @@
  * The loops work on 32-bit halves, so that they allocate nothing. The remaining steps are few, and use `bigint`.
  */
 import { dataViewOf } from './bytes.ts';
-import { hexBytes } from './hex.ts';
+import { decodeHex } from './hex.ts';
 
 const PRIME32_1 = 0x9e3779b1;
 const PRIME32_2 = 0x85ebca77n;
@@ -27,7 +27,7 @@ const SECRET_HEX = [
   'eac5ac8334d3ebc3c581a0fffa1363eb170ddd51b7f0da49d316552629d4689e',
   '2b16be587d47a1fc8ff8b8d17ad031ce45cb3a8f95160428afd7fbcabb4b407e',
 ];
-const SECRET = dataViewOf(hexBytes(SECRET_HEX.join('')) as Uint8Array);
+const SECRET = dataViewOf(decodeHex(SECRET_HEX.join('')) as Uint8Array);
 
 /** A long input is consumed in stripes, which have 8 bytes for each accumulator. */
 const LANES = 8;

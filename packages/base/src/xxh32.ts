@@ -16,11 +16,11 @@ const PRIME_5 = 0x165667b1;
 const STRIPE_BYTES = 16;
 
 export function xxh32(bytes: Uint8Array, start: number, end: number, seed = 0): number {
-  return xxh32OfView(new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), start, end, seed);
+  return xxh32OfDataView(new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), start, end, seed);
 }
 
 /** Like `xxh32`, for callers that hash many ranges of one array. */
-export function xxh32OfView(words: DataView, start: number, end: number, seed: number): number {
+export function xxh32OfDataView(words: DataView, start: number, end: number, seed: number): number {
   const stripes = start + ((end - start) & -STRIPE_BYTES);
   let hash = (stripes > start ? hashStripes(words, start, stripes, seed) : seed + PRIME_5) + (end - start);
   let at = stripes;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { copyBytes, copyViewBytes, latin1Text, dataViewOf } from '../src/bytes.ts';
+import { copyBytes, copyBetweenDataViews, latin1Text, dataViewOf } from '../src/bytes.ts';
 
 const SIDE_BYTES = 70_000;
 
@@ -20,7 +20,7 @@ test('copyViewBytes gives the same result as copyBytes, into shared and unshared
         const into = new Uint8Array(memory, 8).fill(0xee);
         const expected = new Uint8Array(SIDE_BYTES).fill(0xee);
         copyBytes(from, start, start + length, expected, at);
-        copyViewBytes(dataViewOf(from), start, start + length, dataViewOf(into), at);
+        copyBetweenDataViews(dataViewOf(from), start, start + length, dataViewOf(into), at);
         assert.deepEqual(Uint8Array.from(into), expected);
       },
     ),

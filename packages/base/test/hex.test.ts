@@ -1,20 +1,20 @@
 /** Compares hexadecimal encoding and decoding with the runtime's implementation. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { hexBytes, hexText } from '../src/hex.ts';
+import { decodeHex, encodeHex } from '../src/hex.ts';
 
 test('every byte value round-trips through hex, in upper and lower case', () => {
   const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
   const text = Buffer.from(bytes).toString('hex');
-  assert.equal(hexText(bytes), text);
-  assert.deepEqual([hexBytes(text), hexBytes(text.toUpperCase())], [bytes, bytes]);
+  assert.equal(encodeHex(bytes), text);
+  assert.deepEqual([decodeHex(text), decodeHex(text.toUpperCase())], [bytes, bytes]);
 });
 
 test('hexBytes rejects an odd length and non-hexadecimal characters', () => {
-  assert.equal(hexBytes('abc'), undefined);
+  assert.equal(decodeHex('abc'), undefined);
   for (let code = 0; code < 512; code += 1) {
     const char = String.fromCharCode(code);
     for (const pair of [`${char}0`, `0${char}`])
-      assert.equal(hexBytes(pair) !== undefined, /[\da-f]/i.test(char), pair);
+      assert.equal(decodeHex(pair) !== undefined, /[\da-f]/i.test(char), pair);
   }
 });

@@ -1,14 +1,14 @@
 /** Sends one command to a running node over RESP, and turns connection failures into messages for the user. */
 import { estimateClockOffset } from '@torc/base/clock-offset';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
-import { addressOf } from '@torc/client/connection/redis-url';
+import { formatHostPort } from '@torc/client/connection/redis-url';
 import { isAuthError, connectionSetupOf, type Credentials } from '@torc/client/connection/setup';
 import type { PolledStatus } from '@torc/server/health/cluster-view';
 import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { CLIENT_PLATFORM } from './client-platform.ts';
+import { NODEJS_CLIENT_PLATFORM } from './client-platform.ts';
 
 const WAIT_MS = 3000;
 const NO_NODE_ADVICE = 'start a node (npm start, torc dev, torc start), or choose another with --host and --port';
@@ -20,10 +20,10 @@ export interface NodeEndpoint {
   readonly credentials: Credentials;
 }
 
-export async function askStatus({ host, port, credentials }: NodeEndpoint): Promise<PolledStatus> {
-  const address = addressOf(host, port);
+export async function fetchNodeStatus({ host, port, credentials }: NodeEndpoint): Promise<PolledStatus> {
+  const address = formatHostPort(host, port);
   const askedMs = Date.now();
-  const reply = await askNode({ host, port, credentials }, ['TORC.STATUS']);
+  const reply = await sendCommandToNode({ host, port, credentials }, ['TORC.STATUS']);
   if (reply instanceof Uint8Array) {
     const answeredMs = Date.now();
     const status = JSON.parse(Buffer.from(reply).toString('utf8')) as Status;
@@ -45,14 +45,14 @@ export async function askStatus({ host, port, credentials }: NodeEndpoint): Prom
  * Returns error replies as values, except authentication and permission errors. Those, and all connection failures,
  * reject with an `AskError`.
  */
-export async function askNode(
+export async function sendCommandToNode(
   { host, port, db = 0, credentials }: NodeEndpoint,
   args: readonly (string | Uint8Array)[],
   waitMs: number = WAIT_MS,
 ): Promise<Reply> {
-  const address = addressOf(host, port);
+  const address = formatHostPort(host, port);
   const pipeline = new Pipeline(
-    CLIENT_PLATFORM,
+    NODEJS_CLIENT_PLATFORM,
     address,
     DEFAULT_PIPELINE_LIMITS,
     () => {},
@@ -64,8 +64,8 @@ export async function askNode(
     pipeline.close();
   }, waitMs);
   try {
-    const reply = await pipeline.ask(commandBytes(args), { isOver: false, onSend: () => {} });
-    if (reply instanceof ErrorReply && isAuthError(reply.text)) throw refusalError(address, reply.text);
+    const reply = await pipeline.ask(encodeRespCommand(args), { isOver: false, onSend: () => {} });
+    if (reply instanceof ErrorReply && isAuthError(reply.text)) throw commandRefusedError(address, reply.text);
     return reply;
   } catch (error) {
     if (!(error instanceof ConnectionLost)) throw error;
@@ -81,7 +81,7 @@ export function noResponseError(address: string, when: string): AskError {
   return new AskError(`${address} did not respond ${when}: the node may be suspended or overloaded`);
 }
 
-export function refusalError(address: string, reply: string): AskError {
+export function commandRefusedError(address: string, reply: string): AskError {
   const next = /^(NOAUTH|WRONGPASS) /.test(reply) ? 'log in with --user and --password-file, or with TORC_URL' : '';
   return new AskError(`${address} refused: ${reply.replace(/\.$/, '')}`, next);
 }
@@ -91,7 +91,7 @@ export function connectionLostError(
   { message, isRefusal }: ConnectionLost,
   { tls }: Credentials,
 ): AskError {
-  if (isRefusal) return refusalError(address, message);
+  if (isRefusal) return commandRefusedError(address, message);
   if (message.includes('ECONNREFUSED')) return new AskError(`nothing is listening on ${address}`, NO_NODE_ADVICE);
   return new AskError(`request to ${address} failed: ${message}`, tlsAdvice(message, tls));
 }

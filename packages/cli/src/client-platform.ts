@@ -6,4 +6,4 @@ import type { Platform } from '@torc/client/connection/platform';
 import { createDialer, NODE_JS_PLATFORM as RUNTIME_MACHINE } from '@torc/client/socket';
 import { lookupHost } from '@torc/server/net/host-resolver';
 
-export const CLIENT_PLATFORM: Platform = { ...RUNTIME_MACHINE, dial: createDialer(lookupHost) };
+export const NODEJS_CLIENT_PLATFORM: Platform = { ...RUNTIME_MACHINE, dial: createDialer(lookupHost) };

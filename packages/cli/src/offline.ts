@@ -12,13 +12,13 @@ import { ReadOnlyDisk } from './read-only-disk.ts';
  */
 export const EXIT_NO_DAMAGE = 0;
 export const EXIT_DAMAGED = 1;
-export const EXIT_NOT_EXAMINED = 2;
+export const EXIT_CANNOT_EXAMINE_DIRECTORY = 2;
 
 /**
  * Wraps `work` as the action of a command that examines a data directory. If a running process has locked the
  * directory, `work` receives that process as `user`. `work` returns the exit code.
  */
-export function offlineAction<Flags>(
+export function dataDirectoryCommandAction<Flags>(
   work: (directory: string, disk: ReadOnlyDisk, flags: Flags, user: LockHolder | undefined) => number,
 ): (directory: string, flags: Flags) => Promise<void> {
   return async (directory, flags) => {
@@ -28,7 +28,7 @@ export function offlineAction<Flags>(
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       process.stderr.write(`torc: ${error.message}\n`);
-      setExitCode(EXIT_NOT_EXAMINED);
+      setExitCode(EXIT_CANNOT_EXAMINE_DIRECTORY);
     }
   };
 }

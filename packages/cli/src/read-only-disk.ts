@@ -7,8 +7,8 @@ import { join, resolve } from 'node:path';
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { checkPath } from '@torc/base/ports/disk-path';
-import { asDiskError, FsFile } from '@torc/server/ports/disk-fs-file';
-import { WriteRefused } from '@torc/server/directory/directory-check';
+import { systemErrorToDiskError, FsFile } from '@torc/server/ports/disk-fs-file';
+import { ReadOnlyDiskError } from '@torc/server/directory/directory-check';
 
 export class ReadOnlyDisk implements Disk {
   readonly #root: string;
@@ -20,7 +20,7 @@ export class ReadOnlyDisk implements Disk {
     try {
       isDirectory = statSync(this.#root).isDirectory();
     } catch (error: unknown) {
-      const { code, message } = asDiskError(error, root);
+      const { code, message } = systemErrorToDiskError(error, root);
       throw code === 'missing'
         ? new DiskError('missing', root, 'there is no such directory')
         : new DiskError(code, root, message);
@@ -34,7 +34,7 @@ export class ReadOnlyDisk implements Disk {
       if (fstatSync(descriptor).isFile()) return new FsFile(path, descriptor);
       closeSync(descriptor);
     } catch (error: unknown) {
-      throw asDiskError(error, path);
+      throw systemErrorToDiskError(error, path);
     }
     throw new DiskError('io', path, 'this is not a file');
   }
@@ -47,7 +47,7 @@ export class ReadOnlyDisk implements Disk {
     try {
       return readdirSync(join(this.#root, checkPath(directory))).sort();
     } catch (error: unknown) {
-      throw asDiskError(error, directory);
+      throw systemErrorToDiskError(error, directory);
     }
   }
 
@@ -61,5 +61,5 @@ export class ReadOnlyDisk implements Disk {
 }
 
 function refuse(path: string): never {
-  throw new WriteRefused('io', path, 'this command opened the directory read-only, and cannot write to it');
+  throw new ReadOnlyDiskError('io', path, 'this command opened the directory read-only, and cannot write to it');
 }

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox, type RunningTorc } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 
 export interface MemberProcesses {
   readonly place: ShellSandbox;
   /** The port of n1. n2 and n3 use the next two. */
   readonly port: number;
-  readonly start: (member: number) => Promise<RunningTorc>;
+  readonly start: (member: number) => Promise<TorcCliProcess>;
   /** Runs a shell command, checks its exit code, and returns standard output followed by standard error. */
   readonly run: (line: string, wantedCode: number) => Promise<string>;
 }
@@ -19,7 +19,7 @@ export async function memberProcesses(t: TestContext, asked: number, flags: stri
   t.after(() => place.remove());
   const port = await freePortRange(3);
   const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
-  const start = (n: number): Promise<RunningTorc> => {
+  const start = (n: number): Promise<TorcCliProcess> => {
     const all = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} --sharded 0-15 ${flags}`;
     return place.start(/^torc ready/m, 'start', ...all.trim().split(' '));
   };

@@ -5,11 +5,11 @@ import { checkLevel } from './api/levels.ts';
 import { Store } from './api/store.ts';
 import { DEFAULT_PIPELINE_LIMITS } from './connection/pipeline.ts';
 import type { Platform } from './connection/platform.ts';
-import { addressOf, parseRedisUrl } from './connection/redis-url.ts';
+import { formatHostPort, parseRedisUrl } from './connection/redis-url.ts';
 import { connectionSetupOf, type TlsOptions } from './connection/setup.ts';
 import { Endpoints } from './ring/endpoints.ts';
 import { RetryBudget } from './ring/retry-budget.ts';
-import { RingChannel } from './ring/ring-channel.ts';
+import { ClusterCommandChannel } from './ring/cluster-command-channel.ts';
 import { CommandDriver } from './driver/command-driver.ts';
 
 export interface ConnectOptions {
@@ -57,9 +57,12 @@ const ADDRESS = /^(?:[^\s:]+|\[[\da-fA-F:.]+\]):([1-9]\d{0,4})$/;
  * Connects to the ring, fetches its slot table and returns a store. Rejects with the error code `unavailable` if no
  * node is reachable, or `denied` if authentication or a permission check fails.
  */
-export async function connectWith(platform: Platform, options: Omit<ConnectOptions, 'passwordFile'>): Promise<Store> {
+export async function connectOnPlatform(
+  platform: Platform,
+  options: Omit<ConnectOptions, 'passwordFile'>,
+): Promise<Store> {
   const url = options.url === undefined ? undefined : parseRedisUrl(options.url);
-  const { nodes = url === undefined ? [] : [addressOf(url.host, url.port)], bucket = url?.bucket ?? 0 } = options;
+  const { nodes = url === undefined ? [] : [formatHostPort(url.host, url.port)], bucket = url?.bucket ?? 0 } = options;
   const { user = url?.user, password = url?.password, tls = url?.isTls ?? false } = options;
   const { readLevel, writeLevel, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   if (nodes.length === 0 || !nodes.every((address) => Number(ADDRESS.exec(address)?.[1]) < 65_536)) {
@@ -82,7 +85,7 @@ export async function connectWith(platform: Platform, options: Omit<ConnectOptio
   }
   const { ids = true, retryBlindWrites = false } = options;
   const freshId = ids ? (): Uint8Array => platform.freshBytes(ID_BYTES) : undefined;
-  const channel = new RingChannel(platform, endpoints, new RetryBudget());
+  const channel = new ClusterCommandChannel(platform, endpoints, new RetryBudget());
   const driver = new CommandDriver(channel, { readLevel, writeLevel, freshId, retryBlindWrites });
   return new Store(driver, platform.clock, { timeoutMs });
 }

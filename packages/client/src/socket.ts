@@ -67,7 +67,7 @@ export function createDialer(lookup: LookupFunction | undefined, buffer?: Uint8A
 const CONTEXTS = new WeakMap<TlsOptions, SecureContext>();
 
 /** Creates and caches the TLS context. Throws `invalid` for an unusable certificate or key. */
-export function requireSecureContext(tls: TlsOptions): SecureContext {
+export function tlsContextOf(tls: TlsOptions): SecureContext {
   const [ca, cert, key] = [tls.ca, tls.cert, tls.key].map((pem) => (pem === undefined ? pem : Buffer.from(pem)));
   if ((cert === undefined) !== (key === undefined)) {
     throw new TorcError('invalid', 'a client certificate and its key must be given together');
@@ -98,7 +98,7 @@ export function openTlsSocket(
     port,
     lookup,
     ...(onread && { onread }),
-    secureContext: CONTEXTS.get(tls) ?? requireSecureContext(tls),
+    secureContext: CONTEXTS.get(tls) ?? tlsContextOf(tls),
     // An IP address must not be sent as a server name (RFC 6066), but the certificate is still checked against it.
     servername: isIP(name) === 0 ? name : '',
     checkServerIdentity: (_, certificate) => checkServerIdentity(name, certificate),

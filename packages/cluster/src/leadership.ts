@@ -43,23 +43,27 @@
  */
 import { assert } from '@torc/base/assert';
 import { HandOverScheduler } from './balancing/hand-over-scheduler.ts';
-import { BacklogKeeper } from './replication/catch-up/backlog-keeper.ts';
+import { BacklogRetention } from './replication/catch-up/backlog-retention.ts';
 import { CatchUpSender } from './replication/catch-up/catch-up-sender.ts';
-import type { ChangeRange } from './replication/changes.ts';
+import type { ChangesByteRange } from './replication/changes.ts';
 import { ProtocolContext, type ProtocolParts } from './replication/protocol-context.ts';
 import { Backlog, type BacklogEntry, type BacklogHistory } from './replication/backlog.ts';
-import { type EarlierAttempt, NO_REPLY } from './replication/request-log.ts';
+import { type RequestLookupResult, NO_REPLY } from './replication/request-log.ts';
 import { Elections } from './replication/election/elections.ts';
 import { Follower } from './replication/follower/follower.ts';
 import { PartitionSplit } from './replication/partition-split.ts';
 import { HintedHandoff } from './hints/hinted-handoff.ts';
-import { requestsForEntry } from './replication/leader/entry-requests.ts';
+import { requestsToReplicateWithEntry } from './replication/leader/entry-requests.ts';
 import { Leader } from './replication/leader/leader.ts';
 import type { LeaderState } from './replication/leader/leader-state.ts';
-import { horizonOf, type PersistedPartitionState, type UnchangedLogRange } from './replication/persisted-state.ts';
-import type { RequestId, Hint, IdentifiedReply, SavedReply, Message } from './replication/messages.ts';
-import { type ProtocolNotice, ackOf, type OutgoingMessage } from './replication/outbox.ts';
-import { type ReplicationOverview, overviewOf } from './replication/overview.ts';
+import {
+  tombstonePurgeHorizonOf,
+  type PersistedPartitionState,
+  type UnchangedLogRange,
+} from './replication/persisted-state.ts';
+import type { RequestId, Hint, ReplyWithRequestId, SavedReply, Message } from './replication/messages.ts';
+import { type ReplicationNotice, toStandaloneAck, type OutgoingMessage } from './replication/outbox.ts';
+import { type ReplicationOverview, replicationOverviewOf } from './replication/overview.ts';
 import { ZERO_POSITION } from './replication/position.ts';
 import { type Placement, Replica } from './replication/replica.ts';
 import { ReplicaMaintenance } from './replication/replica-maintenance.ts';
@@ -87,8 +91,8 @@ export interface StoredPartition {
   readonly base?: number;
 }
 
-export interface RetryLookup {
-  readonly was: EarlierAttempt['was'];
+export interface RetriedRequestStatus {
+  readonly was: RequestLookupResult['was'];
   readonly number: number;
   readonly reply: SavedReply;
 }
@@ -102,7 +106,7 @@ export class Leadership {
   readonly #leader: Leader;
   readonly #follower: Follower;
   readonly #elections: Elections;
-  readonly #backlogs: BacklogKeeper;
+  readonly #backlogs: BacklogRetention;
 
   /** `hints` holds the hinted writes (writes awaiting delivery to a leader) that were read from disk at startup. */
   constructor(parts: ProtocolParts, hints: readonly Hint[]) {
@@ -113,7 +117,7 @@ export class Leadership {
       this.#elections.startElection(replica, 'hand-over', released),
     );
     this.#elections = new Elections(context, this.#leader, this.#follower);
-    this.#backlogs = new BacklogKeeper(context, this.#leader);
+    this.#backlogs = new BacklogRetention(context, this.#leader);
     this.handOvers = new HandOverScheduler(context, this.#leader);
     this.maintenance = new ReplicaMaintenance(context, this.#leader, this.#follower, () => this.handOvers.wake());
     this.split = new PartitionSplit(context, this.#leader, this.maintenance);
@@ -193,7 +197,7 @@ export class Leadership {
   }
 
   get overview(): ReplicationOverview {
-    return overviewOf(this.#context);
+    return replicationOverviewOf(this.#context);
   }
 
   get isPlaced(): boolean {
@@ -287,7 +291,7 @@ export class Leadership {
    */
   horizonOf(partition: number): number {
     const replica = this.#context.replicas.get(partition);
-    return replica === undefined ? 0 : horizonOf(replica.copy);
+    return replica === undefined ? 0 : tombstonePurgeHorizonOf(replica.copy);
   }
 
   /**
@@ -296,7 +300,10 @@ export class Leadership {
    */
   get lowestHorizon(): number {
     const store = [...this.#context.replicas.values()].map(({ copy }) => copy);
-    return store.reduce((min, copy) => Math.min(min, copy.state === 'whole' ? horizonOf(copy) : 0), Infinity);
+    return store.reduce(
+      (min, copy) => Math.min(min, copy.state === 'whole' ? tombstonePurgeHorizonOf(copy) : 0),
+      Infinity,
+    );
   }
 
   durable(batch: number, nowMs: number): void {
@@ -342,15 +349,15 @@ export class Leadership {
    */
   wrote(
     partition: number,
-    changes: ChangeRange,
+    changes: ChangesByteRange,
     id?: RequestId,
     reply?: SavedReply,
-    others?: readonly IdentifiedReply[],
+    others?: readonly ReplyWithRequestId[],
   ): number {
     return this.#leader.append(
       this.#requireLeaderState(partition),
       changes,
-      requestsForEntry(partition, id, reply, others),
+      requestsToReplicateWithEntry(partition, id, reply, others),
     );
   }
 
@@ -360,7 +367,7 @@ export class Leadership {
    * - `done`: it has been executed. Its saved reply, if any, may be sent once log index `number` is committed.
    * - `lost`: the outcome is unknown, because the record of executed requests does not reach back far enough.
    */
-  lookUpRetry(partition: number, id: RequestId, firstSent: number): RetryLookup {
+  lookUpRetry(partition: number, id: RequestId, firstSent: number): RetriedRequestStatus {
     const { replica, term } = this.#requireLeaderState(partition);
     const found = this.#context.flaws.requestsForgotten
       ? ({ was: 'new' } as const)
@@ -456,14 +463,14 @@ export class Leadership {
     return this.#context.outbox.takeSent();
   }
 
-  takeNotices(): readonly ProtocolNotice[] {
+  takeNotices(): readonly ReplicationNotice[] {
     return this.#context.outbox.takeNotices();
   }
 
   #dispatch(from: number, message: Message): void {
     switch (message.type) {
       case 'append':
-        if (message.receipt !== undefined) this.#leader.onAck(from, ackOf(message.receipt));
+        if (message.receipt !== undefined) this.#leader.onAck(from, toStandaloneAck(message.receipt));
         return this.#follower.onAppend(from, message);
       case 'ack':
         return this.#leader.onAck(from, message);

@@ -12,12 +12,12 @@
 import type { ByteRange } from '@torc/base/byte-range';
 import { allocateSlabRange } from '@torc/base/slab';
 import { DamagedCollectionError } from './pages/damaged-collection-error.ts';
-import { HEAD_FIELDS_OFFSET, CollectionHead, readPageNumber, writePageNumber } from './pages/head.ts';
-import { OWNER_PAGE_NUMBER, type PageStore } from './pages/page-store.ts';
-import { EMPTY_SPAN, Span } from './pages/span.ts';
+import { TYPE_METADATA_OFFSET, CollectionHead, readPageNumber, writePageNumber } from './pages/head.ts';
+import { OWNER_KEY_PAGE_NUMBER, type PageStore } from './pages/page-store.ts';
+import { EMPTY_SPAN, ByteSpan } from './pages/span.ts';
 import { verifyAndListPages } from './tree/check.ts';
 import type { Subtree } from './tree/cursor.ts';
-import { freeOverflows, keyOf } from './tree/entry.ts';
+import { freeOverflowPages, keyOf } from './tree/entry.ts';
 import { Node } from './tree/node.ts';
 import { Root } from './tree/root.ts';
 import { Tree } from './tree/tree.ts';
@@ -55,15 +55,20 @@ export class Collection {
   }
 
   /** Returns `length` bytes of the type's own fields. They are zero in a new collection. */
-  field(offset: number, length: number): Span {
+  field(offset: number, length: number): ByteSpan {
     const { bytes, words, start } = this.head.content();
-    return new Span(bytes, start + HEAD_FIELDS_OFFSET + offset, start + HEAD_FIELDS_OFFSET + offset + length, words);
+    return new ByteSpan(
+      bytes,
+      start + TYPE_METADATA_OFFSET + offset,
+      start + TYPE_METADATA_OFFSET + offset + length,
+      words,
+    );
   }
 
   /** Overwrites a part of the type's own fields. */
-  setField(offset: number, value: Span): void {
+  setField(offset: number, value: ByteSpan): void {
     const { head } = this;
-    const at = head.splice(HEAD_FIELDS_OFFSET + offset, value.length, value.length);
+    const at = head.splice(TYPE_METADATA_OFFSET + offset, value.length, value.length);
     value.copyTo(head.journal.bytes, head.journal.words, at);
   }
 
@@ -71,7 +76,7 @@ export class Collection {
    * Removes `count` entries of a tree, from rank `first` on, in O(log n). The pages of a large range are only detached.
    * `onRemove` is called with the key of each entry that is removed at once, and must not edit this tree.
    */
-  trim(treeIndex: number, first: number, count: number, onRemove?: (key: Span) => void): void {
+  trim(treeIndex: number, first: number, count: number, onRemove?: (key: ByteSpan) => void): void {
     const tree = this.tree(treeIndex);
     const detaches = count > this.head.store.sizes.directRemovals;
     const cursor = tree.cursor();
@@ -94,7 +99,7 @@ export class Collection {
    * Frees one node of a detached subtree, with its overflow pages. If the node is a leaf, `onRemove` is called with
    * each of its keys, and may edit the collection. Call this method only if `hasDetached` is true.
    */
-  freeDetached(onRemove?: (treeIndex: number, key: Span) => void): void {
+  freeDetached(onRemove?: (treeIndex: number, key: ByteSpan) => void): void {
     const stack = this.#detachedTree();
     const cursor = stack.cursor();
     cursor.seekRank(stack.count - 1);
@@ -105,7 +110,7 @@ export class Collection {
       if (level === 0) onRemove?.(treeIndex, keyOf(node, index, node.bodyAt(index)));
       else this.#pushDetached({ treeIndex, level: level - 1, page: node.pageAt(index), count: node.countAt(index) });
     }
-    if (level === 0) freeOverflows(node, 0, node.slotCount);
+    if (level === 0) freeOverflowPages(node, 0, node.slotCount);
     node.free();
   }
 
@@ -114,7 +119,7 @@ export class Collection {
     const { head } = this;
     if (head.identity === undefined) return;
     for (let index = 0; index < head.treeCount; index += 1) if (this.tree(index).count > 0) return;
-    head.freePage(OWNER_PAGE_NUMBER, 0);
+    head.freePage(OWNER_KEY_PAGE_NUMBER, 0);
   }
 
   /**
@@ -144,11 +149,11 @@ export class Collection {
     writePageNumber(words, start + 2, page);
     words.setUint32(start + 8, count, true);
     const stack = this.#detachedTree();
-    stack.insertAt(stack.count, EMPTY_SPAN, new Span(bytes, start, end, words));
+    stack.insertAt(stack.count, EMPTY_SPAN, new ByteSpan(bytes, start, end, words));
   }
 }
 
-function decodeDetached({ bytes, words, start, length }: Span): Detached {
+function decodeDetached({ bytes, words, start, length }: ByteSpan): Detached {
   if (length !== DETACHED_BYTES || words === undefined)
     throw new DamagedCollectionError('a detached subtree is invalid');
   return {

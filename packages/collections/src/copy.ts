@@ -1,10 +1,10 @@
 /** Copies or moves a collection's pages to another key. */
-import { copyViewBytes } from '@torc/base/bytes';
+import { copyBetweenDataViews } from '@torc/base/bytes';
 import type { Collection } from './collection.ts';
-import { OWNER_PAGE_NUMBER } from './pages/page-store.ts';
-import type { Span } from './pages/span.ts';
+import { OWNER_KEY_PAGE_NUMBER } from './pages/page-store.ts';
+import type { ByteSpan } from './pages/span.ts';
 
-/** Maximum key length for `changeOwnerKey`, because a splice's lengths have 16 bits. */
+/** Maximum key length for `reassignPagesToKey`, because a splice's lengths have 16 bits. */
 const MAX_OWNER_KEY_BYTES = 60_000;
 
 /**
@@ -21,7 +21,7 @@ export function* copyPages(source: Collection, target: Collection): Generator<vo
   for (const number of source.pages()) {
     const page = source.head.readPage(number);
     const copy = head.store.create(identity, number, page.length);
-    copyViewBytes(page.words, page.start, page.end, copy.words, copy.start);
+    copyBetweenDataViews(page.words, page.start, page.end, copy.words, copy.start);
     yield;
   }
 }
@@ -30,10 +30,10 @@ export function* copyPages(source: Collection, target: Collection): Generator<vo
  * Makes the owner page name another key, to which the caller then moves the head. Returns false, and changes nothing,
  * if a key is too long for that.
  */
-export function changeOwnerKey({ head }: Collection, key: Span): boolean {
-  const page = head.readPage(OWNER_PAGE_NUMBER);
+export function reassignPagesToKey({ head }: Collection, key: ByteSpan): boolean {
+  const page = head.readPage(OWNER_KEY_PAGE_NUMBER);
   if (Math.max(page.length, key.length) > MAX_OWNER_KEY_BYTES) return false;
-  const draft = head.editPage(OWNER_PAGE_NUMBER, page);
+  const draft = head.editPage(OWNER_KEY_PAGE_NUMBER, page);
   const at = draft.splice(1, page.length - 1, key.length);
   key.copyTo(draft.journal.bytes, draft.journal.words, at);
   return true;

@@ -9,7 +9,7 @@
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 import { KeyBuffer } from './key-buffer.ts';
 import type { CollectionHead } from './pages/head.ts';
-import { EMPTY_SPAN, type Span } from './pages/span.ts';
+import { EMPTY_SPAN, type ByteSpan } from './pages/span.ts';
 import type { Cursor } from './tree/cursor.ts';
 import type { Tree } from './tree/tree.ts';
 
@@ -38,30 +38,30 @@ export class FieldMap {
   }
 
   /** Moves the cursor to a field, and returns whether it is present. If not, `insert` may follow. */
-  find(field: Span): boolean {
+  find(field: ByteSpan): boolean {
     if (!this.#head.isHashed) return this.cursor.findUnsorted(field);
     this.#hash = this.#head.hash(field) | 0;
     return this.cursor.find(keyOf(this.#hash, field));
   }
 
-  field(): Span {
+  field(): ByteSpan {
     const key = this.cursor.key();
     return this.#head.isHashed ? key.slice(HASH_BYTES) : key;
   }
 
-  value(): Span {
+  value(): ByteSpan {
     return this.cursor.value();
   }
 
   /** Adds the field that `find` has just missed. In the head it is appended, unless `rankInHead` is given. */
-  insert(field: Span, value: Span, rankInHead?: number): void {
+  insert(field: ByteSpan, value: ByteSpan, rankInHead?: number): void {
     if (this.#head.isHashed) return this.cursor.insert(keyOf(this.#hash, field), value);
     if (!this.#tree.fitsInHead(1, field.length + value.length)) return this.#convertAndSet(field, value);
     if (rankInHead !== undefined) this.cursor.seekRank(rankInHead);
     this.cursor.insert(field, value);
   }
 
-  replace(value: Span): void {
+  replace(value: ByteSpan): void {
     const fits = this.#head.isHashed || this.#tree.fitsInHead(0, value.length - this.value().length);
     if (fits) this.cursor.replace(value);
     else this.#convertAndSet(this.field(), value);
@@ -71,12 +71,12 @@ export class FieldMap {
     this.cursor.remove();
   }
 
-  get(field: Span): Span | undefined {
+  get(field: ByteSpan): ByteSpan | undefined {
     return this.find(field) ? this.value() : undefined;
   }
 
   /** Adds a field or replaces its value. Returns whether it was added. */
-  set(field: Span, value: Span): boolean {
+  set(field: ByteSpan, value: ByteSpan): boolean {
     const isNew = !this.find(field);
     if (isNew) this.insert(field, value);
     else this.replace(value);
@@ -84,7 +84,7 @@ export class FieldMap {
   }
 
   /** Returns whether the field was present. */
-  delete(field: Span): boolean {
+  delete(field: ByteSpan): boolean {
     const isPresent = this.find(field);
     if (isPresent) this.remove();
     return isPresent;
@@ -116,7 +116,7 @@ export class FieldMap {
   /** Sorts the entries by hash value, as is necessary before the tree gets pages. */
   convert(): void {
     const { cursor } = this;
-    const entries: [Span, Span][] = [];
+    const entries: [ByteSpan, ByteSpan][] = [];
     for (let isAtEntry = cursor.seekRank(0); isAtEntry; isAtEntry = cursor.next()) {
       entries.push([cursor.key().copy(), cursor.value().copy()]);
     }
@@ -125,7 +125,7 @@ export class FieldMap {
     for (const [field, value] of entries) this.set(field, value);
   }
 
-  #convertAndSet(field: Span, value: Span): void {
+  #convertAndSet(field: ByteSpan, value: ByteSpan): void {
     // Both may point into the head, which the conversion changes.
     const [ownField, ownValue] = [field.copy(), value.copy()];
     this.convert();
@@ -133,7 +133,7 @@ export class FieldMap {
   }
 }
 
-function keyOf(hash: number, field: Span): Span {
+function keyOf(hash: number, field: ByteSpan): ByteSpan {
   const key = KEYS.keyOf(HASH_BYTES, field);
   writeU32BigEndian(key.bytes, 0, hash);
   return key;

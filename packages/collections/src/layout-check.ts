@@ -10,21 +10,21 @@ import { type CollectionType, HASH, LIST, SET, SORTED_SET, STREAM } from '@torc/
 import type { Collection } from './collection.ts';
 import { DamagedCollectionError } from './pages/damaged-collection-error.ts';
 import { OVERFLOW_PAGE_KIND } from './pages/page-store.ts';
-import type { CollectionShape } from './shape.ts';
+import type { CollectionTemplate } from './template.ts';
 import { verifyCountedNode, verifyNode } from './tree/check.ts';
 import { Node, NODE_HEADER_BYTES } from './tree/node.ts';
-import { HASH_SHAPE } from './types/hash.ts';
-import { LIST_SHAPE } from './types/list.ts';
-import { SET_SHAPE } from './types/set.ts';
-import { SORTED_SET_SHAPE } from './types/sorted-set.ts';
-import { STREAM_SHAPE } from './types/stream.ts';
+import { EMPTY_HASH_TEMPLATE } from './types/hash.ts';
+import { EMPTY_LIST_TEMPLATE } from './types/list.ts';
+import { EMPTY_SET_TEMPLATE } from './types/set.ts';
+import { EMPTY_SORTED_SET_TEMPLATE } from './types/sorted-set.ts';
+import { EMPTY_STREAM_TEMPLATE } from './types/stream.ts';
 
-const SHAPES: Readonly<Record<CollectionType, CollectionShape>> = {
-  [HASH]: HASH_SHAPE,
-  [LIST]: LIST_SHAPE,
-  [SET]: SET_SHAPE,
-  [SORTED_SET]: SORTED_SET_SHAPE,
-  [STREAM]: STREAM_SHAPE,
+const SHAPES: Readonly<Record<CollectionType, CollectionTemplate>> = {
+  [HASH]: EMPTY_HASH_TEMPLATE,
+  [LIST]: EMPTY_LIST_TEMPLATE,
+  [SET]: EMPTY_SET_TEMPLATE,
+  [SORTED_SET]: EMPTY_SORTED_SET_TEMPLATE,
+  [STREAM]: EMPTY_STREAM_TEMPLATE,
 };
 
 /** The offset of the number of trees in a head. The length of the fields follows it. */

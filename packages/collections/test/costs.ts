@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { LIST } from '@torc/base/record/value-type';
 import { SimRandom } from '@torc/sim/random';
 import type { Collection } from '../src/collection.ts';
-import { EMPTY_SPAN, Span } from '../src/pages/span.ts';
-import { DEFAULT_TREE_SIZES } from '../src/pages/tree-sizes.ts';
-import { shapeOf } from '../src/shape.ts';
-import { freeDetachedMembers, SORTED_SET_SHAPE, SortedSet } from '../src/types/sorted-set.ts';
+import { EMPTY_SPAN, ByteSpan } from '../src/pages/span.ts';
+import { DEFAULT_TREE_SIZE_LIMITS } from '../src/pages/tree-size-limits.ts';
+import { collectionTemplateOf } from '../src/template.ts';
+import { freeDetachedMembers, EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '../src/types/sorted-set.ts';
 import { MemoryStore } from './memory-store.ts';
 
 /** Averages for one operation. The lookups include the head. */
@@ -18,10 +18,10 @@ interface Cost {
 const SAMPLES = 1000;
 const FILL_BATCH = 5000;
 
-const MEMBER = Span.of(new Uint8Array(12));
+const MEMBER = ByteSpan.of(new Uint8Array(12));
 
 /** Returns a number's 12 digits. They are valid until the next call. */
-function memberOf(number: number): Span {
+function memberOf(number: number): ByteSpan {
   for (let at = MEMBER.end - 1, rest = number; at >= 0; at -= 1, rest = Math.floor(rest / 10)) {
     MEMBER.bytes[at] = 0x30 + (rest % 10);
   }
@@ -47,7 +47,7 @@ function fill(store: MemoryStore, count: number, add: (collection: Collection, n
  * few pages. Within a batch the order is random, so pages are as full as after random insertions.
  */
 function largeSet(size: number, random: SimRandom): MemoryStore {
-  const store = new MemoryStore(DEFAULT_TREE_SIZES, SORTED_SET_SHAPE);
+  const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, EMPTY_SORTED_SET_TEMPLATE);
   store.run((collection) => collection.head.setHashed());
   const { head } = store.open();
   const byHash = new Float64Array(size).map((_, number) => (head.hash(memberOf(number)) >>> 8) * size + number).sort();
@@ -100,14 +100,14 @@ function walkBack(set: SortedSet, rank: number, count: number): void {
 }
 
 function listPopCost(size: number): Cost {
-  const store = new MemoryStore(DEFAULT_TREE_SIZES, shapeOf(LIST, 1));
+  const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, collectionTemplateOf(LIST, 1));
   fill(store, size, (collection, number) => collection.tree(0).insertAt(number, EMPTY_SPAN, memberOf(number)));
   return costOf(store, SAMPLES, (collection) => collection.tree(0).removeRange(0, 1));
 }
 
 /** Removes the middle half of a set, and returns the cost. Then checks that the collector frees the rest. */
 export function rangeRemovalCost(size: number): Cost {
-  const store = new MemoryStore(DEFAULT_TREE_SIZES, SORTED_SET_SHAPE);
+  const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, EMPTY_SORTED_SET_TEMPLATE);
   fill(store, size, (collection, number) => new SortedSet(collection).set(memberOf(number), number));
   const cost = costOf(store, 1, (collection) => new SortedSet(collection).removeRange(size / 4, size / 2));
   assert.equal(new SortedSet(store.open()).score(memberOf(size / 2)), undefined);
@@ -133,7 +133,7 @@ const CYCLES = {
 export function assertConstantCycleCost(size: number, cycles: number): void {
   for (const [name, cycle] of Object.entries(CYCLES)) {
     const random = new SimRandom(name);
-    const store = new MemoryStore(DEFAULT_TREE_SIZES, SORTED_SET_SHAPE);
+    const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, EMPTY_SORTED_SET_TEMPLATE);
     fill(store, size, (collection, number) => new SortedSet(collection).set(memberOf(number), number));
     let number = size;
     const run = (tenths: number): Cost =>

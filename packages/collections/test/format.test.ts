@@ -4,9 +4,9 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { SET } from '@torc/base/record/value-type';
 import { FieldMap } from '../src/field-map.ts';
-import { Span } from '../src/pages/span.ts';
-import { TINY_TREE_SIZES } from '../src/pages/tree-sizes.ts';
-import { shapeOf } from '../src/shape.ts';
+import { ByteSpan } from '../src/pages/span.ts';
+import { TINY_TREE_SIZE_LIMITS } from '../src/pages/tree-size-limits.ts';
+import { collectionTemplateOf } from '../src/template.ts';
 import { MemoryStore } from './memory-store.ts';
 
 const PAGE = new URL('../../../docs/internals/formats/collection.md', import.meta.url);
@@ -24,12 +24,12 @@ function documented(): string[] {
   });
 }
 
-function spanOf(text: string): Span {
-  return new Span(Buffer.from(text), 0, text.length);
+function spanOf(text: string): ByteSpan {
+  return new ByteSpan(Buffer.from(text), 0, text.length);
 }
 
 test('the tree pages of a field-value map match the example bytes in the format documentation', () => {
-  const store = new MemoryStore(TINY_TREE_SIZES, shapeOf(SET, 1));
+  const store = new MemoryStore(TINY_TREE_SIZE_LIMITS, collectionTemplateOf(SET, 1));
   const set = (field: string, value: string): boolean =>
     store.run((collection) => new FieldMap(collection.tree(0)).set(spanOf(field), spanOf(value)));
   set('b', 'x');

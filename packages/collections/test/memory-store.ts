@@ -3,32 +3,32 @@ import assert from 'node:assert/strict';
 import { ByteRange } from '@torc/base/byte-range';
 import { LIST } from '@torc/base/record/value-type';
 import { Collection } from '../src/collection.ts';
-import { Draft } from '../src/pages/draft.ts';
-import { DraftJournal } from '../src/pages/draft-journal.ts';
+import { PageDraft } from '../src/pages/draft.ts';
+import { PageDraftJournal } from '../src/pages/draft-journal.ts';
 import {
   type CollectionId,
-  type CollectionIdentity,
-  OWNER_PAGE_KIND,
-  OWNER_PAGE_NUMBER,
+  type CollectionIdAndHashSeed,
+  OWNER_KEY_PAGE_KIND,
+  OWNER_KEY_PAGE_NUMBER,
   type PageStore,
 } from '../src/pages/page-store.ts';
-import type { TreeSizes } from '../src/pages/tree-sizes.ts';
-import { type CollectionShape, shapeOf } from '../src/shape.ts';
+import type { TreeSizeLimits } from '../src/pages/tree-size-limits.ts';
+import { type CollectionTemplate, collectionTemplateOf } from '../src/template.ts';
 
 export class MemoryStore implements PageStore {
-  readonly sizes: TreeSizes;
+  readonly sizes: TreeSizeLimits;
   readonly pages = new Map<number, ByteRange>();
   head: ByteRange;
   lookups = 0;
   /** The size of all new pages and splices that were applied. */
   writtenBytes = 0;
-  readonly #journal = new DraftJournal();
-  readonly #pending = new Map<number, Draft | undefined>();
-  #pendingHead: Draft | undefined;
+  readonly #journal = new PageDraftJournal();
+  readonly #pending = new Map<number, PageDraft | undefined>();
+  #pendingHead: PageDraft | undefined;
 
-  constructor(sizes: TreeSizes, shape: CollectionShape = shapeOf(LIST, 2)) {
+  constructor(sizes: TreeSizeLimits, template: CollectionTemplate = collectionTemplateOf(LIST, 2)) {
     this.sizes = sizes;
-    this.head = shape.emptyHead;
+    this.head = template.emptyHead;
   }
 
   open(): Collection {
@@ -62,7 +62,10 @@ export class MemoryStore implements PageStore {
   /** Verifies the structure, and that exactly the reachable pages exist. */
   check(): void {
     const collection = this.open();
-    const reachable = [...(collection.head.identity === undefined ? [] : [OWNER_PAGE_NUMBER]), ...collection.pages()];
+    const reachable = [
+      ...(collection.head.identity === undefined ? [] : [OWNER_KEY_PAGE_NUMBER]),
+      ...collection.pages(),
+    ];
     const ascending = (a: number, b: number): number => a - b;
     assert.deepEqual(reachable.sort(ascending), [...this.pages.keys()].sort(ascending));
   }
@@ -72,9 +75,9 @@ export class MemoryStore implements PageStore {
     return this.#pending.has(number) ? this.#pending.get(number)?.content() : this.pages.get(number);
   }
 
-  edit(_: CollectionId, number: number, content: ByteRange): Draft {
+  edit(_: CollectionId, number: number, content: ByteRange): PageDraft {
     assert.ok(this.#exists(number), `page ${number} is edited, but does not exist`);
-    const draft = this.#pending.get(number) ?? new Draft(this.#journal, content);
+    const draft = this.#pending.get(number) ?? new PageDraft(this.#journal, content);
     this.#pending.set(number, draft);
     return draft;
   }
@@ -82,7 +85,7 @@ export class MemoryStore implements PageStore {
   create(_: CollectionId, number: number, sizeBytes: number): ByteRange {
     assert.ok(!this.#pending.has(number) && !this.pages.has(number), `page ${number} is created twice`);
     const page = this.#journal.allocate(sizeBytes);
-    this.#pending.set(number, new Draft(this.#journal, page));
+    this.#pending.set(number, new PageDraft(this.#journal, page));
     return page;
   }
 
@@ -91,14 +94,14 @@ export class MemoryStore implements PageStore {
     this.#pending.set(number, undefined);
   }
 
-  editHead(content: ByteRange): Draft {
-    return (this.#pendingHead ??= new Draft(this.#journal, content));
+  editHead(content: ByteRange): PageDraft {
+    return (this.#pendingHead ??= new PageDraft(this.#journal, content));
   }
 
-  identify(): CollectionIdentity {
+  identify(): CollectionIdAndHashSeed {
     const identity = { position: 7, actor: 1, stamp: 2 ** 40, seed0: 11, seed1: -13 };
-    const { bytes, start } = this.create(identity, OWNER_PAGE_NUMBER, 1);
-    bytes[start] = OWNER_PAGE_KIND;
+    const { bytes, start } = this.create(identity, OWNER_KEY_PAGE_NUMBER, 1);
+    bytes[start] = OWNER_KEY_PAGE_KIND;
     return identity;
   }
 
@@ -106,7 +109,7 @@ export class MemoryStore implements PageStore {
     return this.#pending.has(number) ? this.#pending.get(number) !== undefined : this.pages.has(number);
   }
 
-  #resultOf(draft: Draft): ByteRange {
+  #resultOf(draft: PageDraft): ByteRange {
     const splices = ByteRange.of(Buffer.allocUnsafe(draft.spliceBytes));
     assert.equal(draft.writeSplices(splices.words, 0), splices.end);
     this.writtenBytes += splices.end;

@@ -3,17 +3,17 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { SimRandom } from '@torc/sim/random';
-import { EMPTY_SPAN, Span } from '../src/pages/span.ts';
-import { DEFAULT_TREE_SIZES, TINY_TREE_SIZES, type TreeSizes } from '../src/pages/tree-sizes.ts';
-import { keyAfterScore, scoreMemberKey, readScore } from '../src/types/score.ts';
-import { freeDetachedMembers, SORTED_SET_SHAPE, SortedSet } from '../src/types/sorted-set.ts';
+import { EMPTY_SPAN, ByteSpan } from '../src/pages/span.ts';
+import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS, type TreeSizeLimits } from '../src/pages/tree-size-limits.ts';
+import { firstKeyAboveScore, encodeScoreMemberKey, readScore } from '../src/types/score.ts';
+import { freeDetachedMembers, EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '../src/types/sorted-set.ts';
 import { MemoryStore } from './memory-store.ts';
 
 type Entry = readonly [member: string, score: number];
 
 const SEEDS = Number(process.env['TORC_TREE_SEEDS'] ?? 2);
-const span = (text: string): Span => Span.of(latin1Bytes(text));
-const text = ({ bytes, start, end }: Span): string => latin1Text(bytes, start, end);
+const span = (text: string): ByteSpan => ByteSpan.of(latin1Bytes(text));
+const text = ({ bytes, start, end }: ByteSpan): string => latin1Text(bytes, start, end);
 
 /** The last 32 bits of the first number are all set, so the key after it needs a carry. */
 const POSITIVE = [Number.MIN_VALUE * 0xffffffff, Number.MIN_VALUE * 2 ** 32, 0.1, 1, 1 + 2 ** -52, Number.MAX_VALUE];
@@ -88,8 +88,8 @@ class Model {
   }
 }
 
-function runModel(sizes: TreeSizes, seed: number): void {
-  const store = new MemoryStore(sizes, SORTED_SET_SHAPE);
+function runModel(sizes: TreeSizeLimits, seed: number): void {
+  const store = new MemoryStore(sizes, EMPTY_SORTED_SET_TEMPLATE);
   const model = new Model(seed);
   let staleRounds = 0;
   for (let round = 0; round < 300; round += 1) {
@@ -113,18 +113,18 @@ function runModel(sizes: TreeSizes, seed: number): void {
 describe('sorted sets', () => {
   test('encoded scores sort as the numbers do, and -0 is 0', () => {
     for (const [at, score] of ASCENDING.entries()) {
-      const key = scoreMemberKey(score, span('\xff\xff')).copy();
-      const after = keyAfterScore(score).copy();
+      const key = encodeScoreMemberKey(score, span('\xff\xff')).copy();
+      const after = firstKeyAboveScore(score).copy();
       assert.equal(readScore(key), score);
       assert.ok(key.compare(after) < 0, `${score}`);
       for (const higher of ASCENDING.slice(at + 1))
-        assert.ok(after.compare(scoreMemberKey(higher, EMPTY_SPAN)) <= 0, `${score}`);
+        assert.ok(after.compare(encodeScoreMemberKey(higher, EMPTY_SPAN)) <= 0, `${score}`);
     }
-    assert.equal(readScore(scoreMemberKey(-0, EMPTY_SPAN)), 0);
+    assert.equal(readScore(encodeScoreMemberKey(-0, EMPTY_SPAN)), 0);
   });
 
   test('a small sorted set is encoded as the format documentation describes', () => {
-    const store = new MemoryStore(DEFAULT_TREE_SIZES, SORTED_SET_SHAPE);
+    const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, EMPTY_SORTED_SET_TEMPLATE);
     store.run((collection) => new SortedSet(collection).set(span('ann'), 1.5));
     const order = '01000000 1700 00000100 bff800000b000b00 bff8000000000000616e6e';
     const empty = '00000000 0400 00000000';
@@ -135,8 +135,9 @@ describe('sorted sets', () => {
   });
 
   for (let seed = 1; seed <= SEEDS; seed += 1) {
-    test(`random edits match a reference model, with tiny pages (seed ${seed})`, () => runModel(TINY_TREE_SIZES, seed));
+    test(`random edits match a reference model, with tiny pages (seed ${seed})`, () =>
+      runModel(TINY_TREE_SIZE_LIMITS, seed));
     test(`random edits match a reference model, with default pages (seed ${seed})`, () =>
-      runModel({ ...DEFAULT_TREE_SIZES, directRemovals: 6 }, seed));
+      runModel({ ...DEFAULT_TREE_SIZE_LIMITS, directRemovals: 6 }, seed));
   }
 });

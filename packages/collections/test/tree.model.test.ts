@@ -6,16 +6,16 @@ import { SimRandom } from '@torc/sim/random';
 import type { Collection } from '../src/collection.ts';
 import { FieldMap } from '../src/field-map.ts';
 import { DamagedCollectionError } from '../src/pages/damaged-collection-error.ts';
-import { EMPTY_SPAN, Span } from '../src/pages/span.ts';
-import { DEFAULT_TREE_SIZES, TINY_TREE_SIZES, type TreeSizes } from '../src/pages/tree-sizes.ts';
+import { EMPTY_SPAN, ByteSpan } from '../src/pages/span.ts';
+import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS, type TreeSizeLimits } from '../src/pages/tree-size-limits.ts';
 import type { Tree } from '../src/tree/tree.ts';
 import { MemoryStore } from './memory-store.ts';
 
 type Entry = readonly [key: string, value: string];
 
 const SEEDS = Number(process.env['TORC_TREE_SEEDS'] ?? 3);
-const span = (text: string): Span => Span.of(latin1Bytes(text));
-const text = ({ bytes, start, end }: Span): string => latin1Text(bytes, start, end);
+const span = (text: string): ByteSpan => ByteSpan.of(latin1Bytes(text));
+const text = ({ bytes, start, end }: ByteSpan): string => latin1Text(bytes, start, end);
 
 /** Short keys, keys that differ only in zero bytes, and keys that share more bytes than a separator holds. */
 function drawKey(random: SimRandom): string {
@@ -79,7 +79,7 @@ function editList(collection: Collection, model: Entry[], random: SimRandom, gro
   model.splice(at, 1, ...(replaces ? [['', value] as const] : []));
 }
 
-function compareWithArray(sizes: TreeSizes, seed: number, edit: typeof editList): void {
+function compareWithArray(sizes: TreeSizeLimits, seed: number, edit: typeof editList): void {
   const random = new SimRandom(seed);
   const store = new MemoryStore({ ...sizes, directRemovals: 6 });
   let model: Entry[] = [];
@@ -110,7 +110,7 @@ function compareWithArray(sizes: TreeSizes, seed: number, edit: typeof editList)
   assert.equal(store.pages.size, 0);
 }
 
-function compareWithMap(sizes: TreeSizes, seed: number): void {
+function compareWithMap(sizes: TreeSizeLimits, seed: number): void {
   const random = new SimRandom(seed);
   const store = new MemoryStore(sizes);
   const model = new Map<string, string>();
@@ -138,7 +138,7 @@ function compareWithMap(sizes: TreeSizes, seed: number): void {
 }
 
 describe('tree', () => {
-  for (const [name, sizes] of Object.entries({ tiny: TINY_TREE_SIZES, default: DEFAULT_TREE_SIZES })) {
+  for (const [name, sizes] of Object.entries({ tiny: TINY_TREE_SIZE_LIMITS, default: DEFAULT_TREE_SIZE_LIMITS })) {
     test(`a sorted tree with ${name} pages behaves like a sorted array`, () => {
       for (let seed = 1; seed <= SEEDS; seed += 1) compareWithArray(sizes, seed, editSorted);
     });
@@ -151,7 +151,7 @@ describe('tree', () => {
   }
 
   test('trimming a large range reads few pages', () => {
-    const store = new MemoryStore(DEFAULT_TREE_SIZES);
+    const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS);
     store.run((collection) => {
       for (let rank = 0; rank < 30_000; rank += 1) collection.tree(0).insertAt(rank, EMPTY_SPAN, span('x'.repeat(200)));
     });
@@ -162,7 +162,7 @@ describe('tree', () => {
   });
 
   test('reading a tree with a missing or outdated page throws DamagedCollectionError', () => {
-    const store = new MemoryStore(TINY_TREE_SIZES);
+    const store = new MemoryStore(TINY_TREE_SIZE_LIMITS);
     const push = (): void => store.run((one) => one.tree(0).insertAt(one.tree(0).count, EMPTY_SPAN, span('abc')));
     for (let count = 0; count < 8; count += 1) push();
     const oldHead = store.head;
@@ -177,7 +177,7 @@ describe('tree', () => {
   });
 
   test('reading a tree throws DamagedCollectionError if an inner page and its leaves are all outdated', () => {
-    const store = new MemoryStore(TINY_TREE_SIZES);
+    const store = new MemoryStore(TINY_TREE_SIZE_LIMITS);
     for (let count = 0; count < 120; count += 1) {
       const old = new Map(store.pages);
       store.run((one) => one.tree(0).insertAt(count, EMPTY_SPAN, span('abc')));

@@ -7,7 +7,7 @@ import { type Int64, parseInt64 } from './values/int64.ts';
 export type CommandArgs = Pick<RespDecoder, 'bytes' | 'starts' | 'ends' | 'count'>;
 
 /** Arguments as separate values. Strings must be ASCII. */
-export type CommandWords = readonly (string | Uint8Array)[];
+export type ArgValues = readonly (string | Uint8Array)[];
 
 export const SYNTAX_ERROR = 'ERR syntax error';
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
@@ -34,7 +34,7 @@ export function copyArgs(args: CommandArgs): CommandArgs {
 }
 
 /** Builds command arguments from separate values. The offset arrays of `spare` are reused if they are long enough. */
-export function argsFrom(words: CommandWords, spare?: CommandArgs): CommandArgs {
+export function argsFromValues(words: ArgValues, spare?: CommandArgs): CommandArgs {
   const count = words.length;
   const bytes = allocateSlabBytes(words.reduce((sum, { length }) => sum + length, 0));
   const fits = spare !== undefined && spare.starts.length >= count;
@@ -71,7 +71,7 @@ export function printableArg(
 }
 
 /** Compares an argument with a word, ignoring case. */
-export function isWord({ bytes, starts, ends }: CommandArgs, arg: number, lowerCase: string): boolean {
+export function isKeywordArg({ bytes, starts, ends }: CommandArgs, arg: number, lowerCase: string): boolean {
   const start = starts[arg] as number;
   if ((ends[arg] as number) - start !== lowerCase.length) return false;
   for (let i = 0; i < lowerCase.length; i += 1) {
@@ -81,18 +81,19 @@ export function isWord({ bytes, starts, ends }: CommandArgs, arg: number, lowerC
 }
 
 /** Whether any argument from index `first` on equals one of these words, ignoring case. */
-export function hasWord(args: CommandArgs, first: number, ...words: readonly string[]): boolean {
-  for (let arg = first; arg < args.count; arg += 1) if (words.some((word) => isWord(args, arg, word))) return true;
+export function hasKeywordArg(args: CommandArgs, first: number, ...words: readonly string[]): boolean {
+  for (let arg = first; arg < args.count; arg += 1)
+    if (words.some((word) => isKeywordArg(args, arg, word))) return true;
   return false;
 }
 
 /** Returns the index of an option's value, searching the name-value pairs that start at index `first`. */
 export function optionValueIndex(args: CommandArgs, first: number, name: string): number | undefined {
-  for (let arg = first; arg + 1 < args.count; arg += 2) if (isWord(args, arg, name)) return arg + 1;
+  for (let arg = first; arg + 1 < args.count; arg += 2) if (isKeywordArg(args, arg, name)) return arg + 1;
   return undefined;
 }
 
-export function int64At({ bytes, starts, ends }: CommandArgs, arg: number): Int64 | undefined {
+export function parseInt64Arg({ bytes, starts, ends }: CommandArgs, arg: number): Int64 | undefined {
   return parseInt64(bytes, starts[arg] as number, ends[arg] as number);
 }
 
@@ -100,7 +101,7 @@ export function int64At({ bytes, starts, ends }: CommandArgs, arg: number): Int6
  * Parses the arguments at `indexes` as numbers, for the ACL check. Invalid ones are skipped: the command rejects them
  * later.
  */
-export function numbersAt(args: CommandArgs, ...indexes: readonly number[]): number[] {
+export function parseNumberArgs(args: CommandArgs, ...indexes: readonly number[]): number[] {
   const present = indexes.filter((arg) => arg < args.count);
-  return present.map((arg) => Number(int64At(args, arg))).filter((value) => !Number.isNaN(value));
+  return present.map((arg) => Number(parseInt64Arg(args, arg))).filter((value) => !Number.isNaN(value));
 }

@@ -5,7 +5,7 @@
 import type { CommandArgs } from './args.ts';
 import type { Call } from './call.ts';
 import { YieldPacer } from './slicing/yield-pacer.ts';
-import { runSteps, type Steps } from './slicing/sliced.ts';
+import { runWorkSteps, type SlicedWorkSteps } from './slicing/sliced.ts';
 
 const MAX_FEW_ARGS = 64;
 const MAX_FEW_BYTES: number = 256 * 1024;
@@ -23,29 +23,29 @@ export interface ArgumentBatches<Subject = undefined> {
 }
 
 /** Whether a command can handle all these arguments without yielding. */
-export function hasFewArgs({ starts, ends, count }: CommandArgs): boolean {
+export function argsFitOneBatch({ starts, ends, count }: CommandArgs): boolean {
   return count <= MAX_FEW_ARGS && (ends[count - 1] as number) - (starts[0] as number) <= MAX_FEW_BYTES;
 }
 
 /** It must be the last action of a command. */
-export function runBatches<Subject>(call: Call, batches: ArgumentBatches<Subject>, subject: Subject): void {
-  if (!hasFewArgs(call.args)) return runSteps(call, batchSteps(call, batches, subject));
+export function runInArgumentBatches<Subject>(call: Call, batches: ArgumentBatches<Subject>, subject: Subject): void {
+  if (!argsFitOneBatch(call.args)) return runWorkSteps(call, batchSteps(call, batches, subject));
   const count = batches.run(call, batches.first, call.args.count, subject);
   batches.finish?.(call, count, subject);
 }
 
-function* batchSteps<Subject>(call: Call, batches: ArgumentBatches<Subject>, subject: Subject): Steps {
+function* batchSteps<Subject>(call: Call, batches: ArgumentBatches<Subject>, subject: Subject): SlicedWorkSteps {
   let count = 0;
-  yield* eachBatch(call.args, batches, (first, end) => (count += batches.run(call, first, end, subject)));
+  yield* forEachArgumentBatch(call.args, batches, (first, end) => (count += batches.run(call, first, end, subject)));
   batches.finish?.(call, count, subject);
 }
 
 /** Calls `visit` with consecutive ranges of whole items. */
-export function* eachBatch(
+export function* forEachArgumentBatch(
   { starts, ends, count }: CommandArgs,
   { first, width }: Pick<ArgumentBatches, 'first' | 'width'>,
   visit: (first: number, end: number) => void,
-): Steps {
+): SlicedWorkSteps {
   const pace = new YieldPacer();
   let start = first;
   for (let end = first + width; end < count; end += width) {

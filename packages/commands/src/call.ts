@@ -10,10 +10,10 @@ import type { Clock } from '@torc/base/ports/clock';
 import { copyToSlab } from '@torc/base/slab';
 import type { TorcNode } from '@torc/node/node';
 import type { Keyspace } from '@torc/node/store/keyspace';
-import { NextVersion, ReadView } from '@torc/node/store/views';
+import { VersionToWrite, ReadView } from '@torc/node/store/views';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Denial } from './acl/rights.ts';
-import { type CommandArgs, int64At, isWord, NOT_AN_INTEGER, printableArg } from './args.ts';
+import { type CommandArgs, parseInt64Arg, isKeywordArg, NOT_AN_INTEGER, printableArg } from './args.ts';
 import type { Command } from './command.ts';
 import type { ScanCursors } from './keys/scan-cursors.ts';
 import type { RingAccess } from './ring-access.ts';
@@ -77,7 +77,7 @@ class CallOrigin {
 
 /** How a command whose work is a generator runs (`slicing/sliced.ts`). */
 interface SlicingMode {
-  /** Whether the command may be abandoned with a `RestartSignal`, along with its transaction or script. */
+  /** Whether the command may be abandoned with a `CommandRestartSignal`, along with its transaction or script. */
   mayRunLong: boolean;
   /** Present while a command is started in slices. It receives the command's generator. */
   deferSteps: ((steps: Generator<void, void, void>) => void) | undefined;
@@ -103,7 +103,7 @@ export class Call<Server extends CommandServer = CommandServer> {
   readonly reply: ReplyBuffer;
   /** Scratch objects for the result of a read and the input of a write. */
   readonly view: ReadView = new ReadView();
-  readonly next: NextVersion = new NextVersion();
+  readonly next: VersionToWrite = new VersionToWrite();
   keyspace: Keyspace;
   /** Argument 0 is the command name. */
   args: CommandArgs;
@@ -202,7 +202,7 @@ export class Call<Server extends CommandServer = CommandServer> {
   }
 
   isWord(arg: number, lowerCase: string): boolean {
-    return isWord(this.args, arg, lowerCase);
+    return isKeywordArg(this.args, arg, lowerCase);
   }
 
   /** Parses an argument as a safe integer: digits with an optional minus, no spaces and no leading zeros. */
@@ -214,7 +214,7 @@ export class Call<Server extends CommandServer = CommandServer> {
   }
 
   int64(arg: number): Int64 | undefined {
-    return int64At(this.args, arg);
+    return parseInt64Arg(this.args, arg);
   }
 
   /** Parses an argument as a database index. A string result is one of Redis's three error replies. */

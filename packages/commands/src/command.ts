@@ -7,10 +7,10 @@ import type { ByteRange } from '@torc/base/byte-range';
 import type { CollectionType } from '@torc/base/record/value-type';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import type { RoutedRequest } from '@torc/node/request';
-import type { KeyHold, HoldScope } from '@torc/node/store/key-hold';
+import type { KeyLock, KeyLockScope } from '@torc/node/store/key-lock';
 import type { EngineKey } from '@torc/storage/key';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
-import type { CommandArgs, CommandWords } from './args.ts';
+import type { CommandArgs, ArgValues } from './args.ts';
 import type { Call, CommandServer } from './call.ts';
 import type { ReplyRenderer } from './render.ts';
 import type { RingAccess } from './ring-access.ts';
@@ -101,7 +101,7 @@ export interface ChannelSpec {
 }
 
 /** A property of a command that may depend on the arguments of a call. */
-export type CallPredicate = (args: CommandArgs) => boolean;
+export type ArgsPredicate = (args: CommandArgs) => boolean;
 
 /** The part of a command's definition that COMMAND shows. */
 export interface CommandInfo {
@@ -130,7 +130,7 @@ export interface CommandInfo {
  * The result of the asynchronous work that a command needed before it could run. The caller passes it to its next call
  * of `execute`.
  */
-export interface Preparation {
+export interface CommandPreparation {
   /** `result` is the value of the command's asynchronous `begin` step. If that step threw, `failure` is the error. */
   readonly result?: unknown;
   readonly failure?: Error;
@@ -144,21 +144,21 @@ export interface Preparation {
 }
 
 /** The work of a command in a long run. It must have copied whatever it needs from the abandoned call. */
-export interface LongRunWork {
+export interface LongRunningWork {
   /** Present if the work runs scripts. The lock is then exclusive. */
-  readonly scope?: HoldScope | undefined;
+  readonly scope?: KeyLockScope | undefined;
   /** Whether none of its commands writes. */
   readonly isReadOnly?: boolean;
-  run(run: LongRunContext): Promise<void>;
+  run(run: LongRunningCommandContext): Promise<void>;
   /** Called with the final execution of the command, and with the database that is then selected. */
   onApplied?(call: Call, db: number): void;
 }
 
-/** The services that a long run (`slicing/long-run.ts`) provides to its work. */
-export interface LongRunContext {
+/** The services that a long run (`slicing/long-running-command.ts`) provides to its work. */
+export interface LongRunningCommandContext {
   /** The context of the run's commands. It has its own session, which collects the reply and the messages. */
   readonly call: Call;
-  readonly hold: KeyHold;
+  readonly lock: KeyLock;
   /** Runs the only command of the run, whose arguments are in `call`. If it throws, the run fails. */
   command(command: Command): Promise<void>;
   /**
@@ -169,7 +169,7 @@ export interface LongRunContext {
   /** Runs a generator to its end. */
   steps(steps: Generator<void, void, void>): Promise<void>;
   /** Ends the run unless its lock is valid. Call it after each wait. */
-  requireHold(): void;
+  requireLock(): void;
 }
 
 /** The fields of a call that remain valid after its connection has moved on to other commands. */
@@ -214,7 +214,7 @@ export interface BlockingSpec {
    * Returns the same call for only the key in argument `arg`. With this function, the keys of a blocking call may be in
    * different slots.
    */
-  forKey?(args: CommandArgs, arg: number): CommandWords;
+  forKey?(args: CommandArgs, arg: number): ArgValues;
   /** Whether the reply is an array or map with an item for each ready key, instead of a pop from the first one. */
   readonly readsAllKeys?: boolean;
   /**
@@ -227,7 +227,7 @@ export interface BlockingSpec {
    * Returns arguments to use from now on, or `undefined` to keep them. It is called once, at the keys' leader, in the
    * turn in which `run` first found nothing. It must not write or reply. XREAD replaces `$` with the last ID.
    */
-  resolve?(call: Call): CommandWords | undefined;
+  resolve?(call: Call): ArgValues | undefined;
 }
 
 /** The functions that execute a command. */
@@ -244,7 +244,7 @@ export interface CommandHandlers<Server extends CommandServer> {
    * Returns what to do after `run` has thrown `RESTART_IN_SLICES`. Default: call `run` again, and run its steps in
    * slices.
    */
-  readonly longWork?: ((call: Call<Server>) => LongRunWork) | undefined;
+  readonly longWork?: ((call: Call<Server>) => LongRunningWork) | undefined;
   /** Makes the client wait if `run` finds nothing. */
   readonly blocking?: BlockingSpec | undefined;
   /** A cleanup hook. It is called when the command has thrown an exception that was converted to an error reply. */
@@ -273,22 +273,22 @@ export interface RoutingTraits {
    * accepted without a leader and delivered later as a hint. It can run separately from the other commands of a MULTI.
    * If its reply is lost in a failover, the reply can be reconstructed.
    */
-  readonly isBlind: CallPredicate;
+  readonly isBlind: ArgsPredicate;
   /**
    * Whether the command may run while its partition has no leader. Reads then use possibly stale replicas, and writes
    * are stored as hints. Default: true for reads, and for writes that do not depend on the stored value.
    */
-  readonly isHintable: CallPredicate;
+  readonly isHintable: ArgsPredicate;
   /**
    * Whether a MULTI that spans several slots may run this command separately from the others. Default: true for reads
    * and blind writes.
    */
-  readonly isSeparable: CallPredicate;
+  readonly isSeparable: ArgsPredicate;
   /**
    * Whether the size of the reply does not depend on stored data, so that many calls may be in progress. Default: true
    * for blind writes, and for writes whose key specifications lack the flag `access`.
    */
-  readonly hasShortReply: CallPredicate;
+  readonly hasShortReply: ArgsPredicate;
   /**
    * Returns the RESP reply that the command gives whenever it modifies data, or `undefined` if that reply varies. Used
    * to reconstruct a reply that was lost in a failover.
@@ -316,7 +316,7 @@ export interface RoutingTraits {
    * Makes the command a pipeline barrier: it starts after all earlier commands of its connection have been answered,
    * and later commands wait for it.
    */
-  readonly comesAfterAll?: CallPredicate | undefined;
+  readonly comesAfterAll?: ArgsPredicate | undefined;
   /** Overrides the default decision whether a call is forwarded to leaders. */
   readonly isForwarded?: ((call: Call) => boolean) | undefined;
   /** Overrides the default forwarding logic. */

@@ -2,7 +2,7 @@
  * Looks up the command of a call, and checks its arity, ACL permissions, support by all members, MULTI state and
  * consistency level. Failed checks are answered here, with Redis's error texts and in Redis's order.
  */
-import { accessRefusal } from './acl/access-check.ts';
+import { permissionErrorOf } from './acl/access-check.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import {
@@ -13,8 +13,8 @@ import {
   unknownSubcommand,
   wrongArity,
 } from './errors.ts';
-import { commandLevel } from './routing/levels.ts';
-import { hasOneLeader } from './routing/shared-hash-range.ts';
+import { consistencyLevelOf } from './routing/levels.ts';
+import { canRunWholeDatabaseAtLeader } from './routing/common-hash-range-finder.ts';
 import type { CommandTable } from './table/command-table.ts';
 import { MAX_QUEUED_BYTES, MAX_QUEUED_COMMANDS, type Transaction } from './transaction.ts';
 
@@ -29,7 +29,7 @@ export function dispatch(call: Call, table: CommandTable, begun?: Command): Comm
   const command = base?.subcommands === undefined || args.count < 2 ? base : subcommandOf(call, base);
   if (command === undefined || !arityFits(command, args.count)) return rejectMalformed(call, base, command);
   if (session.needsAclCheck && command !== begun) {
-    const refusal = accessRefusal(call, command);
+    const refusal = permissionErrorOf(call, command);
     if (refusal !== undefined) return reject(call, command, refusal);
   }
   const feature = command.needsFeature?.(args);
@@ -103,7 +103,7 @@ function enqueue(call: Call, command: Command, transaction: Transaction<Command>
 function mayQueue(call: Call, command: Command, db: number): boolean {
   if (command.flags.includes('no_multi')) return false;
   if (command.begin === undefined || command.mayQueue?.(call) === true) return true;
-  return command.coversDatabase === true && hasOneLeader(call, db);
+  return command.coversDatabase === true && canRunWholeDatabaseAtLeader(call, db);
 }
 
 /**
@@ -117,7 +117,7 @@ function refusesLevel(call: Call, command: Command): boolean {
   const rows = queue === false ? [command] : queue.map((one) => one.command);
   const writes = rows.some((row) => row.writes);
   if (!writes && !rows.some(({ isRead, keySpecs }) => isRead || keySpecs.length > 0)) return false;
-  const reason = node.impossible(commandLevel(call, { optionsAt: command.optionsAt, writes }));
+  const reason = node.impossible(consistencyLevelOf(call, { optionsAt: command.optionsAt, writes }));
   if (reason === undefined) return false;
   if (queue !== false) session.transaction = undefined;
   reply.error(`LEVEL ${reason}`);

@@ -97,7 +97,7 @@ const SUBCOMMAND_ADVICE: ReadonlyMap<string, string> = new Map(
 );
 
 /** Whether Redis has this command, or `container|subcommand`, and Torc does not. */
-export function isUnsupported(name: string): boolean {
+export function isUnsupportedRedisCommand(name: string): boolean {
   return COMMAND_ADVICE.has(name) || SUBCOMMAND_ADVICE.has(name);
 }
 
@@ -128,7 +128,7 @@ export function unknownSubcommand(args: CommandArgs, container: { readonly name:
 /**
  * Returns the error reply for a subcommand whose arguments are invalid, although their number passed the arity check.
  */
-export function badSubcommand(args: CommandArgs, container: string): string {
+export function subcommandSyntaxError(args: CommandArgs, container: string): string {
   return `ERR unknown subcommand or wrong number of arguments for '${printableArg(args, 1)}'. Try ${container} HELP.`;
 }
 
@@ -155,6 +155,6 @@ export function leadershipLostError(isRead: boolean): string {
 }
 
 /** Whether the node rejects writes for the time being, whatever their arguments. */
-export function isNodeWideRefusal(error: unknown): boolean {
+export function isNodeRejectingWrites(error: unknown): boolean {
   return error instanceof Refusal && ['disk-full', 'memory-full', 'stopped'].includes(error.code);
 }

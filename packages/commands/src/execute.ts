@@ -11,26 +11,26 @@
  *    collections are found one level at a time, so a command may load up to eight before it blocks.
  * 4. The messages and keyspace events of a command share the fate of its writes (`pubsub/outbox.ts`).
  * 5. A command, transaction or script that runs long is also abandoned, and runs again in slices
- *    (`slicing/long-run.ts`). Conflicting commands wait meanwhile.
+ *    (`slicing/long-running-command.ts`). Conflicting commands wait meanwhile.
  */
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from './call.ts';
-import type { Command, Preparation } from './command.ts';
+import type { Command, CommandPreparation } from './command.ts';
 import { CommandAborted, EXEC_ABORT, failureText } from './errors.ts';
-import { conflictingHold, BUSY_ERROR } from './held-keys.ts';
+import { conflictingKeyLock, BUSY_ERROR } from './locked-keys.ts';
 import { loadKeys } from './load-keys.ts';
 import {
-  RESTART_KEY_HELD,
-  MUST_FORWARD,
-  RETRY,
+  RESTART_KEY_LOCKED,
+  MUST_FORWARD_TO_LEADER,
+  RETRY_COMMAND,
   RETRY_IN_SLICES,
   RESTART_IN_SLICES,
   RESTART_NEXT_TURN,
 } from './restart.ts';
 import { replyWithFailure, runCommand } from './run-command.ts';
-import { startLongRun } from './slicing/start-long-run.ts';
-import { commandKeys, firstKeysOf } from './table/keys.ts';
+import { startLongRunningCommand } from './slicing/start-long-running-command.ts';
+import { commandKeys, commandKeysUpToLimit } from './table/keys.ts';
 
 const MAX_PAGE_LOADS = 8;
 
@@ -43,12 +43,12 @@ const MAX_PAGE_LOADS = 8;
 export function execute(
   call: Call,
   command: Command,
-  prepared?: Preparation,
+  prepared?: CommandPreparation,
   keysAhead?: () => readonly EngineKey[],
-): Promise<Preparation> | undefined {
-  if (prepared !== undefined && prepared !== RETRY) return runPrepared(call, command, prepared);
-  if (call.node.holds.any) {
-    const wait = waitForHolds(call, command, RETRY);
+): Promise<CommandPreparation> | undefined {
+  if (prepared !== undefined && prepared !== RETRY_COMMAND) return runPrepared(call, command, prepared);
+  if (call.node.keyLocks.any) {
+    const wait = waitForKeyLocks(call, command, RETRY_COMMAND);
     if (wait !== undefined) return wait;
   }
   if (call.node.collectionGate.keeper !== undefined) {
@@ -73,44 +73,52 @@ function loadFor(
   command: Command,
   pageLoads: number,
   keysAhead?: () => readonly EngineKey[],
-): Promise<Preparation> {
+): Promise<CommandPreparation> {
   const page = call.node.takeMissedPage();
   // A transaction with many keys gets here only if it cannot run in slices.
-  const keys = command.runsQueue === true ? commandKeys(command, call) : firstKeysOf(command, call);
+  const keys = command.runsQueue === true ? commandKeys(command, call) : commandKeysUpToLimit(command, call);
   const loading = loadKeys(call, page === undefined ? keys : [...keys, page], keysAhead);
   const mayLoadAgain = command.opensCollections === true && pageLoads < MAX_PAGE_LOADS;
   return mayLoadAgain ? loading.then(() => ({ pageLoads: pageLoads + 1 })) : loading;
 }
 
 /** Returns a promise if a long run has locked the command's keys. After the wait, it resolves to `next`. */
-function waitForHolds(call: Call, command: Command, next: Preparation): Promise<Preparation> | undefined {
-  const hold = call.node.holds.any ? conflictingHold(call, command) : undefined;
-  if (hold?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(BUSY_ERROR) });
-  return hold?.waited.then(() => next);
+function waitForKeyLocks(
+  call: Call,
+  command: Command,
+  next: CommandPreparation,
+): Promise<CommandPreparation> | undefined {
+  const lock = call.node.keyLocks.any ? conflictingKeyLock(call, command) : undefined;
+  if (lock?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(BUSY_ERROR) });
+  return lock?.waited.then(() => next);
 }
 
 /** Returns a promise if the command may create a collection, and the ring is about to allow that. */
-function waitForCollections({ node, session }: Call, command: Command): Promise<Preparation> | undefined {
+function waitForCollections({ node, session }: Call, command: Command): Promise<CommandPreparation> | undefined {
   const queued = command.runsQueue === true ? session.transaction?.queue.map((one) => one.command) : undefined;
   const mayCreate = (row: Command): boolean =>
     row.script !== undefined || (row.writes && row.opensCollections === true);
-  return (queued ?? [command]).some(mayCreate) ? node.collectionGate.keeper?.wait()?.then(() => RETRY) : undefined;
+  return (queued ?? [command]).some(mayCreate)
+    ? node.collectionGate.keeper?.wait()?.then(() => RETRY_COMMAND)
+    : undefined;
 }
 
-/** Continues a command that has thrown a `RestartSignal`. Other exceptions are rethrown. */
-function restart(call: Call, command: Command, error: unknown): Promise<Preparation> {
-  const { holds, workBudget } = call.node;
-  if (error === RESTART_KEY_HELD) {
-    return Promise.race(holds.all.filter(({ isAwaited }) => isAwaited).map(({ waited }) => waited)).then(() => RETRY);
+/** Continues a command that has thrown a `CommandRestartSignal`. Other exceptions are rethrown. */
+function restart(call: Call, command: Command, error: unknown): Promise<CommandPreparation> {
+  const { keyLocks, workBudget } = call.node;
+  if (error === RESTART_KEY_LOCKED) {
+    return Promise.race(keyLocks.all.filter(({ isAwaited }) => isAwaited).map(({ waited }) => waited)).then(
+      () => RETRY_COMMAND,
+    );
   }
-  if (error === RESTART_NEXT_TURN) return workBudget.nextTurn().then(() => RETRY);
+  if (error === RESTART_NEXT_TURN) return workBudget.nextTurn().then(() => RETRY_COMMAND);
   if (error !== RESTART_IN_SLICES) throw error;
   return runLong(call, command, false);
 }
 
-function runLong(call: Call, command: Command, hasWaited: boolean): Promise<Preparation> {
-  if (call.ringHost !== undefined && !call.origin.isForwarded) return Promise.resolve(MUST_FORWARD);
-  return startLongRun(call, command, hasWaited);
+function runLong(call: Call, command: Command, hasWaited: boolean): Promise<CommandPreparation> {
+  if (call.ringHost !== undefined && !call.origin.isForwarded) return Promise.resolve(MUST_FORWARD_TO_LEADER);
+  return startLongRunningCommand(call, command, hasWaited);
 }
 
 function sendEvents({ node, session, waitBatch }: Call): void {
@@ -118,17 +126,23 @@ function sendEvents({ node, session, waitBatch }: Call): void {
   session.outbox.sendEvents(node.broker, waitBatch);
 }
 
-function runPrepared(call: Call, command: Command, prepared: Preparation): Promise<Preparation> | undefined {
+function runPrepared(
+  call: Call,
+  command: Command,
+  prepared: CommandPreparation,
+): Promise<CommandPreparation> | undefined {
   const { result, failure, finish, pageLoads } = prepared;
   if (failure !== undefined) return failUnstarted(call, command, failure);
   if (finish !== undefined) {
     // A long run must not apply its writes in the middle of a flush. It may have used other databases than `call.db`.
     return (
-      call.node.holds.barrierIn(call.origin.partition)?.waited.then(() => prepared) ?? finishLong(call, command, finish)
+      call.node.keyLocks.barrierIn(call.origin.partition)?.waited.then(() => prepared) ??
+      finishLong(call, command, finish)
     );
   }
-  if (prepared === RETRY_IN_SLICES) return waitForHolds(call, command, RETRY_IN_SLICES) ?? runLong(call, command, true);
-  const wait = command.begin === undefined ? waitForHolds(call, command, RETRY) : undefined;
+  if (prepared === RETRY_IN_SLICES)
+    return waitForKeyLocks(call, command, RETRY_IN_SLICES) ?? runLong(call, command, true);
+  const wait = command.begin === undefined ? waitForKeyLocks(call, command, RETRY_COMMAND) : undefined;
   if (wait !== undefined) return wait;
   call.result = result;
   try {
@@ -144,7 +158,11 @@ function runPrepared(call: Call, command: Command, prepared: Preparation): Promi
   return undefined;
 }
 
-function finishLong(call: Call, command: Command, finish: (call: Call) => boolean): Promise<Preparation> | undefined {
+function finishLong(
+  call: Call,
+  command: Command,
+  finish: (call: Call) => boolean,
+): Promise<CommandPreparation> | undefined {
   let isFinished: boolean;
   try {
     isFinished = finish(call);
@@ -163,11 +181,11 @@ function failUnstarted(call: Call, command: Command, error: unknown): undefined 
   replyWithFailure(call, command, text === undefined ? error : new CommandAborted(EXEC_ABORT + text));
 }
 
-function begun(result: unknown): Preparation {
+function begun(result: unknown): CommandPreparation {
   return { result };
 }
 
-function beginFailed(error: unknown): Preparation {
+function beginFailed(error: unknown): CommandPreparation {
   if (failureText(error) === undefined) throw error;
   return { failure: error as Error };
 }

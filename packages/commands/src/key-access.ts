@@ -3,26 +3,29 @@
  * command's result depends on, so that the reply is held until that batch is committed.
  */
 import { STRING } from '@torc/base/record/value-type';
-import { type ConditionalWrite, KEEP_VALUE, WRITE_VALUE } from '@torc/node/store/keyspace';
-import type { NextVersion, ReadView } from '@torc/node/store/views';
+import { type ConditionalWrite, DECISION_KEEP_VALUE, DECISION_WRITE_VALUE } from '@torc/node/store/keyspace';
+import type { VersionToWrite, ReadView } from '@torc/node/store/views';
 import type { Call } from './call.ts';
 import { CommandAborted, WRONG_TYPE } from './errors.ts';
-import { notify, notifyIfNew, isNewKeyEventOn } from './pubsub/notify.ts';
+import { notifyKeyspaceEvent, notifyIfNewKey, isNewKeyEventEnabled } from './pubsub/notify.ts';
 
-export { KEEP_VALUE, WRITE_VALUE };
+export { DECISION_KEEP_VALUE, DECISION_WRITE_VALUE };
 
-export type UpdateCallback = (current: ReadView, next: NextVersion) => typeof KEEP_VALUE | typeof WRITE_VALUE;
+export type UpdateCallback = (
+  current: ReadView,
+  next: VersionToWrite,
+) => typeof DECISION_KEEP_VALUE | typeof DECISION_WRITE_VALUE;
 
 /**
  * Holds the reply until the last write is committed. Inside `atomically`, writes are only buffered, so this does
  * nothing and the caller of `atomically` must hold the reply.
  */
-export function holdReplyForWrite(call: Call): void {
+export function holdReplyUntilWriteCommits(call: Call): void {
   if (!call.keyspace.isAtomic) call.waitBatch = call.node.engine.openBatch;
 }
 
 /** Delays the reply until the write batch that produced the value just read (`call.view`) is committed. */
-export function holdReplyForRead(call: Call): void {
+export function holdReplyUntilValueCommits(call: Call): void {
   if (call.view.pendingBatch > call.waitBatch) call.waitBatch = call.view.pendingBatch;
 }
 
@@ -30,25 +33,25 @@ export function holdReplyForRead(call: Call): void {
 export function readKey(call: Call, arg: number, db: number = call.db): boolean {
   const { args, view } = call;
   const found = call.keyspace.read(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, view);
-  holdReplyForRead(call);
+  holdReplyUntilValueCommits(call);
   return found;
 }
 
 /** Counts a client's read of a key as a hit or a miss in INFO, and reports a miss as a keyspace event. */
-export function countLookup(call: Call, arg: number, isHit: boolean): void {
+export function countHitOrMiss(call: Call, arg: number, isHit: boolean): void {
   const { stats } = call.server;
   if (isHit) stats.keyspaceHits += 1;
   else {
     stats.keyspaceMisses += 1;
     // If the values were gathered from other nodes, those nodes have reported the misses.
-    if (call.reads === undefined) notify(call, 'keymiss', arg);
+    if (call.reads === undefined) notifyKeyspaceEvent(call, 'keymiss', arg);
   }
 }
 
 /** Like `readKey`, and counts a hit or a miss for INFO. */
 export function lookUpKey(call: Call, arg: number): boolean {
   const found = readKey(call, arg);
-  countLookup(call, arg, found);
+  countHitOrMiss(call, arg, found);
   return found;
 }
 
@@ -71,7 +74,7 @@ export function lookUpString(call: Call, arg: number): boolean {
   return found;
 }
 
-export function stampOfKey(call: Call, arg: number): number {
+export function keyWriteStamp(call: Call, arg: number): number {
   const { args, keyspace, db } = call;
   return keyspace.stampOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
 }
@@ -86,16 +89,16 @@ export function copyValue(call: Call, arg: number): Uint8Array | undefined {
 /** Like `copyValue`, and counts a hit or a miss for INFO. */
 export function lookUpValue(call: Call, arg: number): Uint8Array | undefined {
   const value = copyValue(call, arg);
-  countLookup(call, arg, value !== undefined);
+  countHitOrMiss(call, arg, value !== undefined);
   return value;
 }
 
 /** Writes the version in `call.next` to the key. */
 export function writeKey(call: Call, arg: number, db: number = call.db): void {
   const { args, next } = call;
-  if (isNewKeyEventOn(call) && !next.tombstone) notifyIfNew(call, arg, db);
+  if (isNewKeyEventEnabled(call) && !next.tombstone) notifyIfNewKey(call, arg, db);
   call.keyspace.write(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, next);
-  holdReplyForWrite(call);
+  holdReplyUntilWriteCommits(call);
 }
 
 /** Sets the key in argument `arg` to the value in argument `valueArg`. */
@@ -110,8 +113,8 @@ export function removeKey(call: Call, arg: number, db: number = call.db): boolea
   const { args, view } = call;
   const start = args.starts[arg] as number;
   const removed = call.keyspace.remove(db, args.bytes, start, args.ends[arg] as number, view);
-  if (removed) holdReplyForWrite(call);
-  else holdReplyForRead(call);
+  if (removed) holdReplyUntilWriteCommits(call);
+  else holdReplyUntilValueCommits(call);
   return removed;
 }
 
@@ -120,9 +123,9 @@ export function removeKey(call: Call, arg: number, db: number = call.db): boolea
  * safe because updates are synchronous.
  */
 class Decision implements ConditionalWrite {
-  by: UpdateCallback = () => KEEP_VALUE;
+  by: UpdateCallback = () => DECISION_KEEP_VALUE;
 
-  decide(current: ReadView, next: NextVersion): typeof KEEP_VALUE | typeof WRITE_VALUE {
+  decide(current: ReadView, next: VersionToWrite): typeof DECISION_KEEP_VALUE | typeof DECISION_WRITE_VALUE {
     return this.by(current, next);
   }
 }
@@ -138,15 +141,15 @@ export function updateKey(call: Call, arg: number, decide: UpdateCallback): bool
   decision.by = decide;
   const start = args.starts[arg] as number;
   const wrote = call.keyspace.update(call.db, args.bytes, start, args.ends[arg] as number, decision, view);
-  if (wrote) holdReplyForWrite(call);
-  else holdReplyForRead(call);
-  if (wrote && !view.live) notify(call, 'new', arg);
+  if (wrote) holdReplyUntilWriteCommits(call);
+  else holdReplyUntilValueCommits(call);
+  if (wrote && !view.live) notifyKeyspaceEvent(call, 'new', arg);
   return wrote;
 }
 
 /**
  * Throws if the key in argument `arg` or a value of `valueBytes` would exceed the size limits. Call it before
- * allocating the value. For `storedBytes`, see `NextVersion.storedBytes`.
+ * allocating the value. For `storedBytes`, see `VersionToWrite.storedBytes`.
  */
 export function requireSizeLimits(call: Call, arg: number, valueBytes: number, storedBytes = 0): void {
   const { args } = call;

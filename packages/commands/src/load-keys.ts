@@ -1,18 +1,18 @@
 /** Loads keys from disk, for a command that is then run again. */
 import type { EngineKey } from '@torc/storage/key';
 import type { Call } from './call.ts';
-import type { Preparation } from './command.ts';
+import type { CommandPreparation } from './command.ts';
 import { failureText } from './errors.ts';
 
 export function loadKeys(
   { node }: Call,
   keys: readonly EngineKey[],
   keysAhead?: () => readonly EngineKey[],
-): Promise<Preparation> {
+): Promise<CommandPreparation> {
   return node.load(keys, keysAhead).then(loaded, loadFailed);
 }
 
-function loaded(): Preparation {
+function loaded(): CommandPreparation {
   return {};
 }
 
@@ -20,7 +20,7 @@ function loaded(): Preparation {
  * Ignores an expected error that occurred while loading a command's keys from disk. The command is then run again, and
  * gets the same error when it reads the affected key.
  */
-function loadFailed(error: unknown): Preparation {
+function loadFailed(error: unknown): CommandPreparation {
   if (failureText(error) === undefined) throw error;
   return {};
 }

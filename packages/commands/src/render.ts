@@ -11,7 +11,8 @@ import type { Outbox } from './pubsub/outbox.ts';
 export interface ReplyRenderer {
   (reply: ReplyBuffer): void;
   /**
-   * The bytes of memory that this reply holds until it is written. Small replies omit it (see `MIN_ACCOUNTED_BYTES`).
+   * The bytes of memory that this reply holds until it is written. Small replies omit it (see
+   * `MIN_TRACKED_REPLY_BYTES`).
    */
   heldBytes?: number;
   /** Whether the reply reports that the ring could not run the command. */
@@ -19,28 +20,28 @@ export interface ReplyRenderer {
 }
 
 /** A pending reply that is smaller than this is ignored when memory use is accounted. */
-export const MIN_ACCOUNTED_BYTES: number = 16 * 1024;
+export const MIN_TRACKED_REPLY_BYTES: number = 16 * 1024;
 
-export function asRenderer(reply: ByteRange | ReplyRenderer): ReplyRenderer {
+export function toReplyRenderer(reply: ByteRange | ReplyRenderer): ReplyRenderer {
   return typeof reply === 'function' ? reply : (into) => into.range(reply);
 }
 
-export function withHeldBytes(bytes: number, render: ReplyRenderer): ReplyRenderer {
-  if (bytes > MIN_ACCOUNTED_BYTES) render.heldBytes = bytes;
+export function withHeldByteCount(bytes: number, render: ReplyRenderer): ReplyRenderer {
+  if (bytes > MIN_TRACKED_REPLY_BYTES) render.heldBytes = bytes;
   return render;
 }
 
 /** Attaches messages to a reply. They enter the outbox when the reply is written, and never if it is replaced. */
-export function withMessages(
+export function withPubSubMessages(
   reply: ByteRange | ReplyRenderer,
   outbox: Outbox,
   messages: readonly Message[],
 ): ReplyRenderer {
-  const render = asRenderer(reply);
+  const render = toReplyRenderer(reply);
   if (messages.length === 0) return render;
   const replyBytes = typeof reply === 'function' ? (reply.heldBytes ?? 0) : reply.length;
   const bytes = messages.reduce((sum, message) => sum + memoryBytesOf(message), replyBytes);
-  return withHeldBytes(bytes, (into) => {
+  return withHeldByteCount(bytes, (into) => {
     render(into);
     outbox.restore(messages);
   });

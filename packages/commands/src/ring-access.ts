@@ -15,7 +15,7 @@ export const CROSS_SLOT_MULTI_MODES = ['each', 'refuse'] as const;
 export const KEY_SCOPES = ['ring', 'node'] as const;
 
 /** Whether the keys at a ring position are included in a reply. */
-export type PositionFilter = (position: number) => boolean;
+export type RingPositionFilter = (position: number) => boolean;
 
 export interface RoutingOptions {
   readonly multiOverSlots?: (typeof CROSS_SLOT_MULTI_MODES)[number];
@@ -26,5 +26,5 @@ export interface RingAccess extends RoutingOptions {
   readonly ring: RingApi;
   readonly leaders: RouterApi;
   /** Selects the ring positions that SCAN covers on this node. Present only with `--key-scope node`. */
-  readonly scanScope?: { of(db: number): PositionFilter } | undefined;
+  readonly scanScope?: { of(db: number): RingPositionFilter } | undefined;
 }

@@ -2,7 +2,7 @@
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { failureText } from './errors.ts';
-import { holdReplyForWrite } from './key-access.ts';
+import { holdReplyUntilWriteCommits } from './key-access.ts';
 import { requireForwardableReply } from './routing/forwarded-reply.ts';
 import { recordMultiSlotUse } from './routing/multi-slot-use.ts';
 import { hasSeveralKeys } from './table/keys.ts';
@@ -14,7 +14,8 @@ import { hasSeveralKeys } from './table/keys.ts';
 const MIN_PREFETCH_KEYS = 4;
 
 /**
- * If the command fails, its writes are discarded and it gets an error reply. Throws `NeedsDisk` or a `RestartSignal`.
+ * If the command fails, its writes are discarded and it gets an error reply. Throws `NeedsDisk` or a
+ * `CommandRestartSignal`.
  */
 export function runCommand(call: Call, command: Command): void {
   const savepoint = call.session.outbox.size;
@@ -27,7 +28,7 @@ export function runCommand(call: Call, command: Command): void {
 }
 
 /** Like `runCommand`, for a command of a transaction. It is counted in the statistics. */
-export function runQueued(call: Call, command: Command): void {
+export function runQueuedCommand(call: Call, command: Command): void {
   const { stats } = call.server;
   stats.mark();
   runCommand(call, command);
@@ -69,7 +70,7 @@ function runOnSeveralKeys(call: Call, command: Command): void {
   const isPrefetched = prefetchKeys(call, command);
   try {
     if (!command.writes) command.run(call);
-    else if (call.keyspace.atomically(() => runWrite(call, command))) holdReplyForWrite(call);
+    else if (call.keyspace.atomically(() => runWrite(call, command))) holdReplyUntilWriteCommits(call);
   } catch (error) {
     stats.keyspaceHits = keyspaceHits;
     stats.keyspaceMisses = keyspaceMisses;

@@ -29,7 +29,7 @@ export function bundleOptions(): BuildOptions {
   };
 }
 
-export function assetsOf({ outputFiles = [] }: BuildResult): Assets {
+export function assetsOfBuild({ outputFiles = [] }: BuildResult): Assets {
   return Object.fromEntries(outputFiles.map(({ path, text }) => [basename(path), text]));
 }
 

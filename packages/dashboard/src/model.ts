@@ -15,16 +15,16 @@ export interface FeedUpdate {
   readonly user: string;
   readonly databases: readonly number[];
   /** Null if the user may not run TORC.STATUS. */
-  readonly snapshot: Snapshot | null;
+  readonly snapshot: DashboardSnapshot | null;
   /** The samples that are new or have changed, oldest first. They replace all samples from their first time on. */
-  readonly samples: readonly Sample[];
+  readonly samples: readonly ChartSample[];
 }
 
-export interface Snapshot extends Overview {
+export interface DashboardSnapshot extends Overview {
   /** These lists are null if the user may not run the command that reports them. */
   readonly hotKeys: readonly HotKey[] | null;
   readonly slowCommands: readonly SlowCommand[] | null;
-  readonly autoscaler: Autoscaler | null;
+  readonly autoscaler: AutoscalerStatus | null;
   readonly shardingFindings: readonly ShardingFinding[] | null;
 }
 
@@ -40,7 +40,7 @@ export interface Overview {
   readonly partitions: number;
   /** The leaders of equal parts of the sharded hash space, as indexes into `nodes`, or -1 where there is none. */
   readonly leaders: readonly number[];
-  readonly tasks: readonly Task[];
+  readonly tasks: readonly BackgroundTask[];
 }
 
 export interface StatusHeadline {
@@ -75,10 +75,10 @@ export interface NodeView {
   /** A lower bound on the writes that the node lacks. */
   readonly missedWrites: number;
   /** Null if the node sent no report. */
-  readonly load: Load | null;
+  readonly load: LoadMetrics | null;
 }
 
-export interface Load {
+export interface LoadMetrics {
   readonly commandsPerSecond: number;
   readonly errorsPerSecond: number;
   /** The processor time in cores: 0.5 is half of one core. */
@@ -90,14 +90,14 @@ export interface Load {
 }
 
 /** One point of the charts. Rates are sums over the nodes, and the other figures are those of the highest node. */
-export interface Sample extends Omit<Load, 'cores'> {
+export interface ChartSample extends Omit<LoadMetrics, 'cores'> {
   readonly timeMs: number;
 }
 
-export const HISTORY_MS: number = 3_600_000;
+export const CHART_HISTORY_MS: number = 3_600_000;
 
 /** Background work: a membership change, a catch-up, a repair, or the delivery of hints. */
-export interface Task {
+export interface BackgroundTask {
   readonly title: string;
   /** The plural name of the things that `done` and `total` count. */
   readonly unit: string;
@@ -108,12 +108,12 @@ export interface Task {
   readonly waitsFor: string | null;
 }
 
-export interface KeyName {
+export interface DatabaseAndKey {
   readonly db: number;
   readonly key: string;
 }
 
-export interface HotKey extends KeyName {
+export interface HotKey extends DatabaseAndKey {
   readonly perSecond: number;
 }
 
@@ -134,14 +134,14 @@ export interface ShardingFinding {
   readonly example: string;
 }
 
-export interface Autoscaler {
+export interface AutoscalerStatus {
   /** Whether a node that reports has a scaling policy. */
   readonly isConfigured: boolean;
   /** Newest first. */
   readonly decisions: readonly { readonly timeMs: number; readonly text: string }[];
 }
 
-/** The reply of `POST /page/replicas`, whose body is a `KeyName`. */
+/** The reply of `POST /page/replicas`, whose body is a `DatabaseAndKey`. */
 export interface KeyReplicas {
   readonly slot: number;
   /** The key's place in the hash space, from 0 to 1. */
@@ -188,7 +188,7 @@ export interface KeyMetadata {
 }
 
 /** The body of `POST /page/value`. */
-export interface ValueQuery extends KeyName {
+export interface ValueQuery extends DatabaseAndKey {
   readonly cursor: string | null;
 }
 

@@ -16,10 +16,10 @@ import { installLibraries } from './libraries/install.ts';
 import { Rand48 } from './libraries/math.ts';
 import { isStackOverflow } from './runtime/errors.ts';
 import { createLibrary, type LibraryMembers } from './runtime/host-function.ts';
-import type { Budget } from './runtime/meter.ts';
+import type { ResourceBudget } from './runtime/meter.ts';
 import { Runtime, stackOverflowError } from './runtime/runtime.ts';
 import type { LuaTable } from './runtime/table.ts';
-import { NO_VALUES, type LuaFunction, type Results, type Value } from './runtime/values.ts';
+import { NO_VALUES, type LuaFunction, type CallResults, type Value } from './runtime/values.ts';
 
 /** A compiled script. It keeps no state between runs, and any machine can run it. */
 export type Script = Prototype;
@@ -54,7 +54,7 @@ export class Machine {
    * Compiles a script. `chunk` is its name in error messages. The caller must remove the text of a `#!` line. Compiling
    * spends from a budget, as running does.
    */
-  compile(source: string, chunk: string, budget: Budget = {}): Script {
+  compile(source: string, chunk: string, budget: ResourceBudget = {}): Script {
     this.runtime.beginRun(budget);
     try {
       return compile(this.runtime, source, chunk);
@@ -63,7 +63,7 @@ export class Machine {
     }
   }
 
-  run(script: Script, budget: Budget): Results {
+  run(script: Script, budget: ResourceBudget): CallResults {
     return this.call(new LuaClosure(this.runtime, script, []), NO_VALUES, budget);
   }
 
@@ -72,7 +72,7 @@ export class Machine {
    * after a call that failed. The memory limit applies to each call, so the host must bound what calls accumulate: it
    * can add up `allocatedBytes`, and run the defining script again once the sum is too large.
    */
-  call(callee: LuaFunction, args: readonly Value[], budget: Budget): Results {
+  call(callee: LuaFunction, args: readonly Value[], budget: ResourceBudget): CallResults {
     this.runtime.beginRun(budget);
     try {
       return callee.invoke(args);

@@ -9,8 +9,8 @@ import type { NodeIdentity, NodeListener, NodeParts } from './node-parts.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
 import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
-import { DEFAULT_TREE_SIZES, type TreeSizes } from '@torc/collections/pages/tree-sizes';
-import { FIRST_PAGE_BUCKET } from '@torc/storage/key';
+import { DEFAULT_TREE_SIZE_LIMITS, type TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
+import { FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
 import type { PurgeRule } from '@torc/storage/compaction/purge-rule';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import { Engine } from '@torc/storage/engine';
@@ -21,24 +21,24 @@ import {
   STATE_BOOT_COUNT,
   STATE_MAX_PEER_STAMP,
   STATE_STAMP_CEILING,
-  STATE_DATABASE_USAGE_BOOT,
-  STATE_WALL_MS,
+  STATE_LAST_BOOT_TRACKING_USAGE,
+  STATE_EXPIRY_CLOCK_MS,
 } from '@torc/storage/state-variable-ids';
-import { Collector } from './collector/collector.ts';
-import { markUsageGaps } from './databases/usage-gaps.ts';
-import { UsageRecord } from './databases/usage-record.ts';
+import { PageGarbageCollector } from './collector/collector.ts';
+import { markUsageUnknownIfUnrecorded } from './databases/usage-gaps.ts';
+import { MultiSlotUsageRecord } from './databases/multi-slot-usage-record.ts';
 import { Waiters } from './blocking/waiters.ts';
 import { ClientWaits } from './blocking/waits.ts';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
 import { EXPIRY_EVENT_FLAGS } from './pubsub/keyspace-events.ts';
 import { Expirer } from './store/expirer.ts';
 import { resetReplicationState } from './replication/replica-store/reset-state.ts';
-import { KeyHolds } from './store/key-holds.ts';
+import { KeyLocks } from './store/key-locks.ts';
 import { Keyspace } from './store/keyspace.ts';
 import { TorcNode } from './node.ts';
 import { Pacer } from './pacing/pacer.ts';
 import { Broker } from './pubsub/broker.ts';
-import { ExpiryClock, saveExpiryTime } from './time/expiry-clock.ts';
+import { ExpiryClock, persistExpiryClock } from './time/expiry-clock.ts';
 import { sleep } from './time/sleep.ts';
 import { RecordStore, type RecordStoreParts } from './store/record-store.ts';
 import { plantedWriteSetBug } from './store/write-set-bugs.ts';
@@ -56,7 +56,7 @@ const FIRST_ACTOR = 1;
  * Opens the node on its disk. Rejects with a `DamageError` if acknowledged data is damaged and `options.engine.salvage`
  * is off, and with a `DiskError` if the disk fails.
  */
-export async function compose(
+export async function composeNode(
   ports: NodePorts,
   listener: NodeListener,
   options: NodeOptions = DEFAULT_NODE_OPTIONS,
@@ -72,14 +72,14 @@ export async function compose(
   const events = throughReplication(listener, role, () => member?.leaders);
   // A ring's buckets are fixed when the ring is created.
   const buckets = membership?.topology.buckets ?? options.buckets;
-  const parts = await composeParts(ports, events, { ...options, buckets }, role);
+  const parts = await composeNodeParts(ports, events, { ...options, buckets }, role);
   // Keep the whole log until the member has read its persisted replication state, which determines how much of the log
   // is needed. A standalone node has no such state.
   if (!role.isStandalone) parts.engine.logRetention.retainFrom(() => 0);
   // Replaying the log can overfill the memtable, if the previous run had a larger memtable limit. Flush it now, or the
   // first writes would be rejected.
   if (parts.engine.isMemoryFull && !parts.engine.isFull) await parts.engine.flush();
-  await markUsageGaps(parts, membership?.topology);
+  await markUsageUnknownIfUnrecorded(parts, membership?.topology);
   const prepare = async (joining: Membership, opened?: ClusterFiles): Promise<() => Member> => {
     assert(member === undefined && node.identity.actor === joining.actor, 'this disk belongs to another member');
     const own = opened ?? (await openFiles(joining, false));
@@ -149,7 +149,7 @@ interface Role {
 }
 
 /** Opens a node's local storage, without replication. Checks that only inspect a disk call this directly. */
-export async function composeParts(
+export async function composeNodeParts(
   ports: NodePorts,
   listener: NodeListener,
   options: NodeOptions,
@@ -169,7 +169,7 @@ export async function composeParts(
     },
     refused: (batch) => {
       if (!keepFloor) recordStore.raiseLineageFloor();
-      holds.closeAll('outdated');
+      keyLocks.closeAll('outdated');
       sweep.onRefused();
       collector.onRefused();
       broker.abandoned(batch - 1);
@@ -182,25 +182,25 @@ export async function composeParts(
     if (engine.openBytes > 0) pacer.committing(engine.openBatch);
   });
   engine.parts.control.rates.share = (job) => pacer.rateShare(job);
-  const clock = new ExpiryClock(ports.clock, engine.state(STATE_WALL_MS));
+  const clock = new ExpiryClock(ports.clock, engine.state(STATE_EXPIRY_CLOCK_MS));
   const stamps = stampSource(ports, engine, clock);
   const actor = engine.state(STATE_ACTOR_ID) || role.actor;
   const boot = Math.max(engine.state(STATE_BOOT_COUNT) + 1, role.boot ?? 1);
   const { limits, buckets } = options;
   const recordStore = newRecordStore({ ports, engine, stamps, clock }, options, actor);
   if (role.isStandalone) engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, stamps, broker }));
-  const holds = new KeyHolds({ clock: ports.clock, expiryClock: clock, recordStore });
-  const expirer = new Expirer(engine, recordStore, broker, holds);
+  const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore });
+  const expirer = new Expirer(engine, recordStore, broker, keyLocks);
   const sweep = new ExpirySweep({ ports, clock, engine, pacer, expirer });
-  const collector = new Collector({ ports, clock, engine, pacer, recordStore, expirer, holds, buckets });
+  const collector = new PageGarbageCollector({ ports, clock, engine, pacer, recordStore, expirer, keyLocks, buckets });
   recordStart(engine, { actor, boot });
-  const parts = { ports, clock, engine, pacer, recordStore, expirer, sweep, collector, broker, stamps, holds };
+  const parts = { ports, clock, engine, pacer, recordStore, expirer, sweep, collector, broker, stamps, keyLocks };
   return {
     ...parts,
     ...blockingParts(parts, actor),
     keyspace: new Keyspace(recordStore),
     workBudget: new WorkBudget(ports.clock),
-    uses: new UsageRecord(ports, buckets),
+    uses: new MultiSlotUsageRecord(ports, buckets),
     identity: { actor, boot },
     limits,
     buckets,
@@ -208,10 +208,13 @@ export async function composeParts(
 }
 
 function recordStart(engine: Engine, { actor, boot }: NodeIdentity): void {
-  const hasAllUses = engine.state(STATE_DATABASE_USAGE_BOOT) === engine.state(STATE_BOOT_COUNT);
+  const hasAllUses = engine.state(STATE_LAST_BOOT_TRACKING_USAGE) === engine.state(STATE_BOOT_COUNT);
   engine.setState(STATE_ACTOR_ID, actor);
   if (
-    !engine.setStates([[STATE_BOOT_COUNT, boot], ...(hasAllUses ? [[STATE_DATABASE_USAGE_BOOT, boot] as const] : [])])
+    !engine.setStates([
+      [STATE_BOOT_COUNT, boot],
+      ...(hasAllUses ? [[STATE_LAST_BOOT_TRACKING_USAGE, boot] as const] : []),
+    ])
   ) {
     throw new DiskError('full', '', 'cannot start because the disk is full: free some disk space');
   }
@@ -219,7 +222,10 @@ function recordStart(engine: Engine, { actor, boot }: NodeIdentity): void {
 
 function checkBuckets({ buckets }: NodeOptions): void {
   for (const { name, db } of buckets) {
-    assert(Number.isInteger(db) && db >= 0 && db < FIRST_PAGE_BUCKET, `bucket ${name}: number must be 0 to 16383`);
+    assert(
+      Number.isInteger(db) && db >= 0 && db < FIRST_COLLECTION_PAGE_BUCKET,
+      `bucket ${name}: number must be 0 to 16383`,
+    );
   }
 }
 
@@ -231,7 +237,7 @@ function blockingParts(
   return { waiters, waits: new ClientWaits({ clock, probe, actor, waiters }) };
 }
 
-function treeSizesOf({ probe }: NodePorts, { treeSizes = DEFAULT_TREE_SIZES }: NodeOptions): TreeSizes {
+function treeSizesOf({ probe }: NodePorts, { treeSizes = DEFAULT_TREE_SIZE_LIMITS }: NodeOptions): TreeSizeLimits {
   return probe.planted('detached-member-found-in-index') ? { ...treeSizes, trustsIndex: true } : treeSizes;
 }
 
@@ -271,7 +277,7 @@ function stampSource({ clock, probe }: NodePorts, engine: Engine, expiryClock: E
 
 function ceilingsIn(engine: Engine, clock: ExpiryClock): StampCeilingStore {
   const states = (ceiling: number): StateVariableUpdates => [
-    [STATE_WALL_MS, clock.runningMs()],
+    [STATE_EXPIRY_CLOCK_MS, clock.runningMs()],
     [STATE_STAMP_CEILING, ceiling],
   ];
   return {
@@ -299,7 +305,7 @@ async function standaloneForgetRule(
 ): Promise<PurgeRule> {
   const { engine, clock, stamps, broker } = parts;
   const wallMs = clock.wallMs();
-  const horizon = (await saveExpiryTime(engine, wallMs)) ? stamps.last : 0;
+  const horizon = (await persistExpiryClock(engine, wallMs)) ? stamps.last : 0;
   // A value that a compaction drops has no keyspace event, so it is left to background expiry unless space is short.
   const keepsExpired = (broker.eventClasses & EXPIRY_EVENT_FLAGS) !== 0 && !engine.isFull;
   return { horizon, wallMs: keepsExpired ? 0 : wallMs };

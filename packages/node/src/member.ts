@@ -2,67 +2,71 @@
 import type { Disk } from '@torc/base/ports/disk';
 import type { Random } from '@torc/base/ports/random';
 import {
-  FEATURES,
-  FEATURE_FUNCTIONS,
+  COMMON_PEER_FEATURES,
+  FEATURE_LUA_FUNCTIONS,
   type PeerIdentity,
-  FEATURE_REPORTS,
+  FEATURE_DASHBOARD_REPORTS,
   type Transport,
-  FEATURE_USERS,
+  FEATURE_ACL_USERS,
 } from '@torc/base/ports/transport';
 import { SilenceDetector } from '@torc/cluster/failure/detector';
-import { LAYOUT_CHANGE_FORMAT, type Topology } from '@torc/cluster/topology/topology';
-import { isAboutToShard } from '@torc/cluster/topology/layout-changes';
+import { MIN_FORMAT_FOR_LAYOUT_CHANGES, type Topology } from '@torc/cluster/topology/topology';
+import { isShardingRequested } from '@torc/cluster/topology/layout-changes';
 import { isLayoutPinned } from '@torc/cluster/topology/shard-on-growth';
 import type { BootIdentity } from '@torc/wire/peer/messages';
 import { HeatBalancer } from './balancing/heat-balancer.ts';
 import { LeaderAffinity } from './balancing/leader-affinity.ts';
 import { DatabaseSurvey } from './databases/database-survey.ts';
-import { PageRelocation } from './databases/page-relocation.ts';
-import { UsageExchange } from './databases/usage-exchange.ts';
-import { shardingMayBreakClients } from './databases/usage-record.ts';
-import { LayoutDriver } from './databases/layout-driver.ts';
+import { CollectionPageRelocator } from './databases/collection-page-relocator.ts';
+import { MultiSlotUsageExchange } from './databases/multi-slot-usage-exchange.ts';
+import { shardingMayBreakClients } from './databases/multi-slot-usage-record.ts';
+import { LayoutChangeDriver } from './databases/layout-change-driver.ts';
 import { LayoutSwitchParticipant } from './databases/layout-switch-participant.ts';
-import { leaderCollectorScope } from './collector/leader-collector-scope.ts';
-import { LeaderExpiryScope } from './expiry/leader-expiry-scope.ts';
+import { leaderPageCollectorScope } from './collector/leader-page-collector-scope.ts';
+import { LeaderExpirySweepScope } from './expiry/leader-expiry-sweep-scope.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
 import type { NodeListener, NodeParts } from './node-parts.ts';
-import { serveFetches } from './peers/fetch-record.ts';
+import { registerFetchRecordHandler } from './peers/fetch-record.ts';
 import { TombstoneHorizon } from './replication/tombstone-horizon.ts';
-import { CollectionsUpgrade } from './membership/collections-upgrade.ts';
+import { CollectionSupportUpgrade } from './membership/collection-support-upgrade.ts';
 import { SplitProposer } from './membership/split-proposer.ts';
 import { ReplicationHost, type ReplicationHostParts } from './replication/replication-host.ts';
-import type { LeaderPlacement, NoMajorityPolicy, CommandRunner } from './request.ts';
+import type { LeaderPlacementPolicy, NoMajorityPolicy, CommandRunner } from './request.ts';
 import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
-import { WaitRelay } from './routing/wait-relay.ts';
+import { BlockingWaitRelay } from './routing/blocking-wait-relay.ts';
 import type { RecordStore } from './store/record-store.ts';
 import type { StampSource } from './time/stamp-source.ts';
 import type { Dependencies } from './shared-parts.ts';
 import type { TorcNode } from './node.ts';
 import { Deadlines } from './time/deadlines.ts';
 import { MAX_CLOCK_SKEW_MS } from './peers/receive-message.ts';
-import { PeerReports } from './peers/peer-reports.ts';
+import { PeerDashboardReports } from './peers/peer-dashboard-reports.ts';
 import { Peers } from './peers/peers.ts';
-import { actorIdFeature } from './peers/unknown-peers.ts';
+import { actorIdHandshakeFeature } from './peers/unknown-peers.ts';
 import { RingView } from './membership/ring-view.ts';
 import type { ClusterFiles } from './membership/cluster-files.ts';
 import { GossipHost } from './membership/gossip-host.ts';
-import { DEFAULT_DRAIN_MS } from './moves/member-queries.ts';
-import { DEFAULT_SPARE_AFTER_MS, ReplicaMover } from './moves/replica-mover.ts';
+import { DEFAULT_CLIENT_DRAIN_MS } from './moves/member-queries.ts';
+import { DEFAULT_DOWNTIME_BEFORE_SPARE_MS, ReplicaMover } from './moves/replica-mover.ts';
 import { PublishedStatusSource } from './published-status-source.ts';
 import { Relay } from './pubsub/relay.ts';
 import { Cursors } from './scan/cursor.ts';
 import { RingScan } from './scan/ring-scan.ts';
-import { PlacementRequests } from './membership/placement-requests.ts';
+import { ReplicaStateChangeRequester } from './membership/replica-state-change-requester.ts';
 import { StaleDiskCheck } from './membership/stale-disk-check.ts';
 import { TopologyEditor } from './membership/topology-editor.ts';
-import { noteStrayKeys } from './replication/stray-keys.ts';
-import { DocumentExchange, type DocumentName, type DocumentReplica } from './membership/document-exchange.ts';
-import type { PeerBoots } from './membership/peer-boots.ts';
+import { markDatabasesWithStrayKeys } from './replication/stray-keys.ts';
+import {
+  SharedDocumentExchange,
+  type SharedDocumentName,
+  type SharedDocumentReplica,
+} from './membership/shared-document-exchange.ts';
+import type { PeerBootIds } from './membership/peer-boot-ids.ts';
 import { RecoveryStatus } from './store/recovery-status.ts';
 
 /** The newest version of the cluster's topology format that this node supports. */
-const FORMAT_NUMBER = LAYOUT_CHANGE_FORMAT;
+const FORMAT_NUMBER = MIN_FORMAT_FOR_LAYOUT_CHANGES;
 
 export interface Membership {
   readonly actor: number;
@@ -77,7 +81,7 @@ export interface Membership {
   readonly release?: string;
   readonly hintPolicy?: HintPolicy | undefined;
   readonly withoutMajority?: NoMajorityPolicy | undefined;
-  readonly leaderPlacement?: LeaderPlacement | undefined;
+  readonly leaderPlacement?: LeaderPlacementPolicy | undefined;
   /** How long a member must be down before its replicas move to spare nodes. Infinity disables spares. */
   readonly spareAfterMs?: number | undefined;
   /** Partitions are split while there are fewer than this for each member. Default and maximum: 16. */
@@ -88,9 +92,9 @@ export interface Membership {
    */
   readonly drainMs?: number | undefined;
   /** The ACL users, if clients log in to this node. They are kept in sync with the other members. */
-  readonly users?: DocumentReplica;
+  readonly users?: SharedDocumentReplica;
   /** The function libraries, if clients can load them on this node. They are kept in sync like the users. */
-  readonly functions?: DocumentReplica;
+  readonly functions?: SharedDocumentReplica;
   /** Whether a server will supply this node's reports through `Member.reports`. */
   readonly hasReports?: boolean;
   /** Creates the peer transport. The node closes it on shutdown. */
@@ -103,13 +107,13 @@ export interface Member {
   readonly changes: TopologyEditor;
   readonly peers: Peers;
   readonly gossip: GossipHost;
-  readonly users: DocumentExchange | undefined;
-  readonly functions: DocumentExchange | undefined;
-  readonly uses: UsageExchange;
+  readonly users: SharedDocumentExchange | undefined;
+  readonly functions: SharedDocumentExchange | undefined;
+  readonly uses: MultiSlotUsageExchange;
   readonly scripts: ScriptBroadcast;
   readonly horizon: TombstoneHorizon;
   readonly recoveryStatus: RecoveryStatus;
-  readonly peerBoots: PeerBoots;
+  readonly peerBoots: PeerBootIds;
   /** This is the first start of a directory that was restored from a backup. */
   readonly isRestored: boolean;
   readonly leaders: ReplicationHost;
@@ -117,10 +121,10 @@ export interface Member {
   readonly scans: RingScan;
   readonly mover: ReplicaMover;
   readonly databases: DatabaseSurvey;
-  readonly layouts: LayoutDriver;
-  readonly relocation: PageRelocation;
+  readonly layouts: LayoutChangeDriver;
+  readonly relocation: CollectionPageRelocator;
   readonly heat: HeatBalancer;
-  readonly reports: PeerReports;
+  readonly reports: PeerDashboardReports;
   /** Starts replication and routing. `runner` executes the commands that are routed to this member. */
   begin(runner: CommandRunner): void;
   /** Hands over leadership and closes peer connections. This is the first step of `TorcNode.close`. */
@@ -154,7 +158,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const peers = new Peers(peerPorts, { ring, stamps, detector, deadlines, boot: start.boot });
   const shared = { clock, probe, node: parts, ring, peers, deadlines, recoveryStatus, leaderPlacement };
   const changes = new TopologyEditor({ ...shared, ...files, stamps, start, random: random.fork('votes') });
-  const requests = new PlacementRequests({ clock, ring, peers, changes });
+  const requests = new ReplicaStateChangeRequester({ clock, ring, peers, changes });
   const skipLostStamps = clockAdvancerAfterLoss(stamps, recordStore);
   const markReplicasEmpty = (): boolean => leaders.recovery.markReplicasEmpty();
   const onSuperseded = (error: Error): void => {
@@ -169,17 +173,17 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const core = { ring, peers, changes, recoveryStatus, leaders, router };
   const { gossip, horizon } = gossipOf(opened, core, policy, membership.release);
   const exchanges = exchangesOf(shared, membership);
-  const [scripts, reports] = [new ScriptBroadcast(shared), new PeerReports(shared)];
+  const [scripts, reports] = [new ScriptBroadcast(shared), new PeerDashboardReports(shared)];
   const mover = moverOf(opened, { ...core, gossip }, membership);
   const layoutParts = layoutPartsOf(opened, core);
   const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
   const relay = new Relay({ ...shared, stamps, broker: parts.broker, bootId: start.bootId });
-  const waitRelay = new WaitRelay({ ...shared, router, bootId: start.bootId });
+  const waitRelay = new BlockingWaitRelay({ ...shared, router, bootId: start.bootId });
   new SplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember }).begin();
-  new CollectionsUpgrade({ ...shared, changes }).guard(recordStore.gate);
+  new CollectionSupportUpgrade({ ...shared, changes }).guard(recordStore.gate);
   recordStore.announceBusy = (bytes) => peers.busyNotices.announce(bytes);
-  serveFetches(peers.handlers, node);
+  registerFetchRecordHandler(peers.handlers, node);
   deleteAsLeader(parts, core);
   for (const part of [peers, startCheck, mover, layoutParts.layouts]) part.begin();
   const begin = (runner: CommandRunner): void => {
@@ -200,9 +204,9 @@ export function joinRing(opened: Opened, membership: Membership): Member {
 
 /** Restricts background expiry and the collector to the partitions that this node leads. */
 function deleteAsLeader(parts: NodeParts, core: Pick<Member, 'ring' | 'peers' | 'leaders' | 'router'>): void {
-  const expiry = new LeaderExpiryScope({ ...core, clock: parts.ports.clock, expiryClock: parts.clock });
+  const expiry = new LeaderExpirySweepScope({ ...core, clock: parts.ports.clock, expiryClock: parts.clock });
   parts.sweep.use(expiry);
-  parts.collector.use(leaderCollectorScope(parts.identity.actor, core, expiry));
+  parts.collector.use(leaderPageCollectorScope(parts.identity.actor, core, expiry));
 }
 
 function layoutPartsOf(
@@ -210,8 +214,8 @@ function layoutPartsOf(
   core: Pick<Member, 'ring' | 'peers' | 'changes' | 'leaders' | 'router'>,
 ): Pick<Member, 'databases' | 'layouts' | 'relocation'> {
   const shared = { ...core, ...parts.ports, engine: parts.engine };
-  const isPending = (db: number): boolean => isAboutToShard(core.ring.topology, db);
-  const relocation = new PageRelocation({ node, parts, leaders: core.leaders, isPending });
+  const isPending = (db: number): boolean => isShardingRequested(core.ring.topology, db);
+  const relocation = new CollectionPageRelocator({ node, parts, leaders: core.leaders, isPending });
   // An operator's request pins the layout, so an unpinned one was requested automatically, perhaps long ago.
   const shardingObstacle = (db: number): string | undefined =>
     !isLayoutPinned(core.ring.topology, db) && shardingMayBreakClients(node.uses.of(db))
@@ -219,18 +223,18 @@ function layoutPartsOf(
       : relocation.advance(db);
   const participant = new LayoutSwitchParticipant({ ...shared, shardingObstacle });
   const databases = new DatabaseSurvey({ ...shared, collector: parts.collector, disk });
-  return { databases, layouts: new LayoutDriver({ ...shared, participant }), relocation };
+  return { databases, layouts: new LayoutChangeDriver({ ...shared, participant }), relocation };
 }
 
 function exchangesOf(
   { clock, node, peers, ring }: Dependencies<'clock' | 'node' | 'peers' | 'ring'>,
   membership: Membership,
-): Pick<Member, DocumentName> {
-  const exchange = (name: 'users' | 'functions'): DocumentExchange | undefined => {
+): Pick<Member, SharedDocumentName> {
+  const exchange = (name: 'users' | 'functions'): SharedDocumentExchange | undefined => {
     const replica = membership[name];
-    return replica && new DocumentExchange({ name, clock, peers, others: () => ring.others, replica });
+    return replica && new SharedDocumentExchange({ name, clock, peers, others: () => ring.others, replica });
   };
-  const uses = new UsageExchange({ clock, peers, ring }, node.uses);
+  const uses = new MultiSlotUsageExchange({ clock, peers, ring }, node.uses);
   return { users: exchange('users'), functions: exchange('functions'), uses };
 }
 
@@ -256,17 +260,17 @@ function peerIdentity(
   { boot }: BootIdentity,
   { users, functions, hasReports }: Membership,
 ): PeerIdentity {
-  const features = [...FEATURES, actorIdFeature(actor)];
-  if (users !== undefined) features.push(FEATURE_USERS);
-  if (functions !== undefined) features.push(FEATURE_FUNCTIONS);
-  if (hasReports === true) features.push(FEATURE_REPORTS);
+  const features = [...COMMON_PEER_FEATURES, actorIdHandshakeFeature(actor)];
+  if (users !== undefined) features.push(FEATURE_ACL_USERS);
+  if (functions !== undefined) features.push(FEATURE_LUA_FUNCTIONS);
+  if (hasReports === true) features.push(FEATURE_DASHBOARD_REPORTS);
   return { clusterId: topology.clusterId, node: self?.id ?? '', boot, formatNumber: FORMAT_NUMBER, features };
 }
 
 function moverOf(
   { parts: { engine, ports }, disk }: Opened,
   member: Pick<Member, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders'>,
-  { spareAfterMs = DEFAULT_SPARE_AFTER_MS, drainMs = DEFAULT_DRAIN_MS }: Membership,
+  { spareAfterMs = DEFAULT_DOWNTIME_BEFORE_SPARE_MS, drainMs = DEFAULT_CLIENT_DRAIN_MS }: Membership,
 ): ReplicaMover {
   return new ReplicaMover({ ...member, clock: ports.clock, probe: ports.probe, disk, engine, spareAfterMs, drainMs });
 }
@@ -345,7 +349,7 @@ function clockAdvancerAfterLoss(stamps: StampSource, recordStore: RecordStore): 
  */
 function ringView({ engine, identity, ports, recordStore, stamps }: NodeParts, files: ClusterFiles): RingView {
   const save = (bytes: Uint8Array, next: Topology): Promise<void> => {
-    noteStrayKeys(engine, ring.topology, next);
+    markDatabasesWithStrayKeys(engine, ring.topology, next);
     return files.topologyFile.save(bytes);
   };
   const ring: RingView = new RingView(identity.actor, files.topology, save, ports.probe);

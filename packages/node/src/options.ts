@@ -1,5 +1,5 @@
 /** A node's options. The limits are published in `docs/reference/limits.md`. */
-import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
+import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import { DEFAULT_ENGINE_OPTIONS, type EngineOptions } from '@torc/storage/options';
 import { DEFAULT_BUCKETS, type Bucket } from './bucket.ts';
 
@@ -16,8 +16,8 @@ export interface NodeOptions {
   readonly buckets: readonly Bucket[];
   /** The initial value of `notify-keyspace-events`, as bit flags (`pubsub/keyspace-events.ts`). Default: 0. */
   readonly eventClasses?: number;
-  /** The page sizes of collections. Default: `DEFAULT_TREE_SIZES`. Tests use tiny pages. */
-  readonly treeSizes?: TreeSizes;
+  /** The page sizes of collections. Default: `DEFAULT_TREE_SIZE_LIMITS`. Tests use tiny pages. */
+  readonly treeSizes?: TreeSizeLimits;
 }
 
 /** Upper bound for the configurable `valueBytes` limit. */

@@ -10,7 +10,7 @@ import type { RequestBatch } from './routing/request-chain.ts';
 import type { Keyspace } from './store/keyspace.ts';
 import type { Rejected } from './outcome.ts';
 
-export { LEADER_PLACEMENTS, type LeaderPlacement } from '@torc/cluster/balancing/leader-colocation';
+export { LEADER_PLACEMENT_POLICIES, type LeaderPlacementPolicy } from '@torc/cluster/balancing/leader-colocation';
 
 /**
  * The policies for when no majority is reachable: serve reads and blind writes at level `quorum` from the reachable
@@ -19,7 +19,7 @@ export { LEADER_PLACEMENTS, type LeaderPlacement } from '@torc/cluster/balancing
 export const NO_MAJORITY_POLICIES = ['serve', 'refuse'] as const;
 export type NoMajorityPolicy = (typeof NO_MAJORITY_POLICIES)[number];
 
-export interface RequestHead {
+export interface RoutedRequestFields {
   /** The id of the hash range that contains all of the command's keys. See `RouterApi.rangeIdAt`. */
   readonly rangeId: number;
   /** The encoded command, which only the leader decodes. A read with an empty body only confirms leadership. */
@@ -29,7 +29,7 @@ export interface RequestHead {
 }
 
 /** The progress of a request that is served from replicas and hinted writes instead of by the partition's leader. */
-export interface LeaderlessProgress {
+export interface LeaderlessRequestProgress {
   readonly hasWritten: boolean;
   advance(nowMs: number): void;
   fetched(node: number, records: Uint8Array | undefined): void;
@@ -41,7 +41,7 @@ export interface LeaderlessProgress {
  * A client's command on the coordinator, from its arrival until its outcome. The same object is queued, encoded and
  * retried, so forwarding allocates little else. Only the router may change the mutable fields.
  */
-export abstract class RoutedRequest implements RequestHead {
+export abstract class RoutedRequest implements RoutedRequestFields {
   readonly rangeId: number;
   readonly body: Uint8Array;
   readonly writes: boolean;
@@ -91,7 +91,7 @@ export abstract class RoutedRequest implements RequestHead {
   isRetry = false;
   /** Whether the request may be served without a leader. False once it is known to require one. */
   mayRunLeaderless = false;
-  leaderless: LeaderlessProgress | undefined = undefined;
+  leaderless: LeaderlessRequestProgress | undefined = undefined;
   isFinished = false;
 
   /** The neighbours in the request's chain (`routing/request-chain.ts`). */
@@ -109,7 +109,7 @@ export abstract class RoutedRequest implements RequestHead {
   /** The leader's result, while it waits for those of the earlier requests. */
   earlyOutcome: RequestOutcome | undefined = undefined;
 
-  constructor({ rangeId, body, writes, level }: RequestHead, deadlineMs: number) {
+  constructor({ rangeId, body, writes, level }: RoutedRequestFields, deadlineMs: number) {
     this.rangeId = rangeId;
     this.body = body;
     this.writes = writes;
@@ -137,10 +137,10 @@ export abstract class RoutedRequest implements RequestHead {
 const NO_DEMAND: QuorumRequirements = { beyond: [], disks: 0, leaderless: undefined };
 
 /** A request that passes its outcome to a callback. */
-export class CallbackRequest extends RoutedRequest {
+export class RoutedRequestWithCallback extends RoutedRequest {
   readonly #callback: (outcome: RequestOutcome) => void;
 
-  constructor(head: RequestHead, deadlineMs: number, callback: (outcome: RequestOutcome) => void) {
+  constructor(head: RoutedRequestFields, deadlineMs: number, callback: (outcome: RequestOutcome) => void) {
     super(head, deadlineMs);
     this.#callback = callback;
   }
@@ -155,7 +155,7 @@ export class CallbackRequest extends RoutedRequest {
  * empty body, and its consistency level is the wanted number of replicas. The leader waits for that many replicas, then
  * replies with the actual count in one byte.
  */
-export function isReplicaCountQuery({ body, level }: Pick<RequestHead, 'body' | 'level'>): boolean {
+export function isReplicaCountQuery({ body, level }: Pick<RoutedRequestFields, 'body' | 'level'>): boolean {
   return typeof level === 'number' && body.length === 0;
 }
 

@@ -1,14 +1,14 @@
 /** A standalone node holds no commit log beyond what its engine needs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { topologyOf } from '@torc/sim/cluster/cluster-world';
+import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { logNumbers } from '@torc/storage/commit-log/names';
 import { NodeWorld, TEST_NODE_OPTIONS } from './support/node-world.ts';
 
 test('old commit log segments are still deleted after prepareRing() if replication is never started', async () => {
   const world = new NodeWorld();
   const node = await world.open();
-  const topology = topologyOf({
+  const topology = buildInitialTopology({
     members: [{ id: 'a', host: 'a', rack: 'r', dc: 'd', weight: 100 }],
     partitionBits: 1,
     classes: [{ name: 'main', replicaCount: 1, replicaCountByDc: [] }],

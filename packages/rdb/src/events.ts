@@ -67,7 +67,7 @@ export interface PendingEntry {
 }
 
 /** A batch has at most 1,024 items, and ends with the item that takes it past 1 MiB. It is never empty. */
-export type ContentEvent =
+export type CollectionItemsEvent =
   /** The elements of a list from left to right, or the members of a set. */
   | { readonly kind: 'elements'; readonly elements: readonly Uint8Array[] }
   | { readonly kind: 'fields'; readonly fields: readonly HashField[] }
@@ -94,7 +94,7 @@ export interface SkippedKey {
 }
 
 /** Data that is left out, although its key, if it has one, is read. */
-export interface OmittedData {
+export interface OmittedDataEvent {
   readonly kind: 'omitted';
   readonly key: RdbKey | undefined;
   /** A noun phrase for messages. */
@@ -104,10 +104,10 @@ export interface OmittedData {
 export type KeyEvent =
   | { readonly kind: 'string'; readonly key: RdbKey; readonly value: Uint8Array }
   | { readonly kind: 'begin'; readonly key: RdbKey; readonly type: CollectionType }
-  | ContentEvent
+  | CollectionItemsEvent
   | { readonly kind: 'end' }
   | SkippedKey
-  | OmittedData;
+  | OmittedDataEvent;
 
 export type RdbEvent =
   | { readonly kind: 'header'; readonly dialect: 'redis' | 'valkey'; readonly version: number }

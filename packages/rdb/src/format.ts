@@ -2,14 +2,14 @@
  * The numbers of the RDB format. Redis and Valkey share them up to version 11. Valkey then continued with version 80,
  * and both have since given different meanings to the type 22 and the opcode 243.
  */
-export const NEWEST_REDIS_VERSION = 14;
-export const VALKEY_VERSION = 80;
+export const NEWEST_REDIS_RDB_VERSION = 14;
+export const VALKEY_RDB_VERSION = 80;
 /** The version of Redis 7.0, which the writers use. */
-export const REDIS_7_0_VERSION = 10;
+export const REDIS_7_0_RDB_VERSION = 10;
 /** The version of Redis 7.4, the first with field expiries. */
-export const REDIS_7_4_VERSION = 12;
+export const REDIS_7_4_RDB_VERSION = 12;
 
-export const TYPE = {
+export const RDB_VALUE_TYPE = {
   string: 0,
   list: 1,
   set: 2,

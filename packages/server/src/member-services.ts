@@ -5,9 +5,9 @@ import { RingApi } from '@torc/node/admin/ring-api';
 import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
 import { hintPolicyOf } from '@torc/node/hints/hint-policy';
 import type { Member, Membership } from '@torc/node/member';
-import { REPLICATED_SYNC_LIMITS } from '@torc/storage/commit-log/inline-sync-policy';
+import { CLUSTER_INLINE_SYNC_LIMITS } from '@torc/storage/commit-log/inline-sync-policy';
 import { createAutoscaler } from './autoscale/node-autoscaler.ts';
-import type { MemberChanges } from './join/member-changes.ts';
+import type { MembershipChangeHandler } from './join/membership-change-handler.ts';
 import { addressText } from './settings/node-address.ts';
 import { hostToAdvertise, ownAddress, type OwnAddress } from './settings/own-address.ts';
 import { ownMemberEntry, defaultPeerPort } from './settings/own-entry.ts';
@@ -16,7 +16,7 @@ import { PeerListError } from './settings/peer-list.ts';
 import type { PeerSettings, PeerNetwork } from './join/peer-network.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import { requireSecureBind, UnsafeBindError } from './secure-bind.ts';
-import { ScanScope } from '@torc/commands/routing/scan-scope';
+import { NodeScanSlots } from '@torc/commands/routing/node-scan-slots';
 import type { RingHost } from './admin/ring-host.ts';
 import type { NodeRuntime } from './runtime.ts';
 import type { ServeOptions } from './server.ts';
@@ -26,11 +26,11 @@ export class MemberServices {
   /** Resolves to the id of the ring that the other members run, if this node has enrolled in another. */
   readonly wrongRingFound: Promise<string>;
   readonly host: RingHost;
-  readonly changes: MemberChanges;
+  readonly changes: MembershipChangeHandler;
   readonly clocks: ClockSkewMonitor;
   readonly #peers: PeerNetwork;
   readonly #autoscaler: Autoscaler | undefined;
-  readonly #scanScope: ScanScope | undefined;
+  readonly #scanScope: NodeScanSlots | undefined;
 
   constructor(member: Member, peers: PeerNetwork, runtime: NodeRuntime, options: ServeOptions) {
     const { log } = runtime;
@@ -40,7 +40,7 @@ export class MemberServices {
     const ring = new RingApi(member, clock);
     const mayJoin = (name: string): boolean => options.admit !== 'added' || this.#autoscaler?.expects(name) === true;
     const { addressExchange, changes } = peers.serve(member, ring, mayJoin);
-    node.engine.log.pace.limits = REPLICATED_SYNC_LIMITS;
+    node.engine.log.pace.limits = CLUSTER_INLINE_SYNC_LIMITS;
     member.ring.onChange(({ members }) => {
       runtime.peers = members.length - 1;
     });
@@ -50,7 +50,7 @@ export class MemberServices {
     const seed = addressText(peers.own.advertised);
     this.#autoscaler =
       options.autoscale && createAutoscaler(options.autoscale, { clock, log, ring: ring.scaled, seed });
-    this.#scanScope = keyScope === 'node' ? new ScanScope({ leaders, ring }, clock) : undefined;
+    this.#scanScope = keyScope === 'node' ? new NodeScanSlots({ leaders, ring }, clock) : undefined;
     this.host = {
       ring,
       autoscaler: this.#autoscaler,
@@ -120,7 +120,7 @@ export function membershipOf(
 }
 
 /** Returns the peer settings for converting a standalone node, listening on `port`, into a one-member ring. */
-export function conversionPeerSettings(
+export function standaloneToRingPeerSettings(
   options: ServeOptions,
   port: number,
   { peers: { certificates } }: NodeCredentials,

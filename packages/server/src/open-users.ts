@@ -8,8 +8,8 @@ import { acceptsPassword, hashPassword } from './acl/passwords.ts';
 import { rulesWithoutEffect } from './acl/rules.ts';
 import { decodeUsersFile, readUsersFile, USERS_FILE, writeUsersFile } from './acl/users-file.ts';
 import { Users, type UsersParts } from './acl/users.ts';
-import { type AuditLog, ClientAccess, userNamesText } from '@torc/commands/admin/clients/client-access';
-import { CATALOG } from './admin/server-commands.ts';
+import { type AuditLog, ClientAuthenticator, userNamesText } from '@torc/commands/admin/clients/client-authenticator';
+import { ACL_COMMAND_CATALOG } from './admin/server-commands.ts';
 import { LogThrottle } from './log/log-throttle.ts';
 import type { NodeLog } from './log/node-log.ts';
 import { fallbackOnSystemError } from './process/error-code.ts';
@@ -29,10 +29,10 @@ type StartSettings = UserSettings & { readonly dataDirectory: string };
  * Loads the ACL users, and persists those defined by the node's settings. Rejects with a `UsersError`, a `DamageError`
  * or a `DiskError`.
  */
-export async function openClientAccess(
+export async function openClientAuthenticator(
   settings: StartSettings,
   { log, ports }: NodeRuntime,
-): Promise<ClientAccess<Users>> {
+): Promise<ClientAuthenticator<Users>> {
   const { clock, disk } = ports;
   // Make the users file private: earlier releases left it world-readable, and a copied file may have lost its mode.
   restrictToOwner(join(settings.dataDirectory, USERS_FILE));
@@ -58,14 +58,14 @@ export async function openClientAccess(
     if (cause === 'peer' && names.length > 0) log.emit('users-received', { users: userNamesText(names) });
     logWarnings(names);
   });
-  return new ClientAccess(users, clock, auditOf(log, clock));
+  return new ClientAuthenticator(users, clock, auditOf(log, clock));
 }
 
 /**
  * Returns the ACL users that a node would have if it were started with these settings. Writes nothing, and needs no
  * directory lock.
  */
-export function previewUsers(settings: StartSettings): Users {
+export function loadUsersReadOnly(settings: StartSettings): Users {
   // An unreadable directory is reported later, when the node opens it.
   const bytes = fallbackOnSystemError(undefined, () => readFileSync(join(settings.dataDirectory, USERS_FILE)));
   return new Users({ ...partsOf(settings), wallMs: () => Date.now(), stored: bytes && decodeUsersFile(bytes) });
@@ -73,7 +73,7 @@ export function previewUsers(settings: StartSettings): Users {
 
 function partsOf({ aclFile, requirepass }: UserSettings): Omit<UsersParts, 'wallMs'> {
   const hash = requirepass === undefined ? undefined : hashPassword(Buffer.from(requirepass));
-  return { catalog: CATALOG, aclFile, requirepass: hash };
+  return { catalog: ACL_COMMAND_CATALOG, aclFile, requirepass: hash };
 }
 
 function logRulesWithoutEffect(users: Users, names: readonly string[], log: NodeLog): void {

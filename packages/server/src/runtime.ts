@@ -6,7 +6,7 @@ import { resolve } from 'node:path';
 import { pid } from 'node:process';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { NodePorts } from '@torc/node/compose';
-import { SupersededError } from '@torc/node/membership/stale-disk-check';
+import { ProcessSupersededError } from '@torc/node/membership/stale-disk-check';
 import type { NodeListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS, MAX_VALUE_BYTES, type NodeOptions } from '@torc/node/options';
 import type { EngineOptions } from '@torc/storage/options';
@@ -115,7 +115,7 @@ export class NodeRuntime {
       stopped: (error) => {
         // The loss of the directory lock has already been reported by the `onLoss` handler below.
         if (error instanceof LostDirectoryError) return;
-        if (error instanceof SupersededError) log.emit('superseded', { error: error.message });
+        if (error instanceof ProcessSupersededError) log.emit('superseded', { error: error.message });
         else log.emit('disk-failed', { error: error.message });
         this.server?.stopped(error);
         fail(error);

@@ -1,6 +1,6 @@
 /** Secure by default: a node listens on a non-loopback address only if clients and peers must authenticate. */
 import { isLoopback } from './net/loopback.ts';
-import { type UserSettings, previewUsers } from './open-users.ts';
+import { type UserSettings, loadUsersReadOnly } from './open-users.ts';
 import { type PeerAuthOptions, peerAuthMethods } from './peer-auth/peer-credentials.ts';
 import type { TlsOptions } from './tls/node-tls.ts';
 
@@ -38,7 +38,7 @@ export function requireSecureBind(options: SecurityOptions, exposure: NetworkExp
   const seen = open ?? (metricsHost === undefined || isLoopback(metricsHost) ? undefined : metricsHost);
   const needsCertificate = port !== 0 && tlsPort === port && tlsAuthClients === 'yes';
   const problems: string[] = [];
-  if (seen !== undefined && !needsCertificate && !previewUsers(options).needsPassword) {
+  if (seen !== undefined && !needsCertificate && !loadUsersReadOnly(options).needsPassword) {
     problems.push(
       `other machines can reach ${seen}, and clients need no password: set --requirepass-file, or an --aclfile in which every user has a password, or --tls-port ${port || 'PORT'} with --tls-auth-clients yes`,
     );

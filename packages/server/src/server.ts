@@ -7,8 +7,8 @@ import { resolve } from 'node:path';
 import { DiskError } from '@torc/base/errors';
 import type { RefusedChange } from '@torc/node/admin/change-results';
 import type { RingApi } from '@torc/node/admin/ring-api';
-import { compose } from '@torc/node/compose';
-import type { FirstLayouts } from '@torc/node/membership/first-layouts';
+import { composeNode } from '@torc/node/compose';
+import type { InitialDatabaseLayouts } from '@torc/node/membership/initial-database-layouts';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Logger } from 'pino';
@@ -24,7 +24,7 @@ import { NodeLog } from './log/node-log.ts';
 import { LogThrottle } from './log/log-throttle.ts';
 import { isLoopback } from './net/loopback.ts';
 import { NodeCredentials } from './node-credentials.ts';
-import { openClientAccess } from './open-users.ts';
+import { openClientAuthenticator } from './open-users.ts';
 import { errorCodeOf } from './process/error-code.ts';
 import { EventLoopUtilization } from './process/event-loop-utilization.ts';
 import { type SecurityOptions, requireSecureBind } from './secure-bind.ts';
@@ -32,11 +32,11 @@ import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
 import { openLibraries } from './scripts/functions-file.ts';
 import { ScriptThreads } from './scripts/script-threads.ts';
 import { RespServer } from './resp/resp-server.ts';
-import type { ModeOptions, RespServerOptions } from './resp/resp-server-options.ts';
-import { savedCheckpoints, requireNoNestedSave } from './directory/saved-checkpoints.ts';
+import type { RedisModeOptions, RespServerOptions } from './resp/resp-server-options.ts';
+import { savedCheckpoints, requireNoNestedCheckpoint } from './directory/saved-checkpoints.ts';
 import { requireStandalone } from './directory/directory-check.ts';
-import { StandaloneChanges } from './join/standalone-changes.ts';
-import type { MemberChanges } from './join/member-changes.ts';
+import { StandaloneMembershipHandler } from './join/standalone-membership-handler.ts';
+import type { MembershipChangeHandler } from './join/membership-change-handler.ts';
 import { writeMembers } from './directory/members-file.ts';
 import type { AddressOptions } from './settings/own-address.ts';
 import type { ListedMember } from './settings/peer-list.ts';
@@ -46,11 +46,16 @@ import type { MetricsServer } from './metrics/metrics-server.ts';
 import type { MetricSources } from './metrics/metrics-snapshot.ts';
 import type { RingOptions } from './admin/ring-host.ts';
 import { SentinelPortError } from './resp/sentinel-port-error.ts';
-import { conversionPeerSettings, membershipOf, MemberServices } from './member-services.ts';
+import { standaloneToRingPeerSettings, membershipOf, MemberServices } from './member-services.ts';
 import type { Certificates } from './tls/certificates.ts';
 import { clientTlsSettings } from './tls/node-tls.ts';
 
-export interface ServeOptions extends NodeRuntimeOptions, RingOptions, AddressOptions, SecurityOptions, ModeOptions {
+export interface ServeOptions
+  extends NodeRuntimeOptions,
+    RingOptions,
+    AddressOptions,
+    SecurityOptions,
+    RedisModeOptions {
   /** The client port. 0 picks a free port. */
   readonly port: number;
   /** The peer port of a node that bootstraps or joins a ring. Default: `port` + 10,000. */
@@ -180,18 +185,18 @@ export class TorcServer {
       if (options.insecure === true) log.emit('insecure', { bind: bind.join() });
       credentials.watch(log);
       const { ports } = runtime;
-      requireNoNestedSave(ports);
+      requireNoNestedCheckpoint(ports);
       const enrolled = await peers?.enrol(ports);
       if (enrolled === undefined) requireStandalone(ports.disk);
       else runtime.peers = enrolled.topology.members.length - 1;
-      const access = await openClientAccess(options, runtime);
+      const access = await openClientAuthenticator(options, runtime);
       // `respOptions` checks the open file limit. Call it before opening the node, so that startup fails early if the
       // limit leaves no descriptors for clients.
       const placed = { ...options, host: bind[0] as string, bind, port };
       const serving = respOptions(placed, runtime, credentials.certificates);
       const libraries = openLibraries(ports);
       const membership = enrolled && membershipOf(enrolled, options, { users: access.users, functions: libraries });
-      const node = await compose(ports, runtime.listener, runtime.options, membership);
+      const node = await composeNode(ports, runtime.listener, runtime.options, membership);
       acquired.push(node);
       runtime.report(node.engine.recovery);
       if (node.member?.isRestored === true) log.emit('restored', {});
@@ -270,14 +275,14 @@ export class TorcServer {
     });
   }
 
-  #standaloneChanges(): StandaloneChanges {
-    return new StandaloneChanges({
+  #standaloneChanges(): StandaloneMembershipHandler {
+    return new StandaloneMembershipHandler({
       node: this.#resp.node,
       credentials: this.#credentials.peers,
       admitsAny: this.#options.admit !== 'added',
       freeBytes: () => this.#runtime.ports.disk.freeBytes(),
       asMember: () => {
-        const peering = conversionPeerSettings(this.#options, this.port, this.#credentials);
+        const peering = standaloneToRingPeerSettings(this.#options, this.port, this.#credentials);
         return 'refused' in peering ? peering : (peering.members[0] as ListedMember);
       },
       becomeRing: (layouts) => (this.#conversion = this.#becomeRing(layouts)),
@@ -288,10 +293,10 @@ export class TorcServer {
    * Converts this standalone node into a one-member ring. If the process crashes after the member list is durable, the
    * conversion is completed at the next start.
    */
-  async #becomeRing(layouts: FirstLayouts): Promise<MemberChanges | RefusedChange> {
+  async #becomeRing(layouts: InitialDatabaseLayouts): Promise<MembershipChangeHandler | RefusedChange> {
     const [options, runtime, resp] = [this.#options, this.#runtime, this.#resp];
     if (this.#closing !== undefined) return { refused: 'unavailable', message: 'the node is stopping' };
-    const peering = conversionPeerSettings(options, this.port, this.#credentials);
+    const peering = standaloneToRingPeerSettings(options, this.port, this.#credentials);
     if ('refused' in peering) return peering;
     const documents = { users: resp.info.access.users, functions: resp.info.scripts.libraries };
     const peers = new PeerNetwork({ ...peering, ...layouts }, peering.address, this.#credentials.peers, runtime.log);

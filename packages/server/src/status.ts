@@ -10,13 +10,13 @@ export type { ChangeStatus, RefusedChange };
 export type { HotSpotReport } from '@torc/commands/admin/heat/hot-spot-report';
 export type { PlanWithEstimate } from '@torc/commands/admin/ring/duration-estimate';
 export {
-  classIndexOf,
+  placementClassIndexOf,
   type DatabaseStatus,
-  indexInClass,
+  indexInPlacementClass,
   type Layout,
-  UNSHARDED_CLASS,
+  UNSHARDED_PLACEMENT_CLASS,
 } from '@torc/node/admin/database-api';
-export { usageWarnings } from '@torc/node/databases/usage-warnings';
+export { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
 export type { DcAction, DcPlan, DcStatus } from '@torc/node/admin/dc-api';
 export type { QuiesceStatus } from '@torc/node/admin/quiesce-api';
 export type { TopologyHistory, VotersReport } from '@torc/node/admin/topology-api';

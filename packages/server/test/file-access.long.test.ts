@@ -11,7 +11,7 @@ import { writeUsersFile } from '../src/acl/users-file.ts';
 import { FsDisk } from '../src/ports/disk-fs.ts';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { SecretFiles } from '@torc/testkit/clients/acl-client';
+import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 
 const OTHER = { uid: 12_345, gid: 23_456 };
 const modeOf = (path: string): string => (statSync(path).mode & 0o777).toString(8);
@@ -24,7 +24,7 @@ const WRITERS: Readonly<Record<string, (folder: string) => Promise<void>>> = {
 
 for (const [name, write] of Object.entries(WRITERS)) {
   test(`${name} keeps its mode and owner when it is rewritten`, async () => {
-    using files = new SecretFiles();
+    using files = new TempSecretFiles();
     const path = files.write(name, '');
     // The usual umask would remove the group's write permission from this mode.
     chmodSync(path, 0o660);
@@ -40,7 +40,7 @@ for (const [name, write] of Object.entries(WRITERS)) {
 test('the users file gets a private mode, even if an earlier release left it readable', {
   skip: skipUnlessTorc,
 }, async () => {
-  using files = new SecretFiles();
+  using files = new TempSecretFiles();
   await using node = await TorcProcess.start('--requirepass-file', files.write('password', 'secret'));
   const path = join(node.folder, 'users');
   assert.equal(modeOf(path), '600');

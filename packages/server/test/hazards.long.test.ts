@@ -10,13 +10,13 @@ import { randomInt } from 'node:crypto';
 import { after, afterEach, before, beforeEach, describe, test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { exchangeRawBytes } from '@torc/testkit/clients/raw-exchange';
-import { garbageFrame } from '@torc/testkit/clients/garbage';
+import { randomMutatedRespFrame } from '@torc/testkit/clients/garbage';
 import { infoNumber } from '@torc/testkit/clients/info';
 import { isTestingRedis, skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, ReplyReader } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { until, untilNumber } from '@torc/testkit/until';
+import { until, pollNumberUntil } from '@torc/testkit/until';
 
 const MiB = 1024 * 1024;
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
@@ -59,7 +59,7 @@ describe('misbehaving clients', () => {
     for (const { socket } of opened.splice(0)) socket.destroy();
     assert.equal(await bystander.command('PING'), 'PONG');
     assert.deepEqual(await bystander.command('GET', 'canary'), Buffer.from('sings'));
-    await untilNumber('connections are given back', 60_000, clients, (count) => count <= connectionsBefore);
+    await pollNumberUntil('connections are given back', 60_000, clients, (count) => count <= connectionsBefore);
     served = true;
   });
 
@@ -151,7 +151,12 @@ describe('misbehaving clients', () => {
     await Promise.all(
       waiting.map(({ socket }, n) => new Promise((resolve) => socket.write(heads[n % heads.length] ?? '', resolve))),
     );
-    await untilNumber('all are connected', 60_000, clients, (count) => count === connectionsBefore + waiting.length);
+    await pollNumberUntil(
+      'all are connected',
+      60_000,
+      clients,
+      (count) => count === connectionsBefore + waiting.length,
+    );
     const grown = (await residentBytes()) - base;
     assert.ok(grown < 64 * MiB, `resident memory grew by ${Math.round(grown / MiB)} MiB`);
     assert.equal(await bystander.command('EXISTS', 'declared'), 0);
@@ -243,7 +248,7 @@ describe('misbehaving clients', () => {
       while (sent < frames) {
         const count = Math.min(frames - sent, 1 + random.below(8));
         sent += count;
-        const bytes = Buffer.concat(Array.from({ length: count }, () => garbageFrame(random)));
+        const bytes = Buffer.concat(Array.from({ length: count }, () => randomMutatedRespFrame(random)));
         const { answer, ended } = await exchangeRawBytes(torc.port, bytes, { halfClose: true });
         const where = `TORC_SEED=${seed}, sent ${JSON.stringify(bytes.toString('latin1'))}`;
         assert.notEqual(ended, 'open', `${where}: not closed`);

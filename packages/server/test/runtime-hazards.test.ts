@@ -10,7 +10,7 @@ import { InvariantError } from '@torc/base/assert';
 import { DiskError } from '@torc/base/errors';
 import { SystemClock } from '../src/ports/clock-system.ts';
 import { FsDisk } from '../src/ports/disk-fs.ts';
-import { asDiskError, asLinkError } from '../src/ports/disk-fs-file.ts';
+import { systemErrorToDiskError, hardLinkErrorToDiskError } from '../src/ports/disk-fs-file.ts';
 
 function rootFor(context: TestContext): string {
   const root = mkdtempSync(join(tmpdir(), 'torc-hazard-'));
@@ -171,12 +171,12 @@ test('system errors map to DiskError codes, and other exceptions are rethrown', 
     ['EIO', 'io'],
     ['EROFS', 'io'],
   ] as const) {
-    const error = asDiskError(named(code), 'a/b');
+    const error = systemErrorToDiskError(named(code), 'a/b');
     assert.ok(error instanceof DiskError && error.code === wanted && error.path === 'a/b', code);
     assert.ok(error.message.includes(code));
   }
-  assert.throws(() => asDiskError(new InvariantError('a bug'), 'a'), InvariantError);
-  assert.throws(() => asDiskError(new TypeError('a bug'), 'a'), TypeError);
+  assert.throws(() => systemErrorToDiskError(new InvariantError('a bug'), 'a'), InvariantError);
+  assert.throws(() => systemErrorToDiskError(new TypeError('a bug'), 'a'), TypeError);
 });
 
 test('errors specific to hard links map to `io` with an explanation, and others map as usual', () => {
@@ -187,13 +187,13 @@ test('errors specific to hard links map to `io` with an explanation, and others 
     ['EMLINK', /EMLINK.*maximum number of hard links/],
     ['EIO', /EIO/],
   ] as const) {
-    const error = asLinkError(named(code), 'a/b');
+    const error = hardLinkErrorToDiskError(named(code), 'a/b');
     assert.ok(error.code === 'io' && error.path === 'a/b', code);
     assert.match(error.message, words);
   }
-  assert.equal(asLinkError(named('EEXIST'), 'a').code, 'exists');
-  assert.equal(asLinkError(named('ENOSPC'), 'a').code, 'full');
-  assert.throws(() => asLinkError(new TypeError('a bug'), 'a'), TypeError);
+  assert.equal(hardLinkErrorToDiskError(named('EEXIST'), 'a').code, 'exists');
+  assert.equal(hardLinkErrorToDiskError(named('ENOSPC'), 'a').code, 'full');
+  assert.throws(() => hardLinkErrorToDiskError(new TypeError('a bug'), 'a'), TypeError);
 });
 
 test("a hard link shares the file's inode, and hard-linking a directory fails", (context) => {

@@ -1,7 +1,7 @@
 /** Tests that the node can still open files, by using reserved descriptors, when the descriptor limit is reached. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { asDiskError } from '../src/ports/disk-fs-file.ts';
+import { systemErrorToDiskError } from '../src/ports/disk-fs-file.ts';
 import { FileLimitError, DescriptorBudget } from '../src/process/descriptor-budget.ts';
 import { refillSpareDescriptors, SPARE_DESCRIPTORS, withSpareDescriptors } from '../src/process/spare-descriptors.ts';
 
@@ -24,7 +24,7 @@ for (const code of ['EMFILE', 'ENFILE'] as const) {
     refillSpareDescriptors();
     refusals = 1;
     assert.equal(withSpareDescriptors(open), 'opened');
-    assert.equal(asDiskError(outOf(code), 'log').code, 'full', 'it may be tried again, as on a full disk');
+    assert.equal(systemErrorToDiskError(outOf(code), 'log').code, 'full', 'it may be tried again, as on a full disk');
   });
 }
 

@@ -12,17 +12,17 @@
  * Each cursor that wraps other cursors deliberately repeats the forwarding getters. In a shared base class they were
  * megamorphic, and made scans use about 10 % more CPU.
  */
-import type { BlockHandle, BlockOwner } from './sstable/block-source.ts';
+import type { BlockHandle, TableIdentity } from './sstable/block-source.ts';
 
 export const AT_END = 0;
 export const AT_ENTRY = 1;
 export const NEEDS_DISK = 2;
 
-export type CursorCode = typeof AT_END | typeof AT_ENTRY | typeof NEEDS_DISK;
+export type CursorResultCode = typeof AT_END | typeof AT_ENTRY | typeof NEEDS_DISK;
 
 /** A block that a cursor or a lookup needs and that is not in memory. */
 export interface BlockRequest {
-  readonly owner: BlockOwner;
+  readonly owner: TableIdentity;
   readonly handle: BlockHandle;
 }
 
@@ -36,8 +36,8 @@ export interface Cursor {
   /** The block to load. Set after `NEEDS_DISK`. */
   readonly wants: BlockRequest | undefined;
   /** Moves to the first entry at or above the key. */
-  seek(key: Uint8Array, start: number, end: number): CursorCode;
-  next(): CursorCode;
+  seek(key: Uint8Array, start: number, end: number): CursorResultCode;
+  next(): CursorResultCode;
   /**
    * Gives the cursor the block that it requested in `wants`. The block must be verified and decompressed, and its bytes
    * must not change while the cursor may be using them.

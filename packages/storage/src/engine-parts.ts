@@ -10,7 +10,7 @@ import { runInBackground } from './background-errors.ts';
 import { Scrubber } from './background/scrubber.ts';
 import type { BackgroundContext } from './background/background-context.ts';
 import { BlockCache } from './cache/block-cache.ts';
-import { budgetedBytes, MemoryBudget } from './cache/memory-budget.ts';
+import { usableMemoryBytes, MemoryBudget } from './cache/memory-budget.ts';
 import { RecordCache } from './cache/record-cache.ts';
 import type { LogPorts } from './commit-log/commit-log.ts';
 import type { PendingBatches } from './commit-log/pending-batches.ts';
@@ -97,7 +97,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
   const share = (1 + FROZEN_MEMTABLES) * options.memtableBytes;
   const cache = new BlockCache(options.memoryBytes, { poison: ports.probe.cruel('blocks-poisoned') });
   const records = new RecordCache(options.memoryBytes);
-  const budget = new MemoryBudget(budgetedBytes(options.memoryBytes), share, cache, records);
+  const budget = new MemoryBudget(usableMemoryBytes(options.memoryBytes), share, cache, records);
   const versionSet = new VersionSet(
     ports,
     GlobalKeyFilter.forMemory(options.memoryBytes),

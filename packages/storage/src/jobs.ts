@@ -2,11 +2,11 @@
 import type { Job } from '@torc/base/ports/executor';
 import { compactJob } from './jobs/compact-job.ts';
 import { flushJob } from './jobs/flush-job.ts';
-import { decodeJob, encodeJob, type RemoveJob } from './jobs/job-codec.ts';
-import { IncomingTransfers } from './jobs/receive-job.ts';
-import { sampleJob } from './jobs/sample-job.ts';
+import { decodeJob, encodeJob, type RemoveFilesJob } from './jobs/job-codec.ts';
+import { IncomingTransfers } from './jobs/receive-range-job.ts';
+import { garbageSamplingJob } from './jobs/garbage-sampling-job.ts';
 import { scrubJob } from './jobs/scrub-job.ts';
-import { withKeyFilter, type JobPorts } from './jobs/job-resources.ts';
+import { withGlobalKeyFilter, type JobPorts } from './jobs/job-resources.ts';
 import { removeIfPossible } from './remove-files.ts';
 import { IoBufferPool } from './sstable/io-buffer-pool.ts';
 
@@ -18,15 +18,15 @@ export function storageJobs(
   return {
     flush: (input, shared = []) => flushJob(parts, input, shared),
     compact: (input, shared = []) => compactJob(parts, input, shared),
-    receive: (input, shared = []) => receptions.run(withKeyFilter(parts, shared[1]), input, shared[2]),
+    receive: (input, shared = []) => receptions.run(withGlobalKeyFilter(parts, shared[1]), input, shared[2]),
     remove: (input) => removeJob(ports, input),
-    sample: (input, shared = []) => sampleJob(ports, input, shared),
+    sample: (input, shared = []) => garbageSamplingJob(ports, input, shared),
     scrub: (input, shared = []) => scrubJob(ports, input, shared),
   };
 }
 
 /** Deletes files in the worker, because freeing the blocks of a large file takes milliseconds. */
 function removeJob({ disk }: JobPorts, input: Uint8Array): Uint8Array {
-  removeIfPossible(disk, decodeJob<RemoveJob>(input).paths);
+  removeIfPossible(disk, decodeJob<RemoveFilesJob>(input).paths);
   return encodeJob({});
 }

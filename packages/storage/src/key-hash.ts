@@ -3,17 +3,17 @@
  * is keyed with a per-directory secret from the manifest, so that clients cannot construct colliding keys.
  */
 import { halfSipHash13 } from '@torc/base/hash';
-import { bucketAt, KEY_PREFIX_BYTES } from './key.ts';
+import { readKeyBucket, KEY_PREFIX_BYTES } from './key.ts';
 
 /** The secret seed of the key hash function. Each data directory has its own. */
-export interface HashKeys {
+export interface KeyHashSeed {
   readonly hashKey0: number;
   readonly hashKey1: number;
 }
 
 /** Hashes an engine key that includes its prefix. */
-export function storedKeyHash(key: Uint8Array, start: number, end: number, secret: HashKeys): number {
-  return keyHash(bucketAt(key, start), key, start + KEY_PREFIX_BYTES, end, secret.hashKey0, secret.hashKey1);
+export function engineKeyHash(key: Uint8Array, start: number, end: number, secret: KeyHashSeed): number {
+  return keyHash(readKeyBucket(key, start), key, start + KEY_PREFIX_BYTES, end, secret.hashKey0, secret.hashKey1);
 }
 
 /**

@@ -19,19 +19,19 @@ export const KEY_PREFIX_BYTES = 6;
 export const FIRST_SYSTEM_BUCKET = 0xff00;
 
 /** The pages of the collections in database `db` are stored in the bucket `FIRST_PAGE_BUCKET + db`. */
-export const FIRST_PAGE_BUCKET = 0x4000;
+export const FIRST_COLLECTION_PAGE_BUCKET = 0x4000;
 
-export function pageBucketOf(db: number): number {
-  return FIRST_PAGE_BUCKET + db;
+export function collectionPageBucketOf(db: number): number {
+  return FIRST_COLLECTION_PAGE_BUCKET + db;
 }
 
-export function isPageBucket(bucket: number): boolean {
-  return bucket >= FIRST_PAGE_BUCKET && bucket < 2 * FIRST_PAGE_BUCKET;
+export function isCollectionPageBucket(bucket: number): boolean {
+  return bucket >= FIRST_COLLECTION_PAGE_BUCKET && bucket < 2 * FIRST_COLLECTION_PAGE_BUCKET;
 }
 
 /** Returns the database to which the keys or pages of a bucket belong. */
 export function databaseOf(bucket: number): number {
-  return isPageBucket(bucket) ? bucket - FIRST_PAGE_BUCKET : bucket;
+  return isCollectionPageBucket(bucket) ? bucket - FIRST_COLLECTION_PAGE_BUCKET : bucket;
 }
 
 export class EngineKey {
@@ -67,7 +67,7 @@ export class EngineKey {
 
   /** Points this object at an encoded engine key, which includes the prefix. */
   pointAtEncoded(bytes: Uint8Array, start: number, end: number): this {
-    this.bucket = bucketAt(bytes, start);
+    this.bucket = readKeyBucket(bytes, start);
     this.position = readU32BigEndian(bytes, start + 2);
     if (this.bytes !== bytes) this.bytes = bytes;
     this.start = start + KEY_PREFIX_BYTES;
@@ -81,10 +81,10 @@ const NO_BYTES = new Uint8Array(0);
 
 /** Returns the bucket and ring position as one number that sorts in key order. */
 export function keyPrefixAsNumber(bytes: Uint8Array, at: number): number {
-  return bucketAt(bytes, at) * 2 ** 32 + readU32BigEndian(bytes, at + 2);
+  return readKeyBucket(bytes, at) * 2 ** 32 + readU32BigEndian(bytes, at + 2);
 }
 
-export function bucketAt(key: Uint8Array, at: number): number {
+export function readKeyBucket(key: Uint8Array, at: number): number {
   return ((key[at] as number) << 8) | (key[at + 1] as number);
 }
 

@@ -11,7 +11,7 @@ export const STATE_ACTOR_ID = 3;
  * upper bound of the hybrid logical clock (`STATE_STAMP_CEILING`) instead, because after a quick restart that bound is
  * still in the future.
  */
-export const STATE_WALL_MS = 4;
+export const STATE_EXPIRY_CLOCK_MS = 4;
 /**
  * Id of a persisted variable of the hybrid logical clock. The clock does not advance to a peer's timestamp if that
  * timestamp is too far in the future. This variable holds an upper bound on all such timestamps that the node has
@@ -41,6 +41,6 @@ export const STATE_STORE_ID = 13;
  * The last boot that the record of database uses accounts for. Earlier releases do not advance it, which reveals that
  * one of them has run.
  */
-export const STATE_DATABASE_USAGE_BOOT = 14;
+export const STATE_LAST_BOOT_TRACKING_USAGE = 14;
 /** The last switch of a database's layout in which this directory took part, and how far it got. */
 export const STATE_LAYOUT_SWITCH = 15;

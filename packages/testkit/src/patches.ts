@@ -2,10 +2,10 @@
 import { ByteWriter } from '@torc/base/byte-writer';
 import { writeU16, writeU32, writeU53 } from '@torc/base/bytes';
 import type { Sibling, TorcRecord } from '@torc/base/record/record';
-import { PAGE, type ValueType } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE, type ValueType } from '@torc/base/record/value-type';
 import type { SimRandom } from '@torc/sim/random';
 
-export interface RandomPatch {
+export interface RecordPatchWithResult {
   readonly patch: Uint8Array;
   readonly result: TorcRecord;
 }
@@ -17,10 +17,10 @@ export function randomBytesOf(random: SimRandom, length: number): Uint8Array {
 }
 
 /** Returns a page, or a head that other actors and an earlier start of its own actor have written, too. */
-export function collectionRecord(type: Exclude<ValueType, 0>, stamp: number, value: Uint8Array): TorcRecord {
+export function makeCollectionRecord(type: Exclude<ValueType, 0>, stamp: number, value: Uint8Array): TorcRecord {
   const dot = { actor: ACTOR, stamp };
   const own = { actor: ACTOR, since: stamp, upto: stamp };
-  if (type === PAGE) return { vector: [own], siblings: [{ dot, type, value }] };
+  if (type === COLLECTION_PAGE) return { vector: [own], siblings: [{ dot, type, value }] };
   const earlier = (actor: number): typeof own => ({ actor, since: 1, upto: 2 });
   return {
     vector: [earlier(ACTOR - 1), earlier(ACTOR), own, earlier(ACTOR + 1)],
@@ -28,10 +28,10 @@ export function collectionRecord(type: Exclude<ValueType, 0>, stamp: number, val
   };
 }
 
-/** Draws up to four splices for a record of `collectionRecord`. `stamp` must be above the record's. */
-export function randomPatch(random: SimRandom, base: TorcRecord, stamp: number): RandomPatch {
+/** Draws up to four splices for a record of `makeCollectionRecord`. `stamp` must be above the record's. */
+export function randomRecordPatch(random: SimRandom, base: TorcRecord, stamp: number): RecordPatchWithResult {
   const old = base.siblings[0] as Sibling;
-  const isPage = old.type === PAGE;
+  const isPage = old.type === COLLECTION_PAGE;
   const writer = new ByteWriter(256, 28);
   writeU32(writer.bytes, 0, ACTOR);
   writeU53(writer.bytes, 4, old.dot.stamp);

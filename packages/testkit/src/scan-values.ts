@@ -1,5 +1,5 @@
 /** A paged scan of keys with their values, for tests and benchmarks of the `RecordWalk` iterator. */
-import { winnerIsLive, winnerValueOffset, winnerValueBytes } from '@torc/base/record/encoded-record';
+import { winnerIsLive, winnerValueOffset, winnerValueLength } from '@torc/base/record/encoded-record';
 import type { TorcNode } from '@torc/node/node';
 import { bucketRange } from '@torc/node/store/ranges';
 import { RecordWalk, type ScanResumePoint } from '@torc/node/store/record-walk';
@@ -22,7 +22,7 @@ const PAUSE_EVERY = 1024;
  * keys are read from one snapshot, in order of their hash ring position and then of their bytes. Returns the cursor for
  * the next page, or `undefined` if no keys remain.
  */
-export async function scanValues(
+export async function scanLiveKeyValues(
   node: TorcNode,
   db: number,
   after: ScanResumePoint | undefined,
@@ -41,7 +41,7 @@ export async function scanValues(
       if (!winnerIsLive(walk.recordBytes, walk.recordStart, wallMs)) continue;
       const { key, recordBytes, recordStart } = walk;
       const value = winnerValueOffset(recordBytes, recordStart);
-      visit(key.bytes, key.start, key.end, recordBytes, value, value + winnerValueBytes(recordBytes, recordStart));
+      visit(key.bytes, key.start, key.end, recordBytes, value, value + winnerValueLength(recordBytes, recordStart));
       left -= 1;
       // At the last key of the page, save the position from which the next page continues. This is not done for every
       // key, because `walk.place()` copies the key.

@@ -25,7 +25,7 @@ export async function until<T>(
 }
 
 /** Polls `read` until `accept` returns true for its result. A timeout error includes the last value read. */
-export async function untilNumber(
+export async function pollNumberUntil(
   what: string,
   limitMs: number,
   read: () => Promise<number>,

@@ -1,9 +1,9 @@
 /** The module `torc/client` is the network client for a Torc server or ring. It does not load the storage engine. */
 import { env } from 'node:process';
 import type { Store } from '@torc/client/api/store';
-import { connectWith, type ConnectOptions } from '@torc/client/connect';
+import { connectOnPlatform, type ConnectOptions } from '@torc/client/connect';
 import { TorcError } from '@torc/client/api/errors';
-import { NODE_JS_PLATFORM, requireSecureContext } from '@torc/client/socket';
+import { NODE_JS_PLATFORM, tlsContextOf } from '@torc/client/socket';
 import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
 
 /**
@@ -14,8 +14,8 @@ export async function connect(options: ConnectOptions | string = {}): Promise<St
   const { passwordFile, ...given }: ConnectOptions = typeof options === 'string' ? { url: options } : options;
   const url = given.url ?? (given.nodes === undefined ? env['TORC_URL'] || undefined : undefined);
   const password = given.password ?? (passwordFile === undefined ? undefined : passwordIn(passwordFile));
-  if (typeof given.tls === 'object') requireSecureContext(given.tls);
-  return connectWith(NODE_JS_PLATFORM, { ...given, url, password });
+  if (typeof given.tls === 'object') tlsContextOf(given.tls);
+  return connectOnPlatform(NODE_JS_PLATFORM, { ...given, url, password });
 }
 
 function passwordIn(path: string): string {

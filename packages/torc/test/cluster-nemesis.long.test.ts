@@ -8,18 +8,18 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '@torc/sim/random';
 import { cluster, TorcError, type Cluster, type ClusterNode, type Level } from 'torc';
-import { getSetDelMix } from '@torc/testkit/nemesis/command-mixes';
+import { getSetDelCommandMix } from '@torc/testkit/nemesis/command-mixes';
 import { checkLinearizability, LinearizabilityLoad } from '@torc/testkit/nemesis/linearizability-load';
-import { SlotHistory, type Caller } from '@torc/testkit/nemesis/slot-history';
-import type { Result, CommandWords } from '@torc/testkit/nemesis/string-model';
+import { HashSlotCallHistory, type TransactionClient } from '@torc/testkit/nemesis/slot-history';
+import type { ModelReplyValue, ModelCommandArgs } from '@torc/testkit/nemesis/string-model';
 import { until } from '@torc/testkit/until';
 
 const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 const LIMIT_MS = 60_000;
 const REJECTED: ReadonlySet<string> = new Set(['unavailable', 'timed-out', 'closed']);
 
-function callerAt({ name, store }: ClusterNode, level: Level): Caller {
-  const run = async ([command, key = '', value = '']: CommandWords): Promise<Result> => {
+function callerAt({ name, store }: ClusterNode, level: Level): TransactionClient {
+  const run = async ([command, key = '', value = '']: ModelCommandArgs): Promise<ModelReplyValue> => {
     if (command === 'GET') {
       const { values, met } = await store.read(key, { level });
       if (level === 'quorum' && met === 'eventual') throw new TorcError('unavailable', 'served without a leader');
@@ -69,7 +69,7 @@ for (const nodes of [3, 5]) {
     const load = new LinearizabilityLoad();
     t.after(() => load.finish().then(() => ring.close()));
     for (let n = 0; n < 15; n += 1) {
-      load.add(callerAt(ring.node(1 + (n % nodes)), 'strict'), getSetDelMix, random.fork(`client ${n}`), 10);
+      load.add(callerAt(ring.node(1 + (n % nodes)), 'strict'), getSetDelCommandMix, random.fork(`client ${n}`), 10);
     }
     for (const node of ring.nodes) {
       load.add(callerAt(node, 'quorum'), ([key]) => [[['GET', key]]], random.fork(`reader ${node.name}`), 10);
@@ -98,8 +98,8 @@ for (const nodes of [3, 5]) {
 test('the linearizability checker detects a stale read at consistency level ONE on a partitioned node', async (t) => {
   const ring = await cluster({ nodes: 3 });
   t.after(() => ring.close());
-  const history = new SlotHistory('stale');
-  const answered = (number: number, level: Level, ...words: CommandWords): Promise<true> =>
+  const history = new HashSlotCallHistory('stale');
+  const answered = (number: number, level: Level, ...words: ModelCommandArgs): Promise<true> =>
     until(words.join(' '), LIMIT_MS, async () => {
       const { kind } = await history.call(callerAt(ring.node(number), level), [words]);
       return kind === 'answered' || undefined;

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { sendCommandLine, textOf as textOfReply } from '@torc/testkit/clients/acl-client';
+import { sendCommandLine, flatReplyText as textOfReply } from '@torc/testkit/clients/acl-client';
 import { connect } from '../src/client.ts';
 import { cluster, open, type Store } from '../src/library.ts';
 

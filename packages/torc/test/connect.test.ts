@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { env } from 'node:process';
 import { test } from 'node:test';
-import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { SecretFiles } from '@torc/testkit/clients/acl-client';
+import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { connect } from '../src/client.ts';
 
 test('a user limited to one key prefix can connect over TLS, and through the TORC_URL variable', async () => {
-  using files = new SecretFiles();
-  using authority = await TestAuthority.make();
+  using files = new TempSecretFiles();
+  using authority = await TestCertificateAuthority.make();
   const [port, tlsPort] = await freePorts(2);
   const acl = files.write('acl', 'user default off\nuser app on >secret ~app:* +@read +@write\n');
   const ports = ['--port', String(port), '--tls-port', String(tlsPort)];

@@ -5,7 +5,7 @@ import { DiskError, Refusal } from '@torc/base/errors';
 import { TorcError } from '@torc/client/api/errors';
 import { Store } from '@torc/client/api/store';
 import { CommandDriver } from '@torc/client/driver/command-driver';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '@torc/sim/clock';
 import { SimDisk } from '@torc/sim/disk/disk';
@@ -35,7 +35,7 @@ class World {
       stopped: (error: Error) => listening[0]?.stopped(error),
     };
     const options = { ...DEFAULT_NODE_OPTIONS, engine: { ...DEFAULT_NODE_OPTIONS.engine, ...ENGINE } };
-    const embedded = new EmbeddedNode(await this.scheduler.settle(compose(ports, listener, options)), ports);
+    const embedded = new EmbeddedNode(await this.scheduler.settle(composeNode(ports, listener, options)), ports);
     listening.push(embedded);
     return {
       embedded,

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { Redis } from 'ioredis';
 import type { Cluster } from '../cluster/contenders/contender.ts';
 import { startWithTwoReplicas } from '../cluster/contenders/redis.ts';
@@ -75,7 +75,7 @@ function writeCommands({ keyCount, commandFile }: Input, valueBytes: number): vo
     const values = randomBytes(keysPerWrite * valueBytes);
     const commands = Array.from({ length: Math.min(keysPerWrite, keyCount - first) }, (_, at) => {
       const key = `key:${String(first + at).padStart(KEY_BYTES - 4, '0')}`;
-      return commandBytes(['SET', key, values.subarray(at * valueBytes, (at + 1) * valueBytes)]);
+      return encodeRespCommand(['SET', key, values.subarray(at * valueBytes, (at + 1) * valueBytes)]);
     });
     writeFileSync(file, Buffer.concat(commands));
   }

@@ -4,10 +4,10 @@
  */
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 
 const CHANNEL = 'news';
-const CONFIRMATION_BYTES = commandBytes(['subscribe', CHANNEL]).length + ':1\r\n'.length;
+const CONFIRMATION_BYTES = encodeRespCommand(['subscribe', CHANNEL]).length + ':1\r\n'.length;
 const STALL_MS = 10_000;
 
 export class FanOutLoad implements Disposable {
@@ -29,9 +29,11 @@ export class FanOutLoad implements Disposable {
   /** Publishes for `seconds`, and returns the number of deliveries. Throws if a message does not arrive. */
   async run(pipeline: number, messageBytes: number, seconds: number): Promise<number> {
     const payload = 'x'.repeat(messageBytes);
-    const commands = Buffer.concat(Array.from({ length: pipeline }, () => commandBytes(['PUBLISH', CHANNEL, payload])));
+    const commands = Buffer.concat(
+      Array.from({ length: pipeline }, () => encodeRespCommand(['PUBLISH', CHANNEL, payload])),
+    );
     const deliveries = pipeline * this.#subscribers;
-    const frameBytes = commandBytes(['message', CHANNEL, payload]).length;
+    const frameBytes = encodeRespCommand(['message', CHANNEL, payload]).length;
     let total = 0;
     for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs; total += deliveries) {
       await this.#exchange(this.#sockets[0] as Socket, commands, deliveries * frameBytes);
@@ -48,7 +50,7 @@ export class FanOutLoad implements Disposable {
       this.#missingBytes -= bytes;
       if (this.#missingBytes === 0) this.#onComplete();
     });
-    await this.#exchange(socket, commandBytes(['SUBSCRIBE', CHANNEL]), CONFIRMATION_BYTES);
+    await this.#exchange(socket, encodeRespCommand(['SUBSCRIBE', CHANNEL]), CONFIRMATION_BYTES);
     this.#subscribers += 1;
   }
 

@@ -1,13 +1,13 @@
 /** `npm run bench -- scale`: whether a SET costs more messages and syncs as a simulated ring grows. */
-import { partnerCounts } from '@torc/cluster/placement/copysets';
+import { replicaPartnerCountsByNode } from '@torc/cluster/placement/copysets';
 import { replicaEditsOf } from '@torc/cluster/placement/moves';
-import { type PlanGoal, planReplicas } from '@torc/cluster/placement/plan';
+import { type PlacementGoal, planReplicas } from '@torc/cluster/placement/plan';
 import { targetPartitionBits } from '@torc/cluster/ring/doubling';
 import { addMember, changeMember, doublePartitions, type NewMember } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_PARTITION_COUNT } from '@torc/node/membership/first-topology';
-import { topologyOf } from '@torc/sim/cluster/cluster-world';
+import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { measureWriteCost, type WriteCost } from '@torc/sim/cluster/write-cost';
 import { nodeNames } from '../ring.ts';
 import { writeResult } from '../run-folder.ts';
@@ -55,7 +55,7 @@ export async function benchScale(options: ScaleOptions): Promise<void> {
 
 function ringOf(nodes: number, placement: Placement): Topology {
   const members = nodeNames(nodes).map((id): NewMember => ({ id, host: id, rack: 'rack', dc: 'dc', weight: 100 }));
-  const founded = topologyOf({
+  const founded = buildInitialTopology({
     members: members.slice(0, FOUNDERS),
     partitionBits: Math.log2(DEFAULT_PARTITION_COUNT),
     classes: [{ name: 'default', replicaCount: 3, replicaCountByDc: [] }],
@@ -73,7 +73,7 @@ function withMember(topology: Topology, member: NewMember): Topology {
   return placed.partitionBits < targetPartitionBits(placed) ? doublePartitions(placed) : placed;
 }
 
-function replanned(topology: Topology, goal: PlanGoal): Topology {
+function replanned(topology: Topology, goal: PlacementGoal): Topology {
   return changeReplicas(topology, replicaEditsOf(topology, planReplicas(topology, goal)));
 }
 
@@ -81,7 +81,7 @@ function maxPartnersIn({ classes }: Topology): number {
   const rows = classes.flatMap(({ placements }) =>
     placements.map(({ replicas }) => replicas.map(({ actor }) => actor)),
   );
-  return Math.max(...partnerCounts(rows).values());
+  return Math.max(...replicaPartnerCountsByNode(rows).values());
 }
 
 function report({ connectionsPerNode, sizes }: ScaleOptions, rows: readonly ScaleRow[]): string {

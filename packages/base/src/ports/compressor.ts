@@ -10,9 +10,9 @@
  *   causes a `CompressorError`, and memory use is at most `sizeBytes` plus a constant.
  */
 export interface Compressor {
-  readonly codecs: readonly Codec[];
-  compress(codec: Codec, input: Uint8Array, room?: Uint8Array): Uint8Array;
-  decompress(codec: Codec, input: Uint8Array, sizeBytes: number, room?: Uint8Array): Uint8Array;
+  readonly codecs: readonly CompressionCodec[];
+  compress(codec: CompressionCodec, input: Uint8Array, room?: Uint8Array): Uint8Array;
+  decompress(codec: CompressionCodec, input: Uint8Array, sizeBytes: number, room?: Uint8Array): Uint8Array;
 }
 
-export type Codec = 0 | 1 | 2;
+export type CompressionCodec = 0 | 1 | 2;

@@ -114,13 +114,13 @@ export type CloseReason = 'refused' | 'wrong-peer' | 'leaders-differ' | 'timed-o
  * The handshake feature that announces leader-based replication. A node with this feature cannot communicate with a
  * node without it.
  */
-export const FEATURE_LEADERS = 'leaders';
+export const FEATURE_LEADER_REPLICATION = 'leaders';
 
 /** Feature: the node answers `ask-time`, a peer's request for its wall-clock time. */
-export const FEATURE_TIME = 'time';
+export const FEATURE_WALL_TIME_REQUESTS = 'time';
 
 /** Feature: the node supports unsharded databases, and answers `ask-databases`. */
-export const FEATURE_DATABASES = 'databases';
+export const FEATURE_UNSHARDED_DATABASES = 'databases';
 
 /** Feature: the node runs SET with IFEQ, IFNE, IFDEQ or IFDNE, and the commands DELEX, DELIFEQ, DIGEST and MSETEX. */
 export const FEATURE_CONDITIONAL_WRITES = 'conditions';
@@ -153,19 +153,19 @@ export const FEATURE_DATABASE_WIDE_COMMANDS = 'whole-database';
 export const FEATURE_LAYOUT_CHANGES = 'layout-changes';
 
 /** Feature: the node keeps the order of forwarded commands that follow one another in a message. */
-export const FEATURE_PIPELINES = 'pipelines';
+export const FEATURE_PIPELINED_FORWARDING = 'pipelines';
 
-/** Feature: the node stores function libraries. Like `FEATURE_USERS`, it is not announced by an embedded node. */
-export const FEATURE_FUNCTIONS = 'functions';
+/** Feature: the node stores function libraries. Like `FEATURE_ACL_USERS`, it is not announced by an embedded node. */
+export const FEATURE_LUA_FUNCTIONS = 'functions';
 
-/** Feature: the node answers `ask-report`. Like `FEATURE_USERS`, it is not announced by an embedded node. */
-export const FEATURE_REPORTS = 'reports';
+/** Feature: the node answers `ask-report`. Like `FEATURE_ACL_USERS`, it is not announced by an embedded node. */
+export const FEATURE_DASHBOARD_REPORTS = 'reports';
 
 /**
  * The handshake feature that announces that a node replicates ACL user accounts. It is not in the common list,
- * `FEATURES`, because a node embedded in an application has no user accounts.
+ * `COMMON_PEER_FEATURES`, because a node embedded in an application has no user accounts.
  */
-export const FEATURE_USERS = 'users';
+export const FEATURE_ACL_USERS = 'users';
 
 /**
  * Protocol features that every Torc release with leader-based replication supports. This release assumes that its peers
@@ -174,11 +174,11 @@ export const FEATURE_USERS = 'users';
 const BASELINE_FEATURES = ['gossip', 'trees', 'moves', 'load', 'members', 'votes', 'tables', 'arcs'];
 
 /** The protocol features that a node announces to its peers in the handshake. */
-export const FEATURES: readonly string[] = [
-  FEATURE_LEADERS,
+export const COMMON_PEER_FEATURES: readonly string[] = [
+  FEATURE_LEADER_REPLICATION,
   ...BASELINE_FEATURES,
-  FEATURE_TIME,
-  FEATURE_DATABASES,
+  FEATURE_WALL_TIME_REQUESTS,
+  FEATURE_UNSHARDED_DATABASES,
   FEATURE_CONDITIONAL_WRITES,
   FEATURE_PUBSUB,
   FEATURE_SCRIPTS,
@@ -188,11 +188,11 @@ export const FEATURES: readonly string[] = [
   FEATURE_DATABASE_USAGE,
   FEATURE_DATABASE_WIDE_COMMANDS,
   FEATURE_LAYOUT_CHANGES,
-  FEATURE_PIPELINES,
+  FEATURE_PIPELINED_FORWARDING,
 ];
 
 export function isReplicationModeMismatch(a: PeerIdentity, b: PeerIdentity): boolean {
-  return a.features.includes(FEATURE_LEADERS) !== b.features.includes(FEATURE_LEADERS);
+  return a.features.includes(FEATURE_LEADER_REPLICATION) !== b.features.includes(FEATURE_LEADER_REPLICATION);
 }
 
 /** A node's identity, passed to the transport on creation and sent to every peer in the handshake. */

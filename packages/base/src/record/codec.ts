@@ -13,22 +13,22 @@ import { checkVector, covers, type VersionVector } from './version-vector.ts';
 import { INTERVAL_BYTES, MAX_INTERVALS, readIntervals, writeIntervals } from './vector-codec.ts';
 import { MAX_STAMP } from './dot.ts';
 import { compareSiblings, type Sibling, type TorcRecord } from './record.ts';
-import { PAGE, STRING, type ValueType } from './value-type.ts';
+import { COLLECTION_PAGE, STRING, type ValueType } from './value-type.ts';
 import { allocateSlabBytes, copyToSlab } from '../slab.ts';
 
 export const RECORD_VERSION = 1;
 /** The format version of a record in which at least one sibling is not a string. */
-export const TYPED_RECORD_VERSION = 2;
+export const COLLECTION_RECORD_VERSION = 2;
 export const RECORD_HEADER_BYTES = 32;
 export const SIBLING_HEADER_BYTES = 28;
 export { INTERVAL_BYTES } from './vector-codec.ts';
 
 export const FLAG_TOMBSTONE = 1;
 export const FLAG_OPERATION_ID = 2;
-export const FLAG_FIRST_STAMP = 4;
+export const FLAG_FIRST_ATTEMPT_STAMP = 4;
 export const TYPE_SHIFT = 3;
 export const TYPE_MASK: number = 7 << TYPE_SHIFT;
-export const KNOWN_FLAGS: number = FLAG_TOMBSTONE | FLAG_OPERATION_ID | FLAG_FIRST_STAMP | TYPE_MASK;
+export const KNOWN_FLAGS: number = FLAG_TOMBSTONE | FLAG_OPERATION_ID | FLAG_FIRST_ATTEMPT_STAMP | TYPE_MASK;
 
 const MAX_SIBLINGS = 0xffff;
 export const MAX_OPERATION_ID_BYTES = 64;
@@ -79,14 +79,14 @@ export function encodeRecordInto(record: TorcRecord, into: Uint8Array, start: nu
 }
 
 function versionOf(siblings: readonly Sibling[]): number {
-  return siblings.some(({ type = STRING }) => type !== STRING) ? TYPED_RECORD_VERSION : RECORD_VERSION;
+  return siblings.some(({ type = STRING }) => type !== STRING) ? COLLECTION_RECORD_VERSION : RECORD_VERSION;
 }
 
 function flagsOf(sibling: Sibling): number {
   return (
     (sibling.tombstone === true ? FLAG_TOMBSTONE : 0) |
     (sibling.id === undefined ? 0 : FLAG_OPERATION_ID) |
-    (sibling.firstStamp === undefined ? 0 : FLAG_FIRST_STAMP) |
+    (sibling.firstStamp === undefined ? 0 : FLAG_FIRST_ATTEMPT_STAMP) |
     ((sibling.type ?? STRING) << TYPE_SHIFT)
   );
 }
@@ -137,7 +137,10 @@ class RecordReader {
   record(): TorcRecord {
     const head = this.#take(RECORD_HEADER_BYTES);
     const bytes = this.#bytes;
-    this.#require(bytes[head] === RECORD_VERSION || bytes[head] === TYPED_RECORD_VERSION, 'unknown record version');
+    this.#require(
+      bytes[head] === RECORD_VERSION || bytes[head] === COLLECTION_RECORD_VERSION,
+      'unknown record version',
+    );
     this.#require(readU16(bytes, head + 6) === 0, 'reserved bytes are not zero in the record header');
     const siblingCount = readU16(bytes, head + 2);
     this.#require(siblingCount >= 1, 'no siblings');
@@ -167,7 +170,7 @@ class RecordReader {
     const dot = { actor: readU32(bytes, fields + 4), stamp: readU53(bytes, fields + 8) };
     const expiresAtMs = readU53(bytes, fields + 16);
     this.#require(dot.stamp <= MAX_STAMP && expiresAtMs <= MAX_STAMP, 'a timestamp or expiry is out of range');
-    const firstStamp = flags & FLAG_FIRST_STAMP ? readU53(bytes, this.#take(8)) : undefined;
+    const firstStamp = flags & FLAG_FIRST_ATTEMPT_STAMP ? readU53(bytes, this.#take(8)) : undefined;
     this.#require(
       firstStamp === undefined || firstStamp <= MAX_STAMP,
       'the time at which a write was first received is out of range',
@@ -176,7 +179,7 @@ class RecordReader {
     const tombstone = (flags & FLAG_TOMBSTONE) !== 0;
     this.#require(!tombstone || valueLength === 0, 'a tombstone has a value');
     const type = flags >>> TYPE_SHIFT;
-    this.#require(type <= (tombstone ? STRING : PAGE), 'unknown flags');
+    this.#require(type <= (tombstone ? STRING : COLLECTION_PAGE), 'unknown flags');
     const valueAt = this.#take(valueLength);
     // Assign the fields one by one: this is a hot path, and a literal with conditional spreads is ten times slower.
     const sibling: Writable<Sibling> = { dot, value: copyToSlab(bytes, valueAt, valueAt + valueLength) };

@@ -21,13 +21,13 @@ export const MAX_STAMP: number = Number.MAX_SAFE_INTEGER;
  * Returns the lowest hybrid logical clock timestamp in a wall-clock millisecond. Times before 2024 or after 2093 are
  * clamped.
  */
-export function stampAt(wallMs: number): number {
+export function stampFromWallMs(wallMs: number): number {
   const ms = Math.floor(wallMs) - STAMP_EPOCH_MS;
   return Math.min(Math.max(ms, 0) * STAMPS_PER_MS, MAX_STAMP);
 }
 
 /** Returns the wall-clock part of a hybrid logical clock timestamp, in ms since 1970. */
-export function wallMsOf(stamp: number): number {
+export function wallMsFromStamp(stamp: number): number {
   return Math.floor(stamp / STAMPS_PER_MS) + STAMP_EPOCH_MS;
 }
 
@@ -41,7 +41,7 @@ const FIRST_HINT_ACTOR: number = 2 ** 30;
  * Returns the id under which a node's hinted writes are recorded in version vectors. It differs from the node's own id,
  * `actor`.
  */
-export function hintActorOf(actor: number): number {
+export function hintedWriteActorId(actor: number): number {
   return FIRST_HINT_ACTOR + actor;
 }
 

@@ -6,7 +6,7 @@
  */
 import { copyBytes, readU16, readU32, readU53, writeU16, writeU32, writeU53 } from '../bytes.ts';
 import {
-  FLAG_FIRST_STAMP,
+  FLAG_FIRST_ATTEMPT_STAMP,
   FLAG_OPERATION_ID,
   FLAG_TOMBSTONE,
   INTERVAL_BYTES,
@@ -15,12 +15,12 @@ import {
   RECORD_VERSION,
   TYPE_MASK,
   TYPE_SHIFT,
-  TYPED_RECORD_VERSION,
+  COLLECTION_RECORD_VERSION,
   RECORD_HEADER_BYTES,
 } from './codec.ts';
 import { MAX_STAMP } from './dot.ts';
 import { PRUNE_THRESHOLD_ENTRIES } from './prune.ts';
-import { PAGE, STRING, type ValueType } from './value-type.ts';
+import { COLLECTION_PAGE, STRING, type ValueType } from './value-type.ts';
 
 const FIRST_STAMP_BYTES = 8;
 
@@ -41,7 +41,7 @@ export function winnerType(bytes: Uint8Array, at: number): ValueType {
 
 /** The format version of a record whose only sibling has this type. */
 export function recordVersionOf(type: number): number {
-  return type === STRING ? RECORD_VERSION : TYPED_RECORD_VERSION;
+  return type === STRING ? RECORD_VERSION : COLLECTION_RECORD_VERSION;
 }
 
 export function siblingCount(bytes: Uint8Array, at: number): number {
@@ -57,14 +57,14 @@ export function winnerStamp(bytes: Uint8Array, at: number): number {
   return readU53(bytes, at + 16);
 }
 
-export function winnerValueBytes(bytes: Uint8Array, at: number): number {
+export function winnerValueLength(bytes: Uint8Array, at: number): number {
   return readU32(bytes, at + 8);
 }
 
 export function winnerValueOffset(bytes: Uint8Array, at: number): number {
   const flags = bytes[at + 1] as number;
   let value = at + RECORD_HEADER_BYTES + readU16(bytes, at + 4) * INTERVAL_BYTES;
-  if (flags & FLAG_FIRST_STAMP) value += FIRST_STAMP_BYTES;
+  if (flags & FLAG_FIRST_ATTEMPT_STAMP) value += FIRST_STAMP_BYTES;
   if (flags & FLAG_OPERATION_ID) value += 1 + (bytes[value] as number);
   return value;
 }
@@ -81,7 +81,7 @@ export function writeExpiredAsTombstone(into: Uint8Array, at: number, old: Uint8
 /** Returns the winning version's last-write-wins timestamp (`lastWriteWinsStamp`), or 0 if there is no record. */
 export function winnerLastWriteWinsStamp(bytes: Uint8Array, at: number): number {
   if (at < 0) return 0;
-  const isPlaced = ((bytes[at + 1] as number) & FLAG_FIRST_STAMP) !== 0;
+  const isPlaced = ((bytes[at + 1] as number) & FLAG_FIRST_ATTEMPT_STAMP) !== 0;
   return isPlaced
     ? readU53(bytes, at + RECORD_HEADER_BYTES + readU16(bytes, at + 4) * INTERVAL_BYTES)
     : winnerStamp(bytes, at);
@@ -91,7 +91,7 @@ export function winnerLastWriteWinsStamp(bytes: Uint8Array, at: number): number 
  * Returns the highest timestamp in the record's version vector, or 0 if there is no record. A new write's timestamp
  * must be higher.
  */
-export function highestStampAt(bytes: Uint8Array, at: number): number {
+export function readHighestStamp(bytes: Uint8Array, at: number): number {
   if (at < 0) return 0;
   let highest = 0;
   let entry = at + RECORD_HEADER_BYTES;
@@ -129,14 +129,14 @@ export function isSingleSiblingRecord(bytes: Uint8Array, start: number, end: num
   const flags = bytes[start + 1] as number;
   if ((flags & ~KNOWN_FLAGS) !== 0 || siblingCount(bytes, start) !== 1) return false;
   const type = flags >>> TYPE_SHIFT;
-  if (type > PAGE || bytes[start] !== recordVersionOf(type)) return false;
-  const valueBytes = winnerValueBytes(bytes, start);
+  if (type > COLLECTION_PAGE || bytes[start] !== recordVersionOf(type)) return false;
+  const valueBytes = winnerValueLength(bytes, start);
   if ((flags & FLAG_TOMBSTONE) !== 0 && (valueBytes !== 0 || type !== STRING)) return false;
   if (!(winnerStamp(bytes, start) <= MAX_STAMP && winnerExpiresAtMs(bytes, start) <= MAX_STAMP)) return false;
   const vectorBytes = readU16(bytes, start + 4) * INTERVAL_BYTES;
   let at = start + RECORD_HEADER_BYTES + vectorBytes;
   if (at > end || !isVectorOf(bytes, start)) return false;
-  if ((flags & FLAG_FIRST_STAMP) !== 0) {
+  if ((flags & FLAG_FIRST_ATTEMPT_STAMP) !== 0) {
     at += FIRST_STAMP_BYTES;
     if (at > end || !(readU53(bytes, at - FIRST_STAMP_BYTES) <= MAX_STAMP)) return false;
   }
@@ -208,7 +208,9 @@ export function blindWriteRecordBytes(intervals: number, version: BlindWriteMeta
 
 export function blindWriteFlags({ tombstone, id, firstStamp, type }: BlindWriteMetadata): number {
   const named = id === undefined ? 0 : FLAG_OPERATION_ID;
-  return (tombstone ? FLAG_TOMBSTONE : 0) | named | (firstStamp === 0 ? 0 : FLAG_FIRST_STAMP) | (type << TYPE_SHIFT);
+  return (
+    (tombstone ? FLAG_TOMBSTONE : 0) | named | (firstStamp === 0 ? 0 : FLAG_FIRST_ATTEMPT_STAMP) | (type << TYPE_SHIFT)
+  );
 }
 
 /**

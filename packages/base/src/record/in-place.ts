@@ -87,19 +87,19 @@ export function writeInitialRecord(words: DataView, at: number, version: BlindWr
   return overwriteRecordInPlace(words, at, own, version);
 }
 
-export function isTombstoneInView(words: DataView, at: number): boolean {
+export function readIsTombstone(words: DataView, at: number): boolean {
   return (words.getUint8(at + 1) & FLAG_TOMBSTONE) !== 0;
 }
 
-export function siblingCountInView(words: DataView, at: number): number {
+export function readSiblingCount(words: DataView, at: number): number {
   return words.getUint16(at + 2, true);
 }
 
-export function winnerStampInView(words: DataView, at: number): number {
+export function readWinnerStamp(words: DataView, at: number): number {
   return words.getUint32(at + 16, true) + words.getUint32(at + 20, true) * TWO_32;
 }
 
 /** Returns the winning version's expiry time in ms since 1970, or 0 if it does not expire. */
-export function winnerExpiryInView(words: DataView, at: number): number {
+export function readWinnerExpiresAtMs(words: DataView, at: number): number {
   return words.getUint32(at + 24, true) + words.getUint32(at + 28, true) * TWO_32;
 }

@@ -11,17 +11,17 @@
  * Each splice applies to the result of the previous one. The new stamp extends the actor's last interval in the version
  * vector; a page's vector is replaced by the new dot. Type and expiry stay as they are.
  */
-import { copyViewBytes, dataViewOf } from '../bytes.ts';
+import { copyBetweenDataViews, dataViewOf } from '../bytes.ts';
 import {
-  FLAG_FIRST_STAMP,
+  FLAG_FIRST_ATTEMPT_STAMP,
   FLAG_OPERATION_ID,
   INTERVAL_BYTES,
   TYPE_SHIFT,
-  TYPED_RECORD_VERSION,
+  COLLECTION_RECORD_VERSION,
   RECORD_HEADER_BYTES,
 } from './codec.ts';
-import { siblingCountInView, vectorEndOffset } from './in-place.ts';
-import { PAGE } from './value-type.ts';
+import { readSiblingCount, vectorEndOffset } from './in-place.ts';
+import { COLLECTION_PAGE } from './value-type.ts';
 
 export const PATCH_HEADER_BYTES = 28;
 
@@ -93,13 +93,13 @@ export class Patch {
 
   /** Whether the valid record `[at, end)` is this patch's base, and the patch yields a valid record from it. */
   fits(record: DataView, at: number, end: number): boolean {
-    if (!this.isWellFormed || record.getUint8(at) !== TYPED_RECORD_VERSION) return false;
+    if (!this.isWellFormed || record.getUint8(at) !== COLLECTION_RECORD_VERSION) return false;
     const flags = record.getUint8(at + 1);
-    if (siblingCountInView(record, at) !== 1 || (flags & FLAG_OPERATION_ID) !== 0) return false;
+    if (readSiblingCount(record, at) !== 1 || (flags & FLAG_OPERATION_ID) !== 0) return false;
     const { words, start } = this;
     const isBase = compareStamps(record, at + 16, words, start + BASE_STAMP_AT) === 0;
     if (record.getInt32(at + 12, true) !== words.getInt32(start, true) || !(isBase || this.#ignoresBase)) return false;
-    const hasFirstStamp = (flags & FLAG_FIRST_STAMP) !== 0;
+    const hasFirstStamp = (flags & FLAG_FIRST_ATTEMPT_STAMP) !== 0;
     const firstStampBits =
       words.getInt32(start + FIRST_STAMP_AT, true) | words.getInt32(start + FIRST_STAMP_AT + 4, true);
     if (hasFirstStamp === (firstStampBits === 0)) return false;
@@ -129,7 +129,7 @@ export class Patch {
         bytes.copyWithin(to + insertedBytes, to + removedBytes, valueEnd);
       }
       from += SPLICE_HEAD_BYTES;
-      copyViewBytes(words, from, from + insertedBytes, record, to);
+      copyBetweenDataViews(words, from, from + insertedBytes, record, to);
       from += insertedBytes;
       valueEnd += insertedBytes - removedBytes;
     }
@@ -138,8 +138,8 @@ export class Patch {
     record.setInt32(at + 8, valueEnd - valueAt, true);
     copyStamp(words, start + STAMP_AT, record, at + 16);
     copyStamp(words, start + STAMP_AT, record, interval + 12);
-    if (flags >>> TYPE_SHIFT === PAGE) copyStamp(words, start + STAMP_AT, record, interval + 4);
-    if ((flags & FLAG_FIRST_STAMP) !== 0) copyStamp(words, start + FIRST_STAMP_AT, record, valueAt - 8);
+    if (flags >>> TYPE_SHIFT === COLLECTION_PAGE) copyStamp(words, start + STAMP_AT, record, interval + 4);
+    if ((flags & FLAG_FIRST_ATTEMPT_STAMP) !== 0) copyStamp(words, start + FIRST_STAMP_AT, record, valueAt - 8);
   }
 
   /** Computes the sizes. Returns false if a splice lies outside the value, or the record becomes too large. */

@@ -6,7 +6,7 @@
 import { assert } from '../assert.ts';
 import { readU32, readU53, writeU32, writeU53 } from '../bytes.ts';
 import { CodecError } from '../errors.ts';
-import { checkVector, type VersionVector, type Interval } from './version-vector.ts';
+import { checkVector, type VersionVector, type StampInterval } from './version-vector.ts';
 
 export const INTERVAL_BYTES = 20;
 export const MAX_INTERVALS = 0xffff;
@@ -30,7 +30,7 @@ export function writeIntervals(vector: VersionVector, into: Uint8Array, start: n
  * and call `checkVector` afterwards.
  */
 export function readIntervals(bytes: Uint8Array, start: number, count: number): VersionVector {
-  const vector: Interval[] = [];
+  const vector: StampInterval[] = [];
   for (let n = 0, at = start; n < count; n += 1, at += INTERVAL_BYTES) {
     vector.push({ actor: readU32(bytes, at), since: readU53(bytes, at + 4), upto: readU53(bytes, at + 12) });
   }

@@ -13,13 +13,13 @@
  */
 import { MAX_STAMP, type Dot } from './dot.ts';
 
-export interface Interval {
+export interface StampInterval {
   readonly actor: number;
   readonly since: number;
   readonly upto: number;
 }
 
-export type VersionVector = readonly Interval[];
+export type VersionVector = readonly StampInterval[];
 
 export function covers(vector: VersionVector, dot: Dot): boolean {
   for (const entry of vector) {
@@ -33,7 +33,7 @@ export function unionVectors(a: VersionVector, b: VersionVector): VersionVector 
   if (a.length === 0) return b;
   if (b.length === 0) return a;
   const sorted = [...a, ...b].sort(compareIntervals);
-  const result: Interval[] = [];
+  const result: StampInterval[] = [];
   for (const next of sorted) {
     const last = result.at(-1);
     if (last !== undefined && last.actor === next.actor && next.since <= last.upto) {
@@ -62,7 +62,7 @@ export function advanceVector(
 ): VersionVector {
   const result = vector.slice();
   let at = 0;
-  while (at < result.length && (result[at] as Interval).actor <= actor) at += 1;
+  while (at < result.length && (result[at] as StampInterval).actor <= actor) at += 1;
   const own = result[at - 1];
   if (own !== undefined && own.actor === actor && own.upto >= lineageFloor) {
     result[at - 1] = { actor, since: own.since, upto: stamp };
@@ -79,13 +79,13 @@ export function highestStamp(vector: VersionVector): number {
   return highest;
 }
 
-export function compareIntervals(a: Interval, b: Interval): number {
+export function compareIntervals(a: StampInterval, b: StampInterval): number {
   return a.actor - b.actor || a.since - b.since;
 }
 
 /** Validates a decoded vector. Returns a description of the problem, or `undefined` if it is valid. */
 export function checkVector(vector: VersionVector): string | undefined {
-  let before: Interval | undefined;
+  let before: StampInterval | undefined;
   for (const entry of vector) {
     if (!(entry.since >= 1 && entry.since <= entry.upto && entry.upto <= MAX_STAMP))
       return 'a version vector interval has invalid bounds';

@@ -7,14 +7,14 @@ import type { TorcRecord } from '@torc/base/record/record';
 import {
   vectorLengthAfterBlindWrite,
   blindWriteRecordBytes,
-  highestStampAt,
+  readHighestStamp,
   siblingCount,
   winnerExpiresAtMs,
   winnerIsLive,
   winnerIsTombstone,
   winnerStamp,
   winnerValueOffset,
-  winnerValueBytes,
+  winnerValueLength,
   encodeBlindWrite,
   writeExpiredAsTombstone,
 } from '@torc/base/record/encoded-record';
@@ -86,8 +86,8 @@ test("the winning version's fields read from the encoded bytes match the decoded
         assert.equal(winnerExpiresAtMs(bytes, shift), winner.expiresAtMs ?? 0);
         assert.equal(siblingCount(bytes, shift), record.siblings.length);
         const at = winnerValueOffset(bytes, shift);
-        assert.deepEqual(bytes.slice(at, at + winnerValueBytes(bytes, shift)), winner.value);
-        assert.equal(highestStampAt(bytes, shift), Math.max(...record.vector.map(({ upto }) => upto)));
+        assert.deepEqual(bytes.slice(at, at + winnerValueLength(bytes, shift)), winner.value);
+        assert.equal(readHighestStamp(bytes, shift), Math.max(...record.vector.map(({ upto }) => upto)));
       },
     ),
     RUNS,

@@ -11,7 +11,7 @@ import {
   VersionVectorScan,
   writeInitialRecord,
 } from '@torc/base/record/in-place';
-import { highestStampAt, optionalFieldsBytes, writeOptionalFields } from '@torc/base/record/encoded-record';
+import { readHighestStamp, optionalFieldsBytes, writeOptionalFields } from '@torc/base/record/encoded-record';
 import { recordAfterWrite } from '@torc/base/record/write';
 import fc from 'fast-check';
 import { anyRecord } from './arbitrary.ts';
@@ -35,7 +35,7 @@ test('overwriting a record in place gives the same bytes as recordAfterWrite and
         const seen = new VersionVectorScan();
         seen.scan(words, 3, { actor, lineageFloor });
         const { highest, own } = seen;
-        assert.equal(highest, highestStampAt(before, 0));
+        assert.equal(highest, readHighestStamp(before, 0));
         if (own < 0) return;
         rewritten += 1;
         const stamp = 50;

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { randomBytesOf, randomPatch, collectionRecord } from '@torc/testkit/patches';
+import { randomBytesOf, randomRecordPatch, makeCollectionRecord } from '@torc/testkit/patches';
 import { dataViewOf } from '../../src/bytes.ts';
 import { encodeRecord } from '../../src/record/codec.ts';
 import { MAX_PATCHED_RECORD_BYTES, Patch } from '../../src/record/patch.ts';
 import type { Sibling, TorcRecord } from '../../src/record/record.ts';
 import { isSingleSiblingRecord } from '../../src/record/encoded-record.ts';
-import { HASH, PAGE } from '../../src/record/value-type.ts';
+import { HASH, COLLECTION_PAGE } from '../../src/record/value-type.ts';
 
 const STAMP = 2 ** 47 - 10;
 const GUARD_BYTES = 19;
@@ -26,7 +26,11 @@ function patched(base: TorcRecord, encoded: Uint8Array): Uint8Array | undefined 
 }
 
 function drawBase(random: SimRandom): TorcRecord {
-  return collectionRecord(random.pick([HASH, PAGE] as const), STAMP, randomBytesOf(random, random.below(300)));
+  return makeCollectionRecord(
+    random.pick([HASH, COLLECTION_PAGE] as const),
+    STAMP,
+    randomBytesOf(random, random.below(300)),
+  );
 }
 
 test('applying a chain of patches gives the same bytes as encoding each resulting record', () => {
@@ -34,7 +38,7 @@ test('applying a chain of patches gives the same bytes as encoding each resultin
   for (let chain = 0; chain < 40; chain += 1) {
     let record = drawBase(random);
     for (let step = 1; step <= 20; step += 1) {
-      const { patch, result } = randomPatch(random, record, STAMP + step);
+      const { patch, result } = randomRecordPatch(random, record, STAMP + step);
       assert.deepEqual(patched(record, patch), encodeRecord(result).slice());
       record = result;
     }
@@ -43,20 +47,20 @@ test('applying a chain of patches gives the same bytes as encoding each resultin
 
 test('a record patch is rejected unless its target is the exact collection version it was made for', () => {
   const random = new SimRandom(2);
-  const base = collectionRecord(HASH, STAMP, randomBytesOf(random, 100));
-  const { patch, result } = randomPatch(random, base, STAMP + 5);
+  const base = makeCollectionRecord(HASH, STAMP, randomBytesOf(random, 100));
+  const { patch, result } = randomRecordPatch(random, base, STAMP + 5);
   const winner = base.siblings[0] as Sibling;
   const { type: _, ...string } = winner;
   const ofOtherActor = { actor: 9, since: STAMP, upto: STAMP };
   const others: TorcRecord[] = [
     result,
-    collectionRecord(HASH, STAMP + 1, winner.value),
-    collectionRecord(PAGE, STAMP, winner.value),
+    makeCollectionRecord(HASH, STAMP + 1, winner.value),
+    makeCollectionRecord(COLLECTION_PAGE, STAMP, winner.value),
     { vector: [...base.vector, ofOtherActor], siblings: [{ ...winner, dot: { actor: 9, stamp: STAMP } }] },
     { ...base, siblings: [string] },
     { ...base, siblings: [{ dot: winner.dot, firstStamp: 7, tombstone: true, value: new Uint8Array(0) }] },
     { ...base, siblings: [winner, { dot: { actor: 4, stamp: 2 }, value: new Uint8Array(0) }] },
-    collectionRecord(HASH, STAMP, new Uint8Array(MAX_PATCHED_RECORD_BYTES)),
+    makeCollectionRecord(HASH, STAMP, new Uint8Array(MAX_PATCHED_RECORD_BYTES)),
   ];
   assert.notEqual(patched(base, patch), undefined);
   for (const [at, other] of others.entries()) assert.equal(patched(other, patch), undefined, `record ${at}`);
@@ -67,7 +71,7 @@ test('applying a corrupt patch never produces a malformed record', () => {
   let refused = 0;
   for (let round = 0; round < 1500; round += 1) {
     const base = drawBase(random);
-    const { patch } = randomPatch(random, base, STAMP + 1);
+    const { patch } = randomRecordPatch(random, base, STAMP + 1);
     patch[random.below(Math.min(patch.length, 34))] = random.below(256);
     const result = patched(base, random.chance(0.2) ? patch.slice(0, random.below(patch.length)) : patch);
     if (result === undefined) refused += 1;

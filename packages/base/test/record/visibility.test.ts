@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { distinctVersions, liveSiblings } from '@torc/base/record/visibility';
 import { mergeRecords } from '@torc/base/record/merge';
 import { compareSiblings, type Sibling, type TorcRecord } from '@torc/base/record/record';
-import { stampAt, STAMP_EPOCH_MS, wallMsOf } from '@torc/base/record/dot';
+import { stampFromWallMs, STAMP_EPOCH_MS, wallMsFromStamp } from '@torc/base/record/dot';
 
 function sibling(stamp: number, more: Partial<Sibling> = {}): Sibling {
   return { dot: { actor: 1, stamp }, value: Uint8Array.of(stamp), ...more };
@@ -74,7 +74,7 @@ test('merge would not be associative if it removed the duplicate siblings that r
 });
 
 test('a hybrid timestamp preserves wall-clock time from 2024 on, and clamps times out of range', () => {
-  assert.equal(wallMsOf(stampAt(STAMP_EPOCH_MS + 12345)), STAMP_EPOCH_MS + 12345);
-  assert.equal(stampAt(0), 0);
-  assert.equal(stampAt(Number.MAX_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
+  assert.equal(wallMsFromStamp(stampFromWallMs(STAMP_EPOCH_MS + 12345)), STAMP_EPOCH_MS + 12345);
+  assert.equal(stampFromWallMs(0), 0);
+  assert.equal(stampFromWallMs(Number.MAX_SAFE_INTEGER), Number.MAX_SAFE_INTEGER);
 });

@@ -1,8 +1,8 @@
 /** Queries members for the autoscaler's status and inputs. Every failure is an `AskError`. */
-import { addressOf } from '@torc/client/connection/redis-url';
-import type { AutoscaleStatus, Observation } from '@torc/server/autoscale/autoscale-settings';
+import { formatHostPort } from '@torc/client/connection/redis-url';
+import type { AutoscaleStatus, ClusterLoadMetrics } from '@torc/server/autoscale/autoscale-settings';
 import { AskError, replyText } from '@torc/server/net/ask-server';
-import { askNode, type NodeEndpoint, askStatus } from '../ask-node.ts';
+import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
 
 /** Request timeout. It exceeds the timeout with which the queried member in turn queries the other members. */
 const WAIT_MS = 10_000;
@@ -14,7 +14,7 @@ const WAIT_MS = 10_000;
 export async function askAutoscalerStatus(endpoint: NodeEndpoint): Promise<AutoscaleStatus> {
   const status = await askMember<AutoscaleStatus>(endpoint);
   if (status.runner === null || status.runner === status.node) return status;
-  const place = (await askStatus(endpoint)).places?.[status.runner];
+  const place = (await fetchNodeStatus(endpoint)).places?.[status.runner];
   try {
     if (place === undefined) throw new AskError('its address is not known');
     return await askMember<AutoscaleStatus>({ ...endpoint, host: place.host, port: place.respPort });
@@ -27,13 +27,13 @@ export async function askAutoscalerStatus(endpoint: NodeEndpoint): Promise<Autos
   }
 }
 
-export function askAutoscalerInputs(endpoint: NodeEndpoint): Promise<Observation> {
+export function askAutoscalerInputs(endpoint: NodeEndpoint): Promise<ClusterLoadMetrics> {
   return askMember(endpoint, 'LOOK');
 }
 
 async function askMember<T>(endpoint: NodeEndpoint, ...words: readonly string[]): Promise<T> {
-  const answer = replyText(await askNode(endpoint, ['TORC.AUTOSCALE', ...words], WAIT_MS));
+  const answer = replyText(await sendCommandToNode(endpoint, ['TORC.AUTOSCALE', ...words], WAIT_MS));
   if (!answer.startsWith('-')) return JSON.parse(answer) as T;
   const next = answer.startsWith('-ERR unknown command') ? 'connect to a member that runs this release of Torc' : '';
-  throw new AskError(`${addressOf(endpoint.host, endpoint.port)} refused: ${answer.slice(1)}`, next);
+  throw new AskError(`${formatHostPort(endpoint.host, endpoint.port)} refused: ${answer.slice(1)}`, next);
 }

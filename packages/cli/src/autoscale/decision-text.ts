@@ -3,15 +3,15 @@ import {
   type DecisionRecord,
   type ScalingRule,
   type Policy,
-  SIGNALS,
-  signalText,
+  LOAD_SIGNALS,
+  formatLoadSignal,
 } from '@torc/server/autoscale/autoscale-settings';
 import { decisionText } from '@torc/server/autoscale/decision-text';
 import { numericCell, renderTable } from '../table.ts';
 
 export function decisionLine(record: DecisionRecord): string {
   const { inputs, timeMs } = record;
-  const signals = SIGNALS.map((signal) => signalText(signal, inputs[signal])).join(', ');
+  const signals = LOAD_SIGNALS.map((signal) => formatLoadSignal(signal, inputs[signal])).join(', ');
   return `${timeText(timeMs)}  ${inputs.nodes} nodes, ${signals}  ${decisionText(record)}\n`;
 }
 
@@ -31,9 +31,9 @@ export function decisionsTable(records: readonly DecisionRecord[]): string {
 
 export function policyText({ grow, maxNodes, minNodes, shrink }: Policy): string {
   const rule = ({ forMs, thresholds }: ScalingRule, side: string, word: string): string => {
-    const signals = SIGNALS.flatMap((signal) => {
+    const signals = LOAD_SIGNALS.flatMap((signal) => {
       const value = thresholds[signal];
-      return value === undefined ? [] : [signalText(signal, value)];
+      return value === undefined ? [] : [formatLoadSignal(signal, value)];
     });
     const time = forMs % 60_000 === 0 ? `${forMs / 60_000} min` : `${forMs / 1000} s`;
     return signals.length === 0 ? 'never' : `${side} ${signals.join(word)} for ${time}`;

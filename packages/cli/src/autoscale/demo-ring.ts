@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { childEnvironment } from '@torc/server/process/child-environment';
-import { stopNode } from '@torc/server/autoscale/process-provider';
+import { stopNode } from '@torc/server/autoscale/local-process-node-provider';
 import { liveHolderPid } from '@torc/server/directory/lock-holder';
 import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
 import { AskError } from '@torc/server/net/ask-server';

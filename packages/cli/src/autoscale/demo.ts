@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { DecisionRecord } from '@torc/server/autoscale/autoscale-settings';
 import { decisionText } from '@torc/server/autoscale/decision-text';
 import type { NodeEndpoint } from '../ask-node.ts';
-import { connectTo, EXIT_FAILED } from '../keys/with-store.ts';
+import { connectToStore, EXIT_FAILED } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { askAutoscalerStatus } from './ask-autoscaler.ts';
 import { VerifyingLoad } from './verifying-load.ts';
@@ -73,7 +73,7 @@ export async function runDemo({ main, port, json }: DemoOptions): Promise<number
 /** Runs all load phases. Returns `undefined` if interrupted. */
 async function play(port: number, stop: AbortSignal, say: Say): Promise<DemoResult | undefined> {
   const endpoint = { host: '127.0.0.1', port, credentials: {} };
-  const store = await connectTo(endpoint);
+  const store = await connectToStore(endpoint);
   const load = new VerifyingLoad(store);
   const over = new AbortController();
   const running = load.run(over.signal);

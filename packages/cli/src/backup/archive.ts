@@ -30,7 +30,7 @@ export interface FolderListing {
   readonly files: readonly StoredFile[];
 }
 
-export type PartSource = Pick<BackupArchive, 'read' | 'pathOf'>;
+export type BackupPartReader = Pick<BackupArchive, 'read' | 'pathOf'>;
 
 export class BackupArchive {
   readonly target: BackupTarget;
@@ -134,7 +134,7 @@ export function newBackupId(folders: readonly FolderListing[], nowMs: number): s
 }
 
 /** Returns a test for whether a part is among the listed files, with its full size. */
-export function partPresenceCheck(folders: readonly FolderListing[]): (part: BackupPart) => boolean {
+export function createPartExistsPredicate(folders: readonly FolderListing[]): (part: BackupPart) => boolean {
   const sizes = new Map(folders.flatMap(({ files }) => files.map(({ name, sizeBytes }) => [name, sizeBytes])));
   return ({ name, sizeBytes }) => sizes.get(name) === sizeBytes;
 }

@@ -15,11 +15,11 @@ export class LayoutChanged extends BackupError {
 }
 
 /** A request failed for a reason that may pass, such as a failover. */
-export class Interruption extends BackupError {
+export class TransientBackupError extends BackupError {
   override readonly name: string = 'TransientBackupError';
 }
 
 /** A leader's partition is not the one that the plan named. */
-export class ShareChanged extends Interruption {
+export class PartitionChangedError extends TransientBackupError {
   override readonly name = 'PartitionChangedError';
 }

@@ -1,7 +1,13 @@
 /** The folder of a backup that is being created. It ends up with a manifest and the parts that this names, or empty. */
-import { type BackupArchive, HEARTBEAT_MS, MANIFEST_FILE, partPresenceCheck, RUNNING_MARKER_FILE } from './archive.ts';
+import {
+  type BackupArchive,
+  HEARTBEAT_MS,
+  MANIFEST_FILE,
+  createPartExistsPredicate,
+  RUNNING_MARKER_FILE,
+} from './archive.ts';
 import { BackupError } from './backup-error.ts';
-import { type Manifest, encodeManifest, partsOf } from './manifest.ts';
+import { type Manifest, encodeManifest, backupPartsOf } from './manifest.ts';
 
 export class BackupFolder {
   readonly id: string;
@@ -44,8 +50,8 @@ export class BackupFolder {
   /** Returns the names of the backup's files. */
   async #commit(manifest: Manifest): Promise<string[]> {
     const archive = this.#archive;
-    const parts = partsOf(manifest.shares);
-    const isPresent = partPresenceCheck(await archive.folders());
+    const parts = backupPartsOf(manifest.shares);
+    const isPresent = createPartExistsPredicate(await archive.folders());
     const lost = parts.find((part) => !isPresent(part));
     if (lost !== undefined) {
       throw new BackupError(`${archive.pathOf(lost.name)} was deleted during the backup: run it again`);

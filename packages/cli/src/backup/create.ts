@@ -5,13 +5,13 @@ import { backupPartitionName } from '@torc/server/backup/backup-partition';
 import { packageVersion } from '../version.ts';
 import type { ProgressState } from '../work-progress.ts';
 import { readLibraries, readUsers } from './users-and-libraries.ts';
-import { type BackupArchive, newBackupId, partPresenceCheck } from './archive.ts';
+import { type BackupArchive, newBackupId, createPartExistsPredicate } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { BackupFolder } from './backup-folder.ts';
-import { type Manifest, partsOf, type StoredPartition, sumBy } from './manifest.ts';
+import { type Manifest, backupPartsOf, type StoredPartition, sumBy } from './manifest.ts';
 import { type NodeConnections, withRetries } from './node-connections.ts';
-import { StoreCopy } from './store-copy.ts';
-import { type LocationOwner, ownerForNextBackup, wrongStoreMessage, exclusiveOwner } from './store-id.ts';
+import { StoreCopier } from './store-copier.ts';
+import { type BackupLocationOwner, ownerForNextBackup, wrongStoreMessage, soleLocationOwner } from './store-id.ts';
 
 /** A share with this many layers is copied whole again, which limits the memory and time of a restore. */
 const MAX_LAYERS = 16;
@@ -19,7 +19,7 @@ const MAX_LAYERS = 16;
 const HINT_PAUSES = 6;
 const HINT_PAUSE_MS = 500;
 
-export interface CreateOptions {
+export interface CreateBackupOptions {
   readonly isFull?: boolean;
   /** Whether to read everything back before the manifest is written. */
   readonly verifies?: boolean;
@@ -28,13 +28,13 @@ export interface CreateOptions {
   readonly note: (line: string) => void;
 }
 
-export class BackupCreation {
+export class BackupCreator {
   readonly #link: NodeConnections;
   readonly #archive: BackupArchive;
-  readonly #options: CreateOptions;
-  #copy: StoreCopy | undefined;
+  readonly #options: CreateBackupOptions;
+  #copy: StoreCopier | undefined;
 
-  constructor(link: NodeConnections, archive: BackupArchive, options: CreateOptions) {
+  constructor(link: NodeConnections, archive: BackupArchive, options: CreateBackupOptions) {
     this.#link = link;
     this.#archive = archive;
     this.#options = options;
@@ -77,7 +77,7 @@ export class BackupCreation {
     const owner = plan.storeIds.length === 0 ? this.#firstOwner(proposed, idsBefore) : proposed;
     const [users, libraries] = await withRetries(() => Promise.all([readUsers(link), readLibraries(link)]));
     const base = isFull ? undefined : newest;
-    this.#copy = new StoreCopy({ link, archive, folder, verifies, note }, plan, await this.#extensibleShares(base));
+    this.#copy = new StoreCopier({ link, archive, folder, verifies, note }, plan, await this.#extensibleShares(base));
     const shares = await this.#copy.run();
     requireSameStore(plan.clusterId, idsBefore, await withRetries(() => link.plan()));
     const keysIn = (db: number): number => sumBy(shares, ({ keys }) => keys[db] ?? 0);
@@ -93,10 +93,10 @@ export class BackupCreation {
     return { ...head, clusterId, ...owner, databases, users, libraries, hints, unreachable, shares };
   }
 
-  #ownerOf(plan: BackupPlan, newest: Manifest | undefined): LocationOwner {
-    if (newest === undefined) return exclusiveOwner(plan.storeIds[0]);
+  #ownerOf(plan: BackupPlan, newest: Manifest | undefined): BackupLocationOwner {
+    if (newest === undefined) return soleLocationOwner(plan.storeIds[0]);
     const owner = ownerForNextBackup(newest, plan.storeIds);
-    if (this.#options.takesOver === true) return exclusiveOwner(owner?.storeId ?? plan.storeIds[0]);
+    if (this.#options.takesOver === true) return soleLocationOwner(owner?.storeId ?? plan.storeIds[0]);
     if (owner !== undefined) return owner;
     throw new BackupError(
       `${wrongStoreMessage(this.#archive.target.location, newest, plan)}\nIf this store has lost its data, restore it first. If it replaces the other store, use --take-over once. Otherwise use another location`,
@@ -104,9 +104,9 @@ export class BackupCreation {
   }
 
   /** A node keeps the first id that it is given, which may come from a concurrent backup to another location. */
-  #firstOwner(proposed: LocationOwner, storedIds: readonly number[]): LocationOwner {
+  #firstOwner(proposed: BackupLocationOwner, storedIds: readonly number[]): BackupLocationOwner {
     const [storedId] = storedIds;
-    if (storedId !== undefined) return storedIds.includes(proposed.storeId) ? proposed : exclusiveOwner(storedId);
+    if (storedId !== undefined) return storedIds.includes(proposed.storeId) ? proposed : soleLocationOwner(storedId);
     this.#options.note("no node could record the store's id, so the next backup to this location needs --take-over");
     return proposed;
   }
@@ -114,8 +114,8 @@ export class BackupCreation {
   /** Returns the shares of `base` that may get another layer, by name. Pruning always keeps the newest backup. */
   async #extensibleShares(base: Manifest | undefined): Promise<Map<string, StoredPartition>> {
     if (base === undefined) return new Map();
-    const isPresent = partPresenceCheck(await this.#archive.folders());
-    const whole = base.shares.filter((share) => partsOf([share]).every(isPresent));
+    const isPresent = createPartExistsPredicate(await this.#archive.folders());
+    const whole = base.shares.filter((share) => backupPartsOf([share]).every(isPresent));
     if (whole.length < base.shares.length)
       this.#options.note(`the backup ${base.id} lacks files: copying their keys again`);
     return new Map(whole.filter(isWorthExtending).map((share) => [backupPartitionName(share), share]));

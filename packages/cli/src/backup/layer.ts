@@ -1,18 +1,19 @@
 /**
  * A layer describes the entries of a share as edits to those of the layer below it. Each edit is a varint, 3 × count +
- * operation. `EDIT_ADD` is followed by that many entries. `EDIT_KEEP` and `EDIT_SKIP` copy or drop the next entries
- * from below, and those that remain at the end are dropped. A delete is thus recorded without any tombstone.
+ * operation. `LAYER_EDIT_ADD` is followed by that many entries. `LAYER_EDIT_KEEP` and `LAYER_EDIT_SKIP` copy or drop
+ * the next entries from below, and those that remain at the end are dropped. A delete is thus recorded without any
+ * tombstone.
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { type BackupEntry, readEntry } from '@torc/server/backup/entry';
-import type { PartSource } from './archive.ts';
+import type { BackupPartReader } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
 import type { BackupPart } from './manifest.ts';
 
-export const EDIT_ADD = 0;
-export const EDIT_KEEP = 1;
-export const EDIT_SKIP = 2;
+export const LAYER_EDIT_ADD = 0;
+export const LAYER_EDIT_KEEP = 1;
+export const LAYER_EDIT_SKIP = 2;
 const OPERATIONS = 3;
 
 export const MAX_ENTRIES_PER_READ = 1024;
@@ -22,37 +23,37 @@ export interface StoredEntry extends BackupEntry {
   readonly bytes: Uint8Array;
 }
 
-export function writeEdit(into: ByteWriter, operation: number, count: number): void {
+export function writeLayerEdit(into: ByteWriter, operation: number, count: number): void {
   if (count > 0) into.varint(OPERATIONS * count + operation);
 }
 
 /** Reads the entries that result from a stack of layers. It holds one part of each layer in memory. */
-export class LayerReader {
-  readonly #archive: PartSource;
+export class IncrementalLayerReader {
+  readonly #archive: BackupPartReader;
   readonly #parts: BackupPart[];
-  readonly #below: LayerReader | undefined;
+  readonly #below: IncrementalLayerReader | undefined;
   #name = '';
   #bytes: Uint8Array = new Uint8Array(0);
   #reader = new ByteReader('a layer', this.#bytes);
-  #operation = EDIT_ADD;
+  #operation = LAYER_EDIT_ADD;
   #left = 0;
 
   /** `layers` begins with the lowest. */
-  constructor(archive: PartSource, layers: readonly (readonly BackupPart[])[]) {
+  constructor(archive: BackupPartReader, layers: readonly (readonly BackupPart[])[]) {
     this.#archive = archive;
     this.#parts = [...(layers.at(-1) ?? [])];
-    this.#below = layers.length > 1 ? new LayerReader(archive, layers.slice(0, -1)) : undefined;
+    this.#below = layers.length > 1 ? new IncrementalLayerReader(archive, layers.slice(0, -1)) : undefined;
   }
 
   /** Returns up to `maxCount` further entries, and none only at the end. */
   async take(maxCount: number = MAX_ENTRIES_PER_READ): Promise<StoredEntry[]> {
     while (this.#left > 0 || (await this.#readEdit())) {
-      const count = Math.min(this.#left, this.#operation === EDIT_SKIP ? MAX_ENTRIES_PER_READ : maxCount);
+      const count = Math.min(this.#left, this.#operation === LAYER_EDIT_SKIP ? MAX_ENTRIES_PER_READ : maxCount);
       const entries =
-        this.#operation === EDIT_ADD ? this.#readEntries(count) : ((await this.#below?.take(count)) ?? []);
+        this.#operation === LAYER_EDIT_ADD ? this.#readEntries(count) : ((await this.#below?.take(count)) ?? []);
       if (entries.length === 0) throw new DamagedBackup(`${this.#name} does not fit the backup that it is based on`);
       this.#left -= entries.length;
-      if (this.#operation !== EDIT_SKIP) return entries;
+      if (this.#operation !== LAYER_EDIT_SKIP) return entries;
     }
     return [];
   }

@@ -78,7 +78,7 @@ export function parseManifest(bytes: Uint8Array, path: string): Manifest {
   return JSON.parse(json) as Manifest;
 }
 
-export function partsOf(shares: readonly StoredPartition[]): BackupPart[] {
+export function backupPartsOf(shares: readonly StoredPartition[]): BackupPart[] {
   return shares.flatMap(({ layers, index }) => [...layers.flat(), ...index]);
 }
 

@@ -1,17 +1,17 @@
 /** The connections of a backup or a restore: to the node that the user named, and directly to leaders if possible. */
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
-import { addressOf } from '@torc/client/connection/redis-url';
+import { formatHostPort } from '@torc/client/connection/redis-url';
 import { connectionSetupOf } from '@torc/client/connection/setup';
 import { createDialer } from '@torc/client/socket';
 import type { BackupPlan, PlannedPartition } from '@torc/server/admin/backup-plan';
 import { AskError } from '@torc/server/net/ask-server';
 import { lookupHost } from '@torc/server/net/host-resolver';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { askNode, type NodeEndpoint } from '../ask-node.ts';
-import { CLIENT_PLATFORM } from '../client-platform.ts';
+import { sendCommandToNode, type NodeEndpoint } from '../ask-node.ts';
+import { NODEJS_CLIENT_PLATFORM } from '../client-platform.ts';
 import { retry, RETRY_POLICIES } from '../retry.ts';
-import { BackupError, Interruption } from './backup-error.ts';
+import { BackupError, TransientBackupError } from './backup-error.ts';
 import { sumBy } from './manifest.ts';
 
 const REPLY_TIMEOUT_MS = 30_000;
@@ -27,7 +27,7 @@ export class NodeConnections {
   /** The bytes of the requests and replies that went through `read`, without their framing. */
   transferredBytes = 0;
   readonly #address: string;
-  readonly #machine = { ...CLIENT_PLATFORM, dial: createDialer(lookupHost, new Uint8Array(READ_BYTES)) };
+  readonly #machine = { ...NODEJS_CLIENT_PLATFORM, dial: createDialer(lookupHost, new Uint8Array(READ_BYTES)) };
   readonly #pipelines = new Map<string, Pipeline>();
   /** The other members that cannot be used directly. */
   readonly #failed = new Set<string>();
@@ -35,12 +35,12 @@ export class NodeConnections {
 
   constructor({ host, port, credentials }: NodeEndpoint) {
     this.endpoint = { host, port, credentials };
-    this.#address = addressOf(host, port);
+    this.#address = formatHostPort(host, port);
   }
 
   /** Like `plan`, for the first request. It rejects with an `AskError` that explains a wrong address or password. */
   async firstPlan(): Promise<BackupPlan> {
-    const reply = await askNode(this.endpoint, this.#planWords(), REPLY_TIMEOUT_MS);
+    const reply = await sendCommandToNode(this.endpoint, this.#planWords(), REPLY_TIMEOUT_MS);
     if (!(reply instanceof ErrorReply)) return planIn(reply);
     const isOld = reply.text.startsWith('ERR unknown command');
     const problem = isOld ? 'is not a Torc node, or runs a release without torc backup' : `refused: ${reply.text}`;
@@ -83,7 +83,9 @@ export class NodeConnections {
    * is appended, and failures are ignored.
    */
   async broadcast({ clusterId, others }: BackupPlan, words: Words): Promise<void> {
-    const addresses = others.map(({ host, port }) => addressOf(host, port)).filter((one) => !this.#failed.has(one));
+    const addresses = others
+      .map(({ host, port }) => formatHostPort(host, port))
+      .filter((one) => !this.#failed.has(one));
     const request = clusterId === null ? words : [...words, clusterId];
     await Promise.allSettled([this.#address, ...addresses].map((address) => this.#askAt(address, request)));
   }
@@ -107,7 +109,7 @@ export class NodeConnections {
   }
 
   #directTo({ leader }: PlannedPartition): string | undefined {
-    const address = leader && addressOf(leader.host, leader.port);
+    const address = leader && formatHostPort(leader.host, leader.port);
     return address !== undefined && this.#failed.has(address) ? undefined : address;
   }
 
@@ -119,13 +121,13 @@ export class NodeConnections {
     const pipeline = this.#pipelineTo(address);
     const timer = setTimeout(() => pipeline.close(), REPLY_TIMEOUT_MS);
     try {
-      const reply = await pipeline.ask(commandBytes(words), { isOver: false, onSend: () => {} });
+      const reply = await pipeline.ask(encodeRespCommand(words), { isOver: false, onSend: () => {} });
       if (!(reply instanceof ErrorReply)) return reply;
       const message = `${address} answered: ${reply.text}`;
-      throw PERMANENT.test(reply.text) ? new BackupError(message) : new Interruption(message);
+      throw PERMANENT.test(reply.text) ? new BackupError(message) : new TransientBackupError(message);
     } catch (error) {
       if (!(error instanceof ConnectionLost)) throw error;
-      throw new Interruption(`the request to ${address} failed: ${error.message}`);
+      throw new TransientBackupError(`the request to ${address} failed: ${error.message}`);
     } finally {
       clearTimeout(timer);
     }
@@ -149,7 +151,7 @@ export class NodeConnections {
 
 /** Repeats `work` after each `TransientBackupError`, for half a minute. A change of `progress` restarts that time. */
 export function withRetries<T>(work: (isRetry: boolean) => Promise<T>, progress?: () => number): Promise<T> {
-  return retry(RETRY_POLICIES.backupNode, (error) => error instanceof Interruption, work, progress);
+  return retry(RETRY_POLICIES.backupNode, (error) => error instanceof TransientBackupError, work, progress);
 }
 
 function payloadBytes(value: unknown): number {

@@ -6,7 +6,7 @@
  * ahead. An entry that it misses is transferred again, which costs space but is never wrong.
  */
 import { type EntryDigest, readDigestLists } from '@torc/server/backup/digest-list';
-import type { PartSource } from './archive.ts';
+import type { BackupPartReader } from './archive.ts';
 import type { BackupPart } from './manifest.ts';
 
 export const ENTRY_NOT_FOUND = -1;
@@ -14,7 +14,7 @@ export const ENTRY_NOT_FOUND = -1;
 const WINDOW = 65_536;
 
 export class PreviousBackupIndex {
-  readonly #archive: PartSource;
+  readonly #archive: BackupPartReader;
   readonly #parts: BackupPart[];
   /** The loaded digests. The first belongs to the entry with the number `#first`. */
   #loaded: EntryDigest[] = [];
@@ -25,7 +25,7 @@ export class PreviousBackupIndex {
   readonly #numbers = new Map<number, number>();
   #mappedEnd = 0;
 
-  constructor(archive: PartSource, index: readonly BackupPart[]) {
+  constructor(archive: BackupPartReader, index: readonly BackupPart[]) {
     this.#archive = archive;
     this.#parts = [...index];
   }

@@ -13,12 +13,12 @@ import {
   type FolderListing,
   HEARTBEAT_MS,
   MANIFEST_FILE,
-  partPresenceCheck,
+  createPartExistsPredicate,
   RUNNING_MARKER_FILE,
 } from './archive.ts';
 import { BackupError, DamagedBackup } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
-import { type Manifest, partsOf, sumBy } from './manifest.ts';
+import { type Manifest, backupPartsOf, sumBy } from './manifest.ts';
 import { ownerForNextBackup, wrongStoreMessage } from './store-id.ts';
 
 /** An unfinished backup that has written nothing for this long has broken off. */
@@ -105,7 +105,7 @@ async function foreignBackups(
     const { id, storeId, shares } = manifest;
     newest ??= manifest;
     if (storeId !== newest.storeId)
-      foreign.set(id, [`${id}/${MANIFEST_FILE}`, ...partsOf(shares).map(({ name }) => name)]);
+      foreign.set(id, [`${id}/${MANIFEST_FILE}`, ...backupPartsOf(shares).map(({ name }) => name)]);
   }
   if (newest === undefined || plan === undefined) return foreign;
   if (ownerForNextBackup(newest, plan.storeIds)?.storeId === newest.storeId) return foreign;
@@ -126,12 +126,12 @@ async function neededFiles(
   folders: readonly FolderListing[],
   kept: readonly string[],
 ): Promise<Set<string>> {
-  const isPresent = partPresenceCheck(folders);
+  const isPresent = createPartExistsPredicate(folders);
   const needed = new Set<string>();
   try {
     for (const id of kept) {
       needed.add(`${id}/${MANIFEST_FILE}`);
-      for (const part of partsOf((await archive.manifest(id)).shares)) {
+      for (const part of backupPartsOf((await archive.manifest(id)).shares)) {
         if (!isPresent(part)) throw new DamagedBackup(`${archive.pathOf(part.name)} is missing or truncated`);
         needed.add(part.name);
       }

@@ -2,14 +2,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import type { DatabaseStatus } from '@torc/server/status';
-import { askOrRefusal } from '../membership-changes/ask-changes.ts';
+import { fetchJsonOrRefusal } from '../membership-changes/ask-changes.ts';
 import { restoreLibraries, restoreUsers } from './users-and-libraries.ts';
 import type { BackupArchive } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
 import { type Manifest, type StoredPartition, sumBy } from './manifest.ts';
 import { type NodeConnections, withRetries } from './node-connections.ts';
-import { PartitionRestore } from './partition-restore.ts';
+import { PartitionRestorer } from './partition-restorer.ts';
 import { restoredStoreIdOf } from './store-id.ts';
 
 const SHARES_AT_ONCE = 8;
@@ -32,7 +32,7 @@ export interface RestoreReport {
   readonly kept: { layouts: readonly number[]; libraries: readonly string[]; users: readonly string[] };
 }
 
-export class BackupRestore {
+export class BackupRestorer {
   /** The shares that have keys to restore. */
   readonly shares: readonly StoredPartition[];
   readonly #link: NodeConnections;
@@ -82,7 +82,7 @@ export class BackupRestore {
     const job = { link, archive: this.#archive, databases, keepsExisting: existing !== 'replace', onDone };
     const kept: RestoreReport['kept'] = { layouts, libraries: [], users: [] };
     try {
-      await inParallel(this.shares, SHARES_AT_ONCE, (share) => new PartitionRestore(job, share).run(plan));
+      await inParallel(this.shares, SHARES_AT_ONCE, (share) => new PartitionRestorer(job, share).run(plan));
       await this.#markAsSuccessor(plan);
       if (chosen === undefined) {
         kept.libraries = await withRetries(() => restoreLibraries(link, libraries, existing === 'replace'));
@@ -121,7 +121,7 @@ export class BackupRestore {
     for (const layout of ['sharded', 'unsharded']) {
       const list = changing.flatMap((one) => (one.layout === layout ? [one.db] : [])).join();
       if (list === '') continue;
-      const result = await askOrRefusal<readonly DatabaseStatus[]>(
+      const result = await fetchJsonOrRefusal<readonly DatabaseStatus[]>(
         this.#link.endpoint,
         'TORC.DB',
         'LAYOUT',

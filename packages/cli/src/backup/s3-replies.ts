@@ -14,7 +14,7 @@ class NoSuchBucket extends Error {
 }
 
 /** Like `fetch`, but rejects if the body contradicts the status. */
-export async function checkedFetch(url: string | URL | Request, init?: RequestInit): Promise<Response> {
+export async function fetchAndValidateS3Reply(url: string | URL | Request, init?: RequestInit): Promise<Response> {
   // A signature is valid for one URL only, and status 303 would turn a write into a successful read.
   const response = await fetch(url, { ...init, redirect: 'manual' });
   if (!response.ok && response.status !== 404) return response;

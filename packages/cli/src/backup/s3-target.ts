@@ -6,7 +6,7 @@ import { InvalidArgumentError } from 'commander';
 import { type ListObject, S3mini } from 's3mini';
 import { retry, RETRY_POLICIES, type RetryPolicy } from '../retry.ts';
 import { BackupError } from './backup-error.ts';
-import { checkedFetch } from './s3-replies.ts';
+import { fetchAndValidateS3Reply } from './s3-replies.ts';
 import type { StoredFile, BackupTarget } from './target.ts';
 
 const REQUEST_TIMEOUT_MS = 120_000;
@@ -51,7 +51,7 @@ export class S3Target implements BackupTarget {
       endpoint,
       region,
       requestAbortTimeout: REQUEST_TIMEOUT_MS,
-      fetch: checkedFetch,
+      fetch: fetchAndValidateS3Reply,
     });
   }
 

@@ -16,7 +16,7 @@ import type { Manifest } from './manifest.ts';
 const ID_BYTES = 6;
 
 /** The fields by which a new manifest names the stores that may add to its location. */
-export type LocationOwner = Required<Pick<Manifest, 'storeId' | 'originalStoreId'>>;
+export type BackupLocationOwner = Required<Pick<Manifest, 'storeId' | 'originalStoreId'>>;
 
 /** Returns the id for a store that is restored from a backup of release 0.2, and `undefined` for a later backup. */
 export function restoredStoreIdOf({ id, originalStoreId }: Manifest): number | undefined {
@@ -25,16 +25,16 @@ export function restoredStoreIdOf({ id, originalStoreId }: Manifest): number | u
 }
 
 /** Returns `undefined` unless one of a store's ids entitles it to add a backup after `newest`. */
-export function ownerForNextBackup(newest: Manifest, storeIds: readonly number[]): LocationOwner | undefined {
+export function ownerForNextBackup(newest: Manifest, storeIds: readonly number[]): BackupLocationOwner | undefined {
   const { storeId, originalStoreId = null } = newest;
   if (storeIds.includes(storeId)) return { storeId, originalStoreId };
-  if (originalStoreId !== null && storeIds.includes(originalStoreId)) return exclusiveOwner(originalStoreId);
+  if (originalStoreId !== null && storeIds.includes(originalStoreId)) return soleLocationOwner(originalStoreId);
   const successor = storeIds.find((id) => id === restoredStoreIdOf(newest));
   return successor === undefined ? undefined : { storeId: successor, originalStoreId: storeId };
 }
 
 /** Claims a location for one store alone. A store without an id gets a new one. */
-export function exclusiveOwner(storeId: number = randomInt(1, 2 ** (8 * ID_BYTES))): LocationOwner {
+export function soleLocationOwner(storeId: number = randomInt(1, 2 ** (8 * ID_BYTES))): BackupLocationOwner {
   return { storeId, originalStoreId: null };
 }
 

@@ -2,7 +2,7 @@
 import { countText, renderTable, sizeCell } from '../table.ts';
 import type { BackupArchive } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
-import { type Manifest, partsOf, sumBy } from './manifest.ts';
+import { type Manifest, backupPartsOf, sumBy } from './manifest.ts';
 import { storeIdText } from './store-id.ts';
 
 export interface BackupSummary
@@ -29,7 +29,7 @@ export function summaryOf({
   databases,
   shares,
 }: Manifest): BackupSummary {
-  const added = partsOf(shares).filter(({ name }) => name.startsWith(`${id}/`));
+  const added = backupPartsOf(shares).filter(({ name }) => name.startsWith(`${id}/`));
   return {
     id,
     base,
@@ -80,7 +80,7 @@ export function backupListText(listed: readonly ListedBackup[]): string {
 }
 
 /** Describes the acknowledged writes that a backup may lack. */
-export function hintWarnings({ hints, unreachable }: Pick<Manifest, 'hints' | 'unreachable'>): string[] {
+export function undeliveredHintWarnings({ hints, unreachable }: Pick<Manifest, 'hints' | 'unreachable'>): string[] {
   return [
     ...Object.entries(hints).map(
       ([node, count]) =>

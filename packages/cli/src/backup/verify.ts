@@ -4,13 +4,13 @@
  */
 import { dataViewOf } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { PAGE } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE } from '@torc/base/record/value-type';
 import { contentHash, type EntryDigest, keyHash, readDigestLists } from '@torc/server/backup/digest-list';
-import type { BackupArchive, PartSource } from './archive.ts';
+import type { BackupArchive, BackupPartReader } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
-import { LayerReader, MAX_ENTRIES_PER_READ } from './layer.ts';
-import { type BackupPart, partsOf, type StoredPartition } from './manifest.ts';
+import { IncrementalLayerReader, MAX_ENTRIES_PER_READ } from './layer.ts';
+import { type BackupPart, backupPartsOf, type StoredPartition } from './manifest.ts';
 
 const SHARES_AT_ONCE = 4;
 
@@ -21,7 +21,7 @@ export async function findDamage(
   onRead: (sizeBytes: number) => void,
 ): Promise<string[]> {
   const found = await inParallel(shares, SHARES_AT_ONCE, async (share) => {
-    const unread = new Set(partsOf([share]));
+    const unread = new Set(backupPartsOf([share]));
     const noting = {
       pathOf: (name: string) => archive.pathOf(name),
       read: (part: BackupPart) => {
@@ -38,11 +38,11 @@ export async function findDamage(
 }
 
 async function compareWithIndex(
-  parts: PartSource,
+  parts: BackupPartReader,
   share: StoredPartition,
   onRead: (bytes: number) => void,
 ): Promise<void> {
-  const reader = new LayerReader(parts, share.layers);
+  const reader = new IncrementalLayerReader(parts, share.layers);
   const mismatch = (): Error =>
     new DamagedBackup(`${parts.pathOf(share.index[0]?.name ?? '')} does not match the data of its partition`);
   let [ownerHash, entryCount] = [0, 0];
@@ -52,7 +52,7 @@ async function compareWithIndex(
       const entries = await reader.take(Math.min(digests.length - at, MAX_ENTRIES_PER_READ));
       if (entries.length === 0) throw mismatch();
       for (const { kind, key, bytes } of entries) {
-        if (kind !== PAGE) ownerHash = keyHash(key, 0, key.length);
+        if (kind !== COLLECTION_PAGE) ownerHash = keyHash(key, 0, key.length);
         if (contentHash(dataViewOf(bytes), 0, bytes.length, ownerHash) !== (digests[at] as EntryDigest).content)
           throw mismatch();
         onRead(bytes.length);

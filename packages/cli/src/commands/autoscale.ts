@@ -2,14 +2,19 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Argument, Command } from 'commander';
-import { decide, DEFAULT_POLICY, initialAutoscalerState, type Policy } from '@torc/server/autoscale/autoscale-settings';
+import {
+  decideScaling,
+  DEFAULT_POLICY,
+  initialAutoscalerState,
+  type Policy,
+} from '@torc/server/autoscale/autoscale-settings';
 import { AskError } from '@torc/server/net/ask-server';
 import { askAutoscalerInputs, askAutoscalerStatus } from '../autoscale/ask-autoscaler.ts';
 import { decisionLine, decisionsTable, policyText } from '../autoscale/decision-text.ts';
 import { runDemo } from '../autoscale/demo.ts';
 import { readPolicyFile } from '../settings/policy/policy-file.ts';
 import { integerParser } from '../flags/flag-values.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { SettingsError } from '../settings/settings-error.ts';
@@ -18,7 +23,7 @@ import { addExamples } from '../command-help.ts';
 /** The demo's first port. It is outside the range of `torc dev`, which may be running at the same time. */
 const DEMO_PORT = 7479;
 
-interface AutoscaleFlags extends NodeFlags {
+interface AutoscaleFlags extends NodeConnectionFlags {
   readonly advise: boolean;
   readonly policy?: string;
   readonly count?: number;
@@ -35,7 +40,7 @@ export function autoscaleCommand(main: string): Command {
     .option('--advise', 'watch the ring, and print each decision that the policy would make', false)
     .option('--policy <file>', 'policy file for --advise; the default policy is used if omitted')
     .option('--count <number>', 'number of decisions after which --advise exits', integerParser(1, 1e9));
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   command.option('--json', 'print the output as JSON; with --advise, one line per decision', false);
   addExamples(command, {
     examples: [
@@ -68,7 +73,7 @@ function policyOf(command: Command, { policy }: AutoscaleFlags): Policy {
   }
 }
 
-async function status({ host, port, credentials, json }: NodeFlags): Promise<number> {
+async function status({ host, port, credentials, json }: NodeConnectionFlags): Promise<number> {
   const { runner, own } = await askAutoscalerStatus({ host, port, credentials });
   if (json) printJson({ runner, ...(runner !== null && own) });
   else if (runner === null || own === null) {
@@ -89,7 +94,7 @@ async function advise(policy: Policy, { host, port, credentials, count, json }: 
     if (made > 0) await sleep(policy.everyMs);
     try {
       const inputs = await askAutoscalerInputs({ host, port, credentials });
-      const { decision, memory: next } = decide(policy, memory, inputs, performance.now());
+      const { decision, memory: next } = decideScaling(policy, memory, inputs, performance.now());
       const outcome = decision.action === 'hold' ? {} : ({ outcome: 'advised' } as const);
       const record = { timeMs: Date.now(), ...decision, ...outcome, inputs };
       if (made === 0 && !json) process.stdout.write(policyText(policy));

@@ -6,25 +6,25 @@ import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { AskError } from '@torc/server/net/ask-server';
 import { BackupArchive } from '../backup/archive.ts';
 import { BackupError } from '../backup/backup-error.ts';
-import { BackupCreation } from '../backup/create.ts';
+import { BackupCreator } from '../backup/create.ts';
 import { DirectoryTarget } from '../backup/directory-target.ts';
 import { type StoredPartition, sumBy } from '../backup/manifest.ts';
 import { NodeConnections } from '../backup/node-connections.ts';
 import { prune } from '../backup/prune.ts';
-import { BackupRestore } from '../backup/restore.ts';
-import { hintWarnings, listBackups, backupListText, summaryOf } from '../backup/summary.ts';
+import { BackupRestorer } from '../backup/restore.ts';
+import { undeliveredHintWarnings, listBackups, backupListText, summaryOf } from '../backup/summary.ts';
 import type { BackupTarget } from '../backup/target.ts';
 import { findDamage } from '../backup/verify.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { integerParser } from '../flags/flag-values.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText, sizeText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 import { showProgress } from '../work-progress.ts';
 
-interface BackupFlags extends NodeFlags {
+interface BackupFlags extends NodeConnectionFlags {
   readonly full: boolean;
   readonly verify: boolean;
   readonly takeOver: boolean;
@@ -81,7 +81,7 @@ export function backupCommand(): Command {
     option.description = `${actions.join(', ')}: ${option.description}`;
     command.addOption(option);
   }
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   addExamples(command, {
     examples: [
       ['torc backup create backups', 'back up into the directory "backups"'],
@@ -126,13 +126,13 @@ async function create(archive: BackupArchive, flags: BackupFlags, link: NodeConn
   const line = showProgress('backing up', () => creation.progress);
   const note = (text: string): void => line.note(`torc: ${printable(text)}`);
   const options = { isFull: flags.full, verifies: flags.verify, takesOver: flags.takeOver, note };
-  const creation: BackupCreation = new BackupCreation(link, archive, options);
+  const creation: BackupCreator = new BackupCreator(link, archive, options);
   cancelOnSignal(link);
   const summary = summaryOf(await creation.run().finally(() => line.end()));
   const { id, keys, dataBytes, addedBytes, hints } = summary;
   const text = `created the backup ${id}: ${countText(keys, 'key')}, ${sizeText(dataBytes)} of data, ${sizeText(addedBytes)} added`;
   print(flags, { ...summary, transferredBytes: link.transferredBytes }, text);
-  for (const warning of hintWarnings(summary)) warn(warning);
+  for (const warning of undeliveredHintWarnings(summary)) warn(warning);
   return Object.keys(hints).length > 0 ? EXIT_FAILED : 0;
 }
 
@@ -157,7 +157,7 @@ async function verify(archive: BackupArchive, flags: BackupFlags): Promise<numbe
 
 async function restore(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
   const manifest = await archive.choose(flags.id);
-  const restoration = new BackupRestore(link, archive, manifest, {
+  const restoration = new BackupRestorer(link, archive, manifest, {
     databases: flags.databases === undefined ? undefined : parseDatabaseList(flags.databases),
     existing: flags.replace ? 'replace' : flags.resume ? 'keep' : 'refuse',
     keepsLayouts: flags.keepLayouts,
@@ -174,7 +174,7 @@ async function restore(archive: BackupArchive, flags: BackupFlags, link: NodeCon
   const kept = Object.entries(report.kept).filter(([, names]) => names.length > 0);
   const notes = kept.map(([what, names]) => `kept the target's own ${what}: ${names.join(', ')}`);
   print(flags, report, [`restored the backup ${report.id}: ${countText(report.keys, 'key')}`, ...notes].join('\n'));
-  for (const warning of hintWarnings(manifest)) warn(warning);
+  for (const warning of undeliveredHintWarnings(manifest)) warn(warning);
   return 0;
 }
 

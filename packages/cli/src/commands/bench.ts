@@ -8,14 +8,14 @@ import { benchJson, benchText, type BenchResult } from '../bench/bench-text.ts';
 import { BenchStatistics } from '../bench/bench-statistics.ts';
 import { LoadGenerator, type LoadOptions } from '../bench/load-generator.ts';
 import { RequestPacer } from '../bench/request-pacer.ts';
-import { addDataOptions, levelOption, type DataFlags } from '../flags/data-flags.ts';
-import { connectTo, EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
+import { addDataCommandOptions, consistencyLevelOption, type DataCommandFlags } from '../flags/data-flags.ts';
+import { connectToStore, EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
 import { statusLine, type StatusLine } from '../terminal.ts';
 import { parseDuration, parseSize, integerParser } from '../flags/flag-values.ts';
 
-interface BenchFlags extends DataFlags, Omit<LoadOptions, 'reads'> {
+interface BenchFlags extends DataCommandFlags, Omit<LoadOptions, 'reads'> {
   /** The percentage of requests that are reads. */
   readonly reads: number;
   readonly connections: number;
@@ -43,7 +43,7 @@ export function benchCommand(): Command {
     );
   for (const option of loadOptions()) command.addOption(option.helpGroup('Load:'));
   for (const option of lengthOptions()) command.addOption(option.helpGroup('Duration and rate:'));
-  addDataOptions(command);
+  addDataCommandOptions(command);
   addExamples(command, {
     examples: [
       ['torc bench --time 3s', 'send 50% reads and 50% writes at full speed'],
@@ -80,7 +80,7 @@ function loadOptions(): readonly Option[] {
       0,
       MAX_RETRIES,
     ),
-    levelOption(),
+    consistencyLevelOption(),
     new Option('--prefix <text>', 'prefix of the keys').default('torc-bench:'),
     new Option('--fill', 'write every key once before measuring, so that reads find a value').default(false),
     new Option('--verify', 'check reads for values that are lost, corrupted or belong to another key').default(false),
@@ -124,8 +124,8 @@ async function connections(flags: BenchFlags): Promise<readonly Store[]> {
   const { level } = flags;
   const levels = level === undefined ? {} : { readLevel: level, writeLevel: level };
   // Open the connections one after another, so that the command fails at the first attempt if the node is unreachable.
-  const stores = [await connectTo(flags, levels)];
-  while (stores.length < flags.connections) stores.push(await connectTo(flags, levels));
+  const stores = [await connectToStore(flags, levels)];
+  while (stores.length < flags.connections) stores.push(await connectToStore(flags, levels));
   return stores;
 }
 

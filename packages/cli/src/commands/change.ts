@@ -9,7 +9,7 @@ import { MEMBER_ARGUMENT_HELP, resolveMemberName } from '../membership-changes/m
 import { type ChangeFlags, runChange } from '../membership-changes/run-change.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { integerParser } from '../flags/flag-values.ts';
-import { addNodeOptions } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { type CommandHelp, addExamples } from '../command-help.ts';
 
@@ -119,13 +119,13 @@ export function rebalanceCommand(): Command {
   return changing(command, { examples }, () => ['REBALANCE']);
 }
 
-export function addChangeOptions(command: Command): void {
+export function addMembershipChangeOptions(command: Command): void {
   command
     .option('-y, --yes', 'do not ask for confirmation', false)
     .option('--dry-run', 'show the plan without applying it', false)
     .option('--no-wait', 'exit as soon as the change has started')
     .option('--json', 'print the plan and the change as JSON; never prompts, so add --yes to apply the plan', false);
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
 }
 
 function changing(
@@ -133,7 +133,7 @@ function changing(
   help: CommandHelp,
   order: (args: readonly unknown[]) => readonly string[],
 ): Command {
-  addChangeOptions(command);
+  addMembershipChangeOptions(command);
   addExamples(command, help);
   return command.action(() =>
     reportErrors(async () => {

@@ -2,13 +2,13 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command } from 'commander';
-import { addressOf } from '@torc/client/connection/redis-url';
+import { formatHostPort } from '@torc/client/connection/redis-url';
 import { AskError } from '@torc/server/net/ask-server';
 import type { CompactionStatus } from '@torc/storage/background/manual-compaction';
 import { ErrorReply } from '@torc/wire/resp/reply';
-import { askNode, type NodeEndpoint, askStatus } from '../ask-node.ts';
+import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
 import { progressLine } from '../convergence/progress.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText, renderTable, sizeCell, sizeText } from '../table.ts';
@@ -26,7 +26,7 @@ const ERRORS: Readonly<Partial<Record<CompactionStatus['state'], string>>> = {
   failed: 'a disk operation failed, or the node is stopping: see its log',
 };
 
-interface CompactFlags extends NodeFlags {
+interface CompactFlags extends NodeConnectionFlags {
   readonly node?: string;
   readonly wait: boolean;
 }
@@ -53,7 +53,7 @@ export function compactCommand(): Command {
     .option('--node <name>', 'compact only this member of the ring')
     .option('--no-wait', 'exit as soon as the compaction has started')
     .option('--json', 'print the output as JSON', false);
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   addExamples(command, {
     examples: [
       ['torc compact', 'compact all members and show their sizes'],
@@ -91,8 +91,8 @@ async function compact(flags: CompactFlags): Promise<number> {
 
 async function targetsOf({ host, port, credentials, node: wanted }: CompactFlags): Promise<Target[]> {
   const endpoint = { host, port, credentials };
-  const address = addressOf(host, port);
-  const { ring, places = {} } = await askStatus(endpoint);
+  const address = formatHostPort(host, port);
+  const { ring, places = {} } = await fetchNodeStatus(endpoint);
   // Send a status request to the node that the CLI is connected to before contacting the other members. If the user
   // lacks permission or the server is too old, the command then fails with one error instead of one per member.
   await askCompaction(endpoint, ['TORC.COMPACT', 'STATUS']);
@@ -126,9 +126,9 @@ async function request({ node, endpoint }: Target, words: readonly string[]): Pr
 }
 
 async function askCompaction(endpoint: NodeEndpoint, words: readonly string[]): Promise<CompactionStatus> {
-  const reply = await askNode(endpoint, words, REPLY_TIMEOUT_MS);
+  const reply = await sendCommandToNode(endpoint, words, REPLY_TIMEOUT_MS);
   if (reply instanceof Uint8Array) return JSON.parse(Buffer.from(reply).toString('utf8')) as CompactionStatus;
-  const address = addressOf(endpoint.host, endpoint.port);
+  const address = formatHostPort(endpoint.host, endpoint.port);
   const text = reply instanceof ErrorReply ? reply.text : 'an unexpected reply';
   if (text.startsWith('ERR unknown command'))
     throw new AskError(`${address} runs an older release that does not support torc compact`);

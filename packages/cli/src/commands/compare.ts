@@ -3,11 +3,11 @@ import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import type { ClusterView } from '@torc/server/health/cluster-view';
-import { askNode, askStatus } from '../ask-node.ts';
+import { sendCommandToNode, fetchNodeStatus } from '../ask-node.ts';
 import { compareReplicas } from '../convergence/compare-replicas.ts';
 import { comparisonJson, comparisonText } from '../convergence/comparison-text.ts';
 import { partitionProgressText, progressLine } from '../convergence/progress.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
@@ -20,7 +20,7 @@ export function verifyCommand(): Command {
     .description(
       'Read all replicas of all keys, and report any differences. This changes nothing, and is accurate even under load.',
     );
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   command.option('--json', 'print the output as JSON', false);
   addExamples(command, {
     examples: [
@@ -28,7 +28,9 @@ export function verifyCommand(): Command {
       ['torc verify --json | jq .partitions', ''],
     ],
   });
-  return command.action((flags: NodeFlags) => reportErrors(async () => compare(flags, await ringOf(flags), 'verify')));
+  return command.action((flags: NodeConnectionFlags) =>
+    reportErrors(async () => compare(flags, await ringOf(flags), 'verify')),
+  );
 }
 
 export function repairCommand(): Command {
@@ -37,7 +39,7 @@ export function repairCommand(): Command {
     .description(
       'Compare and repair all replicas now. Leaders also do this automatically once a day. A follower that differs receives the records that a majority of replicas agree on; if no majority agrees, the records of the replicas are merged.',
     );
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   command.option('--wait', 'show progress and wait until all replicas are identical', false);
   command.option('--json', 'print the output as JSON', false);
   addExamples(command, {
@@ -46,7 +48,7 @@ export function repairCommand(): Command {
       ['torc repair', 'repair in the background'],
     ],
   });
-  return command.action((flags: NodeFlags & { readonly wait: boolean }) =>
+  return command.action((flags: NodeConnectionFlags & { readonly wait: boolean }) =>
     reportErrors(async () => {
       const view = await ringOf(flags);
       return flags.wait ? compare(flags, view, 'repair') : beginRepair(flags, view);
@@ -54,8 +56,8 @@ export function repairCommand(): Command {
   );
 }
 
-async function ringOf(flags: NodeFlags): Promise<ClusterView> {
-  const view = await fetchClusterView(await askStatus(flags), flags.credentials);
+async function ringOf(flags: NodeConnectionFlags): Promise<ClusterView> {
+  const view = await fetchClusterView(await fetchNodeStatus(flags), flags.credentials);
   if (view !== undefined) return view;
   throw new AskError(
     'this is a standalone node, so there are no replicas to compare',
@@ -63,7 +65,7 @@ async function ringOf(flags: NodeFlags): Promise<ClusterView> {
   );
 }
 
-async function compare(flags: NodeFlags, view: ClusterView, aim: 'verify' | 'repair'): Promise<number> {
+async function compare(flags: NodeConnectionFlags, view: ClusterView, aim: 'verify' | 'repair'): Promise<number> {
   const line = progressLine();
   const onProgress = (settled: number, all: number): void => line.show(() => partitionProgressText(settled, all));
   const results = await compareReplicas(flags, view, aim, onProgress).finally(() => line.end());
@@ -72,12 +74,16 @@ async function compare(flags: NodeFlags, view: ClusterView, aim: 'verify' | 'rep
   return results.every(({ verdict }) => verdict === 'equal') ? 0 : 1;
 }
 
-async function beginRepair({ credentials, json }: NodeFlags, { answers, places }: ClusterView): Promise<number> {
+async function beginRepair(
+  { credentials, json }: NodeConnectionFlags,
+  { answers, places }: ClusterView,
+): Promise<number> {
   const skipped: string[] = [];
   let partitions = 0;
   for (const [node, answer] of answers) {
     const place = answer instanceof AskError ? undefined : places[node];
-    const reply = place && (await askNode({ host: place.host, port: place.respPort, credentials }, ['TORC.REPAIR']));
+    const reply =
+      place && (await sendCommandToNode({ host: place.host, port: place.respPort, credentials }, ['TORC.REPAIR']));
     if (typeof reply === 'number') partitions += reply;
     else skipped.push(node);
   }

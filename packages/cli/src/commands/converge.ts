@@ -11,10 +11,10 @@ import {
   backlogText,
 } from '@torc/server/health/replication-backlog';
 import type { ClusterView } from '@torc/server/health/cluster-view';
-import { askStatus } from '../ask-node.ts';
+import { fetchNodeStatus } from '../ask-node.ts';
 import { progressLine } from '../convergence/progress.ts';
 import { parseDuration } from '../flags/flag-values.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
@@ -30,7 +30,7 @@ const FRAMES_MS = 1000;
 
 const NOTHING: ReplicationBacklog = { behind: 0, leaderless: 0, hints: 0, missedWrites: 0, absent: [] };
 
-interface ConvergeFlags extends NodeFlags {
+interface ConvergeFlags extends NodeConnectionFlags {
   readonly wait: boolean;
   /** Timeout in milliseconds. */
   readonly timeout?: number;
@@ -42,7 +42,7 @@ export function convergeCommand(): Command {
     .description(
       'Check that every replica has all writes made before this command, and that all hints are delivered. This compares log positions only; use torc verify to compare the data.',
     );
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   command.option('--wait', 'show progress and wait until the ring has converged', false);
   const timeout = new Option('--timeout <time>', 'maximum time to wait, such as 90s, 5m or 1h; implies --wait');
   command.addOption(timeout.argParser(parseDuration).implies({ wait: true }));
@@ -57,7 +57,7 @@ export function convergeCommand(): Command {
 }
 
 async function converge(flags: ConvergeFlags): Promise<number> {
-  const first = await fetchClusterView(await askStatus(flags), flags.credentials);
+  const first = await fetchClusterView(await fetchNodeStatus(flags), flags.credentials);
   const { converged, pending } =
     first === undefined ? { converged: true, pending: NOTHING } : await watch(first, flags);
   if (flags.json) printJson({ converged, pending: backlogTotal(pending), ...pending });
@@ -96,7 +96,7 @@ async function viewAgain(view: ClusterView, flags: ConvergeFlags): Promise<Clust
   let failure: unknown;
   for (const endpoint of [flags, ...others]) {
     try {
-      return (await fetchClusterView(await askStatus(endpoint), flags.credentials)) ?? view;
+      return (await fetchClusterView(await fetchNodeStatus(endpoint), flags.credentials)) ?? view;
     } catch (error) {
       if (!(error instanceof AskError)) throw error;
       failure ??= error;

@@ -4,12 +4,12 @@ import { Argument, Command } from 'commander';
 import type { DatabaseStatus, Layout } from '@torc/server/status';
 import { closedDatabaseProblems } from '@torc/server/health/database-text';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
-import { askOrRefusal, ChangePoller } from '../membership-changes/ask-changes.ts';
-import { checkSafeToShard, shardingWarnings, shardingVerdictCell } from '../membership-changes/sharding-warnings.ts';
+import { fetchJsonOrRefusal, ChangePoller } from '../membership-changes/ask-changes.ts';
+import { checkSafeToShard, shardingWarnings, shardingSafetyText } from '../membership-changes/sharding-warnings.ts';
 import { waitForLayoutChanges, layoutChangeLines } from '../membership-changes/wait-for-layouts.ts';
 import { reportRefusal } from '../membership-changes/run-change.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { numericCell, renderTable, sizeCell } from '../table.ts';
@@ -18,7 +18,7 @@ import { addExamples } from '../command-help.ts';
 const LAYOUTS = { shard: 'sharded', unshard: 'unsharded' } as const satisfies Record<string, Layout>;
 
 type Action = keyof typeof LAYOUTS | 'list' | 'cancel' | 'clear-uses';
-type DbFlags = NodeFlags & { readonly force: boolean; readonly wait: boolean };
+type DbFlags = NodeConnectionFlags & { readonly force: boolean; readonly wait: boolean };
 
 export function dbCommand(): Command {
   const command = new Command('db')
@@ -33,7 +33,7 @@ export function dbCommand(): Command {
     .option('--force', 'shard a database although it has run commands that would then fail', false)
     .option('--no-wait', 'exit as soon as the change has started')
     .option('--json', 'print the output as JSON', false);
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   addExamples(command, {
     examples: [
       ['torc db', 'list the databases'],
@@ -58,8 +58,8 @@ export function dbCommand(): Command {
   });
 }
 
-async function show(flags: NodeFlags, words: readonly string[]): Promise<number> {
-  const all = await askOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', ...words);
+async function show(flags: NodeConnectionFlags, words: readonly string[]): Promise<number> {
+  const all = await fetchJsonOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', ...words);
   if ('refused' in all) return reportRefusal(all, flags.json);
   print(all, flags);
   return 0;
@@ -67,7 +67,7 @@ async function show(flags: NodeFlags, words: readonly string[]): Promise<number>
 
 async function change(flags: DbFlags, list: string, layout: Layout): Promise<number> {
   const wanted = parseDatabaseList(list);
-  const begun = await askOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LAYOUT', list, layout);
+  const begun = await fetchJsonOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LAYOUT', list, layout);
   if ('refused' in begun) return reportRefusal(begun, flags.json);
   const all = flags.wait ? await waitForLayoutChanges(new ChangePoller(flags), begun, wanted) : begun;
   print(all, flags);
@@ -77,7 +77,7 @@ async function change(flags: DbFlags, list: string, layout: Layout): Promise<num
   return 1;
 }
 
-function print(all: readonly DatabaseStatus[], { json }: NodeFlags): void {
+function print(all: readonly DatabaseStatus[], { json }: NodeConnectionFlags): void {
   if (json) printJson({ databases: all });
   else process.stdout.write(listText(all));
 }
@@ -90,7 +90,7 @@ function listText(all: readonly DatabaseStatus[]): string {
     KEYS: keys ?? numericCell('?'),
     SIZE: sizeCell(bytes ?? undefined),
     LEADER: leader ?? '-',
-    'IF SHARDED': shardingVerdictCell(use),
+    'IF SHARDED': shardingSafetyText(use),
   }));
   const notes = [
     'KEYS and SIZE are estimates for one copy. SIZE omits recent writes that are not yet flushed to tables.',

@@ -2,14 +2,14 @@
 import process from 'node:process';
 import { Argument, Command } from 'commander';
 import type { DcAction, DcPlan, DcStatus, PlanWithEstimate } from '@torc/server/status';
-import { askOrRefusal } from '../membership-changes/ask-changes.ts';
+import { fetchJsonOrRefusal } from '../membership-changes/ask-changes.ts';
 import { type ChangeFlags, reportRefusal, runChange } from '../membership-changes/run-change.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText, renderTable } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 import { colourText } from '../terminal.ts';
-import { addChangeOptions } from './change.ts';
+import { addMembershipChangeOptions } from './change.ts';
 
 interface DcFlags extends ChangeFlags {
   readonly acceptLoss: boolean;
@@ -28,7 +28,7 @@ export function dcCommand(): Command {
       'fence the data centre even if acknowledged writes may be lost; this cannot be undone',
       false,
     );
-  addChangeOptions(command);
+  addMembershipChangeOptions(command);
   addExamples(command, {
     examples: [
       ['torc dc', 'list the data centres'],
@@ -50,7 +50,7 @@ export function dcCommand(): Command {
 }
 
 async function list(flags: DcFlags): Promise<number> {
-  const dcs = await askOrRefusal<readonly DcStatus[]>(flags, 'TORC.DC', 'LIST');
+  const dcs = await fetchJsonOrRefusal<readonly DcStatus[]>(flags, 'TORC.DC', 'LIST');
   if ('refused' in dcs) return reportRefusal(dcs, flags.json);
   const rows = dcs.map(({ dc, state, members, down, voters, replicas }) => ({
     DC: dc,

@@ -4,7 +4,7 @@ import type { BatchResult } from '@torc/client/api/store';
 import { Command } from 'commander';
 import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
-import { errorLine, EXIT_FAILED, withStore } from '../keys/with-store.ts';
+import { errorLine, EXIT_FAILED, withStoreConnection } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
@@ -30,7 +30,7 @@ export function delCommand(): Command {
 }
 
 async function del(names: readonly string[], flags: KeyFlags): Promise<void> {
-  await withStore(flags, async (store) => {
+  await withStoreConnection(flags, async (store) => {
     const keys = names.map((name) => parseKeyArgument(name, flags));
     const options = { timeoutMs: BATCH_MS, ...(flags.level === undefined ? {} : { level: flags.level }) };
     const results: BatchResult[] = [];

@@ -4,7 +4,7 @@ import { replyText } from '@torc/server/net/ask-server';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command } from 'commander';
 import { toJsonBytes } from '@torc/server/bytes-text';
-import { askNode } from '../ask-node.ts';
+import { sendCommandToNode } from '../ask-node.ts';
 import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
 import { explainText } from '../keys/explain-text.ts';
 import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
@@ -29,7 +29,11 @@ export function explainCommand(): Command {
 async function explain(name: string, flags: KeyFlags): Promise<number> {
   const key = parseKeyArgument(name, flags);
   const { level, json } = flags;
-  const reply = await askNode(flags, ['TORC.EXPLAIN', key, ...(level === undefined ? [] : ['LEVEL', String(level)])]);
+  const reply = await sendCommandToNode(flags, [
+    'TORC.EXPLAIN',
+    key,
+    ...(level === undefined ? [] : ['LEVEL', String(level)]),
+  ]);
   if (reply instanceof ErrorReply) {
     process.stderr.write(`torc: ${reply.text}\n`);
     return EXIT_FAILED;

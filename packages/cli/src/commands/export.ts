@@ -4,14 +4,14 @@ import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { AskError } from '@torc/server/net/ask-server';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { type JsonBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
-import { askNode } from '../ask-node.ts';
+import { sendCommandToNode } from '../ask-node.ts';
 import { ExportFile } from '../export/export-file.ts';
 import { type ExportFormat, jsonLinesFormat, rdbFormat } from '../export/export-format.ts';
 import { ExportSource } from '../export/export-source.ts';
 import { Exporter, type ExportLoss, type ExportLossKind } from '../export/exporter.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
-import { connectTo, EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
+import { connectToStore, EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText, sizeText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
@@ -19,7 +19,7 @@ import { showProgress } from '../work-progress.ts';
 
 const FORMATS = { rdb: rdbFormat, jsonl: jsonLinesFormat } as const;
 
-interface ExportFlags extends NodeFlags {
+interface ExportFlags extends NodeConnectionFlags {
   readonly format?: keyof typeof FORMATS;
   readonly databases: string;
   readonly overwrite: boolean;
@@ -54,7 +54,7 @@ export function exportCommand(): Command {
     .option('--databases <list>', 'the databases to export, such as 0,3-5', parseDatabasesArgument, '0-15')
     .option('--overwrite', 'replace the file if it exists', false)
     .option('--json', 'print the summary as JSON', false);
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   addExamples(command, {
     examples: [
       ['torc export for-redis.rdb', 'start redis-server on it with --dbfilename'],
@@ -119,8 +119,12 @@ async function write(file: ExportFile, format: ExportFormat, flags: ExportFlags)
   return { ...report, keys: exporter.keyCount, libraries: exporter.libraryCount, bytes: file.sizeBytes };
 }
 
-async function withSource(flags: NodeFlags, db: number, work: (source: ExportSource) => Promise<void>): Promise<void> {
-  const store = await connectTo({ ...flags, db }, { timeoutMs: REQUEST_TIMEOUT_MS });
+async function withSource(
+  flags: NodeConnectionFlags,
+  db: number,
+  work: (source: ExportSource) => Promise<void>,
+): Promise<void> {
+  const store = await connectToStore({ ...flags, db }, { timeoutMs: REQUEST_TIMEOUT_MS });
   try {
     await work(new ExportSource(store, db));
   } finally {
@@ -129,9 +133,9 @@ async function withSource(flags: NodeFlags, db: number, work: (source: ExportSou
 }
 
 /** Returns 0 if the node gives no estimate, for example because the user may not ask for it. */
-async function estimateKeys(flags: NodeFlags, dbs: readonly number[]): Promise<number> {
+async function estimateKeys(flags: NodeConnectionFlags, dbs: readonly number[]): Promise<number> {
   try {
-    const reply = await askNode(flags, ['TORC.DB', 'LIST']);
+    const reply = await sendCommandToNode(flags, ['TORC.DB', 'LIST']);
     if (!(reply instanceof Uint8Array)) return 0;
     const all = JSON.parse(Buffer.from(reply).toString()) as { db: number; keys: number | null }[];
     return all.reduce((sum, { db, keys }) => sum + (dbs.includes(db) ? (keys ?? 0) : 0), 0);

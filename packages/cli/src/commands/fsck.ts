@@ -7,8 +7,8 @@ import { damagedMemberFiles, memberFileRemedy } from '@torc/server/directory/mem
 import type { Finding } from '@torc/storage/inspect/findings';
 import { fsckDirectory, type FsckCounts, type FsckReport } from '@torc/storage/inspect/fsck';
 import { Command } from 'commander';
-import { collectionFindings, NO_COLLECTION_FINDINGS } from '../inspect-text/collection-findings.ts';
-import { EXIT_DAMAGED, EXIT_NOT_EXAMINED, offlineAction, EXIT_NO_DAMAGE } from '../offline.ts';
+import { checkCollectionsOnDisk, NO_COLLECTION_FINDINGS } from '../inspect-text/collection-findings.ts';
+import { EXIT_DAMAGED, EXIT_CANNOT_EXAMINE_DIRECTORY, dataDirectoryCommandAction, EXIT_NO_DAMAGE } from '../offline.ts';
 import { printJson } from '../print-json.ts';
 import type { ReadOnlyDisk } from '../read-only-disk.ts';
 import { countText, sizeText } from '../table.ts';
@@ -48,7 +48,7 @@ export function fsckCommand(): Command {
       'Each finding includes an explanation and a suggested action. The check also works on a read-only directory.',
     ],
   });
-  return command.action(offlineAction(fsck));
+  return command.action(dataDirectoryCommandAction(fsck));
 }
 
 function fsck(directory: string, disk: ReadOnlyDisk, flags: FsckFlags, user: LockHolder | undefined): number {
@@ -56,14 +56,14 @@ function fsck(directory: string, disk: ReadOnlyDisk, flags: FsckFlags, user: Loc
     process.stderr.write(
       `torc: ${directory} is in use by ${describeHolder(user)}: stop the node first, or use --force\n`,
     );
-    return EXIT_NOT_EXAMINED;
+    return EXIT_CANNOT_EXAMINE_DIRECTORY;
   }
   const line = statusLine(flags.progress);
   const data = fsckDirectory(disk, new NativeCompressor(), (done, total) =>
     line.show(() => byteProgressText(done, total)),
   );
   // Damaged files would only be reported a second time, as missing pages.
-  const { findings, ...counts } = data.errors.length === 0 ? collectionFindings(disk) : NO_COLLECTION_FINDINGS;
+  const { findings, ...counts } = data.errors.length === 0 ? checkCollectionsOnDisk(disk) : NO_COLLECTION_FINDINGS;
   const found = (severity: Finding['severity']): Finding[] => findings.filter((one) => one.severity === severity);
   const report: Report = {
     errors: [...data.errors, ...found('error'), ...damagedMemberFiles(disk).map(memberFinding)],

@@ -7,13 +7,13 @@ import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { Command, Option } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
-import { askNode, type NodeEndpoint } from '../ask-node.ts';
+import { sendCommandToNode, type NodeEndpoint } from '../ask-node.ts';
 import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
 import { integerParser } from '../flags/flag-values.ts';
 import { COLLECTION_READERS, type SendCommand } from '../keys/collection-reader.ts';
 import { printCollection } from '../keys/print-collection.ts';
 import { formatReadResult } from '../keys/read-result-text.ts';
-import { withStore } from '../keys/with-store.ts';
+import { withStoreConnection } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { renderTable, type TableRow } from '../table.ts';
 import { addExamples } from '../command-help.ts';
@@ -54,7 +54,7 @@ export function getCommand(): Command {
 
 async function get(name: string, flags: GetFlags): Promise<void> {
   const { level, json, siblings } = flags;
-  await withStore(flags, async (store) => {
+  await withStoreConnection(flags, async (store) => {
     const key = parseKeyArgument(name, flags);
     const [reading, versions] = await Promise.all([
       store.read(key, level === undefined ? {} : { level }).catch(unlessWrongType),
@@ -150,7 +150,7 @@ async function versionsOf(
   key: Uint8Array,
   level: Level | undefined,
 ): Promise<readonly Version[] | 'alone'> {
-  const reply = await askNode(endpoint, [
+  const reply = await sendCommandToNode(endpoint, [
     'TORC.SIBLINGS',
     key,
     ...(level === undefined ? [] : ['LEVEL', String(level)]),

@@ -2,8 +2,8 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { askStatus } from '../ask-node.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { fetchNodeStatus } from '../ask-node.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
@@ -16,7 +16,7 @@ export function hintsCommand(): Command {
     .description(
       'List the hints in a ring. A hint is a write that a member holds until a leader commits it. The list shows their size and age, grouped by the member that holds them and the leader that they wait for. A write that several members hold is counted once for each.',
     );
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   command.option('--json', 'print the output as JSON', false);
   addExamples(command, {
     examples: [
@@ -24,11 +24,11 @@ export function hintsCommand(): Command {
       ['torc hints --json | jq .hints', ''],
     ],
   });
-  return command.action((flags: NodeFlags) => reportErrors(() => hints(flags)));
+  return command.action((flags: NodeConnectionFlags) => reportErrors(() => hints(flags)));
 }
 
-async function hints({ host, port, credentials, json }: NodeFlags): Promise<number> {
-  const view = await fetchClusterView(await askStatus({ host, port, credentials }), credentials);
+async function hints({ host, port, credentials, json }: NodeConnectionFlags): Promise<number> {
+  const view = await fetchClusterView(await fetchNodeStatus({ host, port, credentials }), credentials);
   if (view === undefined)
     throw new AskError(
       `${host}:${port} is a standalone node, so it has no hints (writes held for the leader of a partition)`,

@@ -2,12 +2,12 @@
 import process from 'node:process';
 import type { HotSpotReport } from '@torc/server/status';
 import { Command } from 'commander';
-import { addressOf } from '@torc/client/connection/redis-url';
+import { formatHostPort } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
 import { type ClusterView, mergeReportedLeaders } from '@torc/server/health/cluster-view';
-import { askNode, type NodeEndpoint, askStatus } from '../ask-node.ts';
+import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
 import { integerParser } from '../flags/flag-values.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { accessStatsText, type PartitionLeaders, aggregateAccessStats } from '../hot-keys/access-stats.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
@@ -16,7 +16,7 @@ import { addExamples } from '../command-help.ts';
 
 const MAX_ROWS = 256;
 
-interface HotFlags extends NodeFlags {
+interface HotFlags extends NodeConnectionFlags {
   readonly count: number;
 }
 
@@ -27,7 +27,7 @@ export function hotCommand(): Command {
       'List the nodes, partitions and keys that received the most commands in the last five to ten seconds. The rates are estimates based on continuous sampling.',
     )
     .option('--count <number>', 'number of partitions and keys to list', integerParser(1, MAX_ROWS), 10);
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   command.option('--json', 'print the output as JSON', false);
   addExamples(command, {
     examples: [
@@ -42,7 +42,7 @@ export function hotCommand(): Command {
 }
 
 async function hot({ host, port, credentials, count, json }: HotFlags): Promise<number> {
-  const view = await fetchClusterView(await askStatus({ host, port, credentials }), credentials);
+  const view = await fetchClusterView(await fetchNodeStatus({ host, port, credentials }), credentials);
   const own = await askHeat({ host, port, credentials });
   const members = view?.ring.members.map(async ({ node }): Promise<[string, HotSpotReport | string]> => {
     const place = view.places[node];
@@ -55,7 +55,7 @@ async function hot({ host, port, credentials, count, json }: HotFlags): Promise<
       return [node, error.message];
     }
   });
-  const reports = new Map(members === undefined ? [[addressOf(host, port), own]] : await Promise.all(members));
+  const reports = new Map(members === undefined ? [[formatHostPort(host, port), own]] : await Promise.all(members));
   const heat = aggregateAccessStats(reports, view === undefined ? [] : classesOf(view), count);
   if (json) printJson(heat);
   else process.stdout.write(accessStatsText(heat));
@@ -63,12 +63,12 @@ async function hot({ host, port, credentials, count, json }: HotFlags): Promise<
 }
 
 async function askHeat(endpoint: NodeEndpoint): Promise<HotSpotReport> {
-  const answer = replyText(await askNode(endpoint, ['TORC.HOT']));
+  const answer = replyText(await sendCommandToNode(endpoint, ['TORC.HOT']));
   if (!answer.startsWith('-')) return JSON.parse(answer) as HotSpotReport;
   const why = answer.startsWith('-ERR unknown command')
     ? 'runs an older release that does not support torc hot'
     : `refused: ${answer.slice(1)}`;
-  throw new AskError(`${addressOf(endpoint.host, endpoint.port)} ${why}`);
+  throw new AskError(`${formatHostPort(endpoint.host, endpoint.port)} ${why}`);
 }
 
 function classesOf(view: ClusterView): PartitionLeaders[] {

@@ -4,8 +4,8 @@ import { CodecError } from '@torc/base/errors';
 import { AskError } from '@torc/server/net/ask-server';
 import { DEFAULT_MAX_VALUE_BYTES } from '@torc/server/serve-defaults';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { askStatus } from '../ask-node.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { fetchNodeStatus } from '../ask-node.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { DatabaseMap, parseDatabaseMap, parseSourceDatabases } from '../import/database-map.ts';
 import { ImportError, stripControlCharacters } from '../import/import-error.ts';
 import { ImportRun } from '../import/import-run.ts';
@@ -21,7 +21,7 @@ import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
 
-interface ImportFlags extends NodeFlags, SourceFlags {
+interface ImportFlags extends NodeConnectionFlags, SourceFlags {
   readonly follow: boolean;
   readonly dryRun: boolean;
   readonly verify: boolean;
@@ -55,7 +55,7 @@ export function importCommand(): Command {
     )
     .option('--json', 'print the output as JSON', false);
   addSourceOptions(command);
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   addExamples(command, {
     examples: [
       ['torc import dump.rdb --dry-run', 'see what the file has, and what would not fit'],
@@ -140,7 +140,7 @@ async function sourceAt(server: SourceServer, { follow }: ImportFlags): Promise<
 /** Returns `undefined` if a dry run cannot reach the target. */
 async function valueLimitOf(flags: ImportFlags): Promise<number | undefined> {
   try {
-    return (await askStatus(flags)).maxValueBytes ?? DEFAULT_MAX_VALUE_BYTES;
+    return (await fetchNodeStatus(flags)).maxValueBytes ?? DEFAULT_MAX_VALUE_BYTES;
   } catch (error) {
     if (!(error instanceof AskError) || !flags.dryRun || flags.verify) throw error;
     process.stderr.write(`note: ${error.message}, so the dry run assumes the default limits\n`);

@@ -3,8 +3,8 @@ import process from 'node:process';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { askNode } from '../ask-node.ts';
-import { addDataOptions, type DataFlags } from '../flags/data-flags.ts';
+import { sendCommandToNode } from '../ask-node.ts';
+import { addDataCommandOptions, type DataCommandFlags } from '../flags/data-flags.ts';
 import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
@@ -19,7 +19,7 @@ export function infoCommand(): Command {
       '[section]',
       'section to print, such as torc, memory or stats; "all" includes the sections that are hidden by default',
     );
-  addDataOptions(command);
+  addDataCommandOptions(command);
   addExamples(command, {
     examples: [
       ['torc info', ''],
@@ -27,10 +27,12 @@ export function infoCommand(): Command {
       ['torc info memory --json | jq .memory.used_memory', ''],
     ],
   });
-  return command.action((section: string | undefined, flags: DataFlags) => reportErrors(() => info(section, flags)));
+  return command.action((section: string | undefined, flags: DataCommandFlags) =>
+    reportErrors(() => info(section, flags)),
+  );
 }
 
-async function info(section: string | undefined, flags: DataFlags): Promise<number> {
+async function info(section: string | undefined, flags: DataCommandFlags): Promise<number> {
   const text = await infoText(flags, section === undefined ? [] : [section]);
   if (text === '') {
     const known = Object.keys(sectionsOf(await infoText(flags, ['everything'])));
@@ -42,8 +44,8 @@ async function info(section: string | undefined, flags: DataFlags): Promise<numb
   return 0;
 }
 
-async function infoText(flags: DataFlags, sections: readonly string[]): Promise<string> {
-  const reply = await askNode(flags, ['INFO', ...sections]);
+async function infoText(flags: DataCommandFlags, sections: readonly string[]): Promise<string> {
+  const reply = await sendCommandToNode(flags, ['INFO', ...sections]);
   if (reply instanceof Uint8Array) return Buffer.from(reply).toString('utf8');
   throw new AskError(`INFO failed: ${reply instanceof ErrorReply ? reply.text : JSON.stringify(reply)}`);
 }

@@ -18,7 +18,7 @@ import { directoryText } from '../inspect-text/directory-text.ts';
 import { logText } from '../inspect-text/log-text.ts';
 import { manifestText } from '../inspect-text/manifest-text.ts';
 import { tableText } from '../inspect-text/table-text.ts';
-import { EXIT_DAMAGED, EXIT_NOT_EXAMINED, offlineAction, EXIT_NO_DAMAGE } from '../offline.ts';
+import { EXIT_DAMAGED, EXIT_CANNOT_EXAMINE_DIRECTORY, dataDirectoryCommandAction, EXIT_NO_DAMAGE } from '../offline.ts';
 import { printJson } from '../print-json.ts';
 import type { ReadOnlyDisk } from '../read-only-disk.ts';
 import { addExamples } from '../command-help.ts';
@@ -63,7 +63,7 @@ export function inspectCommand(): Command {
     ],
     notes: ['For a complete check, use torc fsck.'],
   });
-  return command.action(offlineAction(inspect));
+  return command.action(dataDirectoryCommandAction(inspect));
 }
 
 function inspect(directory: string, disk: ReadOnlyDisk, flags: InspectFlags, user: LockHolder | undefined): number {
@@ -75,7 +75,7 @@ function inspect(directory: string, disk: ReadOnlyDisk, flags: InspectFlags, use
   const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom() };
   if (flags.entries > 0 && flags.table === undefined && flags.log === undefined) {
     process.stderr.write('torc: --entries needs --table or --log\n');
-    return EXIT_NOT_EXAMINED;
+    return EXIT_CANNOT_EXAMINE_DIRECTORY;
   }
   if (flags.table !== undefined) {
     requireFile(disk, tableName(flags.table));

@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import type { ChangeStatus } from '@torc/server/status';
-import { askOrRefusal, ChangePoller } from '../membership-changes/ask-changes.ts';
+import { fetchJsonOrRefusal, ChangePoller } from '../membership-changes/ask-changes.ts';
 import {
   changesTable,
   changeResultText,
@@ -12,12 +12,12 @@ import {
 } from '../membership-changes/change-text.ts';
 import { waitForChanges } from '../membership-changes/wait-for-changes.ts';
 import { reportRefusal } from '../membership-changes/run-change.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
 
-interface MovesFlags extends NodeFlags {
+interface MovesFlags extends NodeConnectionFlags {
   readonly wait: boolean;
 }
 
@@ -33,7 +33,7 @@ export function movesCommand(): Command {
     .argument('[words...]')
     .option('--wait', 'wait until the listed changes have finished', false)
     .option('--json', 'print the output as JSON', false);
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   addExamples(command, {
     examples: [
       ['torc moves', ''],
@@ -69,7 +69,7 @@ async function show(id: string | undefined, flags: MovesFlags): Promise<number> 
 }
 
 async function steer(action: string, id: string, flags: MovesFlags): Promise<number> {
-  const steered = await askOrRefusal<ChangeStatus>(flags, 'TORC.CHANGE', action, id);
+  const steered = await fetchJsonOrRefusal<ChangeStatus>(flags, 'TORC.CHANGE', action, id);
   if ('refused' in steered) return reportRefusal(steered, flags.json);
   const [change = steered] = await awaited(new ChangePoller(flags), [steered], flags);
   if (flags.json) printJson({ changes: [change] });

@@ -7,7 +7,7 @@ import { LARGEST_VALUE_BYTES } from '@torc/server/serve-defaults';
 import { Command, InvalidArgumentError } from 'commander';
 import { toJsonBytes } from '@torc/server/bytes-text';
 import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
-import { withStore } from '../keys/with-store.ts';
+import { withStoreConnection } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
 import { parseDuration, sizeText } from '../flags/flag-values.ts';
@@ -49,7 +49,7 @@ export function putCommand(): Command {
 }
 
 async function put(name: string, given: string | undefined, flags: PutFlags): Promise<void> {
-  await withStore(flags, async (store) => {
+  await withStoreConnection(flags, async (store) => {
     const key = parseKeyArgument(name, flags);
     const value = given === undefined || given === '-' ? await standardInput() : textValue(given);
     const { homes, dot } = await store.put(key, value, putOptions(flags));

@@ -3,13 +3,13 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { QuiesceStatus } from '@torc/server/status';
-import { askOrRefusal } from '../membership-changes/ask-changes.ts';
+import { fetchJsonOrRefusal } from '../membership-changes/ask-changes.ts';
 import { utcTimeText } from '../membership-changes/change-text.ts';
 import { MEMBER_ARGUMENT_HELP, resolveMemberName } from '../membership-changes/member-name.ts';
 import { reportRefusal } from '../membership-changes/run-change.ts';
 import { progressLine } from '../convergence/progress.ts';
 import { parseDuration } from '../flags/flag-values.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText } from '../table.ts';
@@ -19,7 +19,7 @@ const POLL_MS = 200;
 const MINUTE_MS = 60_000;
 const DAY_MS = 24 * 60 * MINUTE_MS;
 
-interface QuiesceFlags extends NodeFlags {
+interface QuiesceFlags extends NodeConnectionFlags {
   readonly for: number;
   readonly timeout: number;
   readonly end: boolean;
@@ -47,7 +47,7 @@ export function quiesceCommand(): Command {
         .conflicts(['for', 'timeout']),
     )
     .option('--json', 'print the output as JSON', false);
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   addExamples(command, {
     examples: [
       ['torc quiesce n2 --for 15m', 'wait until n2 can be stopped safely'],
@@ -71,13 +71,13 @@ async function quiesce(typed: string, flags: QuiesceFlags): Promise<number> {
   const node = await resolveMemberName(flags, typed);
   const untilMs = performance.now() + flags.timeout;
   const line = progressLine();
-  let status = await askOrRefusal<QuiesceStatus>(flags, 'TORC.QUIESCE', node, String(flags.end ? 0 : flags.for));
+  let status = await fetchJsonOrRefusal<QuiesceStatus>(flags, 'TORC.QUIESCE', node, String(flags.end ? 0 : flags.for));
   try {
     while (!flags.end && !('refused' in status) && !canStop(status) && performance.now() < untilMs) {
       const text = waitText(status);
       line.show(() => text);
       await sleep(POLL_MS);
-      status = await askOrRefusal<QuiesceStatus>(flags, 'TORC.QUIESCE', node);
+      status = await fetchJsonOrRefusal<QuiesceStatus>(flags, 'TORC.QUIESCE', node);
     }
   } finally {
     line.end();

@@ -3,7 +3,7 @@
  * data.
  */
 import process from 'node:process';
-import { UNSHARDED_CLASS } from '@torc/server/status';
+import { UNSHARDED_PLACEMENT_CLASS } from '@torc/server/status';
 import { Command } from 'commander';
 import { SLOT_COUNT } from '@torc/base/position';
 import { AskError, replyText } from '@torc/server/net/ask-server';
@@ -13,13 +13,13 @@ import {
   type SendCommand,
   type StuckPartition,
 } from '@torc/server/recovery/recover';
-import { askNode, askStatus } from '../ask-node.ts';
+import { sendCommandToNode, fetchNodeStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 
-interface RecoverFlags extends NodeFlags {
+interface RecoverFlags extends NodeConnectionFlags {
   readonly acceptLoss: boolean;
 }
 
@@ -34,7 +34,7 @@ export function recoverCommand(): Command {
     .description(
       'List the partitions that cannot elect a leader because most of their replicas are lost, and the data that may be missing. Nothing is changed without --accept-loss. All members must be running.',
     );
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   command.option('--accept-loss', 'recover from the surviving replicas; this cannot be undone', false);
   command.option('--json', 'print the output as JSON', false);
   addExamples(command, {
@@ -48,7 +48,7 @@ export function recoverCommand(): Command {
 }
 
 async function recover({ host, port, credentials, json, acceptLoss: isAccepted }: RecoverFlags): Promise<number> {
-  const status = await askStatus({ host, port, credentials });
+  const status = await fetchNodeStatus({ host, port, credentials });
   if (status.ring === undefined)
     throw new AskError(
       `${host}:${port} is a standalone node, not a member of a ring`,
@@ -56,10 +56,10 @@ async function recover({ host, port, credentials, json, acceptLoss: isAccepted }
     );
   const width = SLOT_COUNT / status.ring.partitions;
   const askMember: SendCommand = async (at, words, waitMs) =>
-    replyText(await askNode({ ...at, credentials }, words, waitMs));
+    replyText(await sendCommandToNode({ ...at, credentials }, words, waitMs));
   const found = await findStuckPartitions(status, askMember);
   const partitions = found.map(({ placementClass, partition, left, lost }): Shown => {
-    const [first, count] = placementClass === UNSHARDED_CLASS ? [0, SLOT_COUNT] : [partition * width, width];
+    const [first, count] = placementClass === UNSHARDED_PLACEMENT_CLASS ? [0, SLOT_COUNT] : [partition * width, width];
     return { placementClass, partition, slots: [first, first + count - 1], left, lost };
   });
   if (!json) process.stdout.write(lossText(partitions));
@@ -87,7 +87,7 @@ function lossText(partitions: readonly Shown[]): string {
     const text = `  Lost on ${lost.join(', ')}. ${risk}\n`;
     const { ranges = [], databases = [] } = alike.get(text) ?? {};
     const last = ranges.at(-1);
-    if (placementClass === UNSHARDED_CLASS) databases.push(partition);
+    if (placementClass === UNSHARDED_PLACEMENT_CLASS) databases.push(partition);
     else if (last?.[1] === slots[0] - 1) last[1] = slots[1];
     else ranges.push([...slots]);
     alike.set(text, { ranges, databases });

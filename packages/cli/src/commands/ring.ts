@@ -3,13 +3,13 @@ import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { mergeReportedLeaders } from '@torc/server/health/cluster-view';
-import { askStatus } from '../ask-node.ts';
+import { fetchNodeStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
 import { replicaBalanceOf, ringText } from '../ring-text/ring-text.ts';
 import { addExamples } from '../command-help.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 
 export function ringCommand(): Command {
   const command = new Command('ring')
@@ -17,7 +17,7 @@ export function ringCommand(): Command {
     .description(
       'Show how replicas and leaders are distributed. Draws the ring, and lists each node with its location, weight, replicas and balance.',
     );
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   command.option(
     '--json',
     'print the output as JSON; each partition lists the numeric ids ("actor") of its nodes in preference order, and a negative id means that the replica is rebuilding',
@@ -32,11 +32,11 @@ export function ringCommand(): Command {
       'Keys are divided into partitions, and a replica is one copy of a partition. The JSON output calls replicas "seats". The first replica of a partition is its preferred leader.',
     ],
   });
-  return command.action((flags: NodeFlags) => reportErrors(() => ring(flags)));
+  return command.action((flags: NodeConnectionFlags) => reportErrors(() => ring(flags)));
 }
 
-async function ring({ host, port, credentials, json }: NodeFlags): Promise<number> {
-  const asked = await askStatus({ host, port, credentials });
+async function ring({ host, port, credentials, json }: NodeConnectionFlags): Promise<number> {
+  const asked = await fetchNodeStatus({ host, port, credentials });
   const { ring: seen, places } = asked;
   if (seen === undefined) {
     throw new AskError(

@@ -6,11 +6,11 @@ import { AskError } from '@torc/server/net/ask-server';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command, Option } from 'commander';
 import { toJsonBytes, printableValue } from '@torc/server/bytes-text';
-import { askNode } from '../ask-node.ts';
-import { addDataOptions, levelOption, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
+import { sendCommandToNode } from '../ask-node.ts';
+import { addDataCommandOptions, consistencyLevelOption, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
 import { integerParser } from '../flags/flag-values.ts';
 import { COLLECTION_READERS } from '../keys/collection-reader.ts';
-import { EXIT_FAILED, withStore } from '../keys/with-store.ts';
+import { EXIT_FAILED, withStoreConnection } from '../keys/with-store.ts';
 import { addExamples } from '../command-help.ts';
 
 interface ScanFlags extends KeyFlags {
@@ -48,8 +48,8 @@ export function scanCommand(): Command {
     )
     .option('--count', 'print only the number of keys', false)
     .option('--hex', 'print keys in hexadecimal, as accepted by --hex in other commands', false)
-    .addOption(levelOption());
-  addDataOptions(command);
+    .addOption(consistencyLevelOption());
+  addDataCommandOptions(command);
   addExamples(command, {
     examples: [
       ['torc scan --prefix user: --limit 20', ''],
@@ -66,7 +66,7 @@ export function scanCommand(): Command {
 
 async function scan(flags: ScanFlags): Promise<void> {
   const { limit, count, level, type } = flags;
-  await withStore(flags, async (store) => {
+  await withStoreConnection(flags, async (store) => {
     const { prefix, glob } = wantedOf(flags);
     let shown = 0;
     const keys =
@@ -94,7 +94,7 @@ async function* keysOfType(flags: ScanFlags, prefix: Uint8Array, type: string): 
   const name = (await hasRingScan(flags)) ? 'TORC.SCAN' : 'SCAN';
   let cursor = '0';
   do {
-    const reply = await askNode(flags, [name, cursor, ...options]);
+    const reply = await sendCommandToNode(flags, [name, cursor, ...options]);
     if (reply instanceof ErrorReply) throw new AskError(`${name}: ${reply.text}`);
     const [next, keys] = reply as [Uint8Array, Uint8Array[]];
     for (const key of keys) yield Buffer.from(key);
@@ -104,7 +104,7 @@ async function* keysOfType(flags: ScanFlags, prefix: Uint8Array, type: string): 
 
 async function hasRingScan(flags: ScanFlags): Promise<boolean> {
   try {
-    const reply = await askNode(flags, ['TORC.SCAN', '0', 'COUNT', '1']);
+    const reply = await sendCommandToNode(flags, ['TORC.SCAN', '0', 'COUNT', '1']);
     return !(reply instanceof ErrorReply && reply.text.startsWith('ERR unknown command'));
   } catch (error) {
     if (!(error instanceof AskError && error.message.includes('NOPERM'))) throw error;

@@ -8,7 +8,7 @@ import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/settings/peer-
 import { TorcServer, type ServeOptions } from '@torc/server/server';
 import { keepHeapSmall } from '@torc/server/process/small-heap';
 import { LostDirectoryError } from '@torc/server/directory/directory-lock-guard';
-import { resolveOwnAddress, REJOIN_ADVICE, SupersededError } from '@torc/server/join/peer-network';
+import { resolveOwnAddress, REJOIN_ADVICE, ProcessSupersededError } from '@torc/server/join/peer-network';
 import { UnsafeBindError } from '@torc/server/secure-bind';
 import { setExitCode } from '../exit.ts';
 import type { RingFormation } from '../settings/ring-formation.ts';
@@ -128,7 +128,7 @@ async function runUntilClosed(
 }
 
 function failureText(error: Error): string {
-  if (error instanceof SupersededError)
+  if (error instanceof ProcessSupersededError)
     return `another process is running as this member: ${error.message}. Do not restart this node while that process is running`;
   return `${error instanceof LostDirectoryError ? 'another process has taken over the data directory' : 'the disk failed'}: ${error.message}`;
 }

@@ -3,15 +3,15 @@ import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { standaloneProblems, ringProblems } from '@torc/server/health/problems';
-import { unshardedBottleneckNotes } from '@torc/server/health/database-text';
+import { unshardedBottleneckWarnings } from '@torc/server/health/database-text';
 import { replicationBacklogOf } from '@torc/server/health/replication-backlog';
-import { askStatus } from '../ask-node.ts';
+import { fetchNodeStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
 import { standaloneStatusText, statusText } from '../ring-text/status-text.ts';
 import { addExamples } from '../command-help.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 
 const WELL = 0;
 const NOT_WELL = 1;
@@ -20,7 +20,7 @@ export function statusCommand(): Command {
   const command = new Command('status')
     .summary('show the health of the nodes')
     .description('Show the state, replicas, keys, disk and memory use of each node, and list any problems.');
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   command.option('--json', 'print the output as JSON', false);
   addExamples(command, {
     examples: [
@@ -29,11 +29,11 @@ export function statusCommand(): Command {
       ['until torc status; do sleep 1; done', 'wait until the ring is healthy'],
     ],
   });
-  return command.action((flags: NodeFlags) => reportErrors(() => status(flags)));
+  return command.action((flags: NodeConnectionFlags) => reportErrors(() => status(flags)));
 }
 
-async function status({ host, port, credentials, json }: NodeFlags): Promise<number> {
-  const asked = await askStatus({ host, port, credentials });
+async function status({ host, port, credentials, json }: NodeConnectionFlags): Promise<number> {
+  const asked = await fetchNodeStatus({ host, port, credentials });
   const view = await fetchClusterView(asked, credentials);
   const problems = view === undefined ? standaloneProblems(asked) : ringProblems(view);
   if (json) {
@@ -48,7 +48,7 @@ async function status({ host, port, credentials, json }: NodeFlags): Promise<num
             nodes,
             changes,
             pending: replicationBacklogOf(view),
-            limits: unshardedBottleneckNotes(view),
+            limits: unshardedBottleneckWarnings(view),
             problems,
           },
     );
@@ -60,7 +60,7 @@ async function status({ host, port, credentials, json }: NodeFlags): Promise<num
  * Builds one member's entry in the JSON output of `torc status`. Fields that describe the whole ring are left out,
  * because they are the same for all members.
  */
-function nodeJson(node: string, answer: Awaited<ReturnType<typeof askStatus>> | AskError): object {
+function nodeJson(node: string, answer: Awaited<ReturnType<typeof fetchNodeStatus>> | AskError): object {
   if (answer instanceof AskError) return { node, error: answer.message };
   const { ring, places: _, changes: __, ...own } = answer;
   return { node, standing: ring?.standing, epoch: ring?.epoch, exchanges: ring?.exchanges, ...own };

@@ -1,11 +1,11 @@
 /** `torc topology`: lists recent topology changes, or replaces the voters of a ring that has lost most of them. */
 import process from 'node:process';
 import { Argument, Command } from 'commander';
-import { addressOf } from '@torc/client/connection/redis-url';
+import { formatHostPort } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
 import type { TopologyHistory, VotersReport } from '@torc/server/status';
-import { askNode } from '../ask-node.ts';
-import { addNodeOptions, type NodeFlags } from '../flags/node-flags.ts';
+import { sendCommandToNode } from '../ask-node.ts';
+import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { renderTable } from '../table.ts';
@@ -14,7 +14,7 @@ import { addExamples } from '../command-help.ts';
 /** Request timeout. It exceeds the node's own timeout for replacing the voters. */
 const WAIT_MS = 20_000;
 
-interface TopologyFlags extends NodeFlags {
+interface TopologyFlags extends NodeConnectionFlags {
   readonly acceptLoss: boolean;
 }
 
@@ -25,7 +25,7 @@ export function topologyCommand(): Command {
       'Show or recover the topology, which records the members and replicas of the ring. "history" lists its recent changes. "recover" appoints new voters (the members that agree on topology changes) after most of them are permanently lost. Nothing is changed without --accept-loss.',
     )
     .addArgument(new Argument('<action>').choices(['history', 'recover']));
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   command.option(
     '--accept-loss',
     'allow torc topology recover to replace the unreachable voters; this cannot be undone',
@@ -76,11 +76,14 @@ function outcomeText({ verdict }: VotersReport, isAccepted: boolean, recovered: 
   return 'Nothing was changed. If the unreachable members are permanently lost: torc topology recover --accept-loss\n';
 }
 
-async function askMember({ host, port, credentials }: NodeFlags, ...words: readonly string[]): Promise<string> {
-  const answer = replyText(await askNode({ host, port, credentials }, words, WAIT_MS));
+async function askMember(
+  { host, port, credentials }: NodeConnectionFlags,
+  ...words: readonly string[]
+): Promise<string> {
+  const answer = replyText(await sendCommandToNode({ host, port, credentials }, words, WAIT_MS));
   if (!answer.startsWith('-')) return answer;
   const next = answer.startsWith('-ERR unknown command') ? 'connect to a member that runs this release of Torc' : '';
-  throw new AskError(`${addressOf(host, port)} refused: ${answer.slice(1)}`, next);
+  throw new AskError(`${formatHostPort(host, port)} refused: ${answer.slice(1)}`, next);
 }
 
 function historyText({ epoch, voters, isAgreed, changes }: TopologyHistory): string {

@@ -8,7 +8,7 @@ import { AskError } from '@torc/server/net/ask-server';
 import type { FollowerReport, PartitionReport } from '@torc/server/convergence';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { type ClusterView, mergeReportedLeaders } from '@torc/server/health/cluster-view';
-import { askNode, type NodeEndpoint, askStatus } from '../ask-node.ts';
+import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
 
 /** Timeout for comparing one partition. It equals the time that a leader waits for a follower's Merkle tree. */
@@ -22,7 +22,7 @@ const AGAIN_MS = 500;
 const MAX_IDLE_ROUNDS = 6;
 const MAX_REPAIR_ROUNDS = 1200;
 
-export interface PartitionResult {
+export interface PartitionComparison {
   readonly placementClass: string;
   readonly partition: number;
   /** Result of the latest comparison. `unknown` if there was no leader, or a follower could not be compared. */
@@ -45,9 +45,9 @@ export async function compareReplicas(
   first: ClusterView,
   aim: 'verify' | 'repair',
   onProgress: (settled: number, all: number) => void,
-): Promise<readonly PartitionResult[]> {
+): Promise<readonly PartitionComparison[]> {
   const all = first.ring.classes.flatMap(({ name: placementClass, seats }) =>
-    seats.map((_, partition): PartitionResult => {
+    seats.map((_, partition): PartitionComparison => {
       return { placementClass, partition, verdict: 'unknown', differences: [], skipped: [] };
     }),
   );
@@ -68,19 +68,19 @@ export async function compareReplicas(
     const isRepairing = [...open].some((result) => isBeingRepaired(result, view));
     if (open.size === 0 || idleRounds >= (isRepairing ? MAX_REPAIR_ROUNDS : MAX_IDLE_ROUNDS)) return all;
     await sleep(AGAIN_MS);
-    view = (await fetchClusterView(await askStatus(endpoint), endpoint.credentials)) ?? view;
+    view = (await fetchClusterView(await fetchNodeStatus(endpoint), endpoint.credentials)) ?? view;
   }
 }
 
-function isBeingRepaired({ differences, skipped }: PartitionResult, { answers }: ClusterView): boolean {
+function isBeingRepaired({ differences, skipped }: PartitionComparison, { answers }: ClusterView): boolean {
   return differences.length > 0 && skipped.every((node) => !(answers.get(node) instanceof AskError));
 }
 
 /** Groups partitions by the name of their leader. Those without a reachable leader are grouped under `''`. */
 function byLeader(
   view: ClusterView,
-  results: Iterable<PartitionResult>,
-): ReadonlyMap<string, readonly PartitionResult[]> {
+  results: Iterable<PartitionComparison>,
+): ReadonlyMap<string, readonly PartitionComparison[]> {
   const { classes, members } = mergeReportedLeaders(view);
   return groupBy([...results], ({ placementClass, partition }) => {
     const leader = classes.find(({ name }) => name === placementClass)?.leaders?.[partition];
@@ -93,9 +93,14 @@ function byLeader(
  * Compares one partition and updates `result`. Returns false if the leader is unavailable, and throws if it rejects the
  * command.
  */
-async function compareOne(at: NodeEndpoint, leader: string, result: PartitionResult, aim: string): Promise<boolean> {
+async function compareOne(
+  at: NodeEndpoint,
+  leader: string,
+  result: PartitionComparison,
+  aim: string,
+): Promise<boolean> {
   const words = [`TORC.${aim.toUpperCase()}`, result.placementClass, String(result.partition)];
-  const reply = await askNode(at, words, COMPARE_MS).catch((error: unknown) => {
+  const reply = await sendCommandToNode(at, words, COMPARE_MS).catch((error: unknown) => {
     if (error instanceof AskError && !error.message.includes(' refused: ')) return undefined;
     throw error;
   });

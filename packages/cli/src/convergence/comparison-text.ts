@@ -1,16 +1,16 @@
 /** Formats the results of `torc verify` and `torc repair --wait` as text or JSON. */
 import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { countText } from '../table.ts';
-import type { PartitionResult } from './compare-replicas.ts';
+import type { PartitionComparison } from './compare-replicas.ts';
 
 /**
  * Maximum keys, and pages, printed per follower and partition. The JSON output has every key that the leader reported.
  */
 const SHOWN_KEYS = 5;
 
-type Difference = PartitionResult['differences'][0];
+type Difference = PartitionComparison['differences'][0];
 
-export function comparisonJson(results: readonly PartitionResult[]): object {
+export function comparisonJson(results: readonly PartitionComparison[]): object {
   const notable = results.filter(({ verdict, differences }) => verdict !== 'equal' || differences.length > 0);
   const partitions = notable.map(({ differences, ...result }) => ({
     ...result,
@@ -25,7 +25,7 @@ export function comparisonJson(results: readonly PartitionResult[]): object {
   return { ...countsOf(results), partitions };
 }
 
-export function comparisonText(results: readonly PartitionResult[]): string {
+export function comparisonText(results: readonly PartitionComparison[]): string {
   const { equal, repaired, differ, unknown } = countsOf(results);
   const skipped = [...new Set(results.flatMap((result) => result.skipped))];
   const why = skipped.length > 0 ? `${skipped.join(', ')} did not participate` : 'they have no leader';
@@ -40,8 +40,10 @@ export function comparisonText(results: readonly PartitionResult[]): string {
   return `${lines.join('\n')}\n`;
 }
 
-function countsOf(results: readonly PartitionResult[]): Record<'equal' | 'repaired' | 'differ' | 'unknown', number> {
-  const those = (wanted: PartitionResult['verdict']): PartitionResult[] =>
+function countsOf(
+  results: readonly PartitionComparison[],
+): Record<'equal' | 'repaired' | 'differ' | 'unknown', number> {
+  const those = (wanted: PartitionComparison['verdict']): PartitionComparison[] =>
     results.filter(({ verdict }) => verdict === wanted);
   return {
     equal: those('equal').length,
@@ -51,7 +53,7 @@ function countsOf(results: readonly PartitionResult[]): Record<'equal' | 'repair
   };
 }
 
-function differenceLines({ placementClass, partition }: PartitionResult, difference: Difference): string[] {
+function differenceLines({ placementClass, partition }: PartitionComparison, difference: Difference): string[] {
   const { leader, node, leaves, keys, pages = [] } = difference;
   const how = { leader: `missing on ${leader}`, follower: `missing on ${node}`, neither: 'different records' };
   return [

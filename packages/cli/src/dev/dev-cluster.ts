@@ -16,7 +16,7 @@ import { MembershipError, requireNotRemoved } from '@torc/server/join/peer-netwo
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { setExitCode } from '../exit.ts';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
-import { httpArguments, type HttpFlags } from './dev-http.ts';
+import { httpPortArgsForNode, type HttpFlags } from './dev-http.ts';
 import { layoutArguments, type LayoutFlags } from './dev-layouts.ts';
 
 export interface DevFlags extends HttpFlags, LayoutFlags {
@@ -72,7 +72,7 @@ export class DevCluster {
     const peers = names.map((name, i) => `${name}=127.0.0.1:${port + i + PEER_PORT_OFFSET}${hostOf(i)}`).join(',');
     const directories = names.map((name) => join(data, name));
     const founding = ['--peers', peers, ...layoutArguments(this.#flags, directories, peers)];
-    const http = await Promise.all(names.map((_, i) => httpArguments(this.#flags, i)));
+    const http = await Promise.all(names.map((_, i) => httpPortArgsForNode(this.#flags, i)));
     for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => this.#stop());
     for (const [i, name] of names.entries()) {
       if (wasRemoved(join(data, name)))

@@ -15,7 +15,7 @@ export interface HttpFlags {
  * The nodes use consecutive ports, or each a free one if the first is 0. The default never makes a start fail: a node
  * picks a free port if its usual one is taken, or if the ring is not on its usual client ports.
  */
-export async function httpArguments({ port, http, httpPort }: HttpFlags, index: number): Promise<string[]> {
+export async function httpPortArgsForNode({ port, http, httpPort }: HttpFlags, index: number): Promise<string[]> {
   if (httpPort !== undefined) return ['--http-port', String(httpPort === 0 ? 0 : httpPort + index)];
   if (!http) return [];
   const usual = DEV_HTTP_PORT + index;

@@ -1,7 +1,7 @@
 /** Chooses the layout flags with which `torc dev` starts its nodes. */
 import { existsSync } from 'node:fs';
 import { databaseListText } from '@torc/server/settings/database-list';
-import { LEGACY_LAYOUTS } from '@torc/server/join/layout-candidates';
+import { LEGACY_SHARDING_LAYOUTS } from '@torc/server/join/sharding-layout-candidates';
 import { expectedMembership, parsePeerList } from '@torc/server/settings/peer-list';
 import { readClusterId } from '@torc/server/join/peer-network';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
@@ -17,7 +17,7 @@ export interface LayoutFlags {
  */
 export function layoutArguments(flags: LayoutFlags, directories: readonly string[], peers: string): string[] {
   const ids = directories.filter(existsSync).map((directory) => readClusterId(new ReadOnlyDisk(directory)));
-  const earlier = LEGACY_LAYOUTS.find((layouts) =>
+  const earlier = LEGACY_SHARDING_LAYOUTS.find((layouts) =>
     ids.includes(expectedMembership(parsePeerList(peers), '', false, layouts).clusterId),
   );
   const { sharded, unsharded } =

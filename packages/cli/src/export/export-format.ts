@@ -1,12 +1,12 @@
 /** Turns the serialized values that nodes return into the bytes of an export file. */
 import { CodecError } from '@torc/base/errors';
-import { isUnportableStringLength } from '@torc/rdb/encodings/listpack';
+import { hasVersionDependentEncoding } from '@torc/rdb/encodings/listpack';
 import { entryIdText } from '@torc/rdb/entry-id';
 import type { RdbKey } from '@torc/rdb/events';
-import { REDIS_7_0_VERSION, REDIS_7_4_VERSION, TYPE } from '@torc/rdb/format';
+import { REDIS_7_0_RDB_VERSION, REDIS_7_4_RDB_VERSION, RDB_VALUE_TYPE } from '@torc/rdb/format';
 import { ValueReader } from '@torc/rdb/read/value-reader';
 import { RdbWriter } from '@torc/rdb/write/rdb-writer';
-import { createRdbLibraryCheck } from '@torc/server/scripts/exported-libraries';
+import { createRedisCompatibilityCheck } from '@torc/server/scripts/exported-libraries';
 import { JsonLinesEncoder } from '../json-lines/encoder.ts';
 
 export interface ExportFormat {
@@ -30,14 +30,14 @@ export function rdbFormat(): ExportFormat {
   return {
     keepsFieldExpiries: false,
     start: () => [writer.header()],
-    libraryProblem: createRdbLibraryCheck(),
+    libraryProblem: createRedisCompatibilityCheck(),
     library: (code) => [writer.library(code)],
     key(key, warn) {
       let partCount = 0;
       let stream: ValueReader | undefined;
       return (part) => {
         const isFirst = partCount++ === 0;
-        if (isFirst && part[0] === TYPE.stream2) stream = new ValueReader(REDIS_7_0_VERSION, key);
+        if (isFirst && part[0] === RDB_VALUE_TYPE.stream2) stream = new ValueReader(REDIS_7_0_RDB_VERSION, key);
         if (stream !== undefined) checkEntries(stream, part, warn);
         return [isFirst ? writer.key(key, part) : writer.more(part)];
       };
@@ -51,7 +51,7 @@ function checkEntries(stream: ValueReader, part: Uint8Array, warn: (detail: stri
   stream.push(part);
   for (let event = stream.next(); event !== undefined; event = stream.next()) {
     for (const { id, strings } of event.kind === 'entries' ? event.entries : []) {
-      const length = strings.find((string) => isUnportableStringLength(string.length))?.length.toLocaleString('en');
+      const length = strings.find((string) => hasVersionDependentEncoding(string.length))?.length.toLocaleString('en');
       if (length === undefined) continue;
       warn(`its entry ${entryIdText(id)} has a string of ${length} bytes, which crashes Redis 8.8 and Valkey 9.1`);
     }
@@ -65,7 +65,7 @@ export function jsonLinesFormat(): ExportFormat {
     libraryProblem: () => undefined,
     library: (code) => [Buffer.from(new JsonLinesEncoder().encode({ kind: 'library', code }))],
     key(key) {
-      const reader = new ValueReader(REDIS_7_4_VERSION, key);
+      const reader = new ValueReader(REDIS_7_4_RDB_VERSION, key);
       const encoder = new JsonLinesEncoder();
       return function* (part) {
         reader.push(part);

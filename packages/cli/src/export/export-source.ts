@@ -5,7 +5,7 @@ import type { Store } from '@torc/client/api/store';
 import { retry, RETRY_POLICIES } from '../retry.ts';
 
 /** A reply of TORC.DUMP. */
-export interface ValuePart {
+export interface DumpedValueChunk {
   /** The cursor of the next part, or `undefined` after the last. */
   readonly next: string | undefined;
   readonly bytes: Uint8Array;
@@ -36,7 +36,7 @@ export class ExportSource {
   }
 
   /** Returns `undefined` if the key is missing, or has changed since its first part. */
-  async part(key: Uint8Array, options: readonly string[], cursor = '0'): Promise<ValuePart | undefined> {
+  async part(key: Uint8Array, options: readonly string[], cursor = '0'): Promise<DumpedValueChunk | undefined> {
     const reply = await this.#ask(['TORC.DUMP', key, cursor, ...options]);
     if (reply === null) return undefined;
     const [next, bytes, expiry, siblingCount, expiringFieldCount] = reply as [Buffer, Buffer, number, number, number];

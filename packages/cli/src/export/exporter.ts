@@ -9,7 +9,7 @@ import { CodecError } from '@torc/base/errors';
 import { TorcError } from '@torc/client/api/errors';
 import type { ExportFile } from './export-file.ts';
 import type { ExportFormat } from './export-format.ts';
-import type { ExportSource, ValuePart } from './export-source.ts';
+import type { ExportSource, DumpedValueChunk } from './export-source.ts';
 
 /** The data that an export can leave out. The last two affect a whole key. */
 export type ExportLossKind =
@@ -72,7 +72,7 @@ export class Exporter {
 
   async copyKeys(source: ExportSource): Promise<void> {
     for await (const names of source.keyPages()) {
-      const firstParts: Promise<ValuePart | undefined>[] = [];
+      const firstParts: Promise<DumpedValueChunk | undefined>[] = [];
       for (const [index, name] of names.entries()) {
         // Requests are added in bursts, so that many share a write to the socket.
         if (firstParts.length <= READ_AHEAD_KEYS / 2) {
@@ -88,7 +88,11 @@ export class Exporter {
     }
   }
 
-  async #copyKey(source: ExportSource, name: Uint8Array, readAhead?: Promise<ValuePart | undefined>): Promise<void> {
+  async #copyKey(
+    source: ExportSource,
+    name: Uint8Array,
+    readAhead?: Promise<DumpedValueChunk | undefined>,
+  ): Promise<void> {
     const key = { db: source.db, name };
     const startBytes = this.#file.sizeBytes;
     const restoreFormat = this.#format.savepoint();
@@ -117,7 +121,7 @@ export class Exporter {
     source: ExportSource,
     name: Uint8Array,
     options: readonly string[],
-    first: ValuePart,
+    first: DumpedValueChunk,
   ): Promise<boolean> {
     const { expiresAtMs, expiringFieldCount, siblingCount } = first;
     const key = { db: source.db, name, expiresAtMs };

@@ -4,22 +4,22 @@ import { checkLevel } from '@torc/client/api/levels';
 import { TorcError } from '@torc/client/api/errors';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { integerParser } from './flag-values.ts';
-import { addNodeOptions, CONNECTION_HELP_GROUP, type NodeFlags } from './node-flags.ts';
+import { addNodeConnectionOptions, CONNECTION_HELP_GROUP, type NodeConnectionFlags } from './node-flags.ts';
 
-export interface DataFlags extends NodeFlags {
+export interface DataCommandFlags extends NodeConnectionFlags {
   readonly db: number;
 }
 
-export interface KeyFlags extends DataFlags {
+export interface KeyFlags extends DataCommandFlags {
   readonly level?: Level;
   readonly hex: boolean;
 }
 
 const LAST_DB = 65_279;
 
-export function addDataOptions(command: Command): void {
+export function addDataCommandOptions(command: Command): void {
   command.option('--json', 'print the output as JSON; bytes that are not UTF-8 appear as {"hex": "00ff"}', false);
-  addNodeOptions(command);
+  addNodeConnectionOptions(command);
   command.addOption(
     new Option('--db <number>', 'database number, as in SELECT')
       .default(0)
@@ -29,11 +29,11 @@ export function addDataOptions(command: Command): void {
 }
 
 export function addKeyOptions(command: Command): void {
-  command.addOption(levelOption()).option('--hex', 'read and print keys in hexadecimal', false);
-  addDataOptions(command);
+  command.addOption(consistencyLevelOption()).option('--hex', 'read and print keys in hexadecimal', false);
+  addDataCommandOptions(command);
 }
 
-export function levelOption(): Option {
+export function consistencyLevelOption(): Option {
   return new Option('--level <level>', 'consistency level, as a name or a number of replicas; defaults to quorum')
     .choices(NAMED_LEVELS)
     .argParser(parseLevel);

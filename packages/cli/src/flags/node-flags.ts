@@ -6,7 +6,7 @@ import process from 'node:process';
 import { TorcError } from '@torc/client/api/errors';
 import { parseRedisUrl, type RedisUrl } from '@torc/client/connection/redis-url';
 import type { Credentials, TlsOptions } from '@torc/client/connection/setup';
-import { requireSecureContext } from '@torc/client/socket';
+import { tlsContextOf } from '@torc/client/socket';
 import { decodeTextFile } from '@torc/server/process/decode-text-file';
 import { readPasswordFile, readTextFile, TextFileError } from '@torc/server/process/text-file';
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
@@ -16,7 +16,7 @@ import { integerParser } from './flag-values.ts';
 /** The exit code when no node could be reached. */
 export const EXIT_UNREACHABLE = 2;
 
-export interface NodeFlags {
+export interface NodeConnectionFlags {
   readonly host: string;
   readonly port: number;
   readonly credentials: Credentials;
@@ -29,7 +29,7 @@ const LOGIN_GROUP = 'User and TLS:';
 
 const MAX_PEM_BYTES = 1024 * 1024;
 
-export function addNodeOptions(command: Command): void {
+export function addNodeConnectionOptions(command: Command): void {
   const node = [
     new Option('--host <address>', 'host name or address of the node').default('127.0.0.1'),
     new Option('--port <port>', 'client port of the node')
@@ -66,7 +66,7 @@ export function addNodeOptions(command: Command): void {
   });
 }
 
-/** Resolves flags, URL and environment into the values of `NodeFlags`. */
+/** Resolves flags, URL and environment into the values of `NodeConnectionFlags`. */
 function resolveNodeFlags(command: Command): void {
   const isFlag = (name: string): boolean => command.getOptionValueSource(name) === 'cli';
   const given = (name: string): string | undefined => String(command.getOptionValue(name) ?? '').trim() || undefined;
@@ -80,7 +80,7 @@ function resolveNodeFlags(command: Command): void {
   const [ca, cert, key] = ['tlsCa', 'tlsCert', 'tlsKey'].map((name) => readPemFile(given(name)));
   const tls: TlsOptions = { ca, cert, key, serverName: given('tlsServerName') };
   const isTls = isFlag('tls') || url?.isTls === true || Object.values(tls).some((value) => value !== undefined);
-  if (isTls) requireSecureContext(tls);
+  if (isTls) tlsContextOf(tls);
   const credentials: Credentials = { user: given('user'), password, tls: isTls ? tls : undefined };
   command.setOptionValue('credentials', credentials);
 }

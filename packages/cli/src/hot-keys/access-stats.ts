@@ -2,7 +2,7 @@
  * Aggregates and formats the nodes' access statistics for `torc hot`. The JSON field names are a released interface.
  */
 import { groupBy } from '@torc/base/group-by';
-import { classIndexOf, indexInClass, type HotSpotReport } from '@torc/server/status';
+import { placementClassIndexOf, indexInPlacementClass, type HotSpotReport } from '@torc/server/status';
 import { toJsonBytes, type JsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { type Cell, numericCell, renderTable } from '../table.ts';
 
@@ -39,8 +39,8 @@ export function aggregateAccessStats(
 ): RingAccessStats {
   const told = [...reports].flatMap(([node, report]) => (typeof report === 'string' ? [] : [{ node, ...report }]));
   const placeOf = (number: number | undefined): Place => {
-    const placed = number === undefined ? undefined : classes[classIndexOf(number)];
-    const partition = indexInClass(number ?? 0);
+    const placed = number === undefined ? undefined : classes[placementClassIndexOf(number)];
+    const partition = indexInPlacementClass(number ?? 0);
     return placed === undefined ? {} : { placementClass: placed.name, partition, leader: placed.leaders[partition] };
   };
   const allPartitions = told.flatMap((report) => report.partitions);

@@ -10,7 +10,7 @@ import { DISCARDING_SINK } from './key-sink.ts';
 import { KeyVerifier } from './key-verifier.ts';
 import { KeyWriter } from './key-writer.ts';
 import { onInterrupt } from './on-interrupt.ts';
-import { ReplicaLink } from './source/replica-link.ts';
+import { ReplicationLink } from './source/replication-link.ts';
 import type { ServerSource } from './source/server-source.ts';
 import type { ReadProgress, ImportSource } from './source/source.ts';
 import { type ImportSummary, ImportTally } from './tally.ts';
@@ -80,7 +80,7 @@ export class ImportRun {
     const databases = new TargetDatabases(target, FOLLOW_ADVICE);
     const writer = new KeyWriter(target, tally, databases, false);
     const filter = new KeyFilter(writer, tally, map, maxValueBytes);
-    const link = new ReplicaLink(server);
+    const link = new ReplicationLink(server);
     const read: ImportSource['read'] = (progress, stop) => link.snapshot(progress, true, stop);
     this.#filter = filter;
     try {

@@ -21,7 +21,7 @@ export function summaryText(summary: ImportSummary & { readonly changes?: number
 }
 
 /** Returns the first line of a function library, which has its name. */
-export function libraryTitle(code: Uint8Array): string {
+export function functionLibraryLabel(code: Uint8Array): string {
   return `"${Buffer.from(code.subarray(0, 300)).toString().split('\n')[0]}"`;
 }
 

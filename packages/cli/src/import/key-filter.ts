@@ -3,7 +3,7 @@
  * the target cannot hold. An import, its dry run and its verification share it, so they agree on what is imported.
  */
 import { createHash } from 'node:crypto';
-import type { ContentEvent, RdbEvent, RdbKey, SkippedKey } from '@torc/rdb/events';
+import type { CollectionItemsEvent, RdbEvent, RdbKey, SkippedKey } from '@torc/rdb/events';
 import { sizeText } from '../table.ts';
 import { DATABASE_COUNT, type DatabaseMap } from './database-map.ts';
 import type { ImportKey, KeySink, OptionalPromise } from './key-sink.ts';
@@ -134,7 +134,7 @@ export class KeyFilter {
     return this.#sink.openDatabase(db);
   }
 
-  #content(key: ImportKey, whole: ContentEvent): OptionalPromise {
+  #content(key: ImportKey, whole: CollectionItemsEvent): OptionalPromise {
     const event = withoutExpiredFields(whole);
     if (event === undefined) return undefined;
     if (key.state === 'failed' || !this.#contentFits(key, event)) {
@@ -146,7 +146,7 @@ export class KeyFilter {
     return this.#sink.content(key, event);
   }
 
-  #contentFits(key: ImportKey, event: ContentEvent): boolean {
+  #contentFits(key: ImportKey, event: CollectionItemsEvent): boolean {
     const fits = (bytes: Uint8Array): boolean => this.#fits(key, bytes);
     switch (event.kind) {
       case 'elements':
@@ -213,7 +213,7 @@ function problemOf({ db, name }: ImportKey): string | undefined {
 }
 
 /** Returns `undefined` if no field is left. */
-function withoutExpiredFields(event: ContentEvent): ContentEvent | undefined {
+function withoutExpiredFields(event: CollectionItemsEvent): CollectionItemsEvent | undefined {
   if (event.kind !== 'fields' || event.fields.every(({ expiresAtMs }) => expiresAtMs === undefined)) return event;
   const nowMs = Date.now();
   const fields = event.fields.filter(({ expiresAtMs }) => expiresAtMs === undefined || expiresAtMs > nowMs);

@@ -1,5 +1,5 @@
 /** The receiver of the keys that an import has accepted: it writes them, compares them, or ignores them. */
-import type { CollectionType, ContentEvent } from '@torc/rdb/events';
+import type { CollectionType, CollectionItemsEvent } from '@torc/rdb/events';
 
 export type KeyType = CollectionType | 'string';
 
@@ -26,7 +26,7 @@ export interface KeySink {
   library(code: Uint8Array): Promise<void>;
   string(key: ImportKey, value: Uint8Array): OptionalPromise;
   begin(key: ImportKey): void;
-  content(key: ImportKey, event: ContentEvent): OptionalPromise;
+  content(key: ImportKey, event: CollectionItemsEvent): OptionalPromise;
   end(key: ImportKey): OptionalPromise;
   abort(key: ImportKey): OptionalPromise;
   /** Reports a key that is expired or empty. If it had a `begin`, this follows its `abort`. */

@@ -3,9 +3,9 @@
  * elements, and no more elements than that. Keys and fields that expire meanwhile are not compared.
  */
 import { entryIdText } from '@torc/rdb/entry-id';
-import type { CollectionType, ContentEvent, HashField, PendingEntry, StreamEntry } from '@torc/rdb/events';
+import type { CollectionType, CollectionItemsEvent, HashField, PendingEntry, StreamEntry } from '@torc/rdb/events';
 import type { Reply } from '@torc/wire/resp/reply';
-import { libraryTitle } from './import-text.ts';
+import { functionLibraryLabel } from './import-text.ts';
 import type { ImportKey, KeySink, OptionalPromise } from './key-sink.ts';
 import type { ImportTally } from './tally.ts';
 import type { CommandArgument } from './target/command-buffer.ts';
@@ -85,7 +85,7 @@ export class KeyVerifier implements KeySink {
   async library(code: Uint8Array): Promise<void> {
     if (await this.#target.hasLibrary(code)) return;
     this.#tally.libraries -= 1;
-    this.#tally.report(undefined, `the library ${libraryTitle(code)} differs, or the target lacks it`);
+    this.#tally.report(undefined, `the library ${functionLibraryLabel(code)} differs, or the target lacks it`);
   }
 
   string(key: ImportKey, value: Uint8Array): OptionalPromise {
@@ -103,7 +103,7 @@ export class KeyVerifier implements KeySink {
     this.#groupTotals = { groups: 0, consumers: 0, pending: 0 };
   }
 
-  content(key: ImportKey, event: ContentEvent): OptionalPromise {
+  content(key: ImportKey, event: CollectionItemsEvent): OptionalPromise {
     const { name } = key;
     // A collection without content is not imported, so only its first content shows that the target must have it.
     this.#expected ??= this.#expectKey(key);
@@ -250,7 +250,7 @@ export class KeyVerifier implements KeySink {
   }
 }
 
-function itemCountOf(event: ContentEvent): number {
+function itemCountOf(event: CollectionItemsEvent): number {
   switch (event.kind) {
     case 'elements':
       return event.elements.length;

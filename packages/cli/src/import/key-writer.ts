@@ -9,9 +9,9 @@
  *   waits for the previous one.
  */
 import { entryIdText } from '@torc/rdb/entry-id';
-import type { ContentEvent, HashField, PendingEntry } from '@torc/rdb/events';
+import type { CollectionItemsEvent, HashField, PendingEntry } from '@torc/rdb/events';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { libraryTitle } from './import-text.ts';
+import { functionLibraryLabel } from './import-text.ts';
 import type { ImportKey, KeySink, OptionalPromise } from './key-sink.ts';
 import type { ImportTally } from './tally.ts';
 import type { CommandBuffer, CommandArgument } from './target/command-buffer.ts';
@@ -69,7 +69,10 @@ export class KeyWriter implements KeySink {
     // An interrupted attempt may have left the library on a minority. Only a successful load proves a majority.
     if (!replaces && (await this.#target.hasLibrary(code))) return this.library(code, true);
     this.#tally.libraries -= 1;
-    this.#tally.report(undefined, `skipped the library ${libraryTitle(code)}: the target answered ${reply.text}`);
+    this.#tally.report(
+      undefined,
+      `skipped the library ${functionLibraryLabel(code)}: the target answered ${reply.text}`,
+    );
   }
 
   string(key: ImportKey, value: Uint8Array): OptionalPromise {
@@ -93,7 +96,7 @@ export class KeyWriter implements KeySink {
     commands.command('DEL', key.name);
   }
 
-  content(key: ImportKey, event: ContentEvent): OptionalPromise {
+  content(key: ImportKey, event: CollectionItemsEvent): OptionalPromise {
     const draft = this.#draft as Draft;
     if (draft.partItems >= PART_ITEMS || draft.commands.end - draft.partStart >= PART_BYTES) {
       return this.#nextPart(key, draft).then(() => this.content(key, event));
@@ -179,7 +182,7 @@ export class KeyWriter implements KeySink {
 }
 
 /** Appends the commands for an event, and returns the number of its items. */
-function writeContent(draft: Draft, { name, type }: ImportKey, event: ContentEvent): number {
+function writeContent(draft: Draft, { name, type }: ImportKey, event: CollectionItemsEvent): number {
   const { commands } = draft;
   switch (event.kind) {
     case 'elements':
@@ -232,7 +235,7 @@ function writeFields(commands: CommandBuffer, name: Uint8Array, fields: readonly
 function writeStreamState(
   draft: Draft,
   name: Uint8Array,
-  event: ContentEvent & { readonly kind: 'stream-state' | 'group' | 'consumer' },
+  event: CollectionItemsEvent & { readonly kind: 'stream-state' | 'group' | 'consumer' },
 ): void {
   const { commands } = draft;
   if (event.kind === 'stream-state') {

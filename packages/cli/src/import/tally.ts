@@ -29,7 +29,7 @@ export interface ImportSummary {
   readonly problems: readonly ImportProblem[];
 }
 
-export type ReportedKey = Pick<ImportKey, 'sourceDb' | 'name'>;
+export type SourceKeyName = Pick<ImportKey, 'sourceDb' | 'name'>;
 
 const MAX_LISTED_PROBLEMS = 1000;
 const MAX_LISTED_KEY_BYTES = 4096;
@@ -62,7 +62,7 @@ export class ImportTally {
     this.report(key, problem);
   }
 
-  report(key: ReportedKey | undefined, text: string): void {
+  report(key: SourceKeyName | undefined, text: string): void {
     const problem = stripControlCharacters(text);
     const name = key?.name.subarray(0, MAX_LISTED_KEY_BYTES);
     const isKeyed = key !== undefined && name !== undefined;

@@ -35,15 +35,15 @@ const UNCHECKED: Advice = {
   next: 'Stop the node if it is running, repair the other findings, and run the check again.',
 };
 
-export interface CollectionFindings {
+export interface CollectionCheckFindings {
   readonly collections: number;
   readonly pages: number;
   readonly findings: readonly Finding[];
 }
 
-export const NO_COLLECTION_FINDINGS: CollectionFindings = { collections: 0, pages: 0, findings: [] };
+export const NO_COLLECTION_FINDINGS: CollectionCheckFindings = { collections: 0, pages: 0, findings: [] };
 
-export function collectionFindings(disk: Disk): CollectionFindings {
+export function checkCollectionsOnDisk(disk: Disk): CollectionCheckFindings {
   try {
     const { collections, pages, broken, unreachable, isMember } = checkStoredCollections(disk);
     const findings = [...listed(isMember ? BROKEN_ON_MEMBER : BROKEN, broken), ...listed(UNREACHABLE, unreachable)];

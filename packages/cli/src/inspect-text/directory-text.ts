@@ -5,7 +5,7 @@ import type { DirectoryReport } from '@torc/storage/inspect/directory-report';
 import type { TableReport } from '@torc/storage/inspect/table-report';
 import { countText, numericCell, renderTable, sizeCell, sizeText, type TableRow } from '../table.ts';
 import { colourText } from '../terminal.ts';
-import { logRow } from './log-text.ts';
+import { logSegmentTableRow } from './log-text.ts';
 import { manifestSummaryText } from './manifest-text.ts';
 import { codecsText, falsePositiveRateText } from './table-text.ts';
 
@@ -15,7 +15,7 @@ export function directoryText(directory: string, report: DirectoryReport): strin
     `${colourText('bold', directory)}  ${countText(totals.files, 'file')}, ${sizeText(totals.bytes)}\n`,
     manifest === undefined ? '' : manifestSummaryText(manifest),
     renderTable(tableRows(report)),
-    renderTable(logs.map(logRow)),
+    renderTable(logs.map(logSegmentTableRow)),
     renderTable(others.map(({ path, kind, bytes }) => ({ 'OTHER FILE': path, KIND: kind, SIZE: sizeCell(bytes) }))),
     renderTable(
       [...totals.byKind].map(([kind, sum]) => ({ TOTAL: kind, FILES: sum.files, SIZE: sizeCell(sum.bytes) })),

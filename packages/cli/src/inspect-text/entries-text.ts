@@ -1,7 +1,7 @@
 /** Formats key ranges and entries for `torc inspect`. */
 import { printableText } from '@torc/base/bytes';
 import type { Sibling } from '@torc/base/record/record';
-import { PAGE, TYPE_NAMES } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE, TYPE_NAMES } from '@torc/base/record/value-type';
 import type { DisplayEntry } from '@torc/storage/inspect/display-entry';
 import { keyText } from '@torc/storage/inspect/key-text';
 import type { KeyRange } from '@torc/storage/key';
@@ -36,7 +36,7 @@ function valueText(winner: Sibling | undefined, problem: string | undefined): st
   if (winner === undefined) return problem ?? '-';
   if (winner.tombstone === true) return 'tombstone';
   const { value, type, expiresAtMs } = winner;
-  if (type === PAGE) return 'page';
+  if (type === COLLECTION_PAGE) return 'page';
   const text =
     type !== undefined
       ? `head of a ${TYPE_NAMES[type]}`

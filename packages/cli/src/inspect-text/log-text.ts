@@ -16,10 +16,10 @@ export function logText(log: LogReport): string {
   const malformed = log.malformed.map(
     ({ offset, detail }) => `${colourText('red', 'malformed')} at byte ${offset}: ${detail}\n`,
   );
-  return renderTable([logRow(log)]) + malformed.join('') + entriesText(log.entries);
+  return renderTable([logSegmentTableRow(log)]) + malformed.join('') + entriesText(log.entries);
 }
 
-export function logRow(log: LogReport): TableRow {
+export function logSegmentTableRow(log: LogReport): TableRow {
   const read = log.problem === undefined ? log : undefined;
   return {
     SEGMENT: log.number,

@@ -11,8 +11,8 @@ import {
   STATE_STAMP_CEILING,
   STATE_STORE_ID,
   STATE_HAS_STRAY_KEYS,
-  STATE_DATABASE_USAGE_BOOT,
-  STATE_WALL_MS,
+  STATE_LAST_BOOT_TRACKING_USAGE,
+  STATE_EXPIRY_CLOCK_MS,
 } from '@torc/storage/state-variable-ids';
 import { countText, renderTable, sizeCell, sizeText } from '../table.ts';
 import { colourText } from '../terminal.ts';
@@ -21,13 +21,13 @@ const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_STAMP_CEILING, 'stamp ceiling'],
   [STATE_BOOT_COUNT, 'boot'],
   [STATE_ACTOR_ID, 'actor'],
-  [STATE_WALL_MS, 'wall clock'],
+  [STATE_EXPIRY_CLOCK_MS, 'wall clock'],
   [STATE_MAX_PEER_STAMP, 'highest peer stamp'],
   [STATE_FIRST_RETAINED_SEGMENT, 'log kept from segment'],
   [STATE_HAS_STRAY_KEYS, 'may have keys of an earlier layout'],
   [STATE_LAST_BACKUP_MS, 'last backup (ms)'],
   [STATE_STORE_ID, 'store id for backups'],
-  [STATE_DATABASE_USAGE_BOOT, 'uses recorded up to boot'],
+  [STATE_LAST_BOOT_TRACKING_USAGE, 'uses recorded up to boot'],
   [STATE_LAYOUT_SWITCH, 'last switch of a layout'],
 ]);
 
@@ -71,7 +71,7 @@ function contentsLines({ tables, logFloor, nextTable, state, cleanEnd, counts }:
 }
 
 function stateText(name: number, value: number): string {
-  return name === STATE_WALL_MS && Math.abs(value) < 8.64e15 ? new Date(value).toISOString() : String(value);
+  return name === STATE_EXPIRY_CLOCK_MS && Math.abs(value) < 8.64e15 ? new Date(value).toISOString() : String(value);
 }
 
 function editText(edit: VersionEdit): string {

@@ -3,7 +3,7 @@ import { CodecError } from '@torc/base/errors';
 import { compareEntryIds, ZERO_ENTRY_ID } from '@torc/rdb/entry-id';
 import type {
   CollectionType,
-  ContentEvent,
+  CollectionItemsEvent,
   EntryId,
   PendingEntry,
   RdbEvent,
@@ -12,18 +12,18 @@ import type {
 } from '@torc/rdb/events';
 import { LineSplitter } from './lines.ts';
 import {
-  arrayOf,
-  bytesOf,
-  bigintOf,
-  entryIdOf,
-  expiryOf,
-  booleanOf,
+  parseJsonArray,
+  parseJsonBytes,
+  parseJsonBigint,
+  parseJsonStreamEntryId,
+  parseJsonExpiry,
+  parseJsonBoolean,
   invalidValueError,
   isObject,
   type JsonObject,
-  objectOf,
-  scoreOf,
-  nonNegativeIntegerOf,
+  parseJsonObject,
+  parseJsonScore,
+  parseJsonNonNegativeInteger,
 } from './values.ts';
 
 const TYPES = ['string', 'list', 'set', 'zset', 'hash', 'stream', 'library'] as const;
@@ -80,20 +80,23 @@ export class JsonLinesDecoder {
       throw new CodecError('the previous record has "more": true, but this one has another key or type');
     }
     if (type === 'library') {
-      yield { kind: 'library', code: bytesOf(objectOf(record, 'a library', ['type', 'value'])['value'], '"value"') };
+      yield {
+        kind: 'library',
+        code: parseJsonBytes(parseJsonObject(record, 'a library', ['type', 'value'])['value'], '"value"'),
+      };
     } else if (type === 'string') {
-      objectOf(record, 'the record', STRING_PROPERTIES);
-      yield { kind: 'string', key: keyOf(record), value: bytesOf(record['value'], 'the "value" of a string') };
+      parseJsonObject(record, 'the record', STRING_PROPERTIES);
+      yield { kind: 'string', key: keyOf(record), value: parseJsonBytes(record['value'], 'the "value" of a string') };
     } else yield* this.#collection(record, type);
   }
 
   *#collection(record: JsonObject, type: CollectionType): Generator<RdbEvent> {
-    objectOf(record, 'the record', type === 'stream' ? STREAM_PROPERTIES : COLLECTION_PROPERTIES);
-    const isLast = !booleanOf(record['more'], '"more"');
+    parseJsonObject(record, 'the record', type === 'stream' ? STREAM_PROPERTIES : COLLECTION_PROPERTIES);
+    const isLast = !parseJsonBoolean(record['more'], '"more"');
     const open = this.#open ?? { key: keyOf(record), type, stage: 0, lastId: ZERO_ENTRY_ID, entryCount: 0n };
     if (this.#open === undefined) yield { kind: 'begin', key: open.key, type };
     this.#open = isLast ? undefined : open;
-    if (booleanOf(record['incomplete'], '"incomplete"')) {
+    if (parseJsonBoolean(record['incomplete'], '"incomplete"')) {
       this.#open = undefined;
       const detail = 'a value whose export is incomplete';
       yield { kind: 'skipped', key: open.key, reason: 'too-large', detail };
@@ -123,30 +126,30 @@ function parsed(text: string): JsonObject {
 }
 
 function keyOf(record: JsonObject): RdbKey {
-  const db = nonNegativeIntegerOf(record['db'] ?? 0, '"db"');
-  return { db, name: bytesOf(record['key'], '"key"'), expiresAtMs: expiryOf(record['expiresAtMs']) };
+  const db = parseJsonNonNegativeInteger(record['db'] ?? 0, '"db"');
+  return { db, name: parseJsonBytes(record['key'], '"key"'), expiresAtMs: parseJsonExpiry(record['expiresAtMs']) };
 }
 
 function isSameKey(a: RdbKey, b: RdbKey): boolean {
   return a.db === b.db && Buffer.compare(a.name, b.name) === 0;
 }
 
-function* plainContent(value: unknown, type: CollectionType): Generator<ContentEvent> {
+function* plainContent(value: unknown, type: CollectionType): Generator<CollectionItemsEvent> {
   if (type === 'hash') {
     const all = mapped(pairsOf(value, 'field', 'value', 'expiresAtMs'), (pair) => ({
-      field: bytesOf(pair['field'], 'a field'),
-      value: bytesOf(pair['value'], "a field's value"),
-      expiresAtMs: expiryOf(pair['expiresAtMs']),
+      field: parseJsonBytes(pair['field'], 'a field'),
+      value: parseJsonBytes(pair['value'], "a field's value"),
+      expiresAtMs: parseJsonExpiry(pair['expiresAtMs']),
     }));
     for (const fields of batchesOf(all, (one) => one.field.length + one.value.length)) yield { kind: 'fields', fields };
   } else if (type === 'zset') {
     const all = mapped(pairsOf(value, 'member', 'score'), (pair) => ({
-      member: bytesOf(pair['member'], 'a member'),
-      score: scoreOf(pair['score']),
+      member: parseJsonBytes(pair['member'], 'a member'),
+      score: parseJsonScore(pair['score']),
     }));
     for (const members of batchesOf(all, ({ member }) => member.length)) yield { kind: 'scores', members };
   } else {
-    const all = mapped(arrayOf(value, '"value"'), (element) => bytesOf(element, 'an element'));
+    const all = mapped(parseJsonArray(value, '"value"'), (element) => parseJsonBytes(element, 'an element'));
     for (const elements of batchesOf(all, ({ length }) => length)) yield { kind: 'elements', elements };
   }
 }
@@ -155,14 +158,14 @@ function* plainContent(value: unknown, type: CollectionType): Generator<ContentE
 function pairsOf(value: unknown, first: string, second: string, ...optional: string[]): readonly JsonObject[] {
   if (isObject(value)) return Object.entries(value).map(([name, item]) => ({ [first]: name, [second]: item }));
   const properties = [first, second, ...optional];
-  return arrayOf(value, `the list of ${first}s`).map((item) => objectOf(item, `a ${first}`, properties));
+  return parseJsonArray(value, `the list of ${first}s`).map((item) => parseJsonObject(item, `a ${first}`, properties));
 }
 
-function* streamContent(record: JsonObject, open: OpenKey, isLast: boolean): Generator<ContentEvent> {
+function* streamContent(record: JsonObject, open: OpenKey, isLast: boolean): Generator<CollectionItemsEvent> {
   const { value, state, group, consumer, pending } = record;
   if (value !== undefined) {
     if (open.stage !== STAGE.entries) throw new CodecError('the entries of a stream must precede its state and groups');
-    const all = mapped(arrayOf(value, '"value"'), (entry) => entryOf(entry, open));
+    const all = mapped(parseJsonArray(value, '"value"'), (entry) => entryOf(entry, open));
     const sizeOf = ({ strings }: StreamEntry): number => strings.reduce((sum, { length }) => sum + length, 0);
     for (const entries of batchesOf(all, sizeOf)) yield { kind: 'entries', entries };
   }
@@ -171,28 +174,28 @@ function* streamContent(record: JsonObject, open: OpenKey, isLast: boolean): Gen
     yield stateOf(state, open);
   } else if (state !== undefined) throw new CodecError('a stream has only one "state", which precedes its groups');
   if (group !== undefined) {
-    const { name, lastDeliveredId, entriesRead } = objectOf(group, '"group"', GROUP_PROPERTIES);
+    const { name, lastDeliveredId, entriesRead } = parseJsonObject(group, '"group"', GROUP_PROPERTIES);
     open.stage = STAGE.group;
     yield {
       kind: 'group',
-      name: bytesOf(name, "a group's name"),
-      lastDeliveredId: entryIdOf(lastDeliveredId, '"lastDeliveredId"'),
-      entriesRead: entriesRead === undefined ? undefined : bigintOf(entriesRead, '"entriesRead"'),
+      name: parseJsonBytes(name, "a group's name"),
+      lastDeliveredId: parseJsonStreamEntryId(lastDeliveredId, '"lastDeliveredId"'),
+      entriesRead: entriesRead === undefined ? undefined : parseJsonBigint(entriesRead, '"entriesRead"'),
     };
   }
   if (consumer !== undefined) {
     if (open.stage < STAGE.group) throw new CodecError('a "consumer" must follow its "group"');
-    const { name, seenAtMs = 0 } = objectOf(consumer, '"consumer"', ['name', 'seenAtMs']);
+    const { name, seenAtMs = 0 } = parseJsonObject(consumer, '"consumer"', ['name', 'seenAtMs']);
     open.stage = STAGE.consumer;
     yield {
       kind: 'consumer',
-      name: bytesOf(name, "a consumer's name"),
-      seenAtMs: nonNegativeIntegerOf(seenAtMs, '"seenAtMs"'),
+      name: parseJsonBytes(name, "a consumer's name"),
+      seenAtMs: parseJsonNonNegativeInteger(seenAtMs, '"seenAtMs"'),
     };
   }
   if (pending !== undefined) {
     if (open.stage < STAGE.consumer) throw new CodecError('"pending" must follow its "consumer"');
-    for (const entries of batchesOf(mapped(arrayOf(pending, '"pending"'), pendingOf), () => 0)) {
+    for (const entries of batchesOf(mapped(parseJsonArray(pending, '"pending"'), pendingOf), () => 0)) {
       yield { kind: 'pending', entries };
     }
   }
@@ -201,37 +204,41 @@ function* streamContent(record: JsonObject, open: OpenKey, isLast: boolean): Gen
 const GROUP_PROPERTIES = ['name', 'lastDeliveredId', 'entriesRead'];
 
 function entryOf(value: unknown, open: OpenKey): StreamEntry {
-  const entry = objectOf(value, 'a stream entry', ['id', 'fields']);
-  const id = entryIdOf(entry['id'], '"id"');
+  const entry = parseJsonObject(value, 'a stream entry', ['id', 'fields']);
+  const id = parseJsonStreamEntryId(entry['id'], '"id"');
   if (compareEntryIds(id, open.lastId) <= 0) throw new CodecError('the IDs of a stream must be above 0-0, and ascend');
   open.lastId = id;
   open.entryCount += 1n;
   const strings = pairsOf(entry['fields'], 'field', 'value').flatMap((pair) => [
-    bytesOf(pair['field'], 'a field'),
-    bytesOf(pair['value'], "a field's value"),
+    parseJsonBytes(pair['field'], 'a field'),
+    parseJsonBytes(pair['value'], "a field's value"),
   ]);
   if (strings.length === 0) throw new CodecError('a stream entry needs at least one field');
   return { id, strings };
 }
 
-function stateOf(value: unknown, { lastId, entryCount }: OpenKey): ContentEvent {
+function stateOf(value: unknown, { lastId, entryCount }: OpenKey): CollectionItemsEvent {
   if (value === undefined)
     return { kind: 'stream-state', lastId, maxDeletedId: ZERO_ENTRY_ID, entriesAdded: entryCount };
-  const state = objectOf(value, '"state"', ['lastId', 'maxDeletedId', 'entriesAdded']);
+  const state = parseJsonObject(value, '"state"', ['lastId', 'maxDeletedId', 'entriesAdded']);
   return {
     kind: 'stream-state',
-    lastId: entryIdOf(state['lastId'], '"lastId"'),
-    maxDeletedId: entryIdOf(state['maxDeletedId'], '"maxDeletedId"'),
-    entriesAdded: bigintOf(state['entriesAdded'], '"entriesAdded"'),
+    lastId: parseJsonStreamEntryId(state['lastId'], '"lastId"'),
+    maxDeletedId: parseJsonStreamEntryId(state['maxDeletedId'], '"maxDeletedId"'),
+    entriesAdded: parseJsonBigint(state['entriesAdded'], '"entriesAdded"'),
   };
 }
 
 function pendingOf(value: unknown): PendingEntry {
-  const { id, deliveredAtMs, deliveries } = objectOf(value, 'a pending entry', ['id', 'deliveredAtMs', 'deliveries']);
+  const { id, deliveredAtMs, deliveries } = parseJsonObject(value, 'a pending entry', [
+    'id',
+    'deliveredAtMs',
+    'deliveries',
+  ]);
   return {
-    id: entryIdOf(id, '"id"'),
-    deliveredAtMs: nonNegativeIntegerOf(deliveredAtMs, '"deliveredAtMs"'),
-    deliveries: bigintOf(deliveries, '"deliveries"'),
+    id: parseJsonStreamEntryId(id, '"id"'),
+    deliveredAtMs: parseJsonNonNegativeInteger(deliveredAtMs, '"deliveredAtMs"'),
+    deliveries: parseJsonBigint(deliveries, '"deliveries"'),
   };
 }
 

@@ -3,7 +3,7 @@
  * line, so that neither the writer nor a reader has to hold a large key.
  */
 import { entryIdText } from '@torc/rdb/entry-id';
-import type { ContentEvent, HashField, RdbEvent, RdbKey, StreamEntry } from '@torc/rdb/events';
+import type { CollectionItemsEvent, HashField, RdbEvent, RdbKey, StreamEntry } from '@torc/rdb/events';
 import { type JsonBytes, toJsonBytes } from '@torc/server/bytes-text';
 
 const LONG_VALUE_BYTES = 1024 * 1024;
@@ -56,7 +56,7 @@ function headOf({ db, name, expiresAtMs }: RdbKey, type: string): object {
   return { db, key: toJsonBytes(name), type, expiresAtMs };
 }
 
-function contentOf(event: ContentEvent): object {
+function contentOf(event: CollectionItemsEvent): object {
   switch (event.kind) {
     case 'elements':
       return { value: event.elements.map(valueOf) };

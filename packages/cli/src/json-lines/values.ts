@@ -12,7 +12,7 @@ export function isObject(value: unknown): value is JsonObject {
 }
 
 /** Rejects unknown properties, because a misspelled expiry would otherwise be lost silently. */
-export function objectOf(value: unknown, name: string, properties: readonly string[]): JsonObject {
+export function parseJsonObject(value: unknown, name: string, properties: readonly string[]): JsonObject {
   if (!isObject(value)) throw invalidValueError(value, name, 'an object');
   const unknown = Object.keys(value).find((property) => !properties.includes(property));
   if (unknown === undefined) return value;
@@ -20,37 +20,39 @@ export function objectOf(value: unknown, name: string, properties: readonly stri
   throw new CodecError(`${name} has the unknown property ${shown}; it may have ${properties.join(', ')}`);
 }
 
-export function arrayOf(value: unknown, name: string): readonly unknown[] {
+export function parseJsonArray(value: unknown, name: string): readonly unknown[] {
   if (!Array.isArray(value)) throw invalidValueError(value, name, 'an array');
   return value;
 }
 
-export function bytesOf(value: unknown, name: string): Uint8Array {
+export function parseJsonBytes(value: unknown, name: string): Uint8Array {
   if (typeof value === 'string' && !/\p{Cs}/u.test(value)) return Buffer.from(value, 'utf8');
   const hex = isObject(value) && Object.keys(value).length === 1 ? value['hex'] : undefined;
   if (typeof hex === 'string' && hex.length % 2 === 0 && !/[^\da-f]/i.test(hex)) return Buffer.from(hex, 'hex');
   throw invalidValueError(value, name, 'a string of valid Unicode, or bytes such as {"hex": "00ff"}');
 }
 
-export function nonNegativeIntegerOf(value: unknown, name: string): number {
+export function parseJsonNonNegativeInteger(value: unknown, name: string): number {
   if (typeof value === 'number' && Number.isSafeInteger(value) && value >= 0) return value;
   throw invalidValueError(value, name, 'a non-negative integer');
 }
 
-export function booleanOf(value: unknown, name: string): boolean {
+export function parseJsonBoolean(value: unknown, name: string): boolean {
   if (value === undefined || typeof value === 'boolean') return value === true;
   throw invalidValueError(value, name, 'true or false');
 }
 
-export function expiryOf(value: unknown): number | undefined {
-  return value === undefined || value === null ? undefined : nonNegativeIntegerOf(value, '"expiresAtMs"');
+export function parseJsonExpiry(value: unknown): number | undefined {
+  return value === undefined || value === null ? undefined : parseJsonNonNegativeInteger(value, '"expiresAtMs"');
 }
 
-export function bigintOf(value: unknown, name: string): bigint {
-  return BigInt(typeof value === 'string' && /^\d{1,19}$/.test(value) ? value : nonNegativeIntegerOf(value, name));
+export function parseJsonBigint(value: unknown, name: string): bigint {
+  return BigInt(
+    typeof value === 'string' && /^\d{1,19}$/.test(value) ? value : parseJsonNonNegativeInteger(value, name),
+  );
 }
 
-export function scoreOf(value: unknown): number {
+export function parseJsonScore(value: unknown): number {
   if (typeof value === 'number') return value;
   if (value === 'inf' || value === '+inf') return Number.POSITIVE_INFINITY;
   if (value === '-inf') return Number.NEGATIVE_INFINITY;
@@ -58,7 +60,7 @@ export function scoreOf(value: unknown): number {
   throw invalidValueError(value, 'a score', 'a number, "inf" or "-inf"');
 }
 
-export function entryIdOf(value: unknown, name: string): EntryId {
+export function parseJsonStreamEntryId(value: unknown, name: string): EntryId {
   const parts = typeof value === 'string' && /^\d{1,20}-\d{1,20}$/.test(value) ? value.split('-') : [];
   const [ms, sequence] = parts.map(BigInt);
   if (ms !== undefined && sequence !== undefined && ms <= MAX_U64 && sequence <= MAX_U64) return { ms, sequence };

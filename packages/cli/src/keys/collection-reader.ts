@@ -10,13 +10,13 @@ export type SendCommand = (words: Words) => Promise<unknown>;
 /** The parts of an element: a member, a field with its value, a member with its score, or an ID with an entry. */
 export type CollectionElement = readonly Uint8Array[];
 
-export type ElementPages = AsyncGenerator<readonly CollectionElement[]>;
+export type CollectionElementBatches = AsyncGenerator<readonly CollectionElement[]>;
 
 export interface CollectionReader {
   readonly lengthCommand: string;
   /** The name of one element, and of several. */
   readonly nouns: readonly [string, string];
-  pages(send: SendCommand, key: Uint8Array): ElementPages;
+  pages(send: SendCommand, key: Uint8Array): CollectionElementBatches;
   json(element: CollectionElement): unknown;
 }
 
@@ -68,7 +68,7 @@ function pairJson(pair: CollectionElement): Record<'field' | 'value', JsonBytes 
   return { field, value };
 }
 
-async function* byCursor(send: SendCommand, command: string, key: Uint8Array, width: number): ElementPages {
+async function* byCursor(send: SendCommand, command: string, key: Uint8Array, width: number): CollectionElementBatches {
   const pager = new Pager(send);
   let cursor = '0';
   do {
@@ -83,7 +83,7 @@ async function* byRank(
   send: SendCommand,
   command: (first: number, last: number) => Words,
   width: number,
-): ElementPages {
+): CollectionElementBatches {
   const pager = new Pager(send);
   for (let done = 0; ; ) {
     const first = done;
@@ -94,7 +94,7 @@ async function* byRank(
   }
 }
 
-async function* byId(send: SendCommand, key: Uint8Array): ElementPages {
+async function* byId(send: SendCommand, key: Uint8Array): CollectionElementBatches {
   const pager = new Pager(send);
   for (let start = '-'; start !== `(${MAX_STREAM_ID}`; ) {
     const from = start;

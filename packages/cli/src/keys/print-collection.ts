@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import process from 'node:process';
 import { formatCell, quoteBytes } from '@torc/server/bytes-text';
-import type { CollectionReader, ElementPages, SendCommand } from './collection-reader.ts';
+import type { CollectionReader, CollectionElementBatches, SendCommand } from './collection-reader.ts';
 
 export interface PrintCollectionOptions {
   readonly key: Uint8Array;
@@ -36,7 +36,7 @@ export async function printCollection(send: SendCommand, collection: PrintCollec
 }
 
 /** Yields pages that are not empty, with at most `limit` elements in all. */
-async function* limited(pages: ElementPages, limit: number): ElementPages {
+async function* limited(pages: CollectionElementBatches, limit: number): CollectionElementBatches {
   let left = limit;
   for await (const page of pages) {
     if (page.length > 0) yield page.slice(0, left);

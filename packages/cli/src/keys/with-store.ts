@@ -2,15 +2,15 @@
 import process from 'node:process';
 import { TorcError, UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
 import type { Store } from '@torc/client/api/store';
-import { connectWith, type ConnectOptions } from '@torc/client/connect';
+import { connectOnPlatform, type ConnectOptions } from '@torc/client/connect';
 import { ConnectionLost } from '@torc/client/connection/pipeline';
-import { addressOf } from '@torc/client/connection/redis-url';
+import { formatHostPort } from '@torc/client/connection/redis-url';
 import { InvalidArgumentError } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { connectionLostError, refusalError, noResponseError, type NodeEndpoint } from '../ask-node.ts';
+import { connectionLostError, commandRefusedError, noResponseError, type NodeEndpoint } from '../ask-node.ts';
 import { EXIT_UNREACHABLE } from '../flags/node-flags.ts';
 import { setExitCode } from '../exit.ts';
-import { CLIENT_PLATFORM } from '../client-platform.ts';
+import { NODEJS_CLIENT_PLATFORM } from '../client-platform.ts';
 
 export const EXIT_FAILED = 1;
 
@@ -25,26 +25,34 @@ const ERROR_ADVICE: Partial<Readonly<Record<TorcErrorCode, string>>> = {
 };
 
 /** Connects to a node and, if it is a member, to its ring. Rejects with an `AskError` on failure. */
-export async function connectTo(
+export async function connectToStore(
   { host, port, db = 0, credentials }: NodeEndpoint,
   options: Omit<ConnectOptions, 'nodes' | 'bucket'> = {},
 ): Promise<Store> {
-  const address = addressOf(host, port);
+  const address = formatHostPort(host, port);
   try {
-    return await connectWith(CLIENT_PLATFORM, { ...options, ...credentials, nodes: [address], bucket: db });
+    return await connectOnPlatform(NODEJS_CLIENT_PLATFORM, {
+      ...options,
+      ...credentials,
+      nodes: [address],
+      bucket: db,
+    });
   } catch (error) {
     if (!(error instanceof TorcError)) throw error;
     if (error.cause instanceof ConnectionLost) throw connectionLostError(address, error.cause, credentials);
     const cause = error.cause instanceof Error ? error.cause : error;
     const isSilent = cause instanceof TorcError && cause.code === 'timed-out';
-    throw isSilent ? noResponseError(address, 'in time') : refusalError(address, cause.message);
+    throw isSilent ? noResponseError(address, 'in time') : commandRefusedError(address, cause.message);
   }
 }
 
 /** Runs `work`, which returns the exit code, and closes the connection afterwards. */
-export async function withStore(endpoint: NodeEndpoint, work: (store: Store) => Promise<number>): Promise<void> {
+export async function withStoreConnection(
+  endpoint: NodeEndpoint,
+  work: (store: Store) => Promise<number>,
+): Promise<void> {
   await reportErrors(async () => {
-    const store = await connectTo(endpoint);
+    const store = await connectToStore(endpoint);
     try {
       return await work(store);
     } finally {

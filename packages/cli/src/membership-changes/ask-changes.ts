@@ -2,10 +2,10 @@
  * Sends requests about membership changes. Polling falls back to other members, because the member that the command
  * connected to may be leaving the ring.
  */
-import { addressOf } from '@torc/client/connection/redis-url';
+import { formatHostPort } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
 import type { ChangeStatus, DatabaseStatus, RefusedChange, Status } from '@torc/server/status';
-import { askNode, type NodeEndpoint, askStatus } from '../ask-node.ts';
+import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
 
 /** Request timeout. It exceeds the node's own timeout for committing a membership change. */
 const WAIT_MS = 30_000;
@@ -13,11 +13,11 @@ const WAIT_MS = 30_000;
 const REFUSAL = /^-REFUSED (\w+): (.*)$/s;
 
 /** Sends a command and returns its JSON reply, or the refusal. Other failures reject with an `AskError`. */
-export async function askOrRefusal<Answer>(
+export async function fetchJsonOrRefusal<Answer>(
   endpoint: NodeEndpoint,
   ...words: readonly string[]
 ): Promise<Answer | RefusedChange> {
-  const reply = replyText(await askNode(endpoint, words, WAIT_MS));
+  const reply = replyText(await sendCommandToNode(endpoint, words, WAIT_MS));
   const [, code, message = ''] = REFUSAL.exec(reply) ?? [];
   return code === undefined ? jsonOf<Answer>(endpoint, reply) : { refused: code as RefusedChange['refused'], message };
 }
@@ -35,7 +35,7 @@ export class ChangePoller {
 
   /** Fetches the addresses of all members, so that polling can continue when one of them stops. */
   async discoverMembers(): Promise<void> {
-    const { places = {} } = await this.#tryMembers(askStatus);
+    const { places = {} } = await this.#tryMembers(fetchNodeStatus);
     this.#places = { ...this.#places, ...places };
     const others = Object.values(this.#places).map(({ host, respPort }) => ({ ...this.#first, host, port: respPort }));
     this.#members = [...this.#members.slice(0, 1), ...others];
@@ -44,14 +44,14 @@ export class ChangePoller {
   /** Returns the changes, oldest first. Rejects with an `AskError` if no member responds. */
   read(): Promise<readonly ChangeStatus[]> {
     return this.#tryMembers(async (endpoint) =>
-      jsonOf<ChangeStatus[]>(endpoint, replyText(await askNode(endpoint, ['TORC.MOVES']))),
+      jsonOf<ChangeStatus[]>(endpoint, replyText(await sendCommandToNode(endpoint, ['TORC.MOVES']))),
     );
   }
 
   /** Like `read`, for the databases and their layout changes. */
   databases(): Promise<readonly DatabaseStatus[]> {
     return this.#tryMembers(async (endpoint) =>
-      jsonOf<DatabaseStatus[]>(endpoint, replyText(await askNode(endpoint, ['TORC.DB', 'LIST']))),
+      jsonOf<DatabaseStatus[]>(endpoint, replyText(await sendCommandToNode(endpoint, ['TORC.DB', 'LIST']))),
     );
   }
 
@@ -74,5 +74,5 @@ export class ChangePoller {
 function jsonOf<Answer>({ host, port }: NodeEndpoint, reply: string): Answer {
   if (!reply.startsWith('-')) return JSON.parse(reply) as Answer;
   const next = reply.startsWith('-ERR unknown command') ? 'upgrade every member to this release first' : '';
-  throw new AskError(`${addressOf(host, port)} refused: ${reply.slice(1)}`, next);
+  throw new AskError(`${formatHostPort(host, port)} refused: ${reply.slice(1)}`, next);
 }

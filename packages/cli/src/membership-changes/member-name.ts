@@ -2,7 +2,7 @@
 import { lookup } from 'node:dns/promises';
 import { parseAddress } from '@torc/server/settings/node-address';
 import { PeerListError } from '@torc/server/settings/peer-list';
-import { type NodeEndpoint, askStatus } from '../ask-node.ts';
+import { type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
 
 export const MEMBER_ARGUMENT_HELP = 'name or host:port of the member, as shown by torc status';
 
@@ -13,7 +13,7 @@ export const MEMBER_ARGUMENT_HELP = 'name or host:port of the member, as shown b
 export async function resolveMemberName(endpoint: NodeEndpoint, typed: string): Promise<string> {
   const address = addressIn(typed);
   if (address === undefined) return typed;
-  const { places = {} } = await askStatus(endpoint);
+  const { places = {} } = await fetchNodeStatus(endpoint);
   const atPort = Object.entries(places).filter(([, { respPort, peerPort }]) =>
     [respPort, peerPort].includes(address.respPort),
   );

@@ -4,14 +4,14 @@
 import process from 'node:process';
 import { createInterface } from 'node:readline/promises';
 import type { ChangeStatus, RefusedChange, PlanWithEstimate } from '@torc/server/status';
-import type { NodeFlags } from '../flags/node-flags.ts';
+import type { NodeConnectionFlags } from '../flags/node-flags.ts';
 import { printJson } from '../print-json.ts';
-import { askOrRefusal, ChangePoller } from './ask-changes.ts';
+import { fetchJsonOrRefusal, ChangePoller } from './ask-changes.ts';
 import { changeResultText, isChangeInProgress } from './change-text.ts';
 import { waitForChanges } from './wait-for-changes.ts';
 import { planText } from './plan-text.ts';
 
-export interface ChangeFlags extends NodeFlags {
+export interface ChangeFlags extends NodeConnectionFlags {
   readonly yes: boolean;
   readonly dryRun: boolean;
   readonly wait: boolean;
@@ -39,7 +39,7 @@ export async function runChange<Plan extends PlanWithEstimate>(
 ): Promise<number> {
   const { json, dryRun, yes, wait } = flags;
   const say = (text: string): void => void (json || process.stdout.write(text));
-  const plan = await askOrRefusal<Plan>(flags, kind.command, 'PLAN', ...order);
+  const plan = await fetchJsonOrRefusal<Plan>(flags, kind.command, 'PLAN', ...order);
   if ('refused' in plan) return reportRefusal(plan, json);
   say(planText(plan, Date.now()) + kind.moreText(plan));
   if (dryRun || !(yes || (!json && (await isConfirmed())))) {
@@ -51,7 +51,7 @@ export async function runChange<Plan extends PlanWithEstimate>(
   }
   const list = new ChangePoller(flags);
   if (wait) await list.discoverMembers();
-  const begun = await askOrRefusal<ChangeStatus>(flags, kind.command, 'APPLY', ...order);
+  const begun = await fetchJsonOrRefusal<ChangeStatus>(flags, kind.command, 'APPLY', ...order);
   if ('refused' in begun) return reportRefusal(begun, json);
   if (isChangeInProgress(begun))
     say(

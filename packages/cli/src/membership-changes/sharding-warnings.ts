@@ -1,9 +1,9 @@
 /** The part of `torc db` that reports how sharding would affect the programs that use a database. */
 import process from 'node:process';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
-import { type DatabaseStatus, type RefusedChange, usageWarnings } from '@torc/server/status';
+import { type DatabaseStatus, type RefusedChange, multiSlotUsageWarnings } from '@torc/server/status';
 import type { NodeEndpoint } from '../ask-node.ts';
-import { askOrRefusal } from './ask-changes.ts';
+import { fetchJsonOrRefusal } from './ask-changes.ts';
 
 const VERDICTS = {
   safe: 'safe',
@@ -12,12 +12,12 @@ const VERDICTS = {
   fails: 'commands fail',
 } as const;
 
-export function shardingVerdictCell(use: DatabaseStatus['use']): string {
+export function shardingSafetyText(use: DatabaseStatus['use']): string {
   return use ? VERDICTS[use.verdict] : '-';
 }
 
 export function shardingWarnings(databases: readonly DatabaseStatus[]): string[] {
-  return usageWarnings(new Map(databases.flatMap(({ db, use }) => (use ? [[db, use]] : []))), Date.now());
+  return multiSlotUsageWarnings(new Map(databases.flatMap(({ db, use }) => (use ? [[db, use]] : []))), Date.now());
 }
 
 /** Prints the warnings about sharding the listed databases. Refuses if commands would fail, unless `force` is set. */
@@ -25,7 +25,7 @@ export async function checkSafeToShard(
   flags: NodeEndpoint & { readonly force: boolean },
   list: string,
 ): Promise<RefusedChange | undefined> {
-  const all = await askOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LIST');
+  const all = await fetchJsonOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LIST');
   if ('refused' in all) return all;
   const wanted = parseDatabaseList(list);
   const chosen = all.filter(({ db }) => wanted.includes(db));

@@ -2,7 +2,7 @@
 import type { Credentials } from '@torc/client/connection/setup';
 import type { PolledStatus, ClusterView } from '@torc/server/health/cluster-view';
 import { AskError } from '@torc/server/net/ask-server';
-import { askStatus } from '../ask-node.ts';
+import { fetchNodeStatus } from '../ask-node.ts';
 
 /** Requests the status of all other members. Returns `undefined` for a standalone node. */
 export async function fetchClusterView(
@@ -16,7 +16,7 @@ export async function fetchClusterView(
     if (node === ring.node) return [node, status];
     if (place === undefined) return [node, new AskError('its address is not known')];
     try {
-      return [node, await askStatus({ host: place.host, port: place.respPort, credentials })];
+      return [node, await fetchNodeStatus({ host: place.host, port: place.respPort, credentials })];
     } catch (error) {
       if (!(error instanceof AskError)) throw error;
       return [node, error];

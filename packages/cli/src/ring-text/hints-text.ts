@@ -3,11 +3,11 @@
  * handoff).
  */
 import { AskError } from '@torc/server/net/ask-server';
-import type { ClusterView, ReportedRing } from '@torc/server/health/cluster-view';
+import type { ClusterView, ReportedRingStatus } from '@torc/server/health/cluster-view';
 import { durationText } from '@torc/base/quantity-text';
 import { countText, numericCell, renderTable, sizeCell } from '../table.ts';
 
-type Waiting = NonNullable<ReportedRing['hints']>[number];
+type Waiting = NonNullable<ReportedRingStatus['hints']>[number];
 
 export interface HintList {
   readonly hints: readonly (Waiting & { readonly holder: string })[];

@@ -1,5 +1,5 @@
 /** Notes for `torc status` and `torc ring` on replicas that are being moved or are temporarily held by other nodes. */
-import type { ReportedRing } from '@torc/server/health/cluster-view';
+import type { ReportedRingStatus } from '@torc/server/health/cluster-view';
 import { countText } from '../table.ts';
 import { colourText } from '../terminal.ts';
 
@@ -7,7 +7,7 @@ import { colourText } from '../terminal.ts';
  * Returns one line for each member whose replicas are temporarily held by other nodes, and one for the moves in
  * progress.
  */
-export function replicaMoveNotes({ members, moves }: Pick<ReportedRing, 'members' | 'moves'>): string {
+export function replicaMovesText({ members, moves }: Pick<ReportedRingStatus, 'members' | 'moves'>): string {
   if (moves === undefined) return '';
   const displaced = Object.entries(moves.displaced).map(([name, count]) => {
     const isUp = members.some((member) => member.node === name && member.isUp);

@@ -3,7 +3,7 @@
  * first member listed for the partition at that position. Lower case means that the replica is rebuilding or its node
  * is down.
  */
-import type { ReportedRing } from '@torc/server/health/cluster-view';
+import type { ReportedRingStatus } from '@torc/server/health/cluster-view';
 
 /** Radius of the circle in characters. A character is about twice as high as it is wide. */
 const RADIUS_ROWS = 9;
@@ -12,13 +12,13 @@ const POINTS = 64;
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ';
 
 /** Maps each member's numeric id to its letter in the picture. Members after the 26th get `?`. */
-export function memberLettersOf({ members }: ReportedRing): ReadonlyMap<number, string> {
+export function memberLettersOf({ members }: ReportedRingStatus): ReadonlyMap<number, string> {
   return new Map(members.map(({ actor }, at) => [actor, LETTERS[at] ?? '?']));
 }
 
 /** Returns the lines of the picture, without trailing spaces. `within` is printed in the centre. */
 export function drawRing(
-  ring: ReportedRing,
+  ring: ReportedRingStatus,
   actors: readonly (readonly number[])[],
   within: readonly string[],
 ): string[] {

@@ -2,16 +2,16 @@
  * Formats the output of `torc ring`: a drawing of the hash ring, then a table of the members, sorted by data centre and
  * rack. The table shows how each member's replica count compares with its fair share.
  */
-import { UNSHARDED_CLASS } from '@torc/server/status';
-import type { ReportedRing } from '@torc/server/health/cluster-view';
+import { UNSHARDED_PLACEMENT_CLASS } from '@torc/server/status';
+import type { ReportedRingStatus } from '@torc/server/health/cluster-view';
 import { numericCell, renderTable } from '../table.ts';
 import { colourText } from '../terminal.ts';
-import { replicaMoveNotes } from './moves-text.ts';
+import { replicaMovesText } from './moves-text.ts';
 import { memberLettersOf, drawRing } from './ring-picture.ts';
 
 const BAR = 24;
 
-export function ringText(ring: ReportedRing): string {
+export function ringText(ring: ReportedRingStatus): string {
   const letters = memberLettersOf(ring);
   const balances = replicaBalanceOf(ring);
   const hasLeaders = ring.classes.some(({ leaders }) => leaders !== undefined);
@@ -36,7 +36,7 @@ export function ringText(ring: ReportedRing): string {
     };
   });
   // The partitions of unsharded databases are not parts of the hash ring. `torc db` shows their leaders.
-  const sharded = ring.classes.filter(({ name }) => name !== UNSHARDED_CLASS);
+  const sharded = ring.classes.filter(({ name }) => name !== UNSHARDED_PLACEMENT_CLASS);
   const pictures = sharded.map(({ name, copies, leaders, seats }) => {
     const title = sharded.length > 1 ? [name] : [];
     const within = [...title, `${seats.length} partitions`, `${copies} copies`, `topology epoch ${ring.epoch}`];
@@ -59,7 +59,7 @@ export function ringText(ring: ReportedRing): string {
     renderTable(rows),
     `\nLEADS: partitions that the node leads. BALANCE: replicas held, as a percentage of its fair share by weight.\n`,
     ...warnings.map((text) => `${colourText('yellow', 'note:')} ${text}\n`),
-    replicaMoveNotes(ring),
+    replicaMovesText(ring),
   ].join('');
 }
 
@@ -67,7 +67,7 @@ export function ringText(ring: ReportedRing): string {
  * Maps each member's numeric id to the ratio of the replicas that it holds to its share by weight. 1 is perfectly
  * balanced.
  */
-export function replicaBalanceOf(ring: ReportedRing): ReadonlyMap<number, number> {
+export function replicaBalanceOf(ring: ReportedRingStatus): ReadonlyMap<number, number> {
   const weights = ring.members.reduce((sum, { weight }) => sum + weight, 0);
   const seats = allReplicas(ring);
   return new Map(
@@ -78,10 +78,10 @@ export function replicaBalanceOf(ring: ReportedRing): ReadonlyMap<number, number
   );
 }
 
-function allReplicas({ members }: ReportedRing): number {
+function allReplicas({ members }: ReportedRingStatus): number {
   return members.reduce((sum, { seats }) => sum + seats, 0);
 }
 
-function placeOf({ dc, rack, node }: ReportedRing['members'][number]): string {
+function placeOf({ dc, rack, node }: ReportedRingStatus['members'][number]): string {
   return `${dc}\0${rack}\0${node}`;
 }

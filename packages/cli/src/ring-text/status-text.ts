@@ -3,7 +3,7 @@ import { endpointText } from '@torc/base/address';
 import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
 import { certificateExpiryText } from '@torc/server/health/certificate-text';
-import { unshardedBottleneckNotes } from '@torc/server/health/database-text';
+import { unshardedBottleneckWarnings } from '@torc/server/health/database-text';
 import { durationText } from '@torc/base/quantity-text';
 import {
   backlogTotal,
@@ -12,11 +12,11 @@ import {
   backlogText,
 } from '@torc/server/health/replication-backlog';
 import { standaloneProblems, ringProblems } from '@torc/server/health/problems';
-import type { ClusterView, ReportedRing } from '@torc/server/health/cluster-view';
+import type { ClusterView, ReportedRingStatus } from '@torc/server/health/cluster-view';
 import { changeStateText, utcTimeText } from '../membership-changes/change-text.ts';
 import { countText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
 import { colourText } from '../terminal.ts';
-import { replicaMoveNotes } from './moves-text.ts';
+import { replicaMovesText } from './moves-text.ts';
 
 export function statusText(view: ClusterView): string {
   const { ring, places, answers } = view;
@@ -46,7 +46,7 @@ export function statusText(view: ClusterView): string {
   });
   const problems = ringProblems(view);
   const head = `cluster ${ring.clusterId}, topology epoch ${ring.epoch}, ${ring.partitions} partitions, as reported by ${ring.node}\n\n`;
-  return `${head}${renderTable(rows)}\n${changeNotes(view)}${quiesceNotes(ring)}${replicaMoveNotes(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems)}`;
+  return `${head}${renderTable(rows)}\n${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems)}`;
 }
 
 export function standaloneStatusText(status: Status): string {
@@ -71,12 +71,12 @@ function changeNotes(view: ClusterView): string {
 }
 
 function layoutNotes(view: ClusterView): string {
-  return unshardedBottleneckNotes(view)
+  return unshardedBottleneckWarnings(view)
     .map((note) => `${colourText('yellow', 'note:')} ${note}\n`)
     .join('');
 }
 
-function quiesceNotes({ members }: ReportedRing): string {
+function quiesceNotes({ members }: ReportedRingStatus): string {
   const notes = members.map(({ node, quiescedUntilMs: untilMs }) =>
     untilMs === undefined
       ? ''
@@ -93,7 +93,7 @@ function pendingLine(view: ClusterView): string {
 }
 
 function stateOf(
-  { state, quiescedUntilMs, dcState }: ReportedRing['members'][number],
+  { state, quiescedUntilMs, dcState }: ReportedRingStatus['members'][number],
   answer: Status | undefined,
 ): string {
   const standing = answer?.ring?.standing ?? 'unknown';

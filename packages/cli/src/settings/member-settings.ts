@@ -8,7 +8,7 @@ import {
   choiceSetting,
   listSetting,
   booleanSetting,
-  toServerOption,
+  serverOptionMapper,
   type Setting,
   textSetting,
   integerSetting,
@@ -20,32 +20,32 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
     'name',
     'name of this node in the ring; used with --peers, --expect, --join or --standby',
     undefined,
-    toServerOption('node'),
+    serverOptionMapper('node'),
   ),
   listSetting(
     'peers',
     'initial members of the ring, as name=host:peer-port separated by commas; each may be followed by /resp=, /dc=, /rack=, /host= and /weight=',
-    (peers) => ({ members: withArgumentErrors(() => parsePeerList(peers)) }),
+    (peers) => ({ members: rethrowAsArgumentError(() => parsePeerList(peers)) }),
   ),
   booleanSetting(
     'bootstrap',
     'create the ring given by --peers or --expect if the data directory is new; has no effect otherwise',
-    toServerOption('mayFound'),
+    serverOptionMapper('mayFound'),
   ),
   listSetting(
     'bucket',
     'how each database (bucket) of a new ring handles concurrent writes; for example, db1:siblings keeps all concurrent values in database 1; requires --peers, and must be the same on all nodes',
-    (buckets) => ({ buckets: withArgumentErrors(() => parseBucketList(buckets)) }),
+    (buckets) => ({ buckets: rethrowAsArgumentError(() => parseBucketList(buckets)) }),
   ),
   listSetting(
     'unsharded',
     'databases of a new ring that stay unsharded however it grows, such as 0-15 or none; all others are sharded; with --peers, it must be the same on all nodes',
-    (databases) => ({ unsharded: withArgumentErrors(() => parseDatabaseList(databases)) }),
+    (databases) => ({ unsharded: rethrowAsArgumentError(() => parseDatabaseList(databases)) }),
   ),
   listSetting(
     'sharded',
     'databases of a new ring that are sharded from the start; by default only database 0 is, once the ring has more than three nodes; with --peers, it must be the same on all nodes',
-    (databases) => ({ sharded: withArgumentErrors(() => parseDatabaseList(databases)) }),
+    (databases) => ({ sharded: rethrowAsArgumentError(() => parseDatabaseList(databases)) }),
   ),
   {
     ...choiceSetting(
@@ -63,7 +63,7 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
     'create a ring of this many nodes, and wait for the others to join; requires --bootstrap',
     undefined,
     [1, MAX_MEMBERS],
-    toServerOption('expect'),
+    serverOptionMapper('expect'),
   ),
   textSetting(
     'join',
@@ -71,23 +71,27 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
     'join a new or existing ring through the node with this client address; append @peer-port if that node uses a custom peer port',
     undefined,
     (endpoint) => {
-      withArgumentErrors(() => parseAddress(endpoint));
+      rethrowAsArgumentError(() => parseAddress(endpoint));
       return { join: endpoint };
     },
   ),
   booleanSetting(
     'join-unlisted',
     'join the ring if this node is not listed in --peers, so that all nodes can share the same settings',
-    toServerOption('joinsUnlisted'),
+    serverOptionMapper('joinsUnlisted'),
   ),
-  booleanSetting('standby', 'wait until torc add or torc replace makes this node a member', toServerOption('standby')),
+  booleanSetting(
+    'standby',
+    'wait until torc add or torc replace makes this node a member',
+    serverOptionMapper('standby'),
+  ),
   {
     ...choiceSetting(
       'admit',
       'which nodes may join with --join: any node that authenticates, or only those added by torc add, torc replace or the autoscaler',
       'any',
       ['any', 'added'],
-      toServerOption('admit'),
+      serverOptionMapper('admit'),
     ),
     valueName: 'nodes',
   },
@@ -96,14 +100,14 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
     'port for connections from other members; defaults to --port plus 10000',
     undefined,
     [1, 65_535],
-    toServerOption('peerPort'),
+    serverOptionMapper('peerPort'),
   ),
   textSetting(
     'peer-secret-file',
     'file',
     'file of shared secrets that members use to authenticate each other, one per line',
     undefined,
-    toServerOption('peerSecretFile'),
+    serverOptionMapper('peerSecretFile'),
   ),
   {
     ...choiceSetting(
@@ -111,13 +115,13 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
       'whether peers must authenticate; use optional while adding the first secret or certificates to a running ring',
       'required',
       ['required', 'optional'],
-      toServerOption('peerAuth'),
+      serverOptionMapper('peerAuth'),
     ),
     valueName: 'need',
   },
 ];
 
-export function withArgumentErrors<T>(parse: () => T): T {
+export function rethrowAsArgumentError<T>(parse: () => T): T {
   try {
     return parse();
   } catch (error) {

@@ -5,7 +5,7 @@
  */
 import type { LogFormat, LOG_LEVELS } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
-import type { LayoutPins } from '@torc/server/settings/database-list';
+import type { PinnedDatabaseLayouts } from '@torc/server/settings/database-list';
 import type { PeerSettings } from '@torc/server/join/peer-network';
 import type { EngineOptions } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
@@ -34,7 +34,7 @@ export type StartOptions = Partial<
   readonly logFormat?: LogFormat;
   readonly policyFile?: string;
 } & RingFormationSettings &
-  LayoutPins;
+  PinnedDatabaseLayouts;
 
 /**
  * A setting's default: a string as it would be given on the command line, `undefined` for none, or an object that
@@ -74,12 +74,12 @@ export function trimAndUnquote(text: string): string {
 type Into<T> = (value: T) => StartOptions;
 
 /** Returns a function that maps a setting's parsed value, unchanged, to the server option `name`. */
-export function toServerOption<Name extends keyof StartOptions>(name: Name): Into<NonNullable<StartOptions[Name]>> {
+export function serverOptionMapper<Name extends keyof StartOptions>(name: Name): Into<NonNullable<StartOptions[Name]>> {
   return (value) => ({ [name]: value });
 }
 
 /** Stores the value unchanged in the engine option `name`. */
-export function toEngineOption<Name extends keyof EngineOptions>(name: Name): Into<EngineOptions[Name]> {
+export function engineOptionMapper<Name extends keyof EngineOptions>(name: Name): Into<EngineOptions[Name]> {
   return (value) => ({ engine: { [name]: value } });
 }
 

@@ -1,7 +1,7 @@
 /** Checks that the settings of `torc start` are consistent, and converts them to server options. */
 import { DamageError } from '@torc/base/errors';
-import { firstLayouts, layoutPinConflict } from '@torc/server/settings/database-list';
-import { readSoleFounder } from '@torc/server/directory/members-file';
+import { initialDatabaseLayouts, pinnedLayoutConflict } from '@torc/server/settings/database-list';
+import { readSoleFoundingNodeName } from '@torc/server/directory/members-file';
 import { hostToAdvertise, ownAddress } from '@torc/server/settings/own-address';
 import { PeerListError } from '@torc/server/settings/peer-list';
 import { resolveOwnAddress } from '@torc/server/join/peer-network';
@@ -35,7 +35,7 @@ export interface StartPlan {
 /** Throws a `SettingsError` if the settings conflict. */
 export function planStart(resolved: readonly ResolvedSetting[], options: StartOptions, version: string): StartPlan {
   requireMemory(options);
-  const conflict = layoutPinConflict(options);
+  const conflict = pinnedLayoutConflict(options);
   const problems = [
     ...tlsProblems(options),
     ...redisModeConflicts(options),
@@ -71,7 +71,7 @@ function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, ver
     if (partitions !== undefined) throw new SettingsError(['--partitions requires --peers: it only applies to rings']);
     // The command line describes a standalone node. But the node may have become a ring member since its first start,
     // without its command line being changed. Its data directory shows whether that happened.
-    const founder = readSoleFounder(common.dataDirectory);
+    const founder = readSoleFoundingNodeName(common.dataDirectory);
     const grown = founder === undefined ? {} : { forming: { how: { expect: 1 }, own: { node: founder } } };
     return { resolved, start: { options: common, ...grown } };
   }
@@ -95,7 +95,7 @@ function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, ver
       `${sourceOf('peer-port')?.where}: --peers sets the peer port to ${own.peerPort}, which conflicts with this setting; remove the setting`,
     ]);
   }
-  const layouts = firstLayouts(options, members.length, buckets);
+  const layouts = initialDatabaseLayouts(options, members.length, buckets);
   const founded = { ...(buckets && { buckets }), ...(partitions && { partitions }), ...layouts };
   const listed = new Map([['port', String(own.respPort)]]);
   if (common.bind === undefined) listed.set('bind', own.host);

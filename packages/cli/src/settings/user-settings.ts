@@ -1,17 +1,17 @@
 /** The settings of `torc start` for users and passwords. See `docs/operating/security.md`. */
 import { DamageError } from '@torc/base/errors';
 import { UsersError } from '@torc/server/acl/acl-file';
-import { previewUsers } from '@torc/server/open-users';
+import { loadUsersReadOnly } from '@torc/server/open-users';
 import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
 import { InvalidArgumentError } from 'commander';
-import { toServerOption, secretSetting, textSetting, type Setting, type StartOptions } from './setting.ts';
+import { serverOptionMapper, secretSetting, textSetting, type Setting, type StartOptions } from './setting.ts';
 import { SettingsError } from './settings-error.ts';
 
 export const USER_SETTINGS: readonly Setting[] = [
   secretSetting(
     'requirepass',
     'password of the default user; accepted only from the environment or a file, because flags are visible in ps',
-    toServerOption('requirepass'),
+    serverOptionMapper('requirepass'),
   ),
   textSetting(
     'requirepass-file',
@@ -27,14 +27,14 @@ export const USER_SETTINGS: readonly Setting[] = [
     'file',
     'file of users and their permissions, in Redis ACL syntax',
     undefined,
-    toServerOption('aclFile'),
+    serverOptionMapper('aclFile'),
   ),
 ];
 
 /** Validates the ACL file. Throws a `SettingsError` that lists the invalid lines. */
 export function validateAclFile({ aclFile, dataDirectory = '' }: StartOptions): void {
   try {
-    if (aclFile !== undefined) previewUsers({ aclFile, dataDirectory });
+    if (aclFile !== undefined) loadUsersReadOnly({ aclFile, dataDirectory });
   } catch (error) {
     // Ignore a corrupt file here. The error is reported later, when the node starts, together with advice on fixing it.
     if (error instanceof DamageError) return;

@@ -4,12 +4,12 @@ import { existsSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { ShellSandbox, type RunningTorc } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 
 const place = new ShellSandbox();
 after(() => place.remove());
 
-function folderOf({ output }: RunningTorc): string {
+function folderOf({ output }: TorcCliProcess): string {
   return /logs are in (.*)\.$/m.exec(output)?.[1] ?? assert.fail(output);
 }
 

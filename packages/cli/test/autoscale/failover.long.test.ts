@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { DecisionRecord } from '@torc/server/autoscale/autoscale-settings';
-import { stopNode } from '@torc/server/autoscale/process-provider';
+import { stopNode } from '@torc/server/autoscale/local-process-node-provider';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';

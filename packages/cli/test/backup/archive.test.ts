@@ -6,7 +6,7 @@ import { BackupArchive, newBackupId } from '../../src/backup/archive.ts';
 import { BackupError } from '../../src/backup/backup-error.ts';
 import { BackupFolder } from '../../src/backup/backup-folder.ts';
 import { DirectoryTarget } from '../../src/backup/directory-target.ts';
-import { encodeManifest, parseManifest, partsOf, sha256Of } from '../../src/backup/manifest.ts';
+import { encodeManifest, parseManifest, backupPartsOf, sha256Of } from '../../src/backup/manifest.ts';
 import { prune } from '../../src/backup/prune.ts';
 import { listBackups } from '../../src/backup/summary.ts';
 import type { StoredFile } from '../../src/backup/target.ts';
@@ -47,7 +47,10 @@ describe('verifying a backup', () => {
       [full, full],
       [incremental, undefined],
     ]) {
-      const needed = [`${id}/manifest`, ...partsOf((await copy().archive.choose(id)).shares).map(({ name }) => name)];
+      const needed = [
+        `${id}/manifest`,
+        ...backupPartsOf((await copy().archive.choose(id)).shares).map(({ name }) => name),
+      ];
       for (const name of needed) {
         const bytes = files.get(name) as Uint8Array;
         const offsets = [0, 12, bytes.length >> 1, bytes.length - 2, bytes.length - 1];

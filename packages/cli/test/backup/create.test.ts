@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { BackupArchive } from '../../src/backup/archive.ts';
-import { BackupCreation } from '../../src/backup/create.ts';
+import { BackupCreator } from '../../src/backup/create.ts';
 import { NodeConnections } from '../../src/backup/node-connections.ts';
 import { MemoryTarget } from './memory-target.ts';
 
@@ -17,7 +17,7 @@ async function firstBackup(context: TestContext, storeIds: number[]): Promise<{ 
   context.mock.method(link, 'ask', async () => []);
   const notes: string[] = [];
   const note = (line: string): void => void notes.push(line);
-  const { storeId } = await new BackupCreation(link, new BackupArchive(new MemoryTarget()), { note }).run();
+  const { storeId } = await new BackupCreator(link, new BackupArchive(new MemoryTarget()), { note }).run();
   return { storeId, notes };
 }
 

@@ -7,11 +7,11 @@ import { after, describe, test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox, type RunningTorc } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 import { statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { BackupArchive } from '../../src/backup/archive.ts';
-import { BackupCreation } from '../../src/backup/create.ts';
+import { BackupCreator } from '../../src/backup/create.ts';
 import { DirectoryTarget } from '../../src/backup/directory-target.ts';
 import type { Manifest } from '../../src/backup/manifest.ts';
 import { NodeConnections } from '../../src/backup/node-connections.ts';
@@ -42,7 +42,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
       }
     })({ host: '127.0.0.1', port, credentials: {} });
     const archive = new BackupArchive(new DirectoryTarget(join(place.folder, location)));
-    return new BackupCreation(link, archive, { verifies: true, note: assert.fail }).run().finally(() => link.close());
+    return new BackupCreator(link, archive, { verifies: true, note: assert.fail }).run().finally(() => link.close());
   }
 
   test('continues when an added node makes partitions split and move', async () => {
@@ -75,7 +75,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
 
   test('fails if the node restarts with an empty disk', async () => {
     const [port = 0] = await freePorts(1);
-    const startOn = (data: string): Promise<RunningTorc> =>
+    const startOn = (data: string): Promise<TorcCliProcess> =>
       place.start(/^torc ready/m, 'start', '--port', String(port), '--data', data);
     const first = await startOn('old-disk');
     await sendCommands(port, ['SET', 'a', '1']);
@@ -120,7 +120,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
         }
       })({ host: '127.0.0.1', port: entry, credentials: {} });
       const archive = new BackupArchive(new DirectoryTarget(join(place.folder, 'big')));
-      await new BackupCreation(link, archive, { isFull: true, note: assert.fail }).run().finally(() => link.close());
+      await new BackupCreator(link, archive, { isFull: true, note: assert.fail }).run().finally(() => link.close());
     }
     await using small = await TorcRing.start(1, undefined, '--partitions', '16', '--bucket', 'db2:siblings');
     const target = small.node(1).port;

@@ -8,10 +8,10 @@ import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { BackupArchive } from '../../src/backup/archive.ts';
-import { BackupCreation } from '../../src/backup/create.ts';
+import { BackupCreator } from '../../src/backup/create.ts';
 import { DirectoryTarget } from '../../src/backup/directory-target.ts';
 import { NodeConnections } from '../../src/backup/node-connections.ts';
-import { BackupRestore } from '../../src/backup/restore.ts';
+import { BackupRestorer } from '../../src/backup/restore.ts';
 import { assertSameContents, readAllKeys, commandsForEveryType, sendCommands, arrayOf } from './contents.ts';
 
 const ACCOUNTS = 12;
@@ -86,7 +86,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
       }
     })({ host: '127.0.0.1', port: entry, credentials: {} });
     try {
-      await new BackupCreation(link, new BackupArchive(new DirectoryTarget(store)), {
+      await new BackupCreator(link, new BackupArchive(new DirectoryTarget(store)), {
         isFull: false,
         note: assert.fail,
       }).run();
@@ -120,7 +120,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
         return reply;
       }
     })({ host: '127.0.0.1', port: entry, credentials: {} });
-    await new BackupRestore(link, archive, await archive.choose(undefined), options)
+    await new BackupRestorer(link, archive, await archive.choose(undefined), options)
       .write(() => {})
       .finally(() => link.close());
     assert.equal(victim.isRunning, false);

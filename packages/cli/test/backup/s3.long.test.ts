@@ -14,7 +14,9 @@ import { assertSameContents, readAllKeys, commandsForEveryType, sendCommands, ar
 
 const minio = process.env['TORC_MINIO'];
 
-test('backups in S3 can be created, pruned and restored, and a wrong bucket or secret is explained', { skip: minio === undefined && 'needs minio: set TORC_MINIO' }, async (context) => {
+test('backups in S3 can be created, pruned and restored, and a wrong bucket or secret is explained', {
+  skip: minio === undefined && 'needs minio: set TORC_MINIO',
+}, async (context) => {
   const place = new ShellSandbox();
   const torc = async (
     line: string,

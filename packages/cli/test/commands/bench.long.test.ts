@@ -1,7 +1,7 @@
 /** `torc bench` against real nodes: request counts, verification, overload and Ctrl-C. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { ShellSandbox, RunningTorc } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox, TorcCliProcess } from '@torc/testkit/processes/running-torc';
 
 interface Result {
   readonly stopped: boolean;
@@ -59,7 +59,15 @@ describe('torc bench', { timeout: 240_000 }, () => {
   });
 
   test('Ctrl-C stops the run and prints the results so far', async () => {
-    const running = new RunningTorc(place.folder, ['bench', '--port', String(port), '--time', '10m', '--keys', '10']);
+    const running = new TorcCliProcess(place.folder, [
+      'bench',
+      '--port',
+      String(port),
+      '--time',
+      '10m',
+      '--keys',
+      '10',
+    ]);
     const before = await place.sh('torc info stats --json | jq -r .stats.total_commands_processed', port);
     let now = before;
     while (Number(now.text) < Number(before.text) + 500) {

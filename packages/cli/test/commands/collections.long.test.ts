@@ -8,8 +8,8 @@ import { FsDisk } from '@torc/server/ports/disk-fs';
 import { SystemRandom } from '@torc/server/ports/random-system';
 import { DamagePolicy } from '@torc/storage/commit-log/salvage';
 import { Manifest } from '@torc/storage/manifest/manifest';
-import { ShellSandbox, type ShellResult, type RunningTorc } from '@torc/testkit/processes/running-torc';
-import { askNode } from '../../src/ask-node.ts';
+import { ShellSandbox, type ShellResult, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
+import { sendCommandToNode } from '../../src/ask-node.ts';
 import { comparisonText } from '../../src/convergence/comparison-text.ts';
 
 const READY = /^torc ready resp=\S+:(\d+)/m;
@@ -28,11 +28,11 @@ async function hideInTables(folder: string, byte: number): Promise<void> {
 
 describe('CLI commands on collections', { timeout: 240_000 }, () => {
   const place = new ShellSandbox();
-  let node: RunningTorc;
+  let node: TorcCliProcess;
   let port = 0;
   const sh = (line: string): Promise<ShellResult> => place.sh(line, port);
   const send = (...words: readonly string[]): Promise<unknown> =>
-    askNode(
+    sendCommandToNode(
       { host: '127.0.0.1', port, credentials: {} },
       words.map((word) => Buffer.from(word)),
     );

@@ -56,7 +56,9 @@ test('torc compact shrinks a standalone node, and needs admin rights', { timeout
   assert.deepEqual([denied.code, /NOPERM.*torc\.compact/.test(denied.err)], [2, true], denied.err);
 });
 
-test("FLUSHALL frees a ring's disk space, and torc compact reports a killed member as unavailable", { timeout: 480_000 }, async (t) => {
+test("FLUSHALL frees a ring's disk space, and torc compact reports a killed member as unavailable", {
+  timeout: 480_000,
+}, async (t) => {
   const { place, port, start, run } = await memberProcesses(t, 1, '--memtable 8mb');
   const [, , third] = await Promise.all([start(1), start(2), start(3)]);
   await run('torc converge --wait', 0);

@@ -5,7 +5,9 @@ import { test } from 'node:test';
 import { eraseKeyFromDisk } from '@torc/testkit/processes/erase-key-from-disk';
 import { memberProcesses } from '../member-processes.ts';
 
-test('torc converge waits for a lagging node; torc verify finds a lost key, and torc repair restores it', { timeout: 480_000 }, async (t) => {
+test('torc converge waits for a lagging node; torc verify finds a lost key, and torc repair restores it', {
+  timeout: 480_000,
+}, async (t) => {
   const { place, port, start, run } = await memberProcesses(t, 1);
   const [, , third] = await Promise.all([start(1), start(2), start(3)]);
   assert.match(await run('torc converge --wait', 0), /^converged/);

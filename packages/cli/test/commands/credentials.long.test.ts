@@ -3,18 +3,18 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { TestAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
+import { TestCertificateAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 
 describe('a node with ACL users, a plain-text port and a TLS port', () => {
   const place = new ShellSandbox();
-  let authority: TestAuthority;
+  let authority: TestCertificateAuthority;
   let node: TorcProcess;
   let tls: string;
   before(async () => {
-    authority = await TestAuthority.make();
+    authority = await TestCertificateAuthority.make();
     const { certFile, keyFile } = await authority.client('app');
     const acl = join(place.folder, 'users.acl');
     writeFileSync(acl, 'user default off\nuser app on >p/ä@ss ~app:* +@all -@admin\n');

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox, type RunningTorc } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 
 interface RingJson {
   readonly classes: readonly { readonly seats: readonly (readonly number[])[] }[];
@@ -20,7 +20,7 @@ test('spare nodes hold the replicas of a killed node until it returns', { timeou
   t.after(() => place.remove());
   const port = await freePortRange(4);
   const peers = [0, 1, 2, 3].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
-  const start = (n: number): Promise<RunningTorc> => {
+  const start = (n: number): Promise<TorcCliProcess> => {
     const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} --spare-after 2s --unsharded none`;
     return place.start(/^torc ready/m, 'start', ...flags.split(' '));
   };

@@ -4,7 +4,7 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox, type RunningTorc } from '@torc/testkit/processes/running-torc';
+import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 
 test('torc topology lists past changes, and needs --accept-loss to replace a lost majority of voters', {
   timeout: 480_000,
@@ -13,7 +13,7 @@ test('torc topology lists past changes, and needs --accept-loss to replace a los
   t.after(() => place.remove());
   const port = await freePortRange(3);
   const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();
-  const start = (n: number): Promise<RunningTorc> => {
+  const start = (n: number): Promise<TorcCliProcess> => {
     const flags = `--bootstrap --node n${n} --peers ${peers} --port ${port + n - 1} --data n${n} --unsharded none`;
     return place.start(/^torc ready/m, 'start', ...flags.split(' '));
   };

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { expectStartFailure } from '@torc/testkit/processes/start-failure';
 import { waitUntilJoined, waitUntilCaughtUp, statusOf } from '@torc/testkit/processes/torc-ring';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
@@ -70,7 +70,7 @@ test('a standalone node with a secret grows to three, survives a lost disk, and 
 });
 
 test('a standalone node is named after its certificate, and new members get its users', LONG, async () => {
-  using authority = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
   await using ring = new ResizableRing('--tls-cluster');
   writeFileSync(join(ring.place.folder, 'password'), 'sesame');
   const login = ['--requirepass-file', join(ring.place.folder, 'password')];

@@ -8,7 +8,7 @@ import { expectStartFailure } from '@torc/testkit/processes/start-failure';
 import { textOf } from '@torc/testkit/clients/reply-reader';
 import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
-import { CheckedLoad } from '@torc/testkit/load/checked-load';
+import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 
 const KEYS = Array.from({ length: 64 }, (_, at) => `cluster:${at}`);
 
@@ -16,10 +16,12 @@ function mastersOf(cluster: Cluster): readonly number[] {
   return [...new Set(cluster.slots.map(([master = '']) => Number(master.split(':')[1])))].toSorted((a, b) => a - b);
 }
 
-test('adding, removing and replacing nodes under load loses no write, and no retried request fails', { timeout: 480_000 }, async (t) => {
+test('adding, removing and replacing nodes under load loses no write, and no retried request fails', {
+  timeout: 480_000,
+}, async (t) => {
   await using ring = new ResizableRing();
   await ring.bootstrap(3);
-  const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 10, valueBytes: 100 });
+  const load = new ReadVerifyingWorkload({ ports: () => ring.ports, clients: 4, thinkMs: 10, valueBytes: 100 });
   t.after(() => load.stop());
   const [n1, n2, n3] = [ring.node('n1'), ring.node('n2'), ring.node('n3')];
 

@@ -87,19 +87,23 @@ async function addFourthNode(ring: ResizableRing): Promise<string> {
   return text + err;
 }
 
-test('a ring of three has no sharded database, and adding a fourth node shards database 0 with its data', LIMIT, async () => {
-  await using ring = new ResizableRing();
-  await ring.bootstrap(3, ...DEFAULTS);
-  assert.equal(await unshardedOf(ring), '0-15');
-  const keys = Array.from({ length: 50 }, (_, n) => `key${n}`);
-  assert.equal(await ask(ring.node('n2'), 'MSET', ...keys.flatMap((key) => [key, key])), 'OK');
-  const output = await addFourthNode(ring);
-  assert.match(output, /database 0 is sharded first/);
-  assert.match(output, /would not be atomic .*MSET/i);
-  assert.equal(await unshardedOf(ring), '1-15');
-  assert.equal(await ask(ring.node('n4'), 'EXISTS', ...keys), '50');
-  await ring.run('torc verify');
-});
+test(
+  'a ring of three has no sharded database, and adding a fourth node shards database 0 with its data',
+  LIMIT,
+  async () => {
+    await using ring = new ResizableRing();
+    await ring.bootstrap(3, ...DEFAULTS);
+    assert.equal(await unshardedOf(ring), '0-15');
+    const keys = Array.from({ length: 50 }, (_, n) => `key${n}`);
+    assert.equal(await ask(ring.node('n2'), 'MSET', ...keys.flatMap((key) => [key, key])), 'OK');
+    const output = await addFourthNode(ring);
+    assert.match(output, /database 0 is sharded first/);
+    assert.match(output, /would not be atomic .*MSET/i);
+    assert.equal(await unshardedOf(ring), '1-15');
+    assert.equal(await ask(ring.node('n4'), 'EXISTS', ...keys), '50');
+    await ring.run('torc verify');
+  },
+);
 
 test('database 0 stays unsharded when a fourth node is added, if it has run a cross-slot RENAME', LIMIT, async () => {
   await using ring = new ResizableRing();

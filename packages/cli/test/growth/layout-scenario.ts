@@ -8,7 +8,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChangeStatus, DatabaseStatus } from '@torc/server/status';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { CheckedLoad } from '@torc/testkit/load/checked-load';
+import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { statusOf } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -81,7 +81,7 @@ class Scenario {
   async step(name: string, work: () => Promise<void>): Promise<void> {
     const ring = this.#ring;
     using clients = await LongLivedClients.connect(ring.node('n2').port);
-    const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
+    const load = new ReadVerifyingWorkload({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
     await work().finally(() => load.stop());
     this.#options.report({
       name,

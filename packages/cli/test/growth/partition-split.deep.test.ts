@@ -7,7 +7,7 @@ import { type Reply, textOf } from '@torc/testkit/clients/reply-reader';
 import { statusOf } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
-import { CheckedLoad } from '@torc/testkit/load/checked-load';
+import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 
 const KEYS = Array.from({ length: 500 }, (_, at) => `kept:${at}`);
 
@@ -18,7 +18,9 @@ async function scanPage(client: RawClient, cursor: string, seen: Set<string>): P
   return textOf(next);
 }
 
-test('an open SCAN returns every key although the partitions are split while clients write', { timeout: 240_000 }, async (t) => {
+test('an open SCAN returns every key although the partitions are split while clients write', {
+  timeout: 240_000,
+}, async (t) => {
   await using ring = new ResizableRing();
   await ring.bootstrap(3, '--partitions', '16');
   const n1 = ring.node('n1');
@@ -29,7 +31,7 @@ test('an open SCAN returns every key although the partitions are split while cli
   const seen = new Set<string>();
   let cursor = await scanPage(client, '0', seen);
   assert.notEqual(cursor, '0');
-  const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
+  const load = new ReadVerifyingWorkload({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
   t.after(() => load.stop());
 
   const n4 = await ring.standby('n4');

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
-import { CheckedLoad } from '@torc/testkit/load/checked-load';
+import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 
 test('no write is lost to torc quiesce, or to fencing, restoring and evacuating a data centre', {
   timeout: 480_000,
@@ -11,7 +11,7 @@ test('no write is lost to torc quiesce, or to fencing, restoring and evacuating 
   await ring.bootstrap(3);
   const west = await ring.join('w1', '--dc', 'west');
   await ring.run('torc moves --wait');
-  const load = new CheckedLoad({ ports: () => ring.ports, clients: 2, thinkMs: 20, valueBytes: 100 });
+  const load = new ReadVerifyingWorkload({ ports: () => ring.ports, clients: 2, thinkMs: 20, valueBytes: 100 });
   t.after(() => load.stop());
 
   assert.match((await ring.run('torc quiesce n2 --timeout 2m')).text, /^n2 leads no partitions and can be stopped/);

@@ -6,7 +6,7 @@ import { textOf } from '@torc/testkit/clients/reply-reader';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 import { waitUntilJoined, statusOf } from '@torc/testkit/processes/torc-ring';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
-import { CheckedLoad } from '@torc/testkit/load/checked-load';
+import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 
 test('a standalone node that becomes a ring keeps its data, clients and flags', { timeout: 480_000 }, async (t) => {
   await using ring = new ResizableRing();
@@ -19,7 +19,7 @@ test('a standalone node that becomes a ring keeps its data, clients and flags', 
   await watcher.command('RPUSH', 'list', ...elements);
   await watcher.command('WATCH', 'kept');
   await loser.command('WATCH', 'changed');
-  const load = new CheckedLoad({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
+  const load = new ReadVerifyingWorkload({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
   t.after(() => load.stop());
 
   const n2 = await ring.standby('n2');

@@ -4,7 +4,7 @@ import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { partitionOf, ringPositionOf } from '@torc/base/position';
 import type { Store } from '@torc/client/api/store';
-import { connectWith } from '@torc/client/connect';
+import { connectOnPlatform } from '@torc/client/connect';
 import { NODE_JS_PLATFORM } from '@torc/client/socket';
 import { statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -19,7 +19,7 @@ let store: Store;
 before(async () => {
   ring = await TorcRing.start(3);
   await ring.waitUntilBalanced();
-  store = await connectWith(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${ring.node(1).port}`] });
+  store = await connectOnPlatform(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${ring.node(1).port}`] });
 });
 after(async () => {
   await store.close();

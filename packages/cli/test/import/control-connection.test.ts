@@ -6,7 +6,7 @@ import { test, type TestContext } from 'node:test';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { DatabaseMap } from '../../src/import/database-map.ts';
 import { ChangeApplier, type ImportDestination } from '../../src/import/follow/change-applier.ts';
-import { ControlConnection } from '../../src/import/follow/control-connection.ts';
+import { SourceControlConnection } from '../../src/import/follow/source-control-connection.ts';
 import { ImportTally } from '../../src/import/tally.ts';
 
 const PONG = '+PONG';
@@ -14,7 +14,7 @@ const BUSY = '-BUSY Redis is busy running a script.';
 const ONE_KEY = '*1\r\n$3\r\nkey';
 
 /** Connects to a server that answers each command by removing the first of `replies`. */
-async function connectTo(context: TestContext, replies: string[]): Promise<ControlConnection> {
+async function connectTo(context: TestContext, replies: string[]): Promise<SourceControlConnection> {
   const server = createServer((socket) => {
     const decoder = new ReplyDecoder();
     socket.on('error', () => {});
@@ -25,7 +25,7 @@ async function connectTo(context: TestContext, replies: string[]): Promise<Contr
   });
   await once(server.listen(0, '127.0.0.1'), 'listening');
   const { port } = server.address() as AddressInfo;
-  const source = new ControlConnection({ host: '127.0.0.1', port, credentials: {} });
+  const source = new SourceControlConnection({ host: '127.0.0.1', port, credentials: {} });
   context.after(() => {
     source.close();
     server.close();
@@ -34,7 +34,7 @@ async function connectTo(context: TestContext, replies: string[]): Promise<Contr
 }
 
 /** Passes a command that only the source knows to an applier. Any reported problem fails the test. */
-async function acceptUnknownCommand(source: ControlConnection, argumentCount: number): Promise<void> {
+async function acceptUnknownCommand(source: SourceControlConnection, argumentCount: number): Promise<void> {
   const to: Partial<ImportDestination> = {
     map: new DatabaseMap(new Map(), undefined),
     tally: new ImportTally(assert.fail),

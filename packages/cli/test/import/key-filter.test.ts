@@ -9,7 +9,7 @@ import { KeyFilter } from '../../src/import/key-filter.ts';
 import { DISCARDING_SINK, type KeySink } from '../../src/import/key-sink.ts';
 import { KeyVerifier } from '../../src/import/key-verifier.ts';
 import { KeyWriter } from '../../src/import/key-writer.ts';
-import { SourceLost } from '../../src/import/source/server-connection.ts';
+import { SourceConnectionError } from '../../src/import/source/server-connection.ts';
 import { ImportTally } from '../../src/import/tally.ts';
 import { TargetDatabases } from '../../src/import/target/target-databases.ts';
 import { ImportTarget } from '../../src/import/target/target.ts';
@@ -51,7 +51,7 @@ test('a collection that the source broke off is aborted only once, although the 
     { kind: 'begin', key: KEY, type: 'list' },
     { kind: 'elements', elements: [BYTES] },
   ];
-  await assert.rejects(filter.run(sourceOf(start, new SourceLost('lost'))), SourceLost);
+  await assert.rejects(filter.run(sourceOf(start, new SourceConnectionError('lost'))), SourceConnectionError);
   await filter.run(sourceOf([{ kind: 'string', key: KEY, value: BYTES }]));
   assert.equal(abort.mock.callCount(), 1);
 });

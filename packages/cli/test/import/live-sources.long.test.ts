@@ -6,10 +6,10 @@ import { after, describe, test } from 'node:test';
 import { FAR_FUTURE_MS, runCommand, writeEveryType, writeFieldExpiries } from '@torc/testkit/clients/every-type';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { SecretFiles } from '@torc/testkit/clients/acl-client';
-import { TestAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
+import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
+import { TestCertificateAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { findReferenceServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { findNewerRedisServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -20,9 +20,9 @@ const LIMIT_MS = 120_000;
 /** As `docs/using/moving-from-redis.md` lists them. */
 const FOLLOWER_RIGHTS = '+psync +replconf +info +@read +@connection +@transaction +time'.split(' ');
 const SERVERS = [
-  findReferenceServer('redis-server', '6.2', 'TORC_REDIS_6'),
-  findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8'),
-  findReferenceServer('valkey-server', '9.1', 'TORC_VALKEY_9'),
+  findNewerRedisServer('redis-server', '6.2', 'TORC_REDIS_6'),
+  findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8'),
+  findNewerRedisServer('valkey-server', '9.1', 'TORC_VALKEY_9'),
 ];
 
 describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
@@ -30,7 +30,9 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   after(() => place.remove());
 
   for (const { name, program, missing } of SERVERS) {
-    test(`imports every data type from ${name}, and --follow then applies its later writes`, { skip: missing }, async () => {
+    test(`imports every data type from ${name}, and --follow then applies its later writes`, {
+      skip: missing,
+    }, async () => {
       await using redis = await RedisProcess.startProgram(program, ...SOURCE_FLAGS);
       const port = await place.node();
       using source = await RawClient.connect(redis.port);
@@ -116,8 +118,8 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   });
 
   test('follows a source with TLS into a ring with TLS and users, and exports from it', async () => {
-    using authority = await TestAuthority.make();
-    using secrets = new SecretFiles();
+    using authority = await TestCertificateAuthority.make();
+    using secrets = new TempSecretFiles();
     const [node, client] = [await authority.node('server'), await authority.client('mover')];
     const tlsPort = await freePortRange(1);
     await using redis = await RedisProcess.start(...SOURCE_FLAGS, '--tls-port', String(tlsPort), ...node.flags);

@@ -7,7 +7,7 @@ import { AskError } from '@torc/server/net/ask-server';
 import type { Status } from '@torc/server/status';
 import type { PolledStatus } from '@torc/server/health/cluster-view';
 import { ringProblems } from '@torc/server/health/problems';
-import { mergeReportedLeaders, type ClusterView, type ReportedRing } from '@torc/server/health/cluster-view';
+import { mergeReportedLeaders, type ClusterView, type ReportedRingStatus } from '@torc/server/health/cluster-view';
 import { backlogTotal, replicationBacklogOf } from '@torc/server/health/replication-backlog';
 import { drawRing } from '../../src/ring-text/ring-picture.ts';
 import { replicaBalanceOf, ringText } from '../../src/ring-text/ring-text.ts';
@@ -17,7 +17,7 @@ import { statusText } from '../../src/ring-text/status-text.ts';
  * A ring of three members and 64 partitions. Member 1 is the first replica in the first half, and member 2 in the
  * second.
  */
-function ringOf(change: Partial<ReportedRing> = {}): ReportedRing {
+function ringOf(change: Partial<ReportedRingStatus> = {}): ReportedRingStatus {
   const member = { rack: 'rack1', dc: 'dc1', state: 'active', isUp: true, fillingSeats: 0 } as const;
   return {
     clusterId: 'torc-1',
@@ -39,7 +39,7 @@ function ringOf(change: Partial<ReportedRing> = {}): ReportedRing {
   };
 }
 
-function statusOf(ring: ReportedRing, engine: Partial<Status['engine']> = {}): Status {
+function statusOf(ring: ReportedRingStatus, engine: Partial<Status['engine']> = {}): Status {
   const figures = { keys: 5, tables: 0, runs: 0, tableBytes: 0, memoryBytes: 1, memtableUsedBytes: 0, syncP99Ms: 0.4 };
   return {
     statusVersion: 1,
@@ -55,7 +55,10 @@ function statusOf(ring: ReportedRing, engine: Partial<Status['engine']> = {}): S
   };
 }
 
-function viewOf(ring: ReportedRing, answers: readonly (readonly [string, Status | AskError])[] = []): ClusterView {
+function viewOf(
+  ring: ReportedRingStatus,
+  answers: readonly (readonly [string, Status | AskError])[] = [],
+): ClusterView {
   const all = new Map<string, Status | AskError>(ring.members.map(({ node }) => [node, statusOf(ring)]));
   for (const [node, answer] of answers) all.set(node, answer);
   return { ring, places: {}, answers: all };
@@ -109,8 +112,8 @@ test("a member's balance is its replica count divided by its fair share by weigh
 function ledRing(
   node: string,
   actor: number,
-  change: Partial<NonNullable<ReportedRing['leaders']>> = {},
-): ReportedRing {
+  change: Partial<NonNullable<ReportedRingStatus['leaders']>> = {},
+): ReportedRingStatus {
   const ring = ringOf({
     node,
     actor,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { resolveSettings } from '../../src/settings/resolve-settings.ts';
 import { SettingsError } from '../../src/settings/settings-error.ts';
 import { planStart } from '../../src/settings/start-plan.ts';
@@ -12,7 +12,7 @@ import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 
 type Flags = Readonly<Record<string, string>>;
 
-const authority = await TestAuthority.make();
+const authority = await TestCertificateAuthority.make();
 after(() => authority[Symbol.dispose]());
 
 function fileWith(name: string, text: string): string {

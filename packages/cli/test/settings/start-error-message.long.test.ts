@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
 import { after, test } from 'node:test';
-import { asDiskError } from '@torc/server/ports/disk-fs-file';
+import { systemErrorToDiskError } from '@torc/server/ports/disk-fs-file';
 import { startErrorMessage } from '../../src/settings/start-error-message.ts';
 import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 
@@ -19,7 +19,8 @@ function systemError(code: string): Error {
 test('each common file system error at startup is reported with a remedy', (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'torc-problem-'));
   context.after(() => rmSync(folder, { recursive: true }));
-  const problem = (code: string): string => startErrorMessage(asDiskError(systemError(code), 'LOCK'), folder, 7379);
+  const problem = (code: string): string =>
+    startErrorMessage(systemErrorToDiskError(systemError(code), 'LOCK'), folder, 7379);
   for (const [code, remedy] of [
     ['ENOSPC', /the disk is full: free some space, then start again$/],
     ['EDQUOT', /free some space/],
@@ -35,7 +36,7 @@ test('each common file system error at startup is reported with a remedy', (cont
   }
   const missing = join(folder, 'missing');
   assert.match(
-    startErrorMessage(asDiskError(systemError('EACCES'), missing), missing, 1),
+    startErrorMessage(systemErrorToDiskError(systemError('EACCES'), missing), missing, 1),
     /may not create it: create it, and chown/,
   );
 });
@@ -47,7 +48,7 @@ test('a permission error suggests chown if files in the directory belong to anot
   context.after(() => rmSync(folder, { recursive: true }));
   writeFileSync(join(folder, 'manifest-0000000001'), '');
   chownSync(join(folder, 'manifest-0000000001'), 65_534, 65_534);
-  const problem = startErrorMessage(asDiskError(systemError('EACCES'), 'manifest-0000000001'), folder, 7379);
+  const problem = startErrorMessage(systemErrorToDiskError(systemError('EACCES'), 'manifest-0000000001'), folder, 7379);
   assert.match(problem, /; files in it belong to user 65534, but this process runs as user 0: .* or run chown -R 0 /);
 });
 

@@ -43,6 +43,6 @@ export function bufferOf(bytes: Uint8Array): NodeBuffer {
 }
 
 /** Encodes bytes losslessly as a string, for use as a `Map` key. */
-export function mapKeyOf(bytes: Uint8Array): string {
+export function bytesToMapKey(bytes: Uint8Array): string {
   return bufferOf(bytes).toString('latin1');
 }

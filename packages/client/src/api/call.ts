@@ -18,7 +18,7 @@ export interface CallOptions {
 
 export type CallClock = Pick<Clock, 'monotonicMs' | 'setTimer'>;
 
-export class Call {
+export class PendingCall {
   readonly level: Level | undefined;
   readonly deadlineMs: number;
   readonly isWrite: boolean;

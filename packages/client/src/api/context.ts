@@ -2,7 +2,7 @@
 import { CodecError } from '@torc/base/errors';
 import { covers, unionVectors, type VersionVector } from '@torc/base/record/version-vector';
 import { decodeVector, encodeVector } from '@torc/base/record/vector-codec';
-import { hexBytes, hexText } from '@torc/base/hex';
+import { decodeHex, encodeHex } from '@torc/base/hex';
 import { TorcError } from './errors.ts';
 
 /**
@@ -52,13 +52,13 @@ export class Context {
 
   /** Serializes the context as a hexadecimal string. */
   toString(): string {
-    return typeof this.#seen === 'string' ? this.#seen : hexText(encodeVector(this.#seen));
+    return typeof this.#seen === 'string' ? this.#seen : encodeHex(encodeVector(this.#seen));
   }
 }
 
 /** Decodes a hexadecimal version vector. Throws a `CodecError` if it is malformed. @internal */
 export function decodeHexVector(digits: string): VersionVector {
-  const bytes = hexBytes(digits);
+  const bytes = decodeHex(digits);
   if (bytes === undefined) throw new CodecError('expected a hexadecimal string');
   return decodeVector(bytes);
 }

@@ -1,6 +1,6 @@
 /** The backend interface of a `Store`, implemented for an embedded node, an in-process cluster and a remote ring. */
 import type { NodeBuffer } from './bytes.ts';
-import type { Call } from './call.ts';
+import type { PendingCall } from './call.ts';
 import type { Context } from './context.ts';
 import type { TorcError } from './errors.ts';
 import type { RawCommand } from './raw-command.ts';
@@ -80,23 +80,23 @@ export interface MessageSink {
  * - A method that does not need to wait returns or throws synchronously.
  */
 export interface StoreDriver {
-  read(key: Uint8Array, call: Call): Reading | Promise<Reading>;
-  write(key: Uint8Array, value: Uint8Array, how: WriteParameters, call: Call): Applied | Promise<Applied>;
+  read(key: Uint8Array, call: PendingCall): Reading | Promise<Reading>;
+  write(key: Uint8Array, value: Uint8Array, how: WriteParameters, call: PendingCall): Applied | Promise<Applied>;
   /** Returns whether the key had a value. */
-  remove(key: Uint8Array, call: Call): boolean | Promise<boolean>;
-  /** Yields pages of the keys that start with `prefix`. Each page is a separate `Call` with its own timeout. */
-  pages(prefix: Uint8Array, beginCall: () => Call): AsyncIterable<readonly Uint8Array[]>;
-  resolve(key: Uint8Array, id: string, call: Call): Resolution | Promise<Resolution>;
+  remove(key: Uint8Array, call: PendingCall): boolean | Promise<boolean>;
+  /** Yields pages of the keys that start with `prefix`. Each page is a separate `PendingCall` with its own timeout. */
+  pages(prefix: Uint8Array, beginCall: () => PendingCall): AsyncIterable<readonly Uint8Array[]>;
+  resolve(key: Uint8Array, id: string, call: PendingCall): Resolution | Promise<Resolution>;
   eval(
     source: Uint8Array,
     keys: readonly Uint8Array[],
     args: readonly Uint8Array[],
-    call: Call,
+    call: PendingCall,
   ): ScriptValue | Promise<ScriptValue>;
-  command(command: RawCommand, call: Call): ScriptValue | Promise<ScriptValue>;
+  command(command: RawCommand, call: PendingCall): ScriptValue | Promise<ScriptValue>;
   /** Returns the number of receivers. */
-  publish(channel: Uint8Array, payload: Uint8Array, call: Call): number | Promise<number>;
+  publish(channel: Uint8Array, payload: Uint8Array, call: PendingCall): number | Promise<number>;
   /** Completes when the subscription is active. It stays active until `sink` has ended. */
-  subscribe(topics: SubscriptionTopics, sink: MessageSink, call: Call): void | Promise<void>;
+  subscribe(topics: SubscriptionTopics, sink: MessageSink, call: PendingCall): void | Promise<void>;
   close(): Promise<void>;
 }

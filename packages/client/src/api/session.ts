@@ -9,18 +9,18 @@
  *   the leader, reads of the key fail with `unavailable` until it arrives. Otherwise the version was never committed:
  *   the session forgets it and reads that key at level `strict` from then on.
  */
-import { hintActorOf } from '@torc/base/record/dot';
-import { bytesOf, mapKeyOf, type Bytes, type NodeBuffer } from './bytes.ts';
+import { hintedWriteActorId } from '@torc/base/record/dot';
+import { bytesOf, bytesToMapKey, type Bytes, type NodeBuffer } from './bytes.ts';
 import type { CallOptions } from './call.ts';
 import { Context } from './context.ts';
 import type { Applied, Reading } from './driver.ts';
 import { TorcError } from './errors.ts';
-import { singleValueOf, type GetOptions, type PutOptions, type Store } from './store.ts';
+import { resolveToSingleValue, type GetOptions, type PutOptions, type Store } from './store.ts';
 
 /**
  * Maximum number of keys in a session; calls on further keys fail with `busy`. Published in `docs/reference/limits.md`.
  */
-export const SESSION_KEYS = 65_536;
+export const MAX_SESSION_KEYS = 65_536;
 
 interface KeyState {
   readonly seen: Context;
@@ -43,7 +43,7 @@ export class Session {
 
   /** Like `Store.get`, with the session's guarantees. */
   async get(key: Bytes, options: GetOptions = {}): Promise<NodeBuffer | undefined> {
-    return singleValueOf(await this.read(key, options), options.resolver);
+    return resolveToSingleValue(await this.read(key, options), options.resolver);
   }
 
   /** Like `Store.read`, with the session's guarantees. */
@@ -87,16 +87,16 @@ export class Session {
   }
 
   #admit(key: Bytes): string {
-    const name = mapKeyOf(bytesOf('key', key));
-    if (!this.#keys.has(name) && this.#keys.size >= SESSION_KEYS) {
-      throw new TorcError('busy', `the session has reached its limit of ${SESSION_KEYS} keys: start a new session`);
+    const name = bytesToMapKey(bytesOf('key', key));
+    if (!this.#keys.has(name) && this.#keys.size >= MAX_SESSION_KEYS) {
+      throw new TorcError('busy', `the session has reached its limit of ${MAX_SESSION_KEYS} keys: start a new session`);
     }
     return name;
   }
 
   #forgetRolledBack(name: string, { seen }: KeyState, { context, met }: Reading): void {
     if (met !== 'linearizable' || context.covers(seen)) return;
-    const hinted = Context.of(seen.vector.filter(({ actor }) => actor >= hintActorOf(0)));
+    const hinted = Context.of(seen.vector.filter(({ actor }) => actor >= hintedWriteActorId(0)));
     if (context.covers(hinted)) this.#keys.set(name, { seen: context, isStrict: true });
   }
 

@@ -3,8 +3,8 @@
  * copies arguments, and handles contexts, siblings, timeouts and abort signals.
  */
 import { groupBy } from '@torc/base/group-by';
-import { bufferOf, bytesOf, mapKeyOf, type Bytes, type NodeBuffer } from './bytes.ts';
-import { Call, type CallClock, type CallOptions } from './call.ts';
+import { bufferOf, bytesOf, bytesToMapKey, type Bytes, type NodeBuffer } from './bytes.ts';
+import { PendingCall, type CallClock, type CallOptions } from './call.ts';
 import { Context } from './context.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteParameters } from './driver.ts';
 import { TorcError } from './errors.ts';
@@ -101,7 +101,7 @@ export class Store {
 
   /** Returns the value of a key, or `undefined` if it does not exist. Siblings are merged with `options.resolver`. */
   async get(key: Bytes, options: GetOptions = {}): Promise<NodeBuffer | undefined> {
-    return singleValueOf(await this.read(key, options), options.resolver);
+    return resolveToSingleValue(await this.read(key, options), options.resolver);
   }
 
   /** Returns all values of a key, and the context for a write that supersedes them. */
@@ -146,9 +146,9 @@ export class Store {
     }
     const copied = operations.map(copyOf);
     const endMs = this.#clock.monotonicMs() + (options.timeoutMs ?? this.#options.timeoutMs);
-    return runInKeyOrder(
+    return runSequentiallyPerKey(
       copied,
-      ({ key }) => mapKeyOf(key),
+      ({ key }) => bytesToMapKey(key),
       batchWindow,
       (operation) => this.#runOperation(operation, { ...options, timeoutMs: endMs - this.#clock.monotonicMs() }),
     );
@@ -160,7 +160,7 @@ export class Store {
    */
   async *scan(options: ScanOptions = {}): AsyncGenerator<NodeBuffer, void, undefined> {
     const prefix = bytesOf('prefix', options.prefix ?? '');
-    const beginCall = (): Call => new Call(this.#clock, options, this.#options.timeoutMs, false);
+    const beginCall = (): PendingCall => new PendingCall(this.#clock, options, this.#options.timeoutMs, false);
     for await (const page of this.#driver.pages(prefix, beginCall)) {
       for (const key of page) yield bufferOf(key);
     }
@@ -260,15 +260,15 @@ export class Store {
     }
   }
 
-  async #call<T>(options: CallOptions, isWrite: boolean, work: (call: Call) => T | Promise<T>): Promise<T> {
+  async #call<T>(options: CallOptions, isWrite: boolean, work: (call: PendingCall) => T | Promise<T>): Promise<T> {
     if (this.#closing !== undefined) throw new TorcError('closed', 'the store is closed');
-    const call = new Call(this.#clock, options, this.#options.timeoutMs, isWrite);
+    const call = new PendingCall(this.#clock, options, this.#options.timeoutMs, isWrite);
     return call.run(() => work(call));
   }
 }
 
 /** Reduces the values of a read to the single value that `get` returns. */
-export function singleValueOf({ values }: Reading, resolver: Resolver | undefined): NodeBuffer | undefined {
+export function resolveToSingleValue({ values }: Reading, resolver: Resolver | undefined): NodeBuffer | undefined {
   const [first, ...others] = values;
   if (first === undefined) return undefined;
   if (resolver !== undefined) return bufferOf(resolver([first, ...others]));
@@ -305,7 +305,7 @@ function ownBytes(bytes: Bytes): Bytes {
 }
 
 /** Runs up to `window` operations concurrently. Operations on the same key run in sequence, in the given order. */
-export async function runInKeyOrder<O, R>(
+export async function runSequentiallyPerKey<O, R>(
   operations: readonly O[],
   nameOf: (operation: O) => string,
   window: number,

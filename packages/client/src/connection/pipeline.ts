@@ -49,7 +49,7 @@ export class PipelineFull extends Error {
 const MAX_CLIENTS_ERROR = 'ERR max number of clients reached';
 
 /** The pipeline's interface to the caller of one request. */
-export interface Requester {
+export interface RequestCallbacks {
   readonly isOver: boolean;
   /**
    * True for a request that the client library issues internally, so that no caller awaits its reply. A graceful close
@@ -62,7 +62,7 @@ export interface Requester {
 
 interface PendingRequest {
   readonly bytes: Uint8Array;
-  readonly requester: Requester;
+  readonly requester: RequestCallbacks;
   isSent: boolean;
   readonly resolve: (reply: Reply) => void;
   readonly reject: (error: Error) => void;
@@ -117,7 +117,7 @@ export class Pipeline {
   }
 
   /** Rejects with `ConnectionLost` or `PipelineFull`. A RESP error reply resolves like any other reply. */
-  ask(bytes: Uint8Array, requester: Requester): Promise<Reply> {
+  ask(bytes: Uint8Array, requester: RequestCallbacks): Promise<Reply> {
     if (this.#ended !== undefined) {
       return Promise.reject(new ConnectionLost(this.#ended.why, false, this.#ended.isRefusal));
     }

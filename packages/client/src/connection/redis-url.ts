@@ -44,7 +44,7 @@ export function parseRedisUrl(text: string): RedisUrl {
 }
 
 /** `host:port`, with brackets around an IPv6 address. */
-export function addressOf(host: string, port: number): string {
+export function formatHostPort(host: string, port: number): string {
   return `${host.includes(':') && !host.startsWith('[') ? `[${host}]` : host}:${port}`;
 }
 

@@ -1,5 +1,5 @@
 /** The setup of a new connection, which precedes all requests: TLS, AUTH and SELECT. */
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 
 /** TLS settings. Certificates and keys are given as the contents of PEM files, not as paths. */
 export interface TlsOptions {
@@ -27,8 +27,8 @@ export interface ConnectionSetup {
 export function connectionSetupOf({ user, password, tls }: Credentials, bucket: number): ConnectionSetup {
   const login = user === undefined ? [password] : [user, password ?? ''];
   const words = login.filter((word) => word !== undefined).map((word) => Buffer.from(word));
-  const auth = words.length === 0 ? [] : [commandBytes(['AUTH', ...words])];
-  return { tls, requests: bucket === 0 ? auth : [...auth, commandBytes(['SELECT', String(bucket)])] };
+  const auth = words.length === 0 ? [] : [encodeRespCommand(['AUTH', ...words])];
+  return { tls, requests: bucket === 0 ? auth : [...auth, encodeRespCommand(['SELECT', String(bucket)])] };
 }
 
 /** Whether an error reply is an authentication or permission failure. */

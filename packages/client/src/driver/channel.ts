@@ -1,7 +1,7 @@
 /** The transport that carries a command to a node and returns its reply, over a socket or within the process. */
 import type { Reply } from '@torc/wire/resp/reply';
 import type { Level } from '@torc/base/consistency-level';
-import type { Call } from '../api/call.ts';
+import type { PendingCall } from '../api/call.ts';
 import type { StoreDriver } from '../api/driver.ts';
 
 export type Argument = string | Uint8Array;
@@ -33,6 +33,6 @@ export interface CommandChannel extends Pick<StoreDriver, 'subscribe'> {
   /** Whether the server is a standalone node of an earlier release, which supports only Redis commands. */
   readonly isRedisOnly: boolean;
   /** Returns a successful reply. Failures are thrown, according to the contract of `StoreDriver`. */
-  ask(request: Request, call: Call): Reply | Promise<Reply>;
+  ask(request: Request, call: PendingCall): Reply | Promise<Reply>;
   close(): Promise<void>;
 }

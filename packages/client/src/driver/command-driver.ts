@@ -3,8 +3,8 @@ import { asciiBytes, equalBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { Reply } from '@torc/wire/resp/reply';
 import type { Level } from '@torc/base/consistency-level';
-import { hexText, operationIdText } from '@torc/base/hex';
-import type { Call } from '../api/call.ts';
+import { encodeHex, operationIdText } from '@torc/base/hex';
+import type { PendingCall } from '../api/call.ts';
 import type {
   Applied,
   MessageSink,
@@ -51,7 +51,7 @@ export class CommandDriver implements StoreDriver {
     this.#options = options;
   }
 
-  read(key: Uint8Array, call: Call): Reading | Promise<Reading> {
+  read(key: Uint8Array, call: PendingCall): Reading | Promise<Reading> {
     const level = call.level ?? this.#options.readLevel;
     const options = levelWords(level);
     if (this.#isRedisOnly(options)) return this.#ask(call, { key, args: ['GET', key], mayRepeat: true }, parseGetReply);
@@ -59,11 +59,11 @@ export class CommandDriver implements StoreDriver {
     return this.#ask(call, { key, args, mayRepeat: true, wantsMet: true, readsAnyReplica }, parseTorcGetReply);
   }
 
-  write(key: Uint8Array, value: Uint8Array, how: WriteParameters, call: Call): Applied | Promise<Applied> {
+  write(key: Uint8Array, value: Uint8Array, how: WriteParameters, call: PendingCall): Applied | Promise<Applied> {
     const { freshId, retryBlindWrites = false, writeLevel } = this.#options;
     const { context, expiresInMs, expiresAtMs } = how;
     const isNamed = freshId !== undefined && !this.#channel.isRedisOnly;
-    const id = how.id ?? (isNamed ? asciiBytes(hexText(freshId())) : undefined);
+    const id = how.id ?? (isNamed ? asciiBytes(encodeHex(freshId())) : undefined);
     const words: Argument[] = [key, value];
     if (expiresInMs !== undefined) words.push('PX', String(expiresInMs));
     if (expiresAtMs !== undefined) words.push('PXAT', String(expiresAtMs));
@@ -82,13 +82,16 @@ export class CommandDriver implements StoreDriver {
     );
   }
 
-  remove(key: Uint8Array, call: Call): boolean | Promise<boolean> {
+  remove(key: Uint8Array, call: PendingCall): boolean | Promise<boolean> {
     const level = call.level ?? this.#options.writeLevel;
     const connectionLevel = this.#isRedisOnly(levelWords(level)) ? undefined : (level ?? 'quorum');
     return this.#ask(call, { key, args: ['DEL', key], mayRepeat: false, connectionLevel }, parseDelReply);
   }
 
-  async *pages(prefix: Uint8Array, beginCall: () => Call): AsyncGenerator<readonly Uint8Array[], void, undefined> {
+  async *pages(
+    prefix: Uint8Array,
+    beginCall: () => PendingCall,
+  ): AsyncGenerator<readonly Uint8Array[], void, undefined> {
     const match = prefix.length === 0 ? [] : ['MATCH', globOf(prefix)];
     let cursor = '0';
     const pageBy = (name: string): Promise<ReturnType<typeof parseScanReply>> => {
@@ -116,7 +119,7 @@ export class CommandDriver implements StoreDriver {
     } while (cursor !== '0');
   }
 
-  resolve(key: Uint8Array, id: string, call: Call): Resolution | Promise<Resolution> {
+  resolve(key: Uint8Array, id: string, call: PendingCall): Resolution | Promise<Resolution> {
     const args = ['TORC.RESOLVE', key, id, ...levelWords(call.level ?? this.#options.readLevel)];
     return this.#ask(call, { key, args, mayRepeat: true }, parseResolveReply);
   }
@@ -125,7 +128,7 @@ export class CommandDriver implements StoreDriver {
     source: Uint8Array,
     keys: readonly Uint8Array[],
     rest: readonly Uint8Array[],
-    call: Call,
+    call: PendingCall,
   ): ScriptValue | Promise<ScriptValue> {
     const connectionLevel = this.#channel.isRedisOnly
       ? undefined
@@ -135,7 +138,7 @@ export class CommandDriver implements StoreDriver {
     return this.#ask(call, { key: keys[0], args, mayRepeat: false, connectionLevel }, parseEvalReply);
   }
 
-  command({ words, mayBlock, runsScript }: RawCommand, call: Call): ScriptValue | Promise<ScriptValue> {
+  command({ words, mayBlock, runsScript }: RawCommand, call: PendingCall): ScriptValue | Promise<ScriptValue> {
     const connectionLevel = this.#channel.isRedisOnly
       ? undefined
       : (call.level ?? this.#options.writeLevel ?? 'quorum');
@@ -145,7 +148,7 @@ export class CommandDriver implements StoreDriver {
     return this.#ask(call, request, parseEvalReply);
   }
 
-  publish(channel: Uint8Array, payload: Uint8Array, call: Call): number | Promise<number> {
+  publish(channel: Uint8Array, payload: Uint8Array, call: PendingCall): number | Promise<number> {
     return this.#ask(
       call,
       { key: undefined, args: ['PUBLISH', channel, payload], mayRepeat: false },
@@ -153,7 +156,7 @@ export class CommandDriver implements StoreDriver {
     );
   }
 
-  subscribe(topics: SubscriptionTopics, sink: MessageSink, call: Call): void | Promise<void> {
+  subscribe(topics: SubscriptionTopics, sink: MessageSink, call: PendingCall): void | Promise<void> {
     return this.#channel.subscribe(topics, sink, call);
   }
 
@@ -173,13 +176,13 @@ export class CommandDriver implements StoreDriver {
     );
   }
 
-  #ask<T>(call: Call, request: Request, read: (reply: Reply) => T): T | Promise<T> {
+  #ask<T>(call: PendingCall, request: Request, read: (reply: Reply) => T): T | Promise<T> {
     const reply = this.#channel.ask(request, call);
     return reply instanceof Promise ? reply.then((later) => resultOf(later, call, read)) : resultOf(reply, call, read);
   }
 }
 
-function resultOf<T>(reply: Reply, call: Call, read: (reply: Reply) => T): T {
+function resultOf<T>(reply: Reply, call: PendingCall, read: (reply: Reply) => T): T {
   try {
     return read(reply);
   } catch (error) {

@@ -2,7 +2,7 @@
 import { CodecError, stripNothingWrittenClause } from '@torc/base/errors';
 import { ErrorReply, MapReply, type Reply } from '@torc/wire/resp/reply';
 import { bufferOf } from '../api/bytes.ts';
-import type { Call } from '../api/call.ts';
+import type { PendingCall } from '../api/call.ts';
 import { decodeHexVector, Context } from '../api/context.ts';
 import type { Applied, Met, Reading, Resolution } from '../api/driver.ts';
 import { TorcError, UnknownOutcome, type TorcErrorCode } from '../api/errors.ts';
@@ -33,7 +33,7 @@ const SCRIPT_NOT_RUN = /^(CROSSSLOT |ERR unknown command|ERR member \S+ runs an 
  * Converts an error reply to a `TorcError`; returns `undefined` for other replies. A `STOPPED` reply to a write becomes
  * `UnknownOutcome`, because the write may have been applied.
  */
-export function errorOfReply(reply: Reply, { id, isWrite, runsScript }: Call): TorcError | undefined {
+export function errorOfReply(reply: Reply, { id, isWrite, runsScript }: PendingCall): TorcError | undefined {
   if (!(reply instanceof ErrorReply)) return undefined;
   const { code, text } = reply;
   if (code === 'UNKNOWN') return new UnknownOutcome(/^UNKNOWN id=(\S+)/.exec(text)?.[1] ?? id, text);
@@ -45,7 +45,7 @@ export function errorOfReply(reply: Reply, { id, isWrite, runsScript }: Call): T
 }
 
 /** Wraps an error in `UnknownOutcome`, for a write that may have been applied. */
-export function toUnknownOutcome(error: TorcError, { id }: Call): TorcError {
+export function toUnknownOutcome(error: TorcError, { id }: PendingCall): TorcError {
   if (error instanceof UnknownOutcome) return error;
   return new UnknownOutcome(
     id,

@@ -2,9 +2,9 @@
  * The client's connection to one node. It is opened on demand and reopened after a failure. The endpoint also tracks
  * the consistency level that is set on the connection, and a backoff after failures.
  */
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import type { Call } from '../api/call.ts';
+import type { PendingCall } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
 import type { Level } from '@torc/base/consistency-level';
 import { ConnectionLost, Pipeline, type PipelineLimits } from '../connection/pipeline.ts';
@@ -51,7 +51,7 @@ export class Endpoint {
   }
 
   /** Sends a command. `connectionLevel` is set on the connection first, for commands that have no `LEVEL` option. */
-  async ask(args: readonly Argument[], call: Call, connectionLevel?: Level): Promise<Reply> {
+  async ask(args: readonly Argument[], call: PendingCall, connectionLevel?: Level): Promise<Reply> {
     if (this.#isClosed) throw new TorcError('closed', 'the connection was closed by the client');
     const pipeline = this.#connected();
     const receivedChunks = pipeline.receivedChunks;
@@ -73,7 +73,7 @@ export class Endpoint {
         call.mayHaveTakenEffect = true;
       },
     };
-    const request = commandBytes(args);
+    const request = encodeRespCommand(args);
     if (connectionLevel !== undefined && connectionLevel !== this.#connectionLevel) {
       const level = levelBytes(connectionLevel);
       // Check that the pipeline has room for both TORC.LEVEL and the command before queuing either. Otherwise
@@ -90,7 +90,7 @@ export class Endpoint {
   }
 
   /** Like `ask`, on a connection that no other command uses meanwhile. A call that is cut short closes it. */
-  async askOnOwnConnection(args: readonly Argument[], call: Call, connectionLevel?: Level): Promise<Reply> {
+  async askOnOwnConnection(args: readonly Argument[], call: PendingCall, connectionLevel?: Level): Promise<Reply> {
     if (this.#isClosed) throw new TorcError('closed', 'the connection was closed by the client');
     const own = this.#spare ?? new Endpoint(this.#platform, { ...this.#options, lost: () => {} });
     this.#spare = undefined;
@@ -174,5 +174,5 @@ export class Endpoint {
 }
 
 function levelBytes(level: Level): Uint8Array {
-  return commandBytes(['TORC.LEVEL', 'READ', String(level), 'WRITE', String(level)]);
+  return encodeRespCommand(['TORC.LEVEL', 'READ', String(level), 'WRITE', String(level)]);
 }

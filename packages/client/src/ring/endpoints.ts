@@ -7,7 +7,7 @@
 import { CodecError } from '@torc/base/errors';
 import { ringPositionOf, SLOT_COUNT, slotOf } from '@torc/base/position';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { Call } from '../api/call.ts';
+import { PendingCall } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
 import { ConnectionLost, PipelineFull, type PipelineLimits } from '../connection/pipeline.ts';
 import type { Platform } from '../connection/platform.ts';
@@ -163,7 +163,7 @@ export class Endpoints {
   }
 
   async #askOne(endpoint: Endpoint): Promise<boolean> {
-    const call = new Call(this.#platform.clock, {}, REFRESH_TIMEOUT_MS, false);
+    const call = new PendingCall(this.#platform.clock, {}, REFRESH_TIMEOUT_MS, false);
     const reply = await this.#askSlots(endpoint, call);
     const isFirst = this.#table === undefined && !this.#isStandalone;
     if (reply instanceof ErrorReply) {
@@ -189,7 +189,7 @@ export class Endpoints {
     return true;
   }
 
-  async #askSlots(endpoint: Endpoint, call: Call): Promise<Reply> {
+  async #askSlots(endpoint: Endpoint, call: PendingCall): Promise<Reply> {
     if (!this.#withoutCluster.has(endpoint)) {
       const reply = await call.run(() => endpoint.ask(['CLUSTER', 'SLOTS'], call));
       if (!isClusterDisabled(reply)) return reply;
@@ -202,7 +202,7 @@ export class Endpoints {
    * Detects support for TORC.LEVEL by sending it without a level. This changes nothing, and a node that supports the
    * command replies with a syntax error.
    */
-  async #probeLevels(endpoint: Endpoint, call: Call): Promise<void> {
+  async #probeLevels(endpoint: Endpoint, call: PendingCall): Promise<void> {
     const reply = await call.run(() => endpoint.ask(['TORC.LEVEL', 'READ'], call));
     if (reply instanceof ErrorReply && reply.code === 'NOPERM') this.#levelDenial = reply.text;
     else this.#isRedisOnly = reply instanceof ErrorReply && reply.text !== 'ERR syntax error';

@@ -2,7 +2,7 @@
 import { CodecError } from '@torc/base/errors';
 import { ringPositionOf, slotOf, SLOT_COUNT } from '@torc/base/position';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { addressOf } from '../connection/redis-url.ts';
+import { formatHostPort } from '../connection/redis-url.ts';
 
 /** Sanity limits for a reply. A real table is far smaller. */
 const MAX_RANGES = SLOT_COUNT;
@@ -68,5 +68,5 @@ function addressIn(place: Reply): string {
   if (!(host instanceof Uint8Array) || host.length === 0 || typeof port !== 'number' || !(port > 0 && port < 65_536)) {
     throw new CodecError('invalid CLUSTER SLOTS reply: a replica has no valid address');
   }
-  return addressOf(Buffer.from(host).toString('latin1'), port);
+  return formatHostPort(Buffer.from(host).toString('latin1'), port);
 }

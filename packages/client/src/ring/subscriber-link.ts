@@ -8,11 +8,11 @@
  */
 import { CodecError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { bufferOf } from '../api/bytes.ts';
-import type { Call } from '../api/call.ts';
+import type { PendingCall } from '../api/call.ts';
 import type { MessageSink, SubscriptionTopics } from '../api/driver.ts';
 import { TorcError } from '../api/errors.ts';
 import type { ClientSocket, Platform } from '../connection/platform.ts';
@@ -24,14 +24,14 @@ const PING_MS = 3000;
 const FIRST_BACKOFF_MS = 20;
 const MAX_BACKOFF_MS = 2000;
 
-const PING = commandBytes(['PING']);
+const PING = encodeRespCommand(['PING']);
 
 export interface SubscriberLinkOptions {
   readonly setup: ConnectionSetup;
   readonly topics: SubscriptionTopics;
   readonly sink: MessageSink;
   /** The call that creates the subscription. */
-  readonly call: Call;
+  readonly call: PendingCall;
   addresses(): readonly string[];
 }
 
@@ -64,7 +64,7 @@ export class SubscriberLink {
   #dial(): void {
     const { setup, topics } = this.#options;
     const addresses = this.#options.addresses().toSorted();
-    const subscribe = commandBytes([topics.arePatterns ? 'PSUBSCRIBE' : 'SUBSCRIBE', ...topics.names]);
+    const subscribe = encodeRespCommand([topics.arePatterns ? 'PSUBSCRIBE' : 'SUBSCRIBE', ...topics.names]);
     const decoder = new ReplyDecoder();
     const link = this.#platform.dial(
       addresses[this.#turn % addresses.length] as string,

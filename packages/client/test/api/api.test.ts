@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { operationIdText } from '@torc/base/hex';
-import { hintActorOf } from '@torc/base/record/dot';
+import { hintedWriteActorId } from '@torc/base/record/dot';
 import { bytesOf } from '../../src/api/bytes.ts';
 import { Context } from '../../src/api/context.ts';
 import type { Applied, Reading } from '../../src/api/driver.ts';
@@ -12,7 +12,7 @@ import { TorcError } from '../../src/api/errors.ts';
 import { checkLevel } from '../../src/api/levels.ts';
 import { latest, unionOfSets } from '../../src/api/resolvers.ts';
 import { Session } from '../../src/api/session.ts';
-import { runInKeyOrder } from '../../src/api/store.ts';
+import { runSequentiallyPerKey } from '../../src/api/store.ts';
 import { RetryBudget } from '../../src/ring/retry-budget.ts';
 import { SlotTable } from '../../src/ring/slot-table.ts';
 
@@ -63,7 +63,7 @@ it('a batch runs different keys concurrently, and operations on one key in order
   const log: string[] = [];
   let underWay = 0;
   let maxRunning = 0;
-  const results = await runInKeyOrder(
+  const results = await runSequentiallyPerKey(
     ['a1', 'b1', 'a2', 'c1', 'a3', 'd1'],
     ([key = '']) => key,
     3,
@@ -163,7 +163,7 @@ describe('a session', () => {
   });
 
   it('after reading a hinted-handoff write, fails reads of that key until the leader has that write', async () => {
-    const hinted = A1.union(Context.of([{ actor: hintActorOf(2), since: 20, upto: 20 }]));
+    const hinted = A1.union(Context.of([{ actor: hintedWriteActorId(2), since: 20, upto: 20 }]));
     const { session } = over([reading(hinted), committed(A1), committed(A1), committed(hinted)]);
     await session.read('k', { level: 'one' });
     await assert.rejects(session.read('k'), (error: TorcError) => error.code === 'unavailable');

@@ -1,7 +1,7 @@
 /** Tests URLs, authentication, and users who lack a permission that the client would use. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { connectWith } from '../../src/connect.ts';
+import { connectOnPlatform } from '../../src/connect.ts';
 import { parseRedisUrl } from '../../src/connection/redis-url.ts';
 import { FakePlatform, slotsReply } from '../support/fake-platform.ts';
 
@@ -38,7 +38,7 @@ it('a Redis URL is parsed into its parts, and an invalid one is rejected without
 
 it('every connection sends AUTH and SELECT before any other command', async () => {
   const platform = ring({});
-  const store = await platform.drive(connectWith(platform, { url: 'redis://app:p@seed:1/2' }));
+  const store = await platform.drive(connectOnPlatform(platform, { url: 'redis://app:p@seed:1/2' }));
   await platform.drive(store.delete('k'));
   for (const address of ['seed:1', 'a:1']) {
     const seen = platform.seen.filter((line) => line.startsWith(address));
@@ -48,17 +48,17 @@ it('every connection sends AUTH and SELECT before any other command', async () =
 
 it('connecting with a missing or wrong password fails with `denied`', async () => {
   const wrong = ring({ AUTH: '-WRONGPASS no\r\n', SELECT: '-NOAUTH no\r\n' });
-  await assert.rejects(wrong.drive(connectWith(wrong, { url: 'redis://:p@a:1/2' })), {
+  await assert.rejects(wrong.drive(connectOnPlatform(wrong, { url: 'redis://:p@a:1/2' })), {
     code: 'denied',
     message: /WRONGPASS/,
   });
   const missing = ring({ CLUSTER: '-NOAUTH no\r\n' });
-  await assert.rejects(missing.drive(connectWith(missing, { nodes: ['a:1'] })), { code: 'denied' });
+  await assert.rejects(missing.drive(connectOnPlatform(missing, { nodes: ['a:1'] })), { code: 'denied' });
 });
 
 it('without permission for CLUSTER SLOTS, the client tries it once and then uses the seed node', async () => {
   const platform = ring({ CLUSTER: NOPERM });
-  const store = await platform.drive(connectWith(platform, { nodes: ['seed:1'], password: 'p' }));
+  const store = await platform.drive(connectOnPlatform(platform, { nodes: ['seed:1'], password: 'p' }));
   platform.nowMs += 60_000;
   await platform.drive(store.delete('k'));
   assert.equal(platform.seen.filter((line) => line.includes('CLUSTER')).length, 1);
@@ -67,7 +67,7 @@ it('without permission for CLUSTER SLOTS, the client tries it once and then uses
 
 it('without permission for TORC.LEVEL, a delete at a non-default level is denied and not sent', async () => {
   const platform = ring({ 'TORC.LEVEL': NOPERM });
-  const store = await platform.drive(connectWith(platform, { nodes: ['a:1'], password: 'p' }));
+  const store = await platform.drive(connectOnPlatform(platform, { nodes: ['a:1'], password: 'p' }));
   await assert.rejects(platform.drive(store.delete('k', { level: 'all' })), { code: 'denied' });
   assert.ok(!platform.seen.some((line) => line.includes('DEL')));
 });

@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import { TorcError, UnknownOutcome } from '../../src/api/errors.ts';
 import { Context } from '../../src/api/context.ts';
 import type { Store } from '../../src/api/store.ts';
-import { connectWith, type ConnectOptions } from '../../src/connect.ts';
+import { connectOnPlatform, type ConnectOptions } from '../../src/connect.ts';
 import { FakePlatform, slotsReply, type ReplyScript } from '../support/fake-platform.ts';
 
 const A = 'a:1';
@@ -23,7 +23,7 @@ async function begin(
   options: Partial<ConnectOptions> = {},
 ): Promise<{ readonly platform: FakePlatform; readonly store: Store }> {
   const platform = new FakePlatform((args, address) => (args[0] === 'CLUSTER' ? TABLE : script(args, address)));
-  const store = await platform.drive(connectWith(platform, { nodes: [A], ...options }));
+  const store = await platform.drive(connectOnPlatform(platform, { nodes: [A], ...options }));
   platform.seen.length = 0;
   return { platform, store };
 }
@@ -69,7 +69,7 @@ describe('request routing', () => {
   it('connect fails with `invalid`, and sends no other command, if the node rejects SELECT', async () => {
     const script: ReplyScript = ([name]) => (name === 'SELECT' ? '-ERR DB index is out of range\r\n' : APPLIED);
     const platform = new FakePlatform(script);
-    const refused = await failureOf(platform, connectWith(platform, { nodes: [A], bucket: 500 }));
+    const refused = await failureOf(platform, connectOnPlatform(platform, { nodes: [A], bucket: 500 }));
     assert.equal(refused.code, 'invalid');
     assert.match(refused.message, /DB index is out of range/);
     assert.deepEqual(platform.seen, ['a:1 SELECT 500']);
@@ -326,7 +326,7 @@ describe('topology changes', () => {
     const platform = new FakePlatform(([name], address) =>
       name === 'CLUSTER' ? table : address === B ? 'SILENCE' : ABSENT,
     );
-    const store = await platform.drive(connectWith(platform, { nodes: [A] }));
+    const store = await platform.drive(connectOnPlatform(platform, { nodes: [A] }));
     table = slotsReply([[0, 16_383, [A, C]]]);
     // A refresh is due, so this call fetches the slot table again while the write is in flight.
     platform.nowMs += 6000;

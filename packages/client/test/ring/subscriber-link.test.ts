@@ -1,7 +1,7 @@
 /** The connection of a subscription moves to another node when its node is down or silent. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { connectWith } from '../../src/connect.ts';
+import { connectOnPlatform } from '../../src/connect.ts';
 import { FakePlatform, slotsReply } from '../support/fake-platform.ts';
 
 const CONFIRMED = '*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n';
@@ -15,7 +15,7 @@ function ringOfTwo(): FakePlatform {
 
 test('a subscription reconnects to the next node when its node stops answering PING', async () => {
   const platform = ringOfTwo();
-  const store = await platform.drive(connectWith(platform, { nodes: ['a:1'] }));
+  const store = await platform.drive(connectOnPlatform(platform, { nodes: ['a:1'] }));
   let reconnects = 0;
   const subscription = await platform.drive(store.subscribe('c', { onReconnect: () => (reconnects += 1) }));
   const messages = subscription[Symbol.asyncIterator]();
@@ -29,7 +29,7 @@ test('a subscription reconnects to the next node when its node stops answering P
 
 test('subscribe skips a node that is down, and fails with `unavailable` if all nodes are down', async () => {
   const platform = ringOfTwo();
-  const store = await platform.drive(connectWith(platform, { nodes: ['a:1'] }));
+  const store = await platform.drive(connectOnPlatform(platform, { nodes: ['a:1'] }));
   platform.down.add('b:1');
   (await platform.drive(store.subscribe('c'))).close();
   platform.down.add('a:1');

@@ -1,5 +1,5 @@
 /** Decides whether an operator has to appoint new voters for a ring, and which members they would be. */
-import { votersAmong } from '../topology/edits.ts';
+import { pickOddNumberOfVoters } from '../topology/edits.ts';
 import { usesTopologyVoting, type Topology } from '../topology/topology.ts';
 import { majorityQuorum, type Votes } from './quorums.ts';
 
@@ -26,7 +26,7 @@ export function planVoterRecovery(base: Topology, asked: Votes): VoterRecoveryPl
   const actors = base.members.map(({ actor }) => actor);
   const silent = actors.filter((actor) => !asked.has(actor));
   const doubtful = actors.filter((actor) => asked.get(actor)?.isTrusted === false);
-  const voters = votersAmong(actors.filter((actor) => asked.get(actor)?.isTrusted === true));
+  const voters = pickOddNumberOfVoters(actors.filter((actor) => asked.get(actor)?.isTrusted === true));
   const works =
     silent.length === 0 || (usesTopologyVoting(base) ? majorityQuorum(base).isMet(asked) : hasAuthority(base, asked));
   const verdict = works ? 'needless' : voters.length > 0 ? 'possible' : 'impossible';

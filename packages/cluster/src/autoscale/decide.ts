@@ -7,10 +7,10 @@
  * 4. A threshold must be exceeded continuously for some time. A gap in the observations restarts that timer.
  * 5. It adds no node for a load that an unsharded database causes. It shards that database instead, if it may.
  */
-import { type Policy, type Signal, SIGNALS } from './policy.ts';
+import { type Policy, type LoadSignal, LOAD_SIGNALS } from './policy.ts';
 
 /** The inputs of a decision. The field names are part of the public interface. */
-export interface Observation extends Readonly<Record<Signal, number>> {
+export interface ClusterLoadMetrics extends Readonly<Record<LoadSignal, number>> {
   readonly nodes: number;
   /** The number of members that did not report their load. The load figures are computed from the remaining members. */
   readonly silent: number;
@@ -20,10 +20,10 @@ export interface Observation extends Readonly<Record<Signal, number>> {
   readonly isChanging: boolean;
   readonly isReplicated: boolean;
   /** The unsharded databases that have data or accesses. Absent if there are none. */
-  readonly unsharded?: readonly UnshardedLoad[];
+  readonly unsharded?: readonly UnshardedDatabaseLoad[];
 }
 
-export interface UnshardedLoad {
+export interface UnshardedDatabaseLoad {
   readonly db: number;
   /** The replication factor that the database would have if it were sharded. */
   readonly copies: number;
@@ -46,7 +46,7 @@ export interface AutoscalerState {
   readonly nodes: number | undefined;
   /** The last time at which the autoscaler saw a membership change in progress or a different number of members. */
   readonly changedMs: number;
-  readonly highSinceMs: Readonly<Partial<Record<Signal, number>>>;
+  readonly highSinceMs: Readonly<Partial<Record<LoadSignal, number>>>;
   readonly lowSinceMs: number | undefined;
 }
 
@@ -94,10 +94,10 @@ export function initialAutoscalerState(nowMs: number): AutoscalerState {
   return { lookedMs: nowMs, nodes: undefined, changedMs: nowMs, highSinceMs: {}, lowSinceMs: undefined };
 }
 
-export function decide(
+export function decideScaling(
   policy: Policy,
   before: AutoscalerState,
-  seen: Observation,
+  seen: ClusterLoadMetrics,
   nowMs: number,
 ): { readonly decision: ScalingDecision; readonly memory: AutoscalerState } {
   const memory = nextState(policy, before, seen, nowMs);
@@ -105,13 +105,13 @@ export function decide(
 }
 
 /** Formats a signal with its name from the policy file, such as `event-loop 63 %`. */
-export function signalText(signal: Signal, value: number): string {
+export function formatLoadSignal(signal: LoadSignal, value: number): string {
   return `${SIGNAL_NAMES[signal]} ${valueText(signal, value)}`;
 }
 
 const SIGNAL_NAMES = { disk: 'disk', eventLoop: 'event-loop', p99Ms: 'p99', commands: 'commands' } as const;
 
-function valueText(signal: Signal, value: number): string {
+function valueText(signal: LoadSignal, value: number): string {
   if (signal === 'commands') return `${Math.round(value)}/s`;
   return signal === 'p99Ms' ? `${value.toFixed(1)} ms` : `${Math.round(100 * value)} %`;
 }
@@ -119,15 +119,15 @@ function valueText(signal: Signal, value: number): string {
 function nextState(
   { everyMs, grow, shrink }: Policy,
   before: AutoscalerState,
-  seen: Observation,
+  seen: ClusterLoadMetrics,
   nowMs: number,
 ): AutoscalerState {
   const hasChanged = seen.isChanging || seen.nodes !== (before.nodes ?? seen.nodes);
   const hasGap = nowMs - before.lookedMs > GAP.intervals * everyMs + GAP.ms;
   const kept = hasChanged || hasGap ? initialAutoscalerState(nowMs) : before;
   const counts = !seen.isChanging && hasMajority(seen);
-  const high = SIGNALS.filter((signal) => counts && seen[signal] > (grow.thresholds[signal] ?? Infinity));
-  const watched = SIGNALS.filter((signal) => shrink.thresholds[signal] !== undefined);
+  const high = LOAD_SIGNALS.filter((signal) => counts && seen[signal] > (grow.thresholds[signal] ?? Infinity));
+  const watched = LOAD_SIGNALS.filter((signal) => shrink.thresholds[signal] !== undefined);
   const isLow = watched.length > 0 && watched.every((signal) => seen[signal] < (shrink.thresholds[signal] ?? 0));
   return {
     lookedMs: nowMs,
@@ -138,7 +138,7 @@ function nextState(
   };
 }
 
-function decisionOf(policy: Policy, memory: AutoscalerState, seen: Observation): ScalingDecision {
+function decisionOf(policy: Policy, memory: AutoscalerState, seen: ClusterLoadMetrics): ScalingDecision {
   const { maxNodes, minNodes } = policy;
   const { nodes, silent } = seen;
   if (seen.isChanging) return hold('changing', 'a membership change is in progress');
@@ -151,16 +151,21 @@ function decisionOf(policy: Policy, memory: AutoscalerState, seen: Observation):
   return hold('steady', 'the load is between the thresholds');
 }
 
-function growth(policy: Policy, memory: AutoscalerState, seen: Observation): ScalingDecision {
+function growth(policy: Policy, memory: AutoscalerState, seen: ClusterLoadMetrics): ScalingDecision {
   const { grow, hotPartition, maxNodes } = policy;
-  const high = SIGNALS.filter((signal) => memory.highSinceMs[signal] !== undefined);
+  const high = LOAD_SIGNALS.filter((signal) => memory.highSinceMs[signal] !== undefined);
   const due = high.filter((signal) => memory.lookedMs - (memory.highSinceMs[signal] ?? Infinity) >= grow.forMs);
   const text = (due.length > 0 ? due : high)
-    .map((signal) => `${signalText(signal, seen[signal])} is above ${valueText(signal, grow.thresholds[signal] ?? 0)}`)
+    .map(
+      (signal) =>
+        `${formatLoadSignal(signal, seen[signal])} is above ${valueText(signal, grow.thresholds[signal] ?? 0)}`,
+    )
     .join(', ');
   const limits = due.map((signal) => limitingDatabase(policy, seen, signal));
   // Sharding frees no space while every node stores all data.
-  const shardable = limits.find((limit, at) => limit?.obstacle === null && (due[at] !== 'disk' || maxNodes > limit.copies));
+  const shardable = limits.find(
+    (limit, at) => limit?.obstacle === null && (due[at] !== 'disk' || maxNodes > limit.copies),
+  );
   if (shardable !== undefined) {
     const { db } = shardable;
     const why = `${text}, because of the unsharded database ${db}`;
@@ -181,7 +186,11 @@ function growth(policy: Policy, memory: AutoscalerState, seen: Observation): Sca
 }
 
 /** Returns the unsharded database, if any, whose load alone keeps the signal high. More nodes cannot lower it. */
-function limitingDatabase(policy: Policy, { unsharded = [] }: Observation, signal: Signal): UnshardedLoad | undefined {
+function limitingDatabase(
+  policy: Policy,
+  { unsharded = [] }: ClusterLoadMetrics,
+  signal: LoadSignal,
+): UnshardedDatabaseLoad | undefined {
   return unsharded.find(({ accesses, disk }) =>
     signal === 'disk' ? disk > (policy.grow.thresholds.disk ?? Infinity) : accesses >= policy.hotPartition,
   );
@@ -190,20 +199,20 @@ function limitingDatabase(policy: Policy, { unsharded = [] }: Observation, signa
 function shrinking(
   { grow, minNodes, shrink }: Policy,
   memory: AutoscalerState,
-  seen: Observation,
+  seen: ClusterLoadMetrics,
   lowMs: number,
 ): ScalingDecision {
   const text = 'the load is below all thresholds';
   if (seen.nodes <= minNodes) return hold('at-min', `${text}, and min-nodes is ${minNodes}`);
   if (lowMs < shrink.forMs) return hold('falling', `${text}, but for less than ${timeText(shrink.forMs)}`);
-  const after = (signal: Signal): number => (seen[signal] * seen.nodes) / (seen.nodes - 1);
-  const tight = SIGNALS.find((signal) => after(signal) > HEADROOM * (grow.thresholds[signal] ?? Infinity));
+  const after = (signal: LoadSignal): number => (seen[signal] * seen.nodes) / (seen.nodes - 1);
+  const tight = LOAD_SIGNALS.find((signal) => after(signal) > HEADROOM * (grow.thresholds[signal] ?? Infinity));
   if (tight !== undefined)
-    return hold('no-headroom', `removing a node would raise the load to ${signalText(tight, after(tight))}`);
+    return hold('no-headroom', `removing a node would raise the load to ${formatLoadSignal(tight, after(tight))}`);
   return degraded(seen) ?? paused(memory, shrink.pauseMs, text) ?? { action: 'remove', reason: 'low', text };
 }
 
-function degraded({ isReplicated, silent }: Observation): ScalingDecision | undefined {
+function degraded({ isReplicated, silent }: ClusterLoadMetrics): ScalingDecision | undefined {
   if (silent === 0 && isReplicated) return undefined;
   return hold(
     'degraded',
@@ -216,7 +225,7 @@ function paused({ changedMs, lookedMs }: AutoscalerState, pauseMs: number, text:
   return leftMs > 0 ? hold('paused', `${text}, but scaling is paused for another ${timeText(leftMs)}`) : undefined;
 }
 
-function hasMajority({ nodes, silent }: Observation): boolean {
+function hasMajority({ nodes, silent }: ClusterLoadMetrics): boolean {
   return 2 * silent < nodes;
 }
 

@@ -8,12 +8,12 @@
  * - `p99Ms`: p99 latency of the slowest member.
  * - `commands`: commands per second, averaged over the members.
  */
-export const SIGNALS = ['disk', 'eventLoop', 'p99Ms', 'commands'] as const;
-export type Signal = (typeof SIGNALS)[number];
+export const LOAD_SIGNALS = ['disk', 'eventLoop', 'p99Ms', 'commands'] as const;
+export type LoadSignal = (typeof LOAD_SIGNALS)[number];
 
 export interface ScalingRule {
   /** The threshold for each load signal. A signal without one does not affect scaling in this direction. */
-  readonly thresholds: Readonly<Partial<Record<Signal, number>>>;
+  readonly thresholds: Readonly<Partial<Record<LoadSignal, number>>>;
   /**
    * How long the load must stay beyond the thresholds, without interruption, before the ring is scaled in this
    * direction.

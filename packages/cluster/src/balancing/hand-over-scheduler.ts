@@ -15,7 +15,7 @@
 import type { ProtocolContext } from '../replication/protocol-context.ts';
 import type { Leader } from '../replication/leader/leader.ts';
 import type { LeaderState } from '../replication/leader/leader-state.ts';
-import { DISK_FULL, STOPPING } from '../replication/messages.ts';
+import { DISK_FULL_FLAG, NODE_STOPPING_FLAG } from '../replication/messages.ts';
 import type { OutgoingStream } from '../replication/leader/outgoing-stream.ts';
 import type { Replica } from '../replication/replica.ts';
 
@@ -115,7 +115,8 @@ export class HandOverScheduler {
       if (role.kind === 'leader' && this.#successors(role.state).length > 0) return false;
       const successor = this.#transferred.get(replica);
       if (role.kind !== 'leaderless' || successor === undefined) continue;
-      if (this.#leader.streamTo(successor) !== undefined && !this.#hasCondition(successor, STOPPING)) return false;
+      if (this.#leader.streamTo(successor) !== undefined && !this.#hasCondition(successor, NODE_STOPPING_FLAG))
+        return false;
     }
     return true;
   }
@@ -169,7 +170,7 @@ export class HandOverScheduler {
     // respond, so cancel it if there was no eligible successor at all.
     if (successors.length === 0) this.#triedMs.delete(state);
     if (successor === undefined) return;
-    if (this.#hasCondition(node, STOPPING)) this.#transferred.set(state.replica, successor.to);
+    if (this.#hasCondition(node, NODE_STOPPING_FLAG)) this.#transferred.set(state.replica, successor.to);
     this.#leader.handOver(state, successor.to);
   }
 
@@ -188,7 +189,7 @@ export class HandOverScheduler {
     if (!state.serves || state.successor !== undefined) return 'later';
     const triedMs = this.#triedMs.get(state);
     const retry = triedMs === undefined || nowMs - triedMs >= RETRY_DELAY_MS ? 'now' : 'later';
-    if (this.#mustHandOver(state)) return this.#hasCondition(node, STOPPING) ? 'now' : retry;
+    if (this.#mustHandOver(state)) return this.#hasCondition(node, NODE_STOPPING_FLAG) ? 'now' : retry;
     const colocationNode = this.#chosenLeaderOf(state);
     if (this.#penaltyOf(stream.to) < this.#penaltyOf(node) || stream.to === colocationNode) return retry;
     // The nodes of a new ring start at different times, so a partition's first leader is arbitrary. Transfer leadership
@@ -207,7 +208,7 @@ export class HandOverScheduler {
 
   #mustHandOver(state: LeaderState): boolean {
     const { isDamaged, node } = this.#context;
-    return this.#hasCondition(node, STOPPING) || isDamaged(state.partition) || !this.#isSuitable(state, node);
+    return this.#hasCondition(node, NODE_STOPPING_FLAG) || isDamaged(state.partition) || !this.#isSuitable(state, node);
   }
 
   /** Returns the caught-up followers that should lead instead of this node, best first. */
@@ -218,11 +219,13 @@ export class HandOverScheduler {
     const rank = (other: number): number =>
       this.#penaltyOf(other) + (other === colocationNode && other !== node ? -1 : replica.rank(other));
     if (!this.#mustHandOver(state) && rank(node) === 0 && (colocationNode ?? node) === node) return [];
-    const staying = (group?.followers ?? []).filter(({ to }) => !this.#hasCondition(to, STOPPING));
+    const staying = (group?.followers ?? []).filter(({ to }) => !this.#hasCondition(to, NODE_STOPPING_FLAG));
     staying.sort((a, b) => rank(a.to) - rank(b.to));
     const suited = staying.filter(({ to }) => this.#isSuitable(state, to));
     if (!this.#mustHandOver(state)) return suited.filter(({ to }) => rank(to) < rank(node)).slice(0, 1);
-    return suited.length === 0 && (this.#hasCondition(node, STOPPING) || isDamaged(partition)) ? staying : suited;
+    return suited.length === 0 && (this.#hasCondition(node, NODE_STOPPING_FLAG) || isDamaged(partition))
+      ? staying
+      : suited;
   }
 
   /**
@@ -243,7 +246,7 @@ export class HandOverScheduler {
     const { conditions, node } = this.#context;
     if (conditions.size === 0) return true;
     const caughtUp = [node, ...(group?.followers ?? []).map(({ to }) => to)];
-    const withRoom = caughtUp.filter((one) => !this.#hasCondition(one, DISK_FULL));
+    const withRoom = caughtUp.filter((one) => !this.#hasCondition(one, DISK_FULL_FLAG));
     return withRoom.includes(candidate) === withRoom.length >= replica.majority;
   }
 

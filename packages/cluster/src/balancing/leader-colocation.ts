@@ -11,8 +11,8 @@
  * The policies for choosing partition leaders. With `follow-clients`, leaders move to the node that receives most
  * client commands. With `spread`, each partition is led by its preferred replica.
  */
-export const LEADER_PLACEMENTS = ['follow-clients', 'spread'] as const;
-export type LeaderPlacement = (typeof LEADER_PLACEMENTS)[number];
+export const LEADER_PLACEMENT_POLICIES = ['follow-clients', 'spread'] as const;
+export type LeaderPlacementPolicy = (typeof LEADER_PLACEMENT_POLICIES)[number];
 
 const WINDOW_MS = 1000;
 /**

@@ -3,13 +3,13 @@ import { assert } from '@torc/base/assert';
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import {
-  DOWN_CONFIRMATIONS,
+  SUSPICIONS_TO_MARK_DOWN,
   type GossipEntry,
   type PublishedStatus,
   GOSSIP_TYPES,
   type GossipMessage,
   HEALTH_STATES,
-  MAX_ENTRIES,
+  MAX_ENTRIES_PER_MESSAGE,
 } from './messages.ts';
 
 const RELEASE_BYTES = 32;
@@ -19,7 +19,7 @@ const QUESTION_MARK = 0x3f;
 const SCRATCH = new Uint8Array(4096);
 
 export function encodeGossip({ type, third, entries }: GossipMessage): Uint8Array {
-  assert(entries.length > 0 && entries.length <= MAX_ENTRIES, 'a gossip message has 1 to 16 entries');
+  assert(entries.length > 0 && entries.length <= MAX_ENTRIES_PER_MESSAGE, 'a gossip message has 1 to 16 entries');
   const writer = new ByteWriter(SCRATCH);
   writer.u8(GOSSIP_TYPES.indexOf(type) + 1);
   writer.varint(third);
@@ -34,7 +34,7 @@ export function decodeGossip(bytes: Uint8Array): GossipMessage {
   const type = reader.choice(GOSSIP_TYPES, 'type', 1);
   const third = reader.varint();
   const count = reader.u8();
-  reader.require(count > 0 && count <= MAX_ENTRIES, 'a gossip message has no entries, or too many');
+  reader.require(count > 0 && count <= MAX_ENTRIES_PER_MESSAGE, 'a gossip message has no entries, or too many');
   const entries: GossipEntry[] = [];
   while (entries.length < count) entries.push(readEntry(reader));
   reader.finish();
@@ -42,7 +42,7 @@ export function decodeGossip(bytes: Uint8Array): GossipMessage {
 }
 
 function writeEntry(writer: ByteWriter, { actor, incarnation, counter, health, accusers, facts }: GossipEntry): void {
-  assert(accusers.length <= DOWN_CONFIRMATIONS, 'an entry names two accusers at most');
+  assert(accusers.length <= SUSPICIONS_TO_MARK_DOWN, 'an entry names two accusers at most');
   writer.varint(actor);
   writer.varint(incarnation);
   writer.varint(counter);
@@ -61,7 +61,7 @@ function readEntry(reader: ByteReader): GossipEntry {
   reader.require(incarnation < Number.MAX_SAFE_INTEGER, 'incarnation number too large');
   const health = reader.choice(HEALTH_STATES, 'health');
   const count = reader.u8();
-  reader.require(count <= DOWN_CONFIRMATIONS, 'too many accusers');
+  reader.require(count <= SUSPICIONS_TO_MARK_DOWN, 'too many accusers');
   const accusers: number[] = [];
   while (accusers.length < count) accusers.push(reader.varint());
   const end = reader.u8() + reader.at;

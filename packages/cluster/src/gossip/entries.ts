@@ -7,9 +7,9 @@
  * 3. Only a new incarnation clears a suspicion. A higher counter does not, because it may have been sent before a
  *    crash.
  */
-import { DOWN_CONFIRMATIONS, type GossipEntry, HEALTH_STATES, EMPTY_PUBLISHED_STATUS } from './messages.ts';
+import { SUSPICIONS_TO_MARK_DOWN, type GossipEntry, HEALTH_STATES, EMPTY_PUBLISHED_STATUS } from './messages.ts';
 
-export function initialEntry(actor: number): GossipEntry {
+export function initialGossipEntry(actor: number): GossipEntry {
   return { actor, incarnation: 0, counter: 0, health: 'alive', accusers: [], facts: EMPTY_PUBLISHED_STATUS };
 }
 
@@ -18,12 +18,12 @@ export function mergeEntries(known: GossipEntry, received: GossipEntry): GossipE
   if (received.incarnation !== known.incarnation) return received.incarnation > known.incarnation ? received : known;
   const isWorse = HEALTH_STATES.indexOf(received.health) > HEALTH_STATES.indexOf(known.health);
   const added = received.accusers.filter((accuser) => !known.accusers.includes(accuser));
-  const hasMore = added.length > 0 && known.accusers.length < DOWN_CONFIRMATIONS;
+  const hasMore = added.length > 0 && known.accusers.length < SUSPICIONS_TO_MARK_DOWN;
   if (!isWorse && !hasMore && received.counter <= known.counter) return known;
   return {
     ...(received.counter > known.counter ? received : known),
     health: isWorse ? received.health : known.health,
-    accusers: hasMore ? [...known.accusers, ...added].slice(0, DOWN_CONFIRMATIONS) : known.accusers,
+    accusers: hasMore ? [...known.accusers, ...added].slice(0, SUSPICIONS_TO_MARK_DOWN) : known.accusers,
   };
 }
 
@@ -38,8 +38,8 @@ export function hasLaterHeartbeat(entry: GossipEntry, other: GossipEntry): boole
  * Downgrades a received `down` status to `suspect` unless enough nodes confirm it. One node's report is unreliable,
  * because a node cut off by a network partition considers all others down.
  */
-export function downgradeIfUnconfirmed(received: GossipEntry): GossipEntry {
-  return received.health === 'down' && received.accusers.length < DOWN_CONFIRMATIONS
+export function downgradeUnconfirmedDownToSuspect(received: GossipEntry): GossipEntry {
+  return received.health === 'down' && received.accusers.length < SUSPICIONS_TO_MARK_DOWN
     ? { ...received, health: 'suspect' }
     : received;
 }

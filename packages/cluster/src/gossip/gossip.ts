@@ -14,9 +14,9 @@ import type { Probe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
 import { LocalHealth } from '../failure/local-health.ts';
 import { HeartbeatMonitor } from '../failure/heartbeat-monitor.ts';
-import { downgradeIfUnconfirmed, hasLaterHeartbeat, initialEntry } from './entries.ts';
+import { downgradeUnconfirmedDownToSuspect, hasLaterHeartbeat, initialGossipEntry } from './entries.ts';
 import { MemberList } from './member-list.ts';
-import { DOWN_CONFIRMATIONS, type GossipEntry, type PublishedStatus, type GossipMessage } from './messages.ts';
+import { SUSPICIONS_TO_MARK_DOWN, type GossipEntry, type PublishedStatus, type GossipMessage } from './messages.ts';
 
 export const ROUND_MS = 250;
 
@@ -77,7 +77,7 @@ export class Gossip {
     this.#nowMs = probe.planted('detector-on-wall-clock') ? () => clock.wallMs() : () => clock.monotonicMs();
     this.#neverRefutes = probe.planted('accusation-undeniable');
     this.#health = new LocalHealth(this.#nowMs(), ROUND_MS);
-    this.#own = { ...initialEntry(actor), incarnation: boot * INCARNATIONS_PER_BOOT };
+    this.#own = { ...initialGossipEntry(actor), incarnation: boot * INCARNATIONS_PER_BOOT };
   }
 
   /** The multiplier for this node's timeouts, which rises when its own event loop is delayed. */
@@ -124,7 +124,7 @@ export class Gossip {
     if (received.actor === this.#own.actor) this.#refuteIfWrong(received);
     const known = this.#list.get(received.actor);
     if (known === undefined) return false;
-    this.#merge(known, downgradeIfUnconfirmed(received));
+    this.#merge(known, downgradeUnconfirmedDownToSuspect(received));
     // Return true if this node has a newer gossip entry than the one received. That can happen even for the sender's
     // entry about itself, if the sender restarted from an outdated disk.
     return received.actor === from ? hasLaterHeartbeat(known, received) : known.incarnation > received.incarnation;
@@ -170,7 +170,7 @@ export class Gossip {
     let probes = 0;
     for (const [actor, watch] of this.#monitors) {
       const known = this.#list.get(actor) as GossipEntry;
-      const isConfirmed = known.accusers.filter((accuser) => accuser !== self).length >= DOWN_CONFIRMATIONS - 1;
+      const isConfirmed = known.accusers.filter((accuser) => accuser !== self).length >= SUSPICIONS_TO_MARK_DOWN - 1;
       const judgement = watch.evaluate(this.#awakeMs(), this.#health.timeoutMultiplier, isConfirmed);
       if (judgement === 'probe' && probes < MAX_PROBES) {
         probes += 1;

@@ -7,8 +7,8 @@
  *    status, and any missed news.
  */
 import { mix32 } from '@torc/base/hash';
-import { mergeEntries, initialEntry } from './entries.ts';
-import { type GossipEntry, MAX_ENTRIES } from './messages.ts';
+import { mergeEntries, initialGossipEntry } from './entries.ts';
+import { type GossipEntry, MAX_ENTRIES_PER_MESSAGE } from './messages.ts';
 
 const REPEATS_PER_DOUBLING = 4;
 const ENTRIES_IN_TURN = 2;
@@ -49,7 +49,7 @@ export class MemberList {
       this.#entries.delete(actor);
       this.#news.delete(actor);
     }
-    for (const actor of others) if (!this.#entries.has(actor)) this.#entries.set(actor, initialEntry(actor));
+    for (const actor of others) if (!this.#entries.has(actor)) this.#entries.set(actor, initialGossipEntry(actor));
     // Each node monitors the members that follow it in this order. Sort by a hash of the id, because members with
     // consecutive ids often share a rack and would fail together with their monitors.
     const distance = (actor: number): number => (mix32(actor) - mix32(this.#self)) >>> 0;
@@ -76,10 +76,10 @@ export class MemberList {
    * next ones in round-robin order.
    */
   select(own: GossipEntry, wanted: readonly number[]): GossipEntry[] {
-    const chosen = new Set(wanted.slice(0, MAX_ENTRIES / 2));
+    const chosen = new Set(wanted.slice(0, MAX_ENTRIES_PER_MESSAGE / 2));
     const sent: [number, number][] = [];
     for (const item of this.#news) {
-      if (1 + chosen.size + ENTRIES_IN_TURN >= MAX_ENTRIES) break;
+      if (1 + chosen.size + ENTRIES_IN_TURN >= MAX_ENTRIES_PER_MESSAGE) break;
       chosen.add(item[0]);
       sent.push(item);
     }

@@ -11,10 +11,10 @@ export type Health = (typeof HEALTH_STATES)[number];
  * The number of nodes that must suspect a member before the others accept that it is down. An entry lists at most this
  * many suspecting nodes.
  */
-export const DOWN_CONFIRMATIONS = 2;
+export const SUSPICIONS_TO_MARK_DOWN = 2;
 
 /** Maximum number of entries in one message. */
-export const MAX_ENTRIES = 16;
+export const MAX_ENTRIES_PER_MESSAGE = 16;
 
 /** Status data that a member publishes about itself. Gossip only transports it. */
 export interface PublishedStatus {
@@ -30,7 +30,7 @@ export interface PublishedStatus {
   readonly hints: number;
   /**
    * A promise that the member will never deliver a hint or a forwarded write with a timestamp below this one. It
-   * determines when tombstones can be dropped (`replication/horizon.ts`).
+   * determines when tombstones can be dropped (`replication/tombstone-purge-horizon.ts`).
    */
   readonly oldestStamp: number;
   /**

@@ -17,12 +17,12 @@
  *    them, because commands wait for earlier hints to be delivered.
  */
 import { STAMPS_PER_MS } from '@torc/base/record/dot';
-import { rangeOf } from '../replication/changes.ts';
-import { requestsForEntry } from '../replication/leader/entry-requests.ts';
+import { byteRangeOfChanges } from '../replication/changes.ts';
+import { requestsToReplicateWithEntry } from '../replication/leader/entry-requests.ts';
 import { requestIdText } from '../replication/request-log.ts';
 import type { ProtocolContext } from '../replication/protocol-context.ts';
 import type { Leader } from '../replication/leader/leader.ts';
-import { horizonOf, positionOf } from '../replication/persisted-state.ts';
+import { tombstonePurgeHorizonOf, positionOf } from '../replication/persisted-state.ts';
 import type { RequestId, Hint, HintMessage, HintCommit } from '../replication/messages.ts';
 import { sizeOf } from '../replication/codec/message-size.ts';
 import { comparePositions, ZERO_POSITION, type LogPosition } from '../replication/position.ts';
@@ -346,7 +346,7 @@ export class HintedHandoff {
     const { state } = role;
     // Do not merge a hint that is older than the tombstone garbage-collection threshold. Such a hint has already been
     // delivered, and merging it again could resurrect a deleted key whose tombstone has been dropped.
-    const horizon = this.#context.flaws.horizonIgnored ? 0 : horizonOf(state.replica.copy);
+    const horizon = this.#context.flaws.horizonIgnored ? 0 : tombstonePurgeHorizonOf(state.replica.copy);
     const isIn = hint.stamp < horizon || state.replica.requests.find(id, 0).was === 'done';
     const changes = isIn ? 'had' : store.merge(partition, hint.changes, this.#leader.nextNumber(), horizon);
     if (changes === 'loading') return;
@@ -357,7 +357,7 @@ export class HintedHandoff {
     const number =
       changes === 'had'
         ? state.touched
-        : this.#leader.append(state, rangeOf(changes), requestsForEntry(state.partition, id));
+        : this.#leader.append(state, byteRangeOfChanges(changes), requestsToReplicateWithEntry(state.partition, id));
     const say = (): void => {
       const taken: HintCommit = { id, at: { term: state.term, number } };
       if (from === this.#context.node) this.#onCommitted(taken);

@@ -9,10 +9,16 @@
 import { withNextEpoch, removeMember, setVoters } from '../topology/edits.ts';
 import type { MemberChange } from '../topology/member-change.ts';
 import { holdsReplicas, type Topology } from '../topology/topology.ts';
-import { withUpdatedChanges, leavingMemberOf, withLogLine, openChanges, remainingMovesOf } from './open-changes.ts';
+import {
+  mergeMemberChanges,
+  leavingMemberOf,
+  appendToChangeLog,
+  openChanges,
+  remainingMovesOf,
+} from './open-changes.ts';
 import { chooseVoters } from './voters.ts';
 
-export interface CompletionInputs {
+export interface ChangeCompletionInputs {
   readonly down: ReadonlySet<number>;
   /** The members that have replied, excluding any that lost its disk or was restored from an outdated copy. */
   readonly up: ReadonlySet<number>;
@@ -26,9 +32,9 @@ export interface CompletionInputs {
 
 /**
  * Whether a membership change may be ready for a step that moves no replicas, such as removing a member that holds
- * none. If so, the caller should poll the members and call `nextCompletionStep` to compute the step.
+ * none. If so, the caller should poll the members and call `nextChangeCompletionStep` to compute the step.
  */
-export function mayHaveCompletionStep(topology: Topology, down: ReadonlySet<number>): boolean {
+export function mayHaveChangeToComplete(topology: Topology, down: ReadonlySet<number>): boolean {
   return openChanges(topology).some((change) => {
     if (change.state === 'paused') return false;
     const leaver = leavingMemberOf(topology, change)?.actor;
@@ -41,7 +47,7 @@ export function mayHaveCompletionStep(topology: Topology, down: ReadonlySet<numb
  * Returns the topology after the next administrative step of a membership change, or `undefined` if none is due. These
  * steps move no replicas: they replace a voter, remove a member, or end the change.
  */
-export function nextCompletionStep(topology: Topology, facts: CompletionInputs): Topology | undefined {
+export function nextChangeCompletionStep(topology: Topology, facts: ChangeCompletionInputs): Topology | undefined {
   for (const change of openChanges(topology)) {
     const next = change.state === 'paused' ? undefined : completionStepOf(topology, change, facts);
     if (next !== undefined) return next;
@@ -52,10 +58,10 @@ export function nextCompletionStep(topology: Topology, facts: CompletionInputs):
 function completionStepOf(
   topology: Topology,
   change: MemberChange,
-  { down, drained, up, wallMs }: CompletionInputs,
+  { down, drained, up, wallMs }: ChangeCompletionInputs,
 ): Topology | undefined {
   const noted = (next: Topology, text: string, state = change.state): Topology => {
-    return { ...next, changes: withUpdatedChanges(next, [withLogLine({ ...change, state }, wallMs, text)]) };
+    return { ...next, changes: mergeMemberChanges(next, [appendToChangeLog({ ...change, state }, wallMs, text)]) };
   };
   const voters = chooseVoters(topology, up);
   const leaver = leavingMemberOf(topology, change);

@@ -3,12 +3,18 @@
  * They assume that the replicas of sharded databases are equally large, since keys are distributed by hash. The field
  * names of the resulting plan are part of Torc's public interface.
  */
-import { partnerCounts, partnerLimit } from '../placement/copysets.ts';
+import { replicaPartnerCountsByNode, maxReplicaPartnersPerNode } from '../placement/copysets.ts';
 import { planReplicas } from '../placement/plan.ts';
 import { outOfServiceDcs } from '../topology/out-of-service.ts';
-import { prefixWithClassName, type Member, memberOf, type Topology, UNSHARDED_CLASS } from '../topology/topology.ts';
+import {
+  prefixWithPlacementClass,
+  type Member,
+  memberOf,
+  type Topology,
+  UNSHARDED_PLACEMENT_CLASS,
+} from '../topology/topology.ts';
 import { planTargetReplicas } from './target-placement.ts';
-import { ChangeRefusal, type ChangeRequest, planGoalOf, startChange } from './requests.ts';
+import { ChangeRefusal, type ChangeRequest, placementGoalOf, startChange } from './requests.ts';
 
 /**
  * The free disk space that a member needs in order to receive replicas: at least `bytes`, and at least the fraction
@@ -34,7 +40,7 @@ export interface PlannedTransfer {
   readonly bytes: number;
 }
 
-export interface MemberForecast {
+export interface MemberUsageForecast {
   readonly node: string;
   readonly replicasBefore: number;
   readonly replicasAfter: number;
@@ -50,7 +56,7 @@ export interface ChangePlan {
   readonly replicas: number;
   readonly bytes: number;
   readonly transfers: readonly PlannedTransfer[];
-  readonly members: readonly MemberForecast[];
+  readonly members: readonly MemberUsageForecast[];
   /** How far the most loaded member exceeds its weighted share: 0.02 means 2 %. */
   readonly imbalanceBefore: number;
   readonly imbalanceAfter: number;
@@ -66,7 +72,7 @@ export interface ChangePlan {
 }
 
 /** Returns the free space that a member needs in order to receive more replicas. */
-export function reserveBytes(storedBytes: number): number {
+export function requiredFreeBytes(storedBytes: number): number {
   return Math.max(FREE.bytes, FREE.share * storedBytes);
 }
 
@@ -102,7 +108,7 @@ export function planChange(
   const [rows, homes] = [countedRows(topology), next.classes.flatMap((placed) => placed.homes ?? [])];
   const [before, after] = [countsOf(rows), countsOf(homes)];
   const transfers = transfersOf(next, { rows, homes, sizes }, silent);
-  const members = next.members.map(({ actor, id }): MemberForecast => {
+  const members = next.members.map(({ actor, id }): MemberUsageForecast => {
     const [replicasBefore, replicasAfter] = [before.get(actor) ?? 0, after.get(actor) ?? 0];
     const [bytesBefore, bytesAfter] = [bytesOn(actor, rows), bytesOn(actor, homes)];
     const freeBytes = diskUsages.get(id)?.freeBytes ?? null;
@@ -133,7 +139,7 @@ export function planChange(
 function violationTexts(topology: Topology): string[] {
   return planReplicas(topology)
     .violations.filter(({ kind }) => kind !== 'spare-host')
-    .map(({ placementClass, what }) => prefixWithClassName(placementClass, what));
+    .map(({ placementClass, what }) => prefixWithPlacementClass(placementClass, what));
 }
 
 type Rows = readonly (readonly number[])[];
@@ -158,10 +164,10 @@ function partitionSizes(topology: Topology, diskUsages: ReadonlyMap<string, Disk
     const others = [...(usage.unshardedBytes?.values() ?? [])].reduce((sum, bytes) => sum + bytes, 0);
     return [id, { ...usage, storedBytes: Math.max(0, usage.storedBytes - others) }] as const;
   });
-  const sharded = topology.classes.filter(({ name }) => name !== UNSHARDED_CLASS);
+  const sharded = topology.classes.filter(({ name }) => name !== UNSHARDED_PLACEMENT_CLASS);
   const shardBytes = replicaBytesOf({ ...topology, classes: sharded }, new Map(shardedUsages));
   return topology.classes.flatMap(({ name, placements }) =>
-    placements.map((_, index) => (name === UNSHARDED_CLASS ? databaseBytes(index) : shardBytes)),
+    placements.map((_, index) => (name === UNSHARDED_PLACEMENT_CLASS ? databaseBytes(index) : shardBytes)),
   );
 }
 
@@ -194,12 +200,12 @@ function transfersOf(next: Topology, { rows, homes, sizes }: Partitions, silent:
  * member are not subtracted, because they may be dropped last, and their space is freed only by a later compaction.
  */
 function requireFreeSpace(
-  { node, bytesBefore, freeBytes }: MemberForecast,
+  { node, bytesBefore, freeBytes }: MemberUsageForecast,
   transfers: readonly PlannedTransfer[],
 ): void {
   const arriving = transfers.filter(({ to }) => to === node);
   const bytes = arriving.reduce((sum, one) => sum + one.bytes, 0);
-  const neededBytes = bytes + reserveBytes(bytesBefore + bytes);
+  const neededBytes = bytes + requiredFreeBytes(bytesBefore + bytes);
   if (arriving.length === 0 || freeBytes === null || freeBytes >= neededBytes) return;
   const mib = (count: number): string => `${Math.ceil(count / 2 ** 20)} MiB`;
   throw new ChangeRefusal(
@@ -232,7 +238,7 @@ function warningsOf(topology: Topology, silent: readonly string[], dead: string 
           : `${id} is unreachable: replica moves to it will wait until it returns`,
       ),
     ...pairs.map(({ name }) =>
-      prefixWithClassName(
+      prefixWithPlacementClass(
         name,
         'partitions will have only two replicas, and will have no leader while either replica is down',
       ),
@@ -245,21 +251,21 @@ function warningsOf(topology: Topology, silent: readonly string[], dead: string 
  * the replicas to fix this, the note says so. Otherwise it recommends `torc rebalance`.
  */
 function partnerNotes(topology: Topology, next: Topology, request: ChangeRequest): string[] {
-  const maxPartners = (rows: Rows = []): number => Math.max(0, ...partnerCounts(rows).values());
-  const regroups = planGoalOf(request) === 'few-partners';
+  const maxPartners = (rows: Rows = []): number => Math.max(0, ...replicaPartnerCountsByNode(rows).values());
+  const regroups = placementGoalOf(request) === 'few-partners';
   let regrouped = regroups ? next.classes : undefined;
   return next.classes.flatMap(({ name, homes }, at) => {
     const before = maxPartners(regroups ? countedRows({ classes: topology.classes.slice(at, at + 1) }) : homes);
-    if (before <= partnerLimit(homes?.[0]?.length ?? 0)) return [];
+    if (before <= maxReplicaPartnersPerNode(homes?.[0]?.length ?? 0)) return [];
     regrouped ??= planTargetReplicas(next, 'few-partners');
     const after = maxPartners(regrouped[at]?.homes);
     if (after >= before) return [];
     return regroups
-      ? prefixWithClassName(
+      ? prefixWithPlacementClass(
           name,
           `replicas will be regrouped: a member will share partitions with at most ${after} others instead of ${before}`,
         )
-      : prefixWithClassName(
+      : prefixWithPlacementClass(
           name,
           `a member will share partitions with up to ${before} others: after your last membership change, torc rebalance reduces that to ${after}, which makes writes cheaper`,
         );

@@ -5,10 +5,10 @@
  */
 import type { MemberChange } from '../topology/member-change.ts';
 import { outOfServiceDcs, membersInService, withDcState } from '../topology/out-of-service.ts';
-import { prefixWithClassName, type Topology } from '../topology/topology.ts';
+import { prefixWithPlacementClass, type Topology } from '../topology/topology.ts';
 import { type FenceResult, fenceDataCentre } from './fence.ts';
 import { planTargetReplicas, withTargetPlacement } from './target-placement.ts';
-import { withUpdatedChanges, withLogLine } from './open-changes.ts';
+import { mergeMemberChanges, appendToChangeLog } from './open-changes.ts';
 import { type RequestOrigin, ChangeRefusal, type ChangeRequest, startChange } from './requests.ts';
 import { chooseVoters } from './voters.ts';
 
@@ -20,7 +20,7 @@ export type DcAction = (typeof DC_ACTIONS)[number];
  * with the fewest moves. Unlike a manual rebalance, it does not try to reduce the number of nodes with which each node
  * shares partitions.
  */
-export const DC_REBALANCE: ChangeRequest = { kind: 'rebalance', goal: 'few-moves' };
+export const DC_REBALANCE_REQUEST: ChangeRequest = { kind: 'rebalance', goal: 'few-moves' };
 
 const NOUNS: Readonly<Record<DcAction, string>> = { evacuate: 'evacuation', fence: 'fence', failback: 'failback' };
 
@@ -38,7 +38,7 @@ export interface DcChange extends Omit<FenceResult, 'classes'> {
  * Applies a request to evacuate, fence or fail back a data centre to the topology. `sound` holds the members that are
  * reachable and have intact, up-to-date disks. Throws a `ChangeRefusal` if the request is not allowed.
  */
-export function dcChangeOf(last: Topology, request: DcRequest, sound: ReadonlySet<number>): DcChange {
+export function planDcChange(last: Topology, request: DcRequest, sound: ReadonlySet<number>): DcChange {
   const { action, dc } = request;
   const stored = withTargetPlacement(last);
   validateRequest(stored, request, sound);
@@ -71,14 +71,14 @@ export function startDcChange(
   asker: RequestOrigin,
   replicaBytes: number,
 ): Topology {
-  const next = startChange(change.topology, DC_REBALANCE, asker, replicaBytes);
+  const next = startChange(change.topology, DC_REBALANCE_REQUEST, asker, replicaBytes);
   const risk = change.atRisk > 0 ? `: ${change.atRisk} partitions may have lost writes` : '';
-  const begun = withLogLine(
+  const begun = appendToChangeLog(
     next.changes?.at(-1) as MemberChange,
     asker.wallMs,
     `for the ${NOUNS[action]} of ${dc}${risk}`,
   );
-  return { ...next, changes: withUpdatedChanges(next, [begun]) };
+  return { ...next, changes: mergeMemberChanges(next, [begun]) };
 }
 
 function validateRequest(topology: Topology, { action, dc }: DcRequest, sound: ReadonlySet<number>): void {
@@ -117,6 +117,6 @@ function requireOtherPlace({ classes, members }: Topology, dc: string): void {
   if (bound !== undefined)
     throw new ChangeRefusal(
       'copies',
-      prefixWithClassName(bound.name, `replicas may be placed only in ${dc}, so they cannot be moved out of it`),
+      prefixWithPlacementClass(bound.name, `replicas may be placed only in ${dc}, so they cannot be moved out of it`),
     );
 }

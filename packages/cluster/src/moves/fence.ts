@@ -8,10 +8,15 @@
  *    continue.
  * 4. A partition without survivors is left unchanged, and has no leader until a replica returns.
  */
-import { needsUnanimousVote, type PlacedClass, type Placement, type Topology } from '../topology/topology.ts';
+import {
+  needsUnanimousVote,
+  type PlacementClassWithReplicas,
+  type Placement,
+  type Topology,
+} from '../topology/topology.ts';
 
 export interface FenceResult {
-  readonly classes: readonly PlacedClass[];
+  readonly classes: readonly PlacementClassWithReplicas[];
   /** The number of partitions that lose replicas. */
   readonly changed: number;
   /** The number of partitions in which removing the lost data centre's replicas may lose acknowledged writes. */

@@ -17,26 +17,26 @@ import { assert } from '@torc/base/assert';
 import { closedDatabasesOf, layoutOf } from '../topology/database-layout.ts';
 import { withNextEpoch } from '../topology/edits.ts';
 import {
-  switchAttemptOf,
-  classOfDatabase,
-  hasStagingClass,
-  partitionIndexesOf,
-  layoutLabels,
+  pendingLayoutSwitchOf,
+  placementClassOfDatabase,
+  hasStagingPlacementClass,
+  partitionIndexesOfDatabase,
+  labelsWithLayoutState,
   type LayoutRequest,
   layoutRequestsOf,
-  STAGING_CLASS,
+  STAGING_PLACEMENT_CLASS,
   type LayoutSwitch,
 } from '../topology/layout-changes.ts';
 import {
-  classOf,
-  LAYOUT_CHANGE_FORMAT,
-  type PlacedClass,
+  placementClassNamed,
+  MIN_FORMAT_FOR_LAYOUT_CHANGES,
+  type PlacementClassWithReplicas,
   type Placement,
   type Topology,
   TopologyError,
-  UNSHARDED_CLASS,
+  UNSHARDED_PLACEMENT_CLASS,
 } from '../topology/topology.ts';
-import { withUnshardedClass } from './unsharded-class.ts';
+import { withUnshardedPlacementClass } from './unsharded-class.ts';
 
 /**
  * - `switch`: attempt this switch.
@@ -61,36 +61,44 @@ export interface LayoutProgress {
 export function withLayoutRequests(topology: Topology, wanted: readonly LayoutRequest[]): Topology | undefined {
   const earlier = layoutRequestsOf(topology);
   const all = [...new Map([...earlier, ...wanted].map((request) => [request.db, request])).values()];
-  const requests = all.filter((request) => finalClassOf(topology, request) !== classOfDatabase(topology, request.db));
+  const requests = all.filter(
+    (request) => finalClassOf(topology, request) !== placementClassOfDatabase(topology, request.db),
+  );
   if (JSON.stringify(requests) === JSON.stringify(earlier)) return undefined;
-  const base = withUnshardedClass(topology);
-  const missing = requests.find(({ db }) => classOf(base, UNSHARDED_CLASS).placements[db] === undefined);
+  const base = withUnshardedPlacementClass(topology);
+  const missing = requests.find(
+    ({ db }) => placementClassNamed(base, UNSHARDED_PLACEMENT_CLASS).placements[db] === undefined,
+  );
   if (missing !== undefined) throw new TopologyError(`database ${missing.db} cannot be unsharded`);
-  const formatNumber = Math.max(base.formatNumber, LAYOUT_CHANGE_FORMAT);
-  return withNextEpoch(base, { formatNumber, allowsCollections: true, labels: layoutLabels(base, { requests }) });
+  const formatNumber = Math.max(base.formatNumber, MIN_FORMAT_FOR_LAYOUT_CHANGES);
+  return withNextEpoch(base, {
+    formatNumber,
+    allowsCollections: true,
+    labels: labelsWithLayoutState(base, { requests }),
+  });
 }
 
 /** Returns the request that is being carried out. The others wait for it. */
 export function currentLayoutRequest(topology: Topology): LayoutRequest | undefined {
   const requests = layoutRequestsOf(topology);
-  return requests.find(({ db }) => classOfDatabase(topology, db) === STAGING_CLASS) ?? requests[0];
+  return requests.find(({ db }) => placementClassOfDatabase(topology, db) === STAGING_PLACEMENT_CLASS) ?? requests[0];
 }
 
 /** Returns `undefined` if there is nothing to do, or if the change waits for replicas to move or to be rebuilt. */
 export function nextLayoutStep(topology: Topology): LayoutStep | undefined {
-  if (closedDatabasesOf(topology) !== undefined || switchAttemptOf(topology) !== undefined) return undefined;
+  if (closedDatabasesOf(topology) !== undefined || pendingLayoutSwitchOf(topology) !== undefined) return undefined;
   const request = currentLayoutRequest(topology);
   if (request === undefined) {
-    if (!hasStagingClass(topology)) return undefined;
+    if (!hasStagingPlacementClass(topology)) return undefined;
     return { kind: 'edit', next: withNextEpoch(topology, { classes: renumbered(topology).slice(0, -1) }) };
   }
   const { db } = request;
-  const [from, to] = [classOfDatabase(topology, db), finalClassOf(topology, request)];
+  const [from, to] = [placementClassOfDatabase(topology, db), finalClassOf(topology, request)];
   if (from === to) return { kind: 'edit', next: withLayoutRequests(topology, []) as Topology };
   if (maySwitch(topology, { db, to })) return { kind: 'switch', db, to };
-  if (from === STAGING_CLASS) return aimStaging(topology, db, to);
-  if (hasStagingClass(topology)) {
-    const staging = { db, to: STAGING_CLASS };
+  if (from === STAGING_PLACEMENT_CLASS) return aimStaging(topology, db, to);
+  if (hasStagingPlacementClass(topology)) {
+    const staging = { db, to: STAGING_PLACEMENT_CLASS };
     return maySwitch(topology, staging) ? { kind: 'switch', ...staging } : aimStaging(topology, db, from);
   }
   const targets = homesOf(topology, to, db);
@@ -99,13 +107,13 @@ export function nextLayoutStep(topology: Topology): LayoutStep | undefined {
 }
 
 /** Returns the next topology, with an empty staging class on the database's current replicas. */
-export function withStagingClass(topology: Topology, db: number): Topology {
-  const from = classOfDatabase(topology, db);
-  const { replicaCount, replicaCountByDc } = classOf(topology, from);
+export function withStagingPlacementClass(topology: Topology, db: number): Topology {
+  const from = placementClassOfDatabase(topology, db);
+  const { replicaCount, replicaCountByDc } = placementClassNamed(topology, from);
   const number = nextPlacementNumber(topology);
   const placements = placementsOf(topology, from, db).map(({ replicas }) => ({ number, replicas }));
   const staging = {
-    name: STAGING_CLASS,
+    name: STAGING_PLACEMENT_CLASS,
     replicaCount,
     replicaCountByDc,
     placements,
@@ -115,29 +123,29 @@ export function withStagingClass(topology: Topology, db: number): Topology {
 }
 
 /** Returns the next topology, which pauses the database. */
-export function withSwitchAttempt(topology: Topology, { db, to }: LayoutSwitch): Topology {
+export function beginLayoutSwitch(topology: Topology, { db, to }: LayoutSwitch): Topology {
   return withNextEpoch(topology, {
-    labels: layoutLabels(topology, { attempt: { epoch: topology.epoch + 1, db, to } }),
+    labels: labelsWithLayoutState(topology, { attempt: { epoch: topology.epoch + 1, db, to } }),
   });
 }
 
 /** Returns the next topology, in which the database continues under its old layout. */
-export function withoutSwitchAttempt(topology: Topology): Topology {
-  return withNextEpoch(topology, { labels: layoutLabels(topology, { attempt: undefined }) });
+export function abortLayoutSwitch(topology: Topology): Topology {
+  return withNextEpoch(topology, { labels: labelsWithLayoutState(topology, { attempt: undefined }) });
 }
 
 /** Returns the next topology, which completes the running attempt. */
-export function withCompletedSwitch(topology: Topology): Topology {
-  const attempt = switchAttemptOf(topology);
+export function completeLayoutSwitch(topology: Topology): Topology {
+  const attempt = pendingLayoutSwitchOf(topology);
   assert(attempt?.epoch === topology.epoch, 'a switch directly follows the start of its attempt');
   assert(maySwitch(topology, attempt), 'a switch moves no record');
   const { db, to } = attempt;
-  const isLast = to !== STAGING_CLASS;
+  const isLast = to !== STAGING_PLACEMENT_CLASS;
   const requests = layoutRequestsOf(topology).filter((request) => request.db !== db || !isLast);
   return withNextEpoch(topology, {
     buckets: topology.buckets.map((bucket) => (bucket.db === db ? { ...bucket, placementClass: to } : bucket)),
-    classes: renumbered(topology).filter(({ name }) => name !== STAGING_CLASS || !isLast),
-    labels: layoutLabels(topology, { requests, attempt: undefined, lastSwitch: attempt }),
+    classes: renumbered(topology).filter(({ name }) => name !== STAGING_PLACEMENT_CLASS || !isLast),
+    labels: labelsWithLayoutState(topology, { requests, attempt: undefined, lastSwitch: attempt }),
   });
 }
 
@@ -147,14 +155,14 @@ export function layoutProgressOf(topology: Topology, request: LayoutRequest): La
 }
 
 /** Whether the database can change its layout without copying anything. */
-export function canSwitchInPlace(topology: Topology, request: LayoutRequest): boolean {
+export function canChangeLayoutWithoutCopying(topology: Topology, request: LayoutRequest): boolean {
   return maySwitch(topology, { db: request.db, to: finalClassOf(topology, request) });
 }
 
 function finalClassOf(topology: Topology, { db, layout }: LayoutRequest): string {
-  const now = classOfDatabase(topology, db);
-  if (now !== STAGING_CLASS && layoutOf(topology, db) === layout) return now;
-  return layout === 'unsharded' ? UNSHARDED_CLASS : (topology.classes[0]?.name ?? '');
+  const now = placementClassOfDatabase(topology, db);
+  if (now !== STAGING_PLACEMENT_CLASS && layoutOf(topology, db) === layout) return now;
+  return layout === 'unsharded' ? UNSHARDED_PLACEMENT_CLASS : (topology.classes[0]?.name ?? '');
 }
 
 function maySwitch(topology: Topology, change: LayoutSwitch): boolean {
@@ -165,7 +173,7 @@ function maySwitch(topology: Topology, change: LayoutSwitch): boolean {
 function matchesOf(topology: Topology, { db, to }: LayoutSwitch): boolean[] {
   const targets = placementsOf(topology, to, db);
   const actorsOf = ({ replicas }: Placement): number[] => replicas.map(({ actor }) => actor);
-  return placementsOf(topology, classOfDatabase(topology, db), db).map((source, index) => {
+  return placementsOf(topology, placementClassOfDatabase(topology, db), db).map((source, index) => {
     const target = targets[index] as Placement;
     return isComplete(source) && isComplete(target) && isSameSet(actorsOf(source), actorsOf(target));
   });
@@ -174,26 +182,31 @@ function matchesOf(topology: Topology, { db, to }: LayoutSwitch): boolean[] {
 /** Makes the staging partitions move to the homes of another class, unless they do already. */
 function aimStaging(topology: Topology, db: number, placementClass: string): LayoutStep | undefined {
   const homes = homesOf(topology, placementClass, db);
-  if (JSON.stringify(homes) === JSON.stringify(classOf(topology, STAGING_CLASS).homes)) return undefined;
-  const classes = topology.classes.map((placed) => (placed.name === STAGING_CLASS ? { ...placed, homes } : placed));
+  if (JSON.stringify(homes) === JSON.stringify(placementClassNamed(topology, STAGING_PLACEMENT_CLASS).homes))
+    return undefined;
+  const classes = topology.classes.map((placed) =>
+    placed.name === STAGING_PLACEMENT_CLASS ? { ...placed, homes } : placed,
+  );
   return { kind: 'edit', next: withNextEpoch(topology, { classes }) };
 }
 
 function placementsOf(topology: Topology, placementClass: string, db: number): Placement[] {
-  return byRange(topology, placementClass, db, classOf(topology, placementClass).placements);
+  return byRange(topology, placementClass, db, placementClassNamed(topology, placementClass).placements);
 }
 
 function homesOf(topology: Topology, placementClass: string, db: number): (readonly number[])[] {
-  return byRange(topology, placementClass, db, classOf(topology, placementClass).homes ?? []);
+  return byRange(topology, placementClass, db, placementClassNamed(topology, placementClass).homes ?? []);
 }
 
 /** Converts a list with one item for each partition of a class into one with an item for each hash range. */
 function byRange<T>(topology: Topology, placementClass: string, db: number, items: readonly T[]): T[] {
-  const isWhole = placementClass === UNSHARDED_CLASS;
-  return partitionIndexesOf(topology, STAGING_CLASS, db).map((index) => items[isWhole ? db : index] as T);
+  const isWhole = placementClass === UNSHARDED_PLACEMENT_CLASS;
+  return partitionIndexesOfDatabase(topology, STAGING_PLACEMENT_CLASS, db).map(
+    (index) => items[isWhole ? db : index] as T,
+  );
 }
 
-function renumbered(topology: Topology): PlacedClass[] {
+function renumbered(topology: Topology): PlacementClassWithReplicas[] {
   const number = nextPlacementNumber(topology);
   return topology.classes.map((placed) => ({
     ...placed,

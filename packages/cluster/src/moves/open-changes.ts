@@ -86,7 +86,7 @@ export function remainingMovesOf(topology: Topology, change: MemberChange, down:
  * Appends a line to the membership change's log. If the log is full, its second line is dropped; the first line, which
  * records the request, is always kept.
  */
-export function withLogLine(change: MemberChange, wallMs: number, text: string): MemberChange {
+export function appendToChangeLog(change: MemberChange, wallMs: number, text: string): MemberChange {
   const log = [...change.log, { wallMs: Math.max(Math.floor(wallMs), 0), text: text.slice(0, LIMITS.changeBytes) }];
   return { ...change, log: log.length > LIMITS.changeLines ? log.toSpliced(1, 1) : log };
 }
@@ -95,7 +95,7 @@ export function withLogLine(change: MemberChange, wallMs: number, text: string):
  * Returns the topology's list of membership changes, with the entries in `updated` replacing their earlier versions.
  * The most recently finished changes stay in the list, so that their ids are not reused.
  */
-export function withUpdatedChanges({ changes = [] }: Topology, updated: readonly MemberChange[]): MemberChange[] {
+export function mergeMemberChanges({ changes = [] }: Topology, updated: readonly MemberChange[]): MemberChange[] {
   const all = [...changes.filter(({ id }) => !updated.some((one) => one.id === id)), ...updated];
   all.sort((a, b) => a.id - b.id);
   const forgotten = all.filter((change) => !isUnfinished(change)).slice(0, -LIMITS.endedChanges);

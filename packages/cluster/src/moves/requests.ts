@@ -1,23 +1,29 @@
 /**
  * Turns an operator's membership requests into topology edits. A request produces one new topology version, which
  * updates the member list, holds a new target placement, and records the membership change as in progress.
- * `next-steps.ts` then moves the replicas, and `change-completion.ts` completes the change.
+ * `next-replica-move-steps.ts` then moves the replicas, and `change-completion.ts` completes the change.
  */
-import type { PlanGoal } from '../placement/plan.ts';
+import type { PlacementGoal } from '../placement/plan.ts';
 import { withNextEpoch } from '../topology/edits.ts';
 import { requireValidTopology } from '../topology/validation.ts';
 import { LIMITS } from '../topology/limits.ts';
 import { isUnfinished, type MemberChange } from '../topology/member-change.ts';
 import {
-  prefixWithClassName,
+  prefixWithPlacementClass,
   type Member,
   memberNamed,
-  type PlacedClass,
+  type PlacementClassWithReplicas,
   type Topology,
   TopologyError,
 } from '../topology/topology.ts';
 import { planTargetReplicas, withTargetPlacement } from './target-placement.ts';
-import { withUpdatedChanges, leavingMemberOf, withLogLine, openChanges, remainingMovesOf } from './open-changes.ts';
+import {
+  mergeMemberChanges,
+  leavingMemberOf,
+  appendToChangeLog,
+  openChanges,
+  remainingMovesOf,
+} from './open-changes.ts';
 
 export interface JoiningNode extends Pick<Member, 'id' | 'host' | 'rack' | 'dc' | 'weight'> {
   readonly address: string;
@@ -28,7 +34,7 @@ export type ChangeRequest =
   | { readonly kind: 'remove'; readonly node: string; readonly allowsFewerCopies?: boolean }
   | { readonly kind: 'replace'; readonly node: string; readonly by: JoiningNode }
   | { readonly kind: 'weight'; readonly node: string; readonly weight: number }
-  | { readonly kind: 'rebalance'; readonly goal?: PlanGoal };
+  | { readonly kind: 'rebalance'; readonly goal?: PlacementGoal };
 
 /**
  * The reason why a membership request was rejected. `unknown` means that the named node or change does not exist.
@@ -58,7 +64,7 @@ export interface RequestOrigin {
 export function startChange(last: Topology, request: ChangeRequest, origin: RequestOrigin, replicaBytes = 0): Topology {
   const topology = withTargetPlacement(last);
   const change = changeOf(topology, request, origin);
-  const next = replanned(topology, membersAfter(topology, request), planGoalOf(request));
+  const next = replanned(topology, membersAfter(topology, request), placementGoalOf(request));
   requireReplicaCount(topology, next, request.kind === 'remove' && request.allowsFewerCopies === true);
   if (change.isDead) requireOtherReplica(topology, change.node);
   // A new membership change cancels earlier changes that concern the same node. An earlier change is kept if it also
@@ -66,19 +72,23 @@ export function startChange(last: Topology, request: ChangeRequest, origin: Requ
   const superseded = openChanges(topology)
     .filter((old) => old.node === change.node || (old.state === 'cancelling' && old.replacement === change.node))
     .filter((old) => (leavingMemberOf(topology, old)?.id ?? change.node) === change.node)
-    .map((old) => withLogLine({ ...old, state: 'cancelled' }, origin.wallMs, `superseded by change ${change.id}`));
-  const listed = { ...next, changes: withUpdatedChanges(next, [...superseded, change]) };
+    .map((old) =>
+      appendToChangeLog({ ...old, state: 'cancelled' }, origin.wallMs, `superseded by change ${change.id}`),
+    );
+  const listed = { ...next, changes: mergeMemberChanges(next, [...superseded, change]) };
   const { replicas } = remainingMovesOf(listed, change, new Set());
   const sized = { ...change, replicas, bytes: Math.round(replicas * replicaBytes) };
   const line = `${requestText(change)}, asked at ${origin.by}: ${replicas} replicas to copy`;
-  return withNextEpoch(listed, { changes: withUpdatedChanges(listed, [withLogLine(sized, origin.wallMs, line)]) });
+  return withNextEpoch(listed, {
+    changes: mergeMemberChanges(listed, [appendToChangeLog(sized, origin.wallMs, line)]),
+  });
 }
 
 /**
  * Returns the planner's goal for a request. All requests minimize replica moves, except a rebalance, which by default
  * limits the number of nodes that each node shares partitions with.
  */
-export function planGoalOf(request: ChangeRequest): PlanGoal {
+export function placementGoalOf(request: ChangeRequest): PlacementGoal {
   return request.kind === 'rebalance' ? (request.goal ?? 'few-partners') : 'few-moves';
 }
 
@@ -95,7 +105,7 @@ export function pauseChange(
   if (change.state === state) return undefined;
   const line = `${isPaused ? 'paused' : 'resumed'} via ${origin.by}`;
   return withNextEpoch(topology, {
-    changes: withUpdatedChanges(topology, [withLogLine({ ...change, state }, origin.wallMs, line)]),
+    changes: mergeMemberChanges(topology, [appendToChangeLog({ ...change, state }, origin.wallMs, line)]),
   });
 }
 
@@ -121,14 +131,14 @@ export function cancelChange(topology: Topology, id: number, origin: RequestOrig
   if (isDead) requireOtherReplica(topology, joiner);
   const cancelling = { ...change, state: 'cancelling', isDead } as const;
   const { replicas } = remainingMovesOf(
-    { ...next, changes: withUpdatedChanges(next, [cancelling]) },
+    { ...next, changes: mergeMemberChanges(next, [cancelling]) },
     cancelling,
     new Set(),
   );
   const bytes = Math.round((replicas * change.bytes) / Math.max(change.replicas, 1));
   const line = `cancelled via ${origin.by}: ${replicas} replicas to copy back`;
   return withNextEpoch(next, {
-    changes: withUpdatedChanges(next, [withLogLine({ ...cancelling, replicas, bytes }, origin.wallMs, line)]),
+    changes: mergeMemberChanges(next, [appendToChangeLog({ ...cancelling, replicas, bytes }, origin.wallMs, line)]),
   });
 }
 
@@ -220,7 +230,7 @@ export function requireMember(topology: Topology, name: string): Member {
   throw new ChangeRefusal('unknown', `${name} is not a member; the members are ${names.sort().join(', ')}`);
 }
 
-function replanned(topology: Topology, members: Members, goal: PlanGoal): Topology {
+function replanned(topology: Topology, members: Members, goal: PlacementGoal): Topology {
   // Validate the new member list before planning, because the replica planner assumes that it is valid.
   const next = requireValidTopology({ ...topology, ...members });
   if (!next.members.some(({ state, weight }) => state === 'active' && weight > 0)) {
@@ -233,7 +243,7 @@ function replanned(topology: Topology, members: Members, goal: PlanGoal): Topolo
  * Returns a target placement that leaves the data where it is: each partition's current voting replicas become its
  * target replicas, provided that they form a valid placement.
  */
-function keptInPlace({ classes, members }: Topology): PlacedClass[] {
+function keptInPlace({ classes, members }: Topology): PlacementClassWithReplicas[] {
   const hosts = new Map(
     members.filter((one) => one.state === 'active' && one.weight > 0).map((one) => [one.actor, one.host]),
   );
@@ -258,7 +268,7 @@ function requireReplicaCount(last: Topology, next: Topology, allowsFewer: boolea
     const short = replicaCountByDc.find(({ dc }) => inDc(after, dc) < inDc(before, dc))?.dc;
     throw new ChangeRefusal(
       'copies',
-      prefixWithClassName(
+      prefixWithPlacementClass(
         name,
         `each partition would have only ${after.length} of its ${before.length} replicas: add a node on another host${short === undefined ? '' : ` in ${short}`} first${after.length > 0 ? ', or accept fewer replicas with torc remove --fewer-copies' : ''}`,
       ),

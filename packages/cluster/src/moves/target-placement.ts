@@ -5,13 +5,13 @@
  */
 import { type FailureDomainTree, failureDomainsOf } from '../placement/failure-domains.ts';
 import { plannedReplicasOf } from '../placement/moves.ts';
-import { type PlanGoal, planReplicas } from '../placement/plan.ts';
+import { type PlacementGoal, planReplicas } from '../placement/plan.ts';
 import { membersInService } from '../topology/out-of-service.ts';
 import {
   allowsMembershipChanges,
-  MEMBERSHIP_CHANGE_FORMAT,
+  MIN_FORMAT_FOR_MEMBER_CHANGES,
   type Member,
-  type PlacedClass,
+  type PlacementClassWithReplicas,
   type Topology,
 } from '../topology/topology.ts';
 
@@ -19,7 +19,7 @@ import {
  * The minimum replica count at which a failed replica can be rebuilt on a substitute node. With fewer replicas, losing
  * one leaves no majority, and therefore no leader to copy the data from.
  */
-export const MIN_REPLICAS_FOR_SPARE = 3;
+export const MIN_REPLICAS_TO_USE_SPARE_NODE = 3;
 
 /**
  * The penalty score for placing two replicas of a partition on one host. It is larger than any penalty for an uneven
@@ -27,7 +27,7 @@ export const MIN_REPLICAS_FOR_SPARE = 3;
  */
 const SHARED_HOST = 1000;
 
-export interface ClassTargets {
+export interface PlacementClassTargets {
   /** The node ids of each partition's target replicas, in preference order. */
   readonly replicas: readonly (readonly number[])[];
   readonly domains: FailureDomainTree;
@@ -38,7 +38,7 @@ export interface ClassTargets {
 /**
  * The target replicas of each placement class (a group of databases with the same replication settings), by class name.
  */
-export type TargetPlacement = ReadonlyMap<string, ClassTargets>;
+export type TargetPlacement = ReadonlyMap<string, PlacementClassTargets>;
 
 export function targetPlacementOf(topology: Topology): TargetPlacement {
   return new Map(
@@ -62,11 +62,14 @@ export function withTargetPlacement(topology: Topology): Topology {
   }));
   const first = planTargetReplicas({ ...topology, classes: unplaced });
   const classes = topology.classes.map((placed, at) => ({ ...placed, homes: first[at]?.homes ?? [] }));
-  return { ...topology, formatNumber: MEMBERSHIP_CHANGE_FORMAT, classes, changes: [], labels: [] };
+  return { ...topology, formatNumber: MIN_FORMAT_FOR_MEMBER_CHANGES, classes, changes: [], labels: [] };
 }
 
 /** Plans the target replicas of all partitions for the current members, starting from the current replicas. */
-export function planTargetReplicas(topology: Topology, goal: PlanGoal = 'few-moves'): PlacedClass[] {
+export function planTargetReplicas(
+  topology: Topology,
+  goal: PlacementGoal = 'few-moves',
+): PlacementClassWithReplicas[] {
   const plan = planReplicas(topology, goal);
   return topology.classes.map((placed, at) => {
     const planned = plan.classes[at] as (typeof plan.classes)[0];
@@ -99,7 +102,7 @@ export function targetPlacementCacheKey(topology: Topology): string | undefined 
 /**
  * Scores how badly these replicas violate the planner's spread over data centres, racks and hosts. 0 is no violation.
  */
-export function spreadPenalty({ domains }: ClassTargets, holders: readonly Member[]): number {
+export function replicaSpreadPenalty({ domains }: PlacementClassTargets, holders: readonly Member[]): number {
   let sum = SHARED_HOST * (holders.length - new Set(holders.map(({ host }) => host)).size);
   for (const dc of domains.root.children) {
     const inDc = holders.filter((holder) => holder.dc === dc.name);
@@ -113,8 +116,8 @@ export function spreadPenalty({ domains }: ClassTargets, holders: readonly Membe
 }
 
 /** Whether the ring has spare nodes, on which the replicas of a member that is down could be rebuilt. */
-export function hasSpares(targetPlacement: TargetPlacement): boolean {
+export function hasSpareNodes(targetPlacement: TargetPlacement): boolean {
   return [...targetPlacement.values()].some(
-    ({ domains }) => domains.replicas >= MIN_REPLICAS_FOR_SPARE && domains.nodes.length > domains.replicas,
+    ({ domains }) => domains.replicas >= MIN_REPLICAS_TO_USE_SPARE_NODE && domains.nodes.length > domains.replicas,
   );
 }

@@ -2,7 +2,7 @@
  * Chooses the voters after a membership change. The whole set can be replaced in one epoch, because the topology that
  * names the new voters is decided by the old voters alone.
  */
-import { votersAmong } from '../topology/edits.ts';
+import { pickOddNumberOfVoters } from '../topology/edits.ts';
 import { membersInService } from '../topology/out-of-service.ts';
 import type { Member, Topology } from '../topology/topology.ts';
 
@@ -16,7 +16,7 @@ export function chooseVoters(topology: Topology, up: ReadonlySet<number>): reado
   const left = membersInService(topology).filter(
     ({ actor, state }) => state === 'active' && (up.has(actor) || voters.includes(actor)),
   );
-  const count = votersAmong(left.map(({ actor }) => actor)).length;
+  const count = pickOddNumberOfVoters(left.map(({ actor }) => actor)).length;
   const chosen: Member[] = [];
   const inDc = ({ dc }: Member): number => chosen.filter((one) => one.dc === dc).length;
   const inRack = ({ dc, rack }: Member): number => chosen.filter((one) => one.dc === dc && one.rack === rack).length;

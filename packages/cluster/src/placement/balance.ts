@@ -5,7 +5,7 @@
  * An *exchange* reassigns one replica of a partition to another node. The planner works in four steps:
  * 1. It makes the exchanges that need no data transfer.
  * 2. It moves replicas directly from overloaded to underloaded nodes.
- * 3. It uses chains of exchanges through intermediate nodes (`exchange-chain-search.ts`).
+ * 3. It uses chains of exchanges through intermediate nodes (`replica-exchange-chain-search.ts`).
  * 4. It undoes the moves that turn out to be unnecessary.
  *
  * If a node is over its quota, there is always a chain that takes a replica from it. The valid replica sets of a
@@ -13,7 +13,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { mix32 } from '@torc/base/hash';
-import { ExchangeChainSearch } from './exchange-chain-search.ts';
+import { ReplicaExchangeChainSearch } from './replica-exchange-chain-search.ts';
 import { UNASSIGNED, type PlacementGrid } from './grid.ts';
 import { roundShareDown, roundShareUp } from './shares.ts';
 
@@ -32,7 +32,7 @@ const MAX_EXAMINED = 2_000_000;
  * `shares` holds each node's ideal, fractional number of replicas, and `seeds` its tie-breaking value.
  */
 export function balanceReplicas(grid: PlacementGrid, shares: Float64Array, seeds: Uint32Array): void {
-  const search = new ExchangeChainSearch(grid);
+  const search = new ReplicaExchangeChainSearch(grid);
   const lacks = (node: number): boolean => surplusOf(grid, node) < 0;
   for (let node = 0; node < grid.load.length; node += 1) {
     while (surplusOf(grid, node) > 0 && search.examinedCount < MAX_EXAMINED && search.shiftReplica(node, true, lacks));
@@ -53,7 +53,7 @@ export function balanceReplicas(grid: PlacementGrid, shares: Float64Array, seeds
  * replica if it gives up another one instead, in a way that causes no additional data transfer. The other replica must
  * go to B, or to a node that holds fewer replicas than its fair share, rounded up. Each such exchange saves one move.
  */
-function undoNeedlessMoves(grid: PlacementGrid, shares: Float64Array, search: ExchangeChainSearch): void {
+function undoNeedlessMoves(grid: PlacementGrid, shares: Float64Array, search: ReplicaExchangeChainSearch): void {
   const { load, before, replicas, width } = grid;
   const limit = search.examinedCount + MAX_EXAMINED;
   let spare = movesToSpare(grid, shares);

@@ -20,7 +20,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { mix32 } from '@torc/base/hash';
-import { seedOf } from '../ring/vnodes.ts';
+import { seedFromNodeName } from '../ring/vnodes.ts';
 import type { FailureDomain } from './failure-domains.ts';
 import { PlacementGrid, UNASSIGNED } from './grid.ts';
 
@@ -41,7 +41,7 @@ interface Copyset {
  * it shares a partition. The bound assumes equal node weights and `width` replicas per partition. It is at least 8, so
  * a ring of up to nine nodes never exceeds it.
  */
-export function partnerLimit(width: number): number {
+export function maxReplicaPartnersPerNode(width: number): number {
   return 2 * LAYERS * Math.max(2, width - 1);
 }
 
@@ -49,7 +49,7 @@ export function partnerLimit(width: number): number {
  * Counts, for each node, the other nodes with which it shares a partition. Each element of `rows` lists the nodes of
  * one partition.
  */
-export function partnerCounts(rows: Iterable<Iterable<number>>): ReadonlyMap<number, number> {
+export function replicaPartnerCountsByNode(rows: Iterable<Iterable<number>>): ReadonlyMap<number, number> {
   const partners = new Map<number, Set<number>>();
   for (const row of rows) {
     for (const node of row) {
@@ -66,16 +66,20 @@ export function partnerCounts(rows: Iterable<Iterable<number>>): ReadonlyMap<num
  * The number of replicas on each node is preserved. The caller must still balance the order of each partition's
  * replicas.
  *
- * The placement is rearranged only if some node has more partners than `partnerLimit` allows, and would get fewer.
- * Otherwise `balanced` is returned unchanged.
+ * The placement is rearranged only if some node has more partners than `maxReplicaPartnersPerNode` allows, and would
+ * get fewer. Otherwise `balanced` is returned unchanged.
  */
 export function regroupIntoCopysets(balanced: PlacementGrid): PlacementGrid {
   const { domains, partitions, width, before, load } = balanced;
   if (partitions < LAYERS) return balanced;
   const copysets = Array.from({ length: LAYERS }, (_, layer) => copysetsOf(balanced, layer)).flat();
-  const inLayout = partnerCounts(copysets.map(({ nodes }) => nodes));
-  const present = partnerCounts(before.map((_, at) => balanced.replicas.subarray(at * width, (at + 1) * width)));
-  if ([...present].every(([node, count]) => count <= Math.max(partnerLimit(width), inLayout.get(node) ?? 0)))
+  const inLayout = replicaPartnerCountsByNode(copysets.map(({ nodes }) => nodes));
+  const present = replicaPartnerCountsByNode(
+    before.map((_, at) => balanced.replicas.subarray(at * width, (at + 1) * width)),
+  );
+  if (
+    [...present].every(([node, count]) => count <= Math.max(maxReplicaPartnersPerNode(width), inLayout.get(node) ?? 0))
+  )
     return balanced;
   const grid = new PlacementGrid(domains, before, load);
   assignPartitions(grid, copysets);
@@ -122,7 +126,7 @@ function layerQuotas(quotas: Int32Array, layer: number): Int32Array {
  * hashes of the domains' names, so it does not depend on the replication settings and is stable when members change.
  */
 function shuffledNodes({ level, children, first, end }: FailureDomain, layer: number): number[] {
-  const rank = (name: string): number => mix32(seedOf(name) + layer);
+  const rank = (name: string): number => mix32(seedFromNodeName(name) + layer);
   if (level === 'host') return Array.from({ length: end - first }, (_, index) => first + index);
   return children.toSorted((a, b) => rank(a.name) - rank(b.name)).flatMap((child) => shuffledNodes(child, layer));
 }

@@ -1,7 +1,7 @@
 /** Turns a plan into edits of the topology. */
 import type { ReplicaEdit } from '../topology/replica-edits.ts';
-import { classOf, memberOf, type Topology } from '../topology/topology.ts';
-import type { ClassPlan, Plan } from './plan.ts';
+import { placementClassNamed, memberOf, type Topology } from '../topology/topology.ts';
+import type { PlacementClassPlan, Plan } from './plan.ts';
 
 /**
  * Returns the topology edits that apply the whole placement plan at once, as if all data had already been copied. Each
@@ -11,7 +11,7 @@ import type { ClassPlan, Plan } from './plan.ts';
 export function replicaEditsOf(topology: Topology, plan: Plan): readonly ReplicaEdit[] {
   const edits: ReplicaEdit[] = [];
   for (const planned of plan.classes) {
-    for (const [partition, { replicas }] of classOf(topology, planned.name).placements.entries()) {
+    for (const [partition, { replicas }] of placementClassNamed(topology, planned.name).placements.entries()) {
       const at = { placementClass: planned.name, partition };
       const wanted = plannedReplicasOf(planned, partition);
       const arriving = wanted.filter((actor) => !replicas.some((replica) => replica.actor === actor));
@@ -31,6 +31,6 @@ export function replicaEditsOf(topology: Topology, plan: Plan): readonly Replica
 }
 
 /** Returns the planned replicas of one partition, as node ids in preference order. */
-export function plannedReplicasOf({ replicas, width }: ClassPlan, partition: number): readonly number[] {
+export function plannedReplicasOf({ replicas, width }: PlacementClassPlan, partition: number): readonly number[] {
   return [...replicas.subarray(partition * width, (partition + 1) * width)];
 }

@@ -10,27 +10,27 @@
  * 5. Few replicas move.
  * 6. The preference order of the replicas, which determines the leaders, is balanced over the nodes.
  *
- * With the default `PlanGoal`, every release must compute the same plan, for two reasons. The nodes that create a ring
- * compute its first topology independently. And a ring whose members have never changed recomputes its target placement
- * instead of storing it.
+ * With the default `PlacementGoal`, every release must compute the same plan, for two reasons. The nodes that create a
+ * ring compute its first topology independently. And a ring whose members have never changed recomputes its target
+ * placement instead of storing it.
  *
  * To plan for different members, different weights or twice the partitions, pass in an edited topology. Topologies are
  * immutable values, so the edit does not affect the ring unless it is committed.
  */
 import { mix32 } from '@torc/base/hash';
-import { seedOf } from '../ring/vnodes.ts';
+import { seedFromNodeName } from '../ring/vnodes.ts';
 import { membersInService } from '../topology/out-of-service.ts';
-import type { PlacedClass, Topology } from '../topology/topology.ts';
+import type { PlacementClassWithReplicas, Topology } from '../topology/topology.ts';
 import { balanceReplicas } from './balance.ts';
 import { regroupIntoCopysets } from './copysets.ts';
 import { failureDomainsOf, type FailureDomainTree } from './failure-domains.ts';
 import { assignMissingReplicas } from './fill.ts';
 import { PlacementGrid, UNASSIGNED } from './grid.ts';
 import { orderReplicas } from './order.ts';
-import { fairShares, quotasOf } from './shares.ts';
+import { fairShares, replicaQuotasOf } from './shares.ts';
 import { violationsOf, type Violation } from './violations.ts';
 
-export interface ClassPlan {
+export interface PlacementClassPlan {
   readonly name: string;
   /** The number of replicas per partition: the configured count, or fewer if there are too few hosts. */
   readonly width: number;
@@ -44,7 +44,7 @@ export interface ClassPlan {
 }
 
 export interface Plan {
-  readonly classes: readonly ClassPlan[];
+  readonly classes: readonly PlacementClassPlan[];
   readonly violations: readonly Violation[];
 }
 
@@ -52,9 +52,9 @@ export interface Plan {
  * What the planner optimizes. `few-moves` minimizes data transfers. `few-partners` limits the number of nodes with
  * which each node shares partitions, and may move most of the data (`copysets.ts`).
  */
-export type PlanGoal = 'few-moves' | 'few-partners';
+export type PlacementGoal = 'few-moves' | 'few-partners';
 
-export function planReplicas(topology: Topology, goal: PlanGoal = 'few-moves'): Plan {
+export function planReplicas(topology: Topology, goal: PlacementGoal = 'few-moves'): Plan {
   const violations: Violation[] = [];
   const classes = topology.classes.map((placed) => {
     const domains = failureDomainsOf(membersInService(topology), placed);
@@ -72,8 +72,8 @@ export function planReplicas(topology: Topology, goal: PlanGoal = 'few-moves'): 
 
 function planClass(
   domains: FailureDomainTree,
-  placed: PlacedClass,
-  goal: PlanGoal,
+  placed: PlacementClassWithReplicas,
+  goal: PlacementGoal,
 ): { grid: PlacementGrid; shares: Float64Array } {
   const places = new Map(domains.nodes.map(({ actor }, node) => [actor, node]));
   const held = new Int32Array(domains.nodes.length);
@@ -88,10 +88,10 @@ function planClass(
   });
   // Each group of databases with the same replication settings is planned separately. Salt the tie-breaking seeds with
   // the group's name, so that the same nodes do not have their replica counts rounded up in every group.
-  const salt = seedOf(placed.name);
-  const seeds = Uint32Array.from(domains.nodes, ({ id }) => mix32(seedOf(id) ^ salt));
+  const salt = seedFromNodeName(placed.name);
+  const seeds = Uint32Array.from(domains.nodes, ({ id }) => mix32(seedFromNodeName(id) ^ salt));
   const shares = fairShares(domains, before.length);
-  const balanced = new PlacementGrid(domains, before, quotasOf(domains, before.length, shares, held, seeds));
+  const balanced = new PlacementGrid(domains, before, replicaQuotasOf(domains, before.length, shares, held, seeds));
   assignMissingReplicas(balanced, seeds);
   balanceReplicas(balanced, shares, seeds);
   const grid = goal === 'few-partners' ? regroupIntoCopysets(balanced) : balanced;

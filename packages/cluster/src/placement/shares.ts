@@ -74,7 +74,7 @@ export function fairShares({ root, nodes, replicas }: FailureDomainTree, partiti
  * partition's replicas is the same problem, so this function reuses `ReplicaSetBuilder`, the class that solves it. A
  * greedy choice is optimal for this problem.
  */
-export function quotasOf(
+export function replicaQuotasOf(
   domains: FailureDomainTree,
   partitions: number,
   shares: Float64Array,

@@ -8,7 +8,7 @@
  * 3. Changes received in a catch-up are recorded at the log position of that catch-up, which is later than their true
  *    position. A later catch-up may therefore send too much, but never too little.
  * 4. For the benefit of absent replicas, it may exceed its size limit, and may pass the keys that it drops to a
- *    separate key set (`catch-up/backlog-keeper.ts`).
+ *    separate key set (`catch-up/backlog-retention.ts`).
  * 5. Keys are copied into reusable buffers, because an object per entry would burden the garbage collector.
  */
 import { assert } from '@torc/base/assert';
@@ -37,7 +37,7 @@ export interface BacklogHistory {
   readonly entries: readonly BacklogHistoryEntry[];
 }
 
-export type KeyCopier = Pick<ReplicaStore, 'copyKeys'>;
+export type ChangedKeyCopier = Pick<ReplicaStore, 'copyKeys'>;
 
 /**
  * The layout of an entry's 16-byte header: the log index (f64) at offset 0, the size of the entry's changes (u32) at
@@ -119,7 +119,7 @@ export class Backlog {
   /** Called when a change is added to this list of changed keys. */
   onChange: (() => void) | undefined;
   #missed: MissedKeys | undefined;
-  readonly #copier: KeyCopier;
+  readonly #copier: ChangedKeyCopier;
   #chunks: Chunk[] = [];
   #open: Chunk | undefined;
   readonly #spare: Chunk[] = [];
@@ -129,7 +129,7 @@ export class Backlog {
   /** The value of `#sizeBytes` after the last call to `trim`. */
   #trimmedBytes = 0;
 
-  constructor(copier: KeyCopier, since: LogPosition, entries: readonly BacklogEntry[] = []) {
+  constructor(copier: ChangedKeyCopier, since: LogPosition, entries: readonly BacklogEntry[] = []) {
     this.#copier = copier;
     this.#since = since;
     this.#term = since.term;

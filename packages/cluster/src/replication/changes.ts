@@ -20,17 +20,17 @@ export type Changes = Uint8Array;
  * Encoded writes, given as a byte range of a larger buffer. This avoids allocating an array per log entry on the hot
  * path.
  */
-export interface ChangeRange {
+export interface ChangesByteRange {
   readonly words: DataView;
   readonly start: number;
   readonly end: number;
 }
 
-export function rangeOf(changes: Changes): ChangeRange {
+export function byteRangeOfChanges(changes: Changes): ChangesByteRange {
   return { words: dataViewOf(changes), start: 0, end: changes.length };
 }
 
-export function changesIn({ words, start, end }: ChangeRange): Changes {
+export function changesInByteRange({ words, start, end }: ChangesByteRange): Changes {
   return new Uint8Array(words.buffer, words.byteOffset + start, end - start);
 }
 
@@ -51,7 +51,7 @@ export interface KeySet {
  * A buffer into which keys are copied. `roomBytes` caches its size, because reading `byteLength` requires a call into
  * the JavaScript runtime.
  */
-export interface KeyCopyTarget {
+export interface KeyOutputBuffer {
   readonly words: DataView;
   readonly roomBytes: number;
 }
@@ -111,7 +111,7 @@ export interface TableTransferHost {
 }
 
 /** A replica whose records the leader merges into its own. One object stands for one pass over all its records. */
-export interface MergeSource {
+export interface ReplicaMergeSource {
   readonly partition: number;
   /** Whether the replica has followed the leader's own history, unlike one that was restored from a backup. */
   readonly isAncestor: boolean;
@@ -155,12 +155,12 @@ export interface ReplicaStore {
   /** Applies a batch of entries, as `put` does for one. All of their partitions' local replicas must be caught up. */
   putAll(entries: Entries, positionIn: (partition: number) => LogPosition): void;
   /** Returns the changes that a command has just made, with complete records in place of any patches. */
-  withoutPatches(changes: ChangeRange): ChangeRange;
+  withoutPatches(changes: ChangesByteRange): ChangesByteRange;
   /**
    * Copies the keys of the encoded writes in `changes[start, end)` to `into`, starting at offset `at`. Returns the
    * offset at which the last key would end. If that is beyond the end of `into`, only the keys that fit were copied.
    */
-  copyKeys(changes: DataView, start: number, end: number, into: KeyCopyTarget, at: number): number;
+  copyKeys(changes: DataView, start: number, end: number, into: KeyOutputBuffer, at: number): number;
   /** Returns the union of several key lists. */
   keysOf(lists: readonly EncodedKeys[]): EncodedKeys;
   /** Returns each distinct key in these lists as a separate one-key list. */
@@ -187,7 +187,7 @@ export interface ReplicaStore {
    * Merges a page of records from another replica into the local one. Each resulting change is passed to `changed`,
    * which returns the number of the append that will replicate it. Returns false if there was no room for all records.
    */
-  gather(source: MergeSource, page: RecordPage, changed: (changes: Changes) => number): boolean;
+  gather(source: ReplicaMergeSource, page: RecordPage, changed: (changes: Changes) => number): boolean;
   /** Whether the local copy may have records that are valid only together: the head and the pages of a collection. */
   hasPages(partition: number): boolean;
   /** Deletes the local copy. */

@@ -141,20 +141,20 @@ export interface ProbeRequest extends PartitionTerm {
  * A page of records that a follower sends for the leader to merge into its own replica. Used when the follower's data
  * was restored from a backup or written by an earlier release.
  */
-export interface MergePage extends PartitionTerm {
+export interface ReplicaMergePage extends PartitionTerm {
   readonly changes: Changes;
   /** The first key of the next page; undefined on the last page. */
   readonly next: Uint8Array | undefined;
 }
 
-export interface IdentifiedReply {
+export interface ReplyWithRequestId {
   readonly id: RequestId;
   /** The request's reply. It is replicated so that the next leader can answer a retry of the request. */
   readonly reply: SavedReply;
 }
 
 /** The id and reply of a forwarded request. They are replicated in the same append message as the request's writes. */
-export interface ReplicatedRequest extends IdentifiedReply {
+export interface ReplicatedRequest extends ReplyWithRequestId {
   readonly partition: number;
 }
 
@@ -194,8 +194,8 @@ export interface Append {
 }
 
 /** Bit flags that a node reports as its `condition`. Each is a reason why the node should not lead. */
-export const DISK_FULL = 1;
-export const STOPPING = 2;
+export const DISK_FULL_FLAG = 1;
+export const NODE_STOPPING_FLAG = 2;
 
 export interface Ack {
   readonly type: 'ack';
@@ -216,8 +216,8 @@ export interface Ack {
     readonly term: Term;
     readonly inventory: ReplicaInventory;
   }[];
-  readonly offers: readonly MergePage[];
-  /** The sender's `DISK_FULL` and `STOPPING` bits. */
+  readonly offers: readonly ReplicaMergePage[];
+  /** The sender's `DISK_FULL_FLAG` and `NODE_STOPPING_FLAG` bits. */
   readonly condition: number;
 }
 

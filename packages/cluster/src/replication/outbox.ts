@@ -25,7 +25,7 @@ export interface OutgoingMessage {
   readonly isDeferred?: boolean;
 }
 
-export type ProtocolNotice =
+export type ReplicationNotice =
   /** The append that a command was waiting for is committed. `token` identifies the command. */
   | { readonly type: 'committed'; readonly token: number }
   /** The leader stepped down before the append was committed, so the command's outcome is unknown. */
@@ -59,7 +59,7 @@ const NONE: readonly never[] = [];
 
 export class Outbox {
   #sent: OutgoingMessage[] = [];
-  #notices: ProtocolNotice[] = [];
+  #notices: ReplicationNotice[] = [];
   readonly #held: Held[] = [];
   readonly #immediateBallots = new Map<number, MutableBallot>();
   readonly #ballotsAfterSync = new Map<number, MutableBallot>();
@@ -137,7 +137,7 @@ export class Outbox {
     }
   }
 
-  notify(notice: ProtocolNotice): void {
+  notify(notice: ReplicationNotice): void {
     this.#notices.push(notice);
   }
 
@@ -208,7 +208,7 @@ export class Outbox {
     return sent;
   }
 
-  takeNotices(): readonly ProtocolNotice[] {
+  takeNotices(): readonly ReplicationNotice[] {
     if (this.#notices.length === 0) return NONE;
     const notices = this.#notices;
     this.#notices = [];
@@ -216,7 +216,7 @@ export class Outbox {
   }
 }
 
-export function ackOf({ stream, number, echoMs }: PiggybackedAck): Ack {
+export function toStandaloneAck({ stream, number, echoMs }: PiggybackedAck): Ack {
   return { type: 'ack', stream, number, echoMs, rejected: [], inventories: [], offers: [], condition: 0 };
 }
 

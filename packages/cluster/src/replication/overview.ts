@@ -21,7 +21,7 @@ export interface ReplicationOverview {
   readonly appends: { readonly last: number; readonly replicated: number };
 }
 
-export const NO_OVERVIEW: ReplicationOverview = {
+export const EMPTY_REPLICATION_OVERVIEW: ReplicationOverview = {
   leads: 0,
   follows: 0,
   leaderless: 0,
@@ -30,7 +30,7 @@ export const NO_OVERVIEW: ReplicationOverview = {
   appends: { last: 0, replicated: 0 },
 };
 
-export function overviewOf({
+export function replicationOverviewOf({
   replicas,
   ownStream,
 }: Pick<ProtocolContext, 'replicas' | 'ownStream'>): ReplicationOverview {

@@ -101,7 +101,7 @@ export function commitPositionOf({ at, commit, stream }: ReplicaDataState): LogP
 }
 
 /** The timestamp below which the replica may purge tombstones. It never decreases. */
-export function horizonOf({ horizon, stream }: ReplicaDataState): number {
+export function tombstonePurgeHorizonOf({ horizon, stream }: ReplicaDataState): number {
   return Math.max(horizon, stream?.horizon ?? 0);
 }
 
@@ -110,8 +110,14 @@ export function horizonOf({ horizon, stream }: ReplicaDataState): number {
  * are derived from the stream's position: its log position, its commit position, and the timestamp below which
  * tombstones may be purged. The result stores these values directly.
  */
-export function detachedFromStream(copy: ReplicaDataState): ReplicaDataState {
+export function stateAfterLeavingStream(copy: ReplicaDataState): ReplicaDataState {
   const { state, stream } = copy;
   if (stream === undefined) return copy;
-  return { state, at: positionOf(copy), commit: commitPositionOf(copy), horizon: horizonOf(copy), stream: undefined };
+  return {
+    state,
+    at: positionOf(copy),
+    commit: commitPositionOf(copy),
+    horizon: tombstonePurgeHorizonOf(copy),
+    stream: undefined,
+  };
 }

@@ -7,14 +7,14 @@ import { BusyNodes } from '../failure/busy-nodes.ts';
 import type { ReplicaComparison, ReplicaStore, TableTransferHost } from './changes.ts';
 import type { ElectionCause } from './election/election-cause.ts';
 import { type PlantedReplicationBugs, plantedReplicationBugsOf } from './planted-bugs.ts';
-import { Horizon } from './horizon.ts';
+import { TombstonePurgeHorizon } from './tombstone-purge-horizon.ts';
 import { IncomingStream } from './follower/incoming-stream.ts';
 import { REPLICATION_LIMITS } from './codec/limits.ts';
-import { type PersistedStreamState, detachedFromStream } from './persisted-state.ts';
+import { type PersistedStreamState, stateAfterLeavingStream } from './persisted-state.ts';
 import { Outbox } from './outbox.ts';
 import { AdaptiveTimeout } from './adaptive-timeout.ts';
 import type { Placement, Replica } from './replica.ts';
-import { ReplyBudget } from './reply-budget.ts';
+import { SavedReplyMemoryBudget } from './saved-reply-memory-budget.ts';
 import type { RequestLimits, RequestLog } from './request-log.ts';
 
 export interface LeaderOptions extends RequestLimits {
@@ -53,7 +53,7 @@ export const LEADER_OPTIONS: LeaderOptions = {
   messageBytes: REPLICATION_LIMITS.changesBytes,
 };
 
-export type PacedWork = 'catch-up' | 'hints';
+export type PacedWorkKind = 'catch-up' | 'hints';
 
 export interface ProtocolParts {
   readonly node: number;
@@ -85,7 +85,7 @@ export interface ProtocolParts {
   /** Transfers table files for a full copy. If omitted, full copies are sent as individual records. */
   readonly tables?: TableTransferHost;
   /** Runs `work` now, or returns false to have it retried on the next tick. Default: no pacing. */
-  readonly pace?: (kind: PacedWork, work: () => void) => boolean;
+  readonly pace?: (kind: PacedWorkKind, work: () => void) => boolean;
   /**
    * Whether any commands of this node's clients are blocked. If so, hinted writes are delivered to their leaders
    * without throttling, because the blocked commands may be waiting for that delivery.
@@ -116,7 +116,7 @@ const NO_TABLES: TableTransferHost = {
 
 const MAX_DOUBLINGS = 3;
 
-function atOnce(_kind: PacedWork, work: () => void): boolean {
+function atOnce(_kind: PacedWorkKind, work: () => void): boolean {
   work();
   return true;
 }
@@ -133,7 +133,7 @@ export class ProtocolContext {
   readonly onElection: ProtocolParts['onElection'];
   readonly isDamaged: (partition: number) => boolean;
   readonly compare: (partition: number, follower: number) => ReplicaComparison;
-  readonly pace: (kind: PacedWork, work: () => void) => boolean;
+  readonly pace: (kind: PacedWorkKind, work: () => void) => boolean;
   readonly tables: TableTransferHost;
   readonly holdsCommands: () => boolean;
   readonly wake: () => void;
@@ -149,16 +149,16 @@ export class ProtocolContext {
   readonly flaws: PlantedReplicationBugs;
   readonly replicas: Map<number, Replica> = new Map();
   /**
-   * The replicas whose lists of recently changed keys `BacklogKeeper` must trim periodically. A replica is added when
-   * it begins to lead or follow.
+   * The replicas whose lists of recently changed keys `BacklogRetention` must trim periodically. A replica is added
+   * when it begins to lead or follow.
    */
   readonly reviewed: Set<Replica> = new Set();
   /** The replica configuration of every partition, including partitions of which this node has no replica. */
   readonly placements: Map<number, Placement> = new Map();
   readonly outbox: Outbox;
-  readonly replyBudget: ReplyBudget;
+  readonly replyBudget: SavedReplyMemoryBudget;
   readonly timeouts: AdaptiveTimeout = new AdaptiveTimeout();
-  readonly horizon: Horizon = new Horizon();
+  readonly horizon: TombstonePurgeHorizon = new TombstonePurgeHorizon();
   /**
    * The state of this node's outgoing replication stream: the sequence numbers of its last append and of its last
    * committed append. There is a single sequence for all the partitions that this node leads, and for all their
@@ -189,7 +189,7 @@ export class ProtocolContext {
   constructor(parts: ProtocolParts) {
     const { node, boot, store, options, probe, stamp, nowMs, onCatchUp, isDamaged, compare, restartCount = 0 } = parts;
     const requestLogs = (): RequestLog[] => [...this.replicas.values()].map(({ requests }) => requests);
-    this.replyBudget = new ReplyBudget(options.allReplyBytes, options.maxRequestIds, requestLogs);
+    this.replyBudget = new SavedReplyMemoryBudget(options.allReplyBytes, options.maxRequestIds, requestLogs);
     this.compare = compare ?? (() => ALL_RANGES_DIFFER);
     this.tables = parts.tables ?? NO_TABLES;
     this.pace = parts.pace ?? atOnce;
@@ -229,7 +229,7 @@ export class ProtocolContext {
   stopFollowing(replica: Replica, waitMs: number): void {
     if (replica.role.kind === 'follower') replica.role.incoming.rejected.add(replica.partition);
     if (replica.role.kind === 'follower' && replica.role.copying !== undefined) this.onCatchUp?.('aborted');
-    if (!this.flaws.positionRises) replica.copy = detachedFromStream(replica.copy);
+    if (!this.flaws.positionRises) replica.copy = stateAfterLeavingStream(replica.copy);
     this.mayLackLeaders = true;
     this.wake();
     replica.role = { kind: 'leaderless', dueMs: this.nowMs + waitMs };

@@ -23,7 +23,7 @@ import {
   type ReplicaDataState,
   type PersistedPartitionState,
   type UnchangedLogRange,
-  detachedFromStream,
+  stateAfterLeavingStream,
 } from './persisted-state.ts';
 import type { ReplicatedRequest, ReplicaInventory } from './messages.ts';
 import { comparePositions, ZERO_POSITION, type LogPosition } from './position.ts';
@@ -161,7 +161,7 @@ export class Replica {
     const isQuiet = state === 'whole' && quiet !== undefined && comparePositions(commit, quiet.upTo) <= 0;
     this.promised = mark.promised;
     this.highestSeen = mark.promised;
-    this.copy = detachedFromStream(mark.copy);
+    this.copy = stateAfterLeavingStream(mark.copy);
     const last = isQuiet && comparePositions(quiet.from, commit) < 0 ? quiet.from : commit;
     this.backlog.restore(last, state === 'whole' ? history : undefined);
     for (const { at, changes } of backlog) this.backlog.add(at, changes);

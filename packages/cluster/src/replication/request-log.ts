@@ -8,7 +8,8 @@
  *    request always runs at a later timestamp than it was sent: every message advances its receiver's logical clock.
  * 3. When a catch-up undoes uncommitted writes, their requests and replies are removed from the log.
  * 4. Only the newest replies are kept, because a reply is needed only while its client still waits. A reply for which a
- *    client may still wait is exempt from the limits of its partition, and so are all later ids (`reply-budget.ts`).
+ *    client may still wait is exempt from the limits of its partition, and so are all later ids
+ *    (`saved-reply-memory-budget.ts`).
  * 5. A node keeps up to a million ids. They are stored in a typed array, because objects would cause long GC pauses.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
@@ -24,7 +25,7 @@ export const NO_REPLY: SavedReply = new Uint8Array(0);
  */
 const [NODE, BOOT, COUNT, STAMP, NUMBER, REPLY_AT] = [0, 1, 2, 3, 4, 5] as const;
 const FIELDS = 6;
-export const REQUEST_BYTES: number = FIELDS * Float64Array.BYTES_PER_ELEMENT;
+export const BYTES_PER_LOGGED_REQUEST: number = FIELDS * Float64Array.BYTES_PER_ELEMENT;
 
 /** Bounds the ids that recent replies keep, as a multiple of the usual limit, because a lookup is a linear search. */
 const MAX_EXCESS = 16;
@@ -36,7 +37,7 @@ const NO_ROWS = new Float64Array(0);
  * The result of looking up a request id. `new`: the request never ran. `done`: it ran at the log position `at`. `lost`:
  * the request is older than the log, so it may or may not have run.
  */
-export type EarlierAttempt =
+export type RequestLookupResult =
   | { readonly was: 'new' | 'lost' }
   | { readonly was: 'done'; readonly at: LogPosition; readonly reply: SavedReply };
 
@@ -83,7 +84,7 @@ export class RequestLog {
 
   /** The memory of the replies, and of the ids beyond the usual limit of `max`. */
   excessBytes(max: number): number {
-    return this.replyBytes + Math.max(0, this.#count - max) * REQUEST_BYTES;
+    return this.replyBytes + Math.max(0, this.#count - max) * BYTES_PER_LOGGED_REQUEST;
   }
 
   add({ node, boot, count }: RequestId, { term, number }: LogPosition, stamp: number, reply: SavedReply): void {
@@ -135,7 +136,7 @@ export class RequestLog {
     this.#since = Math.max(this.#since, since);
   }
 
-  find({ node, boot, count }: RequestId, firstSent: number): EarlierAttempt {
+  find({ node, boot, count }: RequestId, firstSent: number): RequestLookupResult {
     const rows = this.#rows;
     const last = count > (this.#highest.get(boot) ?? -1) ? -1 : this.#count - 1;
     for (let row = last, at = row * FIELDS; row >= 0; row -= 1, at -= FIELDS) {
@@ -158,7 +159,9 @@ export class RequestLog {
   /** Evicts the oldest ids and replies, whatever their age, until `excessBytes(max)` is at most `maxBytes`. */
   shrink(max: number, maxBytes: number): void {
     const bytesFrom = (row: number): number =>
-      this.#replies.end - this.#replyAt(Math.max(row, this.#firstReply)) + (this.#count - row - max) * REQUEST_BYTES;
+      this.#replies.end -
+      this.#replyAt(Math.max(row, this.#firstReply)) +
+      (this.#count - row - max) * BYTES_PER_LOGGED_REQUEST;
     let first = 0;
     while (this.#count - first > max && bytesFrom(first) > maxBytes) first += 1;
     if (first > 0) this.#drop(first);

@@ -9,7 +9,7 @@
  *    replicas where they differ (`restored-replica-merger.ts`).
  * 2. Its Raft term is advanced by a large amount, so that no log position from before the restore is used again.
  */
-import { type ReplicaDataStatus, horizonOf, type PersistedPartitionState } from './persisted-state.ts';
+import { type ReplicaDataStatus, tombstonePurgeHorizonOf, type PersistedPartitionState } from './persisted-state.ts';
 import { RESTORED_REPLICA_STATE } from './replica.ts';
 
 /**
@@ -36,6 +36,6 @@ export function stateAfterRestore({ promised, copy }: PersistedPartitionState): 
   const count = (Math.floor(promised.count / SKIPPED_TERMS) + 2) * SKIPPED_TERMS;
   return {
     promised: { ...promised, count },
-    copy: { ...RESTORED_REPLICA_STATE, state: RESTORED_STATE[copy.state], horizon: horizonOf(copy) },
+    copy: { ...RESTORED_REPLICA_STATE, state: RESTORED_STATE[copy.state], horizon: tombstonePurgeHorizonOf(copy) },
   };
 }

@@ -8,7 +8,7 @@
  * with a single leader, both before and after those splits. The partition of an unsharded database is never split, and
  * is a single range.
  */
-import { indexInClass, isUnsharded, PARTITION_NUMBER_LIMIT } from './partition-number.ts';
+import { indexInPlacementClass, isUnsharded, PARTITION_NUMBER_LIMIT } from './partition-number.ts';
 import { MAX_PARTITION_BITS } from './partitions.ts';
 
 export const PARTITIONS_PER_MEMBER = 16;
@@ -33,17 +33,17 @@ export function targetPartitionBits(
 /** Returns the partitions that result from splitting one partition `doublings` times, in key order. */
 export function childPartitionsOf(partition: number, doublings: number): number[] {
   if (isUnsharded(partition)) return [partition];
-  const index = indexInClass(partition);
+  const index = indexInPlacementClass(partition);
   const first = partition - index + (index << doublings);
   return Array.from({ length: 1 << doublings }, (_, part) => first + part);
 }
 
 /** Returns the id of the hash range that a partition covers, in a ring of 2^`bits` partitions. */
-export function rangeIdOf(partition: number, bits: number): number {
+export function hashRangeIdOf(partition: number, bits: number): number {
   return FIRST_RANGE_ID + partition + (isUnsharded(partition) ? 0 : 1 << bits);
 }
 
-export function isRangeId(number: number): boolean {
+export function isHashRangeId(number: number): boolean {
   return number >= FIRST_RANGE_ID;
 }
 
@@ -51,9 +51,9 @@ export function isRangeId(number: number): boolean {
  * Returns the partition that contains a hash range, in a ring of 2^`bits` partitions; `undefined` if the range
  * spans several.
  */
-export function partitionOfRange(rangeId: number, bits: number): number | undefined {
+export function partitionOfHashRange(rangeId: number, bits: number): number | undefined {
   if (isUnsharded(rangeId)) return rangeId - FIRST_RANGE_ID;
-  const sized = indexInClass(rangeId);
+  const sized = indexInPlacementClass(rangeId);
   const rangeBits = 31 - Math.clz32(sized);
   if (rangeBits < bits) return undefined;
   return rangeId - FIRST_RANGE_ID - sized + ((sized - (1 << rangeBits)) >>> (rangeBits - bits));

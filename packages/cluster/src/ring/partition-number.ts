@@ -14,15 +14,15 @@ const UNSHARDED = 1 << 15;
 export const PARTITION_NUMBER_LIMIT: number = 64 << CLASS_SHIFT;
 
 /** Returns the number of the partition with index 0 in a placement class. The others follow consecutively. */
-export function firstPartitionOf(classIndex: number, isUnshardedClass = false): number {
+export function firstPartitionOfPlacementClass(classIndex: number, isUnshardedClass = false): number {
   return (classIndex << CLASS_SHIFT) + (isUnshardedClass ? UNSHARDED : 0);
 }
 
-export function classIndexOf(partition: number): number {
+export function placementClassIndexOf(partition: number): number {
   return partition >>> CLASS_SHIFT;
 }
 
-export function indexInClass(partition: number): number {
+export function indexInPlacementClass(partition: number): number {
   return partition & (UNSHARDED - 1);
 }
 

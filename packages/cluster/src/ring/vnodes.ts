@@ -39,7 +39,7 @@ export function ringOfVnodes(counts: Int32Array, seeds: Uint32Array): Uint16Arra
  * Derives a seed from a node's name. Using names makes the plan independent of the order of the members, so all nodes
  * compute the same plan.
  */
-export function seedOf(name: string): number {
+export function seedFromNodeName(name: string): number {
   const bytes = asciiBytes(name);
   return hash32(bytes, 0, bytes.length, 0);
 }

@@ -16,15 +16,15 @@ import { LIMITS } from './limits.ts';
 import {
   allowsMembershipChanges,
   usesTopologyVoting,
-  LAYOUT_CHANGE_FORMAT,
+  MIN_FORMAT_FOR_LAYOUT_CHANGES,
   partitionCountOf,
-  UNSHARDED_FORMAT,
+  MIN_FORMAT_FOR_UNSHARDED_DBS,
   type Bucket,
   type DcReplicaCount,
   type Member,
   type MemberState,
   type TopologyHistoryEntry,
-  type PlacedClass,
+  type PlacementClassWithReplicas,
   type Placement,
   type PlacedReplica,
   type Topology,
@@ -104,8 +104,8 @@ export function decodeTopology(bytes: Uint8Array): Topology {
 
 function versionOf(topology: Topology): number {
   if (topology.allowsCollections === true)
-    return topology.formatNumber >= LAYOUT_CHANGE_FORMAT ? VERSION : COLLECTIONS_VERSION;
-  if (topology.formatNumber >= UNSHARDED_FORMAT) return 4;
+    return topology.formatNumber >= MIN_FORMAT_FOR_LAYOUT_CHANGES ? VERSION : COLLECTIONS_VERSION;
+  if (topology.formatNumber >= MIN_FORMAT_FOR_UNSHARDED_DBS) return 4;
   return allowsMembershipChanges(topology) ? 3 : usesTopologyVoting(topology) ? 2 : 1;
 }
 
@@ -154,7 +154,7 @@ function readMember(reader: ByteReader): Member {
   return { actor, weight, state, id, host: readName(reader), rack: readName(reader), dc: readName(reader) };
 }
 
-function writeClass(writer: ByteWriter, placed: PlacedClass, places: ReadonlyMap<number, number>): void {
+function writeClass(writer: ByteWriter, placed: PlacementClassWithReplicas, places: ReadonlyMap<number, number>): void {
   writeName(writer, placed.name);
   writer.u8(placed.replicaCount);
   writer.u8(placed.replicaCountByDc.length);
@@ -169,7 +169,7 @@ function writeClass(writer: ByteWriter, placed: PlacedClass, places: ReadonlyMap
   }
 }
 
-function readClass(reader: ByteReader, partitionBits: number, members: readonly Member[]): PlacedClass {
+function readClass(reader: ByteReader, partitionBits: number, members: readonly Member[]): PlacementClassWithReplicas {
   const name = readName(reader);
   const replicaCount = reader.u8();
   const replicaCountByDc = readList(
@@ -204,7 +204,7 @@ function readPlacement(reader: ByteReader, members: readonly Member[]): Placemen
   return { number, replicas };
 }
 
-function readBucket(reader: ByteReader, classes: readonly PlacedClass[]): Bucket {
+function readBucket(reader: ByteReader, classes: readonly PlacementClassWithReplicas[]): Bucket {
   const db = reader.u16();
   const conflict = reader.choice(RULES, 'rule');
   const placementClass = reader.choice(classes, 'class').name;

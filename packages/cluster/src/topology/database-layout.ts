@@ -6,10 +6,10 @@
  */
 import { withNextEpoch } from './edits.ts';
 import { labelOf, withLabel } from './labels.ts';
-import { type Topology, UNSHARDED_CLASS } from './topology.ts';
+import { type Topology, UNSHARDED_PLACEMENT_CLASS } from './topology.ts';
 
-export const LAYOUTS = ['sharded', 'unsharded'] as const;
-export type Layout = (typeof LAYOUTS)[number];
+export const DATABASE_LAYOUTS = ['sharded', 'unsharded'] as const;
+export type Layout = (typeof DATABASE_LAYOUTS)[number];
 
 /** The label that lists the closed databases. Its value is their numbers, `@` and the owner, as in `3 4@1.5123`. */
 const CLOSED = 'databases-closed';
@@ -22,11 +22,11 @@ export interface ClosedDatabases {
 
 /** Whether the topology has the partitions for unsharded databases. They remain if all databases become sharded. */
 export function hasUnshardedClass({ classes }: Topology): boolean {
-  return classes.some(({ name }) => name === UNSHARDED_CLASS);
+  return classes.some(({ name }) => name === UNSHARDED_PLACEMENT_CLASS);
 }
 
 export function unshardedDatabases({ buckets }: Topology): number[] {
-  return buckets.filter(({ placementClass }) => placementClass === UNSHARDED_CLASS).map(({ db }) => db);
+  return buckets.filter(({ placementClass }) => placementClass === UNSHARDED_PLACEMENT_CLASS).map(({ db }) => db);
 }
 
 export function layoutOf(topology: Topology, db: number): Layout {
@@ -35,10 +35,10 @@ export function layoutOf(topology: Topology, db: number): Layout {
 
 /**
  * Returns the next topology, in which the databases have this layout. No data moves. For `unsharded`, the topology must
- * already have the partitions of unsharded databases (`withUnshardedClass`).
+ * already have the partitions of unsharded databases (`withUnshardedPlacementClass`).
  */
 export function withLayout(topology: Topology, databases: readonly number[], layout: Layout): Topology {
-  const placementClass = layout === 'unsharded' ? UNSHARDED_CLASS : (topology.classes[0]?.name ?? '');
+  const placementClass = layout === 'unsharded' ? UNSHARDED_PLACEMENT_CLASS : (topology.classes[0]?.name ?? '');
   const changes = (db: number): boolean => databases.includes(db) && layoutOf(topology, db) !== layout;
   const buckets = topology.buckets.map((bucket) => (changes(bucket.db) ? { ...bucket, placementClass } : bucket));
   return withNextEpoch(topology, { buckets });

@@ -10,7 +10,7 @@ import {
   memberOf,
   partitionCountOf,
   TopologyError,
-  UNSHARDED_CLASS,
+  UNSHARDED_PLACEMENT_CLASS,
   type Bucket,
   type Member,
   type Placement,
@@ -94,7 +94,7 @@ export function setVoters(topology: Topology, voters: readonly number[]): Topolo
  * Picks an odd number of voters from the start of this list, because an even number tolerates no more failures than the
  * odd number below it.
  */
-export function votersAmong(actors: readonly number[]): readonly number[] {
+export function pickOddNumberOfVoters(actors: readonly number[]): readonly number[] {
   const voters = actors.slice(0, LIMITS.voters);
   return voters.length % 2 === 0 ? voters.slice(0, -1) : voters;
 }
@@ -106,7 +106,10 @@ export function votersAmong(actors: readonly number[]): readonly number[] {
  * There is no edit that removes a class. If a class were removed and created again, the configuration versions of its
  * partitions would restart at 0.
  */
-export function putClass(topology: Topology, { name, replicaCount, replicaCountByDc }: PlacementClass): Topology {
+export function putPlacementClass(
+  topology: Topology,
+  { name, replicaCount, replicaCountByDc }: PlacementClass,
+): Topology {
   const old = topology.classes.find((one) => one.name === name);
   const placements = old?.placements ?? unplaced(partitionCountOf(topology, name));
   const rest = topology.classes.filter((one) => one !== old);
@@ -129,7 +132,7 @@ export function doublePartitions(topology: Topology): Topology {
     throw new TopologyError(`the ring already has the maximum of ${2 ** MAX_PARTITION_BITS} partitions`);
   const classes = topology.classes.map((one) => {
     const number = one.placements.reduce((highest, parent) => Math.max(highest, parent.number), 0) + 1;
-    const split = <T>(child: T): T[] => (one.name === UNSHARDED_CLASS ? [child] : [child, child]);
+    const split = <T>(child: T): T[] => (one.name === UNSHARDED_PLACEMENT_CLASS ? [child] : [child, child]);
     const placements = one.placements.flatMap((parent) =>
       split(parent.number === 0 ? parent : { number, replicas: parent.replicas }),
     );

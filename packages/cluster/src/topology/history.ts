@@ -4,7 +4,7 @@ import { requireValidTopology } from './validation.ts';
 import { labelOf } from './labels.ts';
 import { LIMITS } from './limits.ts';
 import {
-  VOTING_FORMAT,
+  MIN_FORMAT_FOR_VOTING,
   usesTopologyVoting,
   memberOf,
   type TopologyHistoryEntry,
@@ -18,7 +18,7 @@ export interface ChangeAuthor extends Pick<TopologyHistoryEntry, 'by' | 'wallMs'
 }
 
 /**
- * Returns `next` with a history entry on how it differs from `last`. The format is raised to `VOTING_FORMAT` if
+ * Returns `next` with a history entry on how it differs from `last`. The format is raised to `MIN_FORMAT_FOR_VOTING` if
  * necessary, because older formats have no history.
  */
 export function withHistoryEntry(last: Topology, next: Topology, { by, wallMs, reason }: ChangeAuthor): Topology {
@@ -34,7 +34,7 @@ export function withHistoryEntry(last: Topology, next: Topology, { by, wallMs, r
   const text = told.length > LIMITS.changeBytes ? `${told.slice(0, LIMITS.changeBytes - 3)}...` : told;
   const entry = { epoch: next.epoch, wallMs: Math.max(Math.floor(wallMs), 0), by, text: text || 'no changes' };
   const history = [...(last.history ?? []), entry].slice(-LIMITS.history);
-  return requireValidTopology({ ...next, formatNumber: Math.max(next.formatNumber, VOTING_FORMAT), history });
+  return requireValidTopology({ ...next, formatNumber: Math.max(next.formatNumber, MIN_FORMAT_FOR_VOTING), history });
 }
 
 function formatChanges(last: Topology, next: Topology): string[] {

@@ -3,15 +3,15 @@
  * (`docs/internals/databases.md`). A change consists of one or two *switches*. A switch assigns a database to another
  * placement class whose partitions have the same replicas, so it moves no record.
  */
-import { type Layout, LAYOUTS, layoutOf } from './database-layout.ts';
+import { type Layout, DATABASE_LAYOUTS, layoutOf } from './database-layout.ts';
 import { labelOf } from './labels.ts';
-import { type Label, partitionCountOf, type Topology, TopologyError, UNSHARDED_CLASS } from './topology.ts';
+import { type Label, partitionCountOf, type Topology, TopologyError, UNSHARDED_PLACEMENT_CLASS } from './topology.ts';
 
 /**
  * The placement class that holds one database while its replicas move between the two layouts. It exists only
  * meanwhile. Its name sorts last, so that no other partition's number changes when it is added or removed.
  */
-export const STAGING_CLASS = 'unsharded.staging';
+export const STAGING_PLACEMENT_CLASS = 'unsharded.staging';
 
 const REQUESTS = 'layout-requests';
 const ATTEMPT = 'layout-attempt';
@@ -28,7 +28,7 @@ export interface LayoutSwitch {
   readonly to: string;
 }
 
-export interface SwitchAttempt extends LayoutSwitch {
+export interface LayoutSwitchAttempt extends LayoutSwitch {
   /** The epoch at which the attempt began, which identifies it. Only the very next epoch may complete it. */
   readonly epoch: number;
 }
@@ -37,42 +37,42 @@ export interface LayoutState {
   /** The unfinished changes, in the order in which they are carried out. */
   readonly requests: readonly LayoutRequest[];
   /** The running attempt, during which the database is paused. */
-  readonly attempt: SwitchAttempt | undefined;
+  readonly attempt: LayoutSwitchAttempt | undefined;
   /** The last attempt that succeeded. */
-  readonly lastSwitch: SwitchAttempt | undefined;
+  readonly lastSwitch: LayoutSwitchAttempt | undefined;
 }
 
 export function layoutRequestsOf(topology: Topology): LayoutRequest[] {
   return (labelOf(topology, REQUESTS)?.split(' ') ?? []).map((text) => {
     const [db, layout] = text.split('=');
-    return { db: Number(db), layout: LAYOUTS.find((one) => one === layout) ?? 'sharded' };
+    return { db: Number(db), layout: DATABASE_LAYOUTS.find((one) => one === layout) ?? 'sharded' };
   });
 }
 
-export function switchAttemptOf(topology: Topology): SwitchAttempt | undefined {
+export function pendingLayoutSwitchOf(topology: Topology): LayoutSwitchAttempt | undefined {
   return parseAttempt(labelOf(topology, ATTEMPT));
 }
 
-export function lastSwitchOf(topology: Topology): SwitchAttempt | undefined {
+export function lastLayoutSwitchOf(topology: Topology): LayoutSwitchAttempt | undefined {
   return parseAttempt(labelOf(topology, LAST_SWITCH));
 }
 
 /** Whether the database is unsharded, and a change to sharded has been requested. */
-export function isAboutToShard(topology: Topology, db: number): boolean {
+export function isShardingRequested(topology: Topology, db: number): boolean {
   const isWanted = layoutRequestsOf(topology).some((one) => one.db === db && one.layout === 'sharded');
   return isWanted && layoutOf(topology, db) === 'unsharded';
 }
 
-export function hasStagingClass({ classes }: Topology): boolean {
-  return classes.at(-1)?.name === STAGING_CLASS;
+export function hasStagingPlacementClass({ classes }: Topology): boolean {
+  return classes.at(-1)?.name === STAGING_PLACEMENT_CLASS;
 }
 
 /** Returns the topology's labels with these parts of the state replaced. */
-export function layoutLabels(topology: Topology, change: Partial<LayoutState>): Label[] {
+export function labelsWithLayoutState(topology: Topology, change: Partial<LayoutState>): Label[] {
   const { requests, attempt, lastSwitch }: LayoutState = {
     requests: layoutRequestsOf(topology),
-    attempt: switchAttemptOf(topology),
-    lastSwitch: lastSwitchOf(topology),
+    attempt: pendingLayoutSwitchOf(topology),
+    lastSwitch: lastLayoutSwitchOf(topology),
     ...change,
   };
   const own = [
@@ -84,24 +84,24 @@ export function layoutLabels(topology: Topology, change: Partial<LayoutState>): 
   return [...others, ...own.filter(({ value }) => value !== '')].sort((a, b) => (a.key < b.key ? -1 : 1));
 }
 
-export function classOfDatabase({ buckets }: Topology, db: number): string {
+export function placementClassOfDatabase({ buckets }: Topology, db: number): string {
   const bucket = buckets.find((one) => one.db === db);
   if (bucket === undefined) throw new TopologyError(`there is no database ${db}`);
   return bucket.placementClass;
 }
 
 /** Returns the indexes of the partitions that hold the database if it belongs to this placement class. */
-export function partitionIndexesOf(topology: Topology, placementClass: string, db: number): number[] {
-  if (placementClass === UNSHARDED_CLASS) return [db];
+export function partitionIndexesOfDatabase(topology: Topology, placementClass: string, db: number): number[] {
+  if (placementClass === UNSHARDED_PLACEMENT_CLASS) return [db];
   return Array.from({ length: partitionCountOf(topology, placementClass) }, (_, index) => index);
 }
 
-function parseAttempt(text: string | undefined): SwitchAttempt | undefined {
+function parseAttempt(text: string | undefined): LayoutSwitchAttempt | undefined {
   if (text === undefined) return undefined;
   const [epoch, db, to = ''] = text.split(' ');
   return { epoch: Number(epoch), db: Number(db), to };
 }
 
-function attemptText(attempt: SwitchAttempt | undefined): string {
+function attemptText(attempt: LayoutSwitchAttempt | undefined): string {
   return attempt === undefined ? '' : `${attempt.epoch} ${attempt.db} ${attempt.to}`;
 }

@@ -22,7 +22,12 @@ export function quiescedMembersOf(topology: Topology, wallMs: number): Map<numbe
 }
 
 /** Sets or ends a member's quiesced state and drops expired entries. Returns `undefined` if nothing changes. */
-export function withQuiesced(topology: Topology, actor: number, untilMs: number, wallMs: number): Topology | undefined {
+export function withMemberQuiesced(
+  topology: Topology,
+  actor: number,
+  untilMs: number,
+  wallMs: number,
+): Topology | undefined {
   const quiesced = quiescedMembersOf(topology, wallMs);
   if (untilMs > wallMs) quiesced.set(actor, Math.floor(untilMs));
   else quiesced.delete(actor);

@@ -8,7 +8,14 @@
  */
 import { withNextEpoch } from './edits.ts';
 import { LIMITS } from './limits.ts';
-import { classOf, memberOf, TopologyError, type Placement, type PlacedReplica, type Topology } from './topology.ts';
+import {
+  placementClassNamed,
+  memberOf,
+  TopologyError,
+  type Placement,
+  type PlacedReplica,
+  type Topology,
+} from './topology.ts';
 
 interface AtPartition {
   readonly placementClass: string;
@@ -51,7 +58,7 @@ export function changeReplicas(topology: Topology, edits: readonly ReplicaEdit[]
   const touched = new Map<string, Set<number>>();
   for (const edit of edits) {
     const { placementClass, partition } = edit;
-    const placed = classOf(topology, placementClass);
+    const placed = placementClassNamed(topology, placementClass);
     const placements = changed.get(placementClass) ?? [...placed.placements];
     const before = placements[partition];
     if (before === undefined) throw refused(edit, 'there is no such partition');

@@ -7,18 +7,18 @@ import type { Label, Topology } from './topology.ts';
 
 export const AUTO_SHARDED_DATABASE = 0;
 
-export const SHARD_ON_GROWTH: Label = { key: 'shard-on-growth', value: String(AUTO_SHARDED_DATABASE) };
+export const SHARD_ON_GROWTH_LABEL: Label = { key: 'shard-on-growth', value: String(AUTO_SHARDED_DATABASE) };
 
-export function shardsOnGrowth(topology: Topology): boolean {
-  return labelOf(topology, SHARD_ON_GROWTH.key) !== undefined;
+export function isShardOnGrowthEnabled(topology: Topology): boolean {
+  return labelOf(topology, SHARD_ON_GROWTH_LABEL.key) !== undefined;
 }
 
 /** Whether only an operator may change the database's layout. */
 export function isLayoutPinned(topology: Topology, db: number): boolean {
-  return db !== AUTO_SHARDED_DATABASE || !shardsOnGrowth(topology);
+  return db !== AUTO_SHARDED_DATABASE || !isShardOnGrowthEnabled(topology);
 }
 
 /** Returns the next topology, in which only an operator changes the layout, or `undefined` if that holds already. */
 export function withPinnedLayout(topology: Topology): Topology | undefined {
-  return shardsOnGrowth(topology) ? withLabel(topology, SHARD_ON_GROWTH.key, undefined) : undefined;
+  return isShardOnGrowthEnabled(topology) ? withLabel(topology, SHARD_ON_GROWTH_LABEL.key, undefined) : undefined;
 }

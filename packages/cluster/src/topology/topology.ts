@@ -78,23 +78,23 @@ export interface DcReplicaCount {
   readonly replicaCount: number;
 }
 
-export const DEFAULT_CLASS = 'default';
+export const DEFAULT_PLACEMENT_CLASS = 'default';
 
 /**
  * The placement class of the unsharded databases. Its partitions are not hash ranges: partition `n` holds all keys of
  * database `n`, or none if that database is sharded. See `docs/internals/databases.md`.
  */
-export const UNSHARDED_CLASS = 'unsharded';
-/** The number of partitions of `UNSHARDED_CLASS`: one for each database that Redis clients can select. */
-export const UNSHARDED_PARTITIONS = 16;
+export const UNSHARDED_PLACEMENT_CLASS = 'unsharded';
+/** The number of partitions of `UNSHARDED_PLACEMENT_CLASS`: one for each database that Redis clients can select. */
+export const UNSHARDED_PARTITION_COUNT = 16;
 
 export function partitionCountOf({ partitionBits }: Pick<Topology, 'partitionBits'>, placementClass: string): number {
-  return placementClass === UNSHARDED_CLASS ? UNSHARDED_PARTITIONS : 2 ** partitionBits;
+  return placementClass === UNSHARDED_PLACEMENT_CLASS ? UNSHARDED_PARTITION_COUNT : 2 ** partitionBits;
 }
 
 /** Returns the index, within the database's placement class, of the partition that holds a ring position. */
 export function partitionIndexAt({ partitionBits }: Topology, bucket: Bucket, position: number): number {
-  return bucket.placementClass === UNSHARDED_CLASS ? bucket.db : partitionOf(position, partitionBits);
+  return bucket.placementClass === UNSHARDED_PLACEMENT_CLASS ? bucket.db : partitionOf(position, partitionBits);
 }
 
 /** The replication settings that a group of databases shares: the number of replicas, and their data centres. */
@@ -109,7 +109,7 @@ export interface PlacementClass {
   readonly replicaCountByDc: readonly DcReplicaCount[];
 }
 
-export interface PlacedClass extends PlacementClass {
+export interface PlacementClassWithReplicas extends PlacementClass {
   /** The current placement of each partition. */
   readonly placements: readonly Placement[];
   /**
@@ -161,16 +161,19 @@ export interface Topology {
   readonly members: readonly Member[];
   /** The numeric ids of the members that vote on the next topology. */
   readonly voters: readonly number[];
-  readonly classes: readonly PlacedClass[];
+  readonly classes: readonly PlacementClassWithReplicas[];
   readonly buckets: readonly Bucket[];
-  /** Recent topology changes, oldest first. Absent if there are none, or if `formatNumber` is below `VOTING_FORMAT`. */
+  /**
+   * Recent topology changes, oldest first. Absent if there are none, or if `formatNumber` is below
+   * `MIN_FORMAT_FOR_VOTING`.
+   */
   readonly history?: readonly TopologyHistoryEntry[];
   /**
    * The unfinished and the recently finished membership changes, sorted by id. Absent if `formatNumber` is below
-   * `MEMBERSHIP_CHANGE_FORMAT`.
+   * `MIN_FORMAT_FOR_MEMBER_CHANGES`.
    */
   readonly changes?: readonly MemberChange[];
-  /** Ring-wide settings, sorted by key. Absent if `formatNumber` is below `MEMBERSHIP_CHANGE_FORMAT`. */
+  /** Ring-wide settings, sorted by key. Absent if `formatNumber` is below `MIN_FORMAT_FOR_MEMBER_CHANGES`. */
   readonly labels?: readonly Label[];
   /** Set for good once every member can store collections. Older releases cannot decode such a topology. */
   readonly allowsCollections?: true;
@@ -180,27 +183,27 @@ export interface Topology {
  * The first value of `Topology.formatNumber` in which each topology change is agreed by a vote. With lower values, the
  * first voting member decides alone.
  */
-export const VOTING_FORMAT = 2;
+export const MIN_FORMAT_FOR_VOTING = 2;
 
 export function usesTopologyVoting({ formatNumber }: Pick<Topology, 'formatNumber'>): boolean {
-  return formatNumber >= VOTING_FORMAT;
+  return formatNumber >= MIN_FORMAT_FOR_VOTING;
 }
 
 /**
  * The first value of `Topology.formatNumber` that allows membership changes. From this value on, the topology also
  * stores member addresses, each partition's target replicas, and ring-wide settings (labels).
  */
-export const MEMBERSHIP_CHANGE_FORMAT = 4;
+export const MIN_FORMAT_FOR_MEMBER_CHANGES = 4;
 
 export function allowsMembershipChanges({ formatNumber }: Pick<Topology, 'formatNumber'>): boolean {
-  return formatNumber >= MEMBERSHIP_CHANGE_FORMAT;
+  return formatNumber >= MIN_FORMAT_FOR_MEMBER_CHANGES;
 }
 
 /** The first value of `Topology.formatNumber` that allows unsharded databases. */
-export const UNSHARDED_FORMAT = 5;
+export const MIN_FORMAT_FOR_UNSHARDED_DBS = 5;
 
 /** The first value of `Topology.formatNumber` in which a database with data may change its layout. */
-export const LAYOUT_CHANGE_FORMAT = 6;
+export const MIN_FORMAT_FOR_LAYOUT_CHANGES = 6;
 
 /** Thrown for an invalid topology or edit. Nothing was changed. */
 export class TopologyError extends Error {
@@ -211,9 +214,9 @@ export class TopologyError extends Error {
  * Prefixes a message with the name of a placement class: a group of databases with the same replication settings. Users
  * never see the name of the default group, so it adds no prefix.
  */
-export function prefixWithClassName(name: string, text: string): string {
-  if (name === UNSHARDED_CLASS) return `unsharded databases: ${text}`;
-  return name === DEFAULT_CLASS ? text : `class ${name}: ${text}`;
+export function prefixWithPlacementClass(name: string, text: string): string {
+  if (name === UNSHARDED_PLACEMENT_CLASS) return `unsharded databases: ${text}`;
+  return name === DEFAULT_PLACEMENT_CLASS ? text : `class ${name}: ${text}`;
 }
 
 export function memberOf(topology: Topology, actor: number): Member | undefined {
@@ -231,7 +234,7 @@ export function holdsReplicas({ classes }: Topology, actor: number): boolean {
   );
 }
 
-export function classOf(topology: Topology, name: string): PlacedClass {
+export function placementClassNamed(topology: Topology, name: string): PlacementClassWithReplicas {
   const found = topology.classes.find((placed) => placed.name === name);
   if (found === undefined)
     throw new TopologyError(`there is no placement class "${name}" (a replication group of databases) in the topology`);

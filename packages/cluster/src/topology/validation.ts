@@ -8,11 +8,11 @@ import {
   needsUnanimousVote,
   partitionCountOf,
   TopologyError,
-  UNSHARDED_CLASS,
-  UNSHARDED_FORMAT,
-  UNSHARDED_PARTITIONS,
+  UNSHARDED_PLACEMENT_CLASS,
+  MIN_FORMAT_FOR_UNSHARDED_DBS,
+  UNSHARDED_PARTITION_COUNT,
   type Member,
-  type PlacedClass,
+  type PlacementClassWithReplicas,
   type PlacedReplica,
   type Placement,
   type Topology,
@@ -191,7 +191,12 @@ function checkChanges({ changes = [] }: Topology, fault: Fault): void {
   }
 }
 
-function checkClass(topology: Topology, placed: PlacedClass, byActor: ReadonlyMap<number, Member>, fault: Fault): void {
+function checkClass(
+  topology: Topology,
+  placed: PlacementClassWithReplicas,
+  byActor: ReadonlyMap<number, Member>,
+  fault: Fault,
+): void {
   const { name, replicaCount, replicaCountByDc, placements } = placed;
   fault(!isValidName(name), () => `"${name}" is not a valid name for a replication group of databases`);
   fault(
@@ -213,7 +218,7 @@ function checkClass(topology: Topology, placed: PlacedClass, byActor: ReadonlyMa
     () => `replication group ${name}: the replicas per data centre add up to ${sum} instead of ${replicaCount}`,
   );
   fault(
-    name === UNSHARDED_CLASS && topology.formatNumber < UNSHARDED_FORMAT,
+    name === UNSHARDED_PLACEMENT_CLASS && topology.formatNumber < MIN_FORMAT_FOR_UNSHARDED_DBS,
     () => `topology format ${topology.formatNumber} is too old for unsharded databases`,
   );
   const partitions = partitionCountOf(topology, name);
@@ -277,8 +282,8 @@ function checkBuckets({ buckets, classes }: Topology, fault: Fault): void {
         `bucket ${name} has an unknown placement class: "${placementClass}" (no replication group of databases has that name)`,
     );
     fault(
-      placementClass === UNSHARDED_CLASS && db >= UNSHARDED_PARTITIONS,
-      () => `database ${db} cannot be unsharded: the highest such database is ${UNSHARDED_PARTITIONS - 1}`,
+      placementClass === UNSHARDED_PLACEMENT_CLASS && db >= UNSHARDED_PARTITION_COUNT,
+      () => `database ${db} cannot be unsharded: the highest such database is ${UNSHARDED_PARTITION_COUNT - 1}`,
     );
     names.add(name);
   }

@@ -10,14 +10,19 @@ import assert from 'node:assert/strict';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { seededRandom } from '@torc/base/distributions/random';
-import { decide, type ScalingDecision, initialAutoscalerState, type Observation } from '../../src/autoscale/decide.ts';
+import {
+  decideScaling,
+  type ScalingDecision,
+  initialAutoscalerState,
+  type ClusterLoadMetrics,
+} from '../../src/autoscale/decide.ts';
 import { DEFAULT_POLICY, type Policy } from '../../src/autoscale/policy.ts';
 
 const FOLDER = new URL('curves/', import.meta.url);
 const HOUR_MS = 3_600_000;
 const CHANGE_MS = 300_000;
 
-const CALM: Observation = {
+const CALM: ClusterLoadMetrics = {
   nodes: 3,
   silent: 0,
   disk: 0.1,
@@ -34,7 +39,7 @@ interface Curve {
   readonly nodes: number;
   readonly policy?: Partial<Policy>;
   /** `undefined` if the autoscaler is not running at this time. */
-  at(hour: number, nodes: number, random: () => number): Partial<Observation> | undefined;
+  at(hour: number, nodes: number, random: () => number): Partial<ClusterLoadMetrics> | undefined;
 }
 
 const CURVES: Readonly<Record<string, Curve>> = {
@@ -79,7 +84,7 @@ const CURVES: Readonly<Record<string, Curve>> = {
 
 interface Step {
   readonly timeMs: number;
-  readonly inputs: Observation;
+  readonly inputs: ClusterLoadMetrics;
   readonly decision: ScalingDecision;
 }
 
@@ -93,7 +98,7 @@ function played(curve: Curve): Step[] {
     const isChanging = timeMs < changingUntilMs;
     // Moving replicas adds load too.
     const inputs = { ...CALM, ...load, nodes, ...(isChanging && { isChanging, eventLoop: 0.9 }) };
-    const { decision, memory: next } = decide(policy, memory, inputs, timeMs);
+    const { decision, memory: next } = decideScaling(policy, memory, inputs, timeMs);
     memory = next;
     steps.push({ timeMs, inputs, decision });
     if (decision.action === 'hold') continue;
@@ -111,7 +116,7 @@ function replayed(text: string): Step[] {
   const beganMs = records[0]?.timeMs ?? 0;
   let memory = initialAutoscalerState(0);
   return records.map(({ inputs, timeMs }) => {
-    const { decision, memory: next } = decide(policy, memory, inputs, timeMs - beganMs);
+    const { decision, memory: next } = decideScaling(policy, memory, inputs, timeMs - beganMs);
     memory = next;
     return { timeMs: timeMs - beganMs, inputs, decision };
   });
@@ -153,7 +158,7 @@ test('a noisy but steady load never causes both growth and shrinking, even with 
 
 test('high disk usage adds a node, unless an unsharded database alone exceeds the disk threshold', () => {
   const decisionFor = (
-    seen: Partial<Observation>,
+    seen: Partial<ClusterLoadMetrics>,
     disk: number,
     obstacle: 'pinned' | null,
     policy = DEFAULT_POLICY,
@@ -161,7 +166,7 @@ test('high disk usage adds a node, unless an unsharded database alone exceeds th
     const nowMs = DEFAULT_POLICY.grow.pauseMs;
     const memory = { ...initialAutoscalerState(0), lookedMs: nowMs, highSinceMs: { disk: 0, eventLoop: 0 } };
     const inputs = { ...CALM, disk: 0.8, ...seen, unsharded: [{ db: 1, copies: 3, accesses: 0, disk, obstacle }] };
-    const { action, reason } = decide(policy, memory, inputs, nowMs).decision;
+    const { action, reason } = decideScaling(policy, memory, inputs, nowMs).decision;
     return `${action} ${reason}`;
   };
   assert.equal(decisionFor({ nodes: 3 }, 0.75, null, { ...DEFAULT_POLICY, maxNodes: 3 }), 'hold at-max');

@@ -1,19 +1,29 @@
 /** Tests how long notices of long turns are believed, and their effect on the failure detector. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BusyNodes, busyMsFor, MAX_BUSY_MS, MIN_BUSY_BYTES } from '../../src/failure/busy-nodes.ts';
+import {
+  BusyNodes,
+  estimateBusyTimeMs,
+  MAX_BUSY_NOTICE_MS,
+  BUSY_NOTICE_THRESHOLD_BYTES,
+} from '../../src/failure/busy-nodes.ts';
 import { SILENCE_TIMEOUT_MS, SilenceDetector } from '../../src/failure/detector.ts';
 
 test('the duration that a node announces itself busy for grows with the bytes to process, up to a maximum', () => {
-  const sizes = [MIN_BUSY_BYTES - 1, MIN_BUSY_BYTES, 2 * 1024 * 1024, Number.POSITIVE_INFINITY];
-  assert.deepEqual(sizes.map(busyMsFor), [0, 512, 2048, MAX_BUSY_MS]);
+  const sizes = [
+    BUSY_NOTICE_THRESHOLD_BYTES - 1,
+    BUSY_NOTICE_THRESHOLD_BYTES,
+    2 * 1024 * 1024,
+    Number.POSITIVE_INFINITY,
+  ];
+  assert.deepEqual(sizes.map(estimateBusyTimeMs), [0, 512, 2048, MAX_BUSY_NOTICE_MS]);
 });
 
 test('a notice that a peer is busy expires after the maximum duration, even if it asks for longer', () => {
   const busy = new BusyNodes();
   busy.note(2, 1, 0xffffffff, 1000);
-  assert.equal(busy.isBusy(2, 1000 + MAX_BUSY_MS - 1), true);
-  assert.equal(busy.isBusy(2, 1000 + MAX_BUSY_MS), false);
+  assert.equal(busy.isBusy(2, 1000 + MAX_BUSY_NOTICE_MS - 1), true);
+  assert.equal(busy.isBusy(2, 1000 + MAX_BUSY_NOTICE_MS), false);
   assert.equal(busy.isBusy(3, 1000), false);
 });
 

@@ -4,13 +4,18 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { dcChangeOf } from '../../src/moves/dc-requests.ts';
+import { planDcChange } from '../../src/moves/dc-requests.ts';
 import { replicaEditsOf } from '../../src/placement/moves.ts';
 import { planReplicas } from '../../src/placement/plan.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import { addMember, bootstrap, changeMember, type NewMember } from '../../src/topology/edits.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
-import { VOTING_FORMAT, needsUnanimousVote, type Placement, type Topology } from '../../src/topology/topology.ts';
+import {
+  MIN_FORMAT_FOR_VOTING,
+  needsUnanimousVote,
+  type Placement,
+  type Topology,
+} from '../../src/topology/topology.ts';
 
 const FENCE = { action: 'fence', dc: 'lost' } as const;
 const AT = { placementClass: 'main', partition: 0 };
@@ -22,7 +27,7 @@ function ringOf(lost: number, left: number): Topology {
   };
   let topology = bootstrap({
     clusterId: 'fence',
-    formatNumber: VOTING_FORMAT,
+    formatNumber: MIN_FORMAT_FOR_VOTING,
     partitionBits: 0,
     member: memberAt(1),
     classes: [{ name: 'main', replicaCount: lost + left, replicaCountByDc: [] }],
@@ -43,7 +48,7 @@ test('fencing reports possible data loss exactly when the unreachable replicas f
     for (const left of [1, 2, 3, 4]) {
       for (let answering = 0; answering <= left; answering += 1) {
         const sound = Array.from({ length: answering }, (_, n) => lost + 1 + n);
-        const { topology, atRisk, stranded } = dcChangeOf(ringOf(lost, left), FENCE, new Set(sound));
+        const { topology, atRisk, stranded } = planDcChange(ringOf(lost, left), FENCE, new Set(sound));
         const hasSilentMajority = 2 * (lost + left - answering) > lost + left;
         assert.deepEqual([atRisk, stranded], answering === 0 ? [0, 1] : [Number(hasSilentMajority), 0]);
         if (answering === 0) continue;
@@ -56,20 +61,20 @@ test('fencing reports possible data loss exactly when the unreachable replicas f
 
 test('fencing off a data centre reports possible data loss if a surviving replica is still rebuilding', () => {
   const ring = changeReplicas(ringOf(2, 2), [{ ...AT, kind: 'rebuilding', actor: 4 }]);
-  const { topology, atRisk } = dcChangeOf(ring, FENCE, new Set([3, 4]));
+  const { topology, atRisk } = planDcChange(ring, FENCE, new Set([3, 4]));
   assert.deepEqual([atRisk, placementOf(topology).replicas.length], [1, 1]);
 });
 
 test('fencing off a data centre during a replica move reports possible data loss if only half survive', () => {
   const ring = changeReplicas(ringOf(2, 3), [{ ...AT, kind: 'drop', from: 5 }]);
-  assert.equal(dcChangeOf(ring, FENCE, new Set([3, 4, 5])).atRisk, 1);
+  assert.equal(planDcChange(ring, FENCE, new Set([3, 4, 5])).atRisk, 1);
 });
 
 test('repeating a data centre fence reports possible data loss if a survivor failed before the election', () => {
-  const { topology } = dcChangeOf(ringOf(3, 3), FENCE, new Set([4, 5, 6]));
-  assert.equal(dcChangeOf(topology, FENCE, new Set([4, 5, 6])).changed, 0);
-  assert.equal(dcChangeOf(topology, FENCE, new Set([4, 5])).atRisk, 1);
+  const { topology } = planDcChange(ringOf(3, 3), FENCE, new Set([4, 5, 6]));
+  assert.equal(planDcChange(topology, FENCE, new Set([4, 5, 6])).changed, 0);
+  assert.equal(planDcChange(topology, FENCE, new Set([4, 5])).atRisk, 1);
   const elected = changeReplicas(topology, [{ ...AT, kind: 'elected' }]);
   assert.equal(needsUnanimousVote(placementOf(elected)), false);
-  assert.equal(dcChangeOf(elected, FENCE, new Set([4, 5])).changed, 0);
+  assert.equal(planDcChange(elected, FENCE, new Set([4, 5])).changed, 0);
 });

@@ -1,24 +1,29 @@
 /** The steps by which a database with data changes its layout. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { topologyOf } from '@torc/sim/cluster/cluster-world';
+import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import {
   nextLayoutStep,
-  withSwitchAttempt,
+  beginLayoutSwitch,
   withLayoutRequests,
-  withStagingClass,
-  withCompletedSwitch,
+  withStagingPlacementClass,
+  completeLayoutSwitch,
 } from '../../src/moves/layout-steps.ts';
 import type { Layout } from '../../src/topology/database-layout.ts';
 import { withNextEpoch } from '../../src/topology/edits.ts';
-import { hasStagingClass, isAboutToShard, layoutRequestsOf, STAGING_CLASS } from '../../src/topology/layout-changes.ts';
+import {
+  hasStagingPlacementClass,
+  isShardingRequested,
+  layoutRequestsOf,
+  STAGING_PLACEMENT_CLASS,
+} from '../../src/topology/layout-changes.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
-import { type Topology, UNSHARDED_CLASS } from '../../src/topology/topology.ts';
+import { type Topology, UNSHARDED_PLACEMENT_CLASS } from '../../src/topology/topology.ts';
 
-const TO_UNSHARDED = { db: 0, to: UNSHARDED_CLASS };
+const TO_UNSHARDED = { db: 0, to: UNSHARDED_PLACEMENT_CLASS };
 
 function ringOf(members: number): Topology {
-  return topologyOf({
+  return buildInitialTopology({
     members: Array.from({ length: members }, (_, n) => ({ id: `n${n}`, host: `h${n}`, rack: 'r', dc: 'd', weight: 1 })),
     partitionBits: 3,
     classes: [{ name: 'default', replicaCount: 3, replicaCountByDc: [] }],
@@ -37,15 +42,15 @@ function numbersOf({ classes }: Topology): number[] {
 test("unsharding a database takes one step if no data must move, and raises every replica set's version", () => {
   const before = requested(ringOf(3), 'unsharded');
   assert.deepEqual(nextLayoutStep(before), { kind: 'switch', ...TO_UNSHARDED });
-  const after = withCompletedSwitch(withSwitchAttempt(before, TO_UNSHARDED));
+  const after = completeLayoutSwitch(beginLayoutSwitch(before, TO_UNSHARDED));
   assert.deepEqual([layoutRequestsOf(after), nextLayoutStep(after)], [[], undefined]);
   assert.ok(Math.min(...numbersOf(after)) > Math.max(...numbersOf(before)));
-  assert.deepEqual([isAboutToShard(after, 0), isAboutToShard(requested(after, 'sharded'), 0)], [false, true]);
+  assert.deepEqual([isShardingRequested(after, 0), isShardingRequested(requested(after, 'sharded'), 0)], [false, true]);
 });
 
 test("switching a database's sharding layout fails if the topology was edited after the switch began", () => {
-  const attempt = withSwitchAttempt(requested(ringOf(3), 'unsharded'), TO_UNSHARDED);
-  assert.throws(() => withCompletedSwitch(withNextEpoch(attempt, {})), /directly follows/);
+  const attempt = beginLayoutSwitch(requested(ringOf(3), 'unsharded'), TO_UNSHARDED);
+  assert.throws(() => completeLayoutSwitch(withNextEpoch(attempt, {})), /directly follows/);
 });
 
 test('a layout change takes no step while a replica is being rebuilt', () => {
@@ -56,9 +61,9 @@ test('a layout change takes no step while a replica is being rebuilt', () => {
 test('unsharding a database onto other nodes uses a temporary placement class, which cancelling removes', () => {
   const before = requested(ringOf(5), 'unsharded');
   assert.equal(nextLayoutStep(before)?.kind, 'stage');
-  const staging = withStagingClass(before, 0);
-  assert.deepEqual(nextLayoutStep(staging), { kind: 'switch', db: 0, to: STAGING_CLASS });
+  const staging = withStagingPlacementClass(before, 0);
+  assert.deepEqual(nextLayoutStep(staging), { kind: 'switch', db: 0, to: STAGING_PLACEMENT_CLASS });
   const step = nextLayoutStep(requested(staging, 'sharded'));
-  assert.ok(step?.kind === 'edit' && !hasStagingClass(step.next));
+  assert.ok(step?.kind === 'edit' && !hasStagingPlacementClass(step.next));
   assert.ok(Math.min(...numbersOf(step.next)) > Math.max(...numbersOf(staging)));
 });

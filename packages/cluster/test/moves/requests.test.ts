@@ -5,13 +5,13 @@ import { test } from 'node:test';
 import { writeU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { CodecError } from '@torc/base/errors';
-import { topologyOf } from '@torc/sim/cluster/cluster-world';
+import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { SimRandom } from '@torc/sim/random';
-import { nextCompletionStep } from '../../src/moves/change-completion.ts';
+import { nextChangeCompletionStep } from '../../src/moves/change-completion.ts';
 import { planChange, type DiskUsage } from '../../src/moves/change-plan.ts';
-import { dcChangeOf, startDcChange } from '../../src/moves/dc-requests.ts';
+import { planDcChange, startDcChange } from '../../src/moves/dc-requests.ts';
 import { targetPlacementOf } from '../../src/moves/target-placement.ts';
-import { nextSteps } from '../../src/moves/next-steps.ts';
+import { nextReplicaMoveSteps } from '../../src/moves/next-replica-move-steps.ts';
 import { leavingMemberOf, openChanges } from '../../src/moves/open-changes.ts';
 import { cancelChange, ChangeRefusal, type ChangeRequest, pauseChange, startChange } from '../../src/moves/requests.ts';
 import { chooseVoters } from '../../src/moves/voters.ts';
@@ -19,7 +19,7 @@ import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import { doublePartitions } from '../../src/topology/edits.ts';
 import { labelOf, withLabel } from '../../src/topology/labels.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
-import { classOf, type DcReplicaCount, type Topology } from '../../src/topology/topology.ts';
+import { placementClassNamed, type DcReplicaCount, type Topology } from '../../src/topology/topology.ts';
 
 const ASKER = { by: 'n1', wallMs: 1000, silent: [] };
 const GIB = 2 ** 30;
@@ -32,7 +32,7 @@ function ringOf(
   partitionBits = 4,
 ): Topology {
   const written = typeof places === 'number' ? Array.from({ length: places }, (_, n) => `d/r/h${n}`) : places;
-  return topologyOf({
+  return buildInitialTopology({
     members: written.map((place, n) => added(`n${n + 1}`, place).node).map(({ address: _, ...member }) => member),
     partitionBits,
     classes: [{ name: 'main', replicaCount, replicaCountByDc }],
@@ -50,19 +50,21 @@ function added(id: string, place = `d/r/${id}`): Extract<ChangeRequest, { kind: 
 function stepped(topology: Topology): { next: Topology | undefined; adds: number } {
   const up = new Set(topology.members.map(({ actor }) => actor));
   const down = new Set<number>();
-  const edits = nextSteps(
+  const edits = nextReplicaMoveSteps(
     { topology, targetPlacement: targetPlacementOf(topology), down, away: down, steady: up },
     {
       rooms: new Map([...up].map((actor) => [actor, 'enough'])),
       served: (name, partition) => {
-        const { number = 0, replicas = [] } = classOf(topology, name).placements[partition] ?? {};
+        const { number = 0, replicas = [] } = placementClassNamed(topology, name).placements[partition] ?? {};
         return { placement: number, caughtUp: replicas.map(({ actor }) => actor) };
       },
     },
   );
   const drained = new Map(openChanges(topology).map((one) => [leavingMemberOf(topology, one)?.actor ?? 0, one.id]));
   const next =
-    edits.length > 0 ? changeReplicas(topology, edits) : nextCompletionStep(topology, { down, up, drained, wallMs: 1 });
+    edits.length > 0
+      ? changeReplicas(topology, edits)
+      : nextChangeCompletionStep(topology, { down, up, drained, wallMs: 1 });
   return { next, adds: edits.filter(({ kind }) => kind === 'add').length };
 }
 
@@ -140,7 +142,7 @@ test('overlapping, paused and cancelled membership changes all end with replicas
       if (state === 'paused') topology = pauseChange(topology, id, false, ASKER) as Topology;
     }
     topology = settled(topology).topology;
-    const { homes, placements } = classOf(topology, 'main');
+    const { homes, placements } = placementClassNamed(topology, 'main');
     assert.deepEqual(openChanges(topology), [], `seed ${seed}`);
     assert.deepEqual(
       placements.map(({ replicas }) => replicas.map(({ actor }) => actor)),
@@ -205,8 +207,8 @@ test('a leaving member is removed only after it reports, for this removal, that 
   const first = startChange(ringOf(4), { kind: 'weight', node: 'n4', weight: 0 }, ASKER);
   const leaving = startChange(settled(first).topology, { kind: 'remove', node: 'n4' }, ASKER);
   const facts = { down: new Set<number>(), up: new Set([1, 2, 3, 4]), wallMs: 0 };
-  assert.equal(nextCompletionStep(leaving, { ...facts, drained: new Map([[4, 1]]) }), undefined);
-  assert.equal(nextCompletionStep(leaving, { ...facts, drained: new Map([[4, 2]]) })?.members.length, 3);
+  assert.equal(nextChangeCompletionStep(leaving, { ...facts, drained: new Map([[4, 1]]) }), undefined);
+  assert.equal(nextChangeCompletionStep(leaving, { ...facts, drained: new Map([[4, 2]]) })?.members.length, 3);
 });
 
 test('voters are spread over data centres, and a member that is down gets no vote', () => {
@@ -270,6 +272,6 @@ test('removing a node or evacuating a data centre moves only its replicas; remov
     /up to 10 others: after your last membership change, torc rebalance reduces that to [4-8],/,
   );
   const request = { action: 'evacuate', dc: 'd3' } as const;
-  const change = dcChangeOf(topology, request, new Set(topology.members.map(({ actor }) => actor)));
+  const change = planDcChange(topology, request, new Set(topology.members.map(({ actor }) => actor)));
   assert.equal(startDcChange(change, request, ASKER, 0).changes?.at(-1)?.replicas, share);
 });

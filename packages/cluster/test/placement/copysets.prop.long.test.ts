@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { replicaEditsOf } from '../../src/placement/moves.ts';
-import { type ClassPlan, planReplicas } from '../../src/placement/plan.ts';
+import { type PlacementClassPlan, planReplicas } from '../../src/placement/plan.ts';
 import type { Topology } from '../../src/topology/topology.ts';
 import { applyPlan, applyRandomChange, CHANGE_TYPES, movedReplicas, withPlannedReplicas } from '../support/changes.ts';
 import { planErrors } from '../support/plan-checker.ts';
@@ -105,7 +105,7 @@ test("with copysets, a member change moves about one node's replicas, and the ne
   for (const change of ['add', 'remove', 'replace'] as const) {
     const topology = applyRandomChange(new SimRandom(1), regrouped(evenRing(30, 1, 9)), change);
     const plan = planReplicas(topology);
-    const [share = 0] = (plan.classes[0] as ClassPlan).shares.values();
+    const [share = 0] = (plan.classes[0] as PlacementClassPlan).shares.values();
     assert.ok(movedReplicas(topology, plan) <= 1.1 * share, change);
     const next = applyPlan(topology, plan);
     assert.ok(movedReplicas(next, planReplicas(next, 'few-partners')) <= (3 * 2 ** 9) / 3, change);

@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { replicaEditsOf } from '../../src/placement/moves.ts';
-import { planReplicas, type ClassPlan, type Plan } from '../../src/placement/plan.ts';
+import { planReplicas, type PlacementClassPlan, type Plan } from '../../src/placement/plan.ts';
 import { addMember, changeMember, doublePartitions, removeMember } from '../../src/topology/edits.ts';
-import type { PlacedClass, Topology } from '../../src/topology/topology.ts';
+import type { PlacementClassWithReplicas, Topology } from '../../src/topology/topology.ts';
 import { applyPlan, movedReplicas, applyRandomChange, CHANGE_TYPES, withPlannedReplicas } from '../support/changes.ts';
 import { fewestMoves } from '../support/fewest-moves.ts';
 import { eligibleMembersOf, planErrors } from '../support/plan-checker.ts';
@@ -38,7 +38,11 @@ test('a membership change in a small cluster moves at most 10 % (or one) more re
       const plan = planReplicas(next);
       assert.deepEqual(planErrors(next, plan), [], `seed ${seed}, ${change}`);
       const mine = movedReplicas(next, plan);
-      const best = fewestMoves(next, next.classes[0] as PlacedClass, plan.classes[0] as ClassPlan);
+      const best = fewestMoves(
+        next,
+        next.classes[0] as PlacementClassWithReplicas,
+        plan.classes[0] as PlacementClassPlan,
+      );
       assert.ok(mine >= best, `seed ${seed}, ${change}: ${mine} moves are fewer than can be, ${best}`);
       assert.ok(
         mine <= Math.max(1.1 * best, best + 1),
@@ -58,11 +62,14 @@ test('the test oracle for the minimum number of replica moves detects a plan wit
   const members = ['a', 'b', 'c', 'd'].map((id, node) => member(id, node + 1));
   const topology = withPlannedReplicas(clusterOf(members, 3, classWithReplicas(2)));
   const [planOf] = planReplicas(topology).classes;
-  assert.equal(fewestMoves(topology, topology.classes[0] as PlacedClass, planOf as ClassPlan), 0);
+  assert.equal(
+    fewestMoves(topology, topology.classes[0] as PlacementClassWithReplicas, planOf as PlacementClassPlan),
+    0,
+  );
   // Shift all replicas by one partition: the plan is equally good, but nearly everything moves.
-  const { replicas, width } = planOf as ClassPlan;
-  const rotated: ClassPlan = {
-    ...(planOf as ClassPlan),
+  const { replicas, width } = planOf as PlacementClassPlan;
+  const rotated: PlacementClassPlan = {
+    ...(planOf as PlacementClassPlan),
     replicas: replicas.map((_, at) => replicas.at(at - width) as number),
   };
   assert.ok(movedReplicas(topology, { classes: [rotated], violations: [] }) > 4);

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { planReplicas, type ClassPlan, type Plan } from '../../src/placement/plan.ts';
+import { planReplicas, type PlacementClassPlan, type Plan } from '../../src/placement/plan.ts';
 import { requireValidTopology } from '../../src/topology/validation.ts';
 import type { Member, Topology } from '../../src/topology/topology.ts';
 import { withPlannedReplicas } from '../support/changes.ts';
@@ -101,16 +101,16 @@ test('when replicas do not divide evenly, two placement classes put their extra 
 });
 
 /** Verifies that the checker rejects wrong plans. */
-const world = (): { topology: Topology; plan: Plan; planned: ClassPlan } => {
+const world = (): { topology: Topology; plan: Plan; planned: PlacementClassPlan } => {
   const members = Array.from({ length: 12 }, (_, node) =>
     member(`n${node}`, node + 1, { rack: `rack-${node % 4}`, dc: `dc-${Math.floor((node % 4) / 2)}` }),
   );
   const topology = clusterOf(members, 6, classWithReplicas(3));
   const plan = planReplicas(topology);
-  return { topology, plan, planned: plan.classes[0] as ClassPlan };
+  return { topology, plan, planned: plan.classes[0] as PlacementClassPlan };
 };
 
-const withReplicas = (planned: ClassPlan, change: (replicas: Uint32Array) => void): ClassPlan => {
+const withReplicas = (planned: PlacementClassPlan, change: (replicas: Uint32Array) => void): PlacementClassPlan => {
   const replicas = planned.replicas.slice();
   change(replicas);
   return { ...planned, replicas };
@@ -120,7 +120,7 @@ test('the plan checker detects replicas that share a host, a rack or a data cent
   const { topology, planned } = world();
   const placed = topology.classes[0] as Topology['classes'][number];
   const preferred = eligibleMembersOf(topology).find(({ actor }) => actor === planned.replicas[0]) as Member;
-  const put = (find: (other: Member) => boolean): ClassPlan =>
+  const put = (find: (other: Member) => boolean): PlacementClassPlan =>
     withReplicas(planned, (replicas) => {
       for (const place of [1, 2]) {
         const taken = [replicas[0], replicas[1], replicas[2]];

@@ -1,8 +1,8 @@
 /** Tests which changes a backlog keeps, and which it may drop. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { copyViewBytes } from '@torc/base/bytes';
-import { Backlog, type KeyCopier } from '../../src/replication/backlog.ts';
+import { copyBetweenDataViews } from '@torc/base/bytes';
+import { Backlog, type ChangedKeyCopier } from '../../src/replication/backlog.ts';
 import { MissedKeys } from '../../src/replication/catch-up/missed-keys.ts';
 import type { KeySet } from '../../src/replication/changes.ts';
 import type { LogPosition } from '../../src/replication/position.ts';
@@ -11,12 +11,12 @@ function at(count: number, number: number): LogPosition {
   return { term: { placement: 1, count, node: 1 }, number };
 }
 
-/** Returns a `KeyCopier` that treats the first `keyBytes` bytes of each change as its keys. */
-function copierOf(keyBytes: number): KeyCopier {
+/** Returns a `ChangedKeyCopier` that treats the first `keyBytes` bytes of each change as its keys. */
+function copierOf(keyBytes: number): ChangedKeyCopier {
   return {
     copyKeys(changes, start, end, into, to) {
       const length = Math.min(end - start, keyBytes);
-      if (to + length <= into.roomBytes) copyViewBytes(changes, start, start + length, into.words, to);
+      if (to + length <= into.roomBytes) copyBetweenDataViews(changes, start, start + length, into.words, to);
       return to + length;
     },
   };

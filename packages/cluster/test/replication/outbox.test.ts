@@ -1,10 +1,10 @@
 /** Tests how a stream assembles appends, and the acknowledgements that are piggybacked on them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { rangeOf } from '../../src/replication/changes.ts';
+import { byteRangeOfChanges } from '../../src/replication/changes.ts';
 import { unpackEntries } from '../../src/replication/codec/entries.ts';
-import { type Ack, type Append, STOPPING } from '../../src/replication/messages.ts';
-import { Outbox, ackOf as receiptAck } from '../../src/replication/outbox.ts';
+import { type Ack, type Append, NODE_STOPPING_FLAG } from '../../src/replication/messages.ts';
+import { Outbox, toStandaloneAck as receiptAck } from '../../src/replication/outbox.ts';
 import { OutgoingStreams } from '../../src/replication/leader/streams.ts';
 import { NO_TERM } from '../../src/replication/term.ts';
 
@@ -40,7 +40,7 @@ test('an ack that cannot be piggybacked is sent as its own message, and the earl
   const rejected = [{ partition: 1, term: NO_TERM }];
   for (const [appendTo, more] of [
     [2, { rejected }],
-    [2, { condition: STOPPING }],
+    [2, { condition: NODE_STOPPING_FLAG }],
     [3, {}],
   ] as const) {
     const outbox = new Outbox(1000);
@@ -55,7 +55,7 @@ test("a leader that steps down removes its partition's entries from the unsent a
   const stream = new OutgoingStreams().open(2, STREAM);
   const entries = [1, 2, 1, 3].map((partition, n) => ({ partition, changes: new Uint8Array(90 * n + 1).fill(n) }));
   const appends = [9, 1].map((left) => {
-    for (const { partition, changes } of entries) stream.addEntry(partition, rangeOf(changes));
+    for (const { partition, changes } of entries) stream.addEntry(partition, byteRangeOfChanges(changes));
     stream.leave(left);
     return stream.append(HEAD) as Append;
   });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { CommitTracker } from '../../src/replication/leader/commits.ts';
 import { LeaderState } from '../../src/replication/leader/leader-state.ts';
 import { OutgoingStreams } from '../../src/replication/leader/streams.ts';
-import { overviewOf } from '../../src/replication/overview.ts';
+import { replicationOverviewOf } from '../../src/replication/overview.ts';
 import { Backlog } from '../../src/replication/backlog.ts';
 import { ZERO_POSITION } from '../../src/replication/position.ts';
 import { Replica } from '../../src/replication/replica.ts';
@@ -46,7 +46,7 @@ function ledWith(partition: number, serves: boolean, ...caughtUp: readonly numbe
 test('the overview counts a partition as leaderless until its leader serves, and lists lagging followers', () => {
   const replicas = [ledWith(1, true, 2, 3), ledWith(2, true, 2), ledWith(3, false), replicaOf(4)];
   const ownStream = { from: 1, name: { boot: 1, count: 0 }, number: 6, committed: 0, horizon: 0 };
-  const overview = overviewOf({ ownStream, replicas: new Map(replicas.map((one) => [one.partition, one])) });
+  const overview = replicationOverviewOf({ ownStream, replicas: new Map(replicas.map((one) => [one.partition, one])) });
   assert.deepEqual(overview, {
     leads: 2,
     follows: 0,

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { partitionOf } from '@torc/base/position';
 import {
-  rangeIdOf,
-  isRangeId,
-  partitionOfRange,
+  hashRangeIdOf,
+  isHashRangeId,
+  partitionOfHashRange,
   childPartitionsOf,
   targetPartitionBits,
 } from '../../src/ring/doubling.ts';
-import { firstPartitionOf } from '../../src/ring/partition-number.ts';
+import { firstPartitionOfPlacementClass } from '../../src/ring/partition-number.ts';
 
 test('the partition count grows to at least 16 per member, never shrinks, and is capped at 16,384', () => {
   const wanted = (members: number, partitionBits: number): number =>
@@ -18,14 +18,14 @@ test('the partition count grows to at least 16 per member, never shrinks, and is
 });
 
 test("a hash range's id maps to the partition that contains it, or to undefined if it spans several", () => {
-  for (const first of [0, firstPartitionOf(63)]) {
+  for (const first of [0, firstPartitionOfPlacementClass(63)]) {
     for (const position of [0, 0x12345678, 0x80000000, 0xffffffff]) {
       for (let rangeBits = 0; rangeBits <= 14; rangeBits += 1) {
-        const rangeId = rangeIdOf(first + partitionOf(position, rangeBits), rangeBits);
-        assert.ok(isRangeId(rangeId) && !isRangeId(first + partitionOf(position, rangeBits)));
+        const rangeId = hashRangeIdOf(first + partitionOf(position, rangeBits), rangeBits);
+        assert.ok(isHashRangeId(rangeId) && !isHashRangeId(first + partitionOf(position, rangeBits)));
         for (let bits = 0; bits <= 14; bits += 1) {
           assert.equal(
-            partitionOfRange(rangeId, bits),
+            partitionOfHashRange(rangeId, bits),
             bits > rangeBits ? undefined : first + partitionOf(position, bits),
           );
         }
@@ -36,6 +36,6 @@ test("a hash range's id maps to the partition that contains it, or to undefined 
 
 test('the children of a split partition stay in its placement class', () => {
   assert.deepEqual(childPartitionsOf(3, 1), [6, 7]);
-  const first = firstPartitionOf(2);
+  const first = firstPartitionOfPlacementClass(2);
   assert.deepEqual(childPartitionsOf(first + 1, 2), [first + 4, first + 5, first + 6, first + 7]);
 });

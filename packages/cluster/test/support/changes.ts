@@ -2,7 +2,7 @@
 import type { SimRandom } from '@torc/sim/random';
 import { replicaEditsOf } from '../../src/placement/moves.ts';
 import { planReplicas, type Plan } from '../../src/placement/plan.ts';
-import { addMember, changeMember, doublePartitions, putClass } from '../../src/topology/edits.ts';
+import { addMember, changeMember, doublePartitions, putPlacementClass } from '../../src/topology/edits.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
 import type { Topology } from '../../src/topology/topology.ts';
 import { eligibleMembersOf } from './plan-checker.ts';
@@ -58,7 +58,7 @@ export function applyRandomChange(random: SimRandom, topology: Topology, change:
     case 'copies': {
       const [placed] = topology.classes;
       if (placed === undefined || placed.replicaCountByDc.length > 0) return topology;
-      return putClass(topology, { ...placed, replicaCount: 1 + random.below(5) });
+      return putPlacementClass(topology, { ...placed, replicaCount: 1 + random.below(5) });
     }
   }
 }

@@ -3,8 +3,8 @@
  * existing replica costs 0 and a new one 1. It shares the planner's domain bounds and shares, but not its algorithm.
  */
 import { failureDomainsOf } from '../../src/placement/failure-domains.ts';
-import type { ClassPlan } from '../../src/placement/plan.ts';
-import type { PlacedClass, Topology } from '../../src/topology/topology.ts';
+import type { PlacementClassPlan } from '../../src/placement/plan.ts';
+import type { PlacementClassWithReplicas, Topology } from '../../src/topology/topology.ts';
 
 /** The penalty for missing an edge's lower bound. It exceeds the total cost of all moves. */
 const MUST = 1_000_000;
@@ -76,7 +76,11 @@ class Flow {
  * Returns the minimum number of new replicas over all plans with the same failure-domain spread and the same per-node
  * shares. Throws if there is no such plan.
  */
-export function fewestMoves(topology: Topology, placed: PlacedClass, { shares }: ClassPlan): number {
+export function fewestMoves(
+  topology: Topology,
+  placed: PlacementClassWithReplicas,
+  { shares }: PlacementClassPlan,
+): number {
   const domains = failureDomainsOf(topology.members, placed);
   const flow = new Flow();
   const source = flow.node();

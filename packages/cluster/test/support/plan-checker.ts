@@ -2,7 +2,7 @@
  * Checks a plan independently of the planner. Spread and order are checked by counting. Balance holds if no node could
  * take a replica from a more heavily loaded one.
  */
-import type { ClassPlan, Plan } from '../../src/placement/plan.ts';
+import type { PlacementClassPlan, Plan } from '../../src/placement/plan.ts';
 import { plannedReplicasOf } from '../../src/placement/moves.ts';
 import type { Member, PlacementClass, Topology } from '../../src/topology/topology.ts';
 
@@ -49,7 +49,11 @@ function roomOf(candidates: readonly Member[], wanted: PlacementClass): number {
  * Checks the spread of each partition's replicas. They must be on distinct hosts, and in as many racks and data centres
  * as possible. Within a data centre, no rack may have two more replicas than a rack with an unused host.
  */
-export function spreadErrors(topology: Topology, wanted: PlacementClass, planned: ClassPlan): readonly string[] {
+export function spreadErrors(
+  topology: Topology,
+  wanted: PlacementClass,
+  planned: PlacementClassPlan,
+): readonly string[] {
   const candidates = eligibleMembersOf(topology);
   const byActor = new Map(candidates.map((one) => [one.actor, one]));
   const places = placesOf(candidates);
@@ -110,7 +114,7 @@ function unevenDomains(places: Places, wanted: PlacementClass, replicas: readonl
 /** Counts, for each eligible member, its replicas at index `place` or later in the partitions' preference order. */
 export function replicaCountsFromRank(
   topology: Topology,
-  planned: ClassPlan,
+  planned: PlacementClassPlan,
   place: number,
 ): ReadonlyMap<number, number> {
   const counts = new Map(eligibleMembersOf(topology).map(({ actor }) => [actor, 0]));
@@ -120,7 +124,7 @@ export function replicaCountsFromRank(
 }
 
 /** Checks that every node holds its share of the replicas, rounded up or down. */
-export function balanceErrors(topology: Topology, planned: ClassPlan): readonly string[] {
+export function balanceErrors(topology: Topology, planned: PlacementClassPlan): readonly string[] {
   return [...replicaCountsFromRank(topology, planned, 0)].flatMap(([actor, count]) => {
     const share = planned.shares.get(actor) ?? 0;
     return Math.abs(count - share) < 1 - EPSILON || Math.abs(count - share) < EPSILON
@@ -134,7 +138,11 @@ export function balanceErrors(topology: Topology, planned: ClassPlan): readonly 
  * failure domain forces it. The limits are inferred from the plan. A domain is at its limit if every partition has the
  * maximum, or the minimum, number of replicas there.
  */
-export function fairnessErrors(topology: Topology, wanted: PlacementClass, planned: ClassPlan): readonly string[] {
+export function fairnessErrors(
+  topology: Topology,
+  wanted: PlacementClass,
+  planned: PlacementClassPlan,
+): readonly string[] {
   const candidates = eligibleMembersOf(topology);
   const partitions = 2 ** topology.partitionBits;
   const domainsOf = (one: Member): readonly string[] => [one.dc, rackName(one), one.host];
@@ -171,7 +179,7 @@ export function fairnessErrors(topology: Topology, wanted: PlacementClass, plann
  * Checks that preference ranks are balanced. For each rank, a node's replicas of that rank must be an even share of its
  * replicas of that rank or later.
  */
-export function preferenceOrderErrors(topology: Topology, planned: ClassPlan): readonly string[] {
+export function preferenceOrderErrors(topology: Topology, planned: PlacementClassPlan): readonly string[] {
   const faults: string[] = [];
   for (let place = 0; place + 1 < planned.width; place += 1) {
     const candidates = replicaCountsFromRank(topology, planned, place);
@@ -190,7 +198,7 @@ export function preferenceOrderErrors(topology: Topology, planned: ClassPlan): r
 export function violationReportErrors(
   topology: Topology,
   wanted: PlacementClass,
-  planned: ClassPlan,
+  planned: PlacementClassPlan,
   { violations }: Plan,
 ): readonly string[] {
   const candidates = eligibleMembersOf(topology);

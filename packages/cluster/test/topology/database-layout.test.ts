@@ -4,17 +4,17 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { topologyOf } from '@torc/sim/cluster/cluster-world';
+import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { planChange } from '../../src/moves/change-plan.ts';
 import {
-  withSwitchAttempt,
+  beginLayoutSwitch,
   withLayoutRequests,
-  withStagingClass,
-  withCompletedSwitch,
+  withStagingPlacementClass,
+  completeLayoutSwitch,
 } from '../../src/moves/layout-steps.ts';
-import { withUnshardedClass } from '../../src/moves/unsharded-class.ts';
-import { rangeIdOf, partitionOfRange, childPartitionsOf } from '../../src/ring/doubling.ts';
-import { firstPartitionOf } from '../../src/ring/partition-number.ts';
+import { withUnshardedPlacementClass } from '../../src/moves/unsharded-class.ts';
+import { hashRangeIdOf, partitionOfHashRange, childPartitionsOf } from '../../src/ring/doubling.ts';
+import { firstPartitionOfPlacementClass } from '../../src/ring/partition-number.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import {
   closedDatabasesOf,
@@ -23,13 +23,13 @@ import {
   withLayout,
 } from '../../src/topology/database-layout.ts';
 import { doublePartitions, withNextEpoch } from '../../src/topology/edits.ts';
-import { lastSwitchOf, layoutRequestsOf, STAGING_CLASS } from '../../src/topology/layout-changes.ts';
-import { classOf, type Topology, UNSHARDED_CLASS } from '../../src/topology/topology.ts';
+import { lastLayoutSwitchOf, layoutRequestsOf, STAGING_PLACEMENT_CLASS } from '../../src/topology/layout-changes.ts';
+import { placementClassNamed, type Topology, UNSHARDED_PLACEMENT_CLASS } from '../../src/topology/topology.ts';
 
 const GIB = 2 ** 30;
 
 function shardedRing(members: number): Topology {
-  return topologyOf({
+  return buildInitialTopology({
     members: Array.from({ length: members }, (_, n) => ({
       id: `n${n + 1}`,
       host: `h${n + 1}`,
@@ -45,18 +45,21 @@ function shardedRing(members: number): Topology {
 }
 
 function ringOf(members: number): Topology {
-  return withLayout(withUnshardedClass(shardedRing(members)), [1, 2], 'unsharded');
+  return withLayout(withUnshardedPlacementClass(shardedRing(members)), [1, 2], 'unsharded');
 }
 
 test('the partitions of unsharded databases are spread evenly over the members, and move no sharded ones', () => {
   const topology = ringOf(4);
-  const { placements } = classOf(topology, UNSHARDED_CLASS);
+  const { placements } = placementClassNamed(topology, UNSHARDED_PLACEMENT_CLASS);
   for (const { actor } of topology.members) {
     assert.equal(placements.filter(({ replicas }) => replicas[0]?.actor === actor).length, 4);
     assert.equal(placements.filter(({ replicas }) => replicas.some((one) => one.actor === actor)).length, 12);
   }
   assert.ok(placements.every(({ replicas }) => replicas.every(({ counted, rebuilding }) => counted && !rebuilding)));
-  assert.deepEqual(classOf(topology, 'default').placements, classOf(shardedRing(4), 'default').placements);
+  assert.deepEqual(
+    placementClassNamed(topology, 'default').placements,
+    placementClassNamed(shardedRing(4), 'default').placements,
+  );
 });
 
 test('a version 4 topology is decoded from and encoded to the bytes of its fixture', () => {
@@ -84,12 +87,14 @@ for (const [fixture, formatNumber, before] of [
 
 test('a version 6 topology in the middle of sharding a database decodes from and encodes to its fixture', () => {
   const requested = withLayoutRequests(ringOf(4), [{ db: 1, layout: 'sharded' }]) as Topology;
-  const staged = withCompletedSwitch(withSwitchAttempt(withStagingClass(requested, 1), { db: 1, to: STAGING_CLASS }));
+  const staged = completeLayoutSwitch(
+    beginLayoutSwitch(withStagingPlacementClass(requested, 1), { db: 1, to: STAGING_PLACEMENT_CLASS }),
+  );
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-6', import.meta.url)));
   const read = decodeTopology(bytes);
   assert.deepEqual(
-    [bytes[8], read.buckets[1]?.placementClass, layoutRequestsOf(read), lastSwitchOf(read)?.db],
-    [6, STAGING_CLASS, [{ db: 1, layout: 'sharded' }], 1],
+    [bytes[8], read.buckets[1]?.placementClass, layoutRequestsOf(read), lastLayoutSwitchOf(read)?.db],
+    [6, STAGING_PLACEMENT_CLASS, [{ db: 1, layout: 'sharded' }], 1],
   );
   assert.deepEqual(encodeTopology(staged), bytes);
 });
@@ -108,20 +113,24 @@ test('a topology with unsharded databases is invalid below format number 5', () 
 });
 
 test('doubling the partitions does not split or move the partition of an unsharded database', () => {
-  const [before, after] = [ringOf(3), doublePartitions(ringOf(3))].map((one) => classOf(one, UNSHARDED_CLASS));
+  const [before, after] = [ringOf(3), doublePartitions(ringOf(3))].map((one) =>
+    placementClassNamed(one, UNSHARDED_PLACEMENT_CLASS),
+  );
   assert.deepEqual(after?.homes, before?.homes);
   assert.deepEqual(
     after?.placements.map(({ replicas }) => replicas),
     before?.placements.map(({ replicas }) => replicas),
   );
-  const partition = firstPartitionOf(1, true) + 2;
+  const partition = firstPartitionOfPlacementClass(1, true) + 2;
   assert.deepEqual(childPartitionsOf(partition, 2), [partition]);
-  assert.equal(partitionOfRange(rangeIdOf(partition, 3), 9), partition);
+  assert.equal(partitionOfHashRange(hashRangeIdOf(partition, 3), 9), partition);
 });
 
 test('a membership change plan uses the actual size of an unsharded database that moves', () => {
   const topology = ringOf(4);
-  const holders = classOf(topology, UNSHARDED_CLASS).placements[1]?.replicas.map(({ actor }) => `n${actor}`) ?? [];
+  const holders =
+    placementClassNamed(topology, UNSHARDED_PLACEMENT_CLASS).placements[1]?.replicas.map(({ actor }) => `n${actor}`) ??
+    [];
   const stocksWith = (freeBytes: number) =>
     new Map(
       topology.members.map(({ id }) => {

@@ -6,7 +6,7 @@ import {
   bootstrap,
   changeMember,
   doublePartitions,
-  putClass,
+  putPlacementClass,
   removeMember,
   setVoters,
   withNextEpoch,
@@ -55,7 +55,7 @@ test('every edit increments the epoch and leaves the previous topology unchanged
     addMember(before, { id: 'n2', ...PLACE }),
     changeMember(before, 1, { weight: 7 }),
     setVoters(before, [1]),
-    putClass(before, classWithReplicas(1, 'one')),
+    putPlacementClass(before, classWithReplicas(1, 'one')),
     doublePartitions(before),
   ];
   for (const one of after) assert.equal(one.epoch, 2);
@@ -98,9 +98,9 @@ test('an edit that would make the topology invalid is rejected with the reason',
   refuses(() => setVoters(fresh(), []), /0 voters/);
   refuses(() => setVoters(fresh(), [2]), /voter 2 is not a member/);
   refuses(() => setVoters(three(), [1, 1]), /contain a duplicate/);
-  refuses(() => putClass(fresh(), classWithReplicas(16, 'many')), /requests 16 replicas/);
+  refuses(() => putPlacementClass(fresh(), classWithReplicas(16, 'many')), /requests 16 replicas/);
   refuses(
-    () => putClass(fresh(), { name: 'x', replicaCount: 3, replicaCountByDc: [{ dc: 'd1', replicaCount: 2 }] }),
+    () => putPlacementClass(fresh(), { name: 'x', replicaCount: 3, replicaCountByDc: [{ dc: 'd1', replicaCount: 2 }] }),
     /add up to 2 instead of 3/,
   );
   refuses(

@@ -12,13 +12,13 @@ const CHUNK_BYTES: number = 64 * 1024;
 const MAX_DRAFT_BYTES: number = 64 * 1024 * 1024;
 
 /** Throws a `Refusal` if one write set's drafts may not take this much memory. */
-export function checkDraftSizeLimit(sizeBytes: number): void {
+export function checkPageDraftMemoryLimit(sizeBytes: number): void {
   if (sizeBytes <= MAX_DRAFT_BYTES) return;
   const text = `a command or transaction may change at most ${MAX_DRAFT_BYTES} bytes of collections; nothing was written`;
   throw new Refusal('value-too-long', text);
 }
 
-export class DraftJournal {
+export class PageDraftJournal {
   /** The encoded splices. `reserve` may replace both views. */
   bytes: Uint8Array;
   words: DataView;
@@ -67,7 +67,7 @@ export class DraftJournal {
   }
 
   #grow(sizeBytes: number): void {
-    checkDraftSizeLimit(sizeBytes);
+    checkPageDraftMemoryLimit(sizeBytes);
     const larger = new Uint8Array(Math.max(sizeBytes, 2 * this.bytes.length));
     larger.set(this.bytes);
     this.bytes = larger;

@@ -9,8 +9,8 @@
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import { copyBytes, copyViewBytes } from '@torc/base/bytes';
-import type { DraftJournal } from './draft-journal.ts';
+import { copyBytes, copyBetweenDataViews } from '@torc/base/bytes';
+import type { PageDraftJournal } from './draft-journal.ts';
 
 const NONE = -1;
 const LINK_BYTES = 4;
@@ -20,8 +20,8 @@ const MAX_SPLICED_BYTES = 0xffff;
 /** Extra room in the buffer of an assembled page, so that it can grow without being moved. */
 const SPARE_BYTES = 512;
 
-export class Draft {
-  readonly journal: DraftJournal;
+export class PageDraft {
+  readonly journal: PageDraftJournal;
   /** The contents before the first splice. They must not change while the draft exists. */
   base: ByteRange;
   /** The size after the last splice. */
@@ -38,7 +38,7 @@ export class Draft {
   /** The capacity of the buffer behind `#content`, or 0 while `#content` is the read-only base. */
   #capacityBytes = 0;
 
-  constructor(journal: DraftJournal, base: ByteRange) {
+  constructor(journal: PageDraftJournal, base: ByteRange) {
     this.journal = journal;
     this.base = base;
     this.#content = base;
@@ -78,7 +78,7 @@ export class Draft {
     let to = start;
     for (let at = this.#first; at !== NONE; at = words.getInt32(at, true)) {
       const length = SPLICE_HEAD_BYTES + words.getUint16(at + 8, true);
-      copyViewBytes(words, at + LINK_BYTES, at + LINK_BYTES + length, into, to);
+      copyBetweenDataViews(words, at + LINK_BYTES, at + LINK_BYTES + length, into, to);
       to += length;
     }
     return to;
@@ -131,7 +131,7 @@ export class Draft {
         bytes.copyWithin(to + insertedBytes, to + removedBytes, end);
       }
       const from = at + LINK_BYTES + SPLICE_HEAD_BYTES;
-      copyViewBytes(splices, from, from + insertedBytes, words, to);
+      copyBetweenDataViews(splices, from, from + insertedBytes, words, to);
       end += insertedBytes - removedBytes;
     }
     this.#unapplied = NONE;

@@ -11,25 +11,25 @@ import { ByteRange } from '@torc/base/byte-range';
 import { readU32, readU53, writeU53 } from '@torc/base/bytes';
 import { halfSipHash13 } from '@torc/base/hash';
 import { DamagedCollectionError } from './damaged-collection-error.ts';
-import type { Draft } from './draft.ts';
-import type { DraftJournal } from './draft-journal.ts';
+import type { PageDraft } from './draft.ts';
+import type { PageDraftJournal } from './draft-journal.ts';
 import {
   type CollectionId,
-  type CollectionIdentity,
+  type CollectionIdAndHashSeed,
   NO_RELEASES,
-  OWNER_PAGE_NUMBER,
+  OWNER_KEY_PAGE_NUMBER,
   type PageStore,
   type ReleaseCounter,
   USED_AFTER_RELEASE,
 } from './page-store.ts';
-import type { Span } from './span.ts';
+import type { ByteSpan } from './span.ts';
 
 const ENCODING = 1;
 const PAGED = 1;
 /** The collection's field map is ordered by hash values (`field-map.ts`). */
 const HASHED = 2;
 
-export const HEAD_FIELDS_OFFSET = 4;
+export const TYPE_METADATA_OFFSET = 4;
 export const TREE_HEADER_BYTES = 6;
 const EMPTY_ROOT_BYTES = 4;
 const NEXT_PAGE_AT = 24;
@@ -38,24 +38,25 @@ const IDENTITY_BYTES = NEXT_PAGE_AT + PAGE_NUMBER_BYTES;
 const TWO_32 = 4294967296;
 
 /** Returns the head of a collection whose trees are empty and whose fields are zero. */
-export function emptyHead(treeCount: number, fieldBytes: number): ByteRange {
+export function emptyCollectionHead(treeCount: number, fieldBytes: number): ByteRange {
   const treeBytes = TREE_HEADER_BYTES + EMPTY_ROOT_BYTES;
-  const head = ByteRange.of(new Uint8Array(HEAD_FIELDS_OFFSET + fieldBytes + treeCount * treeBytes));
+  const head = ByteRange.of(new Uint8Array(TYPE_METADATA_OFFSET + fieldBytes + treeCount * treeBytes));
   head.bytes.set([ENCODING, 0, treeCount, fieldBytes]);
-  for (let at = HEAD_FIELDS_OFFSET + fieldBytes; at < head.end; at += treeBytes) head.bytes[at + 4] = EMPTY_ROOT_BYTES;
+  for (let at = TYPE_METADATA_OFFSET + fieldBytes; at < head.end; at += treeBytes)
+    head.bytes[at + 4] = EMPTY_ROOT_BYTES;
   return head;
 }
 
 /** Returns the timestamp in the id of the head that begins at `at`, or 0 if the collection has never had a page. */
 export function readCollectionIdStamp(bytes: Uint8Array, at: number): number {
   const isPaged = ((bytes[at + 1] as number) & PAGED) !== 0;
-  return isPaged ? readU53(bytes, at + HEAD_FIELDS_OFFSET + (bytes[at + 3] as number) + 8) : 0;
+  return isPaged ? readU53(bytes, at + TYPE_METADATA_OFFSET + (bytes[at + 3] as number) + 8) : 0;
 }
 
 /** Returns the id of the head that begins at `at`, unless the collection has never had a page. */
 export function readCollectionId(bytes: Uint8Array, at: number): CollectionId | undefined {
   const stamp = readCollectionIdStamp(bytes, at);
-  const idAt = at + HEAD_FIELDS_OFFSET + (bytes[at + 3] as number);
+  const idAt = at + TYPE_METADATA_OFFSET + (bytes[at + 3] as number);
   return stamp === 0 ? undefined : { position: readU32(bytes, idAt), actor: readU32(bytes, idAt + 4), stamp };
 }
 
@@ -73,7 +74,7 @@ export function writePageNumber(words: DataView, at: number, number: number): vo
 /** Returns a copy of a paged head with another id. Its pages must be stored under that id, with the same numbers. */
 export function headWithCollectionId(head: Uint8Array, { position, actor, stamp }: CollectionId): Uint8Array {
   const { bytes, words } = ByteRange.of(Uint8Array.from(head));
-  const at = HEAD_FIELDS_OFFSET + (bytes[3] as number);
+  const at = TYPE_METADATA_OFFSET + (bytes[3] as number);
   words.setUint32(at, position, true);
   words.setUint32(at + 4, actor, true);
   writeU53(bytes, at + 8, stamp);
@@ -84,7 +85,7 @@ export class CollectionHead {
   readonly store: PageStore;
   readonly treeCount: number;
   /** Undefined until the collection has had a page. */
-  identity: CollectionIdentity | undefined;
+  identity: CollectionIdAndHashSeed | undefined;
   /** The offset of the first tree. */
   treesAt: number;
   /** Counts the splices of the head. Offsets into its contents are outdated when this number changes. */
@@ -95,11 +96,11 @@ export class CollectionHead {
   readonly #releaseCountAtOpen: number;
   #flags: number;
   #nextPage = 0;
-  #draft: Draft | undefined;
+  #draft: PageDraft | undefined;
 
   constructor(store: PageStore, content: ByteRange) {
     const { bytes, words, start, end } = content;
-    if (end - start < HEAD_FIELDS_OFFSET || bytes[start] !== ENCODING)
+    if (end - start < TYPE_METADATA_OFFSET || bytes[start] !== ENCODING)
       throw new DamagedCollectionError('unknown encoding');
     this.store = store;
     this.#opened = content;
@@ -107,7 +108,7 @@ export class CollectionHead {
     this.#releaseCountAtOpen = this.#releases.count;
     this.#flags = bytes[start + 1] as number;
     this.treeCount = bytes[start + 2] as number;
-    this.#identityAt = HEAD_FIELDS_OFFSET + (bytes[start + 3] as number);
+    this.#identityAt = TYPE_METADATA_OFFSET + (bytes[start + 3] as number);
     this.treesAt = this.#identityAt + ((this.#flags & PAGED) === 0 ? 0 : IDENTITY_BYTES);
     if (start + this.treesAt > end) throw new DamagedCollectionError('the head is truncated');
     if ((this.#flags & PAGED) === 0) return;
@@ -134,11 +135,11 @@ export class CollectionHead {
   }
 
   /** The journal into which the bytes of a splice are written. Available after the first splice. */
-  get journal(): DraftJournal {
-    return (this.#draft as Draft).journal;
+  get journal(): PageDraftJournal {
+    return (this.#draft as PageDraft).journal;
   }
 
-  /** See `Draft.splice`. */
+  /** See `PageDraft.splice`. */
   splice(offset: number, removedBytes: number, insertedBytes: number): number {
     this.edits += 1;
     return (this.#draft ??= this.store.editHead(this.#opened)).splice(offset, removedBytes, insertedBytes);
@@ -154,8 +155,8 @@ export class CollectionHead {
   }
 
   /** Hashes a field with the collection's secret seed, so that clients cannot construct collisions. */
-  hash({ bytes, start, end }: Span): number {
-    const { seed0, seed1 } = this.identity as CollectionIdentity;
+  hash({ bytes, start, end }: ByteSpan): number {
+    const { seed0, seed1 } = this.identity as CollectionIdAndHashSeed;
     return halfSipHash13(bytes, start, end, seed0, seed1);
   }
 
@@ -179,16 +180,16 @@ export class CollectionHead {
     return page;
   }
 
-  editPage(number: number, content: ByteRange): Draft {
-    return this.store.edit(this.identity as CollectionIdentity, number, content);
+  editPage(number: number, content: ByteRange): PageDraft {
+    return this.store.edit(this.identity as CollectionIdAndHashSeed, number, content);
   }
 
   freePage(number: number, sizeBytes: number): void {
-    this.store.free(this.identity as CollectionIdentity, number, sizeBytes);
+    this.store.free(this.identity as CollectionIdAndHashSeed, number, sizeBytes);
   }
 
   /** Replaces the identity of a paged collection, whose pages have been copied with their numbers. */
-  setIdentity(identity: CollectionIdentity): void {
+  setIdentity(identity: CollectionIdAndHashSeed): void {
     const at = this.splice(this.#identityAt, this.identity === undefined ? 0 : IDENTITY_BYTES, IDENTITY_BYTES);
     const { bytes, words } = this.journal;
     words.setUint32(at, identity.position, true);
@@ -200,11 +201,11 @@ export class CollectionHead {
     this.identity = identity;
   }
 
-  #ensureIdentity(): CollectionIdentity {
+  #ensureIdentity(): CollectionIdAndHashSeed {
     if (this.identity !== undefined) return this.identity;
     this.#setFlag(PAGED);
     const identity = this.store.identify();
-    this.#nextPage = OWNER_PAGE_NUMBER + 1;
+    this.#nextPage = OWNER_KEY_PAGE_NUMBER + 1;
     this.setIdentity(identity);
     this.treesAt += IDENTITY_BYTES;
     return identity;

@@ -1,7 +1,7 @@
 /** The port through which one collection reads and changes its head and its pages. */
 import type { ByteRange } from '@torc/base/byte-range';
-import type { Draft } from './draft.ts';
-import type { TreeSizes } from './tree-sizes.ts';
+import type { PageDraft } from './draft.ts';
+import type { TreeSizeLimits } from './tree-size-limits.ts';
 
 /** Identifies a collection's pages. No two collections ever have the same actor and stamp. */
 export interface CollectionId {
@@ -12,18 +12,18 @@ export interface CollectionId {
 }
 
 /** The values that a collection gets together with its first page. */
-export interface CollectionIdentity extends CollectionId {
+export interface CollectionIdAndHashSeed extends CollectionId {
   /** The secret key of the hash function for fields, as two 32-bit words. */
   readonly seed0: number;
   readonly seed1: number;
 }
 
 /** The number of the page that names the collection's key. */
-export const OWNER_PAGE_NUMBER = 0;
+export const OWNER_KEY_PAGE_NUMBER = 0;
 
 /** The first byte of a page is one of these kinds, or else the level of a tree node. */
 export const OVERFLOW_PAGE_KIND = 0xfe;
-export const OWNER_PAGE_KIND = 0xff;
+export const OWNER_KEY_PAGE_KIND = 0xff;
 
 /** Counts how often a store has released memory from which it lends heads and pages. */
 export interface ReleaseCounter {
@@ -40,7 +40,7 @@ export const USED_AFTER_RELEASE = 'a borrowed head or page was used after a memt
  * disk read. The owner must then drop the changes, and the collection object must not be used again.
  */
 export interface PageStore {
-  readonly sizes: TreeSizes;
+  readonly sizes: TreeSizeLimits;
   /** It must not change while the collection is in use, which the collection asserts. Default: `NO_RELEASES`. */
   readonly releases?: ReleaseCounter;
   /**
@@ -49,15 +49,15 @@ export interface PageStore {
    */
   read(id: CollectionId, number: number): ByteRange | undefined;
   /** Returns the page's draft. If it has none yet, the new draft starts from `content`, the result of `read`. */
-  edit(id: CollectionId, number: number, content: ByteRange): Draft;
+  edit(id: CollectionId, number: number, content: ByteRange): PageDraft;
   /** Adds a page, and returns its buffer, which the caller must fill at once. */
   create(id: CollectionId, number: number, sizeBytes: number): ByteRange;
   /** Deletes an existing page. `sizeBytes` is an estimate of its size. */
   free(id: CollectionId, number: number, sizeBytes: number): void;
   /** Like `edit`, for the head. */
-  editHead(content: ByteRange): Draft;
+  editHead(content: ByteRange): PageDraft;
   /** Chooses the collection's identity, and creates its owner page. */
-  identify(): CollectionIdentity;
+  identify(): CollectionIdAndHashSeed;
   /** Reports that a subtree was detached, so that its pages are freed later. */
   detached?(id: CollectionId): void;
 }

@@ -1,8 +1,8 @@
 /** A borrowed range of bytes: a command's argument, or a key or value inside a page. */
-import { compareBytes, copyBytes, copyViewBytes, equalBytes } from '@torc/base/bytes';
+import { compareBytes, copyBytes, copyBetweenDataViews, equalBytes } from '@torc/base/bytes';
 import { allocateSlabRange } from '@torc/base/slab';
 
-export class Span {
+export class ByteSpan {
   readonly bytes: Uint8Array;
   readonly start: number;
   readonly end: number;
@@ -16,8 +16,8 @@ export class Span {
     this.words = words;
   }
 
-  static of(bytes: Uint8Array): Span {
-    return new Span(bytes, 0, bytes.length);
+  static of(bytes: Uint8Array): ByteSpan {
+    return new ByteSpan(bytes, 0, bytes.length);
   }
 
   get length(): number {
@@ -25,8 +25,8 @@ export class Span {
   }
 
   /** Returns a part of this span. The offsets are relative to its start. */
-  slice(from: number, to: number = this.end - this.start): Span {
-    return new Span(this.bytes, this.start + from, this.start + to, this.words);
+  slice(from: number, to: number = this.end - this.start): ByteSpan {
+    return new ByteSpan(this.bytes, this.start + from, this.start + to, this.words);
   }
 
   view(): Uint8Array {
@@ -34,26 +34,26 @@ export class Span {
   }
 
   /** Returns a copy, which stays valid after the collection has changed. It should not outlive the request. */
-  copy(): Span {
+  copy(): ByteSpan {
     const { bytes, words, start, end } = allocateSlabRange(this.end - this.start);
     this.copyTo(bytes, words, start);
-    return new Span(bytes, start, end, words);
+    return new ByteSpan(bytes, start, end, words);
   }
 
   /** Copies the bytes to offset `at`, and returns the end offset. `words` must be a view of `into`. */
   copyTo(into: Uint8Array, words: DataView, at: number): number {
     if (this.words === undefined) copyBytes(this.bytes, this.start, this.end, into, at);
-    else copyViewBytes(this.words, this.start, this.end, words, at);
+    else copyBetweenDataViews(this.words, this.start, this.end, words, at);
     return at + this.end - this.start;
   }
 
-  equals(other: Span): boolean {
+  equals(other: ByteSpan): boolean {
     return equalBytes(this.bytes, this.start, this.end, other.bytes, other.start, other.end);
   }
 
-  compare(other: Span): number {
+  compare(other: ByteSpan): number {
     return compareBytes(this.bytes, this.start, this.end, other.bytes, other.start, other.end);
   }
 }
 
-export const EMPTY_SPAN: Span = Span.of(new Uint8Array(0));
+export const EMPTY_SPAN: ByteSpan = ByteSpan.of(new Uint8Array(0));

@@ -1,12 +1,12 @@
 /** Verifies the structure of a tree or a detached subtree, and lists its pages. */
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import type { Span } from '../pages/span.ts';
+import type { ByteSpan } from '../pages/span.ts';
 import {
   keyOf,
   overflowPageOf,
   hasOverflowPage,
   MAX_KEY_PREFIX_BYTES,
-  storedKey,
+  inlineKey,
   STUB_TAIL_BYTES,
   valueOf,
 } from './entry.ts';
@@ -14,9 +14,9 @@ import { ROOT_PAGE_NUMBER, Node, keyPrefixOf } from './node.ts';
 
 /** The state of an in-order walk. */
 interface Walk {
-  previousKey: Span | undefined;
+  previousKey: ByteSpan | undefined;
   /** The separator between `previousKey` and the next key. */
-  separator: Span | undefined;
+  separator: ByteSpan | undefined;
 }
 
 /**
@@ -36,7 +36,7 @@ export function verifyNode(node: Node): void {
   for (let index = 0; index < node.slotCount; index += 1) {
     const end = at + node.bodyBytes(index);
     expect(node, end <= node.end, 'has the wrong length');
-    const stored = node.level > 0 ? node.span(at, end) : storedKey(node, index, at);
+    const stored = node.level > 0 ? node.span(at, end) : inlineKey(node, index, at);
     const isStub = node.level === 0 && hasOverflowPage(node, index);
     expect(node, isStub ? stored.end + STUB_TAIL_BYTES === end : stored.end <= end, 'has an invalid entry');
     expect(node, node.words.getUint32(node.slotAt(index)) === keyPrefixOf(stored), 'has a wrong prefix');
@@ -72,7 +72,7 @@ function expect({ page }: Node, condition: boolean, fault: string): void {
   if (!condition) throw new DamagedCollectionError(`${page === ROOT_PAGE_NUMBER ? 'a root' : `page ${page}`} ${fault}`);
 }
 
-function isNextKey(key: Span, walk: Walk): boolean {
+function isNextKey(key: ByteSpan, walk: Walk): boolean {
   const { previousKey, separator } = walk;
   walk.previousKey = key;
   walk.separator = undefined;

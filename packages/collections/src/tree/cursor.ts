@@ -3,17 +3,17 @@
  *
  * An edit of a tree invalidates the position of all its cursors, including the one that made it. Edits of the
  * collection's other trees do not. A span that a cursor returns points into a page, and is invalid after the next edit
- * anywhere in the collection. It may still be passed to that edit. Use `Span.copy` to keep it for longer.
+ * anywhere in the collection. It may still be passed to that edit. Use `ByteSpan.copy` to keep it for longer.
  */
 import { assert } from '@torc/base/assert';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import type { Span } from '../pages/span.ts';
-import { freeOverflows, keyOf, valueOf } from './entry.ts';
+import type { ByteSpan } from '../pages/span.ts';
+import { freeOverflowPages, keyOf, valueOf } from './entry.ts';
 import { insertEntry, replaceValue } from './insertion.ts';
 import { Node, keyPrefixOf } from './node.ts';
-import { removeSlots } from './removal.ts';
+import { removeNodeSlots } from './removal.ts';
 import type { Root } from './root.ts';
-import { scanLeaf, searchInner, searchLeaf, searchRank } from './search.ts';
+import { searchLeafLinearly, searchInner, searchLeaf, findChildByRank } from './search.ts';
 
 /** A subtree that no longer belongs to its tree, and whose pages have not been freed yet. */
 export interface Subtree {
@@ -40,7 +40,7 @@ export class Cursor {
   }
 
   /** Moves to the entry with this key. If there is none, returns false, and `insert` will put the key in its place. */
-  find(key: Span): boolean {
+  find(key: ByteSpan): boolean {
     const prefix = keyPrefixOf(key);
     let node = this.#openRoot();
     while (node.level > 0) {
@@ -54,12 +54,12 @@ export class Cursor {
    * Like `find`, for a tree that lies in the head and is not sorted. `insert` will append an absent key. The first
    * `skippedBytes` of the stored keys are ignored.
    */
-  findUnsorted(key: Span, skippedBytes = 0): boolean {
-    return scanLeaf(this.#openRoot(), key, skippedBytes);
+  findUnsorted(key: ByteSpan, skippedBytes = 0): boolean {
+    return searchLeafLinearly(this.#openRoot(), key, skippedBytes);
   }
 
   /** Moves to the first entry whose key is at least `key`. If there is none, moves to the end and returns false. */
-  seek(key: Span): boolean {
+  seek(key: ByteSpan): boolean {
     return this.find(key) || this.#leaf.index < this.#leaf.slotCount || this.#enterNextLeaf();
   }
 
@@ -72,7 +72,7 @@ export class Cursor {
     let node = this.#openRoot();
     let rest = rank;
     while (node.level > 0) {
-      rest = searchRank(node, rest);
+      rest = findChildByRank(node, rest);
       node = this.#descend();
     }
     node.index = rest;
@@ -109,12 +109,12 @@ export class Cursor {
     return rank;
   }
 
-  key(): Span {
+  key(): ByteSpan {
     const leaf = this.#atEntry();
     return keyOf(leaf, leaf.index, this.#bodyAt);
   }
 
-  value(): Span {
+  value(): ByteSpan {
     const leaf = this.#atEntry();
     return valueOf(leaf, leaf.index, this.#bodyAt);
   }
@@ -123,12 +123,12 @@ export class Cursor {
    * Inserts an entry before the position. In a sorted tree the position must be the result of `find` for this key, or
    * the end if the key is greater than all others.
    */
-  insert(key: Span, value: Span): void {
+  insert(key: ByteSpan, value: ByteSpan): void {
     this.#current();
     insertEntry(this.#path, this.#depth, key, value);
   }
 
-  replace(value: Span): void {
+  replace(value: ByteSpan): void {
     this.#atEntry();
     replaceValue(this.#path, this.#depth, value);
   }
@@ -137,7 +137,7 @@ export class Cursor {
    * Removes up to `maxCount` entries from the position on, as far as they lie in one leaf. Returns their number.
    * `onRemove` is first called with each of their keys, and must not edit this tree.
    */
-  remove(maxCount = 1, onRemove?: (key: Span) => void): number {
+  remove(maxCount = 1, onRemove?: (key: ByteSpan) => void): number {
     const leaf = this.#atEntry();
     const count = Math.min(maxCount, leaf.slotCount - leaf.index);
     for (let index = leaf.index; onRemove !== undefined && index < leaf.index + count; index += 1) {
@@ -145,9 +145,9 @@ export class Cursor {
       // The callback may have moved the root within the head.
       this.#current();
     }
-    freeOverflows(leaf, leaf.index, leaf.index + count);
+    freeOverflowPages(leaf, leaf.index, leaf.index + count);
     // A leaf at an end of the tree is usually being drained, as in a queue, so merging it would be wasted work.
-    removeSlots(this.#path, this.#depth, count, count === maxCount && !this.#isAtEdge(count));
+    removeNodeSlots(this.#path, this.#depth, count, count === maxCount && !this.#isAtEdge(count));
     return count;
   }
 
@@ -163,7 +163,7 @@ export class Cursor {
     if (top > this.#depth) return undefined;
     const { page, level, count } = path[top] as Node;
     // A merge would refill the node with the next children to detach, and the caller would visit them all.
-    removeSlots(path, top - 1, 1, false);
+    removeNodeSlots(path, top - 1, 1, false);
     return { page, level, count };
   }
 

@@ -9,7 +9,7 @@ import { compareBytes } from '@torc/base/bytes';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import { type CollectionHead, readPageNumber, writePageNumber } from '../pages/head.ts';
 import { OVERFLOW_PAGE_KIND } from '../pages/page-store.ts';
-import { Span } from '../pages/span.ts';
+import { ByteSpan } from '../pages/span.ts';
 import { ROOT_PAGE_NUMBER, LEAF_SLOT_BYTES, type Node, keyPrefixOf } from './node.ts';
 
 /** The longest key that a stub holds, and the longest separator. */
@@ -18,14 +18,14 @@ export const STUB_TAIL_BYTES = 10;
 const OVERFLOWS = 0x8000;
 
 /** An entry in the form in which it is about to be written to a leaf. */
-export class NewEntry {
+export class NewLeafEntry {
   /** The two parts of the body. */
-  readonly key: Span;
-  readonly rest: Span;
+  readonly key: ByteSpan;
+  readonly rest: ByteSpan;
   readonly #flags: number;
 
   /** Moves a large entry to a new overflow page. `replacedBytes` is the size of the entry that it replaces, if any. */
-  constructor(leaf: Node, key: Span, value: Span, replacedBytes: number) {
+  constructor(leaf: Node, key: ByteSpan, value: ByteSpan, replacedBytes: number) {
     const { head } = leaf.root;
     const isInline = fitsInline(leaf, key.length, value.length, replacedBytes);
     this.key = isInline || key.length <= MAX_KEY_PREFIX_BYTES ? key : key.slice(0, MAX_KEY_PREFIX_BYTES);
@@ -56,7 +56,7 @@ function fitsInline(leaf: Node, keyBytes: number, valueBytes: number, replacedBy
 }
 
 /** Creates the overflow page, and returns the part of the stub that follows the key. */
-function writeOverflow(head: CollectionHead, key: Span, value: Span): Span {
+function writeOverflow(head: CollectionHead, key: ByteSpan, value: ByteSpan): ByteSpan {
   const hasKey = key.length > MAX_KEY_PREFIX_BYTES;
   const { bytes, words, start } = head.createPage(1 + (hasKey ? key.length : 0) + value.length);
   bytes[start] = OVERFLOW_PAGE_KIND;
@@ -64,7 +64,7 @@ function writeOverflow(head: CollectionHead, key: Span, value: Span): Span {
   const tail = head.journal.allocate(STUB_TAIL_BYTES);
   writePageNumber(tail.words, tail.start, head.nextPage - 1);
   tail.words.setUint32(tail.start + 6, key.length, true);
-  return new Span(tail.bytes, tail.start, tail.end, tail.words);
+  return new ByteSpan(tail.bytes, tail.start, tail.end, tail.words);
 }
 
 export function hasOverflowPage(leaf: Node, index: number): boolean {
@@ -72,30 +72,30 @@ export function hasOverflowPage(leaf: Node, index: number): boolean {
 }
 
 /** The number of key bytes in the entry's body. */
-export function storedKeyBytes(leaf: Node, index: number): number {
+export function inlineKeyBytes(leaf: Node, index: number): number {
   return leaf.words.getUint16(leaf.slotAt(index) + 6, true) & ~OVERFLOWS;
 }
 
 /** The key, or its beginning if the entry is a stub. Here and below, `bodyAt` is `leaf.bodyAt(index)`. */
-export function storedKey(leaf: Node, index: number, bodyAt: number): Span {
-  return leaf.span(bodyAt, bodyAt + storedKeyBytes(leaf, index));
+export function inlineKey(leaf: Node, index: number, bodyAt: number): ByteSpan {
+  return leaf.span(bodyAt, bodyAt + inlineKeyBytes(leaf, index));
 }
 
-export function keyOf(leaf: Node, index: number, bodyAt: number): Span {
+export function keyOf(leaf: Node, index: number, bodyAt: number): ByteSpan {
   const keyBytes = overflowKeyBytes(leaf, index, bodyAt);
-  return keyBytes === 0 ? storedKey(leaf, index, bodyAt) : readOverflow(leaf, index, bodyAt).slice(0, keyBytes);
+  return keyBytes === 0 ? inlineKey(leaf, index, bodyAt) : readOverflow(leaf, index, bodyAt).slice(0, keyBytes);
 }
 
-export function valueOf(leaf: Node, index: number, bodyAt: number): Span {
+export function valueOf(leaf: Node, index: number, bodyAt: number): ByteSpan {
   if (hasOverflowPage(leaf, index))
     return readOverflow(leaf, index, bodyAt).slice(overflowKeyBytes(leaf, index, bodyAt));
-  return leaf.span(bodyAt + storedKeyBytes(leaf, index), bodyAt + leaf.bodyBytes(index));
+  return leaf.span(bodyAt + inlineKeyBytes(leaf, index), bodyAt + leaf.bodyBytes(index));
 }
 
 /** Compares `key` with an entry's key. It reads the overflow page only if the stub does not decide. */
-export function compareWithEntry(key: Span, leaf: Node, index: number): number {
+export function compareWithEntry(key: ByteSpan, leaf: Node, index: number): number {
   const bodyAt = leaf.bodyAt(index);
-  const keyEnd = bodyAt + storedKeyBytes(leaf, index);
+  const keyEnd = bodyAt + inlineKeyBytes(leaf, index);
   if (overflowKeyBytes(leaf, index, bodyAt) === 0) {
     return compareBytes(key.bytes, key.start, key.end, leaf.bytes, bodyAt, keyEnd);
   }
@@ -111,11 +111,11 @@ export function compareWithEntry(key: Span, leaf: Node, index: number): number {
 }
 
 export function overflowPageOf(leaf: Node, index: number, bodyAt: number): number {
-  return readPageNumber(leaf.words, bodyAt + storedKeyBytes(leaf, index));
+  return readPageNumber(leaf.words, bodyAt + inlineKeyBytes(leaf, index));
 }
 
 /** Frees the overflow pages of the entries in `[from, to)`. */
-export function freeOverflows(leaf: Node, from: number, to: number): void {
+export function freeOverflowPages(leaf: Node, from: number, to: number): void {
   const { head } = leaf.root;
   for (let index = from; index < to; index += 1) {
     if (hasOverflowPage(leaf, index)) {
@@ -127,16 +127,16 @@ export function freeOverflows(leaf: Node, from: number, to: number): void {
 /** The number of key bytes in the entry's overflow page, or 0 if the leaf holds the whole key. */
 function overflowKeyBytes(leaf: Node, index: number, bodyAt: number): number {
   if (!hasOverflowPage(leaf, index)) return 0;
-  const keyBytes = leaf.words.getUint32(bodyAt + storedKeyBytes(leaf, index) + 6, true);
+  const keyBytes = leaf.words.getUint32(bodyAt + inlineKeyBytes(leaf, index) + 6, true);
   return keyBytes > MAX_KEY_PREFIX_BYTES ? keyBytes : 0;
 }
 
 /** Returns the contents of the entry's overflow page, without the kind. */
-function readOverflow(leaf: Node, index: number, bodyAt: number): Span {
+function readOverflow(leaf: Node, index: number, bodyAt: number): ByteSpan {
   const page = overflowPageOf(leaf, index, bodyAt);
   const { bytes, words, start, end } = leaf.root.head.readPage(page);
   if (end - start <= overflowKeyBytes(leaf, index, bodyAt) || bytes[start] !== OVERFLOW_PAGE_KIND) {
     throw new DamagedCollectionError(`page ${page} is not an overflow page`);
   }
-  return new Span(bytes, start + 1, end, words);
+  return new ByteSpan(bytes, start + 1, end, words);
 }

@@ -1,14 +1,14 @@
 /** Adds or replaces the entry at the end of a path, and splits the nodes that become too large. */
-import { copyViewBytes } from '@torc/base/bytes';
-import { EMPTY_SPAN, type Span } from '../pages/span.ts';
+import { copyBetweenDataViews } from '@torc/base/bytes';
+import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
 import {
-  freeOverflows,
+  freeOverflowPages,
   keyOf,
-  NewEntry,
+  NewLeafEntry,
   hasOverflowPage,
   MAX_KEY_PREFIX_BYTES,
-  storedKey,
-  storedKeyBytes,
+  inlineKey,
+  inlineKeyBytes,
 } from './entry.ts';
 import {
   type ChildReference,
@@ -31,10 +31,10 @@ type Place = 'front' | 'inside' | 'back';
 const MIN_SPLIT_CHILDREN = 4;
 
 /** Inserts an entry before the position of `path`, whose leaf is at `depth`. */
-export function insertEntry(path: readonly Node[], depth: number, key: Span, value: Span): void {
+export function insertEntry(path: readonly Node[], depth: number, key: ByteSpan, value: ByteSpan): void {
   const leaf = path[depth] as Node;
   const { index, root } = leaf;
-  const entry = new NewEntry(leaf, key, value, 0);
+  const entry = new NewLeafEntry(leaf, key, value, 0);
   const isFull = depth > 0 && leaf.sizeBytes + LEAF_SLOT_BYTES + entry.bodyBytes > maxNodeBytes(leaf);
   const place = isFull ? placeOf(path, depth, key) : 'inside';
   if (place !== 'inside') {
@@ -52,17 +52,17 @@ export function insertEntry(path: readonly Node[], depth: number, key: Span, val
 }
 
 /** Replaces the value of the entry at the position of `path`. */
-export function replaceValue(path: readonly Node[], depth: number, value: Span): void {
+export function replaceValue(path: readonly Node[], depth: number, value: ByteSpan): void {
   const leaf = path[depth] as Node;
   const { index } = leaf;
   const bodyAt = leaf.bodyAt(index);
   const bodyBytes = leaf.bodyBytes(index);
-  if (!hasOverflowPage(leaf, index) && storedKeyBytes(leaf, index) + value.length === bodyBytes) {
+  if (!hasOverflowPage(leaf, index) && inlineKeyBytes(leaf, index) + value.length === bodyBytes) {
     const at = leaf.splice(bodyAt + bodyBytes - value.length, value.length, value.length);
     value.copyTo(leaf.journal.bytes, leaf.journal.words, at);
   } else {
-    const entry = new NewEntry(leaf, keyOf(leaf, index, bodyAt), value, LEAF_SLOT_BYTES + bodyBytes);
-    freeOverflows(leaf, index, index + 1);
+    const entry = new NewLeafEntry(leaf, keyOf(leaf, index, bodyAt), value, LEAF_SLOT_BYTES + bodyBytes);
+    freeOverflowPages(leaf, index, index + 1);
     const at = leaf.splice(bodyAt, bodyBytes, entry.bodyBytes);
     entry.writeBody(leaf.journal.bytes, leaf.journal.words, at);
     const slotAt = leaf.splice(leaf.slotAt(index), LEAF_SLOT_BYTES, LEAF_SLOT_BYTES);
@@ -77,9 +77,9 @@ export function maxNodeBytes({ level, page, root }: Node): number {
   return page === ROOT_PAGE_NUMBER ? sizes.rootBytes : level === 0 ? sizes.leafBytes : sizes.innerBytes;
 }
 
-function placeOf(path: readonly Node[], depth: number, key: Span): Place {
+function placeOf(path: readonly Node[], depth: number, key: ByteSpan): Place {
   // A new first leaf would need a separator for the old one. Only trees with empty keys need none.
-  let isFront = key.length === 0 && storedKeyBytes(path[depth] as Node, 0) === 0;
+  let isFront = key.length === 0 && inlineKeyBytes(path[depth] as Node, 0) === 0;
   let isBack = true;
   for (let at = 0; at <= depth; at += 1) {
     const { index, slotCount } = path[at] as Node;
@@ -90,14 +90,14 @@ function placeOf(path: readonly Node[], depth: number, key: Span): Place {
 }
 
 /** Creates a leaf with one entry, as the neighbour of the full leaf at an end of the tree. */
-function startLeaf(full: Node, entry: NewEntry, place: Place): ChildReference {
+function startLeaf(full: Node, entry: NewLeafEntry, place: Place): ChildReference {
   const { head } = full.root;
   const { bytes, words, start } = head.createPage(NODE_HEADER_BYTES + LEAF_SLOT_BYTES + entry.bodyBytes);
   writeNodeHeader(words, start, 0, 1);
   entry.writeSlot(words, start + NODE_HEADER_BYTES);
   entry.writeBody(bytes, words, start + NODE_HEADER_BYTES + LEAF_SLOT_BYTES);
   const last = full.slotCount - 1;
-  const separator = place === 'front' ? EMPTY_SPAN : separatorOf(storedKey(full, last, full.bodyAt(last)), entry.key);
+  const separator = place === 'front' ? EMPTY_SPAN : separatorOf(inlineKey(full, last, full.bodyAt(last)), entry.key);
   return { separator, page: head.nextPage - 1, count: 1 };
 }
 
@@ -166,19 +166,19 @@ function copyToPage(node: Node, from: number, to: number): ChildReference {
   const slotsEnd = NODE_HEADER_BYTES + (to - from) * node.slotBytes;
   const { words, start } = head.createPage(slotsEnd + bodiesEnd - bodiesAt);
   writeNodeHeader(words, start, node.level, to - from);
-  copyViewBytes(node.words, node.slotAt(from), node.slotAt(to), words, start + NODE_HEADER_BYTES);
-  copyViewBytes(node.words, bodiesAt, bodiesEnd, words, start + slotsEnd);
+  copyBetweenDataViews(node.words, node.slotAt(from), node.slotAt(to), words, start + NODE_HEADER_BYTES);
+  copyBetweenDataViews(node.words, bodiesAt, bodiesEnd, words, start + slotsEnd);
   return { separator: separatorBefore(node, from), page: head.nextPage - 1, count: node.countOf(from, to) };
 }
 
-function separatorBefore(node: Node, index: number): Span {
+function separatorBefore(node: Node, index: number): ByteSpan {
   if (index === 0) return EMPTY_SPAN;
   if (node.level > 0) return node.separatorAt(index);
-  return separatorOf(storedKey(node, index - 1, node.bodyAt(index - 1)), storedKey(node, index, node.bodyAt(index)));
+  return separatorOf(inlineKey(node, index - 1, node.bodyAt(index - 1)), inlineKey(node, index, node.bodyAt(index)));
 }
 
 /** Returns the shortest prefix of `right` that is greater than `left`, up to `MAX_KEY_PREFIX_BYTES`. */
-function separatorOf(left: Span, right: Span): Span {
+function separatorOf(left: ByteSpan, right: ByteSpan): ByteSpan {
   const limit = Math.min(left.length, right.length, MAX_KEY_PREFIX_BYTES);
   let shared = 0;
   while (shared < limit && left.bytes[left.start + shared] === right.bytes[right.start + shared]) shared += 1;

@@ -14,10 +14,10 @@
 import type { ByteRange } from '@torc/base/byte-range';
 import { EMPTY_RANGE } from '@torc/base/byte-range';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import type { Draft } from '../pages/draft.ts';
+import type { PageDraft } from '../pages/draft.ts';
 import { readPageNumber, writePageNumber } from '../pages/head.ts';
-import type { DraftJournal } from '../pages/draft-journal.ts';
-import { Span } from '../pages/span.ts';
+import type { PageDraftJournal } from '../pages/draft-journal.ts';
+import { ByteSpan } from '../pages/span.ts';
 import type { Root } from './root.ts';
 
 /** The page number that stands for the root. */
@@ -28,13 +28,13 @@ export const INNER_SLOT_BYTES = 16;
 
 /** A reference to a subtree, as an inner slot holds it. */
 export interface ChildReference {
-  readonly separator: Span;
+  readonly separator: ByteSpan;
   readonly page: number;
   readonly count: number;
 }
 
 /** Returns the first four bytes of a key as a big-endian number, padded with zeros. */
-export function keyPrefixOf({ bytes, start, end }: Span): number {
+export function keyPrefixOf({ bytes, start, end }: ByteSpan): number {
   let prefix = 0;
   for (let at = start; at < start + 4; at += 1) prefix = (prefix << 8) | (at < end ? (bytes[at] as number) : 0);
   return prefix >>> 0;
@@ -68,7 +68,7 @@ export class Node {
   /** The slot that a cursor's path goes through. */
   index = 0;
   #content: ByteRange = EMPTY_RANGE;
-  #draft: Draft | undefined;
+  #draft: PageDraft | undefined;
 
   constructor(root: Root) {
     this.root = root;
@@ -155,11 +155,11 @@ export class Node {
     return this.end - sum;
   }
 
-  span(start: number, end: number): Span {
-    return new Span(this.bytes, start, end, this.words);
+  span(start: number, end: number): ByteSpan {
+    return new ByteSpan(this.bytes, start, end, this.words);
   }
 
-  separatorAt(index: number): Span {
+  separatorAt(index: number): ByteSpan {
     const at = this.bodyAt(index);
     return this.span(at, at + this.bodyBytes(index));
   }
@@ -184,12 +184,12 @@ export class Node {
   }
 
   /** The journal into which the bytes of a splice are written. Available after the first splice. */
-  get journal(): DraftJournal {
-    return this.page === ROOT_PAGE_NUMBER ? this.root.head.journal : (this.#draft as Draft).journal;
+  get journal(): PageDraftJournal {
+    return this.page === ROOT_PAGE_NUMBER ? this.root.head.journal : (this.#draft as PageDraft).journal;
   }
 
   /**
-   * Like `Draft.splice`, for the position `at` in `bytes`. An edit with several splices must make them from back to
+   * Like `PageDraft.splice`, for the position `at` in `bytes`. An edit with several splices must make them from back to
    * front, so that the positions of the others stay valid.
    */
   splice(at: number, removedBytes: number, insertedBytes: number): number {
@@ -204,7 +204,7 @@ export class Node {
   }
 
   /** Inserts a copy of `span` at the position `at`. */
-  insertSpan(at: number, span: Span): void {
+  insertSpan(at: number, span: ByteSpan): void {
     if (span.end === span.start) return;
     const to = this.splice(at, 0, span.end - span.start);
     const { bytes, words } = this.journal;

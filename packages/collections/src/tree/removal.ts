@@ -6,7 +6,7 @@ import { Node, NODE_HEADER_BYTES, writeNodeHeader } from './node.ts';
  * Removes `slotCount` slots from the node at `depth`, starting at its position. The caller must have freed or detached
  * the pages that these slots refer to. Pages are merged only if `merges` is set.
  */
-export function removeSlots(path: readonly Node[], depth: number, slotCount: number, merges: boolean): void {
+export function removeNodeSlots(path: readonly Node[], depth: number, slotCount: number, merges: boolean): void {
   const bottom = path[depth] as Node;
   const removed = bottom.countOf(bottom.index, bottom.index + slotCount);
   bottom.removeSlots(bottom.index, bottom.index + slotCount);

@@ -6,12 +6,12 @@
  */
 import { compareBytes, equalBytes } from '@torc/base/bytes';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import type { Span } from '../pages/span.ts';
+import type { ByteSpan } from '../pages/span.ts';
 import { compareWithEntry, MAX_KEY_PREFIX_BYTES } from './entry.ts';
 import { INNER_SLOT_BYTES, LEAF_SLOT_BYTES, Node } from './node.ts';
 
 /** Finds the first entry whose key is at least `key`, and returns whether it is equal. `prefix` is `prefixOf(key)`. */
-export function searchLeaf(leaf: Node, key: Span, prefix: number): boolean {
+export function searchLeaf(leaf: Node, key: ByteSpan, prefix: number): boolean {
   const { words } = leaf;
   const slots = leaf.slotAt(0);
   let low = 0;
@@ -35,7 +35,7 @@ export function searchLeaf(leaf: Node, key: Span, prefix: number): boolean {
  * Finds a key in a leaf that has no stubs, ignoring the first `skippedBytes` of each stored key. The leaf need not be
  * sorted. If the key is absent, the index is the end of the leaf.
  */
-export function scanLeaf(leaf: Node, key: Span, skippedBytes: number): boolean {
+export function searchLeafLinearly(leaf: Node, key: ByteSpan, skippedBytes: number): boolean {
   const { bytes, words, slotCount } = leaf;
   const keyBytes = skippedBytes + key.end - key.start;
   // Fields often differ only at their end, so compare the last byte first.
@@ -58,7 +58,7 @@ export function scanLeaf(leaf: Node, key: Span, skippedBytes: number): boolean {
 }
 
 /** Finds the child in which `key` belongs. */
-export function searchInner(node: Node, key: Span, prefix: number): void {
+export function searchInner(node: Node, key: ByteSpan, prefix: number): void {
   const { words } = node;
   const slots = node.slotAt(0);
   let low = 1;
@@ -72,7 +72,7 @@ export function searchInner(node: Node, key: Span, prefix: number): void {
   node.index = low - 1;
 }
 
-function isBeforeChild(key: Span, node: Node, index: number): boolean {
+function isBeforeChild(key: ByteSpan, node: Node, index: number): boolean {
   const at = node.bodyAt(index);
   const length = node.bodyBytes(index);
   const order = compareBytes(key.bytes, key.start, Math.min(key.end, key.start + length), node.bytes, at, at + length);
@@ -86,7 +86,7 @@ function isBeforeChild(key: Span, node: Node, index: number): boolean {
  * Finds the child that holds the entry with this rank, and returns the entry's rank within that child. A rank equal to
  * the node's count stands for the end of the last child.
  */
-export function searchRank(node: Node, rank: number): number {
+export function findChildByRank(node: Node, rank: number): number {
   const last = node.slotCount - 1;
   if (2 * rank < node.count) {
     for (let index = 0, rest = rank; index <= last; index += 1) {

@@ -7,7 +7,7 @@
  * 2. An inner slot holds the exact number of entries below it.
  * 3. Every edit also rewrites the head.
  */
-import type { Span } from '../pages/span.ts';
+import type { ByteSpan } from '../pages/span.ts';
 import { Cursor } from './cursor.ts';
 import { LEAF_SLOT_BYTES } from './node.ts';
 import type { Root } from './root.ts';
@@ -36,20 +36,20 @@ export class Tree {
     return sizeBytes + addedCount * LEAF_SLOT_BYTES + addedBytes <= head.store.sizes.rootBytes;
   }
 
-  get(key: Span): Span | undefined {
+  get(key: ByteSpan): ByteSpan | undefined {
     const cursor = this.#cursor();
     return cursor.find(key) ? cursor.value() : undefined;
   }
 
   /** Returns the number of keys that are less than `key`. */
-  rankOf(key: Span): number {
+  rankOf(key: ByteSpan): number {
     const cursor = this.#cursor();
     cursor.find(key);
     return cursor.rank();
   }
 
   /** Adds an entry or replaces its value. Returns whether it was added. */
-  put(key: Span, value: Span): boolean {
+  put(key: ByteSpan, value: ByteSpan): boolean {
     const cursor = this.#cursor();
     const isNew = !cursor.find(key);
     if (isNew) cursor.insert(key, value);
@@ -58,14 +58,14 @@ export class Tree {
   }
 
   /** Inserts an entry so that it has this rank. In a sorted tree, the rank must be the tree's count. */
-  insertAt(rank: number, key: Span, value: Span): void {
+  insertAt(rank: number, key: ByteSpan, value: ByteSpan): void {
     const cursor = this.#cursor();
     cursor.seekRank(rank);
     cursor.insert(key, value);
   }
 
   /** Returns whether the key was present. */
-  delete(key: Span): boolean {
+  delete(key: ByteSpan): boolean {
     const cursor = this.#cursor();
     const isPresent = cursor.find(key);
     if (isPresent) cursor.remove();

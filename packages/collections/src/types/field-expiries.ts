@@ -9,7 +9,7 @@
  */
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 import { KeyBuffer } from '../key-buffer.ts';
-import { EMPTY_SPAN, type Span } from '../pages/span.ts';
+import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
 import type { Tree } from '../tree/tree.ts';
 
 const BY_TIME = 0;
@@ -55,17 +55,17 @@ export class FieldExpiries {
   }
 
   /** Returns a copy of the field that expires first. There must be one. */
-  earliestField(): Span {
+  earliestField(): ByteSpan {
     return this.#keyAt(0).slice(TIME_KEY_BYTES).copy();
   }
 
-  get(field: Span): number {
+  get(field: ByteSpan): number {
     const time = this.#tree.count === 0 ? undefined : this.#tree.get(fieldKey(field));
     return time === undefined ? 0 : readTime(time, 0);
   }
 
   /** `field` must not point into the collection. */
-  set(field: Span, expiresAtMs: number): void {
+  set(field: ByteSpan, expiresAtMs: number): void {
     const tree = this.#tree;
     const oldMs = this.get(field);
     if (oldMs === expiresAtMs) return;
@@ -79,20 +79,20 @@ export class FieldExpiries {
     tree.put(fieldKey(field), key.slice(1, TIME_KEY_BYTES));
   }
 
-  #keyAt(rank: number): Span {
+  #keyAt(rank: number): ByteSpan {
     const cursor = this.#tree.cursor();
     cursor.seekRank(rank);
     return cursor.key();
   }
 }
 
-function fieldKey(field: Span): Span {
+function fieldKey(field: ByteSpan): ByteSpan {
   const key = FIELD_KEYS.keyOf(1, field);
   key.bytes[0] = BY_FIELD;
   return key;
 }
 
-function timeKey(timeMs: number, field: Span): Span {
+function timeKey(timeMs: number, field: ByteSpan): ByteSpan {
   const key = TIME_KEYS.keyOf(TIME_KEY_BYTES, field);
   const low = timeMs % TWO_16;
   key.bytes[0] = BY_TIME;
@@ -102,7 +102,7 @@ function timeKey(timeMs: number, field: Span): Span {
   return key;
 }
 
-function readTime({ bytes, start }: Span, offset: number): number {
+function readTime({ bytes, start }: ByteSpan, offset: number): number {
   const at = start + offset;
   return readU32BigEndian(bytes, at) * TWO_16 + ((bytes[at + 4] as number) << 8) + (bytes[at + 5] as number);
 }

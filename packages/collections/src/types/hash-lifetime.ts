@@ -9,35 +9,35 @@
  */
 import { readU53, writeU53 } from '@torc/base/bytes';
 import type { Collection } from '../collection.ts';
-import { HEAD_FIELDS_OFFSET } from '../pages/head.ts';
-import { Span } from '../pages/span.ts';
+import { TYPE_METADATA_OFFSET } from '../pages/head.ts';
+import { ByteSpan } from '../pages/span.ts';
 
 const KEY_EXPIRY_AT = 8;
-export const EXPIRY_FIELDS_BYTES = 16;
+export const HASH_EXPIRY_METADATA_BYTES = 16;
 
 /** Returns the key's own expiry. The hash's head starts at `start`, and its record expires at `recordMs`. */
 export function hashKeyExpiry(head: Uint8Array, start: number, recordMs: number): number {
-  return readU53(head, start + HEAD_FIELDS_OFFSET) === 0
+  return readU53(head, start + TYPE_METADATA_OFFSET) === 0
     ? recordMs
-    : readU53(head, start + HEAD_FIELDS_OFFSET + KEY_EXPIRY_AT);
+    : readU53(head, start + TYPE_METADATA_OFFSET + KEY_EXPIRY_AT);
 }
 
 /** Sets the key's own expiry in a copy of a head. Returns the expiry of the record that is to hold this head. */
 export function setHashKeyExpiry(head: Uint8Array, keyMs: number): number {
-  const lastFieldMs = readU53(head, HEAD_FIELDS_OFFSET);
-  if (lastFieldMs !== 0) writeU53(head, HEAD_FIELDS_OFFSET + KEY_EXPIRY_AT, keyMs);
+  const lastFieldMs = readU53(head, TYPE_METADATA_OFFSET);
+  if (lastFieldMs !== 0) writeU53(head, TYPE_METADATA_OFFSET + KEY_EXPIRY_AT, keyMs);
   return earlier(keyMs, lastFieldMs);
 }
 
 /** Sets the time at which the last field expires, or 0 if it never does. Returns the record's new expiry. */
 export function setLastFieldExpiry(collection: Collection, lastFieldMs: number, recordMs: number): number {
   const { bytes, start } = collection.head.content();
-  if (readU53(bytes, start + HEAD_FIELDS_OFFSET) === lastFieldMs) return recordMs;
+  if (readU53(bytes, start + TYPE_METADATA_OFFSET) === lastFieldMs) return recordMs;
   const keyMs = hashKeyExpiry(bytes, start, recordMs);
-  const fields = new Uint8Array(EXPIRY_FIELDS_BYTES);
+  const fields = new Uint8Array(HASH_EXPIRY_METADATA_BYTES);
   writeU53(fields, 0, lastFieldMs);
   if (lastFieldMs !== 0) writeU53(fields, KEY_EXPIRY_AT, keyMs);
-  collection.setField(0, Span.of(fields));
+  collection.setField(0, ByteSpan.of(fields));
   return earlier(keyMs, lastFieldMs);
 }
 

@@ -12,12 +12,12 @@ import { HASH } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
 import { FieldMap } from '../field-map.ts';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import type { Span } from '../pages/span.ts';
-import { type CollectionShape, shapeOf } from '../shape.ts';
+import type { ByteSpan } from '../pages/span.ts';
+import { type CollectionTemplate, collectionTemplateOf } from '../template.ts';
 import { FieldExpiries } from './field-expiries.ts';
-import { EXPIRY_FIELDS_BYTES, setLastFieldExpiry } from './hash-lifetime.ts';
+import { HASH_EXPIRY_METADATA_BYTES, setLastFieldExpiry } from './hash-lifetime.ts';
 
-export const HASH_SHAPE: CollectionShape = shapeOf(HASH, 2, EXPIRY_FIELDS_BYTES);
+export const EMPTY_HASH_TEMPLATE: CollectionTemplate = collectionTemplateOf(HASH, 2, HASH_EXPIRY_METADATA_BYTES);
 
 const FIELDS = 0;
 const EXPIRIES = 1;
@@ -29,7 +29,7 @@ export class Hash {
   /** The expiry of the hash's record when it was opened, or 0. */
   readonly recordExpiresAtMs: number;
   /** Called when a result depends on the expiry of a field, or without an argument on that of all expired fields. */
-  onExpired: ((field?: Span) => void) | undefined;
+  onExpired: ((field?: ByteSpan) => void) | undefined;
   /** Called with a field's old expiry when that is postponed or removed. */
   onProlonged: ((oldExpiresAtMs: number) => void) | undefined;
   readonly #expiries: FieldExpiries;
@@ -59,22 +59,22 @@ export class Hash {
     return this.#expiries.count - this.#expiries.countUntil(this.nowMs);
   }
 
-  has(field: Span): boolean {
+  has(field: ByteSpan): boolean {
     return this.map.find(field) && !this.isExpired(field);
   }
 
-  get(field: Span): Span | undefined {
+  get(field: ByteSpan): ByteSpan | undefined {
     return this.has(field) ? this.map.value() : undefined;
   }
 
-  isExpired(field: Span): boolean {
+  isExpired(field: ByteSpan): boolean {
     if (!this.#isExpired(field)) return false;
     this.onExpired?.(field);
     return true;
   }
 
   /** Returns the expiry of a live field, or 0 if it has none. */
-  expiryOf(field: Span): number {
+  expiryOf(field: ByteSpan): number {
     return this.#expiries.get(field);
   }
 
@@ -84,7 +84,7 @@ export class Hash {
   }
 
   /** Sets the expiry of a live field, below 2^48. 0 removes it. */
-  setExpiry(field: Span, expiresAtMs: number): void {
+  setExpiry(field: ByteSpan, expiresAtMs: number): void {
     if (this.onProlonged !== undefined) {
       const oldMs = this.#expiries.get(field);
       if (oldMs !== 0 && (expiresAtMs === 0 || expiresAtMs > oldMs)) this.onProlonged(oldMs);
@@ -93,20 +93,20 @@ export class Hash {
   }
 
   /** Sets a value. A live field keeps its expiry. Returns whether the field was added. */
-  set(field: Span, value: Span): boolean {
+  set(field: ByteSpan, value: ByteSpan): boolean {
     this.deleteIfExpired(field);
     return this.map.set(field, value);
   }
 
   /** Deletes a live field, and returns whether there was one. */
-  delete(field: Span): boolean {
+  delete(field: ByteSpan): boolean {
     if (!this.has(field)) return false;
     this.map.remove();
     this.#expiries.set(field, 0);
     return true;
   }
 
-  deleteIfExpired(field: Span): void {
+  deleteIfExpired(field: ByteSpan): void {
     if (this.#isExpired(field)) this.#remove(field);
   }
 
@@ -123,12 +123,12 @@ export class Hash {
     return setLastFieldExpiry(this.collection, lastFieldMs, this.recordExpiresAtMs);
   }
 
-  #isExpired(field: Span): boolean {
+  #isExpired(field: ByteSpan): boolean {
     const expiresAtMs = this.#expiries.get(field);
     return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;
   }
 
-  #remove(field: Span): void {
+  #remove(field: ByteSpan): void {
     if (!this.map.delete(field)) throw new DamagedCollectionError('an expiry belongs to no field');
     this.#expiries.set(field, 0);
   }

@@ -1,22 +1,22 @@
 /** A list: one tree with empty keys, whose values are the elements from left to right. */
 import { LIST } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
-import { EMPTY_SPAN, type Span } from '../pages/span.ts';
-import { type CollectionShape, shapeOf } from '../shape.ts';
+import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
+import { type CollectionTemplate, collectionTemplateOf } from '../template.ts';
 
-export const LIST_SHAPE: CollectionShape = shapeOf(LIST, 1);
+export const EMPTY_LIST_TEMPLATE: CollectionTemplate = collectionTemplateOf(LIST, 1);
 
 /** The index of the tree that holds the elements. */
-export const ELEMENTS_TREE = 0;
+export const ELEMENTS_TREE_INDEX = 0;
 
 export type ListEnd = 'left' | 'right';
 
-export function pushElement(list: Collection, end: ListEnd, element: Span): void {
-  const elements = list.tree(ELEMENTS_TREE);
+export function pushElement(list: Collection, end: ListEnd, element: ByteSpan): void {
+  const elements = list.tree(ELEMENTS_TREE_INDEX);
   elements.insertAt(end === 'left' ? 0 : elements.count, EMPTY_SPAN, element);
 }
 
 /** Removes `count` elements from one end, in O(log n). The list must have that many. */
 export function removeElements(list: Collection, end: ListEnd, count: number): void {
-  list.trim(ELEMENTS_TREE, end === 'left' ? 0 : list.tree(ELEMENTS_TREE).count - count, count);
+  list.trim(ELEMENTS_TREE_INDEX, end === 'left' ? 0 : list.tree(ELEMENTS_TREE_INDEX).count - count, count);
 }

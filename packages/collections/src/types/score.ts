@@ -5,7 +5,7 @@
 import { readU32BigEndian } from '@torc/base/bytes';
 import { KeyBuffer } from '../key-buffer.ts';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import { EMPTY_SPAN, type Span } from '../pages/span.ts';
+import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
 
 export const SCORE_BYTES = 8;
 
@@ -14,7 +14,7 @@ const DOUBLE = new DataView(new ArrayBuffer(SCORE_BYTES));
 const KEYS = new KeyBuffer();
 
 /** Returns the score followed by the member. The result is valid until the next call of a function that makes a key. */
-export function scoreMemberKey(score: number, member: Span): Span {
+export function encodeScoreMemberKey(score: number, member: ByteSpan): ByteSpan {
   const key = KEYS.keyOf(SCORE_BYTES, member);
   const words = key.words as DataView;
   DOUBLE.setFloat64(0, score === 0 ? 0 : score);
@@ -26,8 +26,8 @@ export function scoreMemberKey(score: number, member: Span): Span {
 }
 
 /** Returns the lowest key that is greater than all keys with this score. */
-export function keyAfterScore(score: number): Span {
-  const key = scoreMemberKey(score, EMPTY_SPAN);
+export function firstKeyAboveScore(score: number): ByteSpan {
+  const key = encodeScoreMemberKey(score, EMPTY_SPAN);
   const words = key.words as DataView;
   const low = (words.getInt32(4) + 1) | 0;
   words.setInt32(4, low);
@@ -36,7 +36,7 @@ export function keyAfterScore(score: number): Span {
 }
 
 /** Decodes the score at the start of a span. */
-export function readScore({ bytes, start, end }: Span): number {
+export function readScore({ bytes, start, end }: ByteSpan): number {
   if (end - start < SCORE_BYTES) throw new DamagedCollectionError('a score is truncated');
   const high = readU32BigEndian(bytes, start) | 0;
   const mask = ~high >> 31;

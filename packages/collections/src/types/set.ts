@@ -6,19 +6,19 @@ import { asciiBytes } from '@torc/base/bytes';
 import { SET } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
 import { FieldMap } from '../field-map.ts';
-import { EMPTY_SPAN, Span } from '../pages/span.ts';
-import { type CollectionShape, shapeOf } from '../shape.ts';
+import { EMPTY_SPAN, ByteSpan } from '../pages/span.ts';
+import { type CollectionTemplate, collectionTemplateOf } from '../template.ts';
 
-export const SET_SHAPE: CollectionShape = shapeOf(SET, 1, 1);
+export const EMPTY_SET_TEMPLATE: CollectionTemplate = collectionTemplateOf(SET, 1, 1);
 
 /** The value of the set's only field once its order is no longer numeric. */
-const NOT_NUMERIC = Span.of(Uint8Array.of(1));
+const NOT_NUMERIC = ByteSpan.of(Uint8Array.of(1));
 
 const MINUS = 0x2d;
 const ZERO = 0x30;
 const NINE = 0x39;
-const INT64_MAX = Span.of(asciiBytes('9223372036854775807'));
-const INT64_MIN = Span.of(asciiBytes('-9223372036854775808'));
+const INT64_MAX = ByteSpan.of(asciiBytes('9223372036854775807'));
+const INT64_MIN = ByteSpan.of(asciiBytes('-9223372036854775808'));
 
 export class MemberSet {
   readonly collection: Collection;
@@ -33,12 +33,12 @@ export class MemberSet {
     return this.map.count;
   }
 
-  has(member: Span): boolean {
+  has(member: ByteSpan): boolean {
     return this.map.find(member);
   }
 
   /** Returns whether the member was added. */
-  add(member: Span): boolean {
+  add(member: ByteSpan): boolean {
     const { collection, map } = this;
     if (map.find(member)) return false;
     const wasNumeric = isNumeric(collection);
@@ -49,11 +49,11 @@ export class MemberSet {
   }
 
   /** Returns whether the member was present. */
-  delete(member: Span): boolean {
+  delete(member: ByteSpan): boolean {
     return this.map.delete(member);
   }
 
-  #rankOfInteger(member: Span): number {
+  #rankOfInteger(member: ByteSpan): number {
     const { cursor } = this.map;
     let low = 0;
     for (let high = this.count; low < high; ) {
@@ -76,7 +76,7 @@ function isNumeric(collection: Collection): boolean {
 }
 
 /** Whether the text is a signed 64-bit integer in its shortest form. */
-function isInteger(text: Span): boolean {
+function isInteger(text: ByteSpan): boolean {
   const { bytes, start, end } = text;
   const first = bytes[start] === MINUS ? start + 1 : start;
   if (first >= end || text.length > INT64_MIN.length) return false;
@@ -88,7 +88,7 @@ function isInteger(text: Span): boolean {
 }
 
 /** Compares two integers in their shortest form. */
-function compareIntegers(a: Span, b: Span): number {
+function compareIntegers(a: ByteSpan, b: ByteSpan): number {
   const sign = a.bytes[a.start] === MINUS ? -1 : 1;
   if (sign < 0 !== (b.bytes[b.start] === MINUS)) return sign;
   return sign * (a.length - b.length || a.compare(b));

@@ -14,19 +14,19 @@ import { SORTED_SET } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
 import { FieldMap } from '../field-map.ts';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import { EMPTY_SPAN, type Span } from '../pages/span.ts';
-import { type CollectionShape, shapeOf } from '../shape.ts';
+import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
+import { type CollectionTemplate, collectionTemplateOf } from '../template.ts';
 import type { Cursor } from '../tree/cursor.ts';
 import type { Tree } from '../tree/tree.ts';
-import { keyAfterScore, scoreMemberKey, readScore, SCORE_BYTES } from './score.ts';
+import { firstKeyAboveScore, encodeScoreMemberKey, readScore, SCORE_BYTES } from './score.ts';
 
-export const SORTED_SET_SHAPE: CollectionShape = shapeOf(SORTED_SET, 2);
+export const EMPTY_SORTED_SET_TEMPLATE: CollectionTemplate = collectionTemplateOf(SORTED_SET, 2);
 
 const ORDER = 0;
 const INDEX = 1;
 
 interface ScoredMember {
-  readonly member: Span;
+  readonly member: ByteSpan;
   readonly score: number;
 }
 
@@ -35,7 +35,7 @@ export class MemberCursor {
   readonly #cursor: Cursor;
   readonly #isReverse: boolean;
   #firstRank: number | undefined;
-  #key: Span = EMPTY_SPAN;
+  #key: ByteSpan = EMPTY_SPAN;
 
   constructor(order: Tree, firstRank: number, isReverse: boolean) {
     this.#cursor = order.cursor();
@@ -53,7 +53,7 @@ export class MemberCursor {
     return isAtMember;
   }
 
-  get member(): Span {
+  get member(): ByteSpan {
     return this.#key.slice(SCORE_BYTES);
   }
 
@@ -86,12 +86,12 @@ export class SortedSet {
   }
 
   /** Returns a member's score, or `undefined` if it is absent. `put` may follow. */
-  score(member: Span): number | undefined {
+  score(member: ByteSpan): number | undefined {
     return (this.#found = this.collection.head.isHashed ? this.#lookUp(member) : this.#scanHead(member));
   }
 
   /** Adds the member that was just passed to `score`, or changes its score. It must not point into this collection. */
-  put(member: Span, score: number): void {
+  put(member: ByteSpan, score: number): void {
     const { cursor } = this;
     const { head } = this.collection;
     if (this.#found !== undefined) {
@@ -101,7 +101,7 @@ export class SortedSet {
       this.#buildIndex();
       this.score(member);
     }
-    const key = scoreMemberKey(score, member);
+    const key = encodeScoreMemberKey(score, member);
     if (cursor.find(key)) throw new DamagedCollectionError('a member is missing from the index');
     cursor.insert(key, EMPTY_SPAN);
     if (!head.isHashed) return;
@@ -110,12 +110,12 @@ export class SortedSet {
   }
 
   /** Adds a member or changes its score. */
-  set(member: Span, score: number): void {
+  set(member: ByteSpan, score: number): void {
     if (this.score(member) !== score) this.put(member, score);
   }
 
   /** Returns whether the member was present. */
-  delete(member: Span): boolean {
+  delete(member: ByteSpan): boolean {
     if (this.score(member) === undefined) return false;
     this.#moveToFound(member);
     this.cursor.remove();
@@ -123,7 +123,7 @@ export class SortedSet {
     return true;
   }
 
-  rank(member: Span): number | undefined {
+  rank(member: ByteSpan): number | undefined {
     if (this.score(member) === undefined) return undefined;
     this.#moveToFound(member);
     return this.cursor.rank();
@@ -133,13 +133,13 @@ export class SortedSet {
   countBelow(score: number, includesEqual: boolean): number {
     if (score === -Infinity && !includesEqual) return 0;
     if (score === Infinity && includesEqual) return this.count;
-    this.cursor.find(includesEqual ? keyAfterScore(score) : scoreMemberKey(score, EMPTY_SPAN));
+    this.cursor.find(includesEqual ? firstKeyAboveScore(score) : encodeScoreMemberKey(score, EMPTY_SPAN));
     return this.cursor.rank();
   }
 
   /** Like `countBelow`, for the position of a member with this score, which need not exist. */
-  countBefore(score: number, member: Span, includesEqual: boolean): number {
-    const isPresent = this.cursor.find(scoreMemberKey(score, member));
+  countBefore(score: number, member: ByteSpan, includesEqual: boolean): number {
+    const isPresent = this.cursor.find(encodeScoreMemberKey(score, member));
     return this.cursor.rank() + (isPresent && includesEqual ? 1 : 0);
   }
 
@@ -171,7 +171,7 @@ export class SortedSet {
   }
 
   /** See `FieldMap.scan`. A set without an index is visited whole, in the order of its scores. */
-  scan(from: number, count: number, visit: (member: Span, score: number) => void): number {
+  scan(from: number, count: number, visit: (member: ByteSpan, score: number) => void): number {
     if (!this.collection.head.isHashed) {
       for (const members = this.from(0); members.next(); ) visit(members.member, members.score);
       return 0;
@@ -180,7 +180,7 @@ export class SortedSet {
     return index.scan(from, count, () => {
       const member = index.field();
       const score = readScore(index.value());
-      if (index.count === this.count || this.cursor.find(scoreMemberKey(score, member))) visit(member, score);
+      if (index.count === this.count || this.cursor.find(encodeScoreMemberKey(score, member))) visit(member, score);
     });
   }
 
@@ -188,28 +188,28 @@ export class SortedSet {
     return (this.#openedIndex ??= new FieldMap(this.collection.tree(INDEX)));
   }
 
-  #scanHead(member: Span): number | undefined {
+  #scanHead(member: ByteSpan): number | undefined {
     this.#isAtMember = this.cursor.findUnsorted(member, SCORE_BYTES);
     return this.#isAtMember ? readScore(this.cursor.key()) : undefined;
   }
 
-  #lookUp(member: Span): number | undefined {
+  #lookUp(member: ByteSpan): number | undefined {
     const index = this.#index;
     this.#isAtMember = false;
     this.#isInIndex = index.find(member);
     if (!this.#isInIndex) return undefined;
     const score = readScore(index.value());
     if (index.count === this.count || this.collection.head.store.sizes.trustsIndex === true) return score;
-    this.#isAtMember = this.cursor.find(scoreMemberKey(score, member));
+    this.#isAtMember = this.cursor.find(encodeScoreMemberKey(score, member));
     return this.#isAtMember ? score : undefined;
   }
 
-  #moveToFound(member: Span): void {
-    if (this.#isAtMember || this.cursor.find(scoreMemberKey(this.#found as number, member))) return;
+  #moveToFound(member: ByteSpan): void {
+    if (this.#isAtMember || this.cursor.find(encodeScoreMemberKey(this.#found as number, member))) return;
     throw new DamagedCollectionError('an indexed member is missing from the order tree');
   }
 
-  #unindex(key: Span): void {
+  #unindex(key: ByteSpan): void {
     if (!this.collection.head.isHashed || this.#index.delete(key.slice(SCORE_BYTES))) return;
     throw new DamagedCollectionError('a member is missing from the index');
   }

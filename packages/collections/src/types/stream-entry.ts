@@ -3,7 +3,7 @@ import { copyBytes } from '@torc/base/bytes';
 import { allocateSlabRange } from '@torc/base/slab';
 import { varintBytes, writeVarint } from '@torc/base/varint';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import { Span } from '../pages/span.ts';
+import { ByteSpan } from '../pages/span.ts';
 
 /** Byte strings in one buffer, such as the arguments of a command. */
 interface Strings {
@@ -14,7 +14,7 @@ interface Strings {
 }
 
 /** The size of the entry that consists of the strings from index `first` on. */
-export function entryBytes({ starts, ends, count }: Strings, first: number): number {
+export function encodedEntryBytes({ starts, ends, count }: Strings, first: number): number {
   let sizeBytes = varintBytes(count - first);
   for (let index = first; index < count; index += 1) {
     const length = (ends[index] as number) - (starts[index] as number);
@@ -23,8 +23,8 @@ export function entryBytes({ starts, ends, count }: Strings, first: number): num
   return sizeBytes;
 }
 
-/** `sizeBytes` must be the result of `entryBytes`. */
-export function encodeEntry(strings: Strings, first: number, sizeBytes: number): Span {
+/** `sizeBytes` must be the result of `encodedEntryBytes`. */
+export function encodeEntry(strings: Strings, first: number, sizeBytes: number): ByteSpan {
   const { bytes, words, start, end } = allocateSlabRange(sizeBytes);
   let at = writeVarint(bytes, start, strings.count - first);
   for (let index = first; index < strings.count; index += 1) {
@@ -34,7 +34,7 @@ export function encodeEntry(strings: Strings, first: number, sizeBytes: number):
     copyBytes(strings.bytes, from, to, bytes, at);
     at += to - from;
   }
-  return new Span(bytes, start, end, words);
+  return new ByteSpan(bytes, start, end, words);
 }
 
 /** Steps through an entry's fields and values. */
@@ -43,9 +43,9 @@ export class EntryReader {
   /** The offsets of the current string in the entry's `bytes`. */
   start = 0;
   end: number;
-  readonly #entry: Span;
+  readonly #entry: ByteSpan;
 
-  constructor(entry: Span) {
+  constructor(entry: ByteSpan) {
     this.#entry = entry;
     this.end = entry.start;
     this.count = this.#length();

@@ -10,10 +10,10 @@ import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 import { allocateSlabRange } from '@torc/base/slab';
 import { KeyBuffer } from '../key-buffer.ts';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import { EMPTY_SPAN, Span } from '../pages/span.ts';
+import { EMPTY_SPAN, ByteSpan } from '../pages/span.ts';
 import type { Cursor } from '../tree/cursor.ts';
 import type { Tree } from '../tree/tree.ts';
-import { GROUPS_TREE, entryIdAt, type Stream } from './stream.ts';
+import { CONSUMER_GROUPS_TREE_INDEX, entryIdAt, type Stream } from './stream.ts';
 import { addLong, ID_BYTES, type Long, MAX_ID, readU64, StreamId, writeU64, ZERO_ID } from './stream-id.ts';
 
 /** The groups themselves are listed by name under this number, which no group has. */
@@ -35,7 +35,7 @@ const KEYS = new KeyBuffer();
 
 export interface Consumer {
   readonly number: number;
-  readonly name: Span;
+  readonly name: ByteSpan;
   readonly seenAtMs: number;
 }
 
@@ -56,42 +56,42 @@ export interface RankRange {
 
 export class StreamGroup {
   readonly stream: Stream;
-  readonly name: Span;
+  readonly name: ByteSpan;
   /** Call `save` after changing this field or the next. */
   lastDeliveredId: StreamId = ZERO_ID;
   entriesRead: Long | undefined;
   readonly #tree: Tree;
   readonly #number: number;
 
-  private constructor(stream: Stream, name: Span, number: number) {
+  private constructor(stream: Stream, name: ByteSpan, number: number) {
     this.stream = stream;
     this.name = name;
-    this.#tree = stream.collection.tree(GROUPS_TREE);
+    this.#tree = stream.collection.tree(CONSUMER_GROUPS_TREE_INDEX);
     this.#number = number;
   }
 
-  static find(stream: Stream, name: Span): StreamGroup | undefined {
-    const value = stream.collection.tree(GROUPS_TREE).get(keyOf(DIRECTORY, NAMES, name));
+  static find(stream: Stream, name: ByteSpan): StreamGroup | undefined {
+    const value = stream.collection.tree(CONSUMER_GROUPS_TREE_INDEX).get(keyOf(DIRECTORY, NAMES, name));
     return value && StreamGroup.#decode(stream, name, value);
   }
 
   /** Returns a new group, which exists once it has been saved. */
-  static create(stream: Stream, name: Span): StreamGroup {
+  static create(stream: Stream, name: ByteSpan): StreamGroup {
     return new StreamGroup(stream, name, stream.takeNumber());
   }
 
   static count(stream: Stream): number {
-    return stream.collection.tree(GROUPS_TREE).rankOf(keyOf(DIRECTORY + 1, NAMES));
+    return stream.collection.tree(CONSUMER_GROUPS_TREE_INDEX).rankOf(keyOf(DIRECTORY + 1, NAMES));
   }
 
   /** Returns the group with this rank in the order of names. */
   static at(stream: Stream, rank: number): StreamGroup {
-    const cursor = stream.collection.tree(GROUPS_TREE).cursor();
+    const cursor = stream.collection.tree(CONSUMER_GROUPS_TREE_INDEX).cursor();
     cursor.seekRank(rank);
     return StreamGroup.#decode(stream, cursor.key().slice(PREFIX_BYTES).copy(), cursor.value());
   }
 
-  static #decode(stream: Stream, name: Span, value: Span): StreamGroup {
+  static #decode(stream: Stream, name: ByteSpan, value: ByteSpan): StreamGroup {
     const { bytes, start } = sized(value, GROUP_BYTES);
     const group = new StreamGroup(stream, name, readNumber(bytes, start));
     group.lastDeliveredId = StreamId.read(bytes, start + NUMBER_BYTES);
@@ -123,20 +123,20 @@ export class StreamGroup {
     return decodeConsumer(cursor.key().slice(PREFIX_BYTES).copy(), cursor.value());
   }
 
-  consumer(name: Span): Consumer | undefined {
+  consumer(name: ByteSpan): Consumer | undefined {
     const value = this.#tree.get(keyOf(this.#number, NAMES, name));
     return value && decodeConsumer(name, value);
   }
 
   /** Returns the name of a pending entry's consumer. It is valid until the next edit. */
-  ownerName({ owner }: PendingStreamEntry): Span {
+  ownerName({ owner }: PendingStreamEntry): ByteSpan {
     const name = this.#tree.get(this.#numberKey(CONSUMER_NUMBERS, owner));
     if (name === undefined) throw new DamagedCollectionError('the consumer of a pending entry is missing');
     return name;
   }
 
   /** The group must not have a consumer with this name. */
-  addConsumer(name: Span, seenAtMs: number): Consumer {
+  addConsumer(name: ByteSpan, seenAtMs: number): Consumer {
     const consumer = { number: this.stream.takeNumber(), name, seenAtMs };
     this.#tree.put(this.#numberKey(CONSUMER_NUMBERS, consumer.number), name);
     this.markSeen(consumer, seenAtMs);
@@ -232,17 +232,17 @@ export class StreamGroup {
   }
 
   #trim({ first, count }: RankRange): void {
-    this.stream.collection.trim(GROUPS_TREE, first, count);
+    this.stream.collection.trim(CONSUMER_GROUPS_TREE_INDEX, first, count);
   }
 
   /** Returns a key with a consumer's number, and with `spareBytes` at its end for the caller to fill. */
-  #numberKey(section: number, consumer: number, spareBytes = 0): Span {
+  #numberKey(section: number, consumer: number, spareBytes = 0): ByteSpan {
     const key = keyOf(this.#number, section, EMPTY_SPAN, NUMBER_BYTES + spareBytes);
     writeNumber(key.bytes, PREFIX_BYTES, consumer);
     return key;
   }
 
-  #pendingKey(owner: number | undefined, id: StreamId): Span {
+  #pendingKey(owner: number | undefined, id: StreamId): ByteSpan {
     const key =
       owner === undefined
         ? keyOf(this.#number, PENDING, EMPTY_SPAN, ID_BYTES)
@@ -252,7 +252,7 @@ export class StreamGroup {
   }
 }
 
-function keyOf(group: number, section: number, name: Span = EMPTY_SPAN, spareBytes = 0): Span {
+function keyOf(group: number, section: number, name: ByteSpan = EMPTY_SPAN, spareBytes = 0): ByteSpan {
   const key = KEYS.keyOf(PREFIX_BYTES + spareBytes, name);
   writeNumber(key.bytes, 0, group);
   key.bytes[NUMBER_BYTES] = section;
@@ -260,24 +260,24 @@ function keyOf(group: number, section: number, name: Span = EMPTY_SPAN, spareByt
 }
 
 /** Returns a value that starts with `number`. The caller fills the rest. */
-function valueOf(number: number, sizeBytes: number): Span {
+function valueOf(number: number, sizeBytes: number): ByteSpan {
   const { bytes, words, start, end } = allocateSlabRange(sizeBytes);
   writeNumber(bytes, start, number);
-  return new Span(bytes, start, end, words);
+  return new ByteSpan(bytes, start, end, words);
 }
 
-function decodeConsumer(name: Span, value: Span): Consumer {
+function decodeConsumer(name: ByteSpan, value: ByteSpan): Consumer {
   const { bytes, start } = sized(value, CONSUMER_BYTES);
   return { number: readNumber(bytes, start), name, seenAtMs: Number(readU64(bytes, start + NUMBER_BYTES)) };
 }
 
-function decodePending(id: StreamId, value: Span): PendingStreamEntry {
+function decodePending(id: StreamId, value: ByteSpan): PendingStreamEntry {
   const { bytes, start } = sized(value, PENDING_BYTES);
   const deliveredAtMs = Number(readU64(bytes, start + NUMBER_BYTES));
   return { id, owner: readNumber(bytes, start), deliveredAtMs, deliveries: readU64(bytes, start + NUMBER_BYTES + 8) };
 }
 
-function sized(value: Span, sizeBytes: number): Span {
+function sized(value: ByteSpan, sizeBytes: number): ByteSpan {
   if (value.length !== sizeBytes) throw new DamagedCollectionError('a consumer group has a value of the wrong size');
   return value;
 }

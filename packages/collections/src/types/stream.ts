@@ -7,15 +7,15 @@
 import { ByteRange } from '@torc/base/byte-range';
 import { STREAM } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
-import { HEAD_FIELDS_OFFSET } from '../pages/head.ts';
-import { Span } from '../pages/span.ts';
-import { type CollectionShape, shapeOf } from '../shape.ts';
+import { TYPE_METADATA_OFFSET } from '../pages/head.ts';
+import { ByteSpan } from '../pages/span.ts';
+import { type CollectionTemplate, collectionTemplateOf } from '../template.ts';
 import type { Cursor } from '../tree/cursor.ts';
 import type { Tree } from '../tree/tree.ts';
 import { addLong, ID_BYTES, type Long, readU64, StreamId, writeU64, ZERO_ID } from './stream-id.ts';
 
 const ENTRIES_TREE = 0;
-export const GROUPS_TREE = 1;
+export const CONSUMER_GROUPS_TREE_INDEX = 1;
 
 /** The offsets of the head's fields. The first two are adjacent, so that an append changes both with one splice. */
 const LAST_ID_AT = 0;
@@ -24,12 +24,12 @@ const MAX_DELETED_AT = 24;
 const LAST_NUMBER_AT = 40;
 const FIELD_BYTES = 48;
 
-export const STREAM_SHAPE: CollectionShape = shapeOf(STREAM, 2, FIELD_BYTES);
+export const EMPTY_STREAM_TEMPLATE: CollectionTemplate = collectionTemplateOf(STREAM, 2, FIELD_BYTES);
 
 /** All streams share this buffer, so its contents must not be kept across calls. */
 const SCRATCH = ByteRange.of(new Uint8Array(ID_BYTES + 8));
-const SCRATCH_ID = new Span(SCRATCH.bytes, 0, ID_BYTES, SCRATCH.words);
-const SCRATCH_ID_AND_COUNT = new Span(SCRATCH.bytes, 0, ID_BYTES + 8, SCRATCH.words);
+const SCRATCH_ID = new ByteSpan(SCRATCH.bytes, 0, ID_BYTES, SCRATCH.words);
+const SCRATCH_ID_AND_COUNT = new ByteSpan(SCRATCH.bytes, 0, ID_BYTES + 8, SCRATCH.words);
 
 /** The ID of the entry at a cursor. */
 export function entryIdAt(cursor: Cursor): StreamId {
@@ -37,7 +37,7 @@ export function entryIdAt(cursor: Cursor): StreamId {
   return StreamId.read(bytes, end - ID_BYTES);
 }
 
-function keyOf(id: StreamId): Span {
+function keyOf(id: StreamId): ByteSpan {
   id.write(SCRATCH.bytes, 0);
   return SCRATCH_ID;
 }
@@ -81,7 +81,7 @@ export class Stream {
     return cursor;
   }
 
-  get(id: StreamId): Span | undefined {
+  get(id: StreamId): ByteSpan | undefined {
     return this.entries.get(keyOf(id));
   }
 
@@ -101,7 +101,7 @@ export class Stream {
   }
 
   /** `id` must be greater than `lastId`. */
-  append(id: StreamId, entry: Span): void {
+  append(id: StreamId, entry: ByteSpan): void {
     this.entries.insertAt(this.length, keyOf(id), entry);
     this.setLast(id, addLong(this.entriesAdded, 1));
   }
@@ -139,11 +139,11 @@ export class Stream {
 
   #id(offset: number): StreamId {
     const { bytes, start } = this.collection.head.content();
-    return StreamId.read(bytes, start + HEAD_FIELDS_OFFSET + offset);
+    return StreamId.read(bytes, start + TYPE_METADATA_OFFSET + offset);
   }
 
   #long(offset: number): Long {
     const { bytes, start } = this.collection.head.content();
-    return readU64(bytes, start + HEAD_FIELDS_OFFSET + offset);
+    return readU64(bytes, start + TYPE_METADATA_OFFSET + offset);
   }
 }

@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { SimRandom } from '@torc/sim/random';
-import { Span } from '../../src/pages/span.ts';
-import { DEFAULT_TREE_SIZES, TINY_TREE_SIZES } from '../../src/pages/tree-sizes.ts';
-import { earliestFieldExpiry, expireFields, Hash, HASH_SHAPE } from '../../src/types/hash.ts';
+import { ByteSpan } from '../../src/pages/span.ts';
+import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS } from '../../src/pages/tree-size-limits.ts';
+import { earliestFieldExpiry, expireFields, Hash, EMPTY_HASH_TEMPLATE } from '../../src/types/hash.ts';
 import { hashKeyExpiry } from '../../src/types/hash-lifetime.ts';
 import { MemoryStore } from '../memory-store.ts';
 
-const span = (text: string): Span => Span.of(latin1Bytes(text));
-const text = ({ bytes, start, end }: Span): string => latin1Text(bytes, start, end);
+const span = (text: string): ByteSpan => ByteSpan.of(latin1Bytes(text));
+const text = ({ bytes, start, end }: ByteSpan): string => latin1Text(bytes, start, end);
 
 /** The times of a run cross a multiple of 2^32, so that every byte of a stored time matters. */
 const START_MS = 500 * 2 ** 32 - 200;
@@ -33,12 +33,12 @@ function edit(hash: Hash, model: Model, random: SimRandom, field: string): void 
 }
 
 for (const [name, sizes, fieldCount] of [
-  ['tiny pages', TINY_TREE_SIZES, 40],
-  ['default pages', DEFAULT_TREE_SIZES, 6],
+  ['tiny pages', TINY_TREE_SIZE_LIMITS, 40],
+  ['default pages', DEFAULT_TREE_SIZE_LIMITS, 6],
 ] as const) {
   test(`a hash returns only unexpired fields, and its record expires with the last field: ${name}`, () => {
     const random = new SimRandom(1);
-    const store = new MemoryStore(sizes, HASH_SHAPE);
+    const store = new MemoryStore(sizes, EMPTY_HASH_TEMPLATE);
     const fields = Array.from({ length: fieldCount }, (_, n) => `${'f'.repeat(n % 5 === 0 ? 1100 : 1)}${n}`);
     const model: Model = new Map();
     let recordMs = KEY_EXPIRY_MS;
@@ -68,7 +68,7 @@ for (const [name, sizes, fieldCount] of [
 }
 
 test('counting unexpired hash fields reads at most 3 pages, and expired ones are deleted in bounded batches', () => {
-  const store = new MemoryStore(DEFAULT_TREE_SIZES, HASH_SHAPE);
+  const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, EMPTY_HASH_TEMPLATE);
   store.run((collection) => {
     const hash = new Hash(collection, 0);
     for (let n = 1; n <= 10_000; n += 1) {
@@ -86,7 +86,7 @@ test('counting unexpired hash fields reads at most 3 pages, and expired ones are
 });
 
 test('a scan returns every field that is present throughout, while pages split and merge', () => {
-  const store = new MemoryStore(TINY_TREE_SIZES, HASH_SHAPE);
+  const store = new MemoryStore(TINY_TREE_SIZE_LIMITS, EMPTY_HASH_TEMPLATE);
   const change = (prefix: string, count: number, isAdded: boolean): void =>
     store.run((collection) => {
       const hash = new Hash(collection, 0);

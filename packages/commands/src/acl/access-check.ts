@@ -14,7 +14,7 @@ import { READ, WRITE } from './user.ts';
 const LOGGED_KEY_BYTES = 256;
 
 /** Returns the error reply, or `undefined` if the command may run. A denial is recorded in the ACL log. */
-export function accessRefusal(call: Call, command: Command): string | undefined {
+export function permissionErrorOf(call: Call, command: Command): string | undefined {
   const { transaction } = call.session;
   if (transaction?.isOpen !== true) return refusalOf(call, command, call.db);
   const refusal = refusalOf(call, command, transaction.db ?? call.db);

@@ -4,7 +4,7 @@
 import { argText, type CommandArgs } from '../args.ts';
 import type { ChannelSpec, Command, KeySpec } from '../command.ts';
 import { keyIndexesOfSpec } from '../table/keys.ts';
-import { lowerCase } from './catalog.ts';
+import { asciiLowerCase } from './command-catalog.ts';
 import type { RequiredChannel, RequiredKeyAccess, RequiredPermissions } from './rights.ts';
 import { READ, WRITE } from './user.ts';
 
@@ -36,7 +36,7 @@ export class CommandPermissions implements RequiredPermissions {
   }
 
   firstArgument(): string | undefined {
-    return this.#args.count > 1 ? lowerCase(argText(this.#args, 1)) : undefined;
+    return this.#args.count > 1 ? asciiLowerCase(argText(this.#args, 1)) : undefined;
   }
 }
 

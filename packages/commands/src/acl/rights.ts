@@ -1,7 +1,7 @@
 /** A user's ACL rules, compiled for fast checks of a command, its keys, its channels and its database. */
 import { latin1Bytes } from '@torc/base/bytes';
 import { Glob } from '@torc/base/glob';
-import { type Catalog, type CatalogEntry, parentCommandOf } from './catalog.ts';
+import { type CommandCatalog, type CommandCatalogEntry, parentCommandOf } from './command-catalog.ts';
 import { ALL_KEYS, READ, type Selector, type User } from './user.ts';
 
 export interface RequiredKeyAccess {
@@ -72,7 +72,7 @@ export class Rights {
   readonly hasAllButChannels: boolean;
   readonly #selectors: readonly SelectorRights[];
 
-  constructor({ root, selectors }: User, catalog: Catalog) {
+  constructor({ root, selectors }: User, catalog: CommandCatalog) {
     this.#selectors = [root, ...selectors].map((selector) => new SelectorRights(selector, catalog));
     const open = [root, ...selectors].filter(
       ({ commands, databases, keys }) =>
@@ -122,13 +122,13 @@ type Verdict = true | readonly string[];
 
 class SelectorRights {
   readonly #selector: Selector;
-  readonly #catalog: Catalog;
+  readonly #catalog: CommandCatalog;
   readonly #patterns: readonly { readonly glob: Glob; readonly access: number }[];
   readonly #channels: readonly Glob[];
   /** Caches, by command name, whether this selector's ACL rules allow the command. */
   readonly #verdicts = new Map<string, Verdict>();
 
-  constructor(selector: Selector, catalog: Catalog) {
+  constructor(selector: Selector, catalog: CommandCatalog) {
     this.#selector = selector;
     this.#catalog = catalog;
     this.#patterns = selector.keys.map(({ pattern, access }) => ({
@@ -200,7 +200,7 @@ class SelectorRights {
  * Decides whether a list of ACL rules allows a command, either outright or only with certain first arguments. If
  * several rules apply to the command, the last one wins.
  */
-function verdictOf(rules: readonly string[], { name, categories, isContainer }: CatalogEntry): Verdict {
+function verdictOf(rules: readonly string[], { name, categories, isContainer }: CommandCatalogEntry): Verdict {
   const covering = new Set([name, parentCommandOf(name), '@all', ...categories.map((category) => `@${category}`)]);
   let verdict: Verdict = [];
   for (const rule of rules) {

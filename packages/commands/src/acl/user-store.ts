@@ -1,5 +1,5 @@
 /** The interface through which commands read and change the ACL users, and the errors of a rejected change. */
-import type { Catalog } from './catalog.ts';
+import type { CommandCatalog } from './command-catalog.ts';
 import type { Account } from './rights.ts';
 
 /**
@@ -7,7 +7,7 @@ import type { Account } from './rights.ts';
  * once it is durable. If it rejects with a `RuleError`, `UsersError` or `DiskError`, nothing has changed.
  */
 export interface UserStore {
-  readonly catalog: Catalog;
+  readonly catalog: CommandCatalog;
   readonly aclFile: string | undefined;
   readonly default: Account;
   /** All accounts, sorted by user name. */

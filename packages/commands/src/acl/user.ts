@@ -108,10 +108,10 @@ export function databaseRules({ databases }: Selector): string[] {
 const BLANK = /[\0\t-\r ]/;
 
 /** Whether a word has a character that would split it in an ACL file. */
-export function hasBlank(word: string): boolean {
+export function hasSeparatorChar(word: string): boolean {
   return BLANK.test(word);
 }
 
 export function isUserName(name: string): boolean {
-  return name !== '' && !hasBlank(name);
+  return name !== '' && !hasSeparatorChar(name);
 }

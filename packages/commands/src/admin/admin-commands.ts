@@ -1,9 +1,9 @@
 /** Lists the administrative commands, which need an `AdminServer`. Add the commands of a new source file here. */
 import type { Command } from '../command.ts';
-import { commandFamily } from '../table/row.ts';
+import { defineCommandGroup } from '../table/row.ts';
 import { client } from './clients/client.ts';
-import { HELLO_ROWS } from './clients/hello.ts';
-import { SUBSCRIBE_ROWS } from './clients/subscribe.ts';
+import { HELLO_COMMANDS } from './clients/hello.ts';
+import { SUBSCRIBE_COMMANDS } from './clients/subscribe.ts';
 import { cluster, torcSlots } from './cluster/cluster.ts';
 import { hotkeys } from './heat/hotkeys.ts';
 import { info } from './info/info.ts';
@@ -26,13 +26,13 @@ import { config } from './server/config.ts';
 import { debug } from './server/debug.ts';
 import { moduleCommand } from './server/module.ts';
 import { role } from './server/role.ts';
-import { SAVE_ROWS } from './server/save.ts';
+import { SAVE_COMMANDS } from './server/save.ts';
 import { shutdown } from './server/shutdown.ts';
 import { acl } from './users/acl.ts';
 
 export const ADMIN_COMMANDS: readonly Command[] = [
-  ...commandFamily('connection', [client, ...HELLO_ROWS]),
-  ...commandFamily('server', [
+  ...defineCommandGroup('connection', [client, ...HELLO_COMMANDS]),
+  ...defineCommandGroup('server', [
     acl,
     command,
     config,
@@ -44,14 +44,14 @@ export const ADMIN_COMMANDS: readonly Command[] = [
     moduleCommand,
     monitor,
     role,
-    ...SAVE_ROWS,
+    ...SAVE_COMMANDS,
     sentinel,
     shutdown,
     slowlog,
   ]),
-  ...commandFamily('pubsub', SUBSCRIBE_ROWS),
-  ...commandFamily('cluster', [cluster, torcSlots]),
-  ...commandFamily('server', [
+  ...defineCommandGroup('pubsub', SUBSCRIBE_COMMANDS),
+  ...defineCommandGroup('cluster', [cluster, torcSlots]),
+  ...defineCommandGroup('server', [
     torcDc,
     torcQuiesce,
     torcDb,

@@ -6,25 +6,25 @@ import type { AdvertisedAddress, LocalEndpoint } from '@torc/base/address';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
 import type { Call, CommandServer } from '../call.ts';
 import type { CommandTable } from '../table/command-table.ts';
-import type { ContainerRow, Row, Subcommand } from '../table/row.ts';
+import type { ContainerCommandRow, Row, Subcommand } from '../table/row.ts';
 import type { AdminRing } from './admin-ring.ts';
-import type { ClientAccess } from './clients/client-access.ts';
+import type { ClientAuthenticator } from './clients/client-authenticator.ts';
 import type { ClientInfo, ClientRegistry } from './clients/client-info.ts';
 import type { ClientPause } from './clients/client-pause.ts';
 import type { CommandStats } from './info/command-stats.ts';
 import type { Monitors } from './monitor/monitors.ts';
-import type { MasterWatch } from './sentinel/master-watch.ts';
+import type { SentinelEventPublisher } from './sentinel/sentinel-event-publisher.ts';
 
 export type AdminCall = Call<AdminServer>;
-export type AdminRow = Row<AdminServer>;
-export type AdminContainer = ContainerRow<AdminServer>;
+export type AdminCommandRow = Row<AdminServer>;
+export type AdminContainerCommand = ContainerCommandRow<AdminServer>;
 export type AdminSubcommand = Subcommand<AdminServer>;
 
 export interface AdminServer extends CommandServer, ServerSettings, ServerCounters, ClientConnections, ProcessInfo {
   readonly ringHost: AdminRing | undefined;
   readonly table: CommandTable;
-  readonly masterWatch: MasterWatch;
-  readonly access: ClientAccess;
+  readonly masterWatch: SentinelEventPublisher;
+  readonly access: ClientAuthenticator;
   readonly stats: CommandStats;
   readonly pauses: ClientPause;
   /** The encoding thresholds that CONFIG SET has changed. They have no effect. */

@@ -7,7 +7,7 @@ import { clampToSafe, type Int64, parseInt64 } from '../values/int64.ts';
 const MAX_BITS: number = 2 ** 32;
 
 /** Parses a bit offset. If `width` is given, a leading `#` means that the offset is in units of `width` bits. */
-export function bitOffset(call: Call, arg: number, width = 0): number | undefined {
+export function parseBitOffsetArg(call: Call, arg: number, width = 0): number | undefined {
   const { args } = call;
   let start = args.starts[arg] as number;
   const end = args.ends[arg] as number;

@@ -1,10 +1,10 @@
 /** GETBIT, SETBIT, BITCOUNT and BITPOS. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import { lookUpString } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
-import { paddedCopy, readLength, rewriteValue } from '../values/rewrite.ts';
-import { parseRequestedRange, bitAt, bitOffset, bitRange, countBits, findBit } from './bit-strings.ts';
+import { zeroPaddedValue, readValueLength, rewriteValue } from '../values/rewrite.ts';
+import { parseRequestedRange, bitAt, parseBitOffsetArg, bitRange, countBits, findBit } from './bit-strings.ts';
 
 const getbit: Row = {
   name: 'getbit',
@@ -15,7 +15,7 @@ const getbit: Row = {
   syntax: 'key offset:integer',
   run(call): void {
     const { reply, view } = call;
-    const bit = bitOffset(call, 2);
+    const bit = parseBitOffsetArg(call, 2);
     if (bit === undefined) return reply.error('ERR bit offset is not an integer or out of range');
     reply.integer(lookUpString(call, 1) ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0);
   },
@@ -32,19 +32,19 @@ const setbit: Row = {
   syntax: 'key offset:integer value:integer',
   run(call): void {
     const { reply, view } = call;
-    const bit = bitOffset(call, 2);
+    const bit = parseBitOffsetArg(call, 2);
     if (bit === undefined) return reply.error('ERR bit offset is not an integer or out of range');
     const on = call.int64(3);
     if (on !== 0 && on !== 1) return reply.error('ERR bit is not an integer or out of range');
     const at = Math.floor(bit / 8);
-    const before = readLength(call);
+    const before = readValueLength(call);
     const old = at < before ? bitAt(view.bytes, view.valueStart, view.valueEnd, bit) : 0;
     // If the bit is unchanged, skip the write, so that it is not logged and does not trigger WATCH.
     if (at < before && old === on) return reply.integer(old);
-    const value = paddedCopy(call, Math.max(before, at + 1));
+    const value = zeroPaddedValue(call, Math.max(before, at + 1));
     if (old !== on) value[at] = (value[at] as number) ^ (0x80 >>> (bit % 8));
     rewriteValue(call, value);
-    notify(call, 'setbit', 1);
+    notifyKeyspaceEvent(call, 'setbit', 1);
     reply.integer(old);
   },
 };
@@ -98,4 +98,4 @@ const bitpos: Row = {
   },
 };
 
-export const BIT_ROWS: readonly Row[] = [getbit, setbit, bitcount, bitpos];
+export const BIT_COMMANDS: readonly Row[] = [getbit, setbit, bitcount, bitpos];

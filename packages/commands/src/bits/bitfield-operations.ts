@@ -3,8 +3,8 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import type { Steps } from '../slicing/sliced.ts';
-import { bitAt, bitOffset } from './bit-strings.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import { bitAt, parseBitOffsetArg } from './bit-strings.ts';
 
 export type Overflow = 'wrap' | 'sat' | 'fail';
 
@@ -21,7 +21,7 @@ const BAD_TYPE = 'ERR Invalid bitfield type. Use something like i16 u8. Note tha
 const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 
 /** Parses the operations from argument 2 on. A string result is an error reply. */
-export function* parseOperations(call: Call, readsOnly: boolean): Steps<BitfieldOperation[] | string> {
+export function* parseOperations(call: Call, readsOnly: boolean): SlicedWorkSteps<BitfieldOperation[] | string> {
   const { count } = call.args;
   const steps: BitfieldOperation[] = [];
   let overflow: Overflow = 'wrap';
@@ -55,7 +55,7 @@ function parseOperation(call: Call, at: number, left: number, overflow: Overflow
   const signed = type?.[1] === 'i';
   const width = Number(type?.[2] ?? 0);
   if (width < 1 || width > (signed ? 64 : 63)) return BAD_TYPE;
-  const offset = bitOffset(call, at + 2, width);
+  const offset = parseBitOffsetArg(call, at + 2, width);
   if (offset === undefined) return BAD_OFFSET;
   const value = kind === 'get' ? 0 : call.int64(at + 3);
   if (value === undefined) return NOT_AN_INTEGER;
@@ -79,7 +79,7 @@ export function* applyOperations(
   reply: ReplyBuffer,
   bytes: Uint8Array,
   steps: readonly BitfieldOperation[],
-): Steps<boolean> {
+): SlicedWorkSteps<boolean> {
   let isChanged = false;
   const pace = new YieldPacer();
   reply.array(steps.length);

@@ -1,12 +1,12 @@
 /** BITFIELD and BITFIELD_RO: read and modify integers of any bit width that are stored within a string value. */
 import { READ, WRITE } from '../acl/user.ts';
-import { type CommandArgs, isWord } from '../args.ts';
+import { type CommandArgs, isKeywordArg } from '../args.ts';
 import type { Call } from '../call.ts';
-import { copyValue, countLookup, readString } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { copyValue, countHitOrMiss, readString } from '../key-access.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { paddedCopy, readLength, rewriteValue } from '../values/rewrite.ts';
+import { zeroPaddedValue, readValueLength, rewriteValue } from '../values/rewrite.ts';
 import { applyOperations, requiredLength, parseOperations } from './bitfield-operations.ts';
 
 const bitfield: Row = {
@@ -24,10 +24,10 @@ const bitfield: Row = {
   syntax:
     'key [<GET encoding offset:integer | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset:integer value:integer | INCRBY encoding offset:integer increment:integer>> ...]',
   keyAccess: bitfieldAccess,
-  ...runsInSlices((call) => runFields(call, false)),
+  ...slicedHandler((call) => runFields(call, false)),
 };
 
-function* runFields(call: Call, isReadOnly: boolean): Steps {
+function* runFields(call: Call, isReadOnly: boolean): SlicedWorkSteps {
   const { reply } = call;
   const steps = yield* parseOperations(call, isReadOnly);
   if (typeof steps === 'string') return reply.error(steps);
@@ -36,14 +36,14 @@ function* runFields(call: Call, isReadOnly: boolean): Steps {
     const stored = copyValue(call, 1);
     yield* applyOperations(reply, stored ?? new Uint8Array(0), steps);
     // The lookup is counted last, because the command may be started again at a yield.
-    return countLookup(call, 1, stored !== undefined);
+    return countHitOrMiss(call, 1, stored !== undefined);
   }
-  const before = readLength(call);
-  const value = paddedCopy(call, Math.max(before, length));
+  const before = readValueLength(call);
+  const value = zeroPaddedValue(call, Math.max(before, length));
   if (!(yield* applyOperations(reply, value, steps)) && length <= before) return;
   readString(call, 1);
   rewriteValue(call, value);
-  notify(call, 'setbit', 1);
+  notifyKeyspaceEvent(call, 'setbit', 1);
 }
 
 const bitfieldRo: Row = {
@@ -53,7 +53,7 @@ const bitfieldRo: Row = {
   since: '6.0.0',
   summary: 'Reads integers of any width in a value.',
   syntax: 'key [{GET encoding offset:integer} ...]',
-  ...runsInSlices((call) => runFields(call, true)),
+  ...slicedHandler((call) => runFields(call, true)),
 };
 
 /**
@@ -61,11 +61,11 @@ const bitfieldRo: Row = {
  */
 function bitfieldAccess(args: CommandArgs): number {
   for (let arg = 2; arg < args.count; ) {
-    const words = isWord(args, arg, 'get') ? 3 : 2;
-    if ((words === 2 && !isWord(args, arg, 'overflow')) || arg + words > args.count) return READ | WRITE;
+    const words = isKeywordArg(args, arg, 'get') ? 3 : 2;
+    if ((words === 2 && !isKeywordArg(args, arg, 'overflow')) || arg + words > args.count) return READ | WRITE;
     arg += words;
   }
   return READ;
 }
 
-export const BITFIELD_ROWS: readonly Row[] = [bitfield, bitfieldRo];
+export const BITFIELD_COMMANDS: readonly Row[] = [bitfield, bitfieldRo];

@@ -2,9 +2,9 @@
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { lookUpString, removeKey, writeKey } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 
 const OPERATIONS = ['and', 'or', 'xor', 'not'] as const;
@@ -27,7 +27,7 @@ export const bitop: Row = {
   summary: 'Combines values bit by bit into another key and returns its length.',
   complexity: 'O(N)',
   syntax: '<AND | OR | XOR | NOT> destkey:key key ...',
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { args, next, reply } = call;
     const operation = OPERATIONS.find((word) => call.isWord(1, word));
     if (operation === undefined) return reply.error(SYNTAX_ERROR);
@@ -36,19 +36,19 @@ export const bitop: Row = {
     }
     const result = yield* combineSources(call, operation);
     if (result.length === 0) {
-      if (removeKey(call, 2)) notify(call, 'del', 2);
+      if (removeKey(call, 2)) notifyKeyspaceEvent(call, 'del', 2);
     } else {
       // The result is as long as the longest source.
       next.value(result, 0, result.length, 0).fromStored(result.length);
       writeKey(call, 2);
-      notify(call, 'set', 2);
+      notifyKeyspaceEvent(call, 'set', 2);
     }
     reply.integer(result.length);
   }),
 };
 
 /** Shorter sources are padded with zeros to the length of the longest. At most two values are in memory at a time. */
-function* combineSources(call: Call, operation: Operation): Steps<Uint8Array> {
+function* combineSources(call: Call, operation: Operation): SlicedWorkSteps<Uint8Array> {
   let result = copySource(call, 3);
   let { length } = result;
   if (operation === 'not') yield* combine(operation, result, result);
@@ -74,7 +74,7 @@ function copySource(call: Call, arg: number): Uint8Array {
 }
 
 /** Changes `into`, as far as both values reach. */
-function* combine(operation: Operation, into: Uint8Array, other: Uint8Array): Steps {
+function* combine(operation: Operation, into: Uint8Array, other: Uint8Array): SlicedWorkSteps {
   const length = Math.min(into.length, other.length);
   for (let start = 0; start < length; start += STEP_BYTES) {
     if (start > 0) yield;

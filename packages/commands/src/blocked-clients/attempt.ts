@@ -1,17 +1,17 @@
 /** Runs one attempt of a blocking command: on this node if it is standalone, and otherwise at the keys' leader. */
-import { CallbackRequest, type RequestOutcome } from '@torc/node/request';
+import { RoutedRequestWithCallback, type RequestOutcome } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
-import type { Command, Preparation } from '../command.ts';
+import type { Command, CommandPreparation } from '../command.ts';
 import { execute } from '../execute.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { encodeBlockingAttempt, durationUsOf } from '../routing/wire-format.ts';
-import { appendResolvedArgs } from '../routing/empty-attempt.ts';
-import { commandReply } from '../routing/outcome-reply.ts';
-import { recordWriteForWait } from '../routing/send.ts';
+import { appendBlockingRetryArgs } from '../routing/empty-attempt.ts';
+import { leaderReplyOrReconstructed } from '../routing/reply-from-leader-result.ts';
+import { recordWriteForWaitCommand } from '../routing/send.ts';
 import type { Session } from '../session.ts';
 
-export interface AttemptResult {
+export interface BlockingAttemptResult {
   /** The RESP reply. It is valid only during the callback that receives it. */
   readonly reply: Uint8Array;
   /** The log batch that must be committed before the reply is sent; 0 for none. */
@@ -21,10 +21,15 @@ export interface AttemptResult {
 }
 
 /** Receives `undefined` if the attempt was abandoned before it had any effect. */
-export type AttemptCallback = (result: AttemptResult | undefined) => void;
+export type BlockingAttemptCallback = (result: BlockingAttemptResult | undefined) => void;
 
 /** `call` has a session of its own. `onResult` is called in the turn in which the command has run. */
-export function attemptLocally(call: Call, command: Command, onResult: AttemptCallback, prepared?: Preparation): void {
+export function tryBlockingCommandLocally(
+  call: Call,
+  command: Command,
+  onResult: BlockingAttemptCallback,
+  prepared?: CommandPreparation,
+): void {
   const { reply, server } = call;
   const beganMs = server.clock.monotonicMs();
   reply.end = 0;
@@ -34,18 +39,23 @@ export function attemptLocally(call: Call, command: Command, onResult: AttemptCa
     const resumed = waiting.then((outcome) => resumeLocally(call, command, onResult, outcome));
     return void runInBackground(server.clock, resumed);
   }
-  appendResolvedArgs(call, command);
+  appendBlockingRetryArgs(call, command);
   const tookUs = (server.clock.monotonicMs() - beganMs) * 1000;
   onResult({ reply: reply.bytes.subarray(0, reply.end), waitBatch: call.waitBatch, tookUs });
 }
 
 /** Resumes a delayed attempt, or abandons it if its call has ended or the node has become a ring meanwhile. */
-function resumeLocally(call: Call, command: Command, onResult: AttemptCallback, prepared: Preparation): void {
+function resumeLocally(
+  call: Call,
+  command: Command,
+  onResult: BlockingAttemptCallback,
+  prepared: CommandPreparation,
+): void {
   if (call.session.closing || call.ringHost !== undefined) onResult(undefined);
-  else attemptLocally(call, command, onResult, prepared);
+  else tryBlockingCommandLocally(call, command, onResult, prepared);
 }
 
-export interface AttemptRoute {
+export interface BlockingAttemptRoute {
   readonly ringHost: RingAccess;
   readonly rangeId: number;
   /** The client's session. */
@@ -56,21 +66,21 @@ export interface AttemptRoute {
  * Routes an attempt, even if this node is the leader. It then has a request id, so it runs once and keeps its reply
  * in a failover.
  */
-export function attemptAtLeader(
+export function tryBlockingCommandAtLeader(
   { args, db, origin, reply }: Call,
   command: Command,
-  { ringHost: { leaders, ring }, rangeId, session }: AttemptRoute,
-  onResult: AttemptCallback,
+  { ringHost: { leaders, ring }, rangeId, session }: BlockingAttemptRoute,
+  onResult: BlockingAttemptCallback,
 ): void {
   const { writes } = command;
   // Read at the leader, because a follower may not yet have the entry that woke the client.
   const readLevel = session.readLevel === 'strict' ? 'strict' : 'quorum';
   const body = encodeBlockingAttempt(args, db, reply.protocol, origin.isWoken);
   const onEnd = (outcome: RequestOutcome): void => {
-    if (writes) recordWriteForWait(session, rangeId, outcome);
+    if (writes) recordWriteForWaitCommand(session, rangeId, outcome);
     const tookUs = outcome.outcome === 'answered' ? durationUsOf(outcome.reply) : 0;
-    onResult({ reply: commandReply(command, { args }, outcome), waitBatch: 0, tookUs });
+    onResult({ reply: leaderReplyOrReconstructed(command, { args }, outcome), waitBatch: 0, tookUs });
   };
   const head = { rangeId, body, writes, level: writes ? session.writeLevel : readLevel } as const;
-  leaders.run(new CallbackRequest(head, ring.monotonicMs() + ring.options.deadlineMs, onEnd));
+  leaders.run(new RoutedRequestWithCallback(head, ring.monotonicMs() + ring.options.deadlineMs, onEnd));
 }

@@ -9,33 +9,38 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import type { Timer } from '@torc/base/ports/clock';
-import { MAX_WAIT_BYTES, type ClientWait } from '@torc/node/blocking/waits';
+import { MAX_BLOCKING_WAIT_BYTES, type ClientWait } from '@torc/node/blocking/waits';
 import { runInBackground } from '@torc/storage/background-errors';
-import { argsFrom, type CommandArgs, copyArgs } from '../args.ts';
+import { argsFromValues, type CommandArgs, copyArgs } from '../args.ts';
 import { awaitedKeys, type BlockingCommand, waitConditionOf } from '../blocking-specs/wait-condition.ts';
 import type { Call } from '../call.ts';
 import { encodeForwarded } from '../routing/wire-format.ts';
-import { isEmptyAttempt, resolvedArgs } from '../routing/empty-attempt.ts';
-import { errorReply } from '../routing/outcome-reply.ts';
+import { isStillBlockedReply, blockingRetryArgsOf } from '../routing/empty-attempt.ts';
+import { encodeErrorReply } from '../routing/reply-from-leader-result.ts';
 import { isError } from '../routing/reply-parsing.ts';
-import { CROSS_SLOT, routingErrorReply, SharedHashRange } from '../routing/shared-hash-range.ts';
+import { CROSS_SLOT, routingErrorReply, CommonHashRangeFinder } from '../routing/common-hash-range-finder.ts';
 import type { Session } from '../session.ts';
-import { JoinedReply } from './joined-reply.ts';
-import { type AttemptCallback, type AttemptResult, attemptAtLeader, attemptLocally } from './attempt.ts';
+import { MultiKeyReplyBuilder } from './multi-key-reply-builder.ts';
+import {
+  type BlockingAttemptCallback,
+  type BlockingAttemptResult,
+  tryBlockingCommandAtLeader,
+  tryBlockingCommandLocally,
+} from './attempt.ts';
 
 /** The limits of one call are published in `docs/reference/limits.md`. */
 const MAX_KEYS = 1024;
 const MAX_ARGUMENT_BYTES: number = 1024 * 1024;
 
 const TOO_LARGE = `ERR a blocking command may have at most ${MAX_KEYS} keys and ${MAX_ARGUMENT_BYTES} bytes of arguments`;
-const TOO_MANY = `ERR the blocked clients of this node have used up their ${MAX_WAIT_BYTES} bytes: wait for fewer keys, or on another node`;
+const TOO_MANY = `ERR the blocked clients of this node have used up their ${MAX_BLOCKING_WAIT_BYTES} bytes: wait for fewer keys, or on another node`;
 const STOPPED = 'UNAVAILABLE the node is stopping: the command took nothing; retry on another node, or later';
 
 const NULL_ARRAYS = { 2: asciiBytes('*-1\r\n'), 3: asciiBytes('_\r\n') };
 
 export interface BlockedClient {
   /** Receives the reply. This may happen during `start`, and between two commands of another client. */
-  settle(result: AttemptResult): void;
+  settle(result: BlockingAttemptResult): void;
   /** Called when the first round of attempts has found nothing. */
   waits?(): void;
   /** Returns the error that redirects the client to another node, if any. It is only called during `start`. */
@@ -66,7 +71,7 @@ export class BlockedCall {
   readonly #overtakesAttempt: boolean;
   readonly #attemptsTwice: boolean;
   #parts: Part[];
-  #joined: JoinedReply | undefined;
+  #joined: MultiKeyReplyBuilder | undefined;
   #isAttempting = false;
   /** False once a pause has delayed an attempt beyond `start`. */
   #mayRedirect = true;
@@ -97,7 +102,7 @@ export class BlockedCall {
   /** Ends the call with `error`, or as a timeout if there is none. */
   end(error?: string): void {
     if (this.#isSettled) return;
-    this.#lastReply ??= error === undefined ? NULL_ARRAYS[this.#call.reply.protocol] : errorReply(error);
+    this.#lastReply ??= error === undefined ? NULL_ARRAYS[this.#call.reply.protocol] : encodeErrorReply(error);
     this.#call.session.closing = true;
     if (!this.#isAttempting || this.#overtakesAttempt) this.#proceed();
   }
@@ -123,21 +128,21 @@ export class BlockedCall {
       this.#mayRedirect = false;
       return this.#proceedAfter(pause);
     }
-    const onResult: AttemptCallback = (result) => this.#onResult(part, result);
+    const onResult: BlockingAttemptCallback = (result) => this.#onResult(part, result);
     call.args = part.args;
     call.origin.isWoken = this.hasWaited;
     if (ringHost === undefined) {
       this.#begin(part);
-      return attemptLocally(call, this.command, onResult);
+      return tryBlockingCommandLocally(call, this.command, onResult);
     }
-    const place = new SharedHashRange(ringHost.leaders);
+    const place = new CommonHashRangeFinder(ringHost.leaders);
     place.addKeys(call, this.command);
     if (place.problem === CROSS_SLOT && this.command.blocking.forKey !== undefined) return this.#divide(part);
     const mayRedirect = this.#mayRedirect && !this.hasWaited && this.#parts.length === 1;
     const problem = place.problem ?? (mayRedirect ? this.#client.redirect?.() : undefined);
     if (problem !== undefined) return this.end(routingErrorReply(problem, call.db));
     this.#begin(part);
-    attemptAtLeader(
+    tryBlockingCommandAtLeader(
       call,
       this.command,
       { ringHost, rangeId: place.rangeId as number, session: this.#session },
@@ -162,24 +167,24 @@ export class BlockedCall {
     const { command } = this;
     if (wait !== undefined) this.#call.node.waits.end(wait);
     this.#parts = awaitedKeys(command, args).map((arg) => ({
-      args: copyArgs(argsFrom(command.blocking.forKey?.(args, arg) ?? [])),
+      args: copyArgs(argsFromValues(command.blocking.forKey?.(args, arg) ?? [])),
       wait: undefined,
       isDue: true,
     }));
     this.#proceed();
   }
 
-  #onResult(part: Part, result: AttemptResult | undefined): void {
+  #onResult(part: Part, result: BlockingAttemptResult | undefined): void {
     this.#isAttempting = false;
     if (this.#isSettled) return;
     if (result === undefined) part.isDue = true;
-    else if (isEmptyAttempt(result.reply)) {
-      part.args = resolvedArgs(result.reply) ?? part.args;
+    else if (isStillBlockedReply(result.reply)) {
+      part.args = blockingRetryArgsOf(result.reply) ?? part.args;
       if (this.hasWaited) this.#arm(part);
     } else if (isError(result.reply) || this.#parts.length === 1 || this.command.blocking.readsAllKeys !== true) {
       // Return the entries that earlier attempts have read. The client's next call will get the error.
       return this.#settle(this.#joined?.result() ?? result);
-    } else (this.#joined ??= new JoinedReply()).add(result);
+    } else (this.#joined ??= new MultiKeyReplyBuilder()).add(result);
     if (!this.#isSettled) this.#proceed();
   }
 
@@ -213,7 +218,7 @@ export class BlockedCall {
     if (!this.#isAttempting || this.#attemptsTwice) this.#proceed();
   }
 
-  #settle(result: AttemptResult): void {
+  #settle(result: BlockingAttemptResult): void {
     this.#isSettled = true;
     this.#timer?.cancel();
     for (const { wait } of this.#parts) if (wait !== undefined) this.#call.node.waits.end(wait);

@@ -1,8 +1,8 @@
 /** Declarations for the usual forms of blocking commands. */
 import type { CollectionType } from '@torc/base/record/value-type';
-import { type CommandArgs, int64At, type CommandWords } from '../args.ts';
+import { type CommandArgs, parseInt64Arg, type ArgValues } from '../args.ts';
 import type { BlockingSpec } from '../command.ts';
-import { timeoutAt } from './timeout.ts';
+import { parseTimeoutArg } from './timeout.ts';
 
 /** Returns the arguments from index `from` up to `to`, without copying their bytes. */
 export function sliceArgs({ bytes, starts, ends, count }: CommandArgs, from = 0, to: number = count): Uint8Array[] {
@@ -10,10 +10,10 @@ export function sliceArgs({ bytes, starts, ends, count }: CommandArgs, from = 0,
 }
 
 /** Describes `NAME key ... timeout`. */
-export function blocksOnKeys(type: CollectionType): BlockingSpec {
+export function keyListBlockingSpec(type: CollectionType): BlockingSpec {
   return {
     type,
-    timeoutMs: (args) => timeoutAt(args, args.count - 1),
+    timeoutMs: (args) => parseTimeoutArg(args, args.count - 1),
     forKey: (args, arg) => [
       ...sliceArgs(args, 0, 1),
       ...sliceArgs(args, arg, arg + 1),
@@ -23,18 +23,18 @@ export function blocksOnKeys(type: CollectionType): BlockingSpec {
 }
 
 /** Describes `NAME timeout numkeys key ... options`. */
-export function blocksOnNumKeys(type: CollectionType): BlockingSpec {
+export function numKeysBlockingSpec(type: CollectionType): BlockingSpec {
   return {
     type,
-    timeoutMs: (args) => timeoutAt(args, 1),
-    forKey(args, arg): CommandWords {
-      const options = sliceArgs(args, 3 + Number(int64At(args, 2)));
+    timeoutMs: (args) => parseTimeoutArg(args, 1),
+    forKey(args, arg): ArgValues {
+      const options = sliceArgs(args, 3 + Number(parseInt64Arg(args, 2)));
       return [...sliceArgs(args, 0, 2), '1', ...sliceArgs(args, arg, arg + 1), ...options];
     },
   };
 }
 
 /** Describes `NAME source destination ... timeout`. */
-export function blocksOnSource(type: CollectionType): BlockingSpec {
-  return { type, timeoutMs: (args) => timeoutAt(args, args.count - 1), keys: () => [1] };
+export function sourceKeyBlockingSpec(type: CollectionType): BlockingSpec {
+  return { type, timeoutMs: (args) => parseTimeoutArg(args, args.count - 1), keys: () => [1] };
 }

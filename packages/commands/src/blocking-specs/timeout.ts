@@ -9,7 +9,7 @@ const OVERFLOW_MS = 2 ** 63;
 const PLAIN_DECIMAL = /^\d{1,9}(\.\d{1,20})?$/;
 
 /** Converts an argument in seconds to ms, rounding up. 0 means no timeout. An invalid argument aborts the command. */
-export function timeoutAt(args: CommandArgs, arg: number): number {
+export function parseTimeoutArg(args: CommandArgs, arg: number): number {
   const seconds = secondsAt(args, arg);
   if (seconds === undefined) throw new CommandAborted('ERR timeout is not a float or out of range');
   const timeoutMs = Math.ceil(seconds * 1000);

@@ -4,7 +4,7 @@ import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { BlockingSpec, Command } from '../command.ts';
 import { CommandAborted, failureText } from '../errors.ts';
-import { keyArguments, keyAt } from '../table/keys.ts';
+import { keyArguments, copyKeyArg } from '../table/keys.ts';
 
 export interface BlockingCommand extends Command {
   readonly blocking: BlockingSpec;
@@ -42,6 +42,6 @@ export function waitConditionOf(call: Call, command: BlockingCommand): WaitCondi
       return true;
     }
   };
-  const keys = awaited.map((arg) => keyAt(call.args, call.db, arg));
+  const keys = awaited.map((arg) => copyKeyArg(call.args, call.db, arg));
   return { keys, type: blocking.type, isReady: blocking.isReady === undefined ? undefined : isReady };
 }

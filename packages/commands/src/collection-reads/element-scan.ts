@@ -4,11 +4,11 @@ import type { FieldMap } from '@torc/collections/field-map';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import { cursorAt, DEFAULT_COUNT, MAX_COUNT } from '../keys/scan.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import { parseCursorArg, DEFAULT_COUNT, MAX_COUNT } from '../keys/scan.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 import { clampToSafe } from '../values/int64.ts';
 import { prependHeader } from './prepend-header.ts';
-import { ENTRIES_PER_YIELD } from './live-entries.ts';
+import { ENTRIES_PER_YIELD } from './unexpired-entries.ts';
 
 export const SCAN_SYNTAX = 'key cursor:integer [MATCH pattern:pattern] [COUNT count:integer]';
 
@@ -31,7 +31,7 @@ export class ElementScan {
   #glob: Glob | undefined;
 
   constructor(call: Call) {
-    const cursor = cursorAt(call, 2);
+    const cursor = parseCursorArg(call, 2);
     if (cursor === undefined) throw new CommandAborted('ERR invalid cursor');
     this.#call = call;
     this.#cursor = cursor;
@@ -51,7 +51,7 @@ export class ElementScan {
     write: () => number,
     isCompact: () => boolean,
     acceptsNoValues = false,
-  ): Steps {
+  ): SlicedWorkSteps {
     this.#parseOptions(acceptsNoValues);
     const glob = this.#glob;
     let length = 0;

@@ -3,9 +3,9 @@ import { MAX_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 import { type Int64, INT64_MAX, INT64_MIN } from '../values/int64.ts';
-import type { RankedEntries, LiveEntries } from './live-entries.ts';
+import type { RankedEntries, UnexpiredEntries } from './unexpired-entries.ts';
 
 /** The size of an empty bulk string. */
 const MIN_VALUE_BYTES = 6;
@@ -15,7 +15,7 @@ export function requireReplyFits(count: number): void {
   if (count * MIN_VALUE_BYTES > MAX_REPLY_BYTES) throw new ReplyTooLong();
 }
 
-export function randomCountAt(call: Call, arg: number): Int64 {
+export function parseRandomCountArg(call: Call, arg: number): Int64 {
   const count = call.int64(arg);
   if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
   if (count !== INT64_MIN) return count;
@@ -28,11 +28,11 @@ export function randomCountAt(call: Call, arg: number): Int64 {
  */
 export function* replyRandomEntries(
   call: Call,
-  entries: LiveEntries<RankedEntries>,
+  entries: UnexpiredEntries<RankedEntries>,
   count: number,
   width: number,
   write: () => void,
-): Steps {
+): SlicedWorkSteps {
   const picks = count < 0 ? -count : Math.min(count, entries.count);
   if (entries.count === 0) return call.reply.array(0);
   requireReplyFits(picks * width);
@@ -42,7 +42,11 @@ export function* replyRandomEntries(
 }
 
 /** Replies with one entry, or with a null if there is none. */
-export function* replyRandomEntry(call: Call, entries: LiveEntries<RankedEntries>, write: () => void): Steps {
+export function* replyRandomEntry(
+  call: Call,
+  entries: UnexpiredEntries<RankedEntries>,
+  write: () => void,
+): SlicedWorkSteps {
   if (entries.count === 0) return call.reply.null();
   yield* entries.pickRepeated(() => call.server.random(), 1, write);
 }

@@ -3,7 +3,7 @@ import { type Level, levelText } from '@torc/node/admin/ring-api';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { RING_ONLY_ERROR } from '../errors.ts';
-import { levelOf } from '../routing/levels.ts';
+import { parseConsistencyLevelArg } from '../routing/levels.ts';
 import type { Row } from '../table/row.ts';
 
 const torcLevel: Row = {
@@ -34,7 +34,7 @@ function setLevels(call: Call): string | undefined {
   for (let arg = 1; arg < call.args.count; arg += 2) {
     const use = call.isWord(arg, 'read') ? 'read' : call.isWord(arg, 'write') ? 'write' : undefined;
     if (use === undefined || arg + 1 === call.args.count) return SYNTAX_ERROR;
-    const level = levelOf(call, arg + 1);
+    const level = parseConsistencyLevelArg(call, arg + 1);
     if (typeof level === 'object') return level.problem;
     wanted[use] = level;
   }
@@ -82,4 +82,4 @@ const asking: Row = {
   run: ({ reply }) => reply.ok(),
 };
 
-export const LEVEL_ROWS: readonly Row[] = [torcLevel, readonly, readwrite, asking];
+export const CONSISTENCY_LEVEL_COMMANDS: readonly Row[] = [torcLevel, readonly, readwrite, asking];

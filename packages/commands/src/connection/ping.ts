@@ -1,5 +1,5 @@
 /** PING, ECHO, SELECT and QUIT: the basic commands of a connection. */
-import { numbersAt } from '../args.ts';
+import { parseNumberArgs } from '../args.ts';
 import { wrongArity } from '../errors.ts';
 import type { Row } from '../table/row.ts';
 
@@ -40,7 +40,7 @@ const select: Row = {
   summary: 'Selects the database for this connection.',
   syntax: 'index:integer',
   selects: (call) => [call.database(1)].find((db) => typeof db === 'number'),
-  databases: (args) => numbersAt(args, 1),
+  databases: (args) => parseNumberArgs(args, 1),
   run(call): void {
     const db = call.database(1);
     if (typeof db === 'string') return call.reply.error(db);
@@ -64,4 +64,4 @@ const quit: Row = {
   },
 };
 
-export const PING_ROWS: readonly Row[] = [ping, echo, select, quit];
+export const PING_COMMANDS: readonly Row[] = [ping, echo, select, quit];

@@ -3,51 +3,51 @@
  * builders reject duplicates, empty collections and elements that exceed the node's limits.
  */
 import type { Collection } from '@torc/collections/collection';
-import { Span } from '@torc/collections/pages/span';
-import type { CollectionShape } from '@torc/collections/shape';
-import { Hash, HASH_SHAPE } from '@torc/collections/types/hash';
-import { LIST_SHAPE, pushElement } from '@torc/collections/types/list';
-import { MemberSet, SET_SHAPE } from '@torc/collections/types/set';
-import { SORTED_SET_SHAPE, SortedSet } from '@torc/collections/types/sorted-set';
-import { Stream, STREAM_SHAPE } from '@torc/collections/types/stream';
-import { encodeEntry, entryBytes } from '@torc/collections/types/stream-entry';
+import { ByteSpan } from '@torc/collections/pages/span';
+import type { CollectionTemplate } from '@torc/collections/template';
+import { Hash, EMPTY_HASH_TEMPLATE } from '@torc/collections/types/hash';
+import { EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
+import { MemberSet, EMPTY_SET_TEMPLATE } from '@torc/collections/types/set';
+import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/sorted-set';
+import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
+import { encodeEntry, encodedEntryBytes } from '@torc/collections/types/stream-entry';
 import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
 import { longOf, StreamId } from '@torc/collections/types/stream-id';
-import type { CollectionType, ContentEvent, EntryId } from '@torc/rdb/events';
-import { argsFrom } from '../args.ts';
+import type { CollectionType, CollectionItemsEvent, EntryId } from '@torc/rdb/events';
+import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
 import { newCollection } from '../collection-access.ts';
-import { ENTRIES_PER_YIELD } from '../collection-reads/live-entries.ts';
+import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import { CommandAborted } from '../errors.ts';
 import { MAX_EXPIRY_MS } from '../hashes/field-options.ts';
-import { updateRecordExpiry } from '../hashes/hash-access.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import { updateKeyExpiryFromFields } from '../hashes/hash-access.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 
 export const BAD_FORMAT_ERROR = 'ERR Bad data format';
 
 export interface CollectionBuilder {
-  add(event: ContentEvent): Steps;
+  add(event: CollectionItemsEvent): SlicedWorkSteps;
   /** Returns whether the key was written. */
   finish(): boolean;
 }
 
-export function builderOf(call: Call, type: CollectionType, expiresAtMs: number): CollectionBuilder {
-  const create = (shape: CollectionShape): Collection => newCollection(call, 1, { ...shape, expiresAtMs });
+export function newCollectionBuilder(call: Call, type: CollectionType, expiresAtMs: number): CollectionBuilder {
+  const create = (template: CollectionTemplate): Collection => newCollection(call, 1, { ...template, expiresAtMs });
   switch (type) {
     case 'list': {
-      const list = create(LIST_SHAPE);
+      const list = create(EMPTY_LIST_TEMPLATE);
       return elementBuilder(list, (element) => pushElement(list, 'right', checked(call, element)));
     }
     case 'set': {
-      const set = new MemberSet(create(SET_SHAPE));
+      const set = new MemberSet(create(EMPTY_SET_TEMPLATE));
       return elementBuilder(set.collection, (member) => requireValid(set.add(checked(call, member))));
     }
     case 'zset':
-      return sortedSetBuilder(call, new SortedSet(create(SORTED_SET_SHAPE)));
+      return sortedSetBuilder(call, new SortedSet(create(EMPTY_SORTED_SET_TEMPLATE)));
     case 'hash':
-      return hashBuilder(call, new Hash(create(HASH_SHAPE), call.node.wallMs(), expiresAtMs));
+      return hashBuilder(call, new Hash(create(EMPTY_HASH_TEMPLATE), call.node.wallMs(), expiresAtMs));
     case 'stream':
-      return new StreamBuilder(call, new Stream(create(STREAM_SHAPE)));
+      return new StreamBuilder(call, new Stream(create(EMPTY_STREAM_TEMPLATE)));
   }
 }
 
@@ -85,7 +85,7 @@ function hashBuilder(call: Call, hash: Hash): CollectionBuilder {
     finish() {
       requireValid(hasFields);
       if (hash.map.count === 0) return false;
-      updateRecordExpiry(call, hash);
+      updateKeyExpiryFromFields(call, hash);
       return true;
     },
   };
@@ -102,7 +102,7 @@ class StreamBuilder implements CollectionBuilder {
     this.#stream = stream;
   }
 
-  *add(event: ContentEvent): Steps {
+  *add(event: CollectionItemsEvent): SlicedWorkSteps {
     const call = this.#call;
     const stream = this.#stream;
     // The reader emits a group before its consumers, and a consumer before its pending entries.
@@ -110,8 +110,8 @@ class StreamBuilder implements CollectionBuilder {
     if (event.kind === 'entries') {
       yield* each(event.entries, ({ id, strings }) => {
         for (const string of strings) checked(call, string);
-        const joined = argsFrom(strings);
-        stream.append(idOf(id), encodeEntry(joined, 0, entryBytes(joined, 0)));
+        const joined = argsFromValues(strings);
+        stream.append(idOf(id), encodeEntry(joined, 0, encodedEntryBytes(joined, 0)));
       });
     } else if (event.kind === 'stream-state') {
       stream.setLast(idOf(event.lastId), longOf(BigInt.asUintN(63, event.entriesAdded)));
@@ -140,7 +140,7 @@ class StreamBuilder implements CollectionBuilder {
   }
 }
 
-function* each<Item>(items: readonly Item[], add: (item: Item) => void): Steps {
+function* each<Item>(items: readonly Item[], add: (item: Item) => void): SlicedWorkSteps {
   for (const [index, item] of items.entries()) {
     add(item);
     if (index % ENTRIES_PER_YIELD === ENTRIES_PER_YIELD - 1 || index === items.length - 1) yield;
@@ -148,9 +148,9 @@ function* each<Item>(items: readonly Item[], add: (item: Item) => void): Steps {
 }
 
 /** Throws a `Refusal` if the bytes are too long to be stored. */
-function checked(call: Call, bytes: Uint8Array): Span {
+function checked(call: Call, bytes: Uint8Array): ByteSpan {
   if (bytes.length > call.node.limits.valueBytes) call.keyspace.requireSizes(0, bytes.length);
-  return Span.of(bytes);
+  return ByteSpan.of(bytes);
 }
 
 function requireValid(condition: boolean): true {

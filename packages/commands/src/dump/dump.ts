@@ -5,15 +5,15 @@ import type { Collection } from '@torc/collections/collection';
 import { Hash } from '@torc/collections/types/hash';
 import { appendDumpTrailer, TRAILER_BYTES } from '@torc/rdb/payload';
 import { RdbOutput } from '@torc/rdb/write/rdb-output';
-import { argText, hasWord, SYNTAX_ERROR } from '../args.ts';
+import { argText, hasKeywordArg, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { openAnyCollection } from '../collection-access.ts';
-import { wrapHash } from '../hashes/hash-access.ts';
-import { countLookup } from '../key-access.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { hashFromCollection } from '../hashes/hash-access.ts';
+import { countHitOrMiss } from '../key-access.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
-import { localRecordOf } from '../version-vectors/records.ts';
+import { localVersionsOfKey } from '../version-vectors/records.ts';
 import { writeSectionItems } from './sections.ts';
 import { ENTRIES_PER_NODE } from './stream-sections.ts';
 import { collectionSections, type DumpOptions, stringSections } from './value-sections.ts';
@@ -38,15 +38,15 @@ const dump: Row = {
   syntax: 'key',
   opensCollections: true,
   needsFeature: FEATURE_COLLECTIONS,
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { reply, view } = call;
     const options = { nowMs: call.node.wallMs(), keepsFieldExpiries: true, entriesPerNode: ENTRIES_PER_NODE };
     const collection = openAnyCollection(call, 1);
     const { live } = view;
-    countLookup(call, 1, live);
+    countHitOrMiss(call, 1, live);
     if (!live) return reply.null();
     // The payload omits all expired fields, and counting them reports that.
-    if (collection !== undefined && view.type === HASH) wrapHash(call, 1, collection, options.nowMs).count();
+    if (collection !== undefined && view.type === HASH) hashFromCollection(call, 1, collection, options.nowMs).count();
     const out = new RdbOutput();
     const next = yield* serialize(call, collection, options, out, 0, MAX_PAYLOAD_BYTES - TRAILER_BYTES);
     if (next !== undefined) return reply.error(`ERR the payload exceeds ${MAX_PAYLOAD_BYTES} bytes: use torc export`);
@@ -62,16 +62,16 @@ const torcDump: Row = {
   summary:
     'Returns a part of the DUMP payload without its trailer, for `torc export`: the next cursor, the bytes, the expiry time, the number of siblings, and the number of fields that expire. The first and last cursor is 0. The reply is nil if the key is missing, or has changed since the first part.',
   syntax: 'key cursor [FIELDEXPIRIES] [SMALLNODES]',
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { args, db, node, reply, view } = call;
     const cursor = CURSOR.exec(argText(args, 2));
     if (cursor === null) return reply.error('ERR invalid cursor');
-    const keepsFieldExpiries = hasWord(args, 3, 'fieldexpiries');
-    const hasSmallNodes = hasWord(args, 3, 'smallnodes');
+    const keepsFieldExpiries = hasKeywordArg(args, 3, 'fieldexpiries');
+    const hasSmallNodes = hasKeywordArg(args, 3, 'smallnodes');
     if (args.count !== 3 + Number(keepsFieldExpiries) + Number(hasSmallNodes)) return reply.error(SYNTAX_ERROR);
     const options = { nowMs: node.wallMs(), keepsFieldExpiries, entriesPerNode: hasSmallNodes ? 1 : ENTRIES_PER_NODE };
 
-    const siblings = node.live(db, localRecordOf(call));
+    const siblings = node.live(db, localVersionsOfKey(call));
     const collection = openAnyCollection(call, 1);
     if (!view.live) return reply.null();
     const expiresAtMs = keyExpiryOf(view);
@@ -99,7 +99,7 @@ function* serialize(
   out: RdbOutput,
   first: number,
   sizeBytes: number,
-): Steps<number | undefined> {
+): SlicedWorkSteps<number | undefined> {
   if (collection !== undefined) {
     return yield* writeSectionItems(collectionSections(collection, view.type, options), out, first, sizeBytes);
   }
@@ -116,4 +116,4 @@ function* serialize(
   }
 }
 
-export const DUMP_ROWS: readonly Row[] = [dump, torcDump];
+export const DUMP_COMMANDS: readonly Row[] = [dump, torcDump];

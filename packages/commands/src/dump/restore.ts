@@ -2,19 +2,19 @@
 import { CodecError } from '@torc/base/errors';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import type { KeyEvent } from '@torc/rdb/events';
-import { TYPE } from '@torc/rdb/format';
+import { RDB_VALUE_TYPE } from '@torc/rdb/format';
 import { parseDumpPayload } from '@torc/rdb/payload';
 import { ValueReader } from '@torc/rdb/read/value-reader';
-import { int64At, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import { parseInt64Arg, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { argSpan } from '../collection-access.ts';
+import { argBytes } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
 import { readKey, removeKey, writeKey } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import { OK_REPLY, type Row } from '../table/row.ts';
 import { invalidExpiryError, expiryTimeMsOf } from '../values/expiry.ts';
-import { BAD_FORMAT_ERROR, type CollectionBuilder, builderOf } from './builders.ts';
+import { BAD_FORMAT_ERROR, type CollectionBuilder, newCollectionBuilder } from './builders.ts';
 
 /** The input that is parsed between two yields. Compression can make it stand for 88 times as much. */
 const STEP_BYTES = 16 * 1024;
@@ -32,26 +32,26 @@ export const restore: Row = {
   opensCollections: true,
   needsFeature: FEATURE_COLLECTIONS,
   replyIfChanged: OK_REPLY,
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { args, reply } = call;
     const options = parse(call);
     if (typeof options === 'string') return reply.error(options);
     const nowMs = call.node.wallMs();
     const existed = readKey(call, 1);
     if (existed && !options.replaces) return reply.error('BUSYKEY Target key name already exists.');
-    const ttl = int64At(args, 2);
+    const ttl = parseInt64Arg(args, 2);
     if (ttl === undefined) return reply.error(NOT_AN_INTEGER);
     if (ttl < 0) return reply.error('ERR Invalid TTL value, must be >= 0');
-    const payload = parseDumpPayload(argSpan(call, 3).view());
+    const payload = parseDumpPayload(argBytes(call, 3).view());
     if (payload === undefined) return reply.error('ERR DUMP payload version or checksum are wrong');
     const expiresAtMs = ttl === 0 ? 0 : expiryTimeMsOf(options.isAbsolute ? 'pxat' : 'px', ttl, nowMs);
     if (expiresAtMs === undefined) return reply.error(invalidExpiryError('restore'));
 
-    const reader = new ValueReader(payload.version, { db: call.db, name: argSpan(call, 1).view(), expiresAtMs });
+    const reader = new ValueReader(payload.version, { db: call.db, name: argBytes(call, 1).view(), expiresAtMs });
     const events = eventsOf(reader, payload.value);
     const isExpired = expiresAtMs !== 0 && expiresAtMs <= nowMs;
-    if (!isExpired && (yield* store(call, events, expiresAtMs, existed))) notify(call, 'restore', 1);
-    else if (removeKey(call, 1)) notify(call, 'del', 1);
+    if (!isExpired && (yield* store(call, events, expiresAtMs, existed))) notifyKeyspaceEvent(call, 'restore', 1);
+    else if (removeKey(call, 1)) notifyKeyspaceEvent(call, 'del', 1);
     reply.ok();
   }),
 };
@@ -69,7 +69,7 @@ function parse(call: Call): { readonly replaces: boolean; readonly isAbsolute: b
       at += 1;
       if (word === undefined || at === args.count || word !== (usage ?? word)) return SYNTAX_ERROR;
       usage = word;
-      const value = int64At(args, at);
+      const value = parseInt64Arg(args, at);
       if (value === undefined) return NOT_AN_INTEGER;
       if (word === 'idletime' && value < 0) return 'ERR Invalid IDLETIME value, must be >= 0';
       if (word === 'freq' && (value < 0 || value > 255)) return 'ERR Invalid FREQ value, must be >= 0 and <= 255';
@@ -84,7 +84,7 @@ function* store(
   events: Iterable<KeyEvent | undefined>,
   expiresAtMs: number,
   existed: boolean,
-): Steps<boolean> {
+): SlicedWorkSteps<boolean> {
   let builder: CollectionBuilder | undefined;
   for (const event of events) {
     if (event === undefined) yield;
@@ -93,12 +93,12 @@ function* store(
     } else if (event.kind === 'string') {
       call.next.value(event.value, 0, event.value.length, expiresAtMs);
       writeKey(call, 1);
-    } else if (event.kind === 'begin') builder = builderOf(call, event.type, expiresAtMs);
+    } else if (event.kind === 'begin') builder = newCollectionBuilder(call, event.type, expiresAtMs);
     else if (event.kind !== 'end') yield* (builder as CollectionBuilder).add(event);
   }
   if (builder?.finish() === false) return false;
   // As in Redis, the key counts as new even if it replaces a value. `writeKey` has reported a string that did not.
-  if (builder !== undefined || existed) notify(call, 'new', 1);
+  if (builder !== undefined || existed) notifyKeyspaceEvent(call, 'new', 1);
   return true;
 }
 
@@ -108,7 +108,7 @@ function* store(
  */
 function* eventsOf(reader: ValueReader, value: Uint8Array): Generator<KeyEvent | undefined, void, void> {
   // A string is decoded at once, so steps would only add a copy.
-  const stepBytes = value[0] === TYPE.string ? value.length : STEP_BYTES;
+  const stepBytes = value[0] === RDB_VALUE_TYPE.string ? value.length : STEP_BYTES;
   try {
     for (let at = 0; at < value.length; at += stepBytes) {
       if (at > 0) yield undefined;

@@ -4,8 +4,8 @@
  */
 import type { Cursor } from '@torc/collections/tree/cursor';
 import type { RdbOutput } from '@torc/rdb/write/rdb-output';
-import { ENTRIES_PER_YIELD } from '../collection-reads/live-entries.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 
 export interface DumpSection {
   readonly count: number;
@@ -20,7 +20,7 @@ export function singleItemSection(write: (out: RdbOutput) => void): DumpSection 
 }
 
 /** A section with an item for each of `count` consecutive ranks. `write` is called with the cursor at the item. */
-export function rankRangeSection(
+export function elementRangeSection(
   cursor: Cursor,
   firstRank: number,
   count: number,
@@ -55,7 +55,7 @@ export function* writeSectionItems(
   out: RdbOutput,
   first: number,
   sizeBytes: number,
-): Steps<number | undefined> {
+): SlicedWorkSteps<number | undefined> {
   let sectionStart = 0;
   let steps = 0;
   for (const section of sections) {

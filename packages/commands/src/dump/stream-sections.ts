@@ -5,11 +5,11 @@ import { EntryReader } from '@torc/collections/types/stream-entry';
 import { StreamGroup } from '@torc/collections/types/stream-group';
 import type { StreamId } from '@torc/collections/types/stream-id';
 import type { StreamEntry } from '@torc/rdb/events';
-import { TYPE, UNKNOWN_ENTRIES_READ } from '@torc/rdb/format';
+import { RDB_VALUE_TYPE, UNKNOWN_ENTRIES_READ } from '@torc/rdb/format';
 import type { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { writeStreamNode } from '@torc/rdb/write/stream-node-writer';
 import { CommandAborted } from '../errors.ts';
-import { rankRangeSection, type DumpSections, singleItemSection } from './sections.ts';
+import { elementRangeSection, type DumpSections, singleItemSection } from './sections.ts';
 
 /** The number of nodes precedes them, so every node has the same number of entries, whatever their size. */
 export const ENTRIES_PER_NODE = 16;
@@ -22,7 +22,7 @@ export function* streamSections(stream: Stream, entriesPerNode: number): DumpSec
   const nodeCount = Math.ceil(length / entriesPerNode);
   const groupCount = StreamGroup.count(stream);
   yield singleItemSection((out) => {
-    out.u8(TYPE.stream2);
+    out.u8(RDB_VALUE_TYPE.stream2);
     out.length(nodeCount);
   });
   yield {
@@ -79,7 +79,7 @@ function* groupSections(group: StreamGroup): DumpSections {
     out.length(group.entriesRead ?? UNKNOWN_ENTRIES_READ);
     out.length(pending.count);
   });
-  yield rankRangeSection(cursor, pending.first, pending.count, (out) => {
+  yield elementRangeSection(cursor, pending.first, pending.count, (out) => {
     const { id, deliveredAtMs, deliveries } = group.pendingAt(cursor);
     writeIdAsBytes(out, id);
     out.timeMs(deliveredAtMs);
@@ -94,7 +94,7 @@ function* groupSections(group: StreamGroup): DumpSections {
       out.timeMs(consumer.seenAtMs);
       out.length(owned.count);
     });
-    yield rankRangeSection(cursor, owned.first, owned.count, (out) => writeIdAsBytes(out, entryIdAt(cursor)));
+    yield elementRangeSection(cursor, owned.first, owned.count, (out) => writeIdAsBytes(out, entryIdAt(cursor)));
   }
 }
 

@@ -2,12 +2,12 @@
 import { HASH, LIST, SET, SORTED_SET } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { earliestFieldExpiry, Hash } from '@torc/collections/types/hash';
-import { ELEMENTS_TREE } from '@torc/collections/types/list';
+import { ELEMENTS_TREE_INDEX } from '@torc/collections/types/list';
 import { MemberSet } from '@torc/collections/types/set';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import { Stream } from '@torc/collections/types/stream';
-import { TYPE } from '@torc/rdb/format';
-import { rankRangeSection, type DumpSection, type DumpSections, singleItemSection } from './sections.ts';
+import { RDB_VALUE_TYPE } from '@torc/rdb/format';
+import { elementRangeSection, type DumpSection, type DumpSections, singleItemSection } from './sections.ts';
 import { streamSections } from './stream-sections.ts';
 
 export interface DumpOptions {
@@ -20,7 +20,7 @@ export interface DumpOptions {
 const STRING_ITEM_BYTES: number = 64 * 1024;
 
 export function* stringSections(value: Uint8Array): DumpSections {
-  yield header(TYPE.string, value.length);
+  yield header(RDB_VALUE_TYPE.string, value.length);
   yield {
     count: Math.ceil(value.length / STRING_ITEM_BYTES),
     from(first) {
@@ -39,20 +39,20 @@ export function collectionSections(collection: Collection, type: number, options
 }
 
 function* listSections(list: Collection): DumpSections {
-  const elements = list.tree(ELEMENTS_TREE);
+  const elements = list.tree(ELEMENTS_TREE_INDEX);
   const cursor = elements.cursor();
-  yield header(TYPE.list, elements.count);
-  yield rankRangeSection(cursor, 0, elements.count, (out) => out.string(cursor.value().view()));
+  yield header(RDB_VALUE_TYPE.list, elements.count);
+  yield elementRangeSection(cursor, 0, elements.count, (out) => out.string(cursor.value().view()));
 }
 
 function* setSections({ map }: MemberSet): DumpSections {
-  yield header(TYPE.set, map.count);
-  yield rankRangeSection(map.cursor, 0, map.count, (out) => out.string(map.field().view()));
+  yield header(RDB_VALUE_TYPE.set, map.count);
+  yield elementRangeSection(map.cursor, 0, map.count, (out) => out.string(map.field().view()));
 }
 
 function* sortedSetSections(set: SortedSet): DumpSections {
-  yield header(TYPE.zset, set.count);
-  yield rankRangeSection(set.cursor, 0, set.count, (out) => {
+  yield header(RDB_VALUE_TYPE.zset, set.count);
+  yield elementRangeSection(set.cursor, 0, set.count, (out) => {
     const { member, score } = set.current();
     out.string(member.view());
     out.f64(score);
@@ -64,11 +64,11 @@ function* hashSections(hash: Hash, keepsExpiries: boolean): DumpSections {
   const hasExpiries = keepsExpiries && hash.expiringCount() > 0;
   const earliestMs = earliestFieldExpiry(hash.collection);
   yield singleItemSection((out) => {
-    out.u8(hasExpiries ? TYPE.hashWithExpiries : TYPE.hash);
+    out.u8(hasExpiries ? RDB_VALUE_TYPE.hashWithExpiries : RDB_VALUE_TYPE.hash);
     if (hasExpiries) out.timeMs(earliestMs);
     out.length(hash.count());
   });
-  yield rankRangeSection(map.cursor, 0, map.count, (out) => {
+  yield elementRangeSection(map.cursor, 0, map.count, (out) => {
     const expiresAtMs = hash.expiryOf(map.field());
     if (expiresAtMs !== 0 && expiresAtMs <= hash.nowMs) return;
     if (hasExpiries) out.length(expiresAtMs === 0 ? 0 : expiresAtMs - earliestMs + 1);

@@ -8,22 +8,22 @@ import type { Level } from '@torc/base/consistency-level';
 import { DEFAULT_RING_API_OPTIONS, RingApi } from '@torc/node/admin/ring-api';
 import type { Message } from '@torc/node/pubsub/message';
 import type { Reply } from '@torc/wire/resp/reply';
-import { argsFrom, type CommandWords } from '../args.ts';
+import { argsFromValues, type ArgValues } from '../args.ts';
 import { type BlockingCommand, isBlocking, timeoutOf } from '../blocking-specs/wait-condition.ts';
 import { Call } from '../call.ts';
-import type { Command, Preparation } from '../command.ts';
+import type { Command, CommandPreparation } from '../command.ts';
 import { dispatch } from '../dispatch.ts';
 import { CommandAborted } from '../errors.ts';
 import { execute } from '../execute.ts';
-import { asRenderer, type ReplyRenderer, renderException } from '../render.ts';
+import { toReplyRenderer, type ReplyRenderer, renderException } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { forward } from '../routing/forward.ts';
-import { isForwarded } from '../routing/shared-hash-range.ts';
+import { isForwarded } from '../routing/common-hash-range-finder.ts';
 import { Session } from '../session.ts';
 import { BlockedCall } from '../blocked-clients/blocked-call.ts';
-import type { DecodedReply } from './decoded-reply.ts';
+import type { DecodingReplyBuffer } from './decoding-reply-buffer.ts';
 import type { EmbeddedHost } from './embedded-host.ts';
-import type { ReplyValues } from './reply-values.ts';
+import type { JsValueReplyBuffer } from './js-value-reply-buffer.ts';
 
 /**
  * The cluster request times out this much earlier than the caller's deadline, so that the caller gets the cluster's
@@ -50,14 +50,14 @@ export class EmbeddedCommands {
    * Collects a command's reply. All commands share this object, which is safe because each reply is written and then
    * read synchronously.
    */
-  readonly #reply: ReplyValues | DecodedReply;
+  readonly #reply: JsValueReplyBuffer | DecodingReplyBuffer;
   /**
    * A `Call` object that the next command can reuse. A command that has to wait takes this object with it, so the next
    * command allocates a new one.
    */
   #reusableCall: Call | undefined;
 
-  constructor(server: EmbeddedHost, reply: ReplyValues | DecodedReply) {
+  constructor(server: EmbeddedHost, reply: JsValueReplyBuffer | DecodingReplyBuffer) {
     this.#server = server;
     this.#reply = reply;
   }
@@ -69,8 +69,8 @@ export class EmbeddedCommands {
    * The result is a promise only if the command has to wait. If the node is killed meanwhile, that promise never
    * settles.
    */
-  ask(words: CommandWords, db: number, level: Level, caller: EmbeddedCaller): Reply | Promise<Reply> {
-    const args = argsFrom(words, this.#reusableCall?.args);
+  ask(words: ArgValues, db: number, level: Level, caller: EmbeddedCaller): Reply | Promise<Reply> {
+    const args = argsFromValues(words, this.#reusableCall?.args);
     const call = (this.#reusableCall ??= new Call(this.#server, new Session(this.#reply), args));
     const { ringHost, session } = call;
     session.db = db;
@@ -98,7 +98,7 @@ export class EmbeddedCommands {
     command: Command,
     caller: EmbeddedCaller,
     again: () => Reply | Promise<Reply>,
-    prepared?: Preparation,
+    prepared?: CommandPreparation,
   ): Reply | Promise<Reply> {
     call.failure = undefined;
     const waiting = execute(call, command, prepared);
@@ -156,7 +156,7 @@ export class EmbeddedCommands {
     try {
       const render = await (command.onRing?.(call, ring, ringHost) ??
         new Promise<ReplyRenderer>((resolve) => {
-          forward(call, ringHost, command, { settle: (reply) => resolve(asRenderer(reply)) });
+          forward(call, ringHost, command, { settle: (reply) => resolve(toReplyRenderer(reply)) });
         }));
       render(this.#reply);
     } catch (error) {

@@ -3,11 +3,11 @@ import { RingApi } from '@torc/node/admin/ring-api';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import { BatchWaiters } from '@torc/storage/commit-log/batch-waiters';
-import { catalogOf } from '../acl/catalog-of.ts';
+import { commandCatalogOf } from '../acl/command-catalog-of.ts';
 import type { CommandServer } from '../call.ts';
 import { DATA_COMMANDS } from '../data-commands.ts';
 import { ScanCursors } from '../keys/scan-cursors.ts';
-import { ForwardedRunner } from '../routing/forwarded-runner.ts';
+import { ForwardedCommandRunner } from '../routing/forwarded-command-runner.ts';
 import type { ScriptWorkers } from '../scripting/lua/bridge.ts';
 import { ScriptingState } from '../scripting/scripts.ts';
 import { CommandTable } from '../table/command-table.ts';
@@ -29,7 +29,7 @@ export function startEmbeddedHost(node: TorcNode, { clock, random }: NodePorts, 
     ringHost: member && { ring: new RingApi(member, clock), leaders: member.router },
     table,
     batches: new BatchWaiters(),
-    scripts: new ScriptingState({ clock, holds: node.holds, catalog: () => catalogOf(table), workers }),
+    scripts: new ScriptingState({ clock, keyLocks: node.keyLocks, catalog: () => commandCatalogOf(table), workers }),
     stats: { keyspaceHits: 0, keyspaceMisses: 0, mark: ignore, ran: ignore, rejected: ignore },
     scanCursors: new ScanCursors(node.identity.boot, node.identity.actor),
     refusedBatches: 0,
@@ -38,6 +38,6 @@ export function startEmbeddedHost(node: TorcNode, { clock, random }: NodePorts, 
     onScriptCommand: ignore,
     onDenied: ignore,
   };
-  member?.begin(new ForwardedRunner(host, table));
+  member?.begin(new ForwardedCommandRunner(host, table));
   return host;
 }

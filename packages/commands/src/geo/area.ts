@@ -28,7 +28,7 @@ const NEIGHBOURS = [
 ] as const;
 
 /** The great-circle distance, by the haversine formula. */
-export function distanceM(from: Position, to: Position): number {
+export function distanceMetres(from: Position, to: Position): number {
   const across = Math.sin((radians(to.longitude) - radians(from.longitude)) / 2);
   if (across === 0) return meridianDistanceM(from, to);
   const along = Math.sin((radians(to.latitude) - radians(from.latitude)) / 2);
@@ -37,14 +37,14 @@ export function distanceM(from: Position, to: Position): number {
 }
 
 /** Returns a position's distance from the centre, or `undefined` if it lies outside the area. */
-export function distanceWithinM({ centre, outline }: SearchArea, position: Position): number | undefined {
+export function distanceIfInsideArea({ centre, outline }: SearchArea, position: Position): number | undefined {
   if ('radiusM' in outline) {
-    const distance = distanceM(centre, position);
+    const distance = distanceMetres(centre, position);
     return distance > outline.radiusM ? undefined : distance;
   }
   if (meridianDistanceM(centre, position) > outline.heightM / 2) return undefined;
   const onMeridian = { longitude: centre.longitude, latitude: position.latitude };
-  return distanceM(position, onMeridian) > outline.widthM / 2 ? undefined : distanceM(centre, position);
+  return distanceMetres(position, onMeridian) > outline.widthM / 2 ? undefined : distanceMetres(centre, position);
 }
 
 /** Returns up to nine different cells: the one with the centre, and the neighbours into which the area reaches. */

@@ -1,9 +1,9 @@
 /** Parses and prints positions and distances. An invalid argument aborts the command. */
-import { formatMagnitude } from '@torc/lua/numbers/format';
+import { formatAbsoluteValue } from '@torc/lua/numbers/format';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import { floatAt, NOT_A_FLOAT } from '../sorted-sets/scores.ts';
+import { parseFloatArg, NOT_A_FLOAT } from '../sorted-sets/scores.ts';
 import { isValidPosition, type Position } from './geohash.ts';
 
 export const UNIT_SYNTAX = 'M | KM | FT | MI';
@@ -15,22 +15,25 @@ const METRES_PER_UNIT = [
   ['mi', 1609.34],
 ] as const;
 
-export function numberAt(call: Call, arg: number, error: string): number {
-  const value = floatAt(call.args, arg);
+export function parseNumberArg(call: Call, arg: number, error: string): number {
+  const value = parseFloatArg(call.args, arg);
   if (value === undefined) throw new CommandAborted(error);
   return value;
 }
 
 /** Parses a longitude and the latitude that follows it. */
-export function positionAt(call: Call, arg: number): Position {
-  const position = { longitude: numberAt(call, arg, NOT_A_FLOAT), latitude: numberAt(call, arg + 1, NOT_A_FLOAT) };
+export function parsePositionArgs(call: Call, arg: number): Position {
+  const position = {
+    longitude: parseNumberArg(call, arg, NOT_A_FLOAT),
+    latitude: parseNumberArg(call, arg + 1, NOT_A_FLOAT),
+  };
   if (isValidPosition(position)) return position;
   const pair = `${fixedText(position.longitude, 6)},${fixedText(position.latitude, 6)}`;
   throw new CommandAborted(`ERR invalid longitude,latitude pair ${pair}`);
 }
 
 /** Returns the length of a unit in metres. */
-export function unitMetresAt(call: Call, arg: number): number {
+export function parseUnitArgAsMetres(call: Call, arg: number): number {
   const unit = METRES_PER_UNIT.find(([name]) => call.isWord(arg, name));
   if (unit === undefined) throw new CommandAborted('ERR unsupported unit provided. please use M, KM, FT, MI');
   return unit[1];
@@ -47,5 +50,5 @@ export function replyDistance(reply: ReplyBuffer, distance: number): void {
 
 function fixedText(value: number, decimals: number): string {
   const sign = value < 0 || Object.is(value, -0) ? '-' : '';
-  return sign + formatMagnitude(Math.abs(value), 'f', decimals, false);
+  return sign + formatAbsoluteValue(Math.abs(value), 'f', decimals, false);
 }

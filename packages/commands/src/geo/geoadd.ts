@@ -2,14 +2,14 @@
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { argLength, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { argSpan } from '../collection-access.ts';
+import { argBytes } from '../collection-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runsInSlices } from '../slicing/sliced.ts';
+import { slicedHandler } from '../slicing/sliced.ts';
 import { lookUpSortedSet } from '../sorted-sets/access.ts';
-import { ZaddOperation, CH, NX, optionFlagAt, XX } from '../sorted-sets/zadd.ts';
+import { ZaddOperation, CH, NX, parseOptionFlagArg, XX } from '../sorted-sets/zadd.ts';
 import type { Row } from '../table/row.ts';
-import { distanceM } from './area.ts';
-import { positionAt, replyDistance, replyPosition, UNIT_SYNTAX, unitMetresAt } from './geo-values.ts';
+import { distanceMetres } from './area.ts';
+import { parsePositionArgs, replyDistance, replyPosition, UNIT_SYNTAX, parseUnitArgAsMetres } from './geo-values.ts';
 import { geohashText, type Position, positionOf, scoreOf } from './geohash.ts';
 
 const READS_MEMBERS: Pick<Row, 'since' | 'flags' | 'keySpecs' | 'complexity'> = {
@@ -21,7 +21,7 @@ const READS_MEMBERS: Pick<Row, 'since' | 'flags' | 'keySpecs' | 'complexity'> = 
 
 /** Returns the position of the member in an argument, or `undefined` if it is absent. */
 export function memberPosition(call: Call, set: SortedSet | undefined, arg: number): Position | undefined {
-  const score = set?.score(argSpan(call, arg));
+  const score = set?.score(argBytes(call, arg));
   return score === undefined ? undefined : positionOf(score);
 }
 
@@ -38,10 +38,11 @@ const geoadd: Row = {
     const { count } = call.args;
     let options = 0;
     let first = 2;
-    for (; (optionFlagAt(call, first) & (NX | XX | CH)) !== 0; first += 1) options |= optionFlagAt(call, first);
+    for (; (parseOptionFlagArg(call, first) & (NX | XX | CH)) !== 0; first += 1)
+      options |= parseOptionFlagArg(call, first);
     const hasTriples = first < count && (count - first) % 3 === 0;
     if (!hasTriples || (options & (NX | XX)) === (NX | XX)) return call.reply.error(SYNTAX_ERROR);
-    new ZaddOperation(call, options, first, 3, (_, arg) => scoreOf(positionAt(call, arg))).run();
+    new ZaddOperation(call, options, first, 3, (_, arg) => scoreOf(parsePositionArgs(call, arg))).run();
   },
 };
 
@@ -50,7 +51,7 @@ const geopos: Row = {
   name: 'geopos',
   summary: 'Returns the longitudes and latitudes of members.',
   syntax: 'key [member ...]',
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { args, reply } = call;
     const set = lookUpSortedSet(call, 1);
     reply.array(args.count - 2);
@@ -69,7 +70,7 @@ const geohash: Row = {
   name: 'geohash',
   summary: 'Returns the positions of members as geohash strings.',
   syntax: 'key [member ...]',
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { args, reply } = call;
     const set = lookUpSortedSet(call, 1);
     reply.array(args.count - 2);
@@ -91,13 +92,13 @@ const geodist: Row = {
   run(call): void {
     const { args, reply } = call;
     if (args.count > 5) return reply.error(SYNTAX_ERROR);
-    const unitM = args.count === 5 ? unitMetresAt(call, 4) : 1;
+    const unitM = args.count === 5 ? parseUnitArgAsMetres(call, 4) : 1;
     const set = lookUpSortedSet(call, 1);
     const from = memberPosition(call, set, 2);
     const to = memberPosition(call, set, 3);
     if (from === undefined || to === undefined) reply.null();
-    else replyDistance(reply, distanceM(from, to) / unitM);
+    else replyDistance(reply, distanceMetres(from, to) / unitM);
   },
 };
 
-export const GEOADD_ROWS: readonly Row[] = [geoadd, geopos, geohash, geodist];
+export const GEOADD_COMMANDS: readonly Row[] = [geoadd, geopos, geohash, geodist];

@@ -1,22 +1,22 @@
 /** GEOSEARCH, GEOSEARCHSTORE, and their older forms GEORADIUS and GEORADIUSBYMEMBER. */
-import type { Span } from '@torc/collections/pages/span';
+import type { ByteSpan } from '@torc/collections/pages/span';
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { type CommandArgs, isWord } from '../args.ts';
+import { type CommandArgs, isKeywordArg } from '../args.ts';
 import type { Call } from '../call.ts';
-import { replySpan } from '../collection-access.ts';
+import { replyWithBytes } from '../collection-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { type Steps, runsInSlices } from '../slicing/sliced.ts';
+import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
 import { lookUpSortedSet, MEMBERS_PER_YIELD, storeSortedSet } from '../sorted-sets/access.ts';
-import { requireResultFits, sortInSteps } from '../sorted-sets/sorting.ts';
+import { requireResultFits, mergeSortInSteps } from '../sorted-sets/sorting.ts';
 import type { Row } from '../table/row.ts';
-import { coveringCells, distanceWithinM } from './area.ts';
+import { coveringCells, distanceIfInsideArea } from './area.ts';
 import { replyDistance, replyPosition, UNIT_SYNTAX } from './geo-values.ts';
 import { positionOf, scoreRangeOf } from './geohash.ts';
 import { type SearchCommand, SearchQuery } from './search-query.ts';
 
 interface Match {
-  readonly member: Span;
+  readonly member: ByteSpan;
   readonly score: number;
   readonly distanceM: number;
 }
@@ -34,7 +34,7 @@ function* matchesOf(set: SortedSet | undefined, query: SearchQuery): Generator<M
     const [lowest, end] = scoreRangeOf(cell);
     for (const members = set.from(set.countBelow(lowest, false)); members.next() && members.score < end; ) {
       const { score } = members;
-      const distanceM = distanceWithinM(area, positionOf(score));
+      const distanceM = distanceIfInsideArea(area, positionOf(score));
       if (++work % MEMBERS_PER_YIELD === 0) yield undefined;
       if (distanceM === undefined) continue;
       yield { member: members.member, score, distanceM };
@@ -44,7 +44,7 @@ function* matchesOf(set: SortedSet | undefined, query: SearchQuery): Generator<M
 }
 
 /** Returns the matches in the requested order, up to the requested count. */
-function* selectMatches(set: SortedSet | undefined, query: SearchQuery): Steps<Match[]> {
+function* selectMatches(set: SortedSet | undefined, query: SearchQuery): SlicedWorkSteps<Match[]> {
   const { count, direction } = query;
   const compare = (a: Match, b: Match): number => direction * (a.distanceM - b.distanceM);
   let held: Match[] = [];
@@ -59,13 +59,13 @@ function* selectMatches(set: SortedSet | undefined, query: SearchQuery): Steps<M
     // A span into a page would keep the whole page in memory.
     held.push({ ...match, member: match.member.copy() });
     if (held.length < 2 * count + SPARE_MATCHES) continue;
-    held = (yield* sortInSteps(held, compare)).slice(0, count);
+    held = (yield* mergeSortInSteps(held, compare)).slice(0, count);
     sizeBytes = held.reduce((sum, { member }) => sum + member.length, 0);
   }
-  return direction === 0 ? held : (yield* sortInSteps(held, compare)).slice(0, count);
+  return direction === 0 ? held : (yield* mergeSortInSteps(held, compare)).slice(0, count);
 }
 
-function* storeMatches(set: SortedSet | undefined, query: SearchQuery, result: SortedSet): Steps {
+function* storeMatches(set: SortedSet | undefined, query: SearchQuery, result: SortedSet): SlicedWorkSteps {
   const needsSorting = query.count < Infinity && !query.switches.has('any');
   const pace = new YieldPacer();
   for (const match of needsSorting ? yield* selectMatches(set, query) : matchesOf(set, query)) {
@@ -78,13 +78,13 @@ function* storeMatches(set: SortedSet | undefined, query: SearchQuery, result: S
 function replyMatch(reply: ReplyBuffer, query: SearchQuery, { member, score, distanceM }: Match): void {
   const { detailCount, switches } = query;
   if (detailCount > 0) reply.array(1 + detailCount);
-  replySpan(reply, member);
+  replyWithBytes(reply, member);
   if (switches.has('withdist')) replyDistance(reply, distanceM / query.unitM);
   if (switches.has('withhash')) reply.int64(Number.isSafeInteger(score) ? score : BigInt(Math.trunc(score)));
   if (switches.has('withcoord')) replyPosition(reply, positionOf(score));
 }
 
-function* search(call: Call, form: SearchCommand, acceptsStore: boolean): Steps {
+function* search(call: Call, form: SearchCommand, acceptsStore: boolean): SlicedWorkSteps {
   const set = lookUpSortedSet(call, form === 'geosearchstore' ? 2 : 1);
   const query = new SearchQuery(call, set, form, acceptsStore);
   if (query.storeArg !== 0) {
@@ -106,8 +106,8 @@ function* search(call: Call, form: SearchCommand, acceptsStore: boolean): Steps 
 function destinationArgs(args: CommandArgs, firstOption: number, word: string): number[] {
   let found: number[] = [];
   for (let arg = firstOption; arg + 1 < args.count; arg += 1) {
-    if (!isWord(args, arg, 'store') && !isWord(args, arg, 'storedist')) continue;
-    if (isWord(args, arg, word)) found = [arg + 1];
+    if (!isKeywordArg(args, arg, 'store') && !isKeywordArg(args, arg, 'storedist')) continue;
+    if (isKeywordArg(args, arg, word)) found = [arg + 1];
     arg += 1;
   }
   return found;
@@ -141,7 +141,7 @@ function radiusRows(form: 'georadius' | 'georadiusbymember'): Row[] {
       writes: true,
       flags: ['denyoom'],
       keySpecs: [SOURCE, ...destinations],
-      ...runsInSlices((call) => search(call, form, true)),
+      ...slicedHandler((call) => search(call, form, true)),
     },
     {
       name: `${form}_ro`,
@@ -151,7 +151,7 @@ function radiusRows(form: 'georadius' | 'georadiusbymember'): Row[] {
       syntax,
       flags: ['readonly'],
       keySpecs: [SOURCE],
-      ...runsInSlices((call) => search(call, form, false)),
+      ...slicedHandler((call) => search(call, form, false)),
     },
   ];
 }
@@ -164,7 +164,7 @@ const geosearch: Row = {
   syntax: `key ${AREA} ${ORDERING} ${DETAILS}`,
   flags: ['readonly'],
   keySpecs: [SOURCE],
-  ...runsInSlices((call) => search(call, 'geosearch', false)),
+  ...slicedHandler((call) => search(call, 'geosearch', false)),
 };
 
 const geosearchstore: Row = {
@@ -176,10 +176,10 @@ const geosearchstore: Row = {
   writes: true,
   flags: ['denyoom'],
   keySpecs: [{ flags: ['OW', 'update'] }, { ...SOURCE, first: 2 }],
-  ...runsInSlices((call) => search(call, 'geosearchstore', false)),
+  ...slicedHandler((call) => search(call, 'geosearchstore', false)),
 };
 
-export const GEOSEARCH_ROWS: readonly Row[] = [
+export const GEOSEARCH_COMMANDS: readonly Row[] = [
   ...radiusRows('georadius'),
   ...radiusRows('georadiusbymember'),
   geosearch,

@@ -3,9 +3,9 @@ import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import { integerAt } from '../lists/list-args.ts';
+import { parseIntegerArg } from '../lists/list-args.ts';
 import type { SearchArea, SearchShape } from './area.ts';
-import { numberAt, positionAt, unitMetresAt } from './geo-values.ts';
+import { parseNumberArg, parsePositionArgs, parseUnitArgAsMetres } from './geo-values.ts';
 import { memberPosition } from './geoadd.ts';
 import type { Position } from './geohash.ts';
 
@@ -60,7 +60,7 @@ export class SearchQuery {
   #parseFixed(form: SearchCommand): number {
     switch (form) {
       case 'georadius':
-        this.#centre = positionAt(this.#call, 2);
+        this.#centre = parsePositionArgs(this.#call, 2);
         this.#parseRadius(4);
         return 6;
       case 'georadiusbymember':
@@ -79,7 +79,7 @@ export class SearchQuery {
   #parseCommon(arg: number): number {
     const call = this.#call;
     if (this.#isOption(arg, 'count', 1)) {
-      this.count = integerAt(call, arg + 1);
+      this.count = parseIntegerArg(call, arg + 1);
       if (this.count <= 0) throw new CommandAborted('ERR COUNT must be > 0');
       return 2;
     }
@@ -99,7 +99,7 @@ export class SearchQuery {
     }
     if (this.#isOption(arg, 'fromlonlat', 2) && this.#centreKind !== 'member') {
       this.#centreKind = 'position';
-      this.#centre = positionAt(this.#call, arg + 1);
+      this.#centre = parsePositionArgs(this.#call, arg + 1);
       return 3;
     }
     if (this.#isOption(arg, 'byradius', 2) && (outline === undefined || 'radiusM' in outline)) {
@@ -137,17 +137,17 @@ export class SearchQuery {
   }
 
   #parseRadius(arg: number): void {
-    const radius = numberAt(this.#call, arg, 'ERR need numeric radius');
+    const radius = parseNumberArg(this.#call, arg, 'ERR need numeric radius');
     if (radius < 0) throw new CommandAborted('ERR radius cannot be negative');
-    this.unitM = unitMetresAt(this.#call, arg + 1);
+    this.unitM = parseUnitArgAsMetres(this.#call, arg + 1);
     this.#outline = { radiusM: radius * this.unitM };
   }
 
   #parseBox(arg: number): void {
-    const width = numberAt(this.#call, arg, 'ERR need numeric width');
-    const height = numberAt(this.#call, arg + 1, 'ERR need numeric height');
+    const width = parseNumberArg(this.#call, arg, 'ERR need numeric width');
+    const height = parseNumberArg(this.#call, arg + 1, 'ERR need numeric height');
     if (width < 0 || height < 0) throw new CommandAborted('ERR height or width cannot be negative');
-    this.unitM = unitMetresAt(this.#call, arg + 2);
+    this.unitM = parseUnitArgAsMetres(this.#call, arg + 2);
     this.#outline = { widthM: width * this.unitM, heightM: height * this.unitM };
   }
 

@@ -29,7 +29,7 @@ export function parseFieldsClause(call: Call): FieldArgs {
 }
 
 /** Returns the Unix time in ms that an argument specifies. It may lie in the past, but is never 0. */
-export function fieldExpiryAt(call: Call, arg: number, unit: ExpiryOption, command: string): number {
+export function parseFieldExpiryArg(call: Call, arg: number, unit: ExpiryOption, command: string): number {
   const amount = call.int64(arg);
   if (amount === undefined) throw new CommandAborted(NOT_AN_INTEGER);
   if (amount < 0) abort('invalid expire time, must be >= 0');
@@ -81,7 +81,7 @@ export function parseGetSetExOptions(call: Call, name: 'hgetex' | 'hsetex'): Get
     } else if (unit !== undefined || call.isWord(at, flag)) {
       if (expiry !== undefined) abort(`Only one of EX, PX, EXAT, PXAT or ${flag} arguments can be specified`);
       if (unit !== undefined && ++at >= count) abort('missing expire time');
-      expiry = unit === undefined ? 'flag' : fieldExpiryAt(call, at, unit, name);
+      expiry = unit === undefined ? 'flag' : parseFieldExpiryArg(call, at, unit, name);
     } else if (sets && (call.isWord(at, 'fnx') || call.isWord(at, 'fxx'))) {
       if (condition !== undefined) abort('Only one of FXX or FNX arguments can be specified');
       condition = call.isWord(at, 'fnx') ? 'fnx' : 'fxx';

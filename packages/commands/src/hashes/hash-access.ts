@@ -1,15 +1,15 @@
 /** Opens hashes, and completes their changes. */
 import { HASH } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
-import { Hash, HASH_SHAPE } from '@torc/collections/types/hash';
+import { Hash, EMPTY_HASH_TEMPLATE } from '@torc/collections/types/hash';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import type { ExpiredFields } from '@torc/node/store/expired-fields';
 import { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
-import { argSpan, lookUpCollection, newCollection, openCollection } from '../collection-access.ts';
-import { LiveEntries } from '../collection-reads/live-entries.ts';
+import { argBytes, lookUpCollection, newCollection, openCollection } from '../collection-access.ts';
+import { UnexpiredEntries } from '../collection-reads/unexpired-entries.ts';
 import { removeKey, writeKey } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 
 /** Every change of a hash also deletes up to this many expired fields. The collector deletes the others. */
 const EXPIRED_PER_WRITE = 16;
@@ -24,60 +24,60 @@ export function openHash(call: Call): Hash | undefined {
 }
 
 export function newHash(call: Call): Hash {
-  return new Hash(newCollection(call, 1, HASH_SHAPE), call.node.wallMs());
+  return new Hash(newCollection(call, 1, EMPTY_HASH_TEMPLATE), call.node.wallMs());
 }
 
 function open(call: Call, opener: typeof openCollection): Hash | undefined {
   // The clock is read first, so that a record that has not expired has a live field at this time.
   const nowMs = call.node.wallMs();
-  const collection = opener(call, 1, HASH_SHAPE);
-  return collection === undefined ? undefined : wrapHash(call, 1, collection, nowMs);
+  const collection = opener(call, 1, EMPTY_HASH_TEMPLATE);
+  return collection === undefined ? undefined : hashFromCollection(call, 1, collection, nowMs);
 }
 
 /**
  * Wraps the collection that was just opened for argument `arg`, after `nowMs` was read. A leader deletes the expired
  * fields that the command finds in it before it replies. Locks learn of them too, so that no long run brings one back.
  */
-export function wrapHash(call: Call, arg: number, collection: Collection, nowMs: number): Hash {
+export function hashFromCollection(call: Call, arg: number, collection: Collection, nowMs: number): Hash {
   const hash = new Hash(collection, nowMs, call.view.expiresAtMs);
-  const { holds, running } = call.node;
+  const { keyLocks, running } = call.node;
   let found: ExpiredFields | undefined;
-  let areHoldsNotified = false;
+  let areLocksNotified = false;
   hash.onExpired = (field) => {
-    (found ??= running.foundExpiredFields(call.db, argSpan(call, arg), nowMs))?.add(field);
-    if (!holds.any || areHoldsNotified) return;
-    const { bytes, start, end } = argSpan(call, arg);
+    (found ??= running.foundExpiredFields(call.db, argBytes(call, arg), nowMs))?.add(field);
+    if (!keyLocks.any || areLocksNotified) return;
+    const { bytes, start, end } = argBytes(call, arg);
     const key = new EngineKey().pointAt(call.db, bytes, start, end);
     const expiresAtMs = hash.lastExpiredAtMs();
-    for (const hold of holds.all) hold.noteExpiredField(key, expiresAtMs);
-    areHoldsNotified = true;
+    for (const lock of keyLocks.all) lock.noteExpiredField(key, expiresAtMs);
+    areLocksNotified = true;
   };
-  const ownHold = holds.any ? holds.all.find(({ keyspace }) => keyspace === call.keyspace) : undefined;
-  if (ownHold !== undefined) hash.onProlonged = (oldExpiresAtMs) => ownHold.noteProlongedField(oldExpiresAtMs);
+  const ownLock = keyLocks.any ? keyLocks.all.find(({ keyspace }) => keyspace === call.keyspace) : undefined;
+  if (ownLock !== undefined) hash.onProlonged = (oldExpiresAtMs) => ownLock.noteProlongedField(oldExpiresAtMs);
   return hash;
 }
 
-export function liveFields(hash: Hash): LiveEntries {
-  return new LiveEntries(hash.map, hash.count(), () => hash.isExpired(hash.map.field()));
+export function liveFields(hash: Hash): UnexpiredEntries {
+  return new UnexpiredEntries(hash.map, hash.count(), () => hash.isExpired(hash.map.field()));
 }
 
 /** Must follow the edits of every command. Reports the events, and deletes the key if no live field is left. */
 export function finishHashEdit(call: Call, hash: Hash, event: KeyEvent, secondEvent?: KeyEvent): void {
   const { collection } = hash;
-  if (collection.isNew) notify(call, 'new', 1);
-  if (hash.deleteExpired(EXPIRED_PER_WRITE) > 0) notify(call, 'hexpired', 1);
-  notify(call, event, 1);
-  if (secondEvent !== undefined) notify(call, secondEvent, 1);
+  if (collection.isNew) notifyKeyspaceEvent(call, 'new', 1);
+  if (hash.deleteExpired(EXPIRED_PER_WRITE) > 0) notifyKeyspaceEvent(call, 'hexpired', 1);
+  notifyKeyspaceEvent(call, event, 1);
+  if (secondEvent !== undefined) notifyKeyspaceEvent(call, secondEvent, 1);
   if (hash.isEmpty()) {
     collection.releaseIfEmpty();
-    if (removeKey(call, 1)) notify(call, 'del', 1);
+    if (removeKey(call, 1)) notifyKeyspaceEvent(call, 'del', 1);
     return;
   }
-  updateRecordExpiry(call, hash);
+  updateKeyExpiryFromFields(call, hash);
 }
 
 /** Gives the record of an edited hash the expiry that its fields require. The hash must have a live field. */
-export function updateRecordExpiry(call: Call, hash: Hash): void {
+export function updateKeyExpiryFromFields(call: Call, hash: Hash): void {
   const expiresAtMs = hash.updateLifetime();
   if (expiresAtMs === hash.recordExpiresAtMs) return;
   const { bytes, start, end } = hash.collection.head.content();

@@ -1,13 +1,13 @@
 /** The commands that set, read and remove the expiry of a hash's fields. Each replies with one integer per field. */
 import type { Call } from '../call.ts';
-import { argSpan } from '../collection-access.ts';
+import { argBytes } from '../collection-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import type { ExpiryOption } from '../values/expiry.ts';
 import {
   type ExpiryCondition,
-  fieldExpiryAt,
+  parseFieldExpiryArg,
   FIELDS_SYNTAX,
   parseFieldsClause,
   parseExpireOptions,
@@ -29,14 +29,14 @@ const hpersist: Row = {
   summary: 'Removes the expiry of fields of a hash.',
   complexity: 'O(log N) per field',
   syntax: `key ${FIELDS_SYNTAX}`,
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { reply } = call;
     const hash = openHash(call);
     const { first, end } = parseFieldsClause(call);
     reply.array(end - first);
     const pace = new YieldPacer();
     for (let arg = first; arg < end; arg += 1) {
-      const field = argSpan(call, arg);
+      const field = argBytes(call, arg);
       if (hash?.has(field) !== true) reply.integer(NO_FIELD);
       else if (hash.expiryOf(field) === 0) reply.integer(NO_EXPIRY);
       else {
@@ -59,22 +59,22 @@ function expireRow(name: string, option: ExpiryOption): Row {
     name,
     summary: `Sets the ${subject}, in ${unit}.`,
     syntax: `key ${time} [NX | XX | GT | LT] ${FIELDS_SYNTAX}`,
-    ...runsInSlices((call) => expireFields(call, option, name)),
+    ...slicedHandler((call) => expireFields(call, option, name)),
   };
 }
 
 /** A time in the past deletes the fields. */
-function* expireFields(call: Call, option: ExpiryOption, command: string): Steps {
+function* expireFields(call: Call, option: ExpiryOption, command: string): SlicedWorkSteps {
   const { reply } = call;
   const hash = openHash(call);
-  const expiresAtMs = fieldExpiryAt(call, 2, option, command);
+  const expiresAtMs = parseFieldExpiryArg(call, 2, option, command);
   const { fields, condition } = parseExpireOptions(call);
   const isPast = expiresAtMs <= call.node.wallMs();
   let isChanged = false;
   reply.array(fields.end - fields.first);
   const pace = new YieldPacer();
   for (let arg = fields.first; arg < fields.end; arg += 1) {
-    const field = argSpan(call, arg);
+    const field = argBytes(call, arg);
     if (hash?.has(field) !== true) reply.integer(NO_FIELD);
     else if (!holds(condition, hash.expiryOf(field), expiresAtMs)) reply.integer(CONDITION_FAILED);
     else {
@@ -106,14 +106,14 @@ function ttlRow(name: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 
     keySpecs: [{ flags: ['RO', 'access'] }],
     tips: origin === 'now' ? ['nondeterministic_output'] : undefined,
     summary: `Returns the ${subject}, in ${unit}: -1 for no expiry, -2 for no field.`,
-    ...runsInSlices(function* (call) {
+    ...slicedHandler(function* (call) {
       const { reply } = call;
       const hash = lookUpHash(call);
       const { first, end } = parseFieldsClause(call);
       reply.array(end - first);
       const pace = new YieldPacer();
       for (let arg = first; arg < end; arg += 1) {
-        const field = argSpan(call, arg);
+        const field = argBytes(call, arg);
         if (pace.shouldYield(field.length)) yield;
         if (hash?.has(field) !== true) {
           reply.integer(NO_FIELD);
@@ -127,7 +127,7 @@ function ttlRow(name: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 
   };
 }
 
-export const HEXPIRE_ROWS: readonly Row[] = [
+export const HEXPIRE_COMMANDS: readonly Row[] = [
   expireRow('hexpire', 'ex'),
   expireRow('hpexpire', 'px'),
   expireRow('hexpireat', 'exat'),

@@ -1,26 +1,26 @@
 /** The commands that read a hash. They skip expired fields. */
-import type { Span } from '@torc/collections/pages/span';
+import type { ByteSpan } from '@torc/collections/pages/span';
 import type { Hash } from '@torc/collections/types/hash';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { argSpan, replySpan } from '../collection-access.ts';
+import { argBytes, replyWithBytes } from '../collection-access.ts';
 import { COMPACT_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
 import {
-  randomCountAt,
+  parseRandomCountArg,
   replyRandomEntry,
   replyRandomEntries,
   requireReplyFits,
 } from '../collection-reads/random-entries.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe, INT64_MAX } from '../values/int64.ts';
 import { liveFields, lookUpHash } from './hash-access.ts';
 
-export function replyValue(reply: ReplyBuffer, value: Span | undefined): void {
+export function replyValue(reply: ReplyBuffer, value: ByteSpan | undefined): void {
   if (value === undefined) reply.null();
-  else replySpan(reply, value);
+  else replyWithBytes(reply, value);
 }
 
 const hget: Row = {
@@ -31,14 +31,14 @@ const hget: Row = {
   summary: 'Returns the value of a field of a hash.',
   complexity: 'O(log N)',
   syntax: 'key field',
-  run: (call) => replyValue(call.reply, lookUpHash(call)?.get(argSpan(call, 2))),
+  run: (call) => replyValue(call.reply, lookUpHash(call)?.get(argBytes(call, 2))),
 };
 
 const VALUES: ArgumentBatches<Hash | undefined> = {
   first: 2,
   width: 1,
   run(call, first, end, hash): number {
-    for (let arg = first; arg < end; arg += 1) replyValue(call.reply, hash?.get(argSpan(call, arg)));
+    for (let arg = first; arg < end; arg += 1) replyValue(call.reply, hash?.get(argBytes(call, arg)));
     return end - first;
   },
 };
@@ -52,7 +52,7 @@ const hmget: Row = {
   run(call): void {
     const hash = lookUpHash(call);
     call.reply.array(call.args.count - 2);
-    runBatches(call, VALUES, hash);
+    runInArgumentBatches(call, VALUES, hash);
   },
 };
 
@@ -61,7 +61,7 @@ const hexists: Row = {
   name: 'hexists',
   keySpecs: [{ flags: ['RO'] }],
   summary: 'Returns whether a hash has a field.',
-  run: (call) => call.reply.integer(lookUpHash(call)?.has(argSpan(call, 2)) === true ? 1 : 0),
+  run: (call) => call.reply.integer(lookUpHash(call)?.has(argBytes(call, 2)) === true ? 1 : 0),
 };
 
 const hstrlen: Row = {
@@ -69,7 +69,7 @@ const hstrlen: Row = {
   name: 'hstrlen',
   since: '3.2.0',
   summary: 'Returns the length of the value of a field of a hash.',
-  run: (call) => call.reply.integer(lookUpHash(call)?.get(argSpan(call, 2))?.length ?? 0),
+  run: (call) => call.reply.integer(lookUpHash(call)?.get(argBytes(call, 2))?.length ?? 0),
 };
 
 const hlen: Row = {
@@ -90,7 +90,7 @@ function wholeHashRow(name: string, parts: 'fields' | 'values' | 'fields and val
     summary: `Returns all ${parts} of a hash.`,
     complexity: 'O(N)',
     syntax: 'key',
-    ...runsInSlices(function* (call) {
+    ...slicedHandler(function* (call) {
       const { reply } = call;
       const hash = lookUpHash(call);
       const fields = hash === undefined ? undefined : liveFields(hash);
@@ -100,8 +100,8 @@ function wholeHashRow(name: string, parts: 'fields' | 'values' | 'fields and val
       else reply.array(count);
       if (fields === undefined) return;
       yield* fields.each(() => {
-        if (hasFields) replySpan(reply, fields.map.field());
-        if (hasValues) replySpan(reply, fields.map.value());
+        if (hasFields) replyWithBytes(reply, fields.map.field());
+        if (hasValues) replyWithBytes(reply, fields.map.value());
       });
     }),
   };
@@ -116,7 +116,7 @@ const hscan: Row = {
   summary: 'Returns a page of the fields and values of a hash, and the cursor for the next page.',
   complexity: 'O(log N + count)',
   syntax: `${SCAN_SYNTAX} [NOVALUES]`,
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { reply } = call;
     const scan = new ElementScan(call);
     const hash = lookUpHash(call);
@@ -124,9 +124,9 @@ const hscan: Row = {
     const fields = liveFields(hash);
     const write = (): number => {
       if (!fields.isVisible()) return 0;
-      replySpan(reply, hash.map.field());
+      replyWithBytes(reply, hash.map.field());
       if (!scan.hasValues) return 1;
-      replySpan(reply, hash.map.value());
+      replyWithBytes(reply, hash.map.value());
       return 2;
     };
     const { map } = hash;
@@ -144,18 +144,18 @@ const hrandfield: Row = {
   summary: 'Returns random fields of a hash. With a negative count, they may repeat.',
   complexity: 'O(log N) per field',
   syntax: 'key [count:integer [WITHVALUES]]',
-  ...runsInSlices((call) => (call.args.count === 2 ? pickField(call) : pickFields(call))),
+  ...slicedHandler((call) => (call.args.count === 2 ? pickField(call) : pickFields(call))),
 };
 
-function* pickField(call: Call): Steps {
+function* pickField(call: Call): SlicedWorkSteps {
   const hash = lookUpHash(call);
   if (hash === undefined) return call.reply.null();
-  yield* replyRandomEntry(call, liveFields(hash), () => replySpan(call.reply, hash.map.field()));
+  yield* replyRandomEntry(call, liveFields(hash), () => replyWithBytes(call.reply, hash.map.field()));
 }
 
-function* pickFields(call: Call): Steps {
+function* pickFields(call: Call): SlicedWorkSteps {
   const { args, reply } = call;
-  const count = randomCountAt(call, 2);
+  const count = parseRandomCountArg(call, 2);
   const hasValues = args.count > 3;
   if (args.count > 4 || (hasValues && !call.isWord(3, 'withvalues'))) return reply.error(SYNTAX_ERROR);
   if (hasValues && (count > INT64_MAX / 2n || count < -INT64_MAX / 2n)) return reply.error('ERR value is out of range');
@@ -164,12 +164,12 @@ function* pickFields(call: Call): Steps {
   const isNested = hasValues && reply.protocol === 3;
   yield* replyRandomEntries(call, liveFields(hash), clampToSafe(count), hasValues && !isNested ? 2 : 1, () => {
     if (isNested) reply.array(2);
-    replySpan(reply, hash.map.field());
-    if (hasValues) replySpan(reply, hash.map.value());
+    replyWithBytes(reply, hash.map.field());
+    if (hasValues) replyWithBytes(reply, hash.map.value());
   });
 }
 
-export const HGET_ROWS: readonly Row[] = [
+export const HGET_COMMANDS: readonly Row[] = [
   hget,
   hmget,
   hexists,

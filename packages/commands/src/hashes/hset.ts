@@ -1,18 +1,18 @@
 /** The commands that set, increment and delete the fields of a hash. */
 import { asciiBytes } from '@torc/base/bytes';
-import { Span } from '@torc/collections/pages/span';
+import { ByteSpan } from '@torc/collections/pages/span';
 import type { Hash } from '@torc/collections/types/hash';
 import { NOT_AN_INTEGER } from '../args.ts';
-import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { argSpan, elementSpan, replySpan } from '../collection-access.ts';
+import { argBytes, sizeCheckedArgBytes, replyWithBytes } from '../collection-access.ts';
 import { CommandAborted, wrongArity } from '../errors.ts';
 import { addLongDouble, longDoubleText, parseLongDouble } from '../strings/long-double.ts';
-import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
+import { OK_REPLY, INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
 import { addInt64, parseInt64 } from '../values/int64.ts';
 import { finishHashEdit, newHash, openHash } from './hash-access.ts';
 
-const ZERO = Span.of(asciiBytes('0'));
+const ZERO = ByteSpan.of(asciiBytes('0'));
 
 const HSET_PAIRS: ArgumentBatches<Hash> = {
   first: 2,
@@ -20,8 +20,8 @@ const HSET_PAIRS: ArgumentBatches<Hash> = {
   run(call, first, end, hash): number {
     let added = 0;
     for (let arg = first; arg < end; arg += 2) {
-      const field = elementSpan(call, arg);
-      if (hash.set(field, elementSpan(call, arg + 1))) added += 1;
+      const field = sizeCheckedArgBytes(call, arg);
+      if (hash.set(field, sizeCheckedArgBytes(call, arg + 1))) added += 1;
       else hash.setExpiry(field, 0);
     }
     return added;
@@ -41,7 +41,7 @@ const hset: Row = {
   summary: 'Sets fields of a hash, and returns the number of new ones.',
   complexity: 'O(log N) per field',
   syntax: 'key {field value} ...',
-  run: (call) => runBatches(call, HSET_PAIRS, openForPairs(call, hset)),
+  run: (call) => runInArgumentBatches(call, HSET_PAIRS, openForPairs(call, hset)),
 };
 
 const HMSET_PAIRS: ArgumentBatches<Hash> = {
@@ -57,7 +57,7 @@ const hmset: Row = {
   name: 'hmset',
   summary: 'Sets fields of a hash.',
   replyIfChanged: OK_REPLY,
-  run: (call) => runBatches(call, HMSET_PAIRS, openForPairs(call, hmset)),
+  run: (call) => runInArgumentBatches(call, HMSET_PAIRS, openForPairs(call, hmset)),
 };
 
 function openForPairs(call: Call, command: Row): Hash {
@@ -72,12 +72,12 @@ const hsetnx: Row = {
   summary: 'Sets a field of a hash if the field does not exist.',
   complexity: 'O(log N)',
   syntax: 'key field value',
-  replyIfChanged: ONE_REPLY,
+  replyIfChanged: INTEGER_ONE_REPLY,
   run(call): void {
     const hash = openHash(call) ?? newHash(call);
-    const field = elementSpan(call, 2);
+    const field = sizeCheckedArgBytes(call, 2);
     if (hash.has(field)) return call.reply.integer(0);
-    hash.set(field, elementSpan(call, 3));
+    hash.set(field, sizeCheckedArgBytes(call, 3));
     finishHashEdit(call, hash, 'hset');
     call.reply.integer(1);
   },
@@ -88,7 +88,7 @@ const DELETIONS: ArgumentBatches<Hash> = {
   width: 1,
   run(call, first, end, hash): number {
     let deleted = 0;
-    for (let arg = first; arg < end; arg += 1) if (hash.delete(argSpan(call, arg))) deleted += 1;
+    for (let arg = first; arg < end; arg += 1) if (hash.delete(argBytes(call, arg))) deleted += 1;
     return deleted;
   },
   finish(call, deleted, hash): void {
@@ -107,7 +107,7 @@ const hdel: Row = {
   run(call): void {
     const hash = openHash(call);
     if (hash === undefined) call.reply.integer(0);
-    else runBatches(call, DELETIONS, hash);
+    else runInArgumentBatches(call, DELETIONS, hash);
   },
 };
 
@@ -124,13 +124,13 @@ const hincrby: Row = {
     const by = call.int64(3);
     if (by === undefined) return reply.error(NOT_AN_INTEGER);
     const hash = openHash(call) ?? newHash(call);
-    const field = elementSpan(call, 2);
+    const field = sizeCheckedArgBytes(call, 2);
     const { bytes, start, end } = hash.get(field) ?? ZERO;
     const value = parseInt64(bytes, start, end);
     if (value === undefined) return reply.error('ERR hash value is not an integer');
     const sum = addInt64(value, by);
     if (sum === undefined) return reply.error('ERR increment or decrement would overflow');
-    hash.set(field, Span.of(asciiBytes(String(sum))));
+    hash.set(field, ByteSpan.of(asciiBytes(String(sum))));
     finishHashEdit(call, hash, 'hincrby');
     reply.int64(sum);
   },
@@ -144,24 +144,24 @@ const hincrbyfloat: Row = {
   syntax: 'key field increment:double',
   run(call): void {
     const { reply } = call;
-    const by = floatIn(argSpan(call, 3));
+    const by = floatIn(argBytes(call, 3));
     if (by === undefined) return reply.error('ERR value is not a valid float');
     if (by === 'infinite') return reply.error('ERR value is NaN or Infinity');
     const hash = openHash(call) ?? newHash(call);
-    const field = elementSpan(call, 2);
+    const field = sizeCheckedArgBytes(call, 2);
     const value = floatIn(hash.get(field) ?? ZERO);
     if (value === undefined) return reply.error('ERR hash value is not a float');
     const sum = value === 'infinite' ? undefined : addLongDouble(value, by);
     if (sum === undefined) return reply.error('ERR increment would produce NaN or Infinity');
-    const text = Span.of(asciiBytes(longDoubleText(sum)));
+    const text = ByteSpan.of(asciiBytes(longDoubleText(sum)));
     hash.set(field, text);
     finishHashEdit(call, hash, 'hincrbyfloat');
-    replySpan(reply, text);
+    replyWithBytes(reply, text);
   },
 };
 
-function floatIn({ bytes, start, end }: Span): ReturnType<typeof parseLongDouble> {
+function floatIn({ bytes, start, end }: ByteSpan): ReturnType<typeof parseLongDouble> {
   return parseLongDouble(bytes, start, end);
 }
 
-export const HSET_ROWS: readonly Row[] = [hset, hmset, hsetnx, hdel, hincrby, hincrbyfloat];
+export const HSET_COMMANDS: readonly Row[] = [hset, hmset, hsetnx, hdel, hincrby, hincrbyfloat];

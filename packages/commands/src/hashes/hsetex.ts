@@ -1,10 +1,10 @@
 /** HSETEX, HGETEX and HGETDEL: access the values of fields, and change their lifetime in the same step. */
 import type { Hash } from '@torc/collections/types/hash';
 import type { Call } from '../call.ts';
-import { argSpan, elementSpan } from '../collection-access.ts';
+import { argBytes, sizeCheckedArgBytes } from '../collection-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
-import { ONE_REPLY, type Row } from '../table/row.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
+import { INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
 import { type GetSetExOptions, FIELDS_SYNTAX, parseFieldsClause, parseGetSetExOptions } from './field-options.ts';
 import { finishHashEdit, newHash, openHash } from './hash-access.ts';
 import { replyValue } from './hget.ts';
@@ -21,8 +21,8 @@ const hsetex: Row = {
   summary: 'Sets fields of a hash and their expiry, optionally only if all or none of them exist.',
   complexity: 'O(log N) per field',
   syntax: `key [FNX | FXX] [${EXPIRY_SYNTAX} | KEEPTTL] FIELDS {numfields:integer {field value} ...}`,
-  replyIfChanged: ONE_REPLY,
-  ...runsInSlices(function* (call) {
+  replyIfChanged: INTEGER_ONE_REPLY,
+  ...slicedHandler(function* (call) {
     const options = parseGetSetExOptions(call, 'hsetex');
     const { fields, expiry } = options;
     const hash = openHash(call) ?? newHash(call);
@@ -30,8 +30,8 @@ const hsetex: Row = {
     const isPast = typeof expiry === 'number' && expiry <= hash.nowMs;
     const pace = new YieldPacer();
     for (let arg = fields.first; arg < fields.end; arg += 2) {
-      const field = elementSpan(call, arg);
-      const value = elementSpan(call, arg + 1);
+      const field = sizeCheckedArgBytes(call, arg);
+      const value = sizeCheckedArgBytes(call, arg + 1);
       hash.set(field, value);
       if (isPast) hash.delete(field);
       else if (expiry !== 'flag') hash.setExpiry(field, expiry ?? 0);
@@ -43,10 +43,10 @@ const hsetex: Row = {
   }),
 };
 
-function* holds(call: Call, hash: Hash, { condition, fields }: GetSetExOptions): Steps<boolean> {
+function* holds(call: Call, hash: Hash, { condition, fields }: GetSetExOptions): SlicedWorkSteps<boolean> {
   const pace = new YieldPacer();
   for (let arg = fields.first; arg < fields.end; arg += 2) {
-    const field = argSpan(call, arg);
+    const field = argBytes(call, arg);
     if (hash.has(field) !== (condition === 'fxx')) return false;
     if (pace.shouldYield(field.length)) yield;
   }
@@ -62,7 +62,7 @@ const hgetex: Row = {
   summary: 'Returns the values of fields of a hash, and sets or removes their expiry.',
   complexity: 'O(log N) per field',
   syntax: `key [${EXPIRY_SYNTAX} | PERSIST] ${FIELDS_SYNTAX}`,
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { reply } = call;
     const hash = openHash(call);
     const { fields, expiry } = parseGetSetExOptions(call, 'hgetex');
@@ -71,7 +71,7 @@ const hgetex: Row = {
     reply.array(fields.end - fields.first);
     const pace = new YieldPacer();
     for (let arg = fields.first; arg < fields.end; arg += 1) {
-      const field = argSpan(call, arg);
+      const field = argBytes(call, arg);
       const value = hash?.get(field);
       replyValue(reply, value);
       if (pace.shouldYield(field.length + (value?.length ?? 0))) yield;
@@ -92,14 +92,14 @@ const hgetdel: Row = {
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }],
   summary: 'Returns the values of fields of a hash, and deletes the fields.',
   syntax: `key ${FIELDS_SYNTAX}`,
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { reply } = call;
     const hash = openHash(call);
     const { first, end } = parseFieldsClause(call);
     reply.array(end - first);
     const pace = new YieldPacer();
     for (let arg = first; arg < end; arg += 1) {
-      const field = argSpan(call, arg);
+      const field = argBytes(call, arg);
       const value = hash?.get(field);
       replyValue(reply, value);
       hash?.delete(field);
@@ -109,4 +109,4 @@ const hgetdel: Row = {
   }),
 };
 
-export const HSETEX_ROWS: readonly Row[] = [hsetex, hgetex, hgetdel];
+export const HSETEX_COMMANDS: readonly Row[] = [hsetex, hgetex, hgetdel];

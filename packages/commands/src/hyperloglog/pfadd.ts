@@ -1,13 +1,13 @@
 /** PFADD, PFCOUNT and PFMERGE. Unlike in Redis, PFCOUNT does not cache its result in the value, so it never writes. */
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { argLength, type CommandArgs } from '../args.ts';
-import { hasFewArgs } from '../argument-batches.ts';
+import { argsFitOneBatch } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { lookUpString, readString } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runSteps, runsInSlices, type Steps } from '../slicing/sliced.ts';
-import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
+import { runWorkSteps, slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
+import { OK_REPLY, INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
 import { INT64_MIN } from '../values/int64.ts';
 import { rewriteValue } from '../values/rewrite.ts';
 import {
@@ -47,7 +47,7 @@ function addFew(call: Call): void {
 }
 
 /** Collects the elements in registers of its own, so that it reads the key only after its last yield. */
-function* addMany(call: Call): Steps {
+function* addMany(call: Call): SlicedWorkSteps {
   const { args } = call;
   const observed = new Uint8Array(REGISTER_COUNT);
   const collect = (index: number, register: number): boolean => raiseRegister(observed, index, register);
@@ -70,7 +70,7 @@ function add(call: Call, observations: Observations): void {
       : addToSparse(call.args, observations, stored);
   if (value === undefined) return call.reply.integer(0);
   rewriteValue(call, value);
-  notify(call, 'pfadd', 1);
+  notifyKeyspaceEvent(call, 'pfadd', 1);
   call.reply.integer(1);
 }
 
@@ -99,7 +99,7 @@ function addToSparse(
 }
 
 /** Merges the values of all keys into `registers`, and returns whether any of them is dense. */
-function* mergeKeys(call: Call, registers: Uint8Array): Steps<boolean> {
+function* mergeKeys(call: Call, registers: Uint8Array): SlicedWorkSteps<boolean> {
   let hasDense = false;
   const pace = new YieldPacer();
   for (let arg = 1; arg < call.args.count; arg += 1) {
@@ -124,7 +124,7 @@ function countOne(call: Call): void {
   replyEstimate(call, REGISTERS);
 }
 
-function* countUnion(call: Call): Steps {
+function* countUnion(call: Call): SlicedWorkSteps {
   const registers = new Uint8Array(REGISTER_COUNT);
   yield* mergeKeys(call, registers);
   replyEstimate(call, registers);
@@ -146,8 +146,8 @@ const pfadd: Row = {
   flags: ['denyoom', 'fast'],
   keySpecs: [{ flags: ['RW', 'insert'] }],
   needsFeature: FEATURE_COLLECTIONS,
-  replyIfChanged: ONE_REPLY,
-  run: (call) => (hasFewArgs(call.args) ? addFew(call) : runSteps(call, addMany(call))),
+  replyIfChanged: INTEGER_ONE_REPLY,
+  run: (call) => (argsFitOneBatch(call.args) ? addFew(call) : runWorkSteps(call, addMany(call))),
 };
 
 const pfcount: Row = {
@@ -159,7 +159,7 @@ const pfcount: Row = {
   flags: ['readonly'],
   keySpecs: [{ flags: ['RW', 'access'], last: -1, notes: 'RW as in Redis, which caches the count in the value' }],
   needsFeature: FEATURE_COLLECTIONS,
-  run: (call) => (call.args.count === 2 ? countOne(call) : runSteps(call, countUnion(call))),
+  run: (call) => (call.args.count === 2 ? countOne(call) : runWorkSteps(call, countUnion(call))),
 };
 
 const pfmerge: Row = {
@@ -173,14 +173,14 @@ const pfmerge: Row = {
   keySpecs: [{ flags: ['RW', 'access', 'insert'] }, { flags: ['RO', 'access'], first: 2, last: -1 }],
   needsFeature: FEATURE_COLLECTIONS,
   replyIfChanged: OK_REPLY,
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const registers = new Uint8Array(REGISTER_COUNT);
     const hasDense = yield* mergeKeys(call, registers);
     readString(call, 1);
     rewriteValue(call, encodeRegisters(registers, !hasDense));
-    notify(call, 'pfadd', 1);
+    notifyKeyspaceEvent(call, 'pfadd', 1);
     call.reply.ok();
   }),
 };
 
-export const HYPERLOGLOG_ROWS: readonly Row[] = [pfadd, pfcount, pfmerge];
+export const HYPERLOGLOG_COMMANDS: readonly Row[] = [pfadd, pfcount, pfmerge];

@@ -1,10 +1,10 @@
 /** DEL, UNLINK, EXISTS, TOUCH and TYPE. */
 import { TYPE_NAMES } from '@torc/base/record/value-type';
-import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { lookUpKey, removeKey } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
-import { ONE_REPLY, type Row } from '../table/row.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import { INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
 
 const DELETIONS: ArgumentBatches = { first: 1, width: 1, run: deleteKeys, finish: replyCount };
 const LOOKUPS: ArgumentBatches = { first: 1, width: 1, run: countKeys, finish: replyCount };
@@ -14,7 +14,7 @@ function deleteKeys(call: Call, first: number, end: number): number {
   for (let at = first; at < end; at += 1) {
     if (!removeKey(call, at)) continue;
     removed += 1;
-    notify(call, 'del', at);
+    notifyKeyspaceEvent(call, 'del', at);
   }
   return removed;
 }
@@ -41,8 +41,8 @@ const del: Row = {
   isHintable: true,
   isSeparable: true,
   acrossSlots: 'sum',
-  replyIfChanged: (args) => (args.count === 2 ? ONE_REPLY : undefined),
-  run: (call) => runBatches(call, DELETIONS, undefined),
+  replyIfChanged: (args) => (args.count === 2 ? INTEGER_ONE_REPLY : undefined),
+  run: (call) => runInArgumentBatches(call, DELETIONS, undefined),
 };
 
 const unlink: Row = {
@@ -64,7 +64,7 @@ const exists: Row = {
   complexity: 'O(N)',
   syntax: 'key ...',
   acrossSlots: 'sum',
-  run: (call) => runBatches(call, LOOKUPS, undefined),
+  run: (call) => runInArgumentBatches(call, LOOKUPS, undefined),
 };
 
 const touch: Row = {
@@ -86,4 +86,4 @@ const type: Row = {
   },
 };
 
-export const DEL_ROWS: readonly Row[] = [del, unlink, exists, touch, type];
+export const DEL_COMMANDS: readonly Row[] = [del, unlink, exists, touch, type];

@@ -2,8 +2,8 @@
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { readKey, removeKey } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
-import { ONE_REPLY, type Row } from '../table/row.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import { INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
 import { invalidExpiryError, type ExpiryOption, expiryTimeMsOf } from '../values/expiry.ts';
 import { keyExpiryOf, setKeyExpiry } from '../values/key-expiry.ts';
 
@@ -19,7 +19,7 @@ function expireRow(name: string, since: string, option: ExpiryOption): Row {
     summary: `Sets the ${isAbsolute ? 'Unix time at which a key expires' : 'time to live of a key'}, in ${unit}.`,
     syntax: `key ${isAbsolute ? `unix-time-${unit}:unix-time` : `${unit}:integer`} [NX | XX | GT | LT]`,
     isSeparable: (args) => args.count === 3,
-    replyIfChanged: ONE_REPLY,
+    replyIfChanged: INTEGER_ONE_REPLY,
     run: (call) => expireKey(call, option, name),
   };
 }
@@ -33,12 +33,12 @@ const persist: Row = {
   summary: 'Removes the expiry of a key.',
   syntax: 'key',
   isSeparable: true,
-  replyIfChanged: ONE_REPLY,
+  replyIfChanged: INTEGER_ONE_REPLY,
   run(call): void {
     const { reply, view } = call;
     if (!readKey(call, 1) || keyExpiryOf(view) === 0) return reply.integer(0);
     setKeyExpiry(call, 0);
-    notify(call, 'persist', 1);
+    notifyKeyspaceEvent(call, 'persist', 1);
     reply.integer(1);
   },
 };
@@ -64,7 +64,7 @@ function expireKey(call: Call, option: ExpiryOption, command: string): void {
   if (!readKey(call, 1) || !holds(conditions, keyExpiryOf(view), moment)) return reply.integer(0);
   if (moment <= wallMs) removeKey(call, 1);
   else setKeyExpiry(call, moment);
-  notify(call, moment <= wallMs ? 'del' : 'expire', 1);
+  notifyKeyspaceEvent(call, moment <= wallMs ? 'del' : 'expire', 1);
   reply.integer(1);
 }
 
@@ -91,7 +91,7 @@ function parse(call: Call): Conditions | string {
   return found.gt && found.lt ? 'ERR GT and LT options at the same time are not compatible' : found;
 }
 
-export const EXPIRE_ROWS: readonly Row[] = [
+export const EXPIRE_COMMANDS: readonly Row[] = [
   expireRow('expire', '1.0.0', 'ex'),
   expireRow('pexpire', '2.6.0', 'px'),
   expireRow('expireat', '1.2.0', 'exat'),

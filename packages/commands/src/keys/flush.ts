@@ -12,7 +12,7 @@ import { CommandAborted } from '../errors.ts';
 import { renderError, REJECTION_CODES, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { deleteViaLeaders } from './remove-keys.ts';
 import { scanRingKeys } from './walk.ts';
@@ -20,7 +20,7 @@ import {
   runAtDatabaseLeader,
   databaseRoutingKey,
   requireUnsharded,
-  transactionKeys,
+  keysSeenByTransaction,
   wholeDatabaseCommand,
 } from './whole-database.ts';
 
@@ -73,7 +73,7 @@ function allDatabases({ node }: Call): number[] {
   return node.buckets.map(({ db }) => db);
 }
 
-function* flushInTransaction(call: Call): Steps {
+function* flushInTransaction(call: Call): SlicedWorkSteps {
   const { db, keyspace, next, reply } = call;
   if (!hasValidMode(call)) return reply.error(SYNTAX_ERROR);
   const remove = ({ bytes, start, end }: EngineKey): boolean => {
@@ -81,7 +81,7 @@ function* flushInTransaction(call: Call): Steps {
     if (keyspace.pendingBytes > MAX_CHANGE_BYTES) throw new CommandAborted(TOO_LARGE);
     return false;
   };
-  yield* transactionKeys(call).list({ from: 0, maxKeys: Infinity, onExpired: remove }, remove);
+  yield* keysSeenByTransaction(call).list({ from: 0, maxKeys: Infinity, onExpired: remove }, remove);
   reply.ok();
 }
 
@@ -138,4 +138,4 @@ function hasValidMode(call: Call): boolean {
   return count === 1 || (count === 2 && (call.isWord(1, 'async') || call.isWord(1, 'sync')));
 }
 
-export const FLUSH_ROWS: readonly Row[] = [flushdb, flushall];
+export const FLUSH_COMMANDS: readonly Row[] = [flushdb, flushall];

@@ -5,11 +5,16 @@ import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call } from '../call.ts';
 import type { ReplyRenderer } from '../render.ts';
-import { keyScopeFilter } from '../routing/scan-scope.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import { nodeLocalKeyFilter } from '../routing/node-scan-slots.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { asyncCommand, eachKey, MAX_RING_POSITION } from './walk.ts';
-import { runAtDatabaseLeader, transactionKeys, visibleKeys, wholeDatabaseCommand } from './whole-database.ts';
+import { asyncReplyHandlers, forEachReadableKey, MAX_RING_POSITION } from './walk.ts';
+import {
+  runAtDatabaseLeader,
+  keysSeenByTransaction,
+  readableKeyFilter,
+  wholeDatabaseCommand,
+} from './whole-database.ts';
 
 /** Limits for the reply of KEYS, which is held in memory. A larger result is an error. */
 const MAX_KEYS = 1_000_000;
@@ -24,13 +29,13 @@ const keys: Row = {
   summary: 'Returns every key in the database that matches a pattern.',
   complexity: 'O(N)',
   syntax: 'pattern:pattern',
-  ...asyncCommand(async (call) => {
+  ...asyncReplyHandlers(async (call) => {
     const matches = new Matches(call.copy(1));
-    return (await eachKey(call, {}, matches.add)) ?? matches.render;
+    return (await forEachReadableKey(call, {}, matches.add)) ?? matches.render;
   }),
-  ...wholeDatabaseCommand(function* (call): Steps {
+  ...wholeDatabaseCommand(function* (call): SlicedWorkSteps {
     const matches = new Matches(call.copy(1));
-    yield* transactionKeys(call).list({ from: 0, maxKeys: Infinity }, ifVisible(call, matches.add));
+    yield* keysSeenByTransaction(call).list({ from: 0, maxKeys: Infinity }, ifVisible(call, matches.add));
     matches.render(call.reply);
   }),
 };
@@ -68,7 +73,7 @@ class Matches {
 }
 
 function ifVisible(call: Call, visit: KeyFilter): KeyVisitor {
-  const isVisible = visibleKeys(call);
+  const isVisible = readableKeyFilter(call);
   return ({ bytes, start, end }) => isVisible?.(bytes, start, end) !== false && visit(bytes, start, end);
 }
 
@@ -85,14 +90,14 @@ const dbsize: Row = {
   comesAfterAll: true,
   async onRing(call, _ring, ringHost) {
     const { db } = call;
-    const isInScope = keyScopeFilter(ringHost, db)?.(0) ?? true;
+    const isInScope = nodeLocalKeyFilter(ringHost, db)?.(0) ?? true;
     const reply = isInScope ? await runAtDatabaseLeader(call, ringHost, db, 'DBSIZE') : undefined;
     return reply === undefined ? countByScan(call) : (into) => into.raw(reply);
   },
 };
 
-function* countKeys(call: Call): Steps {
-  call.reply.integer(yield* transactionKeys(call).count());
+function* countKeys(call: Call): SlicedWorkSteps {
+  call.reply.integer(yield* keysSeenByTransaction(call).count());
 }
 
 /** A node's own count would include the partitions that it follows. A scan can also do without a leader. */
@@ -103,7 +108,7 @@ async function countByScan(call: Call): Promise<ReplyRenderer> {
     return false;
   };
   // Count all keys regardless of the user's ACL, as a standalone node does.
-  const failed = await eachKey(call, {}, counted, () => true);
+  const failed = await forEachReadableKey(call, {}, counted, () => true);
   return failed ?? ((reply) => reply.integer(count));
 }
 
@@ -120,17 +125,17 @@ const randomkey: Row = {
   since: '1.0.0',
   summary: 'Returns a random key from the database.',
   // Keys are not chosen with equal probability, because that would require a full scan.
-  ...asyncCommand(async (call) => {
+  ...asyncReplyHandlers(async (call) => {
     const pick = new RandomPick(call);
-    let failed = await eachKey(call, { from: pick.from }, pick.visit);
-    if (pick.key === undefined) failed ??= await eachKey(call, {}, pick.visit);
+    let failed = await forEachReadableKey(call, { from: pick.from }, pick.visit);
+    if (pick.key === undefined) failed ??= await forEachReadableKey(call, {}, pick.visit);
     return failed ?? ((reply) => reply.value(pick.key ?? null));
   }),
-  ...wholeDatabaseCommand(function* (call): Steps {
+  ...wholeDatabaseCommand(function* (call): SlicedWorkSteps {
     const pick = new RandomPick(call);
     const visit = ifVisible(call, pick.visit);
-    yield* transactionKeys(call).list({ from: pick.from, maxKeys: Infinity }, visit);
-    if (pick.key === undefined) yield* transactionKeys(call).list({ from: 0, maxKeys: Infinity }, visit);
+    yield* keysSeenByTransaction(call).list({ from: pick.from, maxKeys: Infinity }, visit);
+    if (pick.key === undefined) yield* keysSeenByTransaction(call).list({ from: 0, maxKeys: Infinity }, visit);
     call.reply.value(pick.key ?? null);
   }),
 };
@@ -153,4 +158,4 @@ class RandomPick {
   };
 }
 
-export const KEYS_ROWS: readonly Row[] = [keys, dbsize, randomkey];
+export const KEYS_COMMANDS: readonly Row[] = [keys, dbsize, randomkey];

@@ -1,13 +1,13 @@
 /** OBJECT and its subcommands, which report how a value is stored. */
-import { wallMsOf } from '@torc/base/record/dot';
+import { wallMsFromStamp } from '@torc/base/record/dot';
 import { HASH, LIST, SET, SORTED_SET, STRING } from '@torc/base/record/value-type';
 import { hashEncodingOf } from '@torc/collections/types/hash';
 import { setEncodingOf } from '@torc/collections/types/set';
 import type { Call } from '../call.ts';
 import { openAnyCollection } from '../collection-access.ts';
 import { parseInt64 } from '../values/int64.ts';
-import { readKey, stampOfKey } from '../key-access.ts';
-import type { ContainerRow } from '../table/row.ts';
+import { readKey, keyWriteStamp } from '../key-access.ts';
+import type { ContainerCommandRow } from '../table/row.ts';
 
 /** Redis calls a string up to this length `embstr`. */
 const MAX_EMBEDDED_BYTES = 44;
@@ -15,7 +15,7 @@ const MAX_EMBEDDED_BYTES = 44;
 const NO_LFU =
   'ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please note that when switching between policies at runtime LRU and LFU data will take some time to adjust.';
 
-export const object: ContainerRow = {
+export const object: ContainerCommandRow = {
   name: 'object',
   since: '2.2.3',
   summary: 'Inspects how a value is stored.',
@@ -50,7 +50,7 @@ export const object: ContainerRow = {
       run(call): void {
         const { node, reply } = call;
         if (!readKey(call, 2)) return reply.null();
-        reply.integer(Math.max(0, Math.floor((node.wallMs() - wallMsOf(stampOfKey(call, 2))) / 1000)));
+        reply.integer(Math.max(0, Math.floor((node.wallMs() - wallMsFromStamp(keyWriteStamp(call, 2))) / 1000)));
       },
     },
     refcount: {

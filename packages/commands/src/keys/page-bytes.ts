@@ -5,7 +5,7 @@ import { LEAF_SLOT_BYTES } from '@torc/collections/tree/node';
 const SAMPLES = 8;
 
 /** Detached pages, which the collector will free, are not counted. */
-export function estimatePageBytes(collection: Collection): number {
+export function estimateCollectionPageBytes(collection: Collection): number {
   if (collection.head.identity === undefined) return 0;
   let bytes = 0;
   for (let index = 0; index < collection.head.treeCount - 1; index += 1) {

@@ -1,14 +1,14 @@
 /** Deletes the keys that FLUSHDB has found, by sending the deletes to the keys' leaders. */
 import { asciiBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
-import { argsFrom } from '../args.ts';
+import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { encodeForwarded } from '../routing/wire-format.ts';
-import { outcomeReply } from '../routing/outcome-reply.ts';
+import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
-import { sendAll } from '../routing/send.ts';
-import { unroutableError } from '../routing/shared-hash-range.ts';
+import { sendCallToLeaders } from '../routing/send.ts';
+import { unroutableError } from '../routing/common-hash-range-finder.ts';
 import { OK_REPLY } from '../table/row.ts';
 
 /** Maximum attempts per delete. Deletes are idempotent, so one with an unknown outcome is retried too. */
@@ -35,14 +35,18 @@ export async function deleteViaLeaders(
   }
   let left = [...groups].map(([rangeId, group]) => ({
     rangeId,
-    body: encodeForwarded(argsFrom(['UNLINK', ...group]), db, 2),
+    body: encodeForwarded(argsFromValues(['UNLINK', ...group]), db, 2),
   }));
   let problem: string | undefined;
   for (let tries = 0; tries < MAX_TRIES && left.length > 0; tries += 1) {
     const requests = left;
     const replies = await new Promise<readonly Uint8Array[]>((resolve) => {
-      sendAll(call, ringHost, requests, { writes: true }, (outcomes) =>
-        resolve(outcomes.map((outcome) => (outcome.outcome === 'done' ? asciiBytes(OK_REPLY) : outcomeReply(outcome)))),
+      sendCallToLeaders(call, ringHost, requests, { writes: true }, (outcomes) =>
+        resolve(
+          outcomes.map((outcome) =>
+            outcome.outcome === 'done' ? asciiBytes(OK_REPLY) : replyFromLeaderResult(outcome),
+          ),
+        ),
       );
     });
     const failed = replies.find(isError);

@@ -4,16 +4,16 @@ import { equalBytes } from '@torc/base/bytes';
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import type { CollectionType } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
-import { changeOwnerKey, copyPages } from '@torc/collections/copy';
+import { reassignPagesToKey, copyPages } from '@torc/collections/copy';
 import type { EngineKey } from '@torc/storage/key';
-import { type CommandArgs, isWord, numbersAt, SYNTAX_ERROR } from '../args.ts';
+import { type CommandArgs, isKeywordArg, parseNumberArgs, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { argSpan, openAnyCollection } from '../collection-access.ts';
+import { argBytes, openAnyCollection } from '../collection-access.ts';
 import { lookUpKey, readKey, removeKey, writeKey } from '../key-access.ts';
-import { notify, notifyIfNew, isNewKeyEventOn } from '../pubsub/notify.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
-import { keyAt } from '../table/keys.ts';
-import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
+import { notifyKeyspaceEvent, notifyIfNewKey, isNewKeyEventEnabled } from '../pubsub/notify.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
+import { copyKeyArg } from '../table/keys.ts';
+import { OK_REPLY, INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
 
 const rename: Row = {
   name: 'rename',
@@ -23,7 +23,7 @@ const rename: Row = {
   summary: 'Renames a key, overwriting the destination.',
   syntax: 'key newkey:key',
   replyIfChanged: OK_REPLY,
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { db, reply } = call;
     if (!readKey(call, 1)) return reply.error('ERR no such key');
     if (!isSameKey(call, 1, 2)) yield* copyKey(call, { arg: 1, db }, { arg: 2, db }, true);
@@ -37,8 +37,8 @@ const renamenx: Row = {
   flags: ['fast'],
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }, { flags: ['OW', 'insert'], first: 2 }],
   summary: 'Renames a key if the destination does not exist.',
-  replyIfChanged: ONE_REPLY,
-  ...runsInSlices(function* (call) {
+  replyIfChanged: INTEGER_ONE_REPLY,
+  ...slicedHandler(function* (call) {
     const { db, reply } = call;
     if (!readKey(call, 1)) return reply.error('ERR no such key');
     if (readKey(call, 2)) return reply.integer(0);
@@ -56,13 +56,13 @@ const copy: Row = {
   summary: 'Copies a value and its expiry to another key.',
   complexity: 'O(N)',
   syntax: 'source:key destination:key [DB destination-db:integer] [REPLACE]',
-  replyIfChanged: ONE_REPLY,
+  replyIfChanged: INTEGER_ONE_REPLY,
   databases: copyDatabases,
   places(call) {
     const asked = parse(call);
     return placesIn(call, 2, typeof asked === 'string' ? call.db : asked.db);
   },
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { reply } = call;
     const asked = parse(call);
     if (typeof asked === 'string') return reply.error(asked);
@@ -79,7 +79,7 @@ const copy: Row = {
 function copyDatabases(args: CommandArgs, db: number): number[] {
   const databases = [db];
   for (let arg = 4; arg < args.count; arg += 1)
-    if (isWord(args, arg - 1, 'db')) databases.push(...numbersAt(args, arg));
+    if (isKeywordArg(args, arg - 1, 'db')) databases.push(...parseNumberArgs(args, arg));
   return databases;
 }
 
@@ -108,13 +108,13 @@ const move: Row = {
   since: '1.0.0',
   summary: 'Moves a value and its expiry to another database.',
   syntax: 'key db:integer',
-  replyIfChanged: ONE_REPLY,
-  databases: (args, db) => [db, ...numbersAt(args, 2)],
+  replyIfChanged: INTEGER_ONE_REPLY,
+  databases: (args, db) => [db, ...parseNumberArgs(args, 2)],
   places(call) {
     const to = call.database(2);
     return placesIn(call, 1, typeof to === 'number' ? to : call.db);
   },
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { db, reply } = call;
     const to = call.database(2);
     if (typeof to === 'string') return reply.error(to);
@@ -137,30 +137,30 @@ function isSameKey({ args }: Call, a: number, b: number): boolean {
 }
 
 /** Copies a key that exists, and deletes it if `removes`. */
-function* copyKey(call: Call, from: Place, to: Place, removes: boolean): Steps {
+function* copyKey(call: Call, from: Place, to: Place, removes: boolean): SlicedWorkSteps {
   const { args, keyspace, next, view } = call;
   // As in Redis, the destination counts as a new key even if it replaces a value.
-  const isNew = isNewKeyEventOn(call) && readKey(call, to.arg, to.db);
+  const isNew = isNewKeyEventEnabled(call) && readKey(call, to.arg, to.db);
   const source = openAnyCollection(call, from.arg, from.db);
   const value = view.bytes.slice(view.valueStart, view.valueEnd);
   const { expiresAtMs, type } = view;
-  if (isNew) notify(call, 'new', to.arg, to.db);
+  if (isNew) notifyKeyspaceEvent(call, 'new', to.arg, to.db);
   if (source === undefined || (removes && keepsPages(call, source, from, to))) {
     next.value(value, 0, value.length, expiresAtMs).typed(type).fromStored(value.length);
     writeKey(call, to.arg, to.db);
   } else {
     call.node.engine.admit(false);
-    if (isNewKeyEventOn(call)) notifyIfNew(call, to.arg, to.db);
-    const shape = { type: type as CollectionType, emptyHead: ByteRange.of(value), expiresAtMs };
+    if (isNewKeyEventEnabled(call)) notifyIfNewKey(call, to.arg, to.db);
+    const template = { type: type as CollectionType, emptyHead: ByteRange.of(value), expiresAtMs };
     const [start, end] = [args.starts[to.arg] as number, args.ends[to.arg] as number];
-    yield* copyPages(source, keyspace.newCollection(to.db, args.bytes, start, end, shape));
+    yield* copyPages(source, keyspace.newCollection(to.db, args.bytes, start, end, template));
   }
   if (removes) {
     const verb = from.db === to.db ? 'rename' : 'move';
     removeKey(call, from.arg, from.db);
-    notify(call, `${verb}_from`, from.arg, from.db);
-    notify(call, `${verb}_to`, to.arg, to.db);
-  } else notify(call, 'copy_to', to.arg, to.db);
+    notifyKeyspaceEvent(call, `${verb}_from`, from.arg, from.db);
+    notifyKeyspaceEvent(call, `${verb}_to`, to.arg, to.db);
+  } else notifyKeyspaceEvent(call, 'copy_to', to.arg, to.db);
 }
 
 /**
@@ -170,14 +170,16 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): Steps {
 function keepsPages(call: Call, source: Collection, from: Place, to: Place): boolean {
   const { identity } = source.head;
   if (identity === undefined || from.db !== to.db) return false;
-  const key = argSpan(call, to.arg);
+  const key = argBytes(call, to.arg);
   const isSameSlot = slotOf(identity.position) === slotOf(ringPositionOf(key.bytes, key.start, key.end));
-  return (isSameSlot || call.node.member?.relocation.allowsOtherSlot(to.db) === true) && changeOwnerKey(source, key);
+  return (
+    (isSameSlot || call.node.member?.relocation.allowsOtherSlot(to.db) === true) && reassignPagesToKey(source, key)
+  );
 }
 
 /** Returns the source key (argument 1 in the current database) and the destination (argument `arg` in `db`). */
 function placesIn(call: Call, arg: number, db: number): EngineKey[] {
-  return [keyAt(call.args, call.db, 1), keyAt(call.args, db, arg)];
+  return [copyKeyArg(call.args, call.db, 1), copyKeyArg(call.args, db, arg)];
 }
 
-export const RENAME_ROWS: readonly Row[] = [rename, renamenx, copy, move];
+export const RENAME_COMMANDS: readonly Row[] = [rename, renamenx, copy, move];

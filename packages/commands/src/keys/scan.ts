@@ -1,22 +1,22 @@
 /** SCAN: returns a page of keys and the cursor of the next page. */
 import { Glob } from '@torc/base/glob';
-import { PAGE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
 import type { KeyVisitor, NextPageStart } from '@torc/node/store/key-walk';
 import type { KeyFilter } from '../acl/rights.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { renderError, renderRejection, type ReplyRenderer } from '../render.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
-import { asyncCommand, MAX_RING_POSITION } from './walk.ts';
-import { transactionKeys, visibleKeys, wholeDatabaseCommand } from './whole-database.ts';
+import { asyncReplyHandlers, MAX_RING_POSITION } from './walk.ts';
+import { keysSeenByTransaction, readableKeyFilter, wholeDatabaseCommand } from './whole-database.ts';
 
 interface ScanOptions {
   readonly cursor: number;
   count: number;
   glob: Glob | undefined;
-  /** The wanted type. `PAGE` stands for an unknown type name, because no key has it. */
+  /** The wanted type. `COLLECTION_PAGE` stands for an unknown type name, because no key has it. */
   type: ValueType | undefined;
   readonly isVisible: KeyFilter | undefined;
 }
@@ -38,7 +38,7 @@ export const scan: Row = {
   since: '2.8.0',
   summary: 'Returns a page of the keys in the database, and the cursor for the next page.',
   syntax: 'cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [TYPE type]',
-  ...asyncCommand((call) => scanPage(call, false)),
+  ...asyncReplyHandlers((call) => scanPage(call, false)),
   ...wholeDatabaseCommand(scanInTransaction),
 };
 
@@ -49,7 +49,7 @@ export const torcScan: Row = {
   tips: ['nondeterministic_output'],
   since: '0.2.0',
   summary: 'Like SCAN, but covers the whole ring even with `--key-scope node`, and fails rather than repeat a key.',
-  ...asyncCommand((call) => scanPage(call, true)),
+  ...asyncReplyHandlers((call) => scanPage(call, true)),
 };
 
 /** An exact scan covers the whole ring, and returns no key twice. */
@@ -87,7 +87,7 @@ async function localPage(call: Call, asked: ScanOptions): Promise<ReplyRenderer>
   return page(cursorAfter(server, db, await node.keys(db, range, collector(asked, keys))), keys);
 }
 
-function* scanInTransaction(call: Call): Steps {
+function* scanInTransaction(call: Call): SlicedWorkSteps {
   const { db, reply, server } = call;
   const asked = parse(call);
   if (typeof asked === 'string') return reply.error(asked);
@@ -95,7 +95,7 @@ function* scanInTransaction(call: Call): Steps {
   if (start === undefined) return page(0, [])(reply);
   const keys: Uint8Array[] = [];
   const range = { from: start.position, afterKey: start.behind, maxKeys: asked.count };
-  const end = yield* transactionKeys(call).list(range, collector(asked, keys));
+  const end = yield* keysSeenByTransaction(call).list(range, collector(asked, keys));
   page(cursorAfter(server, db, end), keys)(reply);
 }
 
@@ -118,14 +118,14 @@ function cursorAfter({ scanCursors }: Call['server'], db: number, end: NextPageS
 /** Parses the arguments. A string result is an error reply. */
 function parse(call: Call): ScanOptions | string {
   const { args } = call;
-  const cursor = cursorAt(call, 1);
+  const cursor = parseCursorArg(call, 1);
   if (cursor === undefined) return 'ERR invalid cursor';
   const asked: ScanOptions = {
     cursor,
     count: DEFAULT_COUNT,
     glob: undefined,
     type: undefined,
-    isVisible: visibleKeys(call),
+    isVisible: readableKeyFilter(call),
   };
   for (let at = 2; at < args.count; at += 2) {
     if (at + 1 >= args.count) return SYNTAX_ERROR;
@@ -139,14 +139,14 @@ function parse(call: Call): ScanOptions | string {
       asked.glob = glob.isAll ? undefined : glob;
     } else if (call.isWord(at, 'type')) {
       const type = TYPE_NAMES.findIndex((name) => call.isWord(at + 1, name));
-      asked.type = type < 0 ? PAGE : (type as ValueType);
+      asked.type = type < 0 ? COLLECTION_PAGE : (type as ValueType);
     } else return SYNTAX_ERROR;
   }
   return asked;
 }
 
 /** As in Redis, any 64-bit number is accepted. */
-export function cursorAt(call: Call, arg: number): number | undefined {
+export function parseCursorArg(call: Call, arg: number): number | undefined {
   const text = call.text(arg);
   if (!/^[+-]?\d{1,20}$/.test(text)) return undefined;
   const cursor = BigInt(text.replace('+', ''));

@@ -1,7 +1,7 @@
 /** SWAPDB: exchanges the keys of two databases of a standalone node. */
 import type { Bucket } from '@torc/node/bucket';
 import { READ, WRITE } from '../acl/user.ts';
-import { numbersAt } from '../args.ts';
+import { parseNumberArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Row } from '../table/row.ts';
 
@@ -16,7 +16,7 @@ export const swapdb: Row = {
   complexity: 'O(N)',
   syntax: 'index1:integer index2:integer',
   everyKeyAccess: READ | WRITE,
-  databases: (args) => numbersAt(args, 1, 2),
+  databases: (args) => parseNumberArgs(args, 1, 2),
   begin: swap,
   run(call): void {
     if (typeof call.result === 'string') call.reply.error(call.result);

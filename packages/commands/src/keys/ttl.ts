@@ -24,7 +24,7 @@ function ttlRow(name: string, since: string, unit: 'seconds' | 'milliseconds', o
   };
 }
 
-export const TTL_ROWS: readonly Row[] = [
+export const TTL_COMMANDS: readonly Row[] = [
   ttlRow('ttl', '1.0.0', 'seconds', 'now'),
   ttlRow('pttl', '2.6.0', 'milliseconds', 'now'),
   ttlRow('expiretime', '7.0.0', 'seconds', 'epoch'),

@@ -1,11 +1,11 @@
 /** Iterates over the keys of a database, on a standalone node and on a ring. */
 import { ringPositionOf } from '@torc/base/position';
-import { firstCursor, type Rejected, type RingApi } from '@torc/node/admin/ring-api';
+import { firstCursorAtRingPosition, type Rejected, type RingApi } from '@torc/node/admin/ring-api';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call, CommandServer } from '../call.ts';
 import { renderRejection, type ReplyRenderer } from '../render.ts';
-import type { PositionFilter } from '../ring-access.ts';
-import { keyScopeFilter } from '../routing/scan-scope.ts';
+import type { RingPositionFilter } from '../ring-access.ts';
+import { nodeLocalKeyFilter } from '../routing/node-scan-slots.ts';
 import type { Row } from '../table/row.ts';
 
 export const MAX_RING_POSITION = 0xffff_ffff;
@@ -14,7 +14,7 @@ export const MAX_RING_POSITION = 0xffff_ffff;
  * Builds the command table fields for a command that computes its reply asynchronously. The arguments are valid only
  * until the first `await` in `work`.
  */
-export function asyncCommand<Server extends CommandServer = CommandServer>(
+export function asyncReplyHandlers<Server extends CommandServer = CommandServer>(
   work: (call: Call<Server>) => Promise<ReplyRenderer>,
 ): Pick<Row<Server>, 'begin' | 'run' | 'onRing' | 'comesAfterAll'> {
   return {
@@ -30,7 +30,7 @@ export function asyncCommand<Server extends CommandServer = CommandServer>(
  * during the callback. If no end position `to` is given, only the keys selected by `--key-scope` are visited. Resolves
  * with an error reply if the scan fails.
  */
-export async function eachKey(
+export async function forEachReadableKey(
   call: Call,
   { from = 0, to }: { readonly from?: number; readonly to?: number },
   visitor: KeyFilter,
@@ -46,7 +46,7 @@ export async function eachKey(
   }
   const take = (keys: readonly Uint8Array[]): boolean =>
     keys.some((key) => (to !== undefined && ringPositionOf(key, 0, key.length) > to) || visit(key, 0, key.length));
-  const isWanted = to === undefined ? keyScopeFilter(ringHost, db) : undefined;
+  const isWanted = to === undefined ? nodeLocalKeyFilter(ringHost, db) : undefined;
   const failed = await scanRingKeys(call, ringHost.ring, { db, from, isWanted, take });
   return failed && renderRejection(failed);
 }
@@ -72,7 +72,7 @@ export interface RingScanOptions {
   /** The ring position (key hash) at which the scan starts. Default: 0. */
   readonly from?: number;
   /** Selects the positions to scan. Default: all. */
-  readonly isWanted?: PositionFilter | undefined;
+  readonly isWanted?: RingPositionFilter | undefined;
   /** Receives each page in order, and returns true to stop. */
   readonly take: (keys: readonly Uint8Array[]) => boolean | Promise<boolean>;
 }
@@ -87,7 +87,7 @@ export async function scanRingKeys(
 ): Promise<Rejected | undefined> {
   const level = call.session.readLevel;
   const endMs = ring.monotonicMs() + MAX_WALK_MS;
-  let cursor = firstCursor(from);
+  let cursor = firstCursorAtRingPosition(from);
   do {
     if (call.session.closing) return ENDED;
     if (ring.monotonicMs() >= endMs) return TOO_LONG;

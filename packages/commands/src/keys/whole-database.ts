@@ -7,18 +7,22 @@ import type { RequestOutcome } from '@torc/node/request';
 import { TransactionKeys } from '@torc/node/store/transaction-keys';
 import { EngineKey } from '@torc/storage/key';
 import type { KeyFilter } from '../acl/rights.ts';
-import { argsFrom } from '../args.ts';
+import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
 import type { ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { encodeWholeDatabaseCall } from '../routing/wire-format.ts';
 import { recordWholeDatabaseUse } from '../routing/multi-slot-use.ts';
-import { outcomeReply } from '../routing/outcome-reply.ts';
+import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
-import { sendAll } from '../routing/send.ts';
-import { hasOneLeader, isUnshardedDatabase, unroutableError } from '../routing/shared-hash-range.ts';
-import { runSteps, type Steps } from '../slicing/sliced.ts';
+import { sendCallToLeaders } from '../routing/send.ts';
+import {
+  canRunWholeDatabaseAtLeader,
+  isUnshardedDatabase,
+  unroutableError,
+} from '../routing/common-hash-range-finder.ts';
+import { runWorkSteps, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import { OK_REPLY, type Row } from '../table/row.ts';
 
 const NO_NAME = new Uint8Array(0);
@@ -36,7 +40,7 @@ export function databaseRoutingKey(db: number): EngineKey {
  * command has a `begin`, which must resolve to its reply.
  */
 export function wholeDatabaseCommand(
-  steps: (call: Call) => Steps,
+  steps: (call: Call) => SlicedWorkSteps,
 ): Pick<Row, 'coversDatabase' | 'isHintable' | 'places' | 'run'> {
   return {
     coversDatabase: true,
@@ -46,19 +50,19 @@ export function wholeDatabaseCommand(
       if (call.result !== undefined) return (call.result as ReplyRenderer)(call.reply);
       requireUnsharded(call);
       if (call.keyspace.isAtomic || call.session.isScript) recordWholeDatabaseUse(call);
-      runSteps(call, steps(call));
+      runWorkSteps(call, steps(call));
     },
   };
 }
 
 /** The keys as the call's transaction or script sees them. The reply will wait until the stored ones are committed. */
-export function transactionKeys(call: Call): TransactionKeys {
+export function keysSeenByTransaction(call: Call): TransactionKeys {
   call.waitForAll();
   return new TransactionKeys(call.node, call.keyspace, call.db);
 }
 
 /** Like `Session.visibleKeys`, also if the command's user is that of a script or of a forwarded transaction. */
-export function visibleKeys({ db, origin, server, session }: Call): KeyFilter | undefined {
+export function readableKeyFilter({ db, origin, server, session }: Call): KeyFilter | undefined {
   const { scriptContext } = origin;
   if (session.isScript) return session.account?.rights.readable(db);
   if (scriptContext === undefined) return session.visibleKeys(db);
@@ -83,10 +87,10 @@ export function runAtDatabaseLeader(
   name: 'DBSIZE' | 'FLUSHDB',
 ): Promise<Uint8Array | undefined> {
   const rangeId = ringHost.leaders.rangeIdAt(db, 0);
-  if (rangeId === undefined || !hasOneLeader(call, db)) return Promise.resolve(undefined);
-  const request = { rangeId, body: encodeWholeDatabaseCall(argsFrom([name]), db) };
+  if (rangeId === undefined || !canRunWholeDatabaseAtLeader(call, db)) return Promise.resolve(undefined);
+  const request = { rangeId, body: encodeWholeDatabaseCall(argsFromValues([name]), db) };
   return new Promise((resolve) => {
-    sendAll(call, ringHost, [request], { writes: name === 'FLUSHDB' }, ([outcome]) =>
+    sendCallToLeaders(call, ringHost, [request], { writes: name === 'FLUSHDB' }, ([outcome]) =>
       resolve(finalReply(outcome as RequestOutcome)),
     );
   });
@@ -96,6 +100,6 @@ function finalReply(outcome: RequestOutcome): Uint8Array | undefined {
   if (outcome.outcome === 'rejected') return undefined;
   // Only FLUSHDB is logged, together with its last batch of deletes.
   if (outcome.outcome === 'done') return asciiBytes(OK_REPLY);
-  const reply = outcomeReply(outcome);
+  const reply = replyFromLeaderResult(outcome);
   return isError(reply) && LEADER_CANNOT_RUN.test(firstLineOf(reply)) ? undefined : reply;
 }

@@ -1,10 +1,10 @@
 /** LSET and LTRIM. */
-import { ELEMENTS_TREE, LIST_SHAPE, removeElements } from '@torc/collections/types/list';
-import { deleteIfEmpty, elementSpan, openCollection } from '../collection-access.ts';
-import { notify } from '../pubsub/notify.ts';
+import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, removeElements } from '@torc/collections/types/list';
+import { deleteIfEmpty, sizeCheckedArgBytes, openCollection } from '../collection-access.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { OK_REPLY, type Row } from '../table/row.ts';
-import { integerAt } from './list-args.ts';
-import { cursorAt, rangeOf } from './read.ts';
+import { parseIntegerArg } from './list-args.ts';
+import { cursorAtIndex, resolveIndexRange } from './read.ts';
 
 const lset: Row = {
   name: 'lset',
@@ -17,12 +17,12 @@ const lset: Row = {
   keySpecs: [{ flags: ['RW', 'update'] }],
   replyIfChanged: OK_REPLY,
   run(call): void {
-    const list = openCollection(call, 1, LIST_SHAPE);
+    const list = openCollection(call, 1, EMPTY_LIST_TEMPLATE);
     if (list === undefined) return call.reply.error('ERR no such key');
-    const cursor = cursorAt(list, integerAt(call, 2));
+    const cursor = cursorAtIndex(list, parseIntegerArg(call, 2));
     if (cursor === undefined) return call.reply.error('ERR index out of range');
-    cursor.replace(elementSpan(call, 3));
-    notify(call, 'lset', 1);
+    cursor.replace(sizeCheckedArgBytes(call, 3));
+    notifyKeyspaceEvent(call, 'lset', 1);
     call.reply.ok();
   },
 };
@@ -37,18 +37,18 @@ const ltrim: Row = {
   keySpecs: [{ flags: ['RW', 'delete'] }],
   replyIfChanged: OK_REPLY,
   run(call): void {
-    const start = integerAt(call, 2);
-    const stop = integerAt(call, 3);
-    const list = openCollection(call, 1, LIST_SHAPE);
+    const start = parseIntegerArg(call, 2);
+    const stop = parseIntegerArg(call, 3);
+    const list = openCollection(call, 1, EMPTY_LIST_TEMPLATE);
     if (list === undefined) return call.reply.ok();
-    const length = list.tree(ELEMENTS_TREE).count;
-    const { first, count } = rangeOf(length, start, stop);
+    const length = list.tree(ELEMENTS_TREE_INDEX).count;
+    const { first, count } = resolveIndexRange(length, start, stop);
     removeElements(list, 'right', length - first - count);
     removeElements(list, 'left', first);
-    notify(call, 'ltrim', 1);
+    notifyKeyspaceEvent(call, 'ltrim', 1);
     deleteIfEmpty(call, 1, list);
     call.reply.ok();
   },
 };
 
-export const EDIT_ROWS: readonly Row[] = [lset, ltrim];
+export const LIST_EDIT_COMMANDS: readonly Row[] = [lset, ltrim];

@@ -9,20 +9,20 @@ import { clampToSafe } from '../values/int64.ts';
 export const ELEMENTS_PER_YIELD = 64;
 
 /** Returns the nearest safe integer, which lies beyond every list if the argument does. */
-export function integerAt(call: Call, arg: number): number {
+export function parseIntegerArg(call: Call, arg: number): number {
   const value = call.int64(arg);
   if (value === undefined) throw new CommandAborted(NOT_AN_INTEGER);
   return clampToSafe(value);
 }
 
-/** Like `integerAt`, but aborts with `error` unless the argument is an integer of at least `minimum`. */
-export function countAt(call: Call, arg: number, minimum: number, error: string): number {
+/** Like `parseIntegerArg`, but aborts with `error` unless the argument is an integer of at least `minimum`. */
+export function parseCountArg(call: Call, arg: number, minimum: number, error: string): number {
   const value = call.int64(arg);
   if (value === undefined || value < minimum) throw new CommandAborted(error);
   return clampToSafe(value);
 }
 
-export function listEndAt(call: Call, arg: number): ListEnd {
+export function parseListEndArg(call: Call, arg: number): ListEnd {
   if (call.isWord(arg, 'left')) return 'left';
   if (call.isWord(arg, 'right')) return 'right';
   throw new CommandAborted(SYNTAX_ERROR);

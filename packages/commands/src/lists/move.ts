@@ -1,29 +1,35 @@
 /** LMOVE and RPOPLPUSH, and their blocking forms. */
 import { LIST } from '@torc/base/record/value-type';
-import { ELEMENTS_TREE, LIST_SHAPE, type ListEnd, pushElement } from '@torc/collections/types/list';
-import { blocksOnSource } from '../blocking-specs/standard-forms.ts';
-import { timeoutAt } from '../blocking-specs/timeout.ts';
+import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, type ListEnd, pushElement } from '@torc/collections/types/list';
+import { sourceKeyBlockingSpec } from '../blocking-specs/standard-forms.ts';
+import { parseTimeoutArg } from '../blocking-specs/timeout.ts';
 import type { Call } from '../call.ts';
-import { argSpan, notifyChange, openCollection, openOrCreate, replySpan } from '../collection-access.ts';
+import {
+  argBytes,
+  notifyCollectionChange,
+  openCollection,
+  openOrCreate,
+  replyWithBytes,
+} from '../collection-access.ts';
 import type { Row } from '../table/row.ts';
-import { listEndAt } from './list-args.ts';
-import { finishPop } from './pop.ts';
+import { parseListEndArg } from './list-args.ts';
+import { removePoppedElements } from './pop.ts';
 
 const [SOURCE, DESTINATION] = [1, 2];
 
 function move(call: Call, from: ListEnd, to: ListEnd): void {
-  const source = openCollection(call, SOURCE, LIST_SHAPE);
+  const source = openCollection(call, SOURCE, EMPTY_LIST_TEMPLATE);
   if (source === undefined) return call.reply.null();
-  const isRotation = argSpan(call, SOURCE).equals(argSpan(call, DESTINATION));
-  const destination = isRotation ? source : openOrCreate(call, DESTINATION, LIST_SHAPE);
-  const elements = source.tree(ELEMENTS_TREE);
+  const isRotation = argBytes(call, SOURCE).equals(argBytes(call, DESTINATION));
+  const destination = isRotation ? source : openOrCreate(call, DESTINATION, EMPTY_LIST_TEMPLATE);
+  const elements = source.tree(ELEMENTS_TREE_INDEX);
   const cursor = elements.cursor();
   cursor.seekRank(from === 'left' ? 0 : elements.count - 1);
   const element = cursor.value();
-  replySpan(call.reply, element);
+  replyWithBytes(call.reply, element);
   pushElement(destination, to, isRotation ? element.copy() : element);
-  notifyChange(call, to === 'left' ? 'lpush' : 'rpush', DESTINATION, destination);
-  finishPop(call, SOURCE, source, from, 1);
+  notifyCollectionChange(call, to === 'left' ? 'lpush' : 'rpush', DESTINATION, destination);
+  removePoppedElements(call, SOURCE, source, from, 1);
 }
 
 const MOVES = {
@@ -36,7 +42,7 @@ const MOVES = {
 const WAITS = {
   ...MOVES,
   flags: ['denyoom', 'noscript', 'blocking'],
-  blocking: blocksOnSource(LIST),
+  blocking: sourceKeyBlockingSpec(LIST),
 } satisfies Partial<Row>;
 
 const lmove: Row = {
@@ -45,7 +51,7 @@ const lmove: Row = {
   since: '6.2.0',
   summary: 'Moves an element from an end of one list to an end of another, and returns it.',
   syntax: 'source:key destination:key <LEFT | RIGHT> <LEFT | RIGHT>',
-  run: (call) => move(call, listEndAt(call, 3), listEndAt(call, 4)),
+  run: (call) => move(call, parseListEndArg(call, 3), parseListEndArg(call, 4)),
 };
 
 const rpoplpush: Row = {
@@ -64,8 +70,8 @@ const blmove: Row = {
   summary: 'Like LMOVE, but waits until the source has an element.',
   syntax: 'source:key destination:key <LEFT | RIGHT> <LEFT | RIGHT> timeout:double',
   run(call): void {
-    const [from, to] = [listEndAt(call, 3), listEndAt(call, 4)];
-    timeoutAt(call.args, 5);
+    const [from, to] = [parseListEndArg(call, 3), parseListEndArg(call, 4)];
+    parseTimeoutArg(call.args, 5);
     move(call, from, to);
   },
 };
@@ -77,9 +83,9 @@ const brpoplpush: Row = {
   summary: 'Like RPOPLPUSH, but waits until the source has an element.',
   syntax: 'source:key destination:key timeout:double',
   run(call): void {
-    timeoutAt(call.args, 3);
+    parseTimeoutArg(call.args, 3);
     move(call, 'right', 'left');
   },
 };
 
-export const MOVE_ROWS: readonly Row[] = [lmove, rpoplpush, blmove, brpoplpush];
+export const LIST_MOVE_COMMANDS: readonly Row[] = [lmove, rpoplpush, blmove, brpoplpush];

@@ -1,42 +1,42 @@
 /** LPOP, RPOP and LMPOP, and their blocking forms. */
 import { LIST } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
-import { ELEMENTS_TREE, LIST_SHAPE, type ListEnd, removeElements } from '@torc/collections/types/list';
+import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, type ListEnd, removeElements } from '@torc/collections/types/list';
 import { SYNTAX_ERROR } from '../args.ts';
-import { blocksOnNumKeys, blocksOnKeys } from '../blocking-specs/standard-forms.ts';
-import { timeoutAt } from '../blocking-specs/timeout.ts';
+import { numKeysBlockingSpec, keyListBlockingSpec } from '../blocking-specs/standard-forms.ts';
+import { parseTimeoutArg } from '../blocking-specs/timeout.ts';
 import type { Call } from '../call.ts';
-import { argSpan, deleteIfEmpty, openCollection, replySpan } from '../collection-access.ts';
+import { argBytes, deleteIfEmpty, openCollection, replyWithBytes } from '../collection-access.ts';
 import { CommandAborted, wrongArity } from '../errors.ts';
-import { notify } from '../pubsub/notify.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { type Steps, runsInSlices } from '../slicing/sliced.ts';
+import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { countAt, listEndAt } from './list-args.ts';
+import { parseCountArg, parseListEndArg } from './list-args.ts';
 import { replyElements } from './read.ts';
 
 const TAKES = ['RW', 'access', 'delete'];
 
 /** Removes elements that the command has already read, and deletes the key if none remain. */
-export function finishPop(call: Call, arg: number, list: Collection, end: ListEnd, count: number): void {
+export function removePoppedElements(call: Call, arg: number, list: Collection, end: ListEnd, count: number): void {
   removeElements(list, end, count);
-  notify(call, end === 'left' ? 'lpop' : 'rpop', arg);
+  notifyKeyspaceEvent(call, end === 'left' ? 'lpop' : 'rpop', arg);
   deleteIfEmpty(call, arg, list);
 }
 
 function popOne(call: Call, arg: number, list: Collection, end: ListEnd): void {
-  const elements = list.tree(ELEMENTS_TREE);
+  const elements = list.tree(ELEMENTS_TREE_INDEX);
   const cursor = elements.cursor();
   cursor.seekRank(end === 'left' ? 0 : elements.count - 1);
-  replySpan(call.reply, cursor.value());
-  finishPop(call, arg, list, end, 1);
+  replyWithBytes(call.reply, cursor.value());
+  removePoppedElements(call, arg, list, end, 1);
 }
 
-function* popMany(call: Call, arg: number, list: Collection, end: ListEnd, maxCount: number): Steps {
-  const length = list.tree(ELEMENTS_TREE).count;
+function* popMany(call: Call, arg: number, list: Collection, end: ListEnd, maxCount: number): SlicedWorkSteps {
+  const length = list.tree(ELEMENTS_TREE_INDEX).count;
   const count = Math.min(maxCount, length);
   yield* replyElements(call, list, end === 'left' ? 0 : length - 1, count, end === 'left');
-  if (count > 0) finishPop(call, arg, list, end, count);
+  if (count > 0) removePoppedElements(call, arg, list, end, count);
 }
 
 function popRow(name: string, end: ListEnd): Row {
@@ -49,11 +49,12 @@ function popRow(name: string, end: ListEnd): Row {
     writes: true,
     flags: ['fast'],
     keySpecs: [{ flags: TAKES }],
-    ...runsInSlices(function* (call) {
+    ...slicedHandler(function* (call) {
       const { args, reply } = call;
       if (args.count > 3) return reply.error(wrongArity({ name }));
-      const count = args.count === 3 ? countAt(call, 2, 0, 'ERR value is out of range, must be positive') : undefined;
-      const list = openCollection(call, 1, LIST_SHAPE);
+      const count =
+        args.count === 3 ? parseCountArg(call, 2, 0, 'ERR value is out of range, must be positive') : undefined;
+      const list = openCollection(call, 1, EMPTY_LIST_TEMPLATE);
       if (list === undefined) return count === undefined ? reply.null() : reply.nullArray();
       if (count === undefined) popOne(call, 1, list, end);
       else yield* popMany(call, 1, list, end, count);
@@ -71,17 +72,17 @@ function blockingPopRow(name: string, end: ListEnd): Row {
     writes: true,
     flags: ['noscript', 'blocking'],
     keySpecs: [{ flags: TAKES, last: -2 }],
-    blocking: blocksOnKeys(LIST),
-    ...runsInSlices(function* (call) {
+    blocking: keyListBlockingSpec(LIST),
+    ...slicedHandler(function* (call) {
       const { args, reply } = call;
-      timeoutAt(args, args.count - 1);
+      parseTimeoutArg(args, args.count - 1);
       const pace = new YieldPacer();
       for (let arg = 1; arg < args.count - 1; arg += 1) {
         if (pace.shouldYield(0)) yield;
-        const list = openCollection(call, arg, LIST_SHAPE);
+        const list = openCollection(call, arg, EMPTY_LIST_TEMPLATE);
         if (list === undefined) continue;
         reply.array(2);
-        replySpan(reply, argSpan(call, arg));
+        replyWithBytes(reply, argBytes(call, arg));
         return popOne(call, arg, list, end);
       }
       reply.nullArray();
@@ -90,22 +91,22 @@ function blockingPopRow(name: string, end: ListEnd): Row {
 }
 
 /** Runs LMPOP or BLMPOP. `numkeysAt` is the index of the argument that counts the keys. */
-function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): Steps {
+function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): SlicedWorkSteps {
   const { args, reply } = call;
-  const endArg = numkeysAt + 1 + countAt(call, numkeysAt, 1, 'ERR numkeys should be greater than 0');
+  const endArg = numkeysAt + 1 + parseCountArg(call, numkeysAt, 1, 'ERR numkeys should be greater than 0');
   if (endArg >= args.count) throw new CommandAborted(SYNTAX_ERROR);
-  const end = listEndAt(call, endArg);
+  const end = parseListEndArg(call, endArg);
   const hasCount = endArg + 2 < args.count && call.isWord(endArg + 1, 'count');
-  const count = hasCount ? countAt(call, endArg + 2, 1, 'ERR count should be greater than 0') : 1;
+  const count = hasCount ? parseCountArg(call, endArg + 2, 1, 'ERR count should be greater than 0') : 1;
   if (args.count !== endArg + (hasCount ? 3 : 1)) throw new CommandAborted(SYNTAX_ERROR);
-  if (timeoutArg !== undefined) timeoutAt(args, timeoutArg);
+  if (timeoutArg !== undefined) parseTimeoutArg(args, timeoutArg);
   const pace = new YieldPacer();
   for (let arg = numkeysAt + 1; arg < endArg; arg += 1) {
     if (pace.shouldYield(0)) yield;
-    const list = openCollection(call, arg, LIST_SHAPE);
+    const list = openCollection(call, arg, EMPTY_LIST_TEMPLATE);
     if (list === undefined) continue;
     reply.array(2);
-    replySpan(reply, argSpan(call, arg));
+    replyWithBytes(reply, argBytes(call, arg));
     return yield* popMany(call, arg, list, end, count);
   }
   reply.nullArray();
@@ -119,7 +120,7 @@ const lmpop: Row = {
   syntax: 'numkeys:integer key ... <LEFT | RIGHT> [COUNT count:integer]',
   writes: true,
   keySpecs: [{ flags: TAKES, countAt: 1 }],
-  ...runsInSlices((call) => popFromFirst(call, 1)),
+  ...slicedHandler((call) => popFromFirst(call, 1)),
 };
 
 const blmpop: Row = {
@@ -131,11 +132,11 @@ const blmpop: Row = {
   writes: true,
   flags: ['blocking'],
   keySpecs: [{ flags: TAKES, countAt: 2 }],
-  blocking: blocksOnNumKeys(LIST),
-  ...runsInSlices((call) => popFromFirst(call, 2, 1)),
+  blocking: numKeysBlockingSpec(LIST),
+  ...slicedHandler((call) => popFromFirst(call, 2, 1)),
 };
 
-export const POP_ROWS: readonly Row[] = [
+export const POP_COMMANDS: readonly Row[] = [
   popRow('lpop', 'left'),
   popRow('rpop', 'right'),
   blockingPopRow('blpop', 'left'),

@@ -1,8 +1,8 @@
 /** LPUSH, RPUSH, LPUSHX and RPUSHX. */
 import type { Collection } from '@torc/collections/collection';
-import { ELEMENTS_TREE, LIST_SHAPE, type ListEnd, pushElement } from '@torc/collections/types/list';
-import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
-import { elementSpan, notifyChange, openCollection, openOrCreate } from '../collection-access.ts';
+import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, type ListEnd, pushElement } from '@torc/collections/types/list';
+import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { sizeCheckedArgBytes, notifyCollectionChange, openCollection, openOrCreate } from '../collection-access.ts';
 import type { Row } from '../table/row.ts';
 
 function pushRow(name: string, since: string, end: ListEnd, creates: boolean): Row {
@@ -11,12 +11,12 @@ function pushRow(name: string, since: string, end: ListEnd, creates: boolean): R
     first: 2,
     width: 1,
     run(call, firstArg, endArg, list): number {
-      for (let arg = firstArg; arg < endArg; arg += 1) pushElement(list, end, elementSpan(call, arg));
+      for (let arg = firstArg; arg < endArg; arg += 1) pushElement(list, end, sizeCheckedArgBytes(call, arg));
       return endArg - firstArg;
     },
     finish(call, _, list): void {
-      notifyChange(call, event, 1, list);
-      call.reply.integer(list.tree(ELEMENTS_TREE).count);
+      notifyCollectionChange(call, event, 1, list);
+      call.reply.integer(list.tree(ELEMENTS_TREE_INDEX).count);
     },
   };
   return {
@@ -29,14 +29,14 @@ function pushRow(name: string, since: string, end: ListEnd, creates: boolean): R
     flags: ['denyoom', 'fast'],
     keySpecs: [{ flags: ['RW', 'insert'] }],
     run(call): void {
-      const list = creates ? openOrCreate(call, 1, LIST_SHAPE) : openCollection(call, 1, LIST_SHAPE);
+      const list = creates ? openOrCreate(call, 1, EMPTY_LIST_TEMPLATE) : openCollection(call, 1, EMPTY_LIST_TEMPLATE);
       if (list === undefined) call.reply.integer(0);
-      else runBatches(call, pushes, list);
+      else runInArgumentBatches(call, pushes, list);
     },
   };
 }
 
-export const PUSH_ROWS: readonly Row[] = [
+export const PUSH_COMMANDS: readonly Row[] = [
   pushRow('lpush', '1.0.0', 'left', true),
   pushRow('rpush', '1.0.0', 'right', true),
   pushRow('lpushx', '2.2.0', 'left', false),

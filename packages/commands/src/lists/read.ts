@@ -1,17 +1,17 @@
 /** LLEN, LINDEX and LRANGE. */
 import type { Collection } from '@torc/collections/collection';
 import type { Cursor } from '@torc/collections/tree/cursor';
-import { ELEMENTS_TREE, LIST_SHAPE } from '@torc/collections/types/list';
+import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE } from '@torc/collections/types/list';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
-import { lookUpCollection, replySpan } from '../collection-access.ts';
-import { type Steps, runsInSlices } from '../slicing/sliced.ts';
+import { lookUpCollection, replyWithBytes } from '../collection-access.ts';
+import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { ELEMENTS_PER_YIELD, integerAt } from './list-args.ts';
+import { ELEMENTS_PER_YIELD, parseIntegerArg } from './list-args.ts';
 
 /** Returns a cursor at an element, or `undefined` if there is none. A negative index counts from the right end. */
-export function cursorAt(list: Collection, index: number): Cursor | undefined {
-  const elements = list.tree(ELEMENTS_TREE);
+export function cursorAtIndex(list: Collection, index: number): Cursor | undefined {
+  const elements = list.tree(ELEMENTS_TREE_INDEX);
   const rank = index < 0 ? elements.count + index : index;
   if (rank < 0 || rank >= elements.count) return undefined;
   const cursor = elements.cursor();
@@ -20,16 +20,22 @@ export function cursorAt(list: Collection, index: number): Cursor | undefined {
 }
 
 /** Converts the inclusive indexes of LRANGE and LTRIM into ranks. */
-export function rangeOf(length: number, start: number, stop: number): { first: number; count: number } {
+export function resolveIndexRange(length: number, start: number, stop: number): { first: number; count: number } {
   const first = Math.min(length, start < 0 ? Math.max(0, length + start) : start);
   const last = stop < 0 ? length + stop : Math.min(stop, length - 1);
   return { first, count: Math.max(0, last - first + 1) };
 }
 
 /** Replies with an array of `count` elements, starting at rank `first`. */
-export function* replyElements(call: Call, list: Collection, first: number, count: number, isForward: boolean): Steps {
+export function* replyElements(
+  call: Call,
+  list: Collection,
+  first: number,
+  count: number,
+  isForward: boolean,
+): SlicedWorkSteps {
   call.reply.array(count);
-  const cursor = list.tree(ELEMENTS_TREE).cursor();
+  const cursor = list.tree(ELEMENTS_TREE_INDEX).cursor();
   if (count > 0) cursor.seekRank(first);
   for (let left = count; left > 0; left -= ELEMENTS_PER_YIELD) {
     if (left < count) yield;
@@ -40,7 +46,7 @@ export function* replyElements(call: Call, list: Collection, first: number, coun
 /** Does not move beyond the last of the `left` elements, because that could read another page. */
 function replyStep(reply: ReplyBuffer, cursor: Cursor, left: number, isForward: boolean): void {
   for (let done = 1; done <= ELEMENTS_PER_YIELD; done += 1) {
-    replySpan(reply, cursor.value());
+    replyWithBytes(reply, cursor.value());
     if (done === left) return;
     if (isForward) cursor.next();
     else cursor.previous();
@@ -54,7 +60,8 @@ const llen: Row = {
   syntax: 'key',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO'] }],
-  run: (call) => call.reply.integer(lookUpCollection(call, 1, LIST_SHAPE)?.tree(ELEMENTS_TREE).count ?? 0),
+  run: (call) =>
+    call.reply.integer(lookUpCollection(call, 1, EMPTY_LIST_TEMPLATE)?.tree(ELEMENTS_TREE_INDEX).count ?? 0),
 };
 
 const lindex: Row = {
@@ -66,10 +73,10 @@ const lindex: Row = {
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
   run(call): void {
-    const list = lookUpCollection(call, 1, LIST_SHAPE);
-    const cursor = list && cursorAt(list, integerAt(call, 2));
+    const list = lookUpCollection(call, 1, EMPTY_LIST_TEMPLATE);
+    const cursor = list && cursorAtIndex(list, parseIntegerArg(call, 2));
     if (cursor === undefined) call.reply.null();
-    else replySpan(call.reply, cursor.value());
+    else replyWithBytes(call.reply, cursor.value());
   },
 };
 
@@ -81,14 +88,14 @@ const lrange: Row = {
   syntax: 'key start:integer stop:integer',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...runsInSlices(function* (call) {
-    const start = integerAt(call, 2);
-    const stop = integerAt(call, 3);
-    const list = lookUpCollection(call, 1, LIST_SHAPE);
+  ...slicedHandler(function* (call) {
+    const start = parseIntegerArg(call, 2);
+    const stop = parseIntegerArg(call, 3);
+    const list = lookUpCollection(call, 1, EMPTY_LIST_TEMPLATE);
     if (list === undefined) return call.reply.array(0);
-    const { first, count } = rangeOf(list.tree(ELEMENTS_TREE).count, start, stop);
+    const { first, count } = resolveIndexRange(list.tree(ELEMENTS_TREE_INDEX).count, start, stop);
     yield* replyElements(call, list, first, count, true);
   }),
 };
 
-export const READ_ROWS: readonly Row[] = [llen, lindex, lrange];
+export const LIST_READ_COMMANDS: readonly Row[] = [llen, lindex, lrange];

@@ -1,16 +1,22 @@
 /** LPOS, LINSERT and LREM, which search a list for an element. The last two write only the leaves that change. */
 import type { Collection } from '@torc/collections/collection';
-import { EMPTY_SPAN, type Span } from '@torc/collections/pages/span';
-import { ELEMENTS_TREE, LIST_SHAPE } from '@torc/collections/types/list';
+import { EMPTY_SPAN, type ByteSpan } from '@torc/collections/pages/span';
+import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE } from '@torc/collections/types/list';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { argSpan, deleteIfEmpty, elementSpan, lookUpCollection, openCollection } from '../collection-access.ts';
+import {
+  argBytes,
+  deleteIfEmpty,
+  sizeCheckedArgBytes,
+  lookUpCollection,
+  openCollection,
+} from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
-import { notify } from '../pubsub/notify.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { type Steps, runsInSlices } from '../slicing/sliced.ts';
+import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { countAt, integerAt } from './list-args.ts';
+import { parseCountArg, parseIntegerArg } from './list-args.ts';
 
 const ZERO_RANK =
   "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list";
@@ -23,15 +29,15 @@ class Search {
   /** The rank of the element that `next` has found. */
   rank: number;
   readonly #list: Collection;
-  readonly #element: Span;
+  readonly #element: ByteSpan;
   readonly #direction: 1 | -1;
   /** The number of elements that may still be compared. */
   #left: number;
   readonly #pace = new YieldPacer();
   #mustYield = false;
 
-  constructor(list: Collection, element: Span, isForward: boolean, maxLength = Infinity) {
-    const length = list.tree(ELEMENTS_TREE).count;
+  constructor(list: Collection, element: ByteSpan, isForward: boolean, maxLength = Infinity) {
+    const length = list.tree(ELEMENTS_TREE_INDEX).count;
     this.#list = list;
     this.#element = element;
     this.#direction = isForward ? 1 : -1;
@@ -40,7 +46,7 @@ class Search {
   }
 
   /** Moves to the next match, and returns whether there is one. */
-  *next(): Steps<boolean> {
+  *next(): SlicedWorkSteps<boolean> {
     while (this.#left > 0) {
       if (this.#mustYield) yield;
       if (this.#step()) return true;
@@ -49,12 +55,12 @@ class Search {
   }
 
   removeMatch(): void {
-    this.#list.tree(ELEMENTS_TREE).removeRange(this.rank, 1);
+    this.#list.tree(ELEMENTS_TREE_INDEX).removeRange(this.rank, 1);
     if (this.#direction === 1) this.rank -= 1;
   }
 
   #step(): boolean {
-    const cursor = this.#list.tree(ELEMENTS_TREE).cursor();
+    const cursor = this.#list.tree(ELEMENTS_TREE_INDEX).cursor();
     cursor.seekRank(this.rank + this.#direction);
     for (;;) {
       this.rank += this.#direction;
@@ -79,9 +85,10 @@ function positionOptions(call: Call): PositionOptions {
   const options: PositionOptions = { rank: 1, count: undefined, maxLength: 0 };
   for (let arg = 3; arg < call.args.count; arg += 2) {
     if (arg + 1 === call.args.count) throw new CommandAborted(SYNTAX_ERROR);
-    if (call.isWord(arg, 'rank')) options.rank = integerAt(call, arg + 1);
-    else if (call.isWord(arg, 'count')) options.count = countAt(call, arg + 1, 0, "ERR COUNT can't be negative");
-    else if (call.isWord(arg, 'maxlen')) options.maxLength = countAt(call, arg + 1, 0, "ERR MAXLEN can't be negative");
+    if (call.isWord(arg, 'rank')) options.rank = parseIntegerArg(call, arg + 1);
+    else if (call.isWord(arg, 'count')) options.count = parseCountArg(call, arg + 1, 0, "ERR COUNT can't be negative");
+    else if (call.isWord(arg, 'maxlen'))
+      options.maxLength = parseCountArg(call, arg + 1, 0, "ERR MAXLEN can't be negative");
     else throw new CommandAborted(SYNTAX_ERROR);
     if (options.rank === 0) throw new CommandAborted(ZERO_RANK);
   }
@@ -96,11 +103,11 @@ const lpos: Row = {
   syntax: 'key element [RANK rank:integer] [COUNT num-matches:integer] [MAXLEN len:integer]',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { reply } = call;
     const { rank, count, maxLength } = positionOptions(call);
-    const list = lookUpCollection(call, 1, LIST_SHAPE);
-    const search = list && new Search(list, argSpan(call, 2), rank > 0, maxLength || Infinity);
+    const list = lookUpCollection(call, 1, EMPTY_LIST_TEMPLATE);
+    const search = list && new Search(list, argBytes(call, 2), rank > 0, maxLength || Infinity);
     const wanted = count === 0 ? Infinity : (count ?? 1);
     const found: number[] = [];
     for (let matches = 1; search !== undefined && found.length < wanted && (yield* search.next()); matches += 1) {
@@ -128,16 +135,16 @@ const linsert: Row = {
   writes: true,
   flags: ['denyoom'],
   keySpecs: [{ flags: ['RW', 'insert'] }],
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const isAfter = call.isWord(2, 'after');
     if (!isAfter && !call.isWord(2, 'before')) return call.reply.error(SYNTAX_ERROR);
-    const list = openCollection(call, 1, LIST_SHAPE);
+    const list = openCollection(call, 1, EMPTY_LIST_TEMPLATE);
     if (list === undefined) return call.reply.integer(0);
-    const search = new Search(list, argSpan(call, 3), true);
+    const search = new Search(list, argBytes(call, 3), true);
     if (!(yield* search.next())) return call.reply.integer(-1);
-    const elements = list.tree(ELEMENTS_TREE);
-    elements.insertAt(search.rank + Number(isAfter), EMPTY_SPAN, elementSpan(call, 4));
-    notify(call, 'linsert', 1);
+    const elements = list.tree(ELEMENTS_TREE_INDEX);
+    elements.insertAt(search.rank + Number(isAfter), EMPTY_SPAN, sizeCheckedArgBytes(call, 4));
+    notifyKeyspaceEvent(call, 'linsert', 1);
     call.reply.integer(elements.count);
   }),
 };
@@ -150,20 +157,20 @@ const lrem: Row = {
   syntax: 'key count:integer element',
   writes: true,
   keySpecs: [{ flags: ['RW', 'delete'] }],
-  ...runsInSlices(function* (call) {
-    const count = integerAt(call, 2);
-    const list = openCollection(call, 1, LIST_SHAPE);
+  ...slicedHandler(function* (call) {
+    const count = parseIntegerArg(call, 2);
+    const list = openCollection(call, 1, EMPTY_LIST_TEMPLATE);
     if (list === undefined) return call.reply.integer(0);
-    const search = new Search(list, argSpan(call, 3), count >= 0);
+    const search = new Search(list, argBytes(call, 3), count >= 0);
     const wanted = Math.abs(count) || Infinity;
     let removed = 0;
     for (; removed < wanted && (yield* search.next()); removed += 1) search.removeMatch();
     if (removed > 0) {
-      notify(call, 'lrem', 1);
+      notifyKeyspaceEvent(call, 'lrem', 1);
       deleteIfEmpty(call, 1, list);
     }
     call.reply.integer(removed);
   }),
 };
 
-export const SEARCH_ROWS: readonly Row[] = [lpos, linsert, lrem];
+export const LIST_SEARCH_COMMANDS: readonly Row[] = [lpos, linsert, lrem];

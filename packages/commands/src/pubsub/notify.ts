@@ -7,26 +7,26 @@ import type { Call } from '../call.ts';
  * Reports an event of the key in argument `arg`. A command that runs without a leader has no events, because only the
  * leader decides later whether its writes take effect.
  */
-export function notify(call: Call, event: KeyEvent, arg: number, db: number = call.db): void {
+export function notifyKeyspaceEvent(call: Call, event: KeyEvent, arg: number, db: number = call.db): void {
   if (call.node.broker.eventClasses !== 0 && !call.keyspace.mayBeStale) addEvent(call, event, arg, db);
 }
 
 /** Reports that a value was set, and that it was given an expiry unless `expiresAtMs` is 0. */
-export function notifySet(call: Call, arg: number, expiresAtMs = 0): void {
-  notify(call, 'set', arg);
-  if (expiresAtMs !== 0) notify(call, 'expire', arg);
+export function notifySetEvent(call: Call, arg: number, expiresAtMs = 0): void {
+  notifyKeyspaceEvent(call, 'set', arg);
+  if (expiresAtMs !== 0) notifyKeyspaceEvent(call, 'expire', arg);
 }
 
 /** Whether the event `new` is enabled. */
-export function isNewKeyEventOn({ node }: Call): boolean {
+export function isNewKeyEventEnabled({ node }: Call): boolean {
   return (node.broker.eventClasses & NEW_KEY_EVENT_FLAG) !== 0;
 }
 
 /** Reports the event `new` if the key has no value. Call it just before a value is written. It keeps `call.view`. */
-export function notifyIfNew(call: Call, arg: number, db: number = call.db): void {
+export function notifyIfNewKey(call: Call, arg: number, db: number = call.db): void {
   const { bytes, starts, ends } = call.args;
   if (!call.keyspace.read(db, bytes, starts[arg] as number, ends[arg] as number, new ReadView()))
-    notify(call, 'new', arg, db);
+    notifyKeyspaceEvent(call, 'new', arg, db);
 }
 
 function addEvent({ args, node, session }: Call, event: KeyEvent, arg: number, db: number): void {

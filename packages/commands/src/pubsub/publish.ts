@@ -38,4 +38,4 @@ function send(call: Call, kind: Message['kind']): void {
   reply.integer(subscriptions.receivers(message));
 }
 
-export const PUBLISH_ROWS: readonly Row[] = [publish, spublish];
+export const PUBLISH_COMMANDS: readonly Row[] = [publish, spublish];

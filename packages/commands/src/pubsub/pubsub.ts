@@ -1,18 +1,18 @@
 /** PUBSUB: reports the subscriptions of all reachable nodes, or with `--key-scope node` those of this node. */
 import { latin1Bytes } from '@torc/base/bytes';
-import type { TopicCount } from '@torc/node/pubsub/codec';
+import type { SubscriberCount } from '@torc/node/pubsub/codec';
 import type { TopicQuery } from '@torc/node/pubsub/subscriptions';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
-import { badSubcommand } from '../errors.ts';
-import { renderError, withHeldBytes, type ReplyRenderer } from '../render.ts';
-import type { ContainerRow, Subcommand } from '../table/row.ts';
+import { subcommandSyntaxError } from '../errors.ts';
+import { renderError, withHeldByteCount, type ReplyRenderer } from '../render.ts';
+import type { ContainerCommandRow, Subcommand } from '../table/row.ts';
 
 /** The total number of subscribers of each topic that has any. */
 type Totals = ReadonlyMap<string, number>;
 
-export const pubsub: ContainerRow = {
+export const pubsub: ContainerCommandRow = {
   name: 'pubsub',
   since: '2.8.0',
   summary: 'Reports the subscriptions of all nodes.',
@@ -54,7 +54,7 @@ type Code = Pick<Subcommand, 'run' | 'onRing'>;
 function listing(kind: TopicQuery['kind']): Code {
   return reporting(
     (call) => {
-      if (call.args.count > 3) return badSubcommand(call.args, 'PUBSUB');
+      if (call.args.count > 3) return subcommandSyntaxError(call.args, 'PUBSUB');
       return { kind, pattern: call.args.count === 3 ? call.copy(2) : undefined };
     },
     (totals) => [...totals.keys()].map(latin1Bytes),
@@ -73,11 +73,11 @@ function reporting(
   parse: (call: Call) => TopicQuery | string,
   format: (totals: Totals, query: TopicQuery) => ReplyValue,
 ): Code {
-  const render = (query: TopicQuery, counts: readonly TopicCount[]): ReplyRenderer => {
+  const render = (query: TopicQuery, counts: readonly SubscriberCount[]): ReplyRenderer => {
     const totals = new Map<string, number>();
     for (const { name, count } of counts) totals.set(name, (totals.get(name) ?? 0) + count);
     const nameBytes = [...(query.names ?? totals.keys())].reduce((sum, { length }) => sum + length, 0);
-    return withHeldBytes(nameBytes, (reply) => reply.value(format(totals, query)));
+    return withHeldByteCount(nameBytes, (reply) => reply.value(format(totals, query)));
   };
   return {
     run(call): void {

@@ -11,8 +11,8 @@ import type { Call } from '../call.ts';
 import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
 import { encodeForwarded } from './wire-format.ts';
-import { errorReply, outcomeReply } from './outcome-reply.ts';
-import { elementRanges, isErrorRange } from './reply-parsing.ts';
+import { encodeErrorReply, replyFromLeaderResult } from './reply-from-leader-result.ts';
+import { elementByteRanges, isErrorReplyBytes } from './reply-parsing.ts';
 import { sendRequests, type RequestSettings } from './send.ts';
 import { encodeArray, type CommandPart } from './split.ts';
 
@@ -24,8 +24,8 @@ const FIRST_KEYS = { unknown: 8, estimated: 64 };
 const MAX_KEYS = 256;
 const WAVE_BYTES = 2 * 1024 * 1024;
 
-const TOO_LONG = errorReply(`ERR ${new ReplyTooLong().message}`);
-const NO_ROOM = errorReply(
+const TOO_LONG = encodeErrorReply(`ERR ${new ReplyTooLong().message}`);
+const NO_ROOM = encodeErrorReply(
   'OOM other calls are reading many large values, leaving too little memory: retry, or request fewer keys',
 );
 
@@ -72,9 +72,10 @@ export async function readAcrossPartitions(
         sendRequests(ringHost.leaders, terms, requests, resolve),
       );
       for (const [i, outcome] of outcomes.entries()) {
-        if (outcome.outcome !== 'answered' || isErrorRange(outcome.reply)) return [outcomeReply(outcome), outcomes];
+        if (outcome.outcome !== 'answered' || isErrorReplyBytes(outcome.reply))
+          return [replyFromLeaderResult(outcome), outcomes];
         const { picks } = wave[i] as Keys;
-        for (const [at, value] of elementRanges(outcome.reply).entries()) {
+        for (const [at, value] of elementByteRanges(outcome.reply).entries()) {
           values[(picks[at + 1] as number) - 1] = value;
           largest = Math.max(largest, value.length);
           bytes += value.length;

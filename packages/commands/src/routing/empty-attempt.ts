@@ -2,7 +2,7 @@
  * The result of an attempt of a blocking command that has found nothing. It is a RESP null, which the client
  * never sees. If the command has resolved its arguments, they follow in the encoding of a forwarded command.
  */
-import { argsFrom, type CommandArgs } from '../args.ts';
+import { argsFromValues, type CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { decodeArgs, encodeForwarded } from './wire-format.ts';
@@ -15,20 +15,20 @@ function nullBytes(reply: Uint8Array): number {
   return (reply[0] === STAR || reply[0] === DOLLAR) && reply[1] === DASH ? 5 : 0;
 }
 
-export function isEmptyAttempt(reply: Uint8Array): boolean {
+export function isStillBlockedReply(reply: Uint8Array): boolean {
   return nullBytes(reply) > 0;
 }
 
 /** Call in the turn in which an attempt has written its reply, at the start of the reply buffer. */
-export function appendResolvedArgs(call: Call, { blocking }: Command): void {
+export function appendBlockingRetryArgs(call: Call, { blocking }: Command): void {
   const { reply } = call;
-  if (blocking?.resolve === undefined || call.origin.isWoken || !isEmptyAttempt(reply.bytes)) return;
+  if (blocking?.resolve === undefined || call.origin.isWoken || !isStillBlockedReply(reply.bytes)) return;
   const words = call.node.withLoaded(() => blocking.resolve?.(call));
-  if (words !== undefined) reply.raw(encodeForwarded(argsFrom(words), call.db, reply.protocol));
+  if (words !== undefined) reply.raw(encodeForwarded(argsFromValues(words), call.db, reply.protocol));
 }
 
 /** Returns the arguments that an empty attempt has resolved, if any. */
-export function resolvedArgs(reply: Uint8Array): CommandArgs | undefined {
+export function blockingRetryArgsOf(reply: Uint8Array): CommandArgs | undefined {
   const start = nullBytes(reply);
   return start === reply.length ? undefined : decodeArgs(reply.slice(start));
 }

@@ -4,17 +4,17 @@
  */
 import { assert } from '@torc/base/assert';
 import { ringPositionOf } from '@torc/base/position';
-import { argsFrom, copyArgs } from '../args.ts';
+import { argsFromValues, copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { withHeldBytes, type ReplyRenderer } from '../render.ts';
+import { withHeldByteCount, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { runCommand } from '../run-command.ts';
 import { keyArguments } from '../table/keys.ts';
 import { encodeForwarded } from './wire-format.ts';
-import { outcomeReply } from './outcome-reply.ts';
-import { bulkOf, isError } from './reply-parsing.ts';
-import { type HashRangeRequest, sendAll } from './send.ts';
+import { replyFromLeaderResult } from './reply-from-leader-result.ts';
+import { bulkStringOf, isError } from './reply-parsing.ts';
+import { type HashRangeRequest, sendCallToLeaders } from './send.ts';
 
 export function runOnFetchedValues(
   outer: Call,
@@ -28,18 +28,18 @@ export function runOnFetchedValues(
     const key = call.copy(arg);
     const rangeId = ringHost.leaders.rangeIdAt(call.db, ringPositionOf(key, 0, key.length));
     assert(rangeId !== undefined, 'the bucket exists');
-    return { rangeId, body: encodeForwarded(argsFrom(['GET', key]), call.db, 2) };
+    return { rangeId, body: encodeForwarded(argsFromValues(['GET', key]), call.db, 2) };
   });
-  sendAll(call, ringHost, requests, { writes: false }, (outcomes) => {
-    const replies = outcomes.map(outcomeReply);
+  sendCallToLeaders(call, ringHost, requests, { writes: false }, (outcomes) => {
+    const replies = outcomes.map(replyFromLeaderResult);
     const failed = replies.find(isError);
     if (failed !== undefined) return settle((reply) => reply.raw(failed));
-    call.reads = new Map(replies.map((value, i) => [keys[i] as number, bulkOf(value)]));
+    call.reads = new Map(replies.map((value, i) => [keys[i] as number, bulkStringOf(value)]));
     const run: ReplyRenderer = () => {
       call.begin();
       runCommand(call, command);
     };
     const heldBytes = replies.reduce((sum, { length }) => sum + length, 0);
-    settle(withHeldBytes(heldBytes, run));
+    settle(withHeldByteCount(heldBytes, run));
   });
 }

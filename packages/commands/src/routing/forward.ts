@@ -8,18 +8,18 @@ import { type CommandArgs, copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { CallerSnapshot, Command, ForwardingContext, ReplySink } from '../command.ts';
 import { failureText } from '../errors.ts';
-import { renderError, withHeldBytes, withMessages, type ReplyRenderer, renderException } from '../render.ts';
+import { renderError, withHeldByteCount, withPubSubMessages, type ReplyRenderer, renderException } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
 import { onlyKeyArgument } from '../table/keys.ts';
-import { decodeArgs, encodeForwarded, hasMessages, replyOf, durationUsOf } from './wire-format.ts';
-import { commandLevel } from './levels.ts';
-import { CROSS_SLOT, routingErrorReply, SharedHashRange, unroutableError } from './shared-hash-range.ts';
-import { commandReply, outcomeMessages } from './outcome-reply.ts';
+import { decodeArgs, encodeForwarded, hasPubSubMessages, replyOfResult, durationUsOf } from './wire-format.ts';
+import { consistencyLevelOf } from './levels.ts';
+import { CROSS_SLOT, routingErrorReply, CommonHashRangeFinder, unroutableError } from './common-hash-range-finder.ts';
+import { leaderReplyOrReconstructed, messagesPublishedOnLeader } from './reply-from-leader-result.ts';
 import { readAcrossPartitions } from './cross-partition-mget.ts';
 import { runOnFetchedValues } from './fetched-values.ts';
 import { isError } from './reply-parsing.ts';
-import { recordWriteForWait, sendAll } from './send.ts';
+import { recordWriteForWaitCommand, sendCallToLeaders } from './send.ts';
 import { joinReplies, type CommandPart, splitByPartition } from './split.ts';
 
 /** Returns the error reply that redirects the client to another node, or `undefined` to forward the command. */
@@ -33,7 +33,7 @@ class ForwardedCall extends RoutedRequest implements CallerSnapshot {
 
   constructor(call: Call, command: Command, rangeId: number, deadlineMs: number, sink: ReplySink, level?: Level) {
     const body = encodeForwarded(call.args, call.db, call.reply.protocol);
-    super({ rangeId, body, writes: command.writes, level: level ?? commandLevel(call, command) }, deadlineMs);
+    super({ rangeId, body, writes: command.writes, level: level ?? consistencyLevelOf(call, command) }, deadlineMs);
     this.#call = call;
     this.#command = command;
     this.#sink = sink;
@@ -49,10 +49,11 @@ class ForwardedCall extends RoutedRequest implements CallerSnapshot {
 
   onEnd(outcome: RequestOutcome): void {
     const command = this.#command;
-    if (this.writes) recordWriteForWait(this.#call.session, this.rangeId, outcome);
-    if (outcome.outcome === 'answered' && command.onLeaderReply === undefined && !hasMessages(outcome.reply)) {
-      this.#sink.settle(replyOf(outcome.reply), durationUsOf(outcome.reply), this);
-    } else settleWith(this.#call, command, this, this.#sink, commandReply(command, this, outcome), [outcome]);
+    if (this.writes) recordWriteForWaitCommand(this.#call.session, this.rangeId, outcome);
+    if (outcome.outcome === 'answered' && command.onLeaderReply === undefined && !hasPubSubMessages(outcome.reply)) {
+      this.#sink.settle(replyOfResult(outcome.reply), durationUsOf(outcome.reply), this);
+    } else
+      settleWith(this.#call, command, this, this.#sink, leaderReplyOrReconstructed(command, this, outcome), [outcome]);
   }
 }
 
@@ -69,17 +70,17 @@ export function forward(
 }
 
 /** Returns the hash range to which a command will be forwarded as one request, or `undefined` if it will not be. */
-export function singleRangeIdOf(call: Call, { leaders }: RingAccess, command: Command): number | undefined {
+export function targetHashRangeIdOf(call: Call, { leaders }: RingAccess, command: Command): number | undefined {
   if (command.forward !== undefined && command.script === undefined) return undefined;
   const whole = leaders.rangeIdAt(call.db, 0);
   if (whole === undefined || (isUnsharded(whole) && command.places === undefined)) return whole;
-  const place = new SharedHashRange(leaders);
+  const place = new CommonHashRangeFinder(leaders);
   place.addKeys(call, command);
   return place.problem === undefined ? place.rangeId : undefined;
 }
 
 /** Forwards a command without keys to the leader of a ring position. It is never redirected. */
-export function forwardToPosition(
+export function forwardToRingPosition(
   call: Call,
   { leaders, ring }: RingAccess,
   { command, sink }: ForwardingContext,
@@ -165,11 +166,11 @@ function forwardParts(
     rangeId,
     body: encodeForwarded(args, db, reply.protocol, picks),
   }));
-  sendAll(call, ringHost, requests, command, (outcomes) => {
+  sendCallToLeaders(call, ringHost, requests, command, (outcomes) => {
     const replies = outcomes.map((outcome, i) =>
       outcome.outcome === 'answered'
-        ? replyOf(outcome.reply).view()
-        : commandReply(command, { args: decodeArgs(requests[i]?.body as Uint8Array) }, outcome),
+        ? replyOfResult(outcome.reply).view()
+        : leaderReplyOrReconstructed(command, { args: decodeArgs(requests[i]?.body as Uint8Array) }, outcome),
     );
     settleWith(call, command, caller, sink, joinReplies(command, caller.args, parts, replies), outcomes);
   });
@@ -188,12 +189,16 @@ function settleWith(
   outcomes: readonly RequestOutcome[],
 ): void {
   const render =
-    command.onLeaderReply?.(call, caller.args, reply) ?? withHeldBytes(reply.length, (into) => into.raw(reply));
+    command.onLeaderReply?.(call, caller.args, reply) ?? withHeldByteCount(reply.length, (into) => into.raw(reply));
   let tookUs = 0;
   for (const one of outcomes) {
     if (one.outcome === 'answered') tookUs = Math.max(tookUs, durationUsOf(one.reply));
     else if (one.outcome !== 'done') render.hasFailed = true;
     else if (!isError(reply)) call.node.probe.reached('reply reconstructed');
   }
-  sink.settle(withMessages(render, caller.session.outbox, outcomes.flatMap(outcomeMessages)), tookUs, caller);
+  sink.settle(
+    withPubSubMessages(render, caller.session.outbox, outcomes.flatMap(messagesPublishedOnLeader)),
+    tookUs,
+    caller,
+  );
 }

@@ -3,21 +3,23 @@ import { type Level, LevelError, parseLevel } from '@torc/node/admin/ring-api';
 import { optionValueIndex, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { isMasterAt } from './slot-map.ts';
+import { isAdvertisedMasterAt } from './slot-map.ts';
 
 type LevelOrError = Level | { readonly problem: string };
 
-export function commandLevel(call: Call, command: Pick<Command, 'optionsAt' | 'writes'>): Level {
-  return explicitLevelOf(call, command) ?? (command.writes ? call.session.writeLevel : call.session.readLevel);
+export function consistencyLevelOf(call: Call, command: Pick<Command, 'optionsAt' | 'writes'>): Level {
+  return (
+    explicitConsistencyLevelOf(call, command) ?? (command.writes ? call.session.writeLevel : call.session.readLevel)
+  );
 }
 
 /**
  * Returns the consistency level given by the call's LEVEL option. Returns `undefined` if the option is absent or
  * invalid; the command itself reports an invalid level.
  */
-export function explicitLevelOf(call: Call, { optionsAt }: Pick<Command, 'optionsAt'>): Level | undefined {
+export function explicitConsistencyLevelOf(call: Call, { optionsAt }: Pick<Command, 'optionsAt'>): Level | undefined {
   const arg = optionsAt === undefined ? undefined : optionValueIndex(call.args, optionsAt, 'level');
-  const level = arg === undefined ? undefined : levelOf(call, arg);
+  const level = arg === undefined ? undefined : parseConsistencyLevelArg(call, arg);
   return typeof level === 'object' ? undefined : level;
 }
 
@@ -26,16 +28,18 @@ export function explicitLevelOf(call: Call, { optionsAt }: Pick<Command, 'option
  * this node as the key's master. The exception exists because some clients send READONLY on every connection and still
  * expect current values from a master.
  */
-export function readLevelAt(call: Call, position: number): Level {
+export function readConsistencyLevelFor(call: Call, position: number): Level {
   const { readLevel, readsFromReplica: readsCopies, isReadLevelExplicit } = call.session;
   if (!readsCopies || isReadLevelExplicit || call.ringHost === undefined) return readLevel;
-  return isMasterAt(call.ringHost, call.db, position) ? readLevel : 'one';
+  return isAdvertisedMasterAt(call.ringHost, call.db, position) ? readLevel : 'one';
 }
 
 /** Parses an optional `LEVEL level` between `arg` and `count`. Default: the call's read level. */
-export function parseLevelOption(call: Call, arg: number, count: number = call.args.count): LevelOrError {
+export function parseConsistencyOption(call: Call, arg: number, count: number = call.args.count): LevelOrError {
   if (count === arg) return call.session.readLevel;
-  return count === arg + 2 && call.isWord(arg, 'level') ? satisfiableLevelOf(call, arg + 1) : { problem: SYNTAX_ERROR };
+  return count === arg + 2 && call.isWord(arg, 'level')
+    ? parseSatisfiableLevelArg(call, arg + 1)
+    : { problem: SYNTAX_ERROR };
 }
 
 /**
@@ -48,14 +52,14 @@ export function achievedConsistency(call: Call, arg: number): 'linearizable' | '
   return call.keyspace.mayBeStale ? 'eventual' : 'linearizable';
 }
 
-/** Like `levelOf`, but a standalone node also rejects a level that needs more than one replica. */
-export function satisfiableLevelOf(call: Call, arg: number): LevelOrError {
-  const level = levelOf(call, arg);
+/** Like `parseConsistencyLevelArg`, but a standalone node also rejects a level that needs more than one replica. */
+export function parseSatisfiableLevelArg(call: Call, arg: number): LevelOrError {
+  const level = parseConsistencyLevelArg(call, arg);
   const reason = typeof level === 'object' ? undefined : call.node.impossible(level);
   return reason === undefined ? level : { problem: `LEVEL ${reason}` };
 }
 
-export function levelOf(call: Call, arg: number): LevelOrError {
+export function parseConsistencyLevelArg(call: Call, arg: number): LevelOrError {
   try {
     return parseLevel(call.text(arg));
   } catch (error) {

@@ -1,18 +1,18 @@
 /**
  * Finds the commands, transactions and scripts in an unsharded database that would fail or lose their atomicity if it
- * were sharded, and adds them to the node's record (`@torc/node/databases/usage-record`). It mirrors the rules by which
- * a ring routes them, and runs on the node that executes them.
+ * were sharded, and adds them to the node's record (`@torc/node/databases/multi-slot-usage-record`). It mirrors the
+ * rules by which a ring routes them, and runs on the node that executes them.
  */
 import { latin1Bytes, printableText } from '@torc/base/bytes';
 import { ringPositionOf, slotOf } from '@torc/base/position';
-import type { UsageKind } from '@torc/node/databases/usage-record';
+import type { MultiSlotUsageKind } from '@torc/node/databases/multi-slot-usage-record';
 import type { CommandArgs } from '../args.ts';
 import { isBlocking, timeoutOf } from '../blocking-specs/wait-condition.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { FIRST_SCRIPT_KEY, hasSeveralKeys, keyArguments, MAX_INSPECTED_KEYS, onlyKeyArgument } from '../table/keys.ts';
 import type { Transaction } from '../transaction.ts';
-import { isUnshardedDatabase } from './shared-hash-range.ts';
+import { isUnshardedDatabase } from './common-hash-range-finder.ts';
 
 /** Keys are truncated to this length in a recorded example. */
 const SHOWN_KEY_BYTES = 40;
@@ -122,7 +122,7 @@ function selectedBy(call: Call, { queue }: Transaction<Command>): number {
   return db;
 }
 
-function isWanted(call: Call, db: number, kind: UsageKind): boolean {
+function isWanted(call: Call, db: number, kind: MultiSlotUsageKind): boolean {
   return isUnshardedDatabase(call, db) && call.node.uses.wants(db, kind);
 }
 

@@ -16,7 +16,7 @@ export function isError(reply: Uint8Array): boolean {
   return reply[0] === DASH;
 }
 
-export function isErrorRange({ bytes, start }: ByteRange): boolean {
+export function isErrorReplyBytes({ bytes, start }: ByteRange): boolean {
   return bytes[start] === DASH;
 }
 
@@ -32,17 +32,17 @@ export function firstLineOf(reply: Uint8Array, at = 0): string {
 }
 
 /** Returns the bytes of a bulk string, or `undefined` for a null. */
-export function bulkOf(reply: Uint8Array): Uint8Array | undefined {
+export function bulkStringOf(reply: Uint8Array): Uint8Array | undefined {
   const length = Number(firstLineOf(reply));
   const at = lineEnd(reply, 0);
   return length < 0 ? undefined : reply.subarray(at, at + length);
 }
 
 export function elementsOf(reply: Uint8Array): Uint8Array[] {
-  return elementRanges(ByteRange.of(reply)).map((element) => element.view());
+  return elementByteRanges(ByteRange.of(reply)).map((element) => element.view());
 }
 
-export function elementRanges({ bytes, words, start }: ByteRange): ByteRange[] {
+export function elementByteRanges({ bytes, words, start }: ByteRange): ByteRange[] {
   const elements: ByteRange[] = [];
   let at = lineEnd(bytes, start);
   for (let left = lengthIn(bytes, start, at); left > 0; left -= 1) {

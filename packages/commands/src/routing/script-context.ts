@@ -21,10 +21,10 @@ export interface ScriptContext {
   readonly isScriptImplied: boolean;
   /** The caller's name and ACL rules (`scripting/caller-acl-codec.ts`). Empty if the caller may do everything. */
   readonly user: string;
-  readonly programs: readonly NamedProgram[];
+  readonly programs: readonly ForwardedScriptSource[];
 }
 
-export interface NamedProgram {
+export interface ForwardedScriptSource {
   /** The name of a function, or empty for a script. */
   readonly name: string;
   readonly sha: string;
@@ -35,16 +35,16 @@ export interface NamedProgram {
 const IS_GUESS = 1;
 const IS_SCRIPT_IMPLIED = 2;
 
-/** The first byte of a `ResendRequest` reply. No RESP reply starts with it, so a script cannot imitate one. */
-export const RESEND_MARKER = '?';
+/** The first byte of a `ScriptResendRequest` reply. No RESP reply starts with it, so a script cannot imitate one. */
+export const RESEND_REQUEST_PREFIX = '?';
 
 /**
  * A leader has not run a script, and wants the command again: with the script's `source`, or at the leader of another
  * ring position.
  */
-export class ResendRequest extends CommandAborted {
+export class ScriptResendRequest extends CommandAborted {
   constructor(wanted: 'source' | number) {
-    super(`${RESEND_MARKER}${wanted}\r\n`);
+    super(`${RESEND_REQUEST_PREFIX}${wanted}\r\n`);
   }
 }
 
@@ -65,7 +65,7 @@ export function readContext(reader: ByteReader, bytes: Uint8Array): ScriptContex
   const position = reader.varint();
   const flags = reader.varint();
   const user = readString(reader, bytes);
-  const programs: NamedProgram[] = [];
+  const programs: ForwardedScriptSource[] = [];
   for (let left = reader.varint(); left > 0; left -= 1) {
     programs.push({
       name: readString(reader, bytes),

@@ -1,11 +1,16 @@
 /** Sends forwarded commands to leaders. */
-import { CallbackRequest, type RouterApi, type RequestHead, type RequestOutcome } from '@torc/node/request';
+import {
+  RoutedRequestWithCallback,
+  type RouterApi,
+  type RoutedRequestFields,
+  type RequestOutcome,
+} from '@torc/node/request';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
-import { commandLevel } from './levels.ts';
-import { isErrorRange } from './reply-parsing.ts';
+import { consistencyLevelOf } from './levels.ts';
+import { isErrorReplyBytes } from './reply-parsing.ts';
 
 export interface HashRangeRequest {
   readonly rangeId: number;
@@ -13,7 +18,7 @@ export interface HashRangeRequest {
 }
 
 /** Calls `ended` with all outcomes, in the order of the requests. */
-export function sendAll(
+export function sendCallToLeaders(
   call: Call,
   { leaders, ring }: RingAccess,
   requests: readonly HashRangeRequest[],
@@ -21,19 +26,19 @@ export function sendAll(
   ended: (outcomes: readonly RequestOutcome[]) => void,
 ): void {
   const deadlineMs = call.origin.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
-  const terms = { session: call.session, writes: asked.writes, level: commandLevel(call, asked), deadlineMs };
+  const terms = { session: call.session, writes: asked.writes, level: consistencyLevelOf(call, asked), deadlineMs };
   sendRequests(leaders, terms, requests, ended);
 }
 
 /** The settings of a forwarded command. If the command is split among several leaders, every request uses them. */
-export interface RequestSettings extends Pick<RequestHead, 'writes' | 'level'> {
+export interface RequestSettings extends Pick<RoutedRequestFields, 'writes' | 'level'> {
   readonly session: Session;
   readonly deadlineMs: number;
 }
 
 /**
- * Sends requests to their leaders, and calls `ended` with the outcomes. Unlike `sendAll` it does not need the `Call`,
- * which the connection may already have reused for a later command.
+ * Sends requests to their leaders, and calls `ended` with the outcomes. Unlike `sendCallToLeaders` it does not need the
+ * `Call`, which the connection may already have reused for a later command.
  */
 export function sendRequests(
   leaders: RouterApi,
@@ -46,17 +51,17 @@ export function sendRequests(
   if (missing === 0) return ended(outcomes);
   requests.forEach(({ rangeId, body }, i) => {
     const onEnd = (outcome: RequestOutcome): void => {
-      if (writes) recordWriteForWait(session, rangeId, outcome);
+      if (writes) recordWriteForWaitCommand(session, rangeId, outcome);
       outcomes[i] = outcome;
       missing -= 1;
       if (missing === 0) ended(outcomes);
     };
-    leaders.run(new CallbackRequest({ rangeId, body, writes, level }, deadlineMs, onEnd));
+    leaders.run(new RoutedRequestWithCallback({ rangeId, body, writes, level }, deadlineMs, onEnd));
   });
 }
 
 /** Records a write for WAIT, unless it was rejected. */
-export function recordWriteForWait({ recentWrites }: Session, rangeId: number, outcome: RequestOutcome): void {
-  if (outcome.outcome === 'rejected' || (outcome.outcome === 'answered' && isErrorRange(outcome.reply))) return;
+export function recordWriteForWaitCommand({ recentWrites }: Session, rangeId: number, outcome: RequestOutcome): void {
+  if (outcome.outcome === 'rejected' || (outcome.outcome === 'answered' && isErrorReplyBytes(outcome.reply))) return;
   recentWrites.addForwarded(rangeId, outcome.outcome === 'unknown' ? 0 : outcome.disks);
 }

@@ -14,7 +14,7 @@ type SlotHost = Pick<RingAccess, 'leaders' | 'ring'>;
  * Returns a database's Redis Cluster slot ranges with their replicas, the master first. Adjacent slots with the same
  * replicas form one range.
  */
-export function slotsOf(ringHost: SlotHost, db: number): readonly SlotRange[] {
+export function slotRangesOf(ringHost: SlotHost, db: number): readonly SlotRange[] {
   const found: SlotRange[] = [];
   for (const { from, to, replicas, partition } of partitionsOf(ringHost, db)) {
     const master = masterOf(ringHost, partition, replicas);
@@ -27,7 +27,7 @@ export function slotsOf(ringHost: SlotHost, db: number): readonly SlotRange[] {
 }
 
 /** Whether this node is advertised to Redis Cluster clients as the master of the keys at a hash position. */
-export function isMasterAt(ringHost: SlotHost, db: number, position: number): boolean {
+export function isAdvertisedMasterAt(ringHost: SlotHost, db: number, position: number): boolean {
   const { leaders, ring } = ringHost;
   const partition = leaders.partitionAt(db, position);
   if (partition === undefined) return false;

@@ -13,8 +13,8 @@ import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { keyArguments } from '../table/keys.ts';
-import { SharedHashRange, CROSS_SLOT } from './shared-hash-range.ts';
-import { elementRanges, isError, firstLineOf } from './reply-parsing.ts';
+import { CommonHashRangeFinder, CROSS_SLOT } from './common-hash-range-finder.ts';
+import { elementByteRanges, isError, firstLineOf } from './reply-parsing.ts';
 
 /** The portion of a multi-key command that is sent to one leader. */
 export interface CommandPart {
@@ -32,7 +32,7 @@ const SHOWN_BYTES = 64;
  */
 export function splitByPartition(call: Call, command: Command, leaders: RouterApi): readonly CommandPart[] | string {
   const { args, db } = call;
-  const place = new SharedHashRange(leaders);
+  const place = new CommonHashRangeFinder(leaders);
   place.addKeys(call, command);
   const { rangeId, problem } = place;
   if (rangeId === undefined) return problem ?? CROSS_SLOT;
@@ -76,7 +76,7 @@ function list(
 ): Uint8Array {
   const inOrder: ByteRange[] = [];
   for (const [i, { picks = [] }] of parts.entries()) {
-    for (const [at, element] of elementRanges(ByteRange.of(replies[i] as Uint8Array)).entries()) {
+    for (const [at, element] of elementByteRanges(ByteRange.of(replies[i] as Uint8Array)).entries()) {
       inOrder[((picks[1 + at * step] as number) - 1) / step] = element;
     }
   }

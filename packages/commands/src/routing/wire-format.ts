@@ -21,7 +21,7 @@ import { copyBytes } from '@torc/base/bytes';
 import { FEATURE_REDIS_8_COMMANDS, FEATURE_DATABASE_WIDE_COMMANDS } from '@torc/base/ports/transport';
 import { allocateSlabBytes } from '@torc/base/slab';
 import { varintBytes, writeVarint } from '@torc/base/varint';
-import { readItems, writeMessage } from '@torc/node/pubsub/codec';
+import { readMessagesAndSubscriberCounts, writeMessage } from '@torc/node/pubsub/codec';
 import { EngineKey } from '@torc/storage/key';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { CommandArgs } from '../args.ts';
@@ -55,8 +55,8 @@ const NO_CONTEXT: ScriptContext = { position: 0, isGuess: false, isScriptImplied
 
 export const COMMAND_KIND = 0;
 export const TRANSACTION_KIND = 1;
-export const FIRST_ATTEMPT_KIND = 2;
-export const WOKEN_ATTEMPT_KIND = 3;
+export const BLOCKING_FIRST_TRY_KIND = 2;
+export const BLOCKING_RETRY_KIND = 3;
 
 const RESP3 = 0x80;
 
@@ -92,7 +92,7 @@ export function encodeForwarded(args: CommandArgs, db: number, protocol: 2 | 3, 
 /** Like `encodeForwarded`, for an attempt of a blocking command. See `CallOrigin.isWoken` and `empty-attempt.ts`. */
 export function encodeBlockingAttempt(args: CommandArgs, db: number, protocol: 2 | 3, isWoken: boolean): Uint8Array {
   const body = encodeForwarded(args, db, protocol);
-  body[1] = kindByte(isWoken ? WOKEN_ATTEMPT_KIND : FIRST_ATTEMPT_KIND, protocol);
+  body[1] = kindByte(isWoken ? BLOCKING_RETRY_KIND : BLOCKING_FIRST_TRY_KIND, protocol);
   return body;
 }
 
@@ -273,23 +273,25 @@ export function encodeResultWithMessages(
   return ByteRange.of(writer.written);
 }
 
-export function hasMessages({ bytes, start, end }: ByteRange): boolean {
+export function hasPubSubMessages({ bytes, start, end }: ByteRange): boolean {
   return end - start > TIME_BYTES + SIZE_BYTES && (bytes[end - 1] as number) >= HAS_MESSAGES;
 }
 
-export function replyOf(result: ByteRange): ByteRange {
+export function replyOfResult(result: ByteRange): ByteRange {
   const { bytes, words, start, end } = result;
-  const messageBytes = hasMessages(result) ? SIZE_BYTES + words.getUint32(end - TIME_BYTES - SIZE_BYTES, true) : 0;
+  const messageBytes = hasPubSubMessages(result)
+    ? SIZE_BYTES + words.getUint32(end - TIME_BYTES - SIZE_BYTES, true)
+    : 0;
   return new ByteRange(bytes, words, start, Math.max(start, end - TIME_BYTES - messageBytes));
 }
 
 /** Returns the messages that a forwarded command published. Like the reply, they are assumed to be well-formed. */
-export function messagesOf(result: ByteRange): PublishedMessage[] {
-  if (!hasMessages(result)) return [];
+export function pubSubMessagesOf(result: ByteRange): PublishedMessage[] {
+  if (!hasPubSubMessages(result)) return [];
   const end = result.end - TIME_BYTES - SIZE_BYTES;
-  const reader = new ByteReader('the messages of a result', result.bytes, replyOf(result).end, end);
+  const reader = new ByteReader('the messages of a result', result.bytes, replyOfResult(result).end, end);
   const steps = Array.from({ length: reader.varint() }, () => reader.varint());
-  const { messages } = readItems(result.bytes.subarray(reader.at, end));
+  const { messages } = readMessagesAndSubscriberCounts(result.bytes.subarray(reader.at, end));
   return messages.map((message, at) => ({ ...message, step: steps[at] ?? 0 }));
 }
 

@@ -2,7 +2,7 @@
  * Carries the ACL rules of a script's caller to the leader that runs the script. The rules themselves are sent, as JSON
  * and without passwords, because the leader may not know the user yet, and an embedded node knows no users at all.
  */
-import type { Catalog } from '../acl/catalog.ts';
+import type { CommandCatalog } from '../acl/command-catalog.ts';
 import { type Account, Rights } from '../acl/rights.ts';
 import { type KeyPattern, NEW_USER, type Selector } from '../acl/user.ts';
 import { isListOf, isText, parseJson } from './json-checks.ts';
@@ -11,11 +11,11 @@ import { isListOf, isText, parseJson } from './json-checks.ts';
 const MAX_ACCOUNTS = 256;
 
 export class CallerAclCodec {
-  readonly #catalog: () => Catalog;
+  readonly #catalog: () => CommandCatalog;
   readonly #texts = new WeakMap<Rights, string>();
   readonly #accounts = new Map<string, Account>();
 
-  constructor(catalog: () => Catalog) {
+  constructor(catalog: () => CommandCatalog) {
     this.#catalog = catalog;
   }
 

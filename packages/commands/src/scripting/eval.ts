@@ -1,11 +1,11 @@
 /** EVAL, EVALSHA and FCALL, and their read-only forms (`docs/internals/scripts.md`). */
 import { FEATURE_SCRIPTS } from '@torc/base/ports/transport';
-import { copyArgs, int64At } from '../args.ts';
+import { copyArgs, parseInt64Arg } from '../args.ts';
 import type { Row } from '../table/row.ts';
 import { forwardScript } from './forward-script.ts';
-import { runInline } from './inline-run.ts';
+import { runScriptOnMainThread } from './inline-run.ts';
 import type { ScriptCommand } from './invocation.ts';
-import { holdScopeOf } from './script-scope.ts';
+import { keysLockedByScript } from './script-key-scope.ts';
 import { runInWorker } from './worker-run.ts';
 
 const SYNTAX = { source: 'script', sha: 'sha1', function: 'function' } as const;
@@ -32,13 +32,13 @@ function scriptRow(name: string, since: string, script: keyof typeof SYNTAX, sum
     isSeparable: false,
     isForwarded: () => true,
     // A script without declared keys may use any key, so no other command of its pipeline may overtake it.
-    comesAfterAll: (args) => int64At(args, 2) === 0,
+    comesAfterAll: (args) => parseInt64Arg(args, 2) === 0,
     forward: forwardScript,
-    run: (call) => runInline(call, command),
+    run: (call) => runScriptOnMainThread(call, command),
     longWork(outer) {
       const args = copyArgs(outer.args);
       return {
-        scope: holdScopeOf(outer),
+        scope: keysLockedByScript(outer),
         run(run) {
           run.call.args = args;
           return runInWorker(run, command);
@@ -48,7 +48,7 @@ function scriptRow(name: string, since: string, script: keyof typeof SYNTAX, sum
   };
 }
 
-export const EVAL_ROWS: readonly Row[] = [
+export const EVAL_COMMANDS: readonly Row[] = [
   scriptRow('eval', '2.6.0', 'source', 'Runs a Lua script atomically.'),
   scriptRow('eval_ro', '7.0.0', 'source', 'Runs a Lua script that only reads.'),
   scriptRow('evalsha', '2.6.0', 'sha', 'Runs a cached Lua script atomically.'),

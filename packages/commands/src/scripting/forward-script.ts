@@ -6,33 +6,33 @@
  * declared keys is first sent to the leader of slot 0, and again to the right leader if it uses a key of another slot.
  * In both cases the first attempt has written nothing.
  */
-import { type RouterApi, type RequestHead, type RequestOutcome, RoutedRequest } from '@torc/node/request';
+import { type RouterApi, type RoutedRequestFields, type RequestOutcome, RoutedRequest } from '@torc/node/request';
 import { argText, type CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { CallerSnapshot, Command, ForwardingContext, ReplySink } from '../command.ts';
-import { renderError, withHeldBytes, withMessages, type ReplyRenderer } from '../render.ts';
+import { renderError, withHeldByteCount, withPubSubMessages, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import {
   decodeArgs,
   ForwardedCommandReader,
-  hasMessages,
-  replyOf,
+  hasPubSubMessages,
+  replyOfResult,
   encodeScriptCall,
   durationUsOf,
 } from '../routing/wire-format.ts';
 import { snapshotCaller } from '../routing/forward.ts';
-import { outcomeMessages, outcomeReply } from '../routing/outcome-reply.ts';
+import { messagesPublishedOnLeader, replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { firstLineOf } from '../routing/reply-parsing.ts';
-import { type NamedProgram, RESEND_MARKER, type ScriptContext } from '../routing/script-context.ts';
-import { recordWriteForWait } from '../routing/send.ts';
-import { routingErrorReply, SharedHashRange, unroutableError } from '../routing/shared-hash-range.ts';
+import { type ForwardedScriptSource, RESEND_REQUEST_PREFIX, type ScriptContext } from '../routing/script-context.ts';
+import { recordWriteForWaitCommand } from '../routing/send.ts';
+import { routingErrorReply, CommonHashRangeFinder, unroutableError } from '../routing/common-hash-range-finder.ts';
 import type { Session } from '../session.ts';
 import type { QueuedCall } from '../table/keys.ts';
 import { type ResolvedScript, resolveScript } from './invocation.ts';
 import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
-import { accountOf } from './script-commands.ts';
+import { scriptAclAccountOf } from './script-command-runner.ts';
 
-const NO_PROGRAMS: readonly NamedProgram[] = [];
+const NO_PROGRAMS: readonly ForwardedScriptSource[] = [];
 
 export function forwardScript(
   call: Call,
@@ -41,7 +41,7 @@ export function forwardScript(
 ): void {
   const { args, db, session } = call;
   const script = resolveScript(call, command);
-  const place = new SharedHashRange(leaders);
+  const place = new CommonHashRangeFinder(leaders);
   place.addKeys(call, command);
   const refusal = place.problem ?? (script.keyCount > 0 ? redirect?.(command) : undefined);
   const rangeId = place.rangeId ?? leaders.rangeIdAt(db, place.position);
@@ -76,7 +76,7 @@ export function scriptContextOfQueue(queue: readonly QueuedCall[], position: num
   const scripts = queue.filter(({ command }) => command.script !== undefined);
   const first = scripts[0] ?? queue.find(({ command }) => command.coversDatabase === true);
   if (first === undefined) return undefined;
-  const programs = new Map<string, NamedProgram>();
+  const programs = new Map<string, ForwardedScriptSource>();
   const shas = new Set<string>();
   for (const { call, command } of scripts) {
     const found = findProgram(call, command);
@@ -98,7 +98,7 @@ export function scriptContextOfQueue(queue: readonly QueuedCall[], position: num
  * Returns the program that a queued EVALSHA or FCALL names, if this node has it. The script of an EVAL is only added to
  * the cache. Nothing is compiled here, because that could take long for a large transaction; the leader reports errors.
  */
-function findProgram({ args, server: { scripts } }: Call, { script }: Command): NamedProgram | undefined {
+function findProgram({ args, server: { scripts } }: Call, { script }: Command): ForwardedScriptSource | undefined {
   const text = argText(args, 1);
   if (script === 'source') {
     if (text.length <= MAX_SOURCE_BYTES) scripts.cache.add(scripts.cache.programOf(text), 'eval');
@@ -108,12 +108,12 @@ function findProgram({ args, server: { scripts } }: Call, { script }: Command): 
   return program && { ...program, name: script === 'sha' ? '' : text };
 }
 
-function named({ functionName = '', program }: ResolvedScript, source: string): NamedProgram {
+function named({ functionName = '', program }: ResolvedScript, source: string): ForwardedScriptSource {
   return { name: functionName, sha: program.sha, source };
 }
 
 function userOf(call: Call): string {
-  const account = accountOf(call);
+  const account = scriptAclAccountOf(call);
   return account === undefined ? '' : call.server.scripts.callers.encode(account);
 }
 
@@ -128,7 +128,7 @@ interface Sender {
 class ForwardedScript extends RoutedRequest implements CallerSnapshot {
   readonly #sender: Sender;
 
-  constructor(head: RequestHead, deadlineMs: number, sender: Sender) {
+  constructor(head: RoutedRequestFields, deadlineMs: number, sender: Sender) {
     super(head, deadlineMs);
     this.#sender = sender;
   }
@@ -143,22 +143,25 @@ class ForwardedScript extends RoutedRequest implements CallerSnapshot {
 
   onEnd(outcome: RequestOutcome): void {
     const { session, sink } = this.#sender;
-    if (outcome.outcome === 'answered' && outcome.reply.bytes[outcome.reply.start] === RESEND_MARKER.charCodeAt(0)) {
-      return this.#resend(firstLineOf(outcomeReply(outcome)));
+    if (
+      outcome.outcome === 'answered' &&
+      outcome.reply.bytes[outcome.reply.start] === RESEND_REQUEST_PREFIX.charCodeAt(0)
+    ) {
+      return this.#resend(firstLineOf(replyFromLeaderResult(outcome)));
     }
-    if (this.writes) recordWriteForWait(session, this.rangeId, outcome);
-    if (outcome.outcome === 'answered' && !hasMessages(outcome.reply)) {
-      sink.settle(replyOf(outcome.reply), durationUsOf(outcome.reply), this);
+    if (this.writes) recordWriteForWaitCommand(session, this.rangeId, outcome);
+    if (outcome.outcome === 'answered' && !hasPubSubMessages(outcome.reply)) {
+      sink.settle(replyOfResult(outcome.reply), durationUsOf(outcome.reply), this);
     } else this.#settleWithRender(outcome);
   }
 
   #settleWithRender(outcome: RequestOutcome): void {
     const { session, sink } = this.#sender;
-    const reply = outcomeReply(outcome);
-    const render: ReplyRenderer = withHeldBytes(reply.length, (into) => into.raw(reply));
+    const reply = replyFromLeaderResult(outcome);
+    const render: ReplyRenderer = withHeldByteCount(reply.length, (into) => into.raw(reply));
     render.hasFailed = outcome.outcome !== 'answered';
     const tookUs = outcome.outcome === 'answered' ? durationUsOf(outcome.reply) : 0;
-    sink.settle(withMessages(render, session.outbox, outcomeMessages(outcome)), tookUs, this);
+    sink.settle(withPubSubMessages(render, session.outbox, messagesPublishedOnLeader(outcome)), tookUs, this);
   }
 
   /** A leader can ask for each of the two things only once. */

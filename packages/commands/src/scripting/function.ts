@@ -7,15 +7,15 @@ import { sleep } from '@torc/node/time/sleep';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
-import { badSubcommand, CommandAborted } from '../errors.ts';
+import { subcommandSyntaxError, CommandAborted } from '../errors.ts';
 import type { ReplyRenderer } from '../render.ts';
-import { statusSet } from '../table/description.ts';
-import type { ContainerRow, Subcommand } from '../table/row.ts';
-import { sourceAt } from './invocation.ts';
+import { simpleStringSetReply } from '../table/description.ts';
+import type { ContainerCommandRow, Subcommand } from '../table/row.ts';
+import { scriptSourceArg } from './invocation.ts';
 import type { Library, RestorePolicy } from './libraries.ts';
 import type { LibraryEntry } from './libraries-document.ts';
 import { decodePayload, encodePayload } from './libraries-payload.ts';
-import { isFlushMode, kill } from './script.ts';
+import { hasValidFlushMode, kill } from './script.ts';
 import type { RunningFunction } from './scripts.ts';
 
 const ON_ALL_SHARDS = ['request_policy:all_shards', 'response_policy:all_succeeded'];
@@ -27,7 +27,7 @@ const STEPS_PER_TURN = 100_000;
 
 const OK: ReplyRenderer = (reply) => reply.ok();
 
-export const functionCommand: ContainerRow = {
+export const functionCommand: ContainerCommandRow = {
   name: 'function',
   since: '7.0.0',
   summary: 'Manages libraries of Lua functions.',
@@ -118,7 +118,7 @@ async function load(call: Call): Promise<ReplyRenderer> {
   for (let arg = 2; arg < args.count - 1; arg += 1) {
     if (!call.isWord(arg, 'replace')) throw new CommandAborted(`ERR Unknown option given: ${call.text(arg)}`);
   }
-  const source = sourceAt(call, args.count - 1);
+  const source = scriptSourceArg(call, args.count - 1);
   const { name, functions } = server.scripts.describe(source);
   await server.scripts.libraries.load({ name, source, functions }, args.count > 3);
   return (reply) => reply.text(name);
@@ -127,7 +127,7 @@ async function load(call: Call): Promise<ReplyRenderer> {
 async function restore(call: Call): Promise<ReplyRenderer> {
   const { args, server } = call;
   const { clock, scripts } = server;
-  if (args.count > 4) throw new CommandAborted(badSubcommand(args, 'FUNCTION'));
+  if (args.count > 4) throw new CommandAborted(subcommandSyntaxError(args, 'FUNCTION'));
   const policy = args.count === 3 ? 'append' : RESTORE_POLICIES.find((word) => call.isWord(3, word));
   if (policy === undefined) {
     throw new CommandAborted('ERR Wrong restore policy given, value should be either FLUSH, APPEND or REPLACE.');
@@ -147,8 +147,8 @@ async function restore(call: Call): Promise<ReplyRenderer> {
 }
 
 function checkFlush(call: Call): void {
-  if (call.args.count > 3) throw new CommandAborted(badSubcommand(call.args, 'FUNCTION'));
-  if (!isFlushMode(call)) throw new CommandAborted('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
+  if (call.args.count > 3) throw new CommandAborted(subcommandSyntaxError(call.args, 'FUNCTION'));
+  if (!hasValidFlushMode(call)) throw new CommandAborted('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
 }
 
 function list(call: Call): void {
@@ -175,7 +175,7 @@ function describe({ name, source, functions }: LibraryEntry, withCode: boolean):
     functions: functions.map((one) => ({
       name: one.name,
       description: one.description === undefined ? null : latin1Bytes(one.description),
-      flags: statusSet(one.flags),
+      flags: simpleStringSetReply(one.flags),
     })),
     library_code: withCode ? latin1Bytes(source) : undefined,
   };

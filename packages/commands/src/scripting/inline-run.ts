@@ -9,7 +9,7 @@ import { runCommand } from '../run-command.ts';
 import { spendWorkBudget, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';
 import { invocationOf, type ResolvedScript, resolveScript, type ScriptCommand } from './invocation.ts';
 import type { CommandRequest, ScriptHost } from './lua/bridge.ts';
-import { scriptLimitError, ScriptCommands } from './script-commands.ts';
+import { scriptLimitError, ScriptCommandRunner } from './script-command-runner.ts';
 
 /**
  * A script on the main thread also ends after this many steps. This is the only limit for a script that cannot move to
@@ -19,7 +19,7 @@ const MAX_INLINE_STEPS = 2_000_000;
 
 const CANNOT_MOVE = `a transaction with commands that cannot be repeated may run at most ${MAX_INLINE_STEPS} steps of scripts`;
 
-export function runInline(call: Call, command: ScriptCommand): void {
+export function runScriptOnMainThread(call: Call, command: ScriptCommand): void {
   const { interpreter } = call.server.scripts;
   const allowance = new Allowance(call);
   const workBefore = interpreter.work;
@@ -42,7 +42,7 @@ export function runInline(call: Call, command: ScriptCommand): void {
 function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): void {
   const { node, reply, server } = call;
   if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw RESTART_IN_SLICES;
-  const commands = new ScriptCommands(call, script);
+  const commands = new ScriptCommandRunner(call, script);
   commands.call.slicing.mayRunLong = allowance.mayMove;
   const host = new InlineHost(commands, allowance);
   try {
@@ -77,10 +77,10 @@ class Allowance {
 }
 
 class InlineHost implements ScriptHost {
-  readonly #commands: ScriptCommands;
+  readonly #commands: ScriptCommandRunner;
   readonly #allowance: Allowance;
 
-  constructor(commands: ScriptCommands, allowance: Allowance) {
+  constructor(commands: ScriptCommandRunner, allowance: Allowance) {
     this.#commands = commands;
     this.#allowance = allowance;
   }

@@ -4,7 +4,7 @@ import { argText, type CommandArgs, NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
-import { ResendRequest } from '../routing/script-context.ts';
+import { ScriptResendRequest } from '../routing/script-context.ts';
 import { FIRST_SCRIPT_KEY } from '../table/keys.ts';
 import type { Invocation, Program } from './lua/bridge.ts';
 import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
@@ -24,7 +24,7 @@ export function resolveScript(call: Call, { script, writes }: ScriptCommand): Re
   const { starts, ends } = call.args;
   if (script === 'sha' && (ends[1] as number) - (starts[1] as number) !== SHA_CHARS)
     throw new CommandAborted(NO_SCRIPT);
-  const name = script === 'sha' ? '' : sourceAt(call, 1);
+  const name = script === 'sha' ? '' : scriptSourceArg(call, 1);
   const { scripts } = call.server;
   const library = script === 'function' ? libraryOf(call, name) : undefined;
   const keyCount = keyCountOf(call, library === undefined ? NOT_AN_INTEGER : 'ERR Bad number of keys provided');
@@ -62,7 +62,7 @@ function textsOf(args: CommandArgs, first: number, end: number): string[] {
 }
 
 /** Returns an argument that may be the source of a program. Throws a `CommandAborted` if it is too long. */
-export function sourceAt({ args }: Call, arg: number): string {
+export function scriptSourceArg({ args }: Call, arg: number): string {
   if ((args.ends[arg] as number) - (args.starts[arg] as number) <= MAX_SOURCE_BYTES) return argText(args, arg);
   throw new CommandAborted(
     `ERR a script or library may have at most ${MAX_SOURCE_BYTES} bytes: pass data as arguments`,
@@ -85,7 +85,7 @@ function cachedScript(call: Call): Program {
     ? server.scripts.cache.findAt(args.bytes, args.starts[1] as number)
     : sent(call, 'sha', argText(args, 1).toLowerCase());
   if (program !== undefined) return program;
-  throw scriptContext?.isScriptImplied === true ? new ResendRequest('source') : new CommandAborted(NO_SCRIPT);
+  throw scriptContext?.isScriptImplied === true ? new ScriptResendRequest('source') : new CommandAborted(NO_SCRIPT);
 }
 
 function libraryOf(call: Call, name: string): Program {
@@ -96,7 +96,7 @@ function libraryOf(call: Call, name: string): Program {
 }
 
 /**
- * On a leader, returns the program that the forwarding node has found. Throws a `ResendRequest` if its source is
+ * On a leader, returns the program that the forwarding node has found. Throws a `ScriptResendRequest` if its source is
  * needed.
  */
 function sent({ origin, server }: Call, field: 'name' | 'sha', wanted: string): Program | undefined {
@@ -109,7 +109,7 @@ function sent({ origin, server }: Call, field: 'name' | 'sha', wanted: string): 
   // A transaction always carries its sources. If several functions share a library, only the first entry has it.
   const source = scriptContext?.programs.find(({ sha }) => sha === named.sha)?.source ?? '';
   const program = cache.programOf(source);
-  if (program.sha !== named.sha) throw new ResendRequest('source');
+  if (program.sha !== named.sha) throw new ScriptResendRequest('source');
   cache.add(program, 'eval');
   return program;
 }

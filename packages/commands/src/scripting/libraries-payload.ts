@@ -6,7 +6,7 @@ import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { OPCODE } from '@torc/rdb/format';
 import { parseDumpPayload, appendDumpTrailer } from '@torc/rdb/payload';
-import { Input, OVERSIZED_STRING } from '@torc/rdb/read/input';
+import { RdbInput, OVERSIZED_STRING } from '@torc/rdb/read/input';
 import { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { CommandAborted } from '../errors.ts';
 import { LIBRARIES_TOO_LARGE, MAX_LIBRARIES_BYTES } from './libraries.ts';
@@ -28,7 +28,7 @@ export function* decodePayload(bytes: Uint8Array): Generator<string, void, void>
   if (bytes.length > MAX_LIBRARIES_BYTES) throw new CommandAborted(LIBRARIES_TOO_LARGE);
   const payload = parseDumpPayload(bytes);
   if (payload === undefined) throw new CommandAborted('ERR DUMP payload version or checksum are wrong');
-  const input = new Input(MAX_SOURCE_BYTES);
+  const input = new RdbInput(MAX_SOURCE_BYTES);
   input.push(payload.value);
   let totalBytes = 0;
   while (input.unreadBytes > 0) {
@@ -40,7 +40,7 @@ export function* decodePayload(bytes: Uint8Array): Generator<string, void, void>
   }
 }
 
-function readSource(input: Input): Uint8Array {
+function readSource(input: RdbInput): Uint8Array {
   try {
     const source = input.tryString();
     if (source === undefined) throw new CommandAborted(MALFORMED);

@@ -7,7 +7,7 @@
  *    gets a higher timestamp, whatever the clocks say.
  */
 import { sha1Hex } from '@torc/base/sha1';
-import type { DocumentExchange, DocumentReplica } from '@torc/node/membership/document-exchange';
+import type { SharedDocumentExchange, SharedDocumentReplica } from '@torc/node/membership/shared-document-exchange';
 import { CommandAborted } from '../errors.ts';
 import {
   decodeLibraries,
@@ -38,9 +38,9 @@ export type Library = Omit<LibraryEntry, 'stamp'>;
 /** What FUNCTION RESTORE does with existing libraries: keep all, replace those of the same name, or delete all. */
 export type RestorePolicy = 'append' | 'replace' | 'flush';
 
-type Exchange = Pick<DocumentExchange, 'caughtUp' | 'readMajority' | 'writeMajority'>;
+type Exchange = Pick<SharedDocumentExchange, 'caughtUp' | 'readMajority' | 'writeMajority'>;
 
-export class Libraries implements DocumentReplica {
+export class Libraries implements SharedDocumentReplica {
   bytes: Uint8Array;
   readonly #parts: LibrariesOptions;
   #document: LibrariesDocument;

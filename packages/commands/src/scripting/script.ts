@@ -5,8 +5,8 @@ import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
 import { renderError, type ReplyRenderer } from '../render.ts';
-import type { ContainerRow, Subcommand } from '../table/row.ts';
-import { sourceAt } from './invocation.ts';
+import type { ContainerCommandRow, Subcommand } from '../table/row.ts';
+import { scriptSourceArg } from './invocation.ts';
 
 const NO_SOURCE = new Uint8Array(0);
 
@@ -22,7 +22,7 @@ export const kill: Subcommand = {
   }),
 };
 
-export const script: ContainerRow = {
+export const script: ContainerCommandRow = {
   name: 'script',
   since: '2.6.0',
   summary: 'Manages Lua scripts.',
@@ -36,7 +36,7 @@ export const script: ContainerRow = {
       syntax: 'script',
       needsFeature: FEATURE_SCRIPTS,
       ...onAllNodes('load', (call) => {
-        const { sha } = call.server.scripts.add(sourceAt(call, 2), 'load');
+        const { sha } = call.server.scripts.add(scriptSourceArg(call, 2), 'load');
         return () => (reply) => reply.text(sha);
       }),
     },
@@ -60,7 +60,7 @@ export const script: ContainerRow = {
       complexity: 'O(N)',
       syntax: '[ASYNC | SYNC]',
       ...onAllNodes('flush', (call) => {
-        if (!isFlushMode(call)) throw new CommandAborted('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
+        if (!hasValidFlushMode(call)) throw new CommandAborted('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
         call.server.scripts.manage('flush', NO_SOURCE);
         return () => (reply) => reply.ok();
       }),
@@ -70,7 +70,7 @@ export const script: ContainerRow = {
 };
 
 /** Whether the arguments after the subcommand are none, ASYNC or SYNC. */
-export function isFlushMode(call: Call): boolean {
+export function hasValidFlushMode(call: Call): boolean {
   const { count } = call.args;
   return count === 2 || (count === 3 && (call.isWord(2, 'async') || call.isWord(2, 'sync')));
 }

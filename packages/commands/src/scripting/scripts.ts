@@ -1,9 +1,9 @@
 /** A node's state for scripts and functions, which all of its connections share. */
 import { latin1Text } from '@torc/base/bytes';
 import type { Clock } from '@torc/base/ports/clock';
-import type { KeyHolds } from '@torc/node/store/key-holds';
+import type { KeyLocks } from '@torc/node/store/key-locks';
 import type { ScriptAction } from '@torc/wire/peer/script-messages';
-import type { Catalog } from '../acl/catalog.ts';
+import type { CommandCatalog } from '../acl/command-catalog.ts';
 import type { CommandArgs } from '../args.ts';
 import { CommandAborted } from '../errors.ts';
 import { CallerAclCodec } from './caller-acl-codec.ts';
@@ -16,8 +16,8 @@ import { ScriptCache } from './script-cache.ts';
 
 export interface ScriptingOptions {
   readonly clock: Clock;
-  readonly holds: KeyHolds;
-  readonly catalog: () => Catalog;
+  readonly keyLocks: KeyLocks;
+  readonly catalog: () => CommandCatalog;
   /** Without workers, a script that runs long fails. */
   readonly workers?: ScriptWorkers | undefined;
   /** Default: libraries that are kept only in this node's memory. */
@@ -39,15 +39,15 @@ export class ScriptingState {
   /** In the order in which the calls began. */
   readonly runningFunctions: Set<RunningFunction> = new Set();
   readonly #clock: Clock;
-  readonly #holds: KeyHolds;
+  readonly #keyLocks: KeyLocks;
   #interpreter: Interpreter | undefined;
 
-  constructor({ clock, holds, catalog, workers, libraries }: ScriptingOptions) {
+  constructor({ clock, keyLocks, catalog, workers, libraries }: ScriptingOptions) {
     this.libraries = libraries ?? new Libraries({ wallMs: () => clock.wallMs() });
     this.callers = new CallerAclCodec(catalog);
     this.workers = workers;
     this.#clock = clock;
-    this.#holds = holds;
+    this.#keyLocks = keyLocks;
   }
 
   get interpreter(): Interpreter {
@@ -87,7 +87,7 @@ export class ScriptingState {
    * only when it is first used.
    */
   manage(action: ScriptAction, source: Uint8Array): boolean {
-    if (action === 'kill') return this.#holds.killScripts();
+    if (action === 'kill') return this.#keyLocks.killScripts();
     if (action === 'flush') this.cache.clear();
     else if (source.length <= MAX_SOURCE_BYTES) this.cache.add(this.cache.programOf(latin1Text(source)), 'load');
     return false;

@@ -1,24 +1,24 @@
 /**
- * Runs a script as part of a long run (`slicing/long-run.ts`). The Lua code runs in a worker, and the main thread runs
- * each of its commands on the locked keys.
+ * Runs a script as part of a long run (`slicing/long-running-command.ts`). The Lua code runs in a worker, and the main
+ * thread runs each of its commands on the locked keys.
  */
 import { assert } from '@torc/base/assert';
-import type { LongRunContext } from '../command.ts';
+import type { LongRunningCommandContext } from '../command.ts';
 import { invocationOf, resolveScript, type ScriptCommand } from './invocation.ts';
 import type { WorkerRun } from './lua/bridge.ts';
-import { scriptLimitError, ScriptCommands } from './script-commands.ts';
+import { scriptLimitError, ScriptCommandRunner } from './script-command-runner.ts';
 
 /** Runs the script whose arguments are in `run.call`, and appends its reply. If it throws, its writes are dropped. */
-export async function runInWorker(run: LongRunContext, command: ScriptCommand): Promise<void> {
-  const { call, hold } = run;
+export async function runInWorker(run: LongRunningCommandContext, command: ScriptCommand): Promise<void> {
+  const { call, lock } = run;
   const { runningFunctions, workers } = call.server.scripts;
   assert(workers !== undefined, 'only a node with workers runs long scripts');
-  run.requireHold();
+  run.requireLock();
   const script = resolveScript(call, command);
-  const commands = new ScriptCommands(call, script);
-  const rollBack = hold.savepoint();
+  const commands = new ScriptCommandRunner(call, script);
+  const rollBack = lock.savepoint();
   const worker = workers.start(invocationOf(call, script));
-  hold.onEnd = () => worker.stop();
+  lock.onEnd = () => worker.stop();
   const running = { args: call.args, beganMs: call.server.clock.monotonicMs() };
   if (script.functionName !== undefined) runningFunctions.add(running);
   try {
@@ -27,27 +27,31 @@ export async function runInWorker(run: LongRunContext, command: ScriptCommand): 
     call.reply.raw(reply);
     commands.keepMessages();
   } catch (error) {
-    if (hold.isValid) rollBack();
+    if (lock.isValid) rollBack();
     throw error;
   } finally {
-    hold.onEnd = () => {};
+    lock.onEnd = () => {};
     runningFunctions.delete(running);
     worker.stop();
     commands.close();
   }
 }
 
-async function serve(run: LongRunContext, worker: WorkerRun, commands: ScriptCommands): Promise<Uint8Array> {
+async function serve(
+  run: LongRunningCommandContext,
+  worker: WorkerRun,
+  commands: ScriptCommandRunner,
+): Promise<Uint8Array> {
   const { reply } = commands;
   for (let step = await worker.next(); ; step = await worker.next(reply.bytes.slice(0, reply.end))) {
-    run.requireHold();
+    run.requireLock();
     assert(step !== undefined, 'a worker is stopped only when its key lock ends');
     if (step.kind === 'reply') return step.reply;
     if (step.kind === 'limit') throw scriptLimitError(step.problem);
     const command = commands.begin(step);
     if (command === undefined) continue;
     await run.nested(commands.call, command);
-    run.requireHold();
+    run.requireLock();
     commands.end(command);
   }
 }

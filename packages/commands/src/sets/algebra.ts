@@ -1,21 +1,21 @@
 /** Intersections, unions and differences of sets. They walk one source at a time, and probe the others. */
-import type { Span } from '@torc/collections/pages/span';
+import type { ByteSpan } from '@torc/collections/pages/span';
 import type { MemberSet } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { openSources, replySpan } from '../collection-access.ts';
+import { openSourceCollections, replyWithBytes } from '../collection-access.ts';
 import { prependHeader } from '../collection-reads/prepend-header.ts';
 import { readKey, removeKey } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
-import { DistinctReply } from './distinct-reply.ts';
+import { DeduplicatingReplyWriter } from './deduplicating-reply-writer.ts';
 import { lookUpSet, newSet } from './set-access.ts';
 
 type Sources = readonly (MemberSet | undefined)[];
-type Emit = (member: Span) => void;
+type Emit = (member: ByteSpan) => void;
 
 interface Operation {
   readonly name: 'sinter' | 'sunion' | 'sdiff';
@@ -23,22 +23,22 @@ interface Operation {
   readonly complexity: string;
   /** Whether `walk` may emit a member more than once. */
   readonly repeats: boolean;
-  readonly walk: (sources: Sources, emit: Emit) => Steps;
+  readonly walk: (sources: Sources, emit: Emit) => SlicedWorkSteps;
 }
 
-function* intersect(sources: Sources, emit: Emit, limit = Infinity): Steps {
+function* intersect(sources: Sources, emit: Emit, limit = Infinity): SlicedWorkSteps {
   const sets = sources.filter((set) => set !== undefined);
   if (sets.length < sources.length) return;
   const [smallest, ...others] = sets.sort((a, b) => a.count - b.count);
   yield* filter(smallest as MemberSet, others, true, emit, limit);
 }
 
-function* subtract([first, ...others]: Sources, emit: Emit): Steps {
+function* subtract([first, ...others]: Sources, emit: Emit): SlicedWorkSteps {
   const sets = others.filter((set) => set !== undefined);
   if (first !== undefined) yield* filter(first, sets, false, emit, Infinity);
 }
 
-function* unite(sources: Sources, emit: Emit): Steps {
+function* unite(sources: Sources, emit: Emit): SlicedWorkSteps {
   for (const set of sources) {
     if (set === undefined) continue;
     yield* filter(set, [], true, emit, Infinity);
@@ -47,7 +47,13 @@ function* unite(sources: Sources, emit: Emit): Steps {
 }
 
 /** Emits up to `limit` members of a set: those that are in all `others` if `isIn`, else those that are in none. */
-function* filter({ map }: MemberSet, others: readonly MemberSet[], isIn: boolean, emit: Emit, limit: number): Steps {
+function* filter(
+  { map }: MemberSet,
+  others: readonly MemberSet[],
+  isIn: boolean,
+  emit: Emit,
+  limit: number,
+): SlicedWorkSteps {
   const pace = new YieldPacer();
   let left = limit;
   for (let isAtEntry = map.cursor.seekRank(0); isAtEntry && left > 0; isAtEntry = map.cursor.next()) {
@@ -64,8 +70,8 @@ function* filter({ map }: MemberSet, others: readonly MemberSet[], isIn: boolean
   }
 }
 
-function lookUpSources(call: Call, first: number, end: number = call.args.count): Steps<Sources> {
-  return openSources(first, end, (arg) => lookUpSet(call, arg));
+function lookUpSources(call: Call, first: number, end: number = call.args.count): SlicedWorkSteps<Sources> {
+  return openSourceCollections(first, end, (arg) => lookUpSet(call, arg));
 }
 
 function replyRow({ name, result, complexity, repeats, walk }: Operation): Row {
@@ -78,11 +84,11 @@ function replyRow({ name, result, complexity, repeats, walk }: Operation): Row {
     summary: `Returns ${result}.`,
     complexity,
     syntax: 'key ...',
-    ...runsInSlices(function* (call) {
-      const distinct = repeats ? new DistinctReply(call) : undefined;
+    ...slicedHandler(function* (call) {
+      const distinct = repeats ? new DeduplicatingReplyWriter(call) : undefined;
       let count = 0;
       yield* walk(yield* lookUpSources(call, 1), (member) => {
-        if (distinct === undefined) replySpan(call.reply, member);
+        if (distinct === undefined) replyWithBytes(call.reply, member);
         else distinct.add(member);
         count += 1;
       });
@@ -101,15 +107,15 @@ function storeRow({ name, result, complexity, walk }: Operation): Row {
     summary: `Stores ${result}, and returns their number.`,
     complexity,
     syntax: 'destination:key key ...',
-    ...runsInSlices(function* (call) {
+    ...slicedHandler(function* (call) {
       const sources = yield* lookUpSources(call, 2);
       const isNew = !readKey(call, 1);
       const destination = newSet(call, 1);
       yield* walk(sources, (member) => destination.add(member));
       if (destination.count > 0) {
-        if (isNew) notify(call, 'new', 1);
-        notify(call, `${name}store`, 1);
-      } else if (removeKey(call, 1)) notify(call, 'del', 1);
+        if (isNew) notifyKeyspaceEvent(call, 'new', 1);
+        notifyKeyspaceEvent(call, `${name}store`, 1);
+      } else if (removeKey(call, 1)) notifyKeyspaceEvent(call, 'del', 1);
       call.reply.integer(destination.count);
     }),
   };
@@ -125,7 +131,7 @@ const sintercard: Row = {
   summary: 'Returns the number of members that are in all given sets.',
   complexity: PROBING,
   syntax: 'numkeys:integer key ... [LIMIT limit:integer]',
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { args, reply } = call;
     const keyCount = call.int64(1);
     if (keyCount === undefined || keyCount < 1) return reply.error('ERR numkeys should be greater than 0');
@@ -168,4 +174,8 @@ const OPERATIONS: readonly Operation[] = [
   },
 ];
 
-export const SET_ALGEBRA_ROWS: readonly Row[] = [...OPERATIONS.map(replyRow), ...OPERATIONS.map(storeRow), sintercard];
+export const SET_ALGEBRA_COMMANDS: readonly Row[] = [
+  ...OPERATIONS.map(replyRow),
+  ...OPERATIONS.map(storeRow),
+  sintercard,
+];

@@ -1,15 +1,21 @@
 /** The commands that add and remove the members of a set. */
 import type { MemberSet } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { argSpan, deleteIfEmpty, elementSpan, notifyChange, replySpan } from '../collection-access.ts';
+import {
+  argBytes,
+  deleteIfEmpty,
+  sizeCheckedArgBytes,
+  notifyCollectionChange,
+  replyWithBytes,
+} from '../collection-access.ts';
 import { requireReplyFits } from '../collection-reads/random-entries.ts';
-import { ENTRIES_PER_YIELD } from '../collection-reads/live-entries.ts';
+import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import { removeKey } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
-import { ONE_REPLY, type Row } from '../table/row.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
+import { INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
 import { newSet, openSet } from './set-access.ts';
 import { replyMembers } from './smembers.ts';
 
@@ -18,11 +24,11 @@ const ADDITIONS: ArgumentBatches<MemberSet> = {
   width: 1,
   run(call, first, end, set): number {
     let added = 0;
-    for (let arg = first; arg < end; arg += 1) if (set.add(elementSpan(call, arg))) added += 1;
+    for (let arg = first; arg < end; arg += 1) if (set.add(sizeCheckedArgBytes(call, arg))) added += 1;
     return added;
   },
   finish(call, added, set): void {
-    if (added > 0) notifyChange(call, 'sadd', 1, set.collection);
+    if (added > 0) notifyCollectionChange(call, 'sadd', 1, set.collection);
     call.reply.integer(added);
   },
 };
@@ -36,7 +42,7 @@ const sadd: Row = {
   summary: 'Adds members to a set, and returns the number of new ones.',
   complexity: 'O(log N) per member',
   syntax: 'key member ...',
-  run: (call) => runBatches(call, ADDITIONS, openSet(call, 1) ?? newSet(call, 1)),
+  run: (call) => runInArgumentBatches(call, ADDITIONS, openSet(call, 1) ?? newSet(call, 1)),
 };
 
 const REMOVALS: ArgumentBatches<MemberSet> = {
@@ -44,7 +50,7 @@ const REMOVALS: ArgumentBatches<MemberSet> = {
   width: 1,
   run(call, first, end, set): number {
     let removed = 0;
-    for (let arg = first; arg < end; arg += 1) if (set.delete(argSpan(call, arg))) removed += 1;
+    for (let arg = first; arg < end; arg += 1) if (set.delete(argBytes(call, arg))) removed += 1;
     return removed;
   },
   finish(call, removed, set): void {
@@ -62,7 +68,7 @@ const srem: Row = {
   run(call): void {
     const set = openSet(call, 1);
     if (set === undefined) call.reply.integer(0);
-    else runBatches(call, REMOVALS, set);
+    else runInArgumentBatches(call, REMOVALS, set);
   },
 };
 
@@ -73,18 +79,18 @@ const smove: Row = {
   summary: 'Moves a member from one set to another.',
   complexity: 'O(log N)',
   syntax: 'source:key destination:key member',
-  replyIfChanged: ONE_REPLY,
+  replyIfChanged: INTEGER_ONE_REPLY,
   run(call): void {
     const { reply } = call;
-    const member = argSpan(call, 3);
+    const member = argBytes(call, 3);
     const source = openSet(call, 1);
     if (source === undefined) return reply.integer(0);
-    if (argSpan(call, 1).equals(argSpan(call, 2))) return reply.integer(source.has(member) ? 1 : 0);
+    if (argBytes(call, 1).equals(argBytes(call, 2))) return reply.integer(source.has(member) ? 1 : 0);
     const existing = openSet(call, 2);
     if (!source.delete(member)) return reply.integer(0);
     finishRemoval(call, source, 'srem');
     const destination = existing ?? newSet(call, 2);
-    if (destination.add(member)) notifyChange(call, 'sadd', 2, destination.collection);
+    if (destination.add(member)) notifyCollectionChange(call, 'sadd', 2, destination.collection);
     reply.integer(1);
   },
 };
@@ -96,7 +102,7 @@ const spop: Row = {
   tips: ['nondeterministic_output'],
   summary: 'Removes and returns random members of a set.',
   syntax: 'key [count:integer]',
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     if (call.args.count > 3) return call.reply.error(SYNTAX_ERROR);
     if (call.args.count === 3) return yield* popMany(call);
     const set = openSet(call, 1);
@@ -106,7 +112,7 @@ const spop: Row = {
   }),
 };
 
-function* popMany(call: Call): Steps {
+function* popMany(call: Call): SlicedWorkSteps {
   const { reply } = call;
   const count = call.int64(2);
   if (count === undefined || count < 0) return reply.error('ERR value is out of range, must be positive');
@@ -114,8 +120,8 @@ function* popMany(call: Call): Steps {
   if (set === undefined || count === 0) return reply.set(0);
   if (count >= set.count) {
     yield* replyMembers(call, set);
-    notify(call, 'spop', 1);
-    if (removeKey(call, 1)) notify(call, 'del', 1);
+    notifyKeyspaceEvent(call, 'spop', 1);
+    if (removeKey(call, 1)) notifyKeyspaceEvent(call, 'del', 1);
     return;
   }
   requireReplyFits(Number(count));
@@ -124,18 +130,18 @@ function* popMany(call: Call): Steps {
     popMember(call, set);
     if (popped % ENTRIES_PER_YIELD === 0) yield;
   }
-  notify(call, 'spop', 1);
+  notifyKeyspaceEvent(call, 'spop', 1);
 }
 
 function popMember({ reply, server }: Call, { map }: MemberSet): void {
   map.cursor.seekRank(Math.floor(server.random() * map.count));
-  replySpan(reply, map.field());
+  replyWithBytes(reply, map.field());
   map.remove();
 }
 
 function finishRemoval(call: Call, set: MemberSet, event: 'srem' | 'spop'): void {
-  notify(call, event, 1);
+  notifyKeyspaceEvent(call, event, 1);
   deleteIfEmpty(call, 1, set.collection);
 }
 
-export const SADD_ROWS: readonly Row[] = [sadd, srem, smove, spop];
+export const SADD_COMMANDS: readonly Row[] = [sadd, srem, smove, spop];

@@ -1,18 +1,18 @@
 /** The commands that read one set. */
 import type { MemberSet } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { argSpan, replySpan } from '../collection-access.ts';
+import { argBytes, replyWithBytes } from '../collection-access.ts';
 import { COMPACT_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
 import {
-  randomCountAt,
+  parseRandomCountArg,
   replyRandomEntry,
   replyRandomEntries,
   requireReplyFits,
 } from '../collection-reads/random-entries.ts';
-import { LiveEntries } from '../collection-reads/live-entries.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { UnexpiredEntries } from '../collection-reads/unexpired-entries.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
 import { parseInt64 } from '../values/int64.ts';
@@ -34,14 +34,14 @@ const sismember: Row = {
   summary: 'Returns whether a set has a member.',
   complexity: 'O(log N)',
   syntax: 'key member',
-  run: (call) => call.reply.integer(lookUpSet(call, 1)?.has(argSpan(call, 2)) === true ? 1 : 0),
+  run: (call) => call.reply.integer(lookUpSet(call, 1)?.has(argBytes(call, 2)) === true ? 1 : 0),
 };
 
 const MEMBERSHIPS: ArgumentBatches<MemberSet | undefined> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {
-    for (let arg = first; arg < end; arg += 1) call.reply.integer(set?.has(argSpan(call, arg)) === true ? 1 : 0);
+    for (let arg = first; arg < end; arg += 1) call.reply.integer(set?.has(argBytes(call, arg)) === true ? 1 : 0);
     return end - first;
   },
 };
@@ -57,7 +57,7 @@ const smismember: Row = {
   run(call): void {
     const set = lookUpSet(call, 1);
     call.reply.array(call.args.count - 2);
-    runBatches(call, MEMBERSHIPS, set);
+    runInArgumentBatches(call, MEMBERSHIPS, set);
   },
 };
 
@@ -69,17 +69,17 @@ const smembers: Row = {
   tips: ['nondeterministic_output_order'],
   summary: 'Returns all members of a set.',
   complexity: 'O(N)',
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const set = lookUpSet(call, 1);
     if (set === undefined) call.reply.set(0);
     else yield* replyMembers(call, set);
   }),
 };
 
-export function replyMembers({ reply }: Call, { map }: MemberSet): Steps {
+export function replyMembers({ reply }: Call, { map }: MemberSet): SlicedWorkSteps {
   requireReplyFits(map.count);
   reply.set(map.count);
-  return new LiveEntries(map).each(() => replySpan(reply, map.field()));
+  return new UnexpiredEntries(map).each(() => replyWithBytes(reply, map.field()));
 }
 
 const srandmember: Row = {
@@ -89,14 +89,14 @@ const srandmember: Row = {
   summary: 'Returns random members of a set. With a negative count, they may repeat.',
   complexity: 'O(log N) per member',
   syntax: 'key [count:integer]',
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const { args, reply } = call;
     if (args.count > 3) return reply.error(SYNTAX_ERROR);
-    const count = args.count === 3 ? clampToSafe(randomCountAt(call, 2)) : undefined;
+    const count = args.count === 3 ? clampToSafe(parseRandomCountArg(call, 2)) : undefined;
     const map = lookUpSet(call, 1)?.map;
     if (map === undefined) return count === undefined ? reply.null() : reply.array(0);
-    const members = new LiveEntries(map);
-    const write = () => replySpan(reply, map.field());
+    const members = new UnexpiredEntries(map);
+    const write = () => replyWithBytes(reply, map.field());
     yield* count === undefined
       ? replyRandomEntry(call, members, write)
       : replyRandomEntries(call, members, count, 1, write);
@@ -112,12 +112,12 @@ const sscan: Row = {
   summary: 'Returns a page of the members of a set, and the cursor for the next page.',
   complexity: 'O(log N + count)',
   syntax: SCAN_SYNTAX,
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const scan = new ElementScan(call);
     const map = lookUpSet(call, 1)?.map;
     if (map === undefined) return scan.replyEmpty();
     const write = (): number => {
-      replySpan(call.reply, map.field());
+      replyWithBytes(call.reply, map.field());
       return 1;
     };
     yield* scan.replyPage(map, write, () => {
@@ -128,4 +128,4 @@ const sscan: Row = {
   }),
 };
 
-export const SMEMBERS_ROWS: readonly Row[] = [scard, sismember, smismember, smembers, srandmember, sscan];
+export const SMEMBERS_COMMANDS: readonly Row[] = [scard, sismember, smismember, smembers, srandmember, sscan];

@@ -12,7 +12,7 @@ import { RESTART_IN_SLICES, RESTART_NEXT_TURN } from '../restart.ts';
 import { MAX_INSPECTED_KEYS } from '../table/keys.ts';
 import type { Row } from '../table/row.ts';
 
-export type Steps<Result = void> = Generator<void, Result, void>;
+export type SlicedWorkSteps<Result = void> = Generator<void, Result, void>;
 
 /** A command that reads more pages, yields more often, or buffers more changes runs in slices. */
 const MAX_INLINE_PAGES = 1024;
@@ -28,12 +28,12 @@ export const WORK_UNITS_PER_YIELD = 4;
 /** The same cost as a size, for `announceBusy`. */
 const YIELD_BYTES = 4096;
 
-export function runsInSlices(steps: (call: Call) => Steps): Pick<Row, 'run'> {
-  return { run: (call) => runSteps(call, steps(call)) };
+export function slicedHandler(steps: (call: Call) => SlicedWorkSteps): Pick<Row, 'run'> {
+  return { run: (call) => runWorkSteps(call, steps(call)) };
 }
 
 /** Runs a generator as the last action of a command. It runs to its end unless the call may run long. */
-export function runSteps(call: Call, steps: Steps): void {
+export function runWorkSteps(call: Call, steps: SlicedWorkSteps): void {
   if (call.slicing.deferSteps !== undefined) return call.slicing.deferSteps(steps);
   const { node } = call;
   if (call.slicing.mayRunLong && call.keyspace === node.keyspace) return runWithinBudget(call, steps);
@@ -41,13 +41,13 @@ export function runSteps(call: Call, steps: Steps): void {
   while (steps.next().done !== true) node.announceBusy(YIELD_BYTES);
 }
 
-/** Counts work of the current run. Throws a `RestartSignal` if the run must not go on in this turn. */
+/** Counts work of the current run. Throws a `CommandRestartSignal` if the run must not go on in this turn. */
 export function spendWorkBudget({ node }: Call, units: number): void {
   const verdict = node.workBudget.spend(units);
   if (verdict !== 'within') throw verdict === 'long' ? RESTART_IN_SLICES : RESTART_NEXT_TURN;
 }
 
-function runWithinBudget(call: Call, steps: Steps): void {
+function runWithinBudget(call: Call, steps: SlicedWorkSteps): void {
   const { keyspace, node } = call;
   if (call.args.count > MAX_INLINE_ARGUMENTS) throw RESTART_IN_SLICES;
   const pagesBefore = node.pageLookups;

@@ -5,15 +5,15 @@
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
 import { HASH, STRING } from '@torc/base/record/value-type';
-import { Span } from '@torc/collections/pages/span';
-import { argsFrom } from '../args.ts';
+import { ByteSpan } from '@torc/collections/pages/span';
+import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
-import { argSpan, openAnyCollection } from '../collection-access.ts';
+import { argBytes, openAnyCollection } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
-import { wrapHash } from '../hashes/hash-access.ts';
-import { countLookup } from '../key-access.ts';
+import { hashFromCollection } from '../hashes/hash-access.ts';
+import { countHitOrMiss } from '../key-access.ts';
 import { recordSortPattern } from '../routing/multi-slot-use.ts';
-import { isUnshardedDatabase, withUnshardAdvice } from '../routing/shared-hash-range.ts';
+import { isUnshardedDatabase, withUnshardedDatabaseAdvice } from '../routing/common-hash-range-finder.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT a BY or GET pattern may name keys of other slots: put the hash tag of the sorted key before its *';
@@ -25,7 +25,7 @@ export class KeyPattern {
   readonly #lookup: Call | undefined;
   readonly #prefix: string = '';
   readonly #suffix: string = '';
-  readonly #field: Span | undefined;
+  readonly #field: ByteSpan | undefined;
 
   /** Aborts the command if the pattern may name keys that the leader of the key in argument 1 does not have. */
   constructor(call: Call, pattern: string) {
@@ -37,9 +37,10 @@ export class KeyPattern {
     const hasField = arrow >= 0 && arrow + 2 < pattern.length;
     this.#prefix = pattern.slice(0, star);
     this.#suffix = pattern.slice(star + 1, hasField ? arrow : undefined);
-    this.#field = hasField ? Span.of(latin1Bytes(pattern.slice(arrow + 2))) : undefined;
+    this.#field = hasField ? ByteSpan.of(latin1Bytes(pattern.slice(arrow + 2))) : undefined;
     if (!staysInSlot(call, this.#prefix)) {
-      if (!isUnshardedDatabase(call, call.db)) throw new CommandAborted(withUnshardAdvice(OTHER_SLOT, call.db));
+      if (!isUnshardedDatabase(call, call.db))
+        throw new CommandAborted(withUnshardedDatabaseAdvice(OTHER_SLOT, call.db));
       recordSortPattern(call, pattern);
     }
     this.#lookup = call.nested(call.args, call.db);
@@ -51,27 +52,29 @@ export class KeyPattern {
     if (lookup === undefined) return this.#isElement ? element : undefined;
     const call = this.#call;
     if (this.#prefix.length + element.length + this.#suffix.length > call.node.limits.keyBytes) return undefined;
-    lookup.args = argsFrom([latin1Bytes(this.#prefix + element + this.#suffix)]);
+    lookup.args = argsFromValues([latin1Bytes(this.#prefix + element + this.#suffix)]);
     const nowMs = call.node.wallMs();
     const collection = openAnyCollection(lookup, 0);
     const { live, type, bytes, valueStart, valueEnd } = lookup.view;
     call.waitBatch = Math.max(call.waitBatch, lookup.waitBatch);
-    countLookup(lookup, 0, live);
+    countHitOrMiss(lookup, 0, live);
     if (!live) return undefined;
     if (this.#field === undefined) return type === STRING ? latin1Text(bytes, valueStart, valueEnd) : undefined;
     const value =
-      collection !== undefined && type === HASH ? wrapHash(lookup, 0, collection, nowMs).get(this.#field) : undefined;
-    return value === undefined ? undefined : textOf(value);
+      collection !== undefined && type === HASH
+        ? hashFromCollection(lookup, 0, collection, nowMs).get(this.#field)
+        : undefined;
+    return value === undefined ? undefined : bytesAsText(value);
   }
 }
 
-export function textOf({ bytes, start, end }: Span): string {
+export function bytesAsText({ bytes, start, end }: ByteSpan): string {
   return latin1Text(bytes, start, end);
 }
 
 /** Whether all keys that start with `prefix` have the hash tag of the key in argument 1. */
 function staysInSlot(call: Call, prefix: string): boolean {
-  const { bytes, start, end } = argSpan(call, 1);
+  const { bytes, start, end } = argBytes(call, 1);
   const position = ringPositionOf(bytes, start, end);
   const open = prefix.indexOf('{');
   const hasTag = open >= 0 && prefix.indexOf('}', open) > open + 1;

@@ -1,5 +1,5 @@
 /** The options of SORT and SORT_RO. Routing and ACL checks also parse them, so an error is a value. */
-import { argText, type CommandArgs, int64At, isWord, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import { argText, type CommandArgs, parseInt64Arg, isKeywordArg, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import { clampToSafe } from '../values/int64.ts';
 
 export class SortOptions {
@@ -27,29 +27,29 @@ export class SortOptions {
   /** Returns the number of the option's operands. */
   #take(args: CommandArgs, at: number, mayStore: boolean): number {
     const left = args.count - at - 1;
-    if (left >= 2 && isWord(args, at, 'limit')) {
-      const [offset, count] = [int64At(args, at + 1), int64At(args, at + 2)];
+    if (left >= 2 && isKeywordArg(args, at, 'limit')) {
+      const [offset, count] = [parseInt64Arg(args, at + 1), parseInt64Arg(args, at + 2)];
       if (offset === undefined || count === undefined) this.error ??= NOT_AN_INTEGER;
       else [this.offset, this.count] = [Math.max(0, clampToSafe(offset)), clampToSafe(count)];
       return 2;
     }
     if (left >= 1 && this.#takeWithOperand(args, at, mayStore)) return 1;
-    if (isWord(args, at, 'asc')) this.isDescending = false;
-    else if (isWord(args, at, 'desc')) this.isDescending = true;
-    else if (isWord(args, at, 'alpha')) this.isAlphabetic = true;
+    if (isKeywordArg(args, at, 'asc')) this.isDescending = false;
+    else if (isKeywordArg(args, at, 'desc')) this.isDescending = true;
+    else if (isKeywordArg(args, at, 'alpha')) this.isAlphabetic = true;
     else this.error ??= SYNTAX_ERROR;
     return 0;
   }
 
   #takeWithOperand(args: CommandArgs, at: number, mayStore: boolean): boolean {
-    if (isWord(args, at, 'by')) {
+    if (isKeywordArg(args, at, 'by')) {
       this.by = argText(args, at + 1);
       if (this.by.includes('*')) this.patternOption ??= 'BY';
       else this.sorts = false;
-    } else if (isWord(args, at, 'get')) {
+    } else if (isKeywordArg(args, at, 'get')) {
       this.gets.push(argText(args, at + 1));
       this.patternOption ??= 'GET';
-    } else if (mayStore && isWord(args, at, 'store')) this.storeArg = at + 1;
+    } else if (mayStore && isKeywordArg(args, at, 'store')) this.storeArg = at + 1;
     else return false;
     return true;
   }

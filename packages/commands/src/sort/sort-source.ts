@@ -1,31 +1,31 @@
 /** Reads the elements of a list, set or sorted set by rank. */
 import { LIST, SET, SORTED_SET } from '@torc/base/record/value-type';
-import type { Span } from '@torc/collections/pages/span';
+import type { ByteSpan } from '@torc/collections/pages/span';
 import type { Cursor } from '@torc/collections/tree/cursor';
-import { ELEMENTS_TREE } from '@torc/collections/types/list';
+import { ELEMENTS_TREE_INDEX } from '@torc/collections/types/list';
 import { MemberSet } from '@torc/collections/types/set';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import type { Call } from '../call.ts';
 import { openAnyCollection } from '../collection-access.ts';
 import { CommandAborted, WRONG_TYPE } from '../errors.ts';
-import { countLookup } from '../key-access.ts';
+import { countHitOrMiss } from '../key-access.ts';
 
 export interface SortSource {
   readonly count: number;
   /** False for a set, whose order is arbitrary. */
   readonly isOrdered: boolean;
   /** Returns a function that returns the next element with each call, starting at `rank`. */
-  readFrom(rank: number): () => Span;
+  readFrom(rank: number): () => ByteSpan;
 }
 
 /** Opens the key in argument 1. Returns `undefined` if it has no value. */
 export function openSortSource(call: Call): SortSource | undefined {
   const collection = openAnyCollection(call, 1);
   const { live, type } = call.view;
-  countLookup(call, 1, live);
+  countHitOrMiss(call, 1, live);
   if (!live) return undefined;
   if (collection !== undefined && type === LIST) {
-    const tree = collection.tree(ELEMENTS_TREE);
+    const tree = collection.tree(ELEMENTS_TREE_INDEX);
     const cursor = tree.cursor();
     return { count: tree.count, isOrdered: true, readFrom: (rank) => reader(cursor, rank, () => cursor.value()) };
   }
@@ -48,7 +48,7 @@ export function openSortSource(call: Call): SortSource | undefined {
   };
 }
 
-function reader(cursor: Cursor, rank: number, element: () => Span): () => Span {
+function reader(cursor: Cursor, rank: number, element: () => ByteSpan): () => ByteSpan {
   cursor.seekRank(rank);
   return () => {
     const current = element();

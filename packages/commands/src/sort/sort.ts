@@ -1,16 +1,16 @@
 /** SORT and SORT_RO. */
 import { latin1Bytes } from '@torc/base/bytes';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
-import { Span } from '@torc/collections/pages/span';
-import { LIST_SHAPE, pushElement } from '@torc/collections/types/list';
+import { ByteSpan } from '@torc/collections/pages/span';
+import { EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import { newCollection } from '../collection-access.ts';
-import { ENTRIES_PER_YIELD } from '../collection-reads/live-entries.ts';
+import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import { readKey, removeKey } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { SortOptions } from './sort-options.ts';
 import { openSortSource } from './sort-source.ts';
@@ -38,7 +38,7 @@ function sharedTraits(mayStore: boolean): Omit<Row, 'name' | 'since' | 'summary'
       const option = new SortOptions(args, mayStore).patternOption;
       return option && `ERR ${option} option of SORT denied due to insufficient ACL permissions.`;
     },
-    ...runsInSlices((call) => runSort(call, new SortOptions(call.args, mayStore))),
+    ...slicedHandler((call) => runSort(call, new SortOptions(call.args, mayStore))),
   };
 }
 
@@ -68,7 +68,7 @@ function destinationArgs(args: CommandArgs): number[] {
   return storeArg === undefined ? [] : [storeArg];
 }
 
-function* runSort(call: Call, options: SortOptions): Steps {
+function* runSort(call: Call, options: SortOptions): SlicedWorkSteps {
   if (options.error !== undefined) return call.reply.error(options.error);
   const sorter = new Sorter(call, options);
   const source = openSortSource(call);
@@ -76,7 +76,7 @@ function* runSort(call: Call, options: SortOptions): Steps {
   yield* options.storeArg === undefined ? replyValues(call, values) : storeValues(call, options.storeArg, values);
 }
 
-function* replyValues({ reply }: Call, values: Values): Steps {
+function* replyValues({ reply }: Call, values: Values): SlicedWorkSteps {
   reply.array(values.length);
   for (const [index, value] of values.entries()) {
     if (value === undefined) reply.null();
@@ -86,21 +86,21 @@ function* replyValues({ reply }: Call, values: Values): Steps {
 }
 
 /** A missing value is stored as an empty string. */
-function* storeValues(call: Call, arg: number, values: Values): Steps {
+function* storeValues(call: Call, arg: number, values: Values): SlicedWorkSteps {
   if (values.length === 0) {
-    if (removeKey(call, arg)) notify(call, 'del', arg);
+    if (removeKey(call, arg)) notifyKeyspaceEvent(call, 'del', arg);
     return call.reply.integer(0);
   }
-  if (!readKey(call, arg)) notify(call, 'new', arg);
-  const list = newCollection(call, arg, LIST_SHAPE);
+  if (!readKey(call, arg)) notifyKeyspaceEvent(call, 'new', arg);
+  const list = newCollection(call, arg, EMPTY_LIST_TEMPLATE);
   const pace = new YieldPacer();
   for (const value of values) {
-    const element = Span.of(latin1Bytes(value ?? ''));
+    const element = ByteSpan.of(latin1Bytes(value ?? ''));
     pushElement(list, 'right', element);
     if (pace.shouldYield(element.length)) yield;
   }
-  notify(call, 'sortstore', arg);
+  notifyKeyspaceEvent(call, 'sortstore', arg);
   call.reply.integer(values.length);
 }
 
-export const SORT_ROWS: readonly Row[] = [sort, sortRo];
+export const SORT_COMMANDS: readonly Row[] = [sort, sortRo];

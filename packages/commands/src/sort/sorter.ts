@@ -1,9 +1,9 @@
 /** Computes the result of one SORT in memory, within limits. Elements and values have one character per byte. */
 import type { Call } from '../call.ts';
-import { ENTRIES_PER_YIELD } from '../collection-reads/live-entries.ts';
+import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import { CommandAborted } from '../errors.ts';
-import type { Steps } from '../slicing/sliced.ts';
-import { KeyPattern, textOf } from './key-pattern.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import { KeyPattern, bytesAsText } from './key-pattern.ts';
 import { mergeSort } from './merge-sort.ts';
 import type { SortOptions } from './sort-options.ts';
 import type { SortSource } from './sort-source.ts';
@@ -38,7 +38,7 @@ export class Sorter {
   }
 
   /** Returns the elements, or the values of the GET patterns for each. `undefined` stands for a missing value. */
-  *result(source: SortSource): Steps<readonly (string | undefined)[]> {
+  *result(source: SortSource): SlicedWorkSteps<readonly (string | undefined)[]> {
     const elements = yield* this.#selected(source);
     if (this.#gets.length === 0) return elements;
     this.#use(elements.length * this.#gets.length * ITEM_BYTES);
@@ -53,7 +53,7 @@ export class Sorter {
   }
 
   /** Returns the elements within the LIMIT, in their final order. */
-  *#selected(source: SortSource): Steps<string[]> {
+  *#selected(source: SortSource): SlicedWorkSteps<string[]> {
     const { count: limit, isAlphabetic, isDescending, offset, sorts } = this.#options;
     const first = Math.min(offset, source.count);
     const count = Math.min(limit < 0 ? Infinity : limit, source.count - first);
@@ -66,19 +66,19 @@ export class Sorter {
     return (yield* this.#load(source, source.count - first - count, count)).reverse();
   }
 
-  *#load(source: SortSource, first: number, count: number): Steps<string[]> {
+  *#load(source: SortSource, first: number, count: number): SlicedWorkSteps<string[]> {
     this.#use(count * ITEM_BYTES);
     const elements: string[] = [];
     for (const next = source.readFrom(first); elements.length < count; ) {
       const element = next();
       this.#use(element.length);
-      elements.push(textOf(element));
+      elements.push(bytesAsText(element));
       if (this.#shouldYield()) yield;
     }
     return elements;
   }
 
-  *#weigh(elements: readonly string[], isAlphabetic: boolean): Steps<Item[]> {
+  *#weigh(elements: readonly string[], isAlphabetic: boolean): SlicedWorkSteps<Item[]> {
     const by = this.#by;
     if (by !== undefined) this.#use(elements.length * ITEM_BYTES);
     const items: Item[] = [];

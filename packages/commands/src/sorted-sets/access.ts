@@ -1,43 +1,48 @@
 /** Opens, replaces and shrinks the sorted set that a command's argument names. */
-import { SORTED_SET_SHAPE, SortedSet } from '@torc/collections/types/sorted-set';
+import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/sorted-set';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import type { Call } from '../call.ts';
 import { lookUpCollection, newCollection, openAnyCollection, openCollection } from '../collection-access.ts';
 import { removeKey } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 
 /** The number of members that a long command handles between two yields. */
 export const MEMBERS_PER_YIELD = 64;
 
 export function openSortedSet(call: Call, arg: number): SortedSet | undefined {
-  const collection = openCollection(call, arg, SORTED_SET_SHAPE);
+  const collection = openCollection(call, arg, EMPTY_SORTED_SET_TEMPLATE);
   return collection === undefined ? undefined : new SortedSet(collection);
 }
 
 /** Like `openSortedSet`, and counts a hit or a miss for INFO. */
 export function lookUpSortedSet(call: Call, arg: number): SortedSet | undefined {
-  const collection = lookUpCollection(call, arg, SORTED_SET_SHAPE);
+  const collection = lookUpCollection(call, arg, EMPTY_SORTED_SET_TEMPLATE);
   return collection === undefined ? undefined : new SortedSet(collection);
 }
 
 export function newSortedSet(call: Call, arg: number): SortedSet {
-  return new SortedSet(newCollection(call, arg, SORTED_SET_SHAPE));
+  return new SortedSet(newCollection(call, arg, EMPTY_SORTED_SET_TEMPLATE));
 }
 
 /**
  * Replaces a key's value with the members that `fill` adds, and replies with their number. An empty result deletes the
  * key. The sources must already be open, because the key may be one of them.
  */
-export function* storeSortedSet(call: Call, arg: number, event: KeyEvent, fill: (result: SortedSet) => Steps): Steps {
+export function* storeSortedSet(
+  call: Call,
+  arg: number,
+  event: KeyEvent,
+  fill: (result: SortedSet) => SlicedWorkSteps,
+): SlicedWorkSteps {
   openAnyCollection(call, arg);
   const existed = call.view.live;
   const result = newSortedSet(call, arg);
   yield* fill(result);
   if (result.count > 0) {
-    if (!existed) notify(call, 'new', arg);
-    notify(call, event, arg);
-  } else if (removeKey(call, arg)) notify(call, 'del', arg);
+    if (!existed) notifyKeyspaceEvent(call, 'new', arg);
+    notifyKeyspaceEvent(call, event, arg);
+  } else if (removeKey(call, arg)) notifyKeyspaceEvent(call, 'del', arg);
   call.reply.integer(result.count);
 }
 
@@ -49,10 +54,10 @@ export function removeRanks(
   set: SortedSet,
   { first, count }: RankRange,
 ): void {
-  notify(call, event, arg);
+  notifyKeyspaceEvent(call, event, arg);
   if (count < set.count) return set.removeRange(first, count);
   removeKey(call, arg);
-  notify(call, 'del', arg);
+  notifyKeyspaceEvent(call, 'del', arg);
 }
 
 /** Consecutive members, in ascending order. */

@@ -1,31 +1,31 @@
 /** Computes unions, intersections and differences of sorted sets and sets, by walking some and probing the others. */
 import type { Collection } from '@torc/collections/collection';
-import type { Span } from '@torc/collections/pages/span';
+import type { ByteSpan } from '@torc/collections/pages/span';
 import { MemberSet } from '@torc/collections/types/set';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 
 /** The part of `SortedSet` that an input needs. */
-export interface CombineSource {
+export interface SetOperationInput {
   readonly count: number;
-  score(member: Span): number | undefined;
-  from(rank: 0): { next(): boolean; readonly member: Span; readonly score: number };
+  score(member: ByteSpan): number | undefined;
+  from(rank: 0): { next(): boolean; readonly member: ByteSpan; readonly score: number };
 }
 
 /** The part of `SortedSet` that a result needs. `put` always follows `score` of the same member. */
-export interface CombineResult {
+export interface SetOperationOutput {
   readonly count: number;
-  score(member: Span): number | undefined;
-  put(member: Span, score: number): void;
+  score(member: ByteSpan): number | undefined;
+  put(member: ByteSpan, score: number): void;
 }
 
 export interface WeightedInput {
   /** Undefined if the key has no value. */
-  readonly source: CombineSource | undefined;
+  readonly source: SetOperationInput | undefined;
   readonly weight: number;
 }
 
-export interface CombineRequest {
+export interface SetOperationRequest {
   readonly inputs: readonly WeightedInput[];
   readonly aggregate: 'sum' | 'min' | 'max';
   /** An intersection ends when it has this many members. */
@@ -33,17 +33,17 @@ export interface CombineRequest {
 }
 
 /** Presents a set as a sorted set whose scores are all 1. */
-export function sourceOfSet(collection: Collection): CombineSource {
+export function plainSetAsInput(collection: Collection): SetOperationInput {
   const set = new MemberSet(collection);
   const { map } = set;
   return {
     count: set.count,
     score: (member) => (set.has(member) ? 1 : undefined),
-    from(): ReturnType<CombineSource['from']> {
+    from(): ReturnType<SetOperationInput['from']> {
       let isStarted = false;
       return {
         score: 1,
-        get member(): Span {
+        get member(): ByteSpan {
           return map.field();
         },
         next(): boolean {
@@ -56,7 +56,7 @@ export function sourceOfSet(collection: Collection): CombineSource {
   };
 }
 
-export function* union({ inputs, aggregate }: CombineRequest, result: CombineResult): Steps {
+export function* union({ inputs, aggregate }: SetOperationRequest, result: SetOperationOutput): SlicedWorkSteps {
   const pace = new YieldPacer();
   for (const { source, weight } of smallestFirst(inputs)) {
     for (const members = source?.from(0); members?.next() === true; ) {
@@ -70,7 +70,10 @@ export function* union({ inputs, aggregate }: CombineRequest, result: CombineRes
   }
 }
 
-export function* intersection({ inputs, aggregate, limit }: CombineRequest, result: CombineResult): Steps {
+export function* intersection(
+  { inputs, aggregate, limit }: SetOperationRequest,
+  result: SetOperationOutput,
+): SlicedWorkSteps {
   const [{ source, weight }, ...others] = smallestFirst(inputs) as [WeightedInput, ...WeightedInput[]];
   const pace = new YieldPacer();
   for (const members = source?.from(0); result.count < limit && members?.next() === true; ) {
@@ -87,7 +90,7 @@ export function* intersection({ inputs, aggregate, limit }: CombineRequest, resu
   }
 }
 
-export function* difference({ inputs }: CombineRequest, result: CombineResult): Steps {
+export function* difference({ inputs }: SetOperationRequest, result: SetOperationOutput): SlicedWorkSteps {
   const [first, ...rest] = inputs.map(({ source }) => source);
   const others = rest.filter((source) => source !== undefined);
   const pace = new YieldPacer();
@@ -95,7 +98,7 @@ export function* difference({ inputs }: CombineRequest, result: CombineResult): 
     const { member } = members;
     let isKept = true;
     for (let at = 0; at < others.length && isKept; at += 1) {
-      isKept = (others[at] as CombineSource).score(member) === undefined;
+      isKept = (others[at] as SetOperationInput).score(member) === undefined;
       if (pace.shouldYield(member.length)) yield;
     }
     if (isKept && result.score(member) === undefined) result.put(member, members.score);
@@ -108,7 +111,7 @@ function smallestFirst(inputs: readonly WeightedInput[]): WeightedInput[] {
   return inputs.toSorted((a, b) => (a.source?.count ?? 0) - (b.source?.count ?? 0));
 }
 
-function aggregated(aggregate: CombineRequest['aggregate'], total: number, score: number): number {
+function aggregated(aggregate: SetOperationRequest['aggregate'], total: number, score: number): number {
   if (aggregate === 'sum') return orZero(total + score);
   return (aggregate === 'min' ? score < total : score > total) ? score : total;
 }

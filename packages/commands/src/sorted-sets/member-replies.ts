@@ -1,16 +1,16 @@
 /** Writes lists of members, with or without their scores. */
-import type { Span } from '@torc/collections/pages/span';
+import type { ByteSpan } from '@torc/collections/pages/span';
 import type { MemberCursor, SortedSet } from '@torc/collections/types/sorted-set';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { replySpan } from '../collection-access.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import { replyWithBytes } from '../collection-access.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 import { MEMBERS_PER_YIELD, type RankRange } from './access.ts';
 import { replyScore } from './scores.ts';
 
 /** With `flat`, members and scores alternate in one array. With `pairs`, each member has its own array. */
 export type ReplyLayout = 'members' | 'flat' | 'pairs';
 
-export function layoutOf(reply: ReplyBuffer, withScores: boolean): ReplyLayout {
+export function replyLayoutOf(reply: ReplyBuffer, withScores: boolean): ReplyLayout {
   if (!withScores) return 'members';
   return reply.protocol === 3 ? 'pairs' : 'flat';
 }
@@ -19,22 +19,27 @@ export function writeMembersHeader(reply: ReplyBuffer, layout: ReplyLayout, coun
   reply.array(layout === 'flat' ? 2 * count : count);
 }
 
-export function replyMember(reply: ReplyBuffer, layout: ReplyLayout, member: Span, score: number): void {
+export function replyMember(reply: ReplyBuffer, layout: ReplyLayout, member: ByteSpan, score: number): void {
   if (layout === 'pairs') reply.array(2);
-  replySpan(reply, member);
+  replyWithBytes(reply, member);
   if (layout !== 'members') replyScore(reply, score);
 }
 
 /** Returns a cursor that starts at the lowest of these ranks, or at the highest if it walks in reverse. */
-export function cursorOver(set: SortedSet, { first, count }: RankRange, isReverse: boolean): MemberCursor {
+export function cursorOverRanks(set: SortedSet, { first, count }: RankRange, isReverse: boolean): MemberCursor {
   return set.from(isReverse ? first + count - 1 : first, isReverse);
 }
 
-export function* replyMembers(reply: ReplyBuffer, layout: ReplyLayout, members: MemberCursor, count: number): Steps {
+export function* replyMembers(
+  reply: ReplyBuffer,
+  layout: ReplyLayout,
+  members: MemberCursor,
+  count: number,
+): SlicedWorkSteps {
   writeMembersHeader(reply, layout, count);
   for (let done = 1; done <= count; done += 1) {
     members.next();
-    if (layout === 'members') replySpan(reply, members.member);
+    if (layout === 'members') replyWithBytes(reply, members.member);
     else replyMember(reply, layout, members.member, members.score);
     if (done % MEMBERS_PER_YIELD === 0) yield;
   }

@@ -1,15 +1,15 @@
 /** Parses ranges of ranks, scores or members, and finds the ranks that they cover in O(log n). */
-import type { Span } from '@torc/collections/pages/span';
+import type { ByteSpan } from '@torc/collections/pages/span';
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { argSpan } from '../collection-access.ts';
+import { argBytes } from '../collection-access.ts';
 import { clampToSafe } from '../values/int64.ts';
 import type { RankRange } from './access.ts';
-import { type ScoreBound, scoreBoundAt } from './scores.ts';
+import { type ScoreBound, parseScoreBoundArg } from './scores.ts';
 
 /** One end of a range of members. `-` and `+` lie before and after all members. */
-type LexBound = '-' | '+' | { readonly member: Span; readonly isExclusive: boolean };
+type LexBound = '-' | '+' | { readonly member: ByteSpan; readonly isExclusive: boolean };
 
 interface LexRange {
   readonly by: 'lex';
@@ -23,17 +23,17 @@ export type Range =
   | LexRange;
 
 /** The direction of a walk through a range, and its LIMIT. A negative `limit` means all members. */
-export interface RangeWindow {
+export interface RangeOrderAndLimit {
   readonly isReverse: boolean;
   readonly offset: number;
   readonly limit: number;
 }
 
-export const WHOLE_RANGE: RangeWindow = { isReverse: false, offset: 0, limit: -1 };
+export const WHOLE_RANGE: RangeOrderAndLimit = { isReverse: false, offset: 0, limit: -1 };
 const NO_RANKS: RankRange = { first: 0, count: 0 };
 
 /** Parses the arguments `arg` and `arg + 1`. A string result is the error reply. */
-export function rangeAt(call: Call, arg: number, by: Range['by'], isReverse = false): Range | string {
+export function parseRangeArgs(call: Call, arg: number, by: Range['by'], isReverse = false): Range | string {
   if (by === 'rank') {
     const start = call.int64(arg);
     const stop = call.int64(arg + 1);
@@ -43,16 +43,16 @@ export function rangeAt(call: Call, arg: number, by: Range['by'], isReverse = fa
   const minArg = isReverse ? arg + 1 : arg;
   const maxArg = isReverse ? arg : arg + 1;
   if (by === 'score') {
-    const min = scoreBoundAt(call.args, minArg);
-    const max = scoreBoundAt(call.args, maxArg);
+    const min = parseScoreBoundArg(call.args, minArg);
+    const max = parseScoreBoundArg(call.args, maxArg);
     return min === undefined || max === undefined ? 'ERR min or max is not a float' : { by, min, max };
   }
-  const min = lexBoundOf(argSpan(call, minArg));
-  const max = lexBoundOf(argSpan(call, maxArg));
+  const min = lexBoundOf(argBytes(call, minArg));
+  const max = lexBoundOf(argBytes(call, maxArg));
   return min === undefined || max === undefined ? 'ERR min or max not valid string range item' : { by, min, max };
 }
 
-function lexBoundOf(text: Span): LexBound | undefined {
+function lexBoundOf(text: ByteSpan): LexBound | undefined {
   const mark = text.length === 0 ? '' : String.fromCharCode(text.bytes[text.start] as number);
   if (mark === '(' || mark === '[') return { member: text.slice(1), isExclusive: mark === '(' };
   // Redis reads these two as C strings.
@@ -60,7 +60,7 @@ function lexBoundOf(text: Span): LexBound | undefined {
   return isSingleChar && (mark === '-' || mark === '+') ? mark : undefined;
 }
 
-export function ranksOf(set: SortedSet, range: Range, window: RangeWindow): RankRange {
+export function ranksOf(set: SortedSet, range: Range, window: RangeOrderAndLimit): RankRange {
   if (range.by === 'lex') return lexRanks(set, range, window);
   if (range.by === 'score') {
     const { min, max } = range;
@@ -72,14 +72,14 @@ export function ranksOf(set: SortedSet, range: Range, window: RangeWindow): Rank
 }
 
 /** Applies a window to the ranks in `[first, end)`. */
-function limited(first: number, end: number, { isReverse, offset, limit }: RangeWindow): RankRange {
+function limited(first: number, end: number, { isReverse, offset, limit }: RangeOrderAndLimit): RankRange {
   const count = Math.min(end - first - offset, limit < 0 ? Infinity : limit);
   if (offset < 0 || count <= 0) return NO_RANKS;
   return { first: isReverse ? end - offset - count : first + offset, count };
 }
 
 /** Ranges of names are defined only if the names are in order, which equal scores guarantee. */
-function lexRanks(set: SortedSet, { min, max }: LexRange, window: RangeWindow): RankRange {
+function lexRanks(set: SortedSet, { min, max }: LexRange, window: RangeOrderAndLimit): RankRange {
   const { score } = set.at(0);
   const hasOneScore = set.at(set.count - 1).score === score;
   const rankOf = (bound: LexBound, isMax: boolean): number => {
@@ -91,7 +91,7 @@ function lexRanks(set: SortedSet, { min, max }: LexRange, window: RangeWindow): 
 }
 
 /** Counts the members before a name, whatever their scores, in O(log² n). */
-function bisect(set: SortedSet, name: Span, includesEqual: boolean): number {
+function bisect(set: SortedSet, name: ByteSpan, includesEqual: boolean): number {
   let low = 0;
   for (let high = set.count; low < high; ) {
     const middle = (low + high) >>> 1;

@@ -4,7 +4,7 @@
 import { formatNumber } from '@torc/lua/numbers/format';
 import { parseNumberPrefix } from '@torc/lua/numbers/parse';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { argText, type CommandArgs, int64At } from '../args.ts';
+import { argText, type CommandArgs, parseInt64Arg } from '../args.ts';
 
 export const NOT_A_FLOAT = 'ERR value is not a valid float';
 
@@ -21,7 +21,7 @@ const ZERO_TEXT = /^[+-]?(?:[0.]+(?:e|$)|0x[0.]+(?:p|$))/i;
 const INFINITE_TEXT = /^[+-]?i/i;
 
 /** Returns `undefined` for NaN, for surrounding spaces, and for a number that overflows or underflows to zero. */
-export function floatAt(args: CommandArgs, arg: number): number | undefined {
+export function parseFloatArg(args: CommandArgs, arg: number): number | undefined {
   const short = shortDecimalAt(args, arg);
   if (short !== undefined) return short;
   const text = argText(args, arg);
@@ -31,8 +31,8 @@ export function floatAt(args: CommandArgs, arg: number): number | undefined {
 }
 
 /** Redis is more lenient here: it accepts leading spaces and overflows, and reads an empty bound as 0. */
-export function scoreBoundAt(args: CommandArgs, arg: number): ScoreBound | undefined {
-  const integer = int64At(args, arg);
+export function parseScoreBoundArg(args: CommandArgs, arg: number): ScoreBound | undefined {
+  const integer = parseInt64Arg(args, arg);
   if (integer !== undefined) return { score: Number(integer), isExclusive: false };
   const text = argText(args, arg);
   const isExclusive = text.startsWith('(');

@@ -1,7 +1,7 @@
 /** Sorts the results that ZUNION, GEOSEARCH and similar commands hold in memory, and limits their size. */
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { CommandAborted } from '../errors.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 
 const MAX_HELD_MEMBERS = 500_000;
 
@@ -17,11 +17,14 @@ export function requireResultFits(count: number, sizeBytes: number): void {
 }
 
 /** A stable merge sort. Returns a new array. */
-export function* sortInSteps<Item>(items: readonly Item[], compare: (a: Item, b: Item) => number): Steps<Item[]> {
+export function* mergeSortInSteps<Item>(
+  items: readonly Item[],
+  compare: (a: Item, b: Item) => number,
+): SlicedWorkSteps<Item[]> {
   if (items.length <= RUN_LENGTH) return items.toSorted(compare);
   const middle = items.length >>> 1;
-  const left = yield* sortInSteps(items.slice(0, middle), compare);
-  const right = yield* sortInSteps(items.slice(middle), compare);
+  const left = yield* mergeSortInSteps(items.slice(0, middle), compare);
+  const right = yield* mergeSortInSteps(items.slice(middle), compare);
   const merged: Item[] = [];
   for (let l = 0, r = 0; merged.length < items.length; ) {
     const isLeft = r === right.length || (l < left.length && compare(left[l] as Item, right[r] as Item) <= 0);

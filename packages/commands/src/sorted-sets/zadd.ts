@@ -1,15 +1,20 @@
 /** ZADD, ZINCRBY and ZREM. */
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { hasFewArgs, type ArgumentBatches, eachBatch, runBatches } from '../argument-batches.ts';
+import {
+  argsFitOneBatch,
+  type ArgumentBatches,
+  forEachArgumentBatch,
+  runInArgumentBatches,
+} from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { argSpan, deleteIfEmpty, elementSpan, notifyChange } from '../collection-access.ts';
+import { argBytes, deleteIfEmpty, sizeCheckedArgBytes, notifyCollectionChange } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
-import { notify } from '../pubsub/notify.ts';
-import { runSteps, type Steps } from '../slicing/sliced.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import { runWorkSteps, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { newSortedSet, openSortedSet } from './access.ts';
-import { floatAt, NOT_A_FLOAT, replyScore } from './scores.ts';
+import { parseFloatArg, NOT_A_FLOAT, replyScore } from './scores.ts';
 
 /** The options of ZADD. Each is the bit flag at its index in `OPTION_WORDS`. */
 export const NX = 1;
@@ -23,7 +28,7 @@ const OPTION_WORDS = ['nx', 'xx', 'ch', 'gt', 'lt', 'incr'] as const;
 const LAST_DIGIT = 0x39;
 
 /** Returns the flag of the option in an argument, or 0 if it is not an option. */
-export function optionFlagAt(call: Call, arg: number): number {
+export function parseOptionFlagArg(call: Call, arg: number): number {
   const { bytes, starts, count } = call.args;
   if (arg >= count || (bytes[starts[arg] as number] as number) <= LAST_DIGIT) return 0;
   const index = OPTION_WORDS.findIndex((word) => call.isWord(arg, word));
@@ -34,7 +39,7 @@ function parseAndAdd(call: Call, impliedOptions: number): void {
   const { args, reply } = call;
   let options = impliedOptions;
   let first = 2;
-  for (let flag = optionFlagAt(call, first); flag !== 0; flag = optionFlagAt(call, first)) {
+  for (let flag = parseOptionFlagArg(call, first); flag !== 0; flag = parseOptionFlagArg(call, first)) {
     options |= flag;
     first += 1;
   }
@@ -44,7 +49,7 @@ function parseAndAdd(call: Call, impliedOptions: number): void {
 }
 
 function scoreAt({ args }: Call, arg: number): number {
-  const score = floatAt(args, arg);
+  const score = parseFloatArg(args, arg);
   if (score === undefined) throw new CommandAborted(NOT_A_FLOAT);
   return score;
 }
@@ -83,18 +88,18 @@ export class ZaddOperation {
   /** It must be the last action of the command. */
   run(): void {
     const { args } = this.#call;
-    if (!hasFewArgs(args)) return runSteps(this.#call, this.#steps());
+    if (!argsFitOneBatch(args)) return runWorkSteps(this.#call, this.#steps());
     this.#parse(this.first, args.count);
     const set = this.#open();
     this.#put(set, this.first, args.count);
     this.#finish(set);
   }
 
-  *#steps(): Steps {
+  *#steps(): SlicedWorkSteps {
     const { args } = this.#call;
-    yield* eachBatch(args, this, (first, end) => this.#parse(first, end));
+    yield* forEachArgumentBatch(args, this, (first, end) => this.#parse(first, end));
     const set = this.#open();
-    yield* eachBatch(args, this, (first, end) => this.#put(set, first, end));
+    yield* forEachArgumentBatch(args, this, (first, end) => this.#put(set, first, end));
     this.#finish(set);
   }
 
@@ -109,7 +114,7 @@ export class ZaddOperation {
   #put(set: SortedSet, first: number, end: number): void {
     const { width } = this;
     for (let arg = first; arg < end; arg += width) {
-      const member = elementSpan(this.#call, arg + width - 1);
+      const member = sizeCheckedArgBytes(this.#call, arg + width - 1);
       const old = set.score(member);
       const score = nextScore(this.#options, old, this.#scores[(arg - this.first) / width] as number);
       this.#lastScore = score;
@@ -123,7 +128,7 @@ export class ZaddOperation {
   #finish({ collection }: SortedSet): void {
     const call = this.#call;
     const isIncrement = (this.#options & INCR) !== 0;
-    if (this.#changed > 0) notifyChange(call, isIncrement ? 'zincr' : 'zadd', 1, collection);
+    if (this.#changed > 0) notifyCollectionChange(call, isIncrement ? 'zincr' : 'zadd', 1, collection);
     if (isIncrement) replyScore(call.reply, this.#lastScore);
     else call.reply.integer((this.#options & CH) === 0 ? this.#added : this.#changed);
   }
@@ -169,12 +174,12 @@ const REMOVALS: ArgumentBatches<SortedSet> = {
   width: 1,
   run(call, first, end, set): number {
     let removed = 0;
-    for (let arg = first; arg < end; arg += 1) if (set.delete(argSpan(call, arg))) removed += 1;
+    for (let arg = first; arg < end; arg += 1) if (set.delete(argBytes(call, arg))) removed += 1;
     return removed;
   },
   finish(call, removed, set): void {
     if (removed > 0) {
-      notify(call, 'zrem', 1);
+      notifyKeyspaceEvent(call, 'zrem', 1);
       deleteIfEmpty(call, 1, set.collection);
     }
     call.reply.integer(removed);
@@ -193,8 +198,8 @@ const zrem: Row = {
   run(call): void {
     const set = openSortedSet(call, 1);
     if (set === undefined) call.reply.integer(0);
-    else runBatches(call, REMOVALS, set);
+    else runInArgumentBatches(call, REMOVALS, set);
   },
 };
 
-export const ZADD_ROWS: readonly Row[] = [zadd, zincrby, zrem];
+export const ZADD_COMMANDS: readonly Row[] = [zadd, zincrby, zrem];

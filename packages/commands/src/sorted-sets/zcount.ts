@@ -1,7 +1,7 @@
 /** Counts or removes a range without visiting its members: ZCOUNT, ZLEXCOUNT and the ZREMRANGEBY commands. */
 import type { Row } from '../table/row.ts';
 import { lookUpSortedSet, openSortedSet, removeRanks } from './access.ts';
-import { type Range, rangeAt, ranksOf, WHOLE_RANGE } from './ranges.ts';
+import { type Range, parseRangeArgs, ranksOf, WHOLE_RANGE } from './ranges.ts';
 
 const RANGES = {
   rank: { noun: 'ranks', syntax: 'key start:integer stop:integer' },
@@ -19,7 +19,7 @@ function countRow(name: string, by: Range['by'], since: string): Row {
     complexity: 'O(log N)',
     syntax: RANGES[by].syntax,
     run(call): void {
-      const range = rangeAt(call, 2, by);
+      const range = parseRangeArgs(call, 2, by);
       if (typeof range === 'string') return call.reply.error(range);
       const set = lookUpSortedSet(call, 1);
       call.reply.integer(set === undefined ? 0 : ranksOf(set, range, WHOLE_RANGE).count);
@@ -38,7 +38,7 @@ function removalRow(by: Range['by'], since: string): Row {
     complexity: 'O(log N) for each member; a large range is freed in the background',
     syntax: RANGES[by].syntax,
     run(call): void {
-      const range = rangeAt(call, 2, by);
+      const range = parseRangeArgs(call, 2, by);
       if (typeof range === 'string') return call.reply.error(range);
       const set = openSortedSet(call, 1);
       if (set === undefined) return call.reply.integer(0);
@@ -49,7 +49,7 @@ function removalRow(by: Range['by'], since: string): Row {
   };
 }
 
-export const ZCOUNT_ROWS: readonly Row[] = [
+export const ZCOUNT_COMMANDS: readonly Row[] = [
   countRow('zcount', 'score', '2.0.0'),
   countRow('zlexcount', 'lex', '2.8.9'),
   removalRow('rank', '2.0.0'),

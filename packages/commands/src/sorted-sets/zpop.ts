@@ -2,20 +2,20 @@
 import { SORTED_SET } from '@torc/base/record/value-type';
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { blocksOnNumKeys, blocksOnKeys } from '../blocking-specs/standard-forms.ts';
-import { timeoutAt } from '../blocking-specs/timeout.ts';
+import { numKeysBlockingSpec, keyListBlockingSpec } from '../blocking-specs/standard-forms.ts';
+import { parseTimeoutArg } from '../blocking-specs/timeout.ts';
 import type { Call } from '../call.ts';
-import { argSpan, deleteIfEmpty, replySpan } from '../collection-access.ts';
-import { countAt } from '../lists/list-args.ts';
-import { notify } from '../pubsub/notify.ts';
+import { argBytes, deleteIfEmpty, replyWithBytes } from '../collection-access.ts';
+import { parseCountArg } from '../lists/list-args.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { type Steps, runsInSlices } from '../slicing/sliced.ts';
+import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { openSortedSet, removeRanks } from './access.ts';
 import {
-  cursorOver,
+  cursorOverRanks,
   type ReplyLayout,
-  layoutOf,
+  replyLayoutOf,
   replyMember,
   replyMembers,
   writeMembersHeader,
@@ -32,18 +32,25 @@ function popOne(call: Call, arg: number, set: SortedSet, end: End, layout: Reply
   const { member, score } = set.at(end === 'min' ? 0 : set.count - 1);
   replyMember(call.reply, layout, member, score);
   set.removeCurrent();
-  notify(call, EVENTS[end], arg);
+  notifyKeyspaceEvent(call, EVENTS[end], arg);
   deleteIfEmpty(call, arg, set.collection);
 }
 
-function* popMany(call: Call, arg: number, set: SortedSet, end: End, layout: ReplyLayout, maxCount: number): Steps {
+function* popMany(
+  call: Call,
+  arg: number,
+  set: SortedSet,
+  end: End,
+  layout: ReplyLayout,
+  maxCount: number,
+): SlicedWorkSteps {
   const count = Math.min(maxCount, set.count);
   if (count === 1) {
     writeMembersHeader(call.reply, layout, 1);
     return popOne(call, arg, set, end, layout);
   }
   const ranks = { first: end === 'min' ? 0 : set.count - count, count };
-  yield* replyMembers(call.reply, layout, cursorOver(set, ranks, end === 'max'), count);
+  yield* replyMembers(call.reply, layout, cursorOverRanks(set, ranks, end === 'max'), count);
   if (count > 0) removeRanks(call, arg, EVENTS[end], set, ranks);
 }
 
@@ -57,14 +64,14 @@ function popRow(end: End): Row {
     writes: true,
     flags: ['fast'],
     keySpecs: [{ flags: TAKES }],
-    ...runsInSlices(function* (call): Steps {
+    ...slicedHandler(function* (call): SlicedWorkSteps {
       const { args, reply } = call;
       if (args.count > 3) return reply.error(SYNTAX_ERROR);
       const hasCount = args.count === 3;
-      const count = hasCount ? countAt(call, 2, 0, 'ERR value is out of range, must be positive') : 1;
+      const count = hasCount ? parseCountArg(call, 2, 0, 'ERR value is out of range, must be positive') : 1;
       const set = openSortedSet(call, 1);
       if (set === undefined) return reply.array(0);
-      yield* popMany(call, 1, set, end, hasCount ? layoutOf(reply, true) : 'flat', count);
+      yield* popMany(call, 1, set, end, hasCount ? replyLayoutOf(reply, true) : 'flat', count);
     }),
   };
 }
@@ -79,17 +86,17 @@ function blockingPopRow(end: End): Row {
     writes: true,
     flags: ['noscript', 'blocking', 'fast'],
     keySpecs: [{ flags: TAKES, last: -2 }],
-    blocking: blocksOnKeys(SORTED_SET),
-    ...runsInSlices(function* (call) {
+    blocking: keyListBlockingSpec(SORTED_SET),
+    ...slicedHandler(function* (call) {
       const { args, reply } = call;
-      timeoutAt(args, args.count - 1);
+      parseTimeoutArg(args, args.count - 1);
       const pace = new YieldPacer();
       for (let arg = 1; arg < args.count - 1; arg += 1) {
         if (pace.shouldYield(0)) yield;
         const set = openSortedSet(call, arg);
         if (set === undefined) continue;
         reply.array(3);
-        replySpan(reply, argSpan(call, arg));
+        replyWithBytes(reply, argBytes(call, arg));
         return popOne(call, arg, set, end, 'flat');
       }
       reply.nullArray();
@@ -98,22 +105,22 @@ function blockingPopRow(end: End): Row {
 }
 
 /** Runs ZMPOP or BZMPOP. `numkeysAt` is the index of the argument that counts the keys. */
-function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): Steps {
+function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): SlicedWorkSteps {
   const { args, reply } = call;
-  const endArg = numkeysAt + 1 + countAt(call, numkeysAt, 1, 'ERR numkeys should be greater than 0');
+  const endArg = numkeysAt + 1 + parseCountArg(call, numkeysAt, 1, 'ERR numkeys should be greater than 0');
   const end = endArg < args.count ? ENDS.find((word) => call.isWord(endArg, word)) : undefined;
   if (end === undefined) return reply.error(SYNTAX_ERROR);
   const hasCount = endArg + 2 < args.count && call.isWord(endArg + 1, 'count');
-  const count = hasCount ? countAt(call, endArg + 2, 1, 'ERR count should be greater than 0') : 1;
+  const count = hasCount ? parseCountArg(call, endArg + 2, 1, 'ERR count should be greater than 0') : 1;
   if (args.count !== endArg + (hasCount ? 3 : 1)) return reply.error(SYNTAX_ERROR);
-  if (timeoutArg !== undefined) timeoutAt(args, timeoutArg);
+  if (timeoutArg !== undefined) parseTimeoutArg(args, timeoutArg);
   const pace = new YieldPacer();
   for (let arg = numkeysAt + 1; arg < endArg; arg += 1) {
     if (pace.shouldYield(0)) yield;
     const set = openSortedSet(call, arg);
     if (set === undefined) continue;
     reply.array(2);
-    replySpan(reply, argSpan(call, arg));
+    replyWithBytes(reply, argBytes(call, arg));
     return yield* popMany(call, arg, set, end, 'pairs', count);
   }
   reply.nullArray();
@@ -127,7 +134,7 @@ const zmpop: Row = {
   syntax: 'numkeys:integer key ... <MIN | MAX> [COUNT count:integer]',
   writes: true,
   keySpecs: [{ flags: TAKES, countAt: 1 }],
-  ...runsInSlices((call) => popFromFirst(call, 1)),
+  ...slicedHandler((call) => popFromFirst(call, 1)),
 };
 
 const bzmpop: Row = {
@@ -139,8 +146,8 @@ const bzmpop: Row = {
   writes: true,
   flags: ['blocking'],
   keySpecs: [{ flags: TAKES, countAt: 2 }],
-  blocking: blocksOnNumKeys(SORTED_SET),
-  ...runsInSlices((call) => popFromFirst(call, 2, 1)),
+  blocking: numKeysBlockingSpec(SORTED_SET),
+  ...slicedHandler((call) => popFromFirst(call, 2, 1)),
 };
 
-export const ZPOP_ROWS: readonly Row[] = [...ENDS.map(popRow), ...ENDS.map(blockingPopRow), zmpop, bzmpop];
+export const ZPOP_COMMANDS: readonly Row[] = [...ENDS.map(popRow), ...ENDS.map(blockingPopRow), zmpop, bzmpop];

@@ -1,32 +1,32 @@
 /** ZRANDMEMBER. */
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { replySpan } from '../collection-access.ts';
-import { randomCountAt, replyRandomEntry, replyRandomEntries } from '../collection-reads/random-entries.ts';
-import { LiveEntries } from '../collection-reads/live-entries.ts';
-import { type Steps, runsInSlices } from '../slicing/sliced.ts';
+import { replyWithBytes } from '../collection-access.ts';
+import { parseRandomCountArg, replyRandomEntry, replyRandomEntries } from '../collection-reads/random-entries.ts';
+import { UnexpiredEntries } from '../collection-reads/unexpired-entries.ts';
+import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe, INT64_MAX } from '../values/int64.ts';
 import { lookUpSortedSet } from './access.ts';
-import { layoutOf, replyMember } from './member-replies.ts';
+import { replyLayoutOf, replyMember } from './member-replies.ts';
 
-function* pickMember(call: Call): Steps {
+function* pickMember(call: Call): SlicedWorkSteps {
   const set = lookUpSortedSet(call, 1);
   if (set === undefined) return call.reply.null();
-  yield* replyRandomEntry(call, new LiveEntries(set), () => replySpan(call.reply, set.current().member));
+  yield* replyRandomEntry(call, new UnexpiredEntries(set), () => replyWithBytes(call.reply, set.current().member));
 }
 
-function* pickMembers(call: Call): Steps {
+function* pickMembers(call: Call): SlicedWorkSteps {
   const { args, reply } = call;
-  const count = randomCountAt(call, 2);
+  const count = parseRandomCountArg(call, 2);
   const withScores = args.count > 3;
   if (args.count > 4 || (withScores && !call.isWord(3, 'withscores'))) return reply.error(SYNTAX_ERROR);
   const isHuge = count > INT64_MAX / 2n || count < -INT64_MAX / 2n;
   if (withScores && isHuge) return reply.error('ERR value is out of range');
   const set = lookUpSortedSet(call, 1);
   if (set === undefined) return reply.array(0);
-  const layout = layoutOf(reply, withScores);
-  yield* replyRandomEntries(call, new LiveEntries(set), clampToSafe(count), layout === 'flat' ? 2 : 1, () => {
+  const layout = replyLayoutOf(reply, withScores);
+  yield* replyRandomEntries(call, new UnexpiredEntries(set), clampToSafe(count), layout === 'flat' ? 2 : 1, () => {
     const { member, score } = set.current();
     replyMember(reply, layout, member, score);
   });
@@ -41,5 +41,5 @@ export const zrandmember: Row = {
   flags: ['readonly'],
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...runsInSlices((call) => (call.args.count === 2 ? pickMember(call) : pickMembers(call))),
+  ...slicedHandler((call) => (call.args.count === 2 ? pickMember(call) : pickMembers(call))),
 };

@@ -2,12 +2,12 @@
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
 import { lookUpSortedSet, storeSortedSet } from './access.ts';
-import { cursorOver, layoutOf, replyMembers } from './member-replies.ts';
-import { type Range, rangeAt, ranksOf, type RangeWindow } from './ranges.ts';
+import { cursorOverRanks, replyLayoutOf, replyMembers } from './member-replies.ts';
+import { type Range, parseRangeArgs, ranksOf, type RangeOrderAndLimit } from './ranges.ts';
 
 /** The settings that a command's name implies. If one is `undefined`, an option may choose it. */
 interface Form {
@@ -16,7 +16,7 @@ interface Form {
   readonly isStore: boolean;
 }
 
-interface Query extends RangeWindow {
+interface Query extends RangeOrderAndLimit {
   readonly range: Range;
   readonly withScores: boolean;
 }
@@ -49,7 +49,7 @@ function parseQuery(call: Call, form: Form): Query | string {
     return `${SYNTAX_ERROR}, LIMIT is only supported in combination with either BYSCORE or BYLEX`;
   }
   if (by === 'lex' && withScores) return `${SYNTAX_ERROR}, WITHSCORES not supported in combination with BYLEX`;
-  const range = rangeAt(call, rangeArg, by, isReverse);
+  const range = parseRangeArgs(call, rangeArg, by, isReverse);
   return typeof range === 'string' ? range : { range, withScores, isReverse, offset, limit };
 }
 
@@ -59,7 +59,7 @@ function reading(by?: Range['by'], isReverse?: boolean): Pick<Row, 'flags' | 'ke
     flags: ['readonly'],
     keySpecs: [{ flags: ['RO', 'access'] }],
     complexity: 'O(log N + M) for M returned members',
-    ...runsInSlices(function* (call): Steps {
+    ...slicedHandler(function* (call): SlicedWorkSteps {
       const { reply } = call;
       const query = parseQuery(call, form);
       if (typeof query === 'string') return reply.error(query);
@@ -68,8 +68,8 @@ function reading(by?: Range['by'], isReverse?: boolean): Pick<Row, 'flags' | 'ke
       const ranks = ranksOf(set, query.range, query);
       yield* replyMembers(
         reply,
-        layoutOf(reply, query.withScores),
-        cursorOver(set, ranks, query.isReverse),
+        replyLayoutOf(reply, query.withScores),
+        cursorOverRanks(set, ranks, query.isReverse),
         ranks.count,
       );
     }),
@@ -87,11 +87,11 @@ const zrangestore: Row = {
   summary: 'Stores a range of a sorted set in another key.',
   complexity: 'O(log N + M log M) for M stored members',
   syntax: `dst:key src:key min max [BYSCORE | BYLEX] [REV] ${LIMIT}`,
-  ...runsInSlices(function* (call): Steps {
+  ...slicedHandler(function* (call): SlicedWorkSteps {
     const query = parseQuery(call, { by: undefined, isReverse: undefined, isStore: true });
     if (typeof query === 'string') return call.reply.error(query);
     const source = lookUpSortedSet(call, 2);
-    yield* storeSortedSet(call, 1, 'zrangestore', function* (result): Steps {
+    yield* storeSortedSet(call, 1, 'zrangestore', function* (result): SlicedWorkSteps {
       if (source === undefined) return;
       const { first, count } = ranksOf(source, query.range, query);
       const pace = new YieldPacer();
@@ -104,7 +104,7 @@ const zrangestore: Row = {
   }),
 };
 
-export const ZRANGE_ROWS: readonly Row[] = [
+export const ZRANGE_COMMANDS: readonly Row[] = [
   {
     name: 'zrange',
     since: '1.2.0',

@@ -1,8 +1,8 @@
 /** ZSCAN. */
 import { EMPTY_SPAN } from '@torc/collections/pages/span';
-import { replySpan } from '../collection-access.ts';
+import { replyWithBytes } from '../collection-access.ts';
 import { COMPACT_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
-import { runsInSlices } from '../slicing/sliced.ts';
+import { slicedHandler } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { lookUpSortedSet } from './access.ts';
 import { scoreText } from './scores.ts';
@@ -16,7 +16,7 @@ export const zscan: Row = {
   flags: ['readonly'],
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...runsInSlices(function* (call) {
+  ...slicedHandler(function* (call) {
     const scan = new ElementScan(call);
     const set = lookUpSortedSet(call, 1);
     if (set === undefined) return scan.replyEmpty();
@@ -30,7 +30,7 @@ export const zscan: Row = {
         }),
     };
     const write = (): number => {
-      replySpan(call.reply, current.member);
+      replyWithBytes(call.reply, current.member);
       call.reply.byteString(scoreText(current.score));
       return 2;
     };

@@ -2,8 +2,8 @@
 import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
-import { argSpan } from '../collection-access.ts';
+import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { argBytes } from '../collection-access.ts';
 import { wrongArity } from '../errors.ts';
 import type { Row } from '../table/row.ts';
 import { lookUpSortedSet } from './access.ts';
@@ -28,14 +28,14 @@ const zscore: Row = {
   summary: "Returns a member's score.",
   complexity: 'O(log N)',
   syntax: 'key member',
-  run: (call) => replyScore(call.reply, lookUpSortedSet(call, 1)?.score(argSpan(call, 2))),
+  run: (call) => replyScore(call.reply, lookUpSortedSet(call, 1)?.score(argBytes(call, 2))),
 };
 
 const SCORES: ArgumentBatches<SortedSet | undefined> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {
-    for (let arg = first; arg < end; arg += 1) replyScore(call.reply, set?.score(argSpan(call, arg)));
+    for (let arg = first; arg < end; arg += 1) replyScore(call.reply, set?.score(argBytes(call, arg)));
     return end - first;
   },
 };
@@ -50,7 +50,7 @@ const zmscore: Row = {
   run(call): void {
     const set = lookUpSortedSet(call, 1);
     call.reply.array(call.args.count - 2);
-    runBatches(call, SCORES, set);
+    runInArgumentBatches(call, SCORES, set);
   },
 };
 
@@ -69,13 +69,19 @@ function rankRow(name: string, isReverse: boolean): Row {
       if (args.count > 4) return reply.error(wrongArity({ name }));
       if (hasScore && !call.isWord(3, 'withscore')) return reply.error(SYNTAX_ERROR);
       const set = lookUpSortedSet(call, 1);
-      const rank = set?.rank(argSpan(call, 2));
+      const rank = set?.rank(argBytes(call, 2));
       if (set === undefined || rank === undefined) return hasScore ? reply.nullArray() : reply.null();
       if (hasScore) reply.array(2);
       reply.integer(isReverse ? set.count - 1 - rank : rank);
-      if (hasScore) replyScore(reply, set.score(argSpan(call, 2)));
+      if (hasScore) replyScore(reply, set.score(argBytes(call, 2)));
     },
   };
 }
 
-export const ZSCORE_ROWS: readonly Row[] = [zcard, zscore, zmscore, rankRow('zrank', false), rankRow('zrevrank', true)];
+export const ZSCORE_COMMANDS: readonly Row[] = [
+  zcard,
+  zscore,
+  zmscore,
+  rankRow('zrank', false),
+  rankRow('zrevrank', true),
+];

@@ -1,29 +1,29 @@
 /** ZUNION, ZINTER and ZDIFF, their STORE forms, and ZINTERCARD. */
 import { latin1Text } from '@torc/base/bytes';
 import { SET, SORTED_SET } from '@torc/base/record/value-type';
-import type { Span } from '@torc/collections/pages/span';
+import type { ByteSpan } from '@torc/collections/pages/span';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { openAnyCollection, openSources } from '../collection-access.ts';
+import { openAnyCollection, openSourceCollections } from '../collection-access.ts';
 import { CommandAborted, WRONG_TYPE } from '../errors.ts';
-import { countLookup } from '../key-access.ts';
-import { countAt } from '../lists/list-args.ts';
-import { type Steps, runsInSlices } from '../slicing/sliced.ts';
+import { countHitOrMiss } from '../key-access.ts';
+import { parseCountArg } from '../lists/list-args.ts';
+import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { MEMBERS_PER_YIELD, storeSortedSet } from './access.ts';
 import {
-  type CombineRequest,
+  type SetOperationRequest,
   difference,
   intersection,
-  type CombineResult,
-  type CombineSource,
-  sourceOfSet,
+  type SetOperationOutput,
+  type SetOperationInput,
+  plainSetAsInput,
   union,
 } from './combine.ts';
-import { layoutOf, writeMembersHeader } from './member-replies.ts';
-import { floatAt, replyScore } from './scores.ts';
-import { requireResultFits, sortInSteps } from './sorting.ts';
+import { replyLayoutOf, writeMembersHeader } from './member-replies.ts';
+import { parseFloatArg, replyScore } from './scores.ts';
+import { requireResultFits, mergeSortInSteps } from './sorting.ts';
 
 const AGGREGATES = ['sum', 'min', 'max'] as const;
 const WEIGHING = ' [WEIGHTS weight:double ...] [AGGREGATE <SUM | MIN | MAX>]';
@@ -39,18 +39,18 @@ type Operation = keyof typeof OPERATIONS;
 /** The suffix of the command's name. */
 type Form = '' | 'store' | 'card';
 
-interface Request extends CombineRequest {
+interface Request extends SetOperationRequest {
   readonly withScores: boolean;
 }
 
 /** Opens the sources, and then parses the options: Redis reports errors in this order. */
-function* parseRequest(call: Call, operation: Operation, form: Form): Steps<Request> {
+function* parseRequest(call: Call, operation: Operation, form: Form): SlicedWorkSteps<Request> {
   const { count } = call.args;
   const firstKey = form === 'store' ? 3 : 2;
   const sources = yield* lookUpSources(call, firstKey, operation + form);
   const isWeighed = operation !== 'zdiff' && form !== 'card';
   let weights: readonly number[] = [];
-  let aggregate: CombineRequest['aggregate'] | undefined = 'sum';
+  let aggregate: SetOperationRequest['aggregate'] | undefined = 'sum';
   let withScores = false;
   let limit = 0;
   for (let arg = firstKey + sources.length; arg < count; arg += 1) {
@@ -63,7 +63,7 @@ function* parseRequest(call: Call, operation: Operation, form: Form): Steps<Requ
       if (aggregate === undefined) throw new CommandAborted(SYNTAX_ERROR);
       arg += 1;
     } else if (form === 'card' && operand < count && call.isWord(arg, 'limit')) {
-      limit = countAt(call, operand, 0, "ERR LIMIT can't be negative");
+      limit = parseCountArg(call, operand, 0, "ERR LIMIT can't be negative");
       arg += 1;
     } else if (form === '' && call.isWord(arg, 'withscores')) withScores = true;
     else throw new CommandAborted(SYNTAX_ERROR);
@@ -72,29 +72,29 @@ function* parseRequest(call: Call, operation: Operation, form: Form): Steps<Requ
   return { inputs, aggregate, withScores, limit: limit === 0 ? Infinity : limit };
 }
 
-function lookUpSources(call: Call, firstKey: number, name: string): Steps<(CombineSource | undefined)[]> {
+function lookUpSources(call: Call, firstKey: number, name: string): SlicedWorkSteps<(SetOperationInput | undefined)[]> {
   const count = call.int64(firstKey - 1);
   if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
   if (count < 1) throw new CommandAborted(`ERR at least 1 input key is needed for '${name}' command`);
   if (count > call.args.count - firstKey) throw new CommandAborted(SYNTAX_ERROR);
-  return openSources(firstKey, firstKey + Number(count), (arg) => {
+  return openSourceCollections(firstKey, firstKey + Number(count), (arg) => {
     const collection = openAnyCollection(call, arg);
     const { live, type } = call.view;
-    countLookup(call, arg, live);
+    countHitOrMiss(call, arg, live);
     if (!live) return undefined;
     if (collection === undefined || (type !== SET && type !== SORTED_SET)) throw new CommandAborted(WRONG_TYPE);
-    return type === SET ? sourceOfSet(collection) : new SortedSet(collection);
+    return type === SET ? plainSetAsInput(collection) : new SortedSet(collection);
   });
 }
 
 function weightAt(call: Call, arg: number): number {
-  const weight = floatAt(call.args, arg);
+  const weight = parseFloatArg(call.args, arg);
   if (weight === undefined) throw new CommandAborted('ERR weight value is not a float');
   return weight;
 }
 
 /** A result in memory. Its members are strings of one character a byte, which compare as the bytes do. */
-class HeldResult implements CombineResult {
+class HeldResult implements SetOperationOutput {
   readonly #byName = new Map<string, HeldMember>();
   readonly members: HeldMember[] = [];
   #sizeBytes = 0;
@@ -105,12 +105,12 @@ class HeldResult implements CombineResult {
     return this.members.length;
   }
 
-  score({ bytes, start, end }: Span): number | undefined {
+  score({ bytes, start, end }: ByteSpan): number | undefined {
     this.#name = latin1Text(bytes, start, end);
     return this.#byName.get(this.#name)?.score;
   }
 
-  put(_: Span, score: number): void {
+  put(_: ByteSpan, score: number): void {
     const name = this.#name;
     const held = this.#byName.get(name);
     if (held !== undefined) held.score = score;
@@ -143,13 +143,13 @@ function readingRow(name: Operation): Row {
     syntax: `numkeys:integer key ...${options} [WITHSCORES]`,
     flags: ['readonly'],
     keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
-    ...runsInSlices(function* (call): Steps {
+    ...slicedHandler(function* (call): SlicedWorkSteps {
       const { reply } = call;
       const request = yield* parseRequest(call, name, '');
       const result = new HeldResult();
       yield* combine(request, result);
-      const members = yield* sortInSteps(result.members, compareMembers);
-      const layout = layoutOf(reply, request.withScores);
+      const members = yield* mergeSortInSteps(result.members, compareMembers);
+      const layout = replyLayoutOf(reply, request.withScores);
       writeMembersHeader(reply, layout, members.length);
       for (const [index, member] of members.entries()) {
         if (layout === 'pairs') reply.array(2);
@@ -173,7 +173,7 @@ function storingRow(operation: Operation): Row {
     writes: true,
     flags: ['denyoom'],
     keySpecs: [{ flags: ['OW', 'update'] }, { flags: ['RO', 'access'], countAt: 2 }],
-    ...runsInSlices(function* (call): Steps {
+    ...slicedHandler(function* (call): SlicedWorkSteps {
       const request = yield* parseRequest(call, operation, 'store');
       yield* storeSortedSet(call, 1, name, (result) => combine(request, result));
     }),
@@ -188,7 +188,7 @@ const zintercard: Row = {
   syntax: 'numkeys:integer key ... [LIMIT limit:integer]',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
-  ...runsInSlices(function* (call): Steps {
+  ...slicedHandler(function* (call): SlicedWorkSteps {
     const counter = {
       count: 0,
       score: (): undefined => undefined,
@@ -201,7 +201,7 @@ const zintercard: Row = {
   }),
 };
 
-export const ZUNION_ROWS: readonly Row[] = [
+export const ZUNION_COMMANDS: readonly Row[] = [
   ...(['zunion', 'zinter', 'zdiff'] as const).flatMap((operation) => [readingRow(operation), storingRow(operation)]),
   zintercard,
 ];

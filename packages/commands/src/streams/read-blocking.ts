@@ -1,6 +1,6 @@
 /** The parts of a blocking declaration that XREAD and XREADGROUP share. */
 import { STREAM } from '@torc/base/record/value-type';
-import type { CommandWords } from '../args.ts';
+import type { ArgValues } from '../args.ts';
 import { sliceArgs } from '../blocking-specs/standard-forms.ts';
 import type { BlockingSpec } from '../command.ts';
 import type { Call } from '../call.ts';
@@ -9,12 +9,12 @@ import { parseReadOptions, type ReadOptions } from './read-options.ts';
 /** As in Redis, a client that has waited without COUNT gets at most this many entries. */
 const WOKEN_LIMIT = 1000;
 
-export function blocksOnStreams(hasGroup: boolean): BlockingSpec {
+export function streamReadBlockingSpec(hasGroup: boolean): BlockingSpec {
   return {
     type: STREAM,
     readsAllKeys: true,
     timeoutMs: (args) => parseReadOptions(args, hasGroup).timeoutMs,
-    forKey(args, arg): CommandWords {
+    forKey(args, arg): ArgValues {
       const { firstKey, keyCount } = parseReadOptions(args, hasGroup);
       const id = arg + keyCount;
       return [...sliceArgs(args, 0, firstKey), ...sliceArgs(args, arg, arg + 1), ...sliceArgs(args, id, id + 1)];

@@ -1,6 +1,6 @@
 /** The options of XREAD and XREADGROUP, and the position of their keys. */
-import { type CommandArgs, isWord, SYNTAX_ERROR } from '../args.ts';
-import { abort, safeIntegerAt } from './stream-args.ts';
+import { type CommandArgs, isKeywordArg, SYNTAX_ERROR } from '../args.ts';
+import { abortCommand, parseSafeIntegerArg } from './stream-args.ts';
 
 export interface ReadOptions {
   /** The maximum number of entries from each stream. */
@@ -18,9 +18,9 @@ export interface ReadOptions {
 /** Returns the indexes of the keys. It skips the values of options, because a group may be named STREAMS. */
 export function streamKeys(args: CommandArgs): number[] {
   let arg = 1;
-  while (arg < args.count && !isWord(args, arg, 'streams')) {
-    if (isWord(args, arg, 'group')) arg += 3;
-    else arg += isWord(args, arg, 'count') || isWord(args, arg, 'block') ? 2 : 1;
+  while (arg < args.count && !isKeywordArg(args, arg, 'streams')) {
+    if (isKeywordArg(args, arg, 'group')) arg += 3;
+    else arg += isKeywordArg(args, arg, 'count') || isKeywordArg(args, arg, 'block') ? 2 : 1;
   }
   // Like Redis, round down if an ID is missing. The command then fails, but only after the check of its permissions.
   return Array.from({ length: Math.max(0, args.count - arg - 1) >>> 1 }, (_, index) => arg + 1 + index);
@@ -36,31 +36,31 @@ export function parseReadOptions(args: CommandArgs, hasGroup: boolean): ReadOpti
     keyCount: 0,
   };
   let arg = 1;
-  while (arg + 1 >= args.count || !isWord(args, arg, 'streams')) {
+  while (arg + 1 >= args.count || !isKeywordArg(args, arg, 'streams')) {
     const rest = args.count - arg - 1;
-    if (rest >= 1 && isWord(args, arg, 'block')) {
-      options.timeoutMs = safeIntegerAt(args, arg + 1, 'ERR timeout is not an integer or out of range');
-      if (options.timeoutMs < 0) abort('ERR timeout is negative');
+    if (rest >= 1 && isKeywordArg(args, arg, 'block')) {
+      options.timeoutMs = parseSafeIntegerArg(args, arg + 1, 'ERR timeout is not an integer or out of range');
+      if (options.timeoutMs < 0) abortCommand('ERR timeout is negative');
       arg += 2;
-    } else if (rest >= 1 && isWord(args, arg, 'count')) {
-      const count = safeIntegerAt(args, arg + 1);
+    } else if (rest >= 1 && isKeywordArg(args, arg, 'count')) {
+      const count = parseSafeIntegerArg(args, arg + 1);
       options.limit = count > 0 ? count : Infinity;
       arg += 2;
-    } else if (rest >= 2 && isWord(args, arg, 'group')) {
-      options.groupArg = hasGroup ? arg + 1 : abort(needsGroup('GROUP'));
+    } else if (rest >= 2 && isKeywordArg(args, arg, 'group')) {
+      options.groupArg = hasGroup ? arg + 1 : abortCommand(needsGroup('GROUP'));
       arg += 3;
-    } else if (rest >= 0 && isWord(args, arg, 'noack')) {
-      options.needsAck = hasGroup ? false : abort(needsGroup('NOACK'));
+    } else if (rest >= 0 && isKeywordArg(args, arg, 'noack')) {
+      options.needsAck = hasGroup ? false : abortCommand(needsGroup('NOACK'));
       arg += 1;
-    } else abort(SYNTAX_ERROR);
+    } else abortCommand(SYNTAX_ERROR);
   }
   options.firstKey = arg + 1;
   options.keyCount = (args.count - options.firstKey) / 2;
   if (!Number.isInteger(options.keyCount)) {
     const [name, ids] = hasGroup ? ['xreadgroup', "an ID or '>'"] : ['xread', "an ID, '+', or '$'"];
-    abort(`ERR Unbalanced '${name}' list of streams: for each stream key ${ids} must be specified.`);
+    abortCommand(`ERR Unbalanced '${name}' list of streams: for each stream key ${ids} must be specified.`);
   }
-  if (hasGroup && options.groupArg === 0) abort('ERR Missing GROUP option for XREADGROUP');
+  if (hasGroup && options.groupArg === 0) abortCommand('ERR Missing GROUP option for XREADGROUP');
   return options;
 }
 

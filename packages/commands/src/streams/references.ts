@@ -9,22 +9,22 @@
 import type { Stream } from '@torc/collections/types/stream';
 import { StreamGroup } from '@torc/collections/types/stream-group';
 import { MAX_ID, type StreamId } from '@torc/collections/types/stream-id';
-import { type CommandArgs, isWord } from '../args.ts';
+import { type CommandArgs, isKeywordArg } from '../args.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 
 const POLICIES = ['keepref', 'delref', 'acked'] as const;
-export type ReferencePolicy = (typeof POLICIES)[number];
+export type GroupReferencePolicy = (typeof POLICIES)[number];
 
 export const POLICY_SYNTAX = '[KEEPREF | DELREF | ACKED]';
 
-export function policyAt(args: CommandArgs, arg: number): ReferencePolicy | undefined {
-  for (const policy of POLICIES) if (isWord(args, arg, policy)) return policy;
+export function parseReferencePolicyArg(args: CommandArgs, arg: number): GroupReferencePolicy | undefined {
+  for (const policy of POLICIES) if (isKeywordArg(args, arg, policy)) return policy;
   return undefined;
 }
 
 /** Searches all groups of a stream. There may be any number of them, so each method can yield between two groups. */
-export class GroupReferences {
+export class ConsumerGroupReferences {
   readonly #stream: Stream;
   readonly #groupCount: number;
   readonly #pace = new YieldPacer();
@@ -39,7 +39,7 @@ export class GroupReferences {
   }
 
   /** Returns the greatest ID that every group has read. */
-  *lastReadByAll(): Steps<StreamId> {
+  *lastReadByAll(): SlicedWorkSteps<StreamId> {
     let last = MAX_ID;
     for (let rank = 0; rank < this.#groupCount; rank += 1) {
       const { lastDeliveredId } = StreamGroup.at(this.#stream, rank);
@@ -49,7 +49,7 @@ export class GroupReferences {
     return last;
   }
 
-  *isReferenced(id: StreamId): Steps<boolean> {
+  *isReferenced(id: StreamId): SlicedWorkSteps<boolean> {
     for (let rank = 0; rank < this.#groupCount; rank += 1) {
       if (this.#pace.shouldYield(0)) yield;
       const group = StreamGroup.at(this.#stream, rank);
@@ -58,7 +58,7 @@ export class GroupReferences {
     return false;
   }
 
-  *removePending(id: StreamId): Steps {
+  *removePending(id: StreamId): SlicedWorkSteps {
     for (let rank = 0; rank < this.#groupCount; rank += 1) {
       StreamGroup.at(this.#stream, rank).removePending(id);
       if (this.#pace.shouldYield(0)) yield;
@@ -66,7 +66,7 @@ export class GroupReferences {
   }
 
   /** Like `removePending`, for the stream's entries up to `last`. Entries that were deleted earlier stay pending. */
-  *removePendingThrough(last: StreamId): Steps {
+  *removePendingThrough(last: StreamId): SlicedWorkSteps {
     const stream = this.#stream;
     const { firstId } = stream;
     for (let rank = 0; rank < this.#groupCount; rank += 1) {

@@ -1,10 +1,10 @@
 /** Opens the stream, group and consumer that a command's arguments name. */
-import { Stream, STREAM_SHAPE } from '@torc/collections/types/stream';
+import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
 import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
 import type { Call } from '../call.ts';
-import { argSpan, elementSpan, lookUpCollection, openCollection } from '../collection-access.ts';
-import { notify } from '../pubsub/notify.ts';
-import { abort } from './stream-args.ts';
+import { argBytes, sizeCheckedArgBytes, lookUpCollection, openCollection } from '../collection-access.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import { abortCommand } from './stream-args.ts';
 
 export const NO_SUCH_KEY = 'ERR no such key';
 
@@ -15,18 +15,18 @@ export const ENTRIES_PER_YIELD = 64;
 const EMPTY_POLL_INTERVAL_MS = 1000;
 
 export function openStream(call: Call, arg: number): Stream | undefined {
-  const collection = openCollection(call, arg, STREAM_SHAPE);
+  const collection = openCollection(call, arg, EMPTY_STREAM_TEMPLATE);
   return collection && new Stream(collection);
 }
 
 /** Like `openStream`, and counts a hit or a miss for INFO. */
 export function lookUpStream(call: Call, arg: number): Stream | undefined {
-  const collection = lookUpCollection(call, arg, STREAM_SHAPE);
+  const collection = lookUpCollection(call, arg, EMPTY_STREAM_TEMPLATE);
   return collection && new Stream(collection);
 }
 
 export function findGroup(call: Call, stream: Stream | undefined, arg: number): StreamGroup | undefined {
-  return stream && StreamGroup.find(stream, argSpan(call, arg));
+  return stream && StreamGroup.find(stream, argBytes(call, arg));
 }
 
 export function noGroupError(call: Call, keyArg: number, groupArg: number): string {
@@ -35,20 +35,20 @@ export function noGroupError(call: Call, keyArg: number, groupArg: number): stri
 
 /** Returns the group of `NAME key group ...`. */
 export function requireGroup(call: Call): StreamGroup {
-  return findGroup(call, lookUpStream(call, 1), 2) ?? abort(noGroupError(call, 1, 2));
+  return findGroup(call, lookUpStream(call, 1), 2) ?? abortCommand(noGroupError(call, 1, 2));
 }
 
 /** Returns the group of `NAME SUBCOMMAND key group ...`. */
 export function requireSubcommandGroup(call: Call, stream: Stream): StreamGroup {
   return (
     findGroup(call, stream, 3) ??
-    abort(`NOGROUP No such consumer group '${call.text(3)}' for key name '${call.text(2)}'`)
+    abortCommand(`NOGROUP No such consumer group '${call.text(3)}' for key name '${call.text(2)}'`)
   );
 }
 
 export function createConsumer(call: Call, group: StreamGroup, keyArg: number, nameArg: number): Consumer {
-  const consumer = group.addConsumer(elementSpan(call, nameArg), call.node.wallMs());
-  notify(call, 'xgroup-createconsumer', keyArg);
+  const consumer = group.addConsumer(sizeCheckedArgBytes(call, nameArg), call.node.wallMs());
+  notifyKeyspaceEvent(call, 'xgroup-createconsumer', keyArg);
   return consumer;
 }
 
@@ -63,7 +63,7 @@ export function touchConsumer(
   nameArg: number,
   isEmpty: boolean,
 ): Consumer {
-  const consumer = group.consumer(argSpan(call, nameArg));
+  const consumer = group.consumer(argBytes(call, nameArg));
   if (consumer === undefined) return createConsumer(call, group, keyArg, nameArg);
   const nowMs = call.node.wallMs();
   if (Math.abs(nowMs - consumer.seenAtMs) >= (isEmpty ? EMPTY_POLL_INTERVAL_MS : 1)) group.markSeen(consumer, nowMs);

@@ -1,6 +1,6 @@
 /** Parses the IDs and integers of stream commands. An invalid argument aborts the command. */
 import { type Long, longOf, MAX_ID, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
-import { argText, type CommandArgs, int64At, NOT_AN_INTEGER } from '../args.ts';
+import { argText, type CommandArgs, parseInt64Arg, NOT_AN_INTEGER } from '../args.ts';
 import { CommandAborted } from '../errors.ts';
 import { clampToSafe } from '../values/int64.ts';
 
@@ -12,7 +12,7 @@ const SAFE_DIGITS = 15;
 const DASH = 0x2d;
 const ZERO = 0x30;
 
-export function abort(error: string): never {
+export function abortCommand(error: string): never {
   throw new CommandAborted(error);
 }
 
@@ -22,14 +22,14 @@ export function isCharArg({ bytes, starts, ends }: CommandArgs, arg: number, sym
   return ends[arg] === start + 1 && bytes[start] === symbol.charCodeAt(0);
 }
 
-export function longAt(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): Long {
-  const value = int64At(args, arg) ?? abort(error);
+export function parseLongArg(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): Long {
+  const value = parseInt64Arg(args, arg) ?? abortCommand(error);
   return typeof value === 'number' ? value : longOf(value);
 }
 
-/** Like `longAt`, for a count or a time, where the nearest safe integer has the same effect. */
-export function safeIntegerAt(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): number {
-  return clampToSafe(int64At(args, arg) ?? abort(error));
+/** Like `parseLongArg`, for a count or a time, where the nearest safe integer has the same effect. */
+export function parseSafeIntegerArg(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): number {
+  return clampToSafe(parseInt64Arg(args, arg) ?? abortCommand(error));
 }
 
 /** Parses `ms` or `ms-sequence`, after the argument's first `skipBytes`. */
@@ -50,8 +50,8 @@ export function parseId(
   return ms === undefined || sequence === undefined ? undefined : new StreamId(ms, sequence);
 }
 
-export function idArg(args: CommandArgs, arg: number): StreamId {
-  return parseId(args, arg) ?? abort(INVALID_ID);
+export function parseIdArg(args: CommandArgs, arg: number): StreamId {
+  return parseId(args, arg) ?? abortCommand(INVALID_ID);
 }
 
 /** Returns the milliseconds of an argument of the form `ms-*`, or `undefined` for any other. */
@@ -62,23 +62,26 @@ export function parseWildcardId(args: CommandArgs, arg: number): Long | undefine
   return isOpen && args.bytes.indexOf(DASH, start) === dash ? parsePart(args, arg, start, dash) : undefined;
 }
 
-/** Like `idArg`, and accepts `-` and `+` for the smallest and the greatest ID. */
-export function idOrBoundArg(args: CommandArgs, arg: number, defaultSequence: Long = 0): StreamId {
+/** Like `parseIdArg`, and accepts `-` and `+` for the smallest and the greatest ID. */
+export function parseIdOrBoundArg(args: CommandArgs, arg: number, defaultSequence: Long = 0): StreamId {
   if (isCharArg(args, arg, '-')) return ZERO_ID;
-  return isCharArg(args, arg, '+') ? MAX_ID : (parseId(args, arg, defaultSequence) ?? abort(INVALID_ID));
+  return isCharArg(args, arg, '+') ? MAX_ID : (parseId(args, arg, defaultSequence) ?? abortCommand(INVALID_ID));
 }
 
 /** Returns the first ID of an interval. A leading `(` excludes the given ID. */
-export function startIdArg(args: CommandArgs, arg: number): StreamId {
-  if (!isExclusive(args, arg)) return idOrBoundArg(args, arg);
-  return (parseId(args, arg, 0, 1) ?? abort(INVALID_ID)).next() ?? abort('ERR invalid start ID for the interval');
+export function parseStartIdArg(args: CommandArgs, arg: number): StreamId {
+  if (!isExclusive(args, arg)) return parseIdOrBoundArg(args, arg);
+  return (
+    (parseId(args, arg, 0, 1) ?? abortCommand(INVALID_ID)).next() ??
+    abortCommand('ERR invalid start ID for the interval')
+  );
 }
 
 /** Returns the last ID of an interval. */
-export function endIdArg(args: CommandArgs, arg: number): StreamId {
-  if (!isExclusive(args, arg)) return idOrBoundArg(args, arg, MAX_U64);
-  const excluded = parseId(args, arg, MAX_U64, 1) ?? abort(INVALID_ID);
-  return excluded.previous() ?? abort('ERR invalid end ID for the interval');
+export function parseEndIdArg(args: CommandArgs, arg: number): StreamId {
+  if (!isExclusive(args, arg)) return parseIdOrBoundArg(args, arg, MAX_U64);
+  const excluded = parseId(args, arg, MAX_U64, 1) ?? abortCommand(INVALID_ID);
+  return excluded.previous() ?? abortCommand('ERR invalid end ID for the interval');
 }
 
 function isExclusive({ bytes, starts, ends }: CommandArgs, arg: number): boolean {

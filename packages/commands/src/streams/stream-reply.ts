@@ -1,11 +1,11 @@
 /** Writes IDs and entries as replies. */
-import type { Span } from '@torc/collections/pages/span';
+import type { ByteSpan } from '@torc/collections/pages/span';
 import { entryIdAt, type Stream } from '@torc/collections/types/stream';
 import { EntryReader } from '@torc/collections/types/stream-entry';
 import type { StreamId } from '@torc/collections/types/stream-id';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 
 /** Room for two safe integers and a dash. */
 const ID_TEXT = new Uint8Array(33);
@@ -32,7 +32,7 @@ function writeDigitsBefore(end: number, value: number): number {
 }
 
 /** Writes an ID with its fields and values, or with a null if the entry has been deleted. */
-export function replyEntry(reply: ReplyBuffer, id: StreamId, entry: Span | undefined): void {
+export function replyEntry(reply: ReplyBuffer, id: StreamId, entry: ByteSpan | undefined): void {
   reply.array(2);
   replyId(reply, id);
   if (entry === undefined) return reply.nullArray();
@@ -51,7 +51,7 @@ export function* replyEntries(
   first: number,
   count: number,
   isReversed = false,
-): Steps {
+): SlicedWorkSteps {
   reply.array(count);
   if (count === 0) return;
   const cursor = stream.cursorAt(first);

@@ -1,10 +1,10 @@
 /** The options with which XADD and XTRIM remove a stream's oldest entries. */
 import { entryIdAt, type Stream } from '@torc/collections/types/stream';
 import type { StreamId } from '@torc/collections/types/stream-id';
-import { type CommandArgs, isWord } from '../args.ts';
-import type { Steps } from '../slicing/sliced.ts';
-import { policyAt, type ReferencePolicy, GroupReferences } from './references.ts';
-import { abort, safeIntegerAt, idArg, isCharArg } from './stream-args.ts';
+import { type CommandArgs, isKeywordArg } from '../args.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import { parseReferencePolicyArg, type GroupReferencePolicy, ConsumerGroupReferences } from './references.ts';
+import { abortCommand, parseSafeIntegerArg, parseIdArg, isCharArg } from './stream-args.ts';
 
 /**
  * `~` leaves a surplus that has fewer entries and fewer bytes than a block, as Redis does with its default settings.
@@ -19,31 +19,31 @@ export class TrimOptions {
   #threshold: number | StreamId | undefined;
   #isApproximate = false;
   #limit: number | undefined;
-  #policy: ReferencePolicy | undefined;
+  #policy: GroupReferencePolicy | undefined;
 
   /** Parses the option at `arg`, and returns the index after it. Returns `arg` if there is no such option. */
   parse(args: CommandArgs, arg: number): number {
     if (this.#policy === undefined) {
-      this.#policy = policyAt(args, arg);
+      this.#policy = parseReferencePolicyArg(args, arg);
       if (this.#policy !== undefined) return arg + 1;
     }
     if (arg + 1 === args.count) return arg;
-    const isLength = isWord(args, arg, 'maxlen');
-    if (isLength || isWord(args, arg, 'minid')) return this.#parseThreshold(args, arg + 1, isLength);
-    if (!isWord(args, arg, 'limit')) return arg;
-    this.#limit = safeIntegerAt(args, arg + 1);
-    return this.#limit < 0 ? abort('ERR The LIMIT argument must be >= 0.') : arg + 2;
+    const isLength = isKeywordArg(args, arg, 'maxlen');
+    if (isLength || isKeywordArg(args, arg, 'minid')) return this.#parseThreshold(args, arg + 1, isLength);
+    if (!isKeywordArg(args, arg, 'limit')) return arg;
+    this.#limit = parseSafeIntegerArg(args, arg + 1);
+    return this.#limit < 0 ? abortCommand('ERR The LIMIT argument must be >= 0.') : arg + 2;
   }
 
   /** Checks the combination of the options. */
   validate(isRequired: boolean): void {
     if (this.#threshold === undefined) {
       if ((this.#limit ?? 0) > 0)
-        abort('ERR syntax error, LIMIT cannot be used without specifying a trimming strategy');
-      if (isRequired) abort('ERR syntax error, XTRIM must be called with a trimming strategy');
+        abortCommand('ERR syntax error, LIMIT cannot be used without specifying a trimming strategy');
+      if (isRequired) abortCommand('ERR syntax error, XTRIM must be called with a trimming strategy');
     }
     if (this.#limit !== undefined && !this.#isApproximate) {
-      abort('ERR syntax error, LIMIT cannot be used without the special ~ option');
+      abortCommand('ERR syntax error, LIMIT cannot be used without the special ~ option');
     }
   }
 
@@ -60,11 +60,11 @@ export class TrimOptions {
   }
 
   /** Like `apply`, and follows the policy for references. */
-  *applyInSteps(stream: Stream): Steps<number> {
+  *applyInSteps(stream: Stream): SlicedWorkSteps<number> {
     if (!this.involvesGroups) return this.apply(stream);
     const count = this.#removable(stream);
     if (count === 0) return 0;
-    const references = new GroupReferences(stream);
+    const references = new ConsumerGroupReferences(stream);
     if (this.#policy === 'acked' && references.hasGroups) {
       // To reach a length, newer entries are removed in place of those that must stay.
       const candidates = typeof this.#threshold === 'number' ? stream.length : this.#surplus(stream);
@@ -93,13 +93,14 @@ export class TrimOptions {
 
   #parseThreshold(args: CommandArgs, first: number, isLength: boolean): number {
     if (this.#threshold !== undefined) {
-      abort('ERR syntax error, MAXLEN and MINID options at the same time are not compatible');
+      abortCommand('ERR syntax error, MAXLEN and MINID options at the same time are not compatible');
     }
     const hasRoom = first + 1 < args.count;
     this.#isApproximate = hasRoom && isCharArg(args, first, '~');
     const arg = this.#isApproximate || (hasRoom && isCharArg(args, first, '=')) ? first + 1 : first;
-    this.#threshold = isLength ? safeIntegerAt(args, arg) : idArg(args, arg);
-    if (typeof this.#threshold === 'number' && this.#threshold < 0) abort('ERR The MAXLEN argument must be >= 0.');
+    this.#threshold = isLength ? parseSafeIntegerArg(args, arg) : parseIdArg(args, arg);
+    if (typeof this.#threshold === 'number' && this.#threshold < 0)
+      abortCommand('ERR The MAXLEN argument must be >= 0.');
     return arg + 1;
   }
 }
@@ -108,13 +109,13 @@ export class TrimOptions {
 export function hasReferencePolicy(args: CommandArgs): boolean {
   let arg = 2;
   while (arg + 1 < args.count && !isCharArg(args, arg, '*')) {
-    if (isWord(args, arg, 'maxlen') || isWord(args, arg, 'minid')) {
+    if (isKeywordArg(args, arg, 'maxlen') || isKeywordArg(args, arg, 'minid')) {
       arg += isCharArg(args, arg + 1, '~') || isCharArg(args, arg + 1, '=') ? 3 : 2;
-    } else if (isWord(args, arg, 'limit')) arg += 2;
-    else if (isWord(args, arg, 'nomkstream')) arg += 1;
+    } else if (isKeywordArg(args, arg, 'limit')) arg += 2;
+    else if (isKeywordArg(args, arg, 'nomkstream')) arg += 1;
     else break;
   }
-  return arg < args.count && policyAt(args, arg) !== undefined;
+  return arg < args.count && parseReferencePolicyArg(args, arg) !== undefined;
 }
 
 /** Whether `count` entries from rank `first` on have at least `BLOCK_BYTES`. */
@@ -131,10 +132,10 @@ function fillsBlock(stream: Stream, first: number, count: number): boolean {
 /** Removes up to `maxCount` of the oldest `candidates` entries, and skips referenced ones. Returns their number. */
 function* removeUnreferenced(
   stream: Stream,
-  references: GroupReferences,
+  references: ConsumerGroupReferences,
   candidates: number,
   maxCount: number,
-): Steps<number> {
+): SlicedWorkSteps<number> {
   const end = Math.min(candidates, stream.countThrough(yield* references.lastReadByAll()));
   let removed = 0;
   // Adjacent entries are removed together, which detaches whole pages. The pending run starts at rank `kept`.

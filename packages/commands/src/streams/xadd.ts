@@ -1,19 +1,19 @@
 /** XADD, XTRIM, XDEL and XSETID: the commands that change a stream's entries. */
 import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
-import { Stream, STREAM_SHAPE } from '@torc/collections/types/stream';
-import { encodeEntry, entryBytes } from '@torc/collections/types/stream-entry';
+import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
+import { encodeEntry, encodedEntryBytes } from '@torc/collections/types/stream-entry';
 import { type Long, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
 import { type CommandArgs, SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { elementSpan, newCollection, notifyChange } from '../collection-access.ts';
+import { sizeCheckedArgBytes, newCollection, notifyCollectionChange } from '../collection-access.ts';
 import { wrongArity } from '../errors.ts';
-import { notify } from '../pubsub/notify.ts';
-import { runSteps, runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import { runWorkSteps, slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { POLICY_SYNTAX } from './references.ts';
 import { NO_SUCH_KEY, openStream } from './stream-access.ts';
-import { abort, idArg, isCharArg, longAt, parseWildcardId } from './stream-args.ts';
+import { abortCommand, parseIdArg, isCharArg, parseLongArg, parseWildcardId } from './stream-args.ts';
 import { replyId } from './stream-reply.ts';
 import { hasReferencePolicy, TrimOptions } from './trimming.ts';
 
@@ -42,24 +42,26 @@ const xadd: Row = {
       const next = isNoCreate ? arg + 1 : trimming.parse(args, arg);
       if (isNoCreate) mayCreate = false;
       if (next > arg) arg = next;
-      else wanted = parseWildcardId(args, arg) ?? idArg(args, arg);
+      else wanted = parseWildcardId(args, arg) ?? parseIdArg(args, arg);
     }
     trimming.validate(false);
     const first = arg + 1;
     if (args.count - first < 2 || (args.count - first) % 2 === 1) return reply.error(wrongArity(xadd));
-    if (typeof wanted === 'object' && wanted.isZero) abort('ERR The ID specified in XADD must be greater than 0-0');
+    if (typeof wanted === 'object' && wanted.isZero)
+      abortCommand('ERR The ID specified in XADD must be greater than 0-0');
 
     const existing = openStream(call, 1);
     if (existing === undefined && !mayCreate) return reply.null();
-    const stream = existing ?? new Stream(newCollection(call, 1, STREAM_SHAPE));
+    const stream = existing ?? new Stream(newCollection(call, 1, EMPTY_STREAM_TEMPLATE));
     const id = nextId(stream.lastId, wanted, call.node.wallMs());
-    const sizeBytes = entryBytes(args, first);
-    if (sizeBytes > call.node.limits.valueBytes) for (let at = first; at < args.count; at += 1) elementSpan(call, at);
+    const sizeBytes = encodedEntryBytes(args, first);
+    if (sizeBytes > call.node.limits.valueBytes)
+      for (let at = first; at < args.count; at += 1) sizeCheckedArgBytes(call, at);
     stream.append(id, encodeEntry(args, first, sizeBytes));
-    notifyChange(call, 'xadd', 1, stream.collection);
+    notifyCollectionChange(call, 'xadd', 1, stream.collection);
     replyId(reply, id);
-    if (trimming.involvesGroups) runSteps(call, trim(call, trimming, stream));
-    else if (trimming.apply(stream) > 0) notify(call, 'xtrim', 1);
+    if (trimming.involvesGroups) runWorkSteps(call, trim(call, trimming, stream));
+    else if (trimming.apply(stream) > 0) notifyKeyspaceEvent(call, 'xtrim', 1);
   },
 };
 
@@ -67,17 +69,17 @@ function needsFeature(args: CommandArgs): string {
   return hasReferencePolicy(args) ? FEATURE_REDIS_8_COMMANDS : FEATURE_COLLECTIONS;
 }
 
-function* trim(call: Call, trimming: TrimOptions, stream: Stream): Steps {
-  if ((yield* trimming.applyInSteps(stream)) > 0) notify(call, 'xtrim', 1);
+function* trim(call: Call, trimming: TrimOptions, stream: Stream): SlicedWorkSteps {
+  if ((yield* trimming.applyInSteps(stream)) > 0) notifyKeyspaceEvent(call, 'xtrim', 1);
 }
 
 /** `wanted` is a whole ID, only its milliseconds, or nothing. If the clock is behind, the last ID is incremented. */
 function nextId(last: StreamId, wanted: StreamId | Long | undefined, nowMs: number): StreamId {
-  if (last.isMax) abort('ERR The stream has exhausted the last possible ID, unable to add more items');
+  if (last.isMax) abortCommand('ERR The stream has exhausted the last possible ID, unable to add more items');
   if (wanted === undefined) return nowMs > last.ms ? new StreamId(nowMs, 0) : (last.next() as StreamId);
   if (wanted === last.ms && last.sequence !== MAX_U64) return last.next() as StreamId;
   const id = typeof wanted === 'object' ? wanted : new StreamId(wanted, 0);
-  return id.compare(last) > 0 ? id : abort(NOT_ABOVE_LAST);
+  return id.compare(last) > 0 ? id : abortCommand(NOT_ABOVE_LAST);
 }
 
 const xtrim: Row = {
@@ -90,11 +92,11 @@ const xtrim: Row = {
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'delete'] }],
   needsFeature,
-  ...runsInSlices(function* (call): Steps {
+  ...slicedHandler(function* (call): SlicedWorkSteps {
     const trimming = new TrimOptions();
     for (let arg = 2; arg < call.args.count; ) {
       const next = trimming.parse(call.args, arg);
-      arg = next > arg ? next : abort(SYNTAX_ERROR);
+      arg = next > arg ? next : abortCommand(SYNTAX_ERROR);
     }
     trimming.validate(true);
     const stream = openStream(call, 1);
@@ -111,11 +113,11 @@ const DELETIONS: ArgumentBatches<Stream> = {
   run(call, first, end, stream): number {
     let deleted = 0;
     // An invalid ID aborts the command, which drops its earlier changes.
-    for (let arg = first; arg < end; arg += 1) if (stream.delete(idArg(call.args, arg))) deleted += 1;
+    for (let arg = first; arg < end; arg += 1) if (stream.delete(parseIdArg(call.args, arg))) deleted += 1;
     return deleted;
   },
   finish(call, deleted): void {
-    if (deleted > 0) notify(call, 'xdel', 1);
+    if (deleted > 0) notifyKeyspaceEvent(call, 'xdel', 1);
     call.reply.integer(deleted);
   },
 };
@@ -132,7 +134,7 @@ const xdel: Row = {
   run(call): void {
     const stream = openStream(call, 1);
     if (stream === undefined) call.reply.integer(0);
-    else runBatches(call, DELETIONS, stream);
+    else runInArgumentBatches(call, DELETIONS, stream);
   },
 };
 
@@ -147,33 +149,33 @@ const xsetid: Row = {
   keySpecs: [{ flags: ['RW', 'update'] }],
   run(call): void {
     const { args } = call;
-    const id = idArg(args, 2);
+    const id = parseIdArg(args, 2);
     let added: Long | undefined;
     let maxDeleted = ZERO_ID;
     for (let arg = 3; arg < args.count; arg += 2) {
-      if (arg + 1 === args.count) abort(SYNTAX_ERROR);
-      if (call.isWord(arg, 'entriesadded')) added = longAt(args, arg + 1);
-      else maxDeleted = call.isWord(arg, 'maxdeletedid') ? idArg(args, arg + 1) : abort(SYNTAX_ERROR);
-      if (added !== undefined && added < 0) abort('ERR entries_added must be positive');
+      if (arg + 1 === args.count) abortCommand(SYNTAX_ERROR);
+      if (call.isWord(arg, 'entriesadded')) added = parseLongArg(args, arg + 1);
+      else maxDeleted = call.isWord(arg, 'maxdeletedid') ? parseIdArg(args, arg + 1) : abortCommand(SYNTAX_ERROR);
+      if (added !== undefined && added < 0) abortCommand('ERR entries_added must be positive');
       if (id.compare(maxDeleted) < 0) {
-        abort('ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id');
+        abortCommand('ERR The ID specified in XSETID is smaller than the provided max_deleted_entry_id');
       }
     }
-    const stream = openStream(call, 1) ?? abort(NO_SUCH_KEY);
+    const stream = openStream(call, 1) ?? abortCommand(NO_SUCH_KEY);
     if (id.compare(stream.maxDeletedId) < 0) {
-      abort('ERR The ID specified in XSETID is smaller than current max_deleted_entry_id');
+      abortCommand('ERR The ID specified in XSETID is smaller than current max_deleted_entry_id');
     }
     if (stream.countThrough(id) < stream.length) {
-      abort('ERR The ID specified in XSETID is smaller than the target stream top item');
+      abortCommand('ERR The ID specified in XSETID is smaller than the target stream top item');
     }
     if (added !== undefined && added < stream.length) {
-      abort('ERR The entries_added specified in XSETID is smaller than the target stream length');
+      abortCommand('ERR The entries_added specified in XSETID is smaller than the target stream length');
     }
     stream.setLast(id, added ?? stream.entriesAdded);
     if (!maxDeleted.isZero) stream.setMaxDeleted(maxDeleted);
-    notify(call, 'xsetid', 1);
+    notifyKeyspaceEvent(call, 'xsetid', 1);
     call.reply.ok();
   },
 };
 
-export const XADD_ROWS: readonly Row[] = [xadd, xdel, xsetid, xtrim];
+export const XADD_COMMANDS: readonly Row[] = [xadd, xdel, xsetid, xtrim];

@@ -1,14 +1,21 @@
 /** XCLAIM and XAUTOCLAIM: hand pending entries to another consumer. */
 import type { Consumer, PendingStreamEntry, StreamGroup } from '@torc/collections/types/stream-group';
 import { addLong, type Long, type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
-import { int64At, SYNTAX_ERROR } from '../args.ts';
+import { parseInt64Arg, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { INT64_MAX } from '../values/int64.ts';
 import { requireGroup, touchConsumer, ENTRIES_PER_YIELD } from './stream-access.ts';
-import { abort, safeIntegerAt, idArg, longAt, parseId, startIdArg } from './stream-args.ts';
+import {
+  abortCommand,
+  parseSafeIntegerArg,
+  parseIdArg,
+  parseLongArg,
+  parseId,
+  parseStartIdArg,
+} from './stream-args.ts';
 import { replyEntry, replyId } from './stream-reply.ts';
 
 /** XAUTOCLAIM examines this many pending entries for each one that it may claim. */
@@ -50,7 +57,7 @@ class Claims {
   }
 
   /** Records the attempt of a consumer that got nothing, and writes the claimed entries. */
-  *finish(): Steps {
+  *finish(): SlicedWorkSteps {
     const { reply } = this.#call;
     this.#consumer ??= touchConsumer(this.#call, this.#group, 1, 3, true);
     reply.array(this.ids.length);
@@ -77,13 +84,13 @@ const xclaim: Row = {
   isQuick: false,
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'update'] }],
-  ...runsInSlices(claim),
+  ...slicedHandler(claim),
 };
 
-function* claim(call: Call): Steps {
+function* claim(call: Call): SlicedWorkSteps {
   const { args } = call;
   const group = requireGroup(call);
-  const claims = new Claims(call, group, safeIntegerAt(args, 4, 'ERR Invalid min-idle-time argument for XCLAIM'));
+  const claims = new Claims(call, group, parseSafeIntegerArg(args, 4, 'ERR Invalid min-idle-time argument for XCLAIM'));
   const ids: StreamId[] = [];
   for (let arg = 5; arg < args.count; arg += 1) {
     const id = parseId(args, arg);
@@ -117,11 +124,11 @@ function parseClaimOptions(call: Call, first: number, claims: Claims): { isForce
     if (call.isWord(arg, 'force')) isForced = true;
     else if (call.isWord(arg, 'justid')) claims.isIdOnly = true;
     else {
-      if (isOption('idle')) atMs = claims.nowMs - safeIntegerAt(args, arg + 1, invalid('IDLE'));
-      else if (isOption('time')) atMs = safeIntegerAt(args, arg + 1, invalid('TIME'));
-      else if (isOption('retrycount')) claims.deliveries = longAt(args, arg + 1, invalid('RETRYCOUNT'));
-      else if (isOption('lastid')) lastId = idArg(args, arg + 1);
-      else abort(`ERR Unrecognized XCLAIM option '${call.text(arg)}'`);
+      if (isOption('idle')) atMs = claims.nowMs - parseSafeIntegerArg(args, arg + 1, invalid('IDLE'));
+      else if (isOption('time')) atMs = parseSafeIntegerArg(args, arg + 1, invalid('TIME'));
+      else if (isOption('retrycount')) claims.deliveries = parseLongArg(args, arg + 1, invalid('RETRYCOUNT'));
+      else if (isOption('lastid')) lastId = parseIdArg(args, arg + 1);
+      else abortCommand(`ERR Unrecognized XCLAIM option '${call.text(arg)}'`);
       arg += 1;
     }
   }
@@ -141,13 +148,13 @@ const xautoclaim: Row = {
   isQuick: false,
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'delete'] }],
-  ...runsInSlices(autoClaim),
+  ...slicedHandler(autoClaim),
 };
 
-function* autoClaim(call: Call): Steps {
+function* autoClaim(call: Call): SlicedWorkSteps {
   const { args, reply } = call;
-  const minIdleMs = safeIntegerAt(args, 4, 'ERR Invalid min-idle-time argument for XAUTOCLAIM');
-  const start = startIdArg(args, 5);
+  const minIdleMs = parseSafeIntegerArg(args, 4, 'ERR Invalid min-idle-time argument for XAUTOCLAIM');
+  const start = parseStartIdArg(args, 5);
   const { limit, isIdOnly } = parseAutoClaimOptions(call);
   const group = requireGroup(call);
   const claims = new Claims(call, group, minIdleMs);
@@ -179,14 +186,14 @@ function parseAutoClaimOptions(call: Call): { limit: number; isIdOnly: boolean }
   for (let arg = 6; arg < args.count; arg += 1) {
     if (call.isWord(arg, 'count') && arg + 1 < args.count) {
       arg += 1;
-      const count = int64At(args, arg) ?? 0;
+      const count = parseInt64Arg(args, arg) ?? 0;
       // Redis rejects a count for whose 16-byte IDs it could not allocate memory.
-      if (count < 1 || count > INT64_MAX / 16n) abort('ERR COUNT must be > 0');
+      if (count < 1 || count > INT64_MAX / 16n) abortCommand('ERR COUNT must be > 0');
       options.limit = Math.min(Number(count), MAX_AUTO_CLAIMS);
     } else if (call.isWord(arg, 'justid')) options.isIdOnly = true;
-    else abort(SYNTAX_ERROR);
+    else abortCommand(SYNTAX_ERROR);
   }
   return options;
 }
 
-export const XCLAIM_ROWS: readonly Row[] = [xautoclaim, xclaim];
+export const XCLAIM_COMMANDS: readonly Row[] = [xautoclaim, xclaim];

@@ -4,12 +4,17 @@ import type { Stream } from '@torc/collections/types/stream';
 import type { StreamGroup } from '@torc/collections/types/stream-group';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { notify } from '../pubsub/notify.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { POLICY_SYNTAX, policyAt, type ReferencePolicy, GroupReferences } from './references.ts';
+import {
+  POLICY_SYNTAX,
+  parseReferencePolicyArg,
+  type GroupReferencePolicy,
+  ConsumerGroupReferences,
+} from './references.ts';
 import { findGroup, lookUpStream, openStream, ENTRIES_PER_YIELD } from './stream-access.ts';
-import { abort, safeIntegerAt, idArg } from './stream-args.ts';
+import { abortCommand, parseSafeIntegerArg, parseIdArg } from './stream-args.ts';
 
 /** The reply for each ID. */
 const NOT_FOUND = -1;
@@ -27,7 +32,7 @@ const SHARED: Partial<Row> = {
 };
 
 interface Deletion {
-  readonly policy: ReferencePolicy;
+  readonly policy: GroupReferencePolicy;
   /** The index of the first ID among the arguments. */
   readonly first: number;
   readonly count: number;
@@ -40,7 +45,7 @@ const xdelex: Row = {
   summary: 'Deletes entries of a stream. Returns for each ID 1 (deleted), -1 (not found) or 2 (still referenced).',
   syntax: `key ${POLICY_SYNTAX} IDS {numids:integer id ...}`,
   keySpecs: [{ flags: ['RW', 'delete'] }],
-  ...runsInSlices((call) => {
+  ...slicedHandler((call) => {
     const stream = openStream(call, 1);
     const deletion = parseDeletion(call, 2);
     return stream === undefined ? replyNotFound(call, deletion) : deleteEntries(call, deletion, stream);
@@ -54,7 +59,7 @@ const xackdel: Row = {
   summary: 'Acknowledges pending entries of a group, and deletes them like XDELEX.',
   syntax: `key group ${POLICY_SYNTAX} IDS {numids:integer id ...}`,
   keySpecs: [{ flags: ['RW', 'update', 'delete'] }],
-  ...runsInSlices((call) => {
+  ...slicedHandler((call) => {
     const group = findGroup(call, lookUpStream(call, 1), 2);
     const deletion = parseDeletion(call, 3);
     return group === undefined ? replyNotFound(call, deletion) : deleteEntries(call, deletion, group.stream, group);
@@ -62,14 +67,19 @@ const xackdel: Row = {
 };
 
 /** With a group, only its pending entries are deleted, and they are acknowledged first. */
-function* deleteEntries(call: Call, { policy, first, count }: Deletion, stream: Stream, group?: StreamGroup): Steps {
+function* deleteEntries(
+  call: Call,
+  { policy, first, count }: Deletion,
+  stream: Stream,
+  group?: StreamGroup,
+): SlicedWorkSteps {
   const { args, reply } = call;
-  const references = new GroupReferences(stream);
+  const references = new ConsumerGroupReferences(stream);
   const { length } = stream;
   reply.array(count);
   for (let index = 0; index < count; index += 1) {
     // An invalid ID aborts the command, which drops its earlier changes.
-    const id = idArg(args, first + index);
+    const id = parseIdArg(args, first + index);
     if (group?.removePending(id) === false) reply.integer(NOT_FOUND);
     else if (policy === 'acked' && (yield* references.isReferenced(id))) reply.integer(STILL_REFERENCED);
     else {
@@ -78,10 +88,10 @@ function* deleteEntries(call: Call, { policy, first, count }: Deletion, stream: 
     }
     if ((index + 1) % ENTRIES_PER_YIELD === 0) yield;
   }
-  if (stream.length < length) notify(call, 'xdel', 1);
+  if (stream.length < length) notifyKeyspaceEvent(call, 'xdel', 1);
 }
 
-function* replyNotFound({ reply }: Call, { count }: Deletion): Steps {
+function* replyNotFound({ reply }: Call, { count }: Deletion): SlicedWorkSteps {
   reply.array(count);
   for (let done = 1; done <= count; done += 1) {
     reply.integer(NOT_FOUND);
@@ -92,22 +102,22 @@ function* replyNotFound({ reply }: Call, { count }: Deletion): Steps {
 /** The policy may precede or follow the IDs. */
 function parseDeletion(call: Call, firstOption: number): Deletion {
   const { args } = call;
-  let policy: ReferencePolicy | undefined;
+  let policy: GroupReferencePolicy | undefined;
   let first = 0;
   let count = 0;
   for (let arg = firstOption; arg < args.count; ) {
     if (call.isWord(arg, 'ids') && arg + 1 < args.count) {
       first = arg + 2;
-      count = safeIntegerAt(args, arg + 1, INVALID_COUNT);
-      if (count < 1) abort(INVALID_COUNT);
-      if (count > args.count - first) abort('ERR The `numids` parameter must match the number of arguments');
+      count = parseSafeIntegerArg(args, arg + 1, INVALID_COUNT);
+      if (count < 1) abortCommand(INVALID_COUNT);
+      if (count > args.count - first) abortCommand('ERR The `numids` parameter must match the number of arguments');
       arg = first + count;
     } else {
-      policy = (policy === undefined ? policyAt(args, arg) : undefined) ?? abort(SYNTAX_ERROR);
+      policy = (policy === undefined ? parseReferencePolicyArg(args, arg) : undefined) ?? abortCommand(SYNTAX_ERROR);
       arg += 1;
     }
   }
   return { policy: policy ?? 'keepref', first, count };
 }
 
-export const XDELEX_ROWS: readonly Row[] = [xackdel, xdelex];
+export const XDELEX_COMMANDS: readonly Row[] = [xackdel, xdelex];

@@ -1,20 +1,20 @@
 /** XGROUP: creates and removes the consumer groups of a stream, and their consumers. */
-import { Stream, STREAM_SHAPE } from '@torc/collections/types/stream';
+import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
 import { StreamGroup } from '@torc/collections/types/stream-group';
 import { type Long, ZERO_ID } from '@torc/collections/types/stream-id';
 import type { Call } from '../call.ts';
-import { argSpan, elementSpan, newCollection, notifyChange } from '../collection-access.ts';
-import { badSubcommand } from '../errors.ts';
-import { notify } from '../pubsub/notify.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
-import type { ContainerRow } from '../table/row.ts';
+import { argBytes, sizeCheckedArgBytes, newCollection, notifyCollectionChange } from '../collection-access.ts';
+import { subcommandSyntaxError } from '../errors.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { ContainerCommandRow } from '../table/row.ts';
 import { createConsumer, findGroup, openStream, requireSubcommandGroup, ENTRIES_PER_YIELD } from './stream-access.ts';
-import { abort, idArg, isCharArg, longAt, idOrBoundArg } from './stream-args.ts';
+import { abortCommand, parseIdArg, isCharArg, parseLongArg, parseIdOrBoundArg } from './stream-args.ts';
 
 const NEEDS_KEY =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.';
 
-export const xgroup: ContainerRow = {
+export const xgroup: ContainerCommandRow = {
   name: 'xgroup',
   since: '5.0.0',
   helpSince: '5.0.0',
@@ -36,7 +36,7 @@ export const xgroup: ContainerRow = {
       keySpecs: [{ flags: ['RW', 'insert'], first: 2 }],
       run(call): void {
         const group = requireSubcommandGroup(call, requireStream(call));
-        const isNew = group.consumer(argSpan(call, 4)) === undefined;
+        const isNew = group.consumer(argBytes(call, 4)) === undefined;
         if (isNew) createConsumer(call, group, 2, 4);
         call.reply.integer(Number(isNew));
       },
@@ -46,7 +46,7 @@ export const xgroup: ContainerRow = {
       complexity: 'O(log N) per pending entry',
       syntax: 'key group consumer',
       keySpecs: [{ flags: ['RW', 'delete'], first: 2 }],
-      ...runsInSlices(deleteConsumer),
+      ...slicedHandler(deleteConsumer),
     },
     destroy: {
       summary: 'Removes a group with its consumers and pending entries.',
@@ -56,7 +56,7 @@ export const xgroup: ContainerRow = {
         const group = findGroup(call, requireStream(call), 3);
         if (group === undefined) return call.reply.integer(0);
         group.destroy();
-        notify(call, 'xgroup-destroy', 2);
+        notifyKeyspaceEvent(call, 'xgroup-destroy', 2);
         call.reply.integer(1);
       },
     },
@@ -73,15 +73,15 @@ function create(call: Call): void {
   const { args } = call;
   const { entriesRead, makesStream } = parseOptions(call, true);
   const existing = makesStream ? openStream(call, 2) : requireStream(call);
-  if (args.count > 8) abort(badSubcommand(args, 'XGROUP'));
-  const id = isCharArg(args, 4, '$') ? (existing?.lastId ?? ZERO_ID) : idArg(args, 4);
-  if (findGroup(call, existing, 3) !== undefined) abort('BUSYGROUP Consumer Group name already exists');
-  const stream = existing ?? new Stream(newCollection(call, 2, STREAM_SHAPE));
-  const group = StreamGroup.create(stream, elementSpan(call, 3));
+  if (args.count > 8) abortCommand(subcommandSyntaxError(args, 'XGROUP'));
+  const id = isCharArg(args, 4, '$') ? (existing?.lastId ?? ZERO_ID) : parseIdArg(args, 4);
+  if (findGroup(call, existing, 3) !== undefined) abortCommand('BUSYGROUP Consumer Group name already exists');
+  const stream = existing ?? new Stream(newCollection(call, 2, EMPTY_STREAM_TEMPLATE));
+  const group = StreamGroup.create(stream, sizeCheckedArgBytes(call, 3));
   group.lastDeliveredId = id;
   group.entriesRead = atMostAdded(entriesRead, stream);
   group.save();
-  notifyChange(call, 'xgroup-create', 2, stream.collection);
+  notifyCollectionChange(call, 'xgroup-create', 2, stream.collection);
   call.reply.ok();
 }
 
@@ -89,22 +89,22 @@ function setId(call: Call): void {
   const { args } = call;
   const { entriesRead } = parseOptions(call, false);
   const group = requireSubcommandGroup(call, requireStream(call));
-  if (args.count > 7) abort(badSubcommand(args, 'XGROUP'));
-  group.lastDeliveredId = isCharArg(args, 4, '$') ? group.stream.lastId : idOrBoundArg(args, 4);
+  if (args.count > 7) abortCommand(subcommandSyntaxError(args, 'XGROUP'));
+  group.lastDeliveredId = isCharArg(args, 4, '$') ? group.stream.lastId : parseIdOrBoundArg(args, 4);
   group.entriesRead = atMostAdded(entriesRead, group.stream);
   group.save();
-  notify(call, 'xgroup-setid', 2);
+  notifyKeyspaceEvent(call, 'xgroup-setid', 2);
   call.reply.ok();
 }
 
-function* deleteConsumer(call: Call): Steps {
+function* deleteConsumer(call: Call): SlicedWorkSteps {
   const group = requireSubcommandGroup(call, requireStream(call));
-  const consumer = group.consumer(argSpan(call, 4));
+  const consumer = group.consumer(argBytes(call, 4));
   if (consumer === undefined) return call.reply.integer(0);
   const { count } = group.pendingRanks(consumer);
   const removal = group.removeConsumer(consumer);
   for (let done = 1; removal.next().done !== true; done += 1) if (done % ENTRIES_PER_YIELD === 0) yield;
-  notify(call, 'xgroup-delconsumer', 2);
+  notifyKeyspaceEvent(call, 'xgroup-delconsumer', 2);
   call.reply.integer(count);
 }
 
@@ -113,7 +113,7 @@ function atMostAdded(entriesRead: Long | undefined, { entriesAdded }: Stream): L
 }
 
 function requireStream(call: Call): Stream {
-  return openStream(call, 2) ?? abort(NEEDS_KEY);
+  return openStream(call, 2) ?? abortCommand(NEEDS_KEY);
 }
 
 function parseOptions(call: Call, isCreate: boolean): { entriesRead: Long | undefined; makesStream: boolean } {
@@ -124,9 +124,9 @@ function parseOptions(call: Call, isCreate: boolean): { entriesRead: Long | unde
     if (isCreate && call.isWord(arg, 'mkstream')) makesStream = true;
     else if (call.isWord(arg, 'entriesread') && arg + 1 < args.count) {
       arg += 1;
-      entriesRead = longAt(args, arg);
-      if (entriesRead < -1) abort('ERR value for ENTRIESREAD must be positive or -1');
-    } else abort(badSubcommand(args, 'XGROUP'));
+      entriesRead = parseLongArg(args, arg);
+      if (entriesRead < -1) abortCommand('ERR value for ENTRIESREAD must be positive or -1');
+    } else abortCommand(subcommandSyntaxError(args, 'XGROUP'));
   }
   return { entriesRead: entriesRead === -1 ? undefined : entriesRead, makesStream };
 }

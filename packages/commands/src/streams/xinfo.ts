@@ -2,15 +2,15 @@
 import { entryIdAt, type Stream } from '@torc/collections/types/stream';
 import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
 import type { Long } from '@torc/collections/types/stream-id';
-import { StreamProgress } from '@torc/collections/types/stream-progress';
+import { ConsumerGroupLag } from '@torc/collections/types/consumer-group-lag';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
-import { replySpan } from '../collection-access.ts';
-import { badSubcommand } from '../errors.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
-import type { ContainerRow } from '../table/row.ts';
+import { replyWithBytes } from '../collection-access.ts';
+import { subcommandSyntaxError } from '../errors.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { ContainerCommandRow } from '../table/row.ts';
 import { lookUpStream, NO_SUCH_KEY, requireSubcommandGroup } from './stream-access.ts';
-import { abort, safeIntegerAt } from './stream-args.ts';
+import { abortCommand, parseSafeIntegerArg } from './stream-args.ts';
 import { replyEntries, replyEntry, replyId } from './stream-reply.ts';
 import { visitPending } from './xpending.ts';
 
@@ -18,7 +18,7 @@ const DEFAULT_FULL_COUNT = 10;
 /** There is no radix tree, but clients expect its sizes. They are those of a tree with this many entries per key. */
 const ENTRIES_PER_RADIX_KEY = 100;
 
-export const xinfo: ContainerRow = {
+export const xinfo: ContainerCommandRow = {
   name: 'xinfo',
   since: '5.0.0',
   helpSince: '5.0.0',
@@ -30,25 +30,25 @@ export const xinfo: ContainerRow = {
       complexity: 'O(log N) per consumer',
       syntax: 'key group',
       tips: ['nondeterministic_output'],
-      ...runsInSlices(listConsumers),
+      ...slicedHandler(listConsumers),
     },
     groups: {
       summary: 'Lists the groups of a stream.',
       complexity: 'O(log N) per group',
       syntax: 'key',
-      ...runsInSlices(listGroups),
+      ...slicedHandler(listGroups),
     },
     stream: {
       summary: 'Describes a stream. FULL adds entries, groups, consumers and pending entries.',
       complexity: 'O(log N) per item of the reply',
       syntax: 'key [FULL [COUNT count:integer]]',
-      ...runsInSlices(describeStream),
+      ...slicedHandler(describeStream),
     },
   },
 };
 
 function requireStream(call: Call): Stream {
-  return lookUpStream(call, 2) ?? abort(NO_SUCH_KEY);
+  return lookUpStream(call, 2) ?? abortCommand(NO_SUCH_KEY);
 }
 
 /** Writes the name of a field. The caller writes its value. */
@@ -57,7 +57,7 @@ function field(reply: ReplyBuffer, name: string): ReplyBuffer {
   return reply;
 }
 
-function* listConsumers(call: Call): Steps {
+function* listConsumers(call: Call): SlicedWorkSteps {
   const { reply } = call;
   const group = requireSubcommandGroup(call, requireStream(call));
   const { first, count } = group.consumers();
@@ -66,23 +66,23 @@ function* listConsumers(call: Call): Steps {
   for (let rank = first; rank < first + count; rank += 1) {
     const consumer = group.consumerAt(rank);
     reply.map(3);
-    replySpan(field(reply, 'name'), consumer.name);
+    replyWithBytes(field(reply, 'name'), consumer.name);
     field(reply, 'pending').integer(group.pendingRanks(consumer).count);
     field(reply, 'idle').integer(Math.max(0, nowMs - consumer.seenAtMs));
     yield;
   }
 }
 
-function* listGroups(call: Call): Steps {
+function* listGroups(call: Call): SlicedWorkSteps {
   const { reply } = call;
   const stream = requireStream(call);
-  const progress = new StreamProgress(stream);
+  const progress = new ConsumerGroupLag(stream);
   const count = StreamGroup.count(stream);
   reply.array(count);
   for (let rank = 0; rank < count; rank += 1) {
     const group = StreamGroup.at(stream, rank);
     reply.map(6);
-    replySpan(field(reply, 'name'), group.name);
+    replyWithBytes(field(reply, 'name'), group.name);
     field(reply, 'consumers').integer(group.consumers().count);
     field(reply, 'pending').integer(group.pendingRanks().count);
     writeProgress(reply, group, progress);
@@ -90,7 +90,7 @@ function* listGroups(call: Call): Steps {
   }
 }
 
-function writeProgress(reply: ReplyBuffer, group: StreamGroup, progress: StreamProgress): void {
+function writeProgress(reply: ReplyBuffer, group: StreamGroup, progress: ConsumerGroupLag): void {
   replyId(field(reply, 'last-delivered-id'), group.lastDeliveredId);
   writeIfKnown(field(reply, 'entries-read'), group.entriesRead);
   writeIfKnown(field(reply, 'lag'), progress.lag(group));
@@ -101,7 +101,7 @@ function writeIfKnown(reply: ReplyBuffer, value: Long | undefined): void {
   else reply.int64(value);
 }
 
-function* describeStream(call: Call): Steps {
+function* describeStream(call: Call): SlicedWorkSteps {
   const { reply } = call;
   const stream = requireStream(call);
   const limit = fullLimit(call);
@@ -123,7 +123,7 @@ function* describeStream(call: Call): Steps {
   }
   yield* replyEntries(field(reply, 'entries'), stream, 0, Math.min(length, limit));
   field(reply, 'groups').array(groupCount);
-  const progress = new StreamProgress(stream);
+  const progress = new ConsumerGroupLag(stream);
   for (let rank = 0; rank < groupCount; rank += 1)
     yield* writeGroup(reply, StreamGroup.at(stream, rank), progress, limit);
 }
@@ -133,8 +133,8 @@ function fullLimit(call: Call): number | undefined {
   const { args } = call;
   if (args.count === 3) return undefined;
   const isValid = call.isWord(3, 'full') && (args.count === 4 || (args.count === 6 && call.isWord(4, 'count')));
-  if (!isValid) abort(badSubcommand(args, 'XINFO'));
-  const count = args.count === 6 ? safeIntegerAt(args, 5) : -1;
+  if (!isValid) abortCommand(subcommandSyntaxError(args, 'XINFO'));
+  const count = args.count === 6 ? parseSafeIntegerArg(args, 5) : -1;
   if (count === 0) return Infinity;
   return count < 0 ? DEFAULT_FULL_COUNT : count;
 }
@@ -145,9 +145,14 @@ function writeEntryAt(reply: ReplyBuffer, stream: Stream, rank: number): void {
   replyEntry(reply, entryIdAt(cursor), cursor.value());
 }
 
-function* writeGroup(reply: ReplyBuffer, group: StreamGroup, progress: StreamProgress, limit: number): Steps {
+function* writeGroup(
+  reply: ReplyBuffer,
+  group: StreamGroup,
+  progress: ConsumerGroupLag,
+  limit: number,
+): SlicedWorkSteps {
   reply.map(7);
-  replySpan(field(reply, 'name'), group.name);
+  replyWithBytes(field(reply, 'name'), group.name);
   writeProgress(reply, group, progress);
   yield* writePending(reply, group, undefined, limit);
   const { first, count } = group.consumers();
@@ -155,14 +160,19 @@ function* writeGroup(reply: ReplyBuffer, group: StreamGroup, progress: StreamPro
   for (let rank = first; rank < first + count; rank += 1) {
     const consumer = group.consumerAt(rank);
     reply.map(4);
-    replySpan(field(reply, 'name'), consumer.name);
+    replyWithBytes(field(reply, 'name'), consumer.name);
     field(reply, 'seen-time').integer(consumer.seenAtMs);
     yield* writePending(reply, group, consumer, limit);
   }
 }
 
 /** Writes the two fields on the pending entries of a group, or of one of its consumers. */
-function* writePending(reply: ReplyBuffer, group: StreamGroup, consumer: Consumer | undefined, limit: number): Steps {
+function* writePending(
+  reply: ReplyBuffer,
+  group: StreamGroup,
+  consumer: Consumer | undefined,
+  limit: number,
+): SlicedWorkSteps {
   const { first, count } = group.pendingRanks(consumer);
   const listed = Math.min(count, limit);
   field(reply, 'pel-count').integer(count);
@@ -170,7 +180,7 @@ function* writePending(reply: ReplyBuffer, group: StreamGroup, consumer: Consume
   yield* visitPending(group, { first, count: listed }, (pending) => {
     reply.array(consumer === undefined ? 4 : 3);
     replyId(reply, pending.id);
-    if (consumer === undefined) replySpan(reply, group.ownerName(pending));
+    if (consumer === undefined) replyWithBytes(reply, group.ownerName(pending));
     reply.integer(pending.deliveredAtMs);
     reply.int64(pending.deliveries);
     return true;

@@ -3,11 +3,11 @@ import { entryIdAt } from '@torc/collections/types/stream';
 import type { PendingStreamEntry, RankRange, StreamGroup } from '@torc/collections/types/stream-group';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { argSpan, replySpan } from '../collection-access.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { argBytes, replyWithBytes } from '../collection-access.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { requireGroup, ENTRIES_PER_YIELD } from './stream-access.ts';
-import { abort, safeIntegerAt, endIdArg, startIdArg } from './stream-args.ts';
+import { abortCommand, parseSafeIntegerArg, parseEndIdArg, parseStartIdArg } from './stream-args.ts';
 import { replyId } from './stream-reply.ts';
 
 export const xpending: Row = {
@@ -19,7 +19,7 @@ export const xpending: Row = {
   flags: ['readonly'],
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...runsInSlices((call) => (call.args.count === 3 ? summarize(call) : list(call))),
+  ...slicedHandler((call) => (call.args.count === 3 ? summarize(call) : list(call))),
 };
 
 /** Visits the pending entries with these ranks, until `visit` returns false. */
@@ -27,7 +27,7 @@ export function* visitPending(
   group: StreamGroup,
   { first, count }: RankRange,
   visit: (pending: PendingStreamEntry) => boolean,
-): Steps {
+): SlicedWorkSteps {
   const cursor = group.cursorAt(first);
   for (let done = 1; done <= count && visit(group.pendingAt(cursor)); done += 1) {
     cursor.next();
@@ -35,7 +35,7 @@ export function* visitPending(
   }
 }
 
-function* summarize(call: Call): Steps {
+function* summarize(call: Call): SlicedWorkSteps {
   const { reply } = call;
   const group = requireGroup(call);
   const { first, count } = group.pendingRanks();
@@ -57,7 +57,7 @@ function* summarize(call: Call): Steps {
     if (own > 0) {
       listed += 1;
       reply.array(2);
-      replySpan(reply, consumer.name);
+      replyWithBytes(reply, consumer.name);
       reply.text(String(own));
     }
     yield;
@@ -65,18 +65,18 @@ function* summarize(call: Call): Steps {
   insertArrayHeader(call, listAt, listed);
 }
 
-function* list(call: Call): Steps {
+function* list(call: Call): SlicedWorkSteps {
   const { args, reply } = call;
-  if (args.count < 6 || args.count > 9) abort(SYNTAX_ERROR);
+  if (args.count < 6 || args.count > 9) abortCommand(SYNTAX_ERROR);
   const hasIdle = call.isWord(3, 'idle');
-  const minIdleMs = hasIdle ? safeIntegerAt(args, 4) : 0;
+  const minIdleMs = hasIdle ? parseSafeIntegerArg(args, 4) : 0;
   const at = hasIdle ? 5 : 3;
-  if (at + 2 >= args.count) abort(SYNTAX_ERROR);
-  const limit = safeIntegerAt(args, at + 2);
-  const [start, end] = [startIdArg(args, at), endIdArg(args, at + 1)];
+  if (at + 2 >= args.count) abortCommand(SYNTAX_ERROR);
+  const limit = parseSafeIntegerArg(args, at + 2);
+  const [start, end] = [parseStartIdArg(args, at), parseEndIdArg(args, at + 1)];
   const group = requireGroup(call);
   const hasConsumer = at + 3 < args.count;
-  const consumer = hasConsumer ? group.consumer(argSpan(call, at + 3)) : undefined;
+  const consumer = hasConsumer ? group.consumer(argBytes(call, at + 3)) : undefined;
   if (limit <= 0 || (hasConsumer && consumer === undefined)) return reply.array(0);
   const nowMs = call.node.wallMs();
   const listAt = reply.end;
@@ -86,7 +86,7 @@ function* list(call: Call): Steps {
     if (idleMs < minIdleMs) return true;
     reply.array(4);
     replyId(reply, pending.id);
-    replySpan(reply, consumer?.name ?? group.ownerName(pending));
+    replyWithBytes(reply, consumer?.name ?? group.ownerName(pending));
     reply.integer(idleMs);
     reply.int64(pending.deliveries);
     listed += 1;

@@ -1,10 +1,10 @@
 /** XLEN, XRANGE and XREVRANGE. */
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
 import { lookUpStream } from './stream-access.ts';
-import { abort, safeIntegerAt, endIdArg, startIdArg } from './stream-args.ts';
+import { abortCommand, parseSafeIntegerArg, parseEndIdArg, parseStartIdArg } from './stream-args.ts';
 import { replyEntries } from './stream-reply.ts';
 
 const xlen: Row = {
@@ -26,17 +26,20 @@ function rangeRow(name: string, isReversed: boolean): Row {
     syntax: `key ${isReversed ? 'end start' : 'start end'} [COUNT count:integer]`,
     flags: ['readonly'],
     keySpecs: [{ flags: ['RO', 'access'] }],
-    ...runsInSlices((call) => range(call, isReversed)),
+    ...slicedHandler((call) => range(call, isReversed)),
   };
 }
 
-function* range(call: Call, isReversed: boolean): Steps {
+function* range(call: Call, isReversed: boolean): SlicedWorkSteps {
   const { args, reply } = call;
-  const start = startIdArg(args, isReversed ? 3 : 2);
-  const end = endIdArg(args, isReversed ? 2 : 3);
+  const start = parseStartIdArg(args, isReversed ? 3 : 2);
+  const end = parseEndIdArg(args, isReversed ? 2 : 3);
   let limit = Infinity;
   for (let arg = 4; arg < args.count; arg += 2) {
-    limit = call.isWord(arg, 'count') && arg + 1 < args.count ? safeIntegerAt(args, arg + 1) : abort(SYNTAX_ERROR);
+    limit =
+      call.isWord(arg, 'count') && arg + 1 < args.count
+        ? parseSafeIntegerArg(args, arg + 1)
+        : abortCommand(SYNTAX_ERROR);
   }
   const stream = lookUpStream(call, 1);
   if (stream === undefined) return reply.array(0);
@@ -47,4 +50,4 @@ function* range(call: Call, isReversed: boolean): Steps {
   yield* replyEntries(reply, stream, isReversed ? to - 1 : from, count, isReversed);
 }
 
-export const XRANGE_ROWS: readonly Row[] = [xlen, rangeRow('xrange', false), rangeRow('xrevrange', true)];
+export const XRANGE_COMMANDS: readonly Row[] = [xlen, rangeRow('xrange', false), rangeRow('xrevrange', true)];

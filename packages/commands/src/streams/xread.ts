@@ -3,18 +3,18 @@ import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/
 import { STREAM } from '@torc/base/record/value-type';
 import { entryIdAt, Stream } from '@torc/collections/types/stream';
 import { type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
-import type { CommandArgs, CommandWords } from '../args.ts';
+import type { CommandArgs, ArgValues } from '../args.ts';
 import { sliceArgs } from '../blocking-specs/standard-forms.ts';
 import type { Call } from '../call.ts';
 import { openAnyCollection } from '../collection-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { blocksOnStreams, entryLimitOf } from './read-blocking.ts';
+import { streamReadBlockingSpec, entryLimitOf } from './read-blocking.ts';
 import { parseReadOptions, streamKeys } from './read-options.ts';
-import { ReadReply } from './read-reply.ts';
+import { XreadReplyWriter } from './xread-reply-writer.ts';
 import { lookUpStream, openStream } from './stream-access.ts';
-import { abort, idArg, isCharArg } from './stream-args.ts';
+import { abortCommand, parseIdArg, isCharArg } from './stream-args.ts';
 import { replyEntries } from './stream-reply.ts';
 
 export const xread: Row = {
@@ -26,14 +26,14 @@ export const xread: Row = {
   flags: ['readonly', 'blocking'],
   keySpecs: [{ flags: ['RO', 'access'], keyword: 'STREAMS', last: -1, limit: 2, find: streamKeys }],
   needsFeature: (args) => (readsLastEntry(args) ? FEATURE_REDIS_8_COMMANDS : FEATURE_COLLECTIONS),
-  blocking: { ...blocksOnStreams(false), isReady, resolve },
-  ...runsInSlices(read),
+  blocking: { ...streamReadBlockingSpec(false), isReady, resolve },
+  ...slicedHandler(read),
 };
 
-function* read(call: Call): Steps {
+function* read(call: Call): SlicedWorkSteps {
   const options = parseReadOptions(call.args, false);
   const { firstKey, keyCount } = options;
-  const reply = new ReadReply(call, keyCount);
+  const reply = new XreadReplyWriter(call, keyCount);
   const pace = new YieldPacer();
   for (let arg = firstKey; arg < firstKey + keyCount; arg += 1) {
     if (pace.shouldYield(0)) yield;
@@ -52,10 +52,12 @@ function* read(call: Call): Steps {
 
 function afterId({ args }: Call, stream: Stream | undefined, arg: number): StreamId {
   if (isCharArg(args, arg, '>')) {
-    abort('ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.');
+    abortCommand(
+      'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.',
+    );
   }
   if (isCharArg(args, arg, '$')) return stream?.lastId ?? ZERO_ID;
-  if (!isCharArg(args, arg, '+')) return idArg(args, arg);
+  if (!isCharArg(args, arg, '+')) return parseIdArg(args, arg);
   return stream === undefined || stream.length < 2 ? ZERO_ID : entryIdAt(stream.cursorAt(stream.length - 2));
 }
 
@@ -76,7 +78,7 @@ function isReady(call: Call, arg: number): boolean {
 }
 
 /** Replaces each `$` with the last ID, so that a later run returns the entries that were added meanwhile. */
-function resolve(call: Call): CommandWords | undefined {
+function resolve(call: Call): ArgValues | undefined {
   const { args } = call;
   const { firstKey, keyCount } = parseReadOptions(args, false);
   let words: (string | Uint8Array)[] | undefined;

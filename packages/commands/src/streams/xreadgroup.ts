@@ -3,19 +3,19 @@ import { STREAM } from '@torc/base/record/value-type';
 import { entryIdAt } from '@torc/collections/types/stream';
 import type { Consumer, RankRange, StreamGroup } from '@torc/collections/types/stream-group';
 import { addLong, type StreamId } from '@torc/collections/types/stream-id';
-import { StreamProgress } from '@torc/collections/types/stream-progress';
+import { ConsumerGroupLag } from '@torc/collections/types/consumer-group-lag';
 import { argText } from '../args.ts';
-import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { readKey } from '../key-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import type { Row } from '../table/row.ts';
-import { blocksOnStreams, entryLimitOf } from './read-blocking.ts';
+import { streamReadBlockingSpec, entryLimitOf } from './read-blocking.ts';
 import { parseReadOptions, type ReadOptions, streamKeys } from './read-options.ts';
-import { ReadReply } from './read-reply.ts';
+import { XreadReplyWriter } from './xread-reply-writer.ts';
 import { findGroup, lookUpStream, noGroupError, openStream, touchConsumer } from './stream-access.ts';
-import { abort, idArg, isCharArg } from './stream-args.ts';
+import { abortCommand, parseIdArg, isCharArg } from './stream-args.ts';
 import { replyEntry } from './stream-reply.ts';
 
 interface Source {
@@ -33,16 +33,16 @@ const xreadgroup: Row = {
   writes: true,
   flags: ['blocking'],
   keySpecs: [{ flags: ['RO', 'access'], keyword: 'STREAMS', first: 4, last: -1, limit: 2, find: streamKeys }],
-  blocking: { ...blocksOnStreams(true), isReady },
-  ...runsInSlices(read),
+  blocking: { ...streamReadBlockingSpec(true), isReady },
+  ...slicedHandler(read),
 };
 
-function* read(call: Call): Steps {
+function* read(call: Call): SlicedWorkSteps {
   const options = parseReadOptions(call.args, true);
   const pace = new YieldPacer();
   const sources = yield* openSources(call, options, pace);
   const limit = entryLimitOf(call, options);
-  const reply = new ReadReply(call, sources.length);
+  const reply = new XreadReplyWriter(call, sources.length);
   for (const [index, { group, after }] of sources.entries()) {
     if (pace.shouldYield(0)) yield;
     const { length } = group.stream;
@@ -62,7 +62,11 @@ function* read(call: Call): Steps {
 }
 
 /** Validates all keys and IDs. A key that is named twice is opened once. */
-function* openSources(call: Call, { firstKey, keyCount, groupArg }: ReadOptions, pace: YieldPacer): Steps<Source[]> {
+function* openSources(
+  call: Call,
+  { firstKey, keyCount, groupArg }: ReadOptions,
+  pace: YieldPacer,
+): SlicedWorkSteps<Source[]> {
   const { args } = call;
   const opened = keyCount > 1 ? new Map<string, StreamGroup>() : undefined;
   const sources: Source[] = [];
@@ -71,8 +75,8 @@ function* openSources(call: Call, { firstKey, keyCount, groupArg }: ReadOptions,
     const group = opened?.get(name) ?? openGroup(call, arg, groupArg);
     opened?.set(name, group);
     const idAtArg = arg + keyCount;
-    for (const symbol of '$+') if (isCharArg(args, idAtArg, symbol)) abort(meaningless(symbol));
-    sources.push({ group, after: isCharArg(args, idAtArg, '>') ? undefined : idArg(args, idAtArg) });
+    for (const symbol of '$+') if (isCharArg(args, idAtArg, symbol)) abortCommand(meaningless(symbol));
+    sources.push({ group, after: isCharArg(args, idAtArg, '>') ? undefined : parseIdArg(args, idAtArg) });
     if (pace.shouldYield(0)) yield;
   }
   return sources;
@@ -85,11 +89,11 @@ function meaningless(symbol: string): string {
 function openGroup(call: Call, keyArg: number, groupArg: number): StreamGroup {
   if (!call.origin.isWoken) {
     const group = findGroup(call, lookUpStream(call, keyArg), groupArg);
-    return group ?? abort(`${noGroupError(call, keyArg, groupArg)} in XREADGROUP with GROUP option`);
+    return group ?? abortCommand(`${noGroupError(call, keyArg, groupArg)} in XREADGROUP with GROUP option`);
   }
-  if (!readKey(call, keyArg) || call.view.type !== STREAM) abort('UNBLOCKED the stream key no longer exists');
+  if (!readKey(call, keyArg) || call.view.type !== STREAM) abortCommand('UNBLOCKED the stream key no longer exists');
   const group = findGroup(call, openStream(call, keyArg), groupArg);
-  return group ?? abort('NOGROUP the consumer group this client was blocked on no longer exists');
+  return group ?? abortCommand('NOGROUP the consumer group this client was blocked on no longer exists');
 }
 
 /** Writes the entries with these ranks, and makes them pending for `owner` if there is one. */
@@ -99,9 +103,9 @@ function* deliver(
   owner: Consumer | undefined,
   { first, count }: RankRange,
   pace: YieldPacer,
-): Steps {
+): SlicedWorkSteps {
   const { reply } = call;
-  const progress = new StreamProgress(group.stream);
+  const progress = new ConsumerGroupLag(group.stream);
   const deliveredAtMs = call.node.wallMs();
   reply.array(count);
   let cursor = group.stream.cursorAt(first);
@@ -128,7 +132,7 @@ function* redeliver(
   after: StreamId,
   limit: number,
   pace: YieldPacer,
-): Steps {
+): SlicedWorkSteps {
   const from = after.next();
   if (from === undefined) return reply.array(0);
   const ranks = group.pendingRanks(consumer, from);
@@ -155,7 +159,7 @@ const ACKNOWLEDGEMENTS: ArgumentBatches<StreamGroup> = {
   run(call, first, end, group): number {
     let removed = 0;
     // An invalid ID aborts the command, which drops its earlier changes.
-    for (let arg = first; arg < end; arg += 1) if (group.removePending(idArg(call.args, arg))) removed += 1;
+    for (let arg = first; arg < end; arg += 1) if (group.removePending(parseIdArg(call.args, arg))) removed += 1;
     return removed;
   },
   finish(call, removed): void {
@@ -175,8 +179,8 @@ const xack: Row = {
   run(call): void {
     const group = findGroup(call, lookUpStream(call, 1), 2);
     if (group === undefined) call.reply.integer(0);
-    else runBatches(call, ACKNOWLEDGEMENTS, group);
+    else runInArgumentBatches(call, ACKNOWLEDGEMENTS, group);
   },
 };
 
-export const XREADGROUP_ROWS: readonly Row[] = [xack, xreadgroup];
+export const XREADGROUP_COMMANDS: readonly Row[] = [xack, xreadgroup];

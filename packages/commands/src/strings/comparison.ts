@@ -5,7 +5,7 @@
 import { equalBytes } from '@torc/base/bytes';
 import { xxh3 } from '@torc/base/xxh3';
 import type { ReadView } from '@torc/node/store/views';
-import { argText, type CommandArgs, isWord } from '../args.ts';
+import { argText, type CommandArgs, isKeywordArg } from '../args.ts';
 import { requireString } from '../key-access.ts';
 
 export type Comparison = 'ifeq' | 'ifne' | 'ifdeq' | 'ifdne';
@@ -14,16 +14,16 @@ const DIGEST_CHARS = 16;
 
 export const BAD_DIGEST: string = `ERR must be exactly ${DIGEST_CHARS} hexadecimal characters`;
 
-export function comparisonAt(args: CommandArgs, arg: number): Comparison | undefined {
-  if (isWord(args, arg, 'ifeq')) return 'ifeq';
-  if (isWord(args, arg, 'ifne')) return 'ifne';
-  if (isWord(args, arg, 'ifdeq')) return 'ifdeq';
-  return isWord(args, arg, 'ifdne') ? 'ifdne' : undefined;
+export function parseComparisonArg(args: CommandArgs, arg: number): Comparison | undefined {
+  if (isKeywordArg(args, arg, 'ifeq')) return 'ifeq';
+  if (isKeywordArg(args, arg, 'ifne')) return 'ifne';
+  if (isKeywordArg(args, arg, 'ifdeq')) return 'ifdeq';
+  return isKeywordArg(args, arg, 'ifdne') ? 'ifdne' : undefined;
 }
 
 /** Whether the arguments from index `first` on contain a comparison that is followed by an operand. */
 export function hasComparison(args: CommandArgs, first: number): boolean {
-  for (let arg = first; arg + 1 < args.count; arg += 1) if (comparisonAt(args, arg) !== undefined) return true;
+  for (let arg = first; arg + 1 < args.count; arg += 1) if (parseComparisonArg(args, arg) !== undefined) return true;
   return false;
 }
 

@@ -5,8 +5,8 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { KEEP_VALUE, readString, requireString, updateKey, WRITE_VALUE } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
+import { DECISION_KEEP_VALUE, readString, requireString, updateKey, DECISION_WRITE_VALUE } from '../key-access.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
 import { addInt64, type Int64, INT64_MIN, parseInt64 } from '../values/int64.ts';
 import { rewriteValue } from '../values/rewrite.ts';
@@ -50,7 +50,7 @@ const incrbyfloat: Row = {
     if (sum === undefined) return reply.error('ERR increment would produce NaN or Infinity');
     const text = asciiBytes(longDoubleText(sum));
     rewriteValue(call, text);
-    notify(call, 'incrbyfloat', 1);
+    notifyKeyspaceEvent(call, 'incrbyfloat', 1);
     reply.value(text);
   },
 };
@@ -68,12 +68,12 @@ function addToCounter(call: Call, by: Int64): void {
     const value = current.live ? parseInt64(bytes, valueStart, valueEnd) : 0;
     isNumber = value !== undefined;
     sum = value === undefined ? undefined : addInt64(value, by);
-    if (sum === undefined) return KEEP_VALUE;
+    if (sum === undefined) return DECISION_KEEP_VALUE;
     next.value(DIGITS, 0, writeDecimal(sum), current.live ? current.expiresAtMs : 0);
-    return WRITE_VALUE;
+    return DECISION_WRITE_VALUE;
   });
   if (!wrote) return call.reply.error(isNumber ? 'ERR increment or decrement would overflow' : NOT_AN_INTEGER);
-  notify(call, 'incrby', 1);
+  notifyKeyspaceEvent(call, 'incrby', 1);
   call.reply.int64(sum);
 }
 
@@ -95,7 +95,7 @@ function writeDecimal(value: Int64): number {
   return digits;
 }
 
-export const COUNTER_ROWS: readonly Row[] = [
+export const COUNTER_COMMANDS: readonly Row[] = [
   counterRow('incr', 1),
   counterRow('decr', -1),
   counterRow('incrby', 1, 'increment'),

@@ -5,9 +5,9 @@ import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import { wrongArity } from '../errors.ts';
 import { readKey, removeKey, writeKey } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
-import { ONE_REPLY, type Row } from '../table/row.ts';
-import { BAD_DIGEST, type Comparison, comparisonAt, hasBadDigest, passesComparison } from './comparison.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import { INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
+import { BAD_DIGEST, type Comparison, parseComparisonArg, hasBadDigest, passesComparison } from './comparison.ts';
 
 const delex: Row = {
   name: 'delex',
@@ -20,7 +20,7 @@ const delex: Row = {
   needsFeature: FEATURE_CONDITIONAL_WRITES,
   isHintable: isUnconditional,
   isSeparable: isUnconditional,
-  replyIfChanged: ONE_REPLY,
+  replyIfChanged: INTEGER_ONE_REPLY,
   run(call): void {
     const { args, reply } = call;
     if (isUnconditional(args)) return answer(call, removeKey(call, 1));
@@ -28,7 +28,7 @@ const delex: Row = {
     // As in Redis, the condition is validated only if the key exists.
     if (!readKey(call, 1)) return reply.integer(0);
     if (call.view.type !== STRING) return reply.error('ERR Key should be of string type if conditions are specified');
-    const comparison = comparisonAt(args, 2);
+    const comparison = parseComparisonArg(args, 2);
     if (comparison === undefined) return reply.error('ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE');
     if (hasBadDigest(comparison, args, 3)) return reply.error(BAD_DIGEST);
     answer(call, deleteIf(call, comparison, 3));
@@ -48,7 +48,7 @@ const delifeq: Row = {
   summary: 'Deletes a key if it has the given value.',
   syntax: 'key value',
   needsFeature: FEATURE_CONDITIONAL_WRITES,
-  replyIfChanged: ONE_REPLY,
+  replyIfChanged: INTEGER_ONE_REPLY,
   run(call): void {
     answer(call, readKey(call, 1) && deleteIf(call, 'ifeq', 2));
   },
@@ -63,8 +63,8 @@ function deleteIf(call: Call, comparison: Comparison, operandArg: number): boole
 }
 
 function answer(call: Call, wasDeleted: boolean): void {
-  if (wasDeleted) notify(call, 'del', 1);
+  if (wasDeleted) notifyKeyspaceEvent(call, 'del', 1);
   call.reply.integer(wasDeleted ? 1 : 0);
 }
 
-export const DELEX_ROWS: readonly Row[] = [delex, delifeq];
+export const DELEX_COMMANDS: readonly Row[] = [delex, delifeq];

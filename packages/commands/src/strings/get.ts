@@ -3,20 +3,20 @@ import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import { STRING } from '@torc/base/record/value-type';
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
+import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import {
   copyValue,
-  countLookup,
-  KEEP_VALUE,
+  countHitOrMiss,
+  DECISION_KEEP_VALUE,
   lookUpKey,
   lookUpString,
   readKey,
   requireString,
   updateKey,
-  WRITE_VALUE,
+  DECISION_WRITE_VALUE,
 } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
 import { digestOf } from './comparison.ts';
 import { StringOptions } from './string-options.ts';
@@ -48,13 +48,13 @@ const getdel: Row = {
     let old: Uint8Array | undefined;
     updateKey(call, 1, (current, next) => {
       requireString(current);
-      if (!current.live) return KEEP_VALUE;
+      if (!current.live) return DECISION_KEEP_VALUE;
       old = current.bytes.slice(current.valueStart, current.valueEnd);
       next.deletion();
-      return WRITE_VALUE;
+      return DECISION_WRITE_VALUE;
     });
-    if (old !== undefined) notify(call, 'del', 1);
-    countLookup(call, 1, old !== undefined);
+    if (old !== undefined) notifyKeyspaceEvent(call, 'del', 1);
+    countHitOrMiss(call, 1, old !== undefined);
     if (old === undefined) reply.null();
     else reply.bulk(old, 0, old.length);
   },
@@ -91,12 +91,12 @@ function renew(call: Call, value: Uint8Array, expiresAtMs: number): void {
   const wrote = updateKey(call, 1, (current, next) => {
     // Write nothing if the key is missing, or if it has no expiry and none is being set. Setting an expiry equal to the
     // current one does count as a write, as it does with EXPIRE.
-    if (!current.live || (expiresAtMs === 0 && current.expiresAtMs === 0)) return KEEP_VALUE;
+    if (!current.live || (expiresAtMs === 0 && current.expiresAtMs === 0)) return DECISION_KEEP_VALUE;
     if (isOver) next.deletion();
     else next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
-    return WRITE_VALUE;
+    return DECISION_WRITE_VALUE;
   });
-  if (wrote) notify(call, isOver ? 'del' : expiresAtMs === 0 ? 'persist' : 'expire', 1);
+  if (wrote) notifyKeyspaceEvent(call, isOver ? 'del' : expiresAtMs === 0 ? 'persist' : 'expire', 1);
 }
 
 const strlen: Row = {
@@ -147,7 +147,7 @@ const mget: Row = {
   acrossSlots: 'list',
   run(call): void {
     call.reply.array(call.args.count - 1);
-    runBatches(call, VALUES, undefined);
+    runInArgumentBatches(call, VALUES, undefined);
   },
 };
 
@@ -182,4 +182,4 @@ function sizeOf(call: Call, first: number, end: number): number {
   return bytes;
 }
 
-export const GET_ROWS: readonly Row[] = [digest, get, getdel, getex, mget, strlen];
+export const GET_COMMANDS: readonly Row[] = [digest, get, getdel, getex, mget, strlen];

@@ -3,15 +3,15 @@
  * keys.
  */
 import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
-import { argLength, type CommandArgs, hasWord, int64At, SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runBatches } from '../argument-batches.ts';
+import { argLength, type CommandArgs, hasKeywordArg, parseInt64Arg, SYNTAX_ERROR } from '../args.ts';
+import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { wrongArity } from '../errors.ts';
 import { readKey, requireSizeLimits, writeKeyFromArg } from '../key-access.ts';
-import { notify, notifySet } from '../pubsub/notify.ts';
+import { notifyKeyspaceEvent, notifySetEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runsInSlices, type Steps } from '../slicing/sliced.ts';
-import { ONE_REPLY, type Row } from '../table/row.ts';
+import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
+import { INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
 import { StringOptions } from './string-options.ts';
 
@@ -30,7 +30,7 @@ const mset: Row = {
   checkParts: requirePairSizes,
   run(call): void {
     if (call.args.count % 2 === 0) return call.reply.error(wrongArity(mset));
-    runBatches(call, PAIRS, undefined);
+    runInArgumentBatches(call, PAIRS, undefined);
   },
 };
 
@@ -39,13 +39,13 @@ const PAIRS: ArgumentBatches = { first: 1, width: 2, run: writePairs, finish: ({
 function writePairs(call: Call, first: number, end: number): number {
   for (let at = first; at < end; at += 2) {
     writeKeyFromArg(call, at, at + 1);
-    notify(call, 'set', at);
+    notifyKeyspaceEvent(call, 'set', at);
   }
   return (end - first) / 2;
 }
 
 /** Whether the keys of the pairs from `first` up to `end` all have a value if `isPresent`, and else all have none. */
-function* areAll(call: Call, first: number, end: number, isPresent: boolean): Steps<boolean> {
+function* areAll(call: Call, first: number, end: number, isPresent: boolean): SlicedWorkSteps<boolean> {
   const pace = new YieldPacer();
   for (let at = first; at < end; at += 2) {
     if (readKey(call, at) !== isPresent) return false;
@@ -69,8 +69,8 @@ const msetnx: Row = {
   summary: 'Sets several keys if none of them exists.',
   isBlind: false,
   acrossSlots: undefined,
-  replyIfChanged: ONE_REPLY,
-  ...runsInSlices(function* (call) {
+  replyIfChanged: INTEGER_ONE_REPLY,
+  ...slicedHandler(function* (call) {
     const { args, reply } = call;
     if (args.count % 2 === 0) return reply.error(wrongArity(msetnx));
     if (!(yield* areAll(call, 1, args.count, false))) return reply.integer(0);
@@ -103,8 +103,8 @@ const msetex: Row = {
   // `isBlind` would imply these two traits, but also the reply OK.
   isHintable: ignoresStoredValues,
   isSeparable: ignoresStoredValues,
-  replyIfChanged: ONE_REPLY,
-  ...runsInSlices(function* (call) {
+  replyIfChanged: INTEGER_ONE_REPLY,
+  ...slicedHandler(function* (call) {
     const { args, reply, view } = call;
     const end = endOfPairs(args);
     if (end === undefined) return reply.error('ERR invalid numkeys value');
@@ -117,7 +117,7 @@ const msetex: Row = {
     const pace = new YieldPacer();
     for (let at = 2; at < end; at += 2) {
       writeKeyFromArg(call, at, at + 1, keepsExpiry && readKey(call, at) ? keyExpiryOf(view) : expiresAtMs);
-      notifySet(call, at, expiresAtMs);
+      notifySetEvent(call, at, expiresAtMs);
       if (pace.shouldYield(argLength(args, at + 1))) yield;
     }
     reply.integer(1);
@@ -126,12 +126,12 @@ const msetex: Row = {
 
 /** Returns the index at which MSETEX's options begin according to `numkeys`, or `undefined` if that is invalid. */
 function endOfPairs(args: CommandArgs): number | undefined {
-  const count = int64At(args, 1);
+  const count = parseInt64Arg(args, 1);
   return count === undefined || count < 1 || count > MAX_NUMKEYS ? undefined : 2 + 2 * Number(count);
 }
 
 function ignoresStoredValues(args: CommandArgs): boolean {
-  return !hasWord(args, endOfPairs(args) ?? args.count, 'nx', 'xx', 'keepttl');
+  return !hasKeywordArg(args, endOfPairs(args) ?? args.count, 'nx', 'xx', 'keepttl');
 }
 
-export const MSET_ROWS: readonly Row[] = [mset, msetex, msetnx];
+export const MSET_COMMANDS: readonly Row[] = [mset, msetex, msetnx];

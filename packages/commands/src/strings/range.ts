@@ -2,10 +2,10 @@
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { lookUpString } from '../key-access.ts';
-import { notify } from '../pubsub/notify.ts';
+import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { Row } from '../table/row.ts';
 import { clampToSafe } from '../values/int64.ts';
-import { paddedCopy, readLength, rewriteValue } from '../values/rewrite.ts';
+import { zeroPaddedValue, readValueLength, rewriteValue } from '../values/rewrite.ts';
 
 const getrange: Row = {
   name: 'getrange',
@@ -44,13 +44,13 @@ const setrange: Row = {
     if (offset < 0) return reply.error('ERR offset is out of range');
     const at = clampToSafe(offset);
     const part = args.bytes.subarray(args.starts[3], args.ends[3]);
-    const before = readLength(call);
+    const before = readValueLength(call);
     if (part.length === 0) return reply.integer(before);
     if (at + part.length > REDIS_MAX_BYTES) {
       return reply.error('ERR string exceeds maximum allowed size (proto-max-bulk-len)');
     }
     writePart(call, part, at, before);
-    notify(call, 'setrange', 1);
+    notifyKeyspaceEvent(call, 'setrange', 1);
   },
 };
 
@@ -64,9 +64,9 @@ const append: Row = {
   syntax: 'key value',
   run(call): void {
     const { bytes, starts, ends } = call.args;
-    const before = readLength(call);
+    const before = readValueLength(call);
     writePart(call, bytes.subarray(starts[2], ends[2]), before, before);
-    notify(call, 'append', 1);
+    notifyKeyspaceEvent(call, 'append', 1);
   },
 };
 
@@ -75,7 +75,7 @@ const append: Row = {
  * `before` is the value's length before the write.
  */
 function writePart(call: Call, part: Uint8Array, at: number, before: number): void {
-  const value = paddedCopy(call, Math.max(before, at + part.length));
+  const value = zeroPaddedValue(call, Math.max(before, at + part.length));
   value.set(part, at);
   rewriteValue(call, value);
   call.reply.integer(value.length);
@@ -99,4 +99,4 @@ function answerRange(call: Call): void {
   reply.bulk(view.bytes, view.valueStart + from, view.valueStart + to + 1);
 }
 
-export const RANGE_ROWS: readonly Row[] = [getrange, substr, setrange, append];
+export const STRING_RANGE_COMMANDS: readonly Row[] = [getrange, substr, setrange, append];

@@ -1,11 +1,18 @@
 /** SET and its older forms: commands that replace one whole value. */
 import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import { READ, WRITE as WRITE_ACCESS } from '../acl/user.ts';
-import { hasWord, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import { hasKeywordArg, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { KEEP_VALUE, lookUpValue, readKey, updateKey, WRITE_VALUE, writeKeyFromArg } from '../key-access.ts';
-import { notifySet } from '../pubsub/notify.ts';
-import { OK_REPLY, ONE_REPLY, type Row } from '../table/row.ts';
+import {
+  DECISION_KEEP_VALUE,
+  lookUpValue,
+  readKey,
+  updateKey,
+  DECISION_WRITE_VALUE,
+  writeKeyFromArg,
+} from '../key-access.ts';
+import { notifySetEvent } from '../pubsub/notify.ts';
+import { OK_REPLY, INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
 import { invalidExpiryError, type ExpiryOption, positiveExpiryTimeMs } from '../values/expiry.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
 import { BAD_DIGEST, hasBadDigest, hasComparison, passesComparison } from './comparison.ts';
@@ -28,14 +35,14 @@ const set: Row = {
     'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ digest | IFDNE digest] [GET] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
   isQuick: true,
   needsFeature: (args) => (hasComparison(args, 3) ? FEATURE_CONDITIONAL_WRITES : undefined),
-  isBlind: (args) => !hasWord(args, 3, 'nx', 'xx', 'get', 'keepttl') && !hasComparison(args, 3),
-  replyIfChanged: (args) => (hasWord(args, 3, 'get') ? undefined : OK_REPLY),
-  keyAccess: (args) => (hasWord(args, 3, 'get') ? READ | WRITE_ACCESS : WRITE_ACCESS),
+  isBlind: (args) => !hasKeywordArg(args, 3, 'nx', 'xx', 'get', 'keepttl') && !hasComparison(args, 3),
+  replyIfChanged: (args) => (hasKeywordArg(args, 3, 'get') ? undefined : OK_REPLY),
+  keyAccess: (args) => (hasKeywordArg(args, 3, 'get') ? READ | WRITE_ACCESS : WRITE_ACCESS),
   run(call): void {
     const { args, reply } = call;
     if (args.count === 3) {
       writeKeyFromArg(call, 1, 2);
-      notifySet(call, 1);
+      notifySetEvent(call, 1);
       return reply.ok();
     }
     if (!options.parse(call, 3, 'set')) return reply.error(SYNTAX_ERROR);
@@ -50,7 +57,7 @@ function perform(call: Call, expiresAtMs: number): void {
   const { returnsOld: answersOld, comparison, condition, keepsExpiry, operandArg } = options;
   if (!answersOld && !keepsExpiry && condition === undefined && comparison === undefined) {
     writeKeyFromArg(call, 1, 2, expiresAtMs);
-    notifySet(call, 1, expiresAtMs);
+    notifySetEvent(call, 1, expiresAtMs);
     return reply.ok();
   }
   // As in Redis, a malformed digest is an error only if it would be compared: the key exists, and NX is not given.
@@ -58,13 +65,14 @@ function perform(call: Call, expiresAtMs: number): void {
   if (isMalformed && condition !== 'absent' && readKey(call, 1)) return reply.error(BAD_DIGEST);
   const old = answersOld ? lookUpValue(call, 1) : undefined;
   const wrote = updateKey(call, 1, (current, next) => {
-    if (condition !== undefined && current.live !== (condition === 'present')) return KEEP_VALUE;
-    if (comparison !== undefined && !passesComparison(current, comparison, args, operandArg)) return KEEP_VALUE;
+    if (condition !== undefined && current.live !== (condition === 'present')) return DECISION_KEEP_VALUE;
+    if (comparison !== undefined && !passesComparison(current, comparison, args, operandArg))
+      return DECISION_KEEP_VALUE;
     const kept = current.live ? keyExpiryOf(current) : 0;
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, keepsExpiry ? kept : expiresAtMs);
-    return WRITE_VALUE;
+    return DECISION_WRITE_VALUE;
   });
-  if (wrote) notifySet(call, 1, expiresAtMs);
+  if (wrote) notifySetEvent(call, 1, expiresAtMs);
   if (old !== undefined) reply.bulk(old, 0, old.length);
   else if (wrote && !answersOld) reply.ok();
   else reply.null();
@@ -78,15 +86,15 @@ const setnx: Row = {
   since: '1.0.0',
   summary: 'Sets a key if it does not exist.',
   syntax: 'key value',
-  replyIfChanged: ONE_REPLY,
+  replyIfChanged: INTEGER_ONE_REPLY,
   run(call): void {
     const { args, reply } = call;
     const wrote = updateKey(call, 1, (current, next) => {
-      if (current.live) return KEEP_VALUE;
+      if (current.live) return DECISION_KEEP_VALUE;
       next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, 0);
-      return WRITE_VALUE;
+      return DECISION_WRITE_VALUE;
     });
-    if (wrote) notifySet(call, 1);
+    if (wrote) notifySetEvent(call, 1);
     reply.integer(wrote ? 1 : 0);
   },
 };
@@ -118,7 +126,7 @@ function setExpiring(call: Call, unit: ExpiryOption, name: string): void {
   const expiresAtMs = positiveExpiryTimeMs(unit, amount, call.node.wallMs());
   if (expiresAtMs === undefined) return call.reply.error(invalidExpiryError(name));
   writeKeyFromArg(call, 1, 3, expiresAtMs);
-  notifySet(call, 1, expiresAtMs);
+  notifySetEvent(call, 1, expiresAtMs);
   call.reply.ok();
 }
 
@@ -134,10 +142,10 @@ const getset: Row = {
     const { reply } = call;
     const old = lookUpValue(call, 1);
     writeKeyFromArg(call, 1, 2);
-    notifySet(call, 1);
+    notifySetEvent(call, 1);
     if (old === undefined) reply.null();
     else reply.bulk(old, 0, old.length);
   },
 };
 
-export const SET_ROWS: readonly Row[] = [set, setnx, setex, psetex, getset];
+export const SET_COMMANDS: readonly Row[] = [set, setnx, setex, psetex, getset];

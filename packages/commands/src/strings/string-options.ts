@@ -2,7 +2,7 @@
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { invalidExpiryError, expiryOption, type ExpiryOption, positiveExpiryTimeMs } from '../values/expiry.ts';
-import { type Comparison, comparisonAt } from './comparison.ts';
+import { type Comparison, parseComparisonArg } from './comparison.ts';
 
 export class StringOptions {
   condition: 'absent' | 'present' | undefined;
@@ -43,7 +43,7 @@ export class StringOptions {
 
   /** Redis rejects a comparison after NX or XX, but accepts the opposite order. Both conditions must then hold. */
   #takeComparison({ args }: Call, at: number): boolean {
-    const comparison = comparisonAt(args, at);
+    const comparison = parseComparisonArg(args, at);
     if (comparison === undefined || at + 1 >= args.count || this.condition !== undefined) return false;
     if (this.comparison !== undefined && this.comparison !== comparison) return false;
     this.comparison = comparison;

@@ -55,27 +55,27 @@ export function describeCommand(command: Command): ReplyValue {
   return [
     command.name,
     command.arity,
-    statusSet(flagsOf(command)),
+    simpleStringSetReply(flagsOf(command)),
     ...(last === undefined ? command.keys : [1, last, 1]),
-    statusSet(categoriesOf(command).map((name) => `@${name}`)),
+    simpleStringSetReply(categoriesOf(command).map((name) => `@${name}`)),
     new Set(command.tips),
     new Set(specs.map(describeKeys)),
     new Set(command.subcommands?.map(describeCommand)),
   ];
 }
 
-export function statusSet(words: readonly string[]): ReplyValue {
+export function simpleStringSetReply(words: readonly string[]): ReplyValue {
   return new Set(words.map((word) => new StatusLine(word)));
 }
 
 function describeKeys({ flags, first, last, step, countAt, find, keyword, limit = 0, notes }: KeySpec): ReplyValue {
   if (find !== undefined && keyword === undefined) {
     const unknown = { type: 'unknown', spec: {} };
-    return { notes, flags: statusSet(flags), begin_search: unknown, find_keys: unknown };
+    return { notes, flags: simpleStringSetReply(flags), begin_search: unknown, find_keys: unknown };
   }
   return {
     notes,
-    flags: statusSet(flags),
+    flags: simpleStringSetReply(flags),
     begin_search:
       keyword === undefined
         ? { type: 'index', spec: { index: countAt ?? first } }
@@ -103,7 +103,7 @@ function documentArguments(given: readonly SyntaxArgument[]): ReplyValue | undef
   if (given.length === 0) return undefined;
   return given.map(({ name, type, token, isOptional, isMultiple, arguments: parts }) => {
     const words = [...(isOptional ? ['optional'] : []), ...(isMultiple ? ['multiple'] : [])];
-    const flags = words.length > 0 ? statusSet(words) : undefined;
+    const flags = words.length > 0 ? simpleStringSetReply(words) : undefined;
     return { name, type, token, flags, arguments: documentArguments(parts) };
   });
 }

@@ -2,7 +2,7 @@
 import { hash32 } from '@torc/base/hash';
 import type { KeyHashes } from '@torc/node/key-hashes';
 import { EngineKey } from '@torc/storage/key';
-import { type CommandArgs, int64At } from '../args.ts';
+import { type CommandArgs, parseInt64Arg } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command, KeySpec } from '../command.ts';
 
@@ -31,7 +31,7 @@ export function keyIndexesOfSpec(
   }
   let end = Math.min(last < 0 ? args.count + last : first + last, args.count - 1);
   if (countAt !== undefined) {
-    end = first + (Number((countAt < args.count && int64At(args, countAt)) || 0) - 1) * step;
+    end = first + (Number((countAt < args.count && parseInt64Arg(args, countAt)) || 0) - 1) * step;
     if (end >= args.count) return into;
   }
   for (let arg = first; arg <= end; arg += step) into.push(arg);
@@ -50,36 +50,36 @@ export function onlyKeyArgument(command: Command, args: CommandArgs): number {
   const first = command.keys[0];
   if (command.isSimple) return first;
   if (command.script !== undefined)
-    return args.count > FIRST_SCRIPT_KEY && int64At(args, 2) === 1 ? FIRST_SCRIPT_KEY : 0;
+    return args.count > FIRST_SCRIPT_KEY && parseInt64Arg(args, 2) === 1 ? FIRST_SCRIPT_KEY : 0;
   return first < args.count && !hasSeveralKeys(command, args) ? first : 0;
 }
 
 /** Copies of all keys of a call. */
 export function commandKeys(command: Command, call: Call): EngineKey[] {
-  return command.places?.(call) ?? keyArguments(command, call.args).map((arg) => keyAt(call.args, call.db, arg));
+  return command.places?.(call) ?? keyArguments(command, call.args).map((arg) => copyKeyArg(call.args, call.db, arg));
 }
 
 /** Copies of a call's first keys, for checks and loads that need not be complete. */
-export function firstKeysOf(command: Command, call: Call, limit: number = MAX_INSPECTED_KEYS): EngineKey[] {
+export function commandKeysUpToLimit(command: Command, call: Call, limit: number = MAX_INSPECTED_KEYS): EngineKey[] {
   const { args, db } = call;
   if (command.runsQueue === true) return firstQueuedKeys(call, limit);
   if (command.places !== undefined) return command.places(call).slice(0, limit);
   return keyArguments(command, args)
     .slice(0, limit)
-    .map((arg) => keyAt(args, db, arg));
+    .map((arg) => copyKeyArg(args, db, arg));
 }
 
 function firstQueuedKeys(outer: Call, limit: number): EngineKey[] {
   const keys = (outer.session.transaction?.watched ?? []).slice(0, limit).map(({ key }) => key);
   for (const { call, command } of queuedCalls(outer, limit)) {
     if (keys.length >= limit) break;
-    for (const key of firstKeysOf(command, call, limit - keys.length)) keys.push(key);
+    for (const key of commandKeysUpToLimit(command, call, limit - keys.length)) keys.push(key);
   }
   return keys;
 }
 
 /** A copy of the key in an argument. */
-export function keyAt(args: CommandArgs, db: number, arg: number): EngineKey {
+export function copyKeyArg(args: CommandArgs, db: number, arg: number): EngineKey {
   const bytes = args.bytes.slice(args.starts[arg], args.ends[arg]);
   return new EngineKey().pointAt(db, bytes, 0, bytes.length);
 }

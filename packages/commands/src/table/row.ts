@@ -1,5 +1,5 @@
 /**
- * Defines `Row`, the short form in which source files declare commands. The function `commandFamily` expands such
+ * Defines `Row`, the short form in which source files declare commands. The function `defineCommandGroup` expands such
  * declarations into complete commands by adding defaults and derived fields.
  */
 import { assert } from '@torc/base/assert';
@@ -15,7 +15,7 @@ import type {
   KeySpec,
   PubSubTraits,
   RoutingTraits,
-  CallPredicate,
+  ArgsPredicate,
   TransactionTraits,
 } from '../command.ts';
 import { wrongArity } from '../errors.ts';
@@ -28,7 +28,7 @@ interface Declaration<Server extends CommandServer>
   extends Partial<Omit<CommandInfo, 'name' | 'keySpecs'>>,
     Partial<CommandHandlers<Server>>,
     Omit<RoutingTraits, CallTraits | 'replyIfChanged' | 'needsFeature'>,
-    Partial<Record<CallTraits, boolean | CallPredicate>>,
+    Partial<Record<CallTraits, boolean | ArgsPredicate>>,
     TransactionTraits,
     PubSubTraits,
     AccessTraits {
@@ -47,7 +47,7 @@ export type Subcommand<Server extends CommandServer = CommandServer> = Declarati
 export type Row<Server extends CommandServer = CommandServer> = Subcommand<Server> & Pick<Command, 'name' | 'since'>;
 
 /** A command with subcommands, which inherit its version, group and categories. Its HELP is generated. */
-export interface ContainerRow<Server extends CommandServer = CommandServer> extends Declaration<Server> {
+export interface ContainerCommandRow<Server extends CommandServer = CommandServer> extends Declaration<Server> {
   readonly name: string;
   readonly since: string;
   readonly subcommands: Readonly<Record<string, Subcommand<Server>>>;
@@ -62,7 +62,7 @@ export interface ContainerRow<Server extends CommandServer = CommandServer> exte
 
 /** Constant RESP replies that a command's `replyIfChanged` can return. */
 export const OK_REPLY = '+OK\r\n';
-export const ONE_REPLY = ':1\r\n';
+export const INTEGER_ONE_REPLY = ':1\r\n';
 
 const GROUP_CATEGORIES: Record<CommandGroup, readonly AclCategory[]> = {
   bitmap: ['bitmap'],
@@ -89,16 +89,16 @@ const COLLECTION_GROUPS: readonly CommandGroup[] = ['geo', 'hash', 'list', 'set'
  * Builds commands from their declarations, with `group` as the default group. A command that needs a particular
  * `Server` type must be added only to that server's table.
  */
-export function commandFamily<Server extends CommandServer>(
+export function defineCommandGroup<Server extends CommandServer>(
   group: CommandGroup,
-  rows: readonly (Row<Server> | ContainerRow<Server>)[],
+  rows: readonly (Row<Server> | ContainerCommandRow<Server>)[],
 ): Command[] {
-  return (rows as readonly unknown[] as readonly (Row | ContainerRow)[]).map((row) =>
+  return (rows as readonly unknown[] as readonly (Row | ContainerCommandRow)[]).map((row) =>
     'subcommands' in row ? container(row, row.group ?? group) : command(row, row.group ?? group),
   );
 }
 
-function container(row: ContainerRow, group: CommandGroup): Command {
+function container(row: ContainerCommandRow, group: CommandGroup): Command {
   const { name, since, categories = GROUP_CATEGORIES[group], shared } = row;
   const help: Row = {
     name: 'help',
@@ -198,11 +198,11 @@ function keysOf(row: Row): Pick<Command, 'keySpecs' | 'keys' | 'flags'> & { read
   return { keySpecs, keys, flags, hasOneKey };
 }
 
-function traitOf(trait: boolean | CallPredicate): CallPredicate {
+function traitOf(trait: boolean | ArgsPredicate): ArgsPredicate {
   return typeof trait === 'function' ? trait : () => trait;
 }
 
-function replyIfChangedOf({ replyIfChanged }: Row, isBlind: CallPredicate): Command['replyIfChanged'] {
+function replyIfChangedOf({ replyIfChanged }: Row, isBlind: ArgsPredicate): Command['replyIfChanged'] {
   if (typeof replyIfChanged === 'function') return replyIfChanged;
   return (args) => replyIfChanged ?? (isBlind(args) ? OK_REPLY : undefined);
 }

@@ -125,12 +125,12 @@ export function helpLines(
   const lines = [`${container.toUpperCase()} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:`];
   for (const { name, syntax, summary } of subcommands) {
     const word = name.slice(container.length + 1).toUpperCase();
-    lines.push(`${word} ${withoutTypes(syntax)}`.trimEnd(), `    ${summary}`);
+    lines.push(`${word} ${stripTypeAnnotations(syntax)}`.trimEnd(), `    ${summary}`);
   }
   return lines.map((line) => new StatusLine(line));
 }
 
 /** Removes the type annotations, which only COMMAND DOCS needs, for display. */
-export function withoutTypes(syntax: string): string {
+export function stripTypeAnnotations(syntax: string): string {
   return syntax.replaceAll(/([a-z0-9])(?<!ip):(key|integer|double|pattern|string|unix-time)\b/g, '$1');
 }

@@ -9,18 +9,18 @@ import type { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { EXEC_ABORT, refusalReply } from '../errors.ts';
-import { holdReplyForWrite } from '../key-access.ts';
-import { RestartSignal, RESTART_IN_SLICES } from '../restart.ts';
-import { runCommand, runQueued } from '../run-command.ts';
-import { isRepeatable } from '../scripting/script-commands.ts';
+import { holdReplyUntilWriteCommits } from '../key-access.ts';
+import { CommandRestartSignal, RESTART_IN_SLICES } from '../restart.ts';
+import { runCommand, runQueuedCommand } from '../run-command.ts';
+import { isSafeToRerun } from '../scripting/script-command-runner.ts';
 import { MAX_INLINE_ARGUMENTS, spendWorkBudget } from '../slicing/sliced.ts';
 import { commandKeys, queuedCalls } from '../table/keys.ts';
 import type { Row } from '../table/row.ts';
 import { Transaction } from '../transaction.ts';
 import { forwardExec } from './forward-exec.ts';
-import { longTransactionWork } from './long-exec.ts';
+import { longRunningTransaction } from './long-exec.ts';
 import { beginQueuedCommand, enterTransaction, MAX_REPLY_BYTES } from './queued-command.ts';
-import { hasChanged } from './watch.ts';
+import { hasWatchedKeyChanged } from './watch.ts';
 
 const multi: Row = {
   name: 'multi',
@@ -62,7 +62,7 @@ const exec: Row = {
   isForwarded: ({ session: { transaction } }) => transaction?.isOpen === true && !transaction.hasFailed,
   forward: forwardExec,
   places: transactionKeys,
-  longWork: longTransactionWork,
+  longWork: longRunningTransaction,
   failed: ({ session }) => (session.transaction = undefined),
   run(call): void {
     const { keyspace, node, reply, session, view } = call;
@@ -81,7 +81,7 @@ const exec: Row = {
     // and if the disk is full, the pending writes are rolled back, including any write to a watched key.
     if (transaction.queue.some(({ command }) => command.writes)) keyspace.prepare();
     node.withLoaded(() => {
-      if (transaction.watched.some((watched) => hasChanged(call, watched))) reply.nullArray();
+      if (transaction.watched.some((watched) => hasWatchedKeyChanged(call, watched))) reply.nullArray();
       else if (transaction.queue.some(({ command }) => command.coversDatabase === true)) {
         node.withFrozenClock(() => runAtomically(call, transaction));
       } else runAtomically(call, transaction);
@@ -96,7 +96,7 @@ function transactionKeys(call: Call): EngineKey[] {
 
 function mayRunLong(call: Call, { queue }: Transaction<Command>): boolean {
   const hasWorkers = call.server.scripts.workers !== undefined;
-  return queue.every(({ command }) => (command.script === undefined ? isRepeatable(call, command) : hasWorkers));
+  return queue.every(({ command }) => (command.script === undefined ? isSafeToRerun(call, command) : hasWorkers));
 }
 
 function runAtomically(call: Call, transaction: Transaction<Command>): void {
@@ -106,10 +106,10 @@ function runAtomically(call: Call, transaction: Transaction<Command>): void {
   call.node.workBudget.begin();
   try {
     if (queue.some(({ command }) => command.flags.includes('denyoom'))) call.node.engine.admit(false);
-    if (call.keyspace.atomically(() => runQueue(call, transaction))) holdReplyForWrite(call);
+    if (call.keyspace.atomically(() => runQueue(call, transaction))) holdReplyUntilWriteCommits(call);
   } catch (error) {
     call.session.db = call.db;
-    if (error instanceof RestartSignal) call.session.transaction = transaction;
+    if (error instanceof CommandRestartSignal) call.session.transaction = transaction;
     if (!(error instanceof Refusal)) throw error;
     outbox.truncate(savepoint);
     call.reply.truncate(call.replyBegin);
@@ -135,11 +135,11 @@ function runQueue(outer: Call, transaction: Transaction<Command>): void {
     if (call.slicing.mayRunLong) spendWorkBudget(call, 1);
     if (step < transaction.countedCommands) runCommand(call, command);
     else {
-      runQueued(call, command);
+      runQueuedCommand(call, command);
       transaction.countedCommands += 1;
     }
   }
   outer.waitBatch = Math.max(outer.waitBatch, call.waitBatch);
 }
 
-export const EXEC_ROWS: readonly Row[] = [multi, exec, discard];
+export const EXEC_COMMANDS: readonly Row[] = [multi, exec, discard];

@@ -17,22 +17,26 @@ import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
 import type { ForwardingContext } from '../command.ts';
 import { EXEC_ABORT } from '../errors.ts';
-import { runQueued } from '../run-command.ts';
+import { runQueuedCommand } from '../run-command.ts';
 import type { PublishedMessage } from '../pubsub/outbox.ts';
-import { renderError, withHeldBytes, withMessages, type ReplyRenderer, renderException } from '../render.ts';
+import { renderError, withHeldByteCount, withPubSubMessages, type ReplyRenderer, renderException } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { type TransactionCommand, encodeTransaction } from '../routing/wire-format.ts';
 import { snapshotCaller } from '../routing/forward.ts';
 import {
-  SharedHashRange,
+  CommonHashRangeFinder,
   CROSS_SLOT,
-  hasOneLeader,
+  canRunWholeDatabaseAtLeader,
   isForwarded,
-  withUnshardAdvice,
-} from '../routing/shared-hash-range.ts';
-import { errorReply, outcomeMessages, outcomeReply } from '../routing/outcome-reply.ts';
+  withUnshardedDatabaseAdvice,
+} from '../routing/common-hash-range-finder.ts';
+import {
+  encodeErrorReply,
+  messagesPublishedOnLeader,
+  replyFromLeaderResult,
+} from '../routing/reply-from-leader-result.ts';
 import { elementsOf, isArray, isError, firstLineOf } from '../routing/reply-parsing.ts';
-import { sendAll } from '../routing/send.ts';
+import { sendCallToLeaders } from '../routing/send.ts';
 import { joinReplies, type CommandPart, splitByPartition } from '../routing/split.ts';
 import { scriptContextOfQueue } from '../scripting/forward-script.ts';
 import { type QueuedCall, queuedCalls } from '../table/keys.ts';
@@ -93,7 +97,7 @@ class ForwardedExec {
   start(): void {
     if (this.#queue.some(lacksLeader)) return this.#settle(renderError(NO_SINGLE_LEADER));
     const steps = this.#steps;
-    const place = new SharedHashRange(this.#ringHost.leaders);
+    const place = new CommonHashRangeFinder(this.#ringHost.leaders);
     for (const { key } of this.#watched) place.addPosition(key.bucket, key.position);
     for (const { call, command } of steps) place.addKeys(call, command);
     // A script without declared keys runs with the other commands, or in slot 0 if they have no keys either.
@@ -108,9 +112,11 @@ class ForwardedExec {
       if (isArray(reply) && steps.length < this.#queue.length) {
         return this.#answerLater(new Map([[rangeId, leaderResultOf(reply, outcome as RequestOutcome, steps.length)]]));
       }
-      const render = withHeldBytes(reply.length, (into) => into.raw(reply));
+      const render = withHeldByteCount(reply.length, (into) => into.raw(reply));
       render.hasFailed = isError(reply);
-      this.#settle(withMessages(render, this.#call.session.outbox, outcomeMessages(outcome as RequestOutcome)));
+      this.#settle(
+        withPubSubMessages(render, this.#call.session.outbox, messagesPublishedOnLeader(outcome as RequestOutcome)),
+      );
     });
   }
 
@@ -118,7 +124,7 @@ class ForwardedExec {
     const { leaders, multiOverSlots } = this.#ringHost;
     const { db } = this.#steps[0]?.call ?? this.#call;
     const refused = renderError(
-      problem === CROSS_SLOT ? `${withUnshardAdvice(problem, db)}; the transaction was not run` : problem,
+      problem === CROSS_SLOT ? `${withUnshardedDatabaseAdvice(problem, db)}; the transaction was not run` : problem,
     );
     const isAllowed = multiOverSlots !== 'refuse' && this.#watched.length === 0;
     const isSeparable = this.#steps.every(({ call, command }) => command.isSeparable(call.args));
@@ -132,7 +138,7 @@ class ForwardedExec {
     this.#send(groups, (outcomes) => {
       const replies = [...groups].map(([rangeId, { length }], i) => {
         const outcome = outcomes[i] as RequestOutcome;
-        return [rangeId, leaderResultOf(outcomeReply(outcome), outcome, length)] as const;
+        return [rangeId, leaderResultOf(replyFromLeaderResult(outcome), outcome, length)] as const;
       });
       this.#answerLater(new Map(replies));
     });
@@ -146,7 +152,7 @@ class ForwardedExec {
       body: encodeTransaction(this.#watched, group, protocol, context),
     }));
     const writes = this.#steps.some(({ command }) => command.writes);
-    sendAll(this.#call, this.#ringHost, requests, { writes }, ended);
+    sendCallToLeaders(this.#call, this.#ringHost, requests, { writes }, ended);
   }
 
   #answerLater(replies: Replies): void {
@@ -171,10 +177,10 @@ class ForwardedExec {
       );
       const render: ReplyRenderer = (into) => into.raw(reply);
       render.heldBytes = reply.length;
-      renders.push(withMessages(render, call.session.outbox, messages));
+      renders.push(withPubSubMessages(render, call.session.outbox, messages));
     }
     const bytes = renders.reduce((sum, { heldBytes = 0 }) => sum + heldBytes, 0);
-    return withHeldBytes(bytes, (into) => {
+    return withHeldByteCount(bytes, (into) => {
       into.array(renders.length);
       for (const render of renders) render(into);
     });
@@ -188,7 +194,7 @@ class ForwardedExec {
     if (command.onRing !== undefined) return command.onRing(call, this.#ringHost.ring, this.#ringHost);
     return () => {
       call.begin();
-      runQueued(call, command);
+      runQueuedCommand(call, command);
     };
   }
 
@@ -202,12 +208,12 @@ class ForwardedExec {
 }
 
 function runsAtLeader({ call, command }: QueuedCall): boolean {
-  return command.coversDatabase === true ? hasOneLeader(call, call.db) : isForwarded(call, command);
+  return command.coversDatabase === true ? canRunWholeDatabaseAtLeader(call, call.db) : isForwarded(call, command);
 }
 
 /** Whether the command could be queued only because its database had one leader, and that is no longer true. */
 function lacksLeader({ call, command }: QueuedCall): boolean {
-  return command.coversDatabase === true && command.begin !== undefined && !hasOneLeader(call, call.db);
+  return command.coversDatabase === true && command.begin !== undefined && !canRunWholeDatabaseAtLeader(call, call.db);
 }
 
 /** Groups the commands by hash range, keeping the order of the queue. */
@@ -232,13 +238,13 @@ function groupsOf(steps: readonly Step[]): Map<number, TransactionCommand[]> {
  */
 function wholeReply(steps: readonly Step[], outcome: RequestOutcome): Uint8Array {
   const isKnown = outcome.outcome === 'done' && steps.every(({ call, command }) => command.isBlind(call.args));
-  return isKnown ? asciiBytes(`*${steps.length}\r\n${OK_REPLY.repeat(steps.length)}`) : outcomeReply(outcome);
+  return isKnown ? asciiBytes(`*${steps.length}\r\n${OK_REPLY.repeat(steps.length)}`) : replyFromLeaderResult(outcome);
 }
 
 /** Splits one leader's reply into a reply per command. If the whole group failed, each command gets that error. */
 function leaderResultOf(reply: Uint8Array, outcome: RequestOutcome, count: number): LeaderResult {
-  const messages = groupBy(outcomeMessages(outcome), ({ step }) => step);
+  const messages = groupBy(messagesPublishedOnLeader(outcome), ({ step }) => step);
   if (isArray(reply)) return { replies: elementsOf(reply), messages, isCommitted: true };
-  const error = errorReply(firstLineOf(reply).replace(EXEC_ABORT, ''));
+  const error = encodeErrorReply(firstLineOf(reply).replace(EXEC_ABORT, ''));
   return { replies: Array.from({ length: count }, () => error), messages, isCommitted: outcome.outcome === 'done' };
 }

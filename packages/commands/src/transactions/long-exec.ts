@@ -1,21 +1,21 @@
-/** Runs the queue of a transaction as a long run (`slicing/long-run.ts`). */
+/** Runs the queue of a transaction as a long run (`slicing/long-running-command.ts`). */
 import type { Call } from '../call.ts';
-import type { Command, LongRunContext, LongRunWork } from '../command.ts';
-import { failureText, isNodeWideRefusal } from '../errors.ts';
+import type { Command, LongRunningCommandContext, LongRunningWork } from '../command.ts';
+import { failureText, isNodeRejectingWrites } from '../errors.ts';
 import { replyWithFailure } from '../run-command.ts';
-import { holdScopeOf } from '../scripting/script-scope.ts';
+import { keysLockedByScript } from '../scripting/script-key-scope.ts';
 import { runInWorker } from '../scripting/worker-run.ts';
-import type { Steps } from '../slicing/sliced.ts';
+import type { SlicedWorkSteps } from '../slicing/sliced.ts';
 import { Transaction } from '../transaction.ts';
 import { beginQueuedCommand, enterTransaction, MAX_REPLY_BYTES } from './queued-command.ts';
-import { hasChanged } from './watch.ts';
+import { hasWatchedKeyChanged } from './watch.ts';
 
-export function longTransactionWork(outer: Call): LongRunWork {
+export function longRunningTransaction(outer: Call): LongRunningWork {
   const transaction = outer.session.transaction ?? new Transaction<Command>();
   const hasScripts = transaction.queue.some(({ command }) => command.script !== undefined);
   const coversDatabase = transaction.queue.some(({ command }) => command.coversDatabase === true);
   return {
-    scope: hasScripts || coversDatabase ? holdScopeOf(outer) : undefined,
+    scope: hasScripts || coversDatabase ? keysLockedByScript(outer) : undefined,
     isReadOnly: !hasScripts && !transaction.queue.some(({ command }) => command.writes),
     run: (run) => runQueue(run, transaction),
     onApplied({ session }, db) {
@@ -25,15 +25,15 @@ export function longTransactionWork(outer: Call): LongRunWork {
   };
 }
 
-async function runQueue(run: LongRunContext, transaction: Transaction<Command>): Promise<void> {
+async function runQueue(run: LongRunningCommandContext, transaction: Transaction<Command>): Promise<void> {
   const { call } = run;
   const { queue } = transaction;
   const { stats } = call.server;
   let isChanged = false;
   // Reading the watched keys again also adds them to the lock.
-  function* checkWatched(): Steps {
+  function* checkWatched(): SlicedWorkSteps {
     for (const watched of transaction.watched) {
-      isChanged ||= hasChanged(call, watched);
+      isChanged ||= hasWatchedKeyChanged(call, watched);
       yield;
     }
   }
@@ -53,11 +53,11 @@ async function runQueue(run: LongRunContext, transaction: Transaction<Command>):
   }
 }
 
-async function runScript(run: LongRunContext, command: Command): Promise<void> {
+async function runScript(run: LongRunningCommandContext, command: Command): Promise<void> {
   try {
     await runInWorker(run, command);
   } catch (error) {
-    if (failureText(error) === undefined || isNodeWideRefusal(error)) throw error;
+    if (failureText(error) === undefined || isNodeRejectingWrites(error)) throw error;
     replyWithFailure(run.call, command, error);
   }
 }

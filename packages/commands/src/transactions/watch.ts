@@ -6,11 +6,11 @@
 import type { EngineKey } from '@torc/storage/key';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import { holdReplyForRead } from '../key-access.ts';
+import { holdReplyUntilValueCommits } from '../key-access.ts';
 import type { ReplyRenderer } from '../render.ts';
 import { elementsOf, isError, firstLineOf } from '../routing/reply-parsing.ts';
 import type { Session } from '../session.ts';
-import { keyAt } from '../table/keys.ts';
+import { copyKeyArg } from '../table/keys.ts';
 import type { Row } from '../table/row.ts';
 import { MAX_QUEUED_BYTES, MAX_WATCHED_KEYS, Transaction, type WatchedKey } from '../transaction.ts';
 
@@ -33,16 +33,16 @@ const watch: Row = {
     const { args, db, reply, session } = call;
     if (session.transaction?.isOpen === true) return reply.error('ERR WATCH inside MULTI is not allowed');
     if (args.count - 1 > MAX_WATCHED_KEYS) return reply.error(TOO_MANY);
-    const versions = Array.from({ length: args.count - 1 }, (_, i) => versionOf(call, keyAt(args, db, i + 1)));
+    const versions = Array.from({ length: args.count - 1 }, (_, i) => versionOf(call, copyKeyArg(args, db, i + 1)));
     if (call.origin.isForwarded) reply.value(versions.map(({ stamp, wasLive }) => (wasLive ? stamp : 0 - stamp)));
     else remember(session, versions)(reply);
   },
 };
 
 /** Whether a key was written, was deleted or has expired since WATCH. */
-export function hasChanged(call: Call, { key, stamp, wasLive }: WatchedKey): boolean {
+export function hasWatchedKeyChanged(call: Call, { key, stamp, wasLive }: WatchedKey): boolean {
   const now = versionOf(call, key);
-  holdReplyForRead(call);
+  holdReplyUntilValueCommits(call);
   return now.stamp !== stamp || now.wasLive !== wasLive;
 }
 
@@ -55,7 +55,11 @@ function versionOf({ keyspace, view }: Call, key: EngineKey): WatchedKey {
 function rememberVersions({ db, session }: Call, args: CommandArgs, versions: Uint8Array): ReplyRenderer {
   if (isError(versions)) return (reply) => reply.raw(versions);
   const stamps = elementsOf(versions).map((element) => Number(firstLineOf(element)));
-  const keys = stamps.map((stamp, i) => ({ key: keyAt(args, db, i + 1), stamp: Math.abs(stamp), wasLive: stamp > 0 }));
+  const keys = stamps.map((stamp, i) => ({
+    key: copyKeyArg(args, db, i + 1),
+    stamp: Math.abs(stamp),
+    wasLive: stamp > 0,
+  }));
   return remember(session, keys);
 }
 
@@ -78,4 +82,4 @@ const unwatch: Row = {
   },
 };
 
-export const WATCH_ROWS: readonly Row[] = [watch, unwatch];
+export const WATCH_COMMANDS: readonly Row[] = [watch, unwatch];

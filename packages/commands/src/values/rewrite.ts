@@ -5,12 +5,12 @@ import type { Call } from '../call.ts';
 import { readString, requireSizeLimits, writeKey } from '../key-access.ts';
 
 /** Reads the key in argument 1, and returns the length of its value, or 0 if it has none. */
-export function readLength(call: Call): number {
+export function readValueLength(call: Call): number {
   return readString(call, 1) ? storedLength(call) : 0;
 }
 
 /** A copy of the value that was just read, padded with zeros to `length`. */
-export function paddedCopy(call: Call, length: number): Uint8Array {
+export function zeroPaddedValue(call: Call, length: number): Uint8Array {
   const { view } = call;
   requireSizeLimits(call, 1, length, storedLength(call));
   const value = new Uint8Array(length);

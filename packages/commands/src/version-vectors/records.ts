@@ -6,7 +6,7 @@ import type { Call } from '../call.ts';
 import { readKey } from '../key-access.ts';
 
 /** Returns this node's record, with all versions, of the key in argument 1. */
-export function localRecordOf(call: Call): TorcRecord | undefined {
+export function localVersionsOfKey(call: Call): TorcRecord | undefined {
   const { args, keyspace, db } = call;
   readKey(call, 1);
   return keyspace.record(db, args.bytes, args.starts[1] as number, args.ends[1] as number);

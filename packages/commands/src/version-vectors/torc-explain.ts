@@ -3,7 +3,7 @@ import { DamageError } from '@torc/base/errors';
 import type { TorcNode } from '@torc/node/node';
 import { EngineKey } from '@torc/storage/key';
 import { renderError } from '../render.ts';
-import { parseLevelOption } from '../routing/levels.ts';
+import { parseConsistencyOption } from '../routing/levels.ts';
 import type { Row } from '../table/row.ts';
 
 export const torcExplain: Row = {
@@ -17,12 +17,12 @@ export const torcExplain: Row = {
   readsEngine: true,
   run(call): void {
     const { args, node, reply } = call;
-    const level = parseLevelOption(call, 2);
+    const level = parseConsistencyOption(call, 2);
     if (typeof level === 'object') return reply.error(level.problem);
     reply.value(node.explain(call.db, args.bytes, args.starts[1] as number, args.ends[1] as number));
   },
   async onRing(call, ring) {
-    const level = parseLevelOption(call, 2);
+    const level = parseConsistencyOption(call, 2);
     if (typeof level === 'object') return renderError(level.problem);
     const { db, node } = call;
     const key = call.copy(1);

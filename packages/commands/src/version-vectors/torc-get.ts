@@ -3,12 +3,12 @@
  * write IDs. A version is identified by a dot: the node that wrote it, and a timestamp.
  */
 import { equalBytes, latin1Text } from '@torc/base/bytes';
-import { hexBytes, hexText, operationIdText } from '@torc/base/hex';
+import { decodeHex, encodeHex, operationIdText } from '@torc/base/hex';
 import { encodeVector } from '@torc/base/record/vector-codec';
-import { parseLevelOption, achievedConsistency } from '../routing/levels.ts';
+import { parseConsistencyOption, achievedConsistency } from '../routing/levels.ts';
 import { requireString } from '../key-access.ts';
 import type { Row } from '../table/row.ts';
-import { dotText, memberNames, localRecordOf } from './records.ts';
+import { dotText, memberNames, localVersionsOfKey } from './records.ts';
 
 const torcGet: Row = {
   name: 'torc.get',
@@ -23,14 +23,14 @@ const torcGet: Row = {
   run(call): void {
     const { db, node, reply } = call;
     const met = achievedConsistency(call, 2);
-    const level = parseLevelOption(call, 2, call.args.count - (met === undefined ? 0 : 1));
+    const level = parseConsistencyOption(call, 2, call.args.count - (met === undefined ? 0 : 1));
     if (typeof level === 'object') return reply.error(level.problem);
-    const record = localRecordOf(call);
+    const record = localVersionsOfKey(call);
     requireString(call.view);
     const live = node.live(db, record);
     reply.array((met === undefined ? 1 : 2) + live.length);
     if (met !== undefined) reply.text(met);
-    reply.text(hexText(encodeVector(record?.vector ?? [])));
+    reply.text(encodeHex(encodeVector(record?.vector ?? [])));
     for (const { value } of live) reply.bulk(value, 0, value.length);
   },
 };
@@ -47,9 +47,9 @@ const torcSiblings: Row = {
   optionsAt: 2,
   run(call): void {
     const { node, reply } = call;
-    const level = parseLevelOption(call, 2);
+    const level = parseConsistencyOption(call, 2);
     if (typeof level === 'object') return reply.error(level.problem);
-    const siblings = localRecordOf(call)?.siblings ?? [];
+    const siblings = localVersionsOfKey(call)?.siblings ?? [];
     reply.array(siblings.length);
     for (const { dot, value, tombstone, type, expiresAtMs = 0, id } of siblings) {
       reply.value([
@@ -76,10 +76,10 @@ const torcResolve: Row = {
   optionsAt: 3,
   run(call): void {
     const { node, reply } = call;
-    const level = parseLevelOption(call, 3);
+    const level = parseConsistencyOption(call, 3);
     if (typeof level === 'object') return reply.error(level.problem);
     const id = idBytes(call.copy(2));
-    const found = localRecordOf(call)?.siblings.find(
+    const found = localVersionsOfKey(call)?.siblings.find(
       (one) => one.id !== undefined && equalBytes(one.id, 0, one.id.length, id, 0, id.length),
     );
     const outcome = found === undefined ? 'not-seen' : 'applied';
@@ -92,7 +92,7 @@ const torcResolve: Row = {
 /** Parses a write ID in the form that an UNKNOWN error prints: hexadecimal after `0x`, or the client's own text. */
 function idBytes(text: Uint8Array): Uint8Array {
   const digits = HEX.exec(latin1Text(text))?.[1];
-  return (digits === undefined ? undefined : hexBytes(digits)) ?? text;
+  return (digits === undefined ? undefined : decodeHex(digits)) ?? text;
 }
 
-export const VERSION_ROWS: readonly Row[] = [torcGet, torcSiblings, torcResolve];
+export const VERSION_READ_COMMANDS: readonly Row[] = [torcGet, torcSiblings, torcResolve];

@@ -1,21 +1,21 @@
 /** TORC.PUT key value [CONTEXT hex] [ID id] [LEVEL level] [EX s | PX ms | EXAT s | PXAT ms] [MET]. */
 import { STRING } from '@torc/base/record/value-type';
 import { CodecError } from '@torc/base/errors';
-import { hexBytes } from '@torc/base/hex';
+import { decodeHex } from '@torc/base/hex';
 import type { Level } from '@torc/base/consistency-level';
 import { MAX_OPERATION_ID_BYTES } from '@torc/base/record/codec';
-import { stampAt } from '@torc/base/record/dot';
+import { stampFromWallMs } from '@torc/base/record/dot';
 import { decodeVector } from '@torc/base/record/vector-codec';
 import { highestStamp, type VersionVector } from '@torc/base/record/version-vector';
 import { MAX_CLOCK_SKEW_MS } from '@torc/node/peers/receive-message';
 import { argText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { readKey, holdReplyForWrite } from '../key-access.ts';
-import { notifyIfNew, notifySet, isNewKeyEventOn } from '../pubsub/notify.ts';
-import { achievedConsistency, satisfiableLevelOf } from '../routing/levels.ts';
+import { readKey, holdReplyUntilWriteCommits } from '../key-access.ts';
+import { notifyIfNewKey, notifySetEvent, isNewKeyEventEnabled } from '../pubsub/notify.ts';
+import { achievedConsistency, parseSatisfiableLevelArg } from '../routing/levels.ts';
 import type { Row } from '../table/row.ts';
 import { expiryOption, positiveExpiryTimeMs } from '../values/expiry.ts';
-import { dotText, memberNames, localRecordOf } from './records.ts';
+import { dotText, memberNames, localVersionsOfKey } from './records.ts';
 
 const CONTEXT_AHEAD = `ERR the context is ahead of this node's clock by more than ${MAX_CLOCK_SKEW_MS / 1000} s: pass the context that TORC.GET returned, and check the clocks`;
 
@@ -41,10 +41,10 @@ export const torcPut: Row = {
     // A collection cannot stay as a sibling of a string, so it is replaced whatever the client has seen.
     const context = options.context !== undefined && holdsCollection(call) ? undefined : options.context;
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, expiresAtMs).named(id);
-    if (isNewKeyEventOn(call)) notifyIfNew(call, 1);
+    if (isNewKeyEventEnabled(call)) notifyIfNewKey(call, 1);
     keyspace.write(db, args.bytes, args.starts[1] as number, args.ends[1] as number, next, context);
-    holdReplyForWrite(call);
-    notifySet(call, 1, expiresAtMs);
+    holdReplyUntilWriteCommits(call);
+    notifySetEvent(call, 1, expiresAtMs);
     const { actor } = node.identity;
     const dot = dotText(node, { actor, stamp: keyspace.lastStamp });
     call.heldBy = (into, actors) => {
@@ -96,7 +96,7 @@ function readOption(call: Call, arg: number): Option {
     return { id };
   }
   if (call.isWord(arg, 'level')) {
-    const level = satisfiableLevelOf(call, arg + 1);
+    const level = parseSatisfiableLevelArg(call, arg + 1);
     return typeof level === 'object' ? level : { level };
   }
   const expiry = expiryOption(call, arg);
@@ -115,12 +115,12 @@ function readOption(call: Call, arg: number): Option {
  * accepted if this node's logical clock or the key's stored record has already reached it.
  */
 function isCredible(call: Call, stamp: number): boolean {
-  if (stamp <= Math.max(stampAt(call.node.wallMs() + MAX_CLOCK_SKEW_MS), call.keyspace.lastStamp)) return true;
-  return stamp <= highestStamp(localRecordOf(call)?.vector ?? []);
+  if (stamp <= Math.max(stampFromWallMs(call.node.wallMs() + MAX_CLOCK_SKEW_MS), call.keyspace.lastStamp)) return true;
+  return stamp <= highestStamp(localVersionsOfKey(call)?.vector ?? []);
 }
 
 function readContext(call: Call, arg: number): Option {
-  const bytes = hexBytes(argText(call.args, arg));
+  const bytes = decodeHex(argText(call.args, arg));
   if (bytes !== undefined) {
     try {
       const context = decodeVector(bytes);

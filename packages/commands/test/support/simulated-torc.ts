@@ -1,16 +1,16 @@
 /** A standalone node or a ring of three, with the production RESP server, on simulated time, disks and sockets. */
 import assert from 'node:assert/strict';
 import type { Socket } from 'node:net';
-import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
+import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import { RingApi } from '@torc/node/admin/ring-api';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { RespServer } from '@torc/server/resp/resp-server';
 import { SimClock } from '@torc/sim/clock';
-import { topologyOf } from '@torc/sim/cluster/cluster-world';
+import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { SimSocket } from '@torc/sim/cluster/member-server';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { SimNetwork } from '@torc/sim/network/network';
@@ -25,7 +25,7 @@ import type { TestConnection, TestServer } from './replay.ts';
 
 export interface Setup {
   readonly kind: 'standalone' | 'ring';
-  readonly treeSizes: TreeSizes;
+  readonly treeSizes: TreeSizeLimits;
   /** The index of the node that clients connect to. */
   readonly entryNode: number;
 }
@@ -97,7 +97,7 @@ export class SimulatedTorc implements TestServer {
       { scheduler: this.#scheduler, random: this.#random.fork('network') },
       { distances: { host: LATENCY, rack: LATENCY, dc: LATENCY, world: LATENCY } },
     );
-    const topology = topologyOf({
+    const topology = buildInitialTopology({
       members: MEMBERS.map((id) => ({ id, host: id, rack: 'rack', dc: 'dc', weight: 100 })),
       partitionBits: 2,
       classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
@@ -114,7 +114,7 @@ export class SimulatedTorc implements TestServer {
     await this.#scheduler.runFor(STARTUP_MS);
   }
 
-  async #startNode(name: string, membership?: (clock: SimClock) => Parameters<typeof compose>[3]): Promise<void> {
+  async #startNode(name: string, membership?: (clock: SimClock) => Parameters<typeof composeNode>[3]): Promise<void> {
     const random = this.#random.fork(name);
     const clock = new SimClock(this.#scheduler, { wallStartMs: WALL_START_MS });
     const disk = new SimDisk({ clock, random: random.fork('disk') });
@@ -127,7 +127,7 @@ export class SimulatedTorc implements TestServer {
       stopped: (error) => assert.fail(error),
     };
     const options = { ...DEFAULT_NODE_OPTIONS, engine: ENGINE, treeSizes: this.#setup.treeSizes };
-    const node = await this.#scheduler.settle(compose(ports, listener, options, membership?.(clock)));
+    const node = await this.#scheduler.settle(composeNode(ports, listener, options, membership?.(clock)));
     server = serve(node, clock, random.fork('server'));
     this.#nodes.push({ node, server, clock });
   }

@@ -1,7 +1,15 @@
 /** The lists below the charts: hot keys, slow commands, background work, scaling decisions and sharding risks. */
 import { durationText } from '@torc/base/quantity-text';
-import type { Autoscaler, HotKey, KeyName, ShardingFinding, SlowCommand, Snapshot, Task } from '../model.ts';
-import { horizontalBar, card, el, emptyNote, userText, type View } from './elements.ts';
+import type {
+  AutoscalerStatus,
+  HotKey,
+  DatabaseAndKey,
+  ShardingFinding,
+  SlowCommand,
+  DashboardSnapshot,
+  BackgroundTask,
+} from '../model.ts';
+import { horizontalBar, card, htmlElement, emptyNote, bidiIsolatedText, type View } from './elements.ts';
 import { timeOfDayText, latencyText, rateText } from './formatting.ts';
 
 const EFFECTS: Readonly<Record<ShardingFinding['effect'], string>> = {
@@ -10,10 +18,10 @@ const EFFECTS: Readonly<Record<ShardingFinding['effect'], string>> = {
   unknown: 'unknown, because earlier uses were not recorded',
 };
 
-export function activityCards(snapshot: Snapshot, locate: (name: KeyName) => void): View {
+export function activityCards(snapshot: DashboardSnapshot, locate: (name: DatabaseAndKey) => void): View {
   const { tasks, hotKeys, slowCommands, autoscaler, shardingFindings, timeMs, partitions } = snapshot;
   const isRing = partitions > 0;
-  return el(
+  return htmlElement(
     'div',
     'activity',
     card('hot-keys', 'Hot keys', 'Accesses per second', hotKeys ? hotKeyList(hotKeys, locate) : denied('TORC.HOT')),
@@ -40,17 +48,21 @@ export function activityCards(snapshot: Snapshot, locate: (name: KeyName) => voi
   );
 }
 
-function hotKeyList(keys: readonly HotKey[], locate: (name: KeyName) => void): View {
+function hotKeyList(keys: readonly HotKey[], locate: (name: DatabaseAndKey) => void): View {
   const maxPerSecond = keys[0]?.perSecond ?? 1;
   const rows = keys.map(({ db, key, perSecond }) =>
-    el(
+    htmlElement(
       'li',
       // The key keeps the focus on a button while the ranking changes.
       { key: `${db}:${key}` },
-      el('button', { type: 'button', class: 'link grow', onClick: () => locate({ db, key }) }, userText(key)),
-      db !== 0 && el('span', 'muted', `database ${db}`),
+      htmlElement(
+        'button',
+        { type: 'button', class: 'link grow', onClick: () => locate({ db, key }) },
+        bidiIsolatedText(key),
+      ),
+      db !== 0 && htmlElement('span', 'muted', `database ${db}`),
       horizontalBar(perSecond / maxPerSecond),
-      el('span', 'figure', rateText(perSecond)),
+      htmlElement('span', 'figure', rateText(perSecond)),
     ),
   );
   return list(rows, 'Few or no keys were used in the last seconds.');
@@ -58,38 +70,38 @@ function hotKeyList(keys: readonly HotKey[], locate: (name: KeyName) => void): V
 
 function slowList(commands: readonly SlowCommand[], isRing: boolean): View {
   const rows = commands.map(({ node, timeMs, tookMs, command }) =>
-    el(
+    htmlElement(
       'li',
       '',
-      el('span', { class: 'grow clipped', title: command }, userText(command)),
-      el('span', 'muted', isRing && `${node} · `, timeOfDayText(timeMs)),
-      el('span', 'figure', latencyText(tookMs)),
+      htmlElement('span', { class: 'grow clipped', title: command }, bidiIsolatedText(command)),
+      htmlElement('span', 'muted', isRing && `${node} · `, timeOfDayText(timeMs)),
+      htmlElement('span', 'figure', latencyText(tookMs)),
     ),
   );
   return list(rows, 'The slow log is empty.');
 }
 
-function taskList(tasks: readonly Task[], nowMs: number): View {
+function taskList(tasks: readonly BackgroundTask[], nowMs: number): View {
   const rows = tasks.map(({ title, unit, done, total, endMs, waitsFor }) => {
     const end =
       endMs === null
         ? 'No end time yet'
         : `Ends in ${durationText(Math.ceil((endMs - nowMs) / 1000))}, at ${timeOfDayText(endMs)}`;
-    return el(
+    return htmlElement(
       'li',
       'task',
-      el('span', 'grow', title),
-      el('span', 'figure', `${done.toLocaleString('en')} of ${total.toLocaleString('en')} ${unit}`),
+      htmlElement('span', 'grow', title),
+      htmlElement('span', 'figure', `${done.toLocaleString('en')} of ${total.toLocaleString('en')} ${unit}`),
       horizontalBar(total === 0 ? 1 : done / total),
-      el('span', 'muted', waitsFor === null ? end : `Waiting for ${waitsFor}`),
+      htmlElement('span', 'muted', waitsFor === null ? end : `Waiting for ${waitsFor}`),
     );
   });
   return list(rows, 'Nothing is being moved, repaired or delivered.');
 }
 
-function decisionList({ isConfigured, decisions }: Autoscaler): View {
+function decisionList({ isConfigured, decisions }: AutoscalerStatus): View {
   const rows = decisions.map(({ timeMs, text }) =>
-    el('li', '', el('span', 'grow', text), el('span', 'muted', timeOfDayText(timeMs))),
+    htmlElement('li', '', htmlElement('span', 'grow', text), htmlElement('span', 'muted', timeOfDayText(timeMs))),
   );
   return list(
     rows,
@@ -99,20 +111,21 @@ function decisionList({ isConfigured, decisions }: Autoscaler): View {
 
 function findingList(findings: readonly ShardingFinding[], nowMs: number): View {
   const rows = findings.map(({ databases, effect, timeMs, example }) =>
-    el(
+    htmlElement(
       'li',
       'task',
-      el('span', 'grow', `Database ${databases.join(', ')}: ${EFFECTS[effect]}`),
+      htmlElement('span', 'grow', `Database ${databases.join(', ')}: ${EFFECTS[effect]}`),
       effect !== 'unknown' &&
-        el('span', 'muted', `${durationText(Math.max(0, Math.round((nowMs - timeMs) / 1000)))} ago`),
-      example !== '' && el('span', { class: 'example clipped muted', title: example }, userText(example)),
+        htmlElement('span', 'muted', `${durationText(Math.max(0, Math.round((nowMs - timeMs) / 1000)))} ago`),
+      example !== '' &&
+        htmlElement('span', { class: 'example clipped muted', title: example }, bidiIsolatedText(example)),
     ),
   );
   return list(rows, 'No recorded command would fail or lose atomicity.');
 }
 
 function list(rows: View[], emptyText: string): View {
-  return rows.length === 0 ? emptyNote(emptyText) : el('ul', 'rows', rows);
+  return rows.length === 0 ? emptyNote(emptyText) : htmlElement('ul', 'rows', rows);
 }
 
 function denied(command: string): View {

@@ -2,7 +2,7 @@
 import { durationText } from '@torc/base/quantity-text';
 import { useEffect, useMemo } from 'preact/hooks';
 import type { StatusHeadline } from '../model.ts';
-import { el, type View } from './elements.ts';
+import { htmlElement, type View } from './elements.ts';
 import { timeOfDayText } from './formatting.ts';
 import type { FeedState } from './use-feed.ts';
 
@@ -21,30 +21,31 @@ export function Banner({ feed }: { readonly feed: FeedState }): View {
   useEffect(() => {
     document.title = `${sentence} · Torc`;
   }, [sentence]);
-  return el(
+  return htmlElement(
     'div',
     `banner ${tone}`,
-    el(
+    htmlElement(
       'svg',
       { viewBox: '0 0 24 24', 'aria-hidden': true },
-      el('circle', { cx: 12, cy: 12, r: 12 }),
-      el('path', { d: SYMBOLS[tone] }),
+      htmlElement('circle', { cx: 12, cy: 12, r: 12 }),
+      htmlElement('path', { d: SYMBOLS[tone] }),
     ),
-    el(
+    htmlElement(
       'div',
       '',
-      el('h1', '', sentence),
-      el('p', '', ...withCommands(advice)),
-      more.length > 0 && el('ul', '', ...more.map((problem) => el('li', '', ...withCommands(problem)))),
+      htmlElement('h1', '', sentence),
+      htmlElement('p', '', ...withCommands(advice)),
+      more.length > 0 &&
+        htmlElement('ul', '', ...more.map((problem) => htmlElement('li', '', ...withCommands(problem)))),
     ),
-    el('span', { class: 'unseen', role: 'status' }, announcement),
+    htmlElement('span', { class: 'unseen', role: 'status' }, announcement),
   );
 }
 
 /** Sets the commands in a text, such as `torc repair --wait`, in the font for code. */
 function withCommands(text: string): View[] {
   const parts = text.split(/(\btorc (?:db |topology )?[a-z]+(?: --[a-z]+)*)/);
-  return parts.map((part, at) => (at % 2 === 0 ? part : el('code', '', part)));
+  return parts.map((part, at) => (at % 2 === 0 ? part : htmlElement('code', '', part)));
 }
 
 function headlineOf({ update, outage }: FeedState): StatusHeadline {

@@ -3,9 +3,9 @@ import { sizeText } from '@torc/base/quantity-text';
 import { h } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import UPlot from 'uplot';
-import type { Sample } from '../model.ts';
-import { card, el, type View } from './elements.ts';
-import { timeOfDayText, compactText, latencyText, rateText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
+import type { ChartSample } from '../model.ts';
+import { card, htmlElement, type View } from './elements.ts';
+import { timeOfDayText, compactNumberText, latencyText, rateText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
 
 const HEIGHT = 112;
 
@@ -16,7 +16,7 @@ const MIN_SPAN_MS = 60_000;
 const MAX_GAP_MS = 15_000;
 
 interface Metric {
-  readonly field: Exclude<keyof Sample, 'timeMs'>;
+  readonly field: Exclude<keyof ChartSample, 'timeMs'>;
   readonly title: string;
   readonly scope: string;
   readonly text: (value: number) => string;
@@ -32,24 +32,24 @@ const BYTES = {
 };
 
 const METRICS: readonly Metric[] = [
-  { field: 'commandsPerSecond', title: 'Commands/s', scope: 'all nodes', text: rateText, axisText: compactText },
+  { field: 'commandsPerSecond', title: 'Commands/s', scope: 'all nodes', text: rateText, axisText: compactNumberText },
   { field: 'p99Ms', title: 'p99 latency', scope: 'slowest node', text: latencyText, axisText: latencyText },
-  { field: 'errorsPerSecond', title: 'Errors/s', scope: 'all nodes', text: rateText, axisText: compactText },
+  { field: 'errorsPerSecond', title: 'Errors/s', scope: 'all nodes', text: rateText, axisText: compactNumberText },
   { field: 'diskBytes', title: 'Disk', scope: 'largest node', ...BYTES },
   { field: 'memoryBytes', title: 'Memory', scope: 'largest node', ...BYTES },
 ];
 
-export function charts(samples: readonly Sample[]): View {
+export function historyChartsCard(samples: readonly ChartSample[]): View {
   const note = samples[0] === undefined ? '' : `Since ${timeOfDayText(samples[0].timeMs)}`;
   return card(
     'history',
     'Last hour',
     note,
-    el('div', 'charts', ...METRICS.map((metric) => h(Chart, { metric, samples }))),
+    htmlElement('div', 'charts', ...METRICS.map((metric) => h(Chart, { metric, samples }))),
   );
 }
 
-function Chart({ metric, samples }: { readonly metric: Metric; readonly samples: readonly Sample[] }): View {
+function Chart({ metric, samples }: { readonly metric: Metric; readonly samples: readonly ChartSample[] }): View {
   const box = useRef<HTMLDivElement>(null);
   const plot = useRef<UPlot>(null);
   const [pointedMs, setPointedMs] = useState<number>();
@@ -68,17 +68,17 @@ function Chart({ metric, samples }: { readonly metric: Metric; readonly samples:
   const pointed = samples.find(({ timeMs }) => timeMs === pointedMs);
   const value = (pointed ?? samples.at(-1))?.[metric.field] ?? null;
   const peak = Math.max(0, ...samples.map((sample) => sample[metric.field] ?? 0));
-  return el(
+  return htmlElement(
     'div',
     `chart ${metric.field}`,
-    el('h3', '', metric.title),
-    el(
+    htmlElement('h3', '', metric.title),
+    htmlElement(
       'p',
       '',
-      el('strong', '', value === null ? UNKNOWN_VALUE_TEXT : metric.text(value)),
-      el('span', 'muted', pointed ? `at ${timeOfDayText(pointed.timeMs)}` : metric.scope),
+      htmlElement('strong', '', value === null ? UNKNOWN_VALUE_TEXT : metric.text(value)),
+      htmlElement('span', 'muted', pointed ? `at ${timeOfDayText(pointed.timeMs)}` : metric.scope),
     ),
-    el('div', {
+    htmlElement('div', {
       ref: box,
       class: 'plot',
       role: 'img',
@@ -87,7 +87,7 @@ function Chart({ metric, samples }: { readonly metric: Metric; readonly samples:
   );
 }
 
-function seriesOf(samples: readonly Sample[], { field }: Metric): UPlot.AlignedData {
+function seriesOf(samples: readonly ChartSample[], { field }: Metric): UPlot.AlignedData {
   const points = samples.flatMap((sample, at): [timeMs: number, value: number | null][] => {
     const followsGap = sample.timeMs - (samples[at - 1] ?? sample).timeMs > MAX_GAP_MS;
     const point: [number, number | null] = [sample.timeMs, sample[field]];
@@ -126,7 +126,7 @@ function optionsOf(metric: Metric, target: HTMLElement, onPoint: (timeMs: number
       { ...axis, size: 20, space: 64, grid: { show: false }, values: timeLabels },
       {
         ...axis,
-        size: metric.axisText === compactText ? 36 : 54,
+        size: metric.axisText === compactNumberText ? 36 : 54,
         space: 24,
         grid: { stroke: colour('--line'), width: 1 },
         values: (_, values) => values.map((value) => (value === 0 ? '0' : metric.axisText(value))),

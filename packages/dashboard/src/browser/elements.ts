@@ -6,7 +6,7 @@ export type View = ComponentChildren;
 type Elements = JSX.IntrinsicElements;
 
 /** A string in place of the attributes is the element's class. */
-export function el<Name extends keyof Elements>(
+export function htmlElement<Name extends keyof Elements>(
   name: Name,
   attributes: string | Elements[Name],
   ...children: View[]
@@ -17,25 +17,25 @@ export function el<Name extends keyof Elements>(
 
 /** A titled part of the page. `note` is shown beside the title. */
 export function card(id: string, title: string, note: string, ...children: View[]): View {
-  return el(
+  return htmlElement(
     'section',
     { id, class: 'card', 'aria-labelledby': `${id}-title` },
-    el('div', 'card-head', el('h2', { id: `${id}-title` }, title), el('p', 'muted', note)),
+    htmlElement('div', 'card-head', htmlElement('h2', { id: `${id}-title` }, title), htmlElement('p', 'muted', note)),
     ...children,
   );
 }
 
 /** Shows users' text. The element keeps right-to-left text from reordering what surrounds it. */
-export function userText(text: string): View {
-  return el('bdi', 'user-text', text);
+export function bidiIsolatedText(text: string): View {
+  return htmlElement('bdi', 'user-text', text);
 }
 
 export function emptyNote(text: string): View {
-  return el('p', 'empty', text);
+  return htmlElement('p', 'empty', text);
 }
 
 export function errorNote(text: string): View {
-  return el('p', { class: 'error', role: 'alert' }, text);
+  return htmlElement('p', { class: 'error', role: 'alert' }, text);
 }
 
 export interface Column<Row> {
@@ -46,37 +46,47 @@ export interface Column<Row> {
 }
 
 export function table<Row>(columns: readonly Column<Row>[], rows: readonly Row[]): View {
-  const head = columns.map((column) => el('th', { class: column.class, scope: 'col' }, column.title));
+  const head = columns.map((column) => htmlElement('th', { class: column.class, scope: 'col' }, column.title));
   const body = rows.map((row, index) =>
-    el('tr', '', ...columns.map((column) => el('td', column.class ?? '', column.cell(row, index)))),
+    htmlElement('tr', '', ...columns.map((column) => htmlElement('td', column.class ?? '', column.cell(row, index)))),
   );
-  return el('table', '', el('thead', '', el('tr', '', ...head)), el('tbody', '', ...body));
+  return htmlElement(
+    'table',
+    '',
+    htmlElement('thead', '', htmlElement('tr', '', ...head)),
+    htmlElement('tbody', '', ...body),
+  );
 }
 
 /** Lets content scroll, also by keyboard. */
 export function scrollableRegion(label: string, content: View): View {
-  return el('div', { class: 'scrolling', role: 'group', 'aria-label': label, tabIndex: 0 }, content);
+  return htmlElement('div', { class: 'scrolling', role: 'group', 'aria-label': label, tabIndex: 0 }, content);
 }
 
 /** A horizontal bar that illustrates a figure which is also given as text. */
 export function horizontalBar(share: number): View {
-  return el('span', 'bar', el('span', { style: { width: `${100 * Math.min(1, share)}%` } }));
+  return htmlElement('span', 'bar', htmlElement('span', { style: { width: `${100 * Math.min(1, share)}%` } }));
 }
 
 export function select<T>(label: string, options: readonly T[], chosen: T, choose: (option: T) => void): View {
-  return el(
+  return htmlElement(
     'label',
     'field',
-    el('span', '', label),
-    el(
+    htmlElement('span', '', label),
+    htmlElement(
       'select',
       { onChange: ({ currentTarget }) => choose(options[currentTarget.selectedIndex] as T) },
-      ...options.map((option) => el('option', { selected: option === chosen }, String(option ?? 'any'))),
+      ...options.map((option) => htmlElement('option', { selected: option === chosen }, String(option ?? 'any'))),
     ),
   );
 }
 
 export function textField(label: string, attributes: Elements['input']): View {
   const verbatim = { autocomplete: 'off', autocapitalize: 'off', spellcheck: false } as const;
-  return el('label', 'field grow', el('span', '', label), el('input', { ...verbatim, ...attributes }));
+  return htmlElement(
+    'label',
+    'field grow',
+    htmlElement('span', '', label),
+    htmlElement('input', { ...verbatim, ...attributes }),
+  );
 }

@@ -9,7 +9,7 @@ export function rateText(perSecond: number): string {
 }
 
 /** Abbreviates thousands and millions, for the labels of axes. */
-export function compactText(value: number): string {
+export function compactNumberText(value: number): string {
   return value.toLocaleString('en', { notation: 'compact', maximumSignificantDigits: 3 });
 }
 

@@ -2,18 +2,18 @@
 import { sizeText } from '@torc/base/quantity-text';
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import { KEY_TYPES, type KeyMetadata, type KeyName, type KeyPage, type KeyQuery } from '../model.ts';
+import { KEY_TYPES, type KeyMetadata, type DatabaseAndKey, type KeyPage, type KeyQuery } from '../model.ts';
 import {
   card,
   type Column,
-  el,
+  htmlElement,
   emptyNote,
   errorNote,
   scrollableRegion,
   select,
   table,
   textField,
-  userText,
+  bidiIsolatedText,
   type View,
 } from './elements.ts';
 import { expiryText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
@@ -25,13 +25,13 @@ export interface KeyBrowserProps {
   readonly client: NodeClient;
   readonly databases: readonly number[];
   /** Shows a key's replicas. Undefined if the user cannot see the ring. */
-  readonly onLocate: ((name: KeyName) => void) | undefined;
+  readonly onLocate: ((name: DatabaseAndKey) => void) | undefined;
 }
 
 export function KeyBrowser({ client, databases, onLocate }: KeyBrowserProps): View {
   const [filter, setFilter] = useState<Omit<KeyQuery, 'cursor'>>({ db: 0, pattern: '', type: null });
   const [round, setRound] = useState(0);
-  const [chosen, setChosen] = useState<KeyName>();
+  const [chosen, setChosen] = useState<DatabaseAndKey>();
   const paging = usePaging(JSON.stringify(filter));
   const { db, pattern, type } = filter;
   const { reply, error } = useQuery(
@@ -44,7 +44,7 @@ export function KeyBrowser({ client, databases, onLocate }: KeyBrowserProps): Vi
     event.preventDefault();
     setRound(round + 1);
   };
-  const form = el(
+  const form = htmlElement(
     'form',
     { class: 'fields', onSubmit },
     textField('Prefix or pattern', {
@@ -54,21 +54,21 @@ export function KeyBrowser({ client, databases, onLocate }: KeyBrowserProps): Vi
     }),
     select('Type', [null, ...KEY_TYPES], type, (next) => setFilter({ ...filter, type: next })),
     select('Database', databases, db, (next) => setFilter({ ...filter, db: next })),
-    el('button', { type: 'submit' }, 'Refresh'),
+    htmlElement('button', { type: 'submit' }, 'Refresh'),
   );
   const list = reply && keyList(reply, chosen?.db === db ? chosen.key : undefined, (key) => setChosen({ db, key }));
   const value = chosen
     ? h(ValueView, { key: JSON.stringify(chosen), client, name: chosen, round, onLocate })
-    : el('div', 'value unchosen', emptyNote('Choose a key to see its value.'));
+    : htmlElement('div', 'value unchosen', emptyNote('Choose a key to see its value.'));
   return card(
     'keys',
     'Keys',
     'Read-only',
     form,
-    el(
+    htmlElement(
       'div',
       'browser',
-      el('div', '', error !== undefined && errorNote(error), list, paging.buttons(reply?.cursor ?? null)),
+      htmlElement('div', '', error !== undefined && errorNote(error), list, paging.buttons(reply?.cursor ?? null)),
       value,
     ),
   );
@@ -87,10 +87,10 @@ function keyList({ keys, cursor }: KeyPage, chosen: string | undefined, choose: 
       title: 'Key',
       class: 'key-name',
       cell: ({ key }) =>
-        el(
+        htmlElement(
           'button',
           { type: 'button', class: 'link', 'aria-current': key === chosen, onClick: () => choose(key) },
-          userText(key),
+          bidiIsolatedText(key),
         ),
     },
     { title: 'Type', cell: ({ type }) => type ?? UNKNOWN_VALUE_TEXT },

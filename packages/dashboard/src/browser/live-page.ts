@@ -1,11 +1,11 @@
 /** Lays out the page, and holds the state that its parts share. */
 import { h } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { KeyName } from '../model.ts';
+import type { DatabaseAndKey } from '../model.ts';
 import { activityCards } from './activity-cards.ts';
 import { Banner } from './banner.ts';
-import { charts } from './charts.ts';
-import { el, type View } from './elements.ts';
+import { historyChartsCard } from './charts.ts';
+import { htmlElement, type View } from './elements.ts';
 import { KeyBrowser } from './key-browser.ts';
 import type { NodeClient } from './node-client.ts';
 import { RingCard } from './ring-card.ts';
@@ -21,28 +21,28 @@ export interface LivePageProps {
 
 export function LivePage({ client, action, onDenied }: LivePageProps): View {
   const feed = useFeed(client);
-  const [lookup, setLookup] = useState<KeyName>({ db: 0, key: '' });
+  const [lookup, setLookup] = useState<DatabaseAndKey>({ db: 0, key: '' });
   const { update, samples, outage } = feed;
   const isDenied = outage?.refusal?.status === 401;
   useEffect(() => (isDenied ? onDenied() : undefined), [isDenied]);
   const snapshot = update?.snapshot ?? undefined;
   const databases = update?.databases ?? [];
-  const locate = (name: KeyName): void => {
+  const locate = (name: DatabaseAndKey): void => {
     setLookup(name);
     document.getElementById('ring')?.scrollIntoView();
     document.getElementById('lookup')?.focus({ preventScroll: true });
   };
   return [
     topBar(feed, action),
-    el(
+    htmlElement(
       'main',
       '',
       h(Banner, { feed }),
-      el(
+      htmlElement(
         'div',
         outage === undefined ? 'cards' : 'cards stale',
         snapshot && h(RingCard, { client, snapshot, databases, lookup, onLookup: setLookup }),
-        snapshot && charts(samples),
+        snapshot && historyChartsCard(samples),
         snapshot && activityCards(snapshot, locate),
         update && h(KeyBrowser, { client, databases, onLocate: snapshot && locate }),
       ),
@@ -54,13 +54,13 @@ function topBar({ update, outage }: FeedState, action: LivePageProps['action']):
   const snapshot = update?.snapshot;
   const isLive = update !== undefined && outage === undefined;
   const place = snapshot?.partitions === 0 ? 'standalone node' : `seen from ${snapshot?.self}`;
-  return el(
+  return htmlElement(
     'header',
     'top',
-    el('span', 'brand', el('img', { src: 'page/icon.svg', alt: '', width: 26, height: 26 }), 'Torc'),
-    el('span', 'muted grow', snapshot && [el('span', 'wide', `${snapshot.version} · `), place]),
-    el('span', isLive ? 'state ok' : 'state', isLive ? 'Live' : 'Connecting'),
-    action && update && el('span', 'muted wide', el('bdi', '', update.user)),
-    action && el('button', { type: 'button', onClick: action.run }, action.label),
+    htmlElement('span', 'brand', htmlElement('img', { src: 'page/icon.svg', alt: '', width: 26, height: 26 }), 'Torc'),
+    htmlElement('span', 'muted grow', snapshot && [htmlElement('span', 'wide', `${snapshot.version} · `), place]),
+    htmlElement('span', isLive ? 'state ok' : 'state', isLive ? 'Live' : 'Connecting'),
+    action && update && htmlElement('span', 'muted wide', htmlElement('bdi', '', update.user)),
+    action && htmlElement('button', { type: 'button', onClick: action.run }, action.label),
   );
 }

@@ -1,7 +1,7 @@
 /** Calls the node that served the page. Paths are relative, so that a proxy may serve the page under a prefix. */
 import type {
   SignInPolicy,
-  KeyName,
+  DatabaseAndKey,
   KeyPage,
   KeyQuery,
   KeyReplicas,
@@ -21,10 +21,10 @@ export class HttpError extends Error {
 }
 
 /** The request and the reply of each query. */
-export interface Queries {
+export interface QueryTypesByName {
   readonly keys: [KeyQuery, KeyPage];
   readonly value: [ValueQuery, ValuePage];
-  readonly replicas: [KeyName, KeyReplicas];
+  readonly replicas: [DatabaseAndKey, KeyReplicas];
 }
 
 /** Credentials are kept only in this object, so reloading the page signs out. */
@@ -44,9 +44,12 @@ export class NodeClient {
     return (await (await this.#fetch('access', {})).json()) as SignInPolicy;
   }
 
-  async query<Name extends keyof Queries>(name: Name, request: Queries[Name][0]): Promise<Queries[Name][1]> {
+  async query<Name extends keyof QueryTypesByName>(
+    name: Name,
+    request: QueryTypesByName[Name][0],
+  ): Promise<QueryTypesByName[Name][1]> {
     const response = await this.#fetch(name, { method: 'POST', body: JSON.stringify(request) });
-    return (await response.json()) as Queries[Name][1];
+    return (await response.json()) as QueryTypesByName[Name][1];
   }
 
   /** Reads the feed until it ends. `EventSource` is not used, because it cannot send credentials in a header. */

@@ -1,7 +1,17 @@
 /** The ring: its picture, a table of its nodes, and the lookup of a key's replicas. */
 import { sizeText } from '@torc/base/quantity-text';
-import type { KeyName, KeyReplicas, NodeState, NodeView, Replica, Snapshot } from '../model.ts';
-import { card, type Column, el, errorNote, scrollableRegion, select, table, textField, type View } from './elements.ts';
+import type { DatabaseAndKey, KeyReplicas, NodeState, NodeView, Replica, DashboardSnapshot } from '../model.ts';
+import {
+  card,
+  type Column,
+  htmlElement,
+  errorNote,
+  scrollableRegion,
+  select,
+  table,
+  textField,
+  type View,
+} from './elements.ts';
 import { latencyText, percentText, rateText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
 import type { NodeClient } from './node-client.ts';
 import { nodeColourClass, ringPicture } from './ring-picture.ts';
@@ -25,17 +35,17 @@ const TONES: Readonly<Record<NodeState, string>> = {
 
 export interface RingCardProps {
   readonly client: NodeClient;
-  readonly snapshot: Snapshot;
+  readonly snapshot: DashboardSnapshot;
   readonly databases: readonly number[];
-  readonly lookup: KeyName;
-  readonly onLookup: (name: KeyName) => void;
+  readonly lookup: DatabaseAndKey;
+  readonly onLookup: (name: DatabaseAndKey) => void;
 }
 
 export function RingCard({ client, snapshot, databases, lookup, onLookup }: RingCardProps): View {
   const { nodes, partitions, timeMs } = snapshot;
   const round = Math.floor(timeMs / LOOKUP_EVERY_MS);
   const { reply: found, error } = useQuery(client, 'replicas', lookup.key === '' ? null : lookup, round);
-  const form = el(
+  const form = htmlElement(
     'div',
     'fields',
     textField('Find a key’s replicas', {
@@ -51,31 +61,41 @@ export function RingCard({ client, snapshot, databases, lookup, onLookup }: Ring
     'ring',
     partitions === 0 ? 'Node' : 'Ring',
     partitions === 0 ? 'One copy of each key' : `${partitions.toLocaleString('en')} partitions`,
-    el(
+    htmlElement(
       'div',
       'ring',
-      el('figure', '', ringPicture(snapshot, found), partitions > 0 && el('figcaption', 'muted', legend)),
-      el(
+      htmlElement(
+        'figure',
+        '',
+        ringPicture(snapshot, found),
+        partitions > 0 && htmlElement('figcaption', 'muted', legend),
+      ),
+      htmlElement(
         'div',
         'ring-side',
         scrollableRegion('Nodes', table(nodeColumns(snapshot), nodes)),
         form,
         error !== undefined && errorNote(error),
-        found ? replicaList(found, snapshot) : error === undefined && el('p', 'lookup-help muted', LOOKUP_HELP),
+        found
+          ? replicaList(found, snapshot)
+          : error === undefined && htmlElement('p', 'lookup-help muted', LOOKUP_HELP),
       ),
     ),
   );
 }
 
-function nodeColumns({ nodes, partitions }: Snapshot): Column<NodeView>[] {
+function nodeColumns({ nodes, partitions }: DashboardSnapshot): Column<NodeView>[] {
   const replicas = nodes.reduce((sum, node) => sum + node.replicas, 0);
   const placement: Column<NodeView>[] = [
     { title: 'Share', class: 'number wide', cell: (node) => percentText(node.replicas / replicas) },
     { title: 'Leads', class: 'number', cell: (node) => node.leads },
   ];
   return [
-    { title: 'Node', cell: ({ name, location }, index) => [nodeName(name, index), el('small', 'muted', location)] },
-    { title: 'State', cell: ({ state }) => el('span', `state ${TONES[state]}`, state) },
+    {
+      title: 'Node',
+      cell: ({ name, location }, index) => [nodeName(name, index), htmlElement('small', 'muted', location)],
+    },
+    { title: 'State', cell: ({ state }) => htmlElement('span', `state ${TONES[state]}`, state) },
     ...(partitions === 0 ? [] : placement),
     {
       title: 'Commands/s',
@@ -94,13 +114,13 @@ function nodeColumns({ nodes, partitions }: Snapshot): Column<NodeView>[] {
 }
 
 function nodeName(name: string, index: number): View {
-  return el('span', `node-name ${nodeColourClass(index)}`, name);
+  return htmlElement('span', `node-name ${nodeColourClass(index)}`, name);
 }
 
-function replicaList({ slot, partition, replicas }: KeyReplicas, { nodes, self }: Snapshot): View {
+function replicaList({ slot, partition, replicas }: KeyReplicas, { nodes, self }: DashboardSnapshot): View {
   const items = replicas.map((replica) => {
     const name = replica.node ?? self;
-    return el(
+    return htmlElement(
       'li',
       '',
       nodeName(
@@ -108,20 +128,22 @@ function replicaList({ slot, partition, replicas }: KeyReplicas, { nodes, self }
         nodes.findIndex((node) => node.name === name),
       ),
       replica.node !== null && roleOf(replica),
-      el('code', '', replica.held),
+      htmlElement('code', '', replica.held),
     );
   });
   const place = partition === null ? `Slot ${slot}` : `Slot ${slot}, in partition ${partition}`;
-  return el(
+  return htmlElement(
     'div',
     'replicas',
-    el('ul', { 'aria-label': 'Replicas' }, ...items),
-    el('p', 'muted', `${place}. A version is shown as its writer, its stamp and its size.`),
+    htmlElement('ul', { 'aria-label': 'Replicas' }, ...items),
+    htmlElement('p', 'muted', `${place}. A version is shown as its writer, its stamp and its size.`),
   );
 }
 
 function roleOf({ isLeader, match }: Replica): View {
-  if (isLeader) return el('span', 'state ok', 'leader');
-  if (match === 'unknown') return el('span', 'state', 'not compared');
-  return match === 'same' ? el('span', 'state ok', 'same version') : el('span', 'state warning', 'other version');
+  if (isLeader) return htmlElement('span', 'state ok', 'leader');
+  if (match === 'unknown') return htmlElement('span', 'state', 'not compared');
+  return match === 'same'
+    ? htmlElement('span', 'state ok', 'same version')
+    : htmlElement('span', 'state warning', 'other version');
 }

@@ -2,8 +2,8 @@
  * Draws the ring. The outer band gives each node an arc for its share of the replicas, with a thin line for its load.
  * The inner band is the hash space, coloured by leader. Angles are in turns, clockwise from the top.
  */
-import type { KeyReplicas, NodeView, Replica, Snapshot } from '../model.ts';
-import { el, type View } from './elements.ts';
+import type { KeyReplicas, NodeView, Replica, DashboardSnapshot } from '../model.ts';
+import { htmlElement, type View } from './elements.ts';
 import { rateText } from './formatting.ts';
 
 const LOAD_RADIUS = 173;
@@ -27,17 +27,17 @@ export function nodeColourClass(index: number): string {
   return `colour-${index % COLOURS}`;
 }
 
-export function ringPicture(snapshot: Snapshot, found: KeyReplicas | undefined): View {
+export function ringPicture(snapshot: DashboardSnapshot, found: KeyReplicas | undefined): View {
   const { nodes, leaders, self } = snapshot;
   const arcs = arcsOf(nodes);
   const replicaOn = ({ node }: Arc): Replica | undefined =>
     found?.replicas.find((one) => (one.node ?? self) === node.name);
   const up = nodes.filter(({ state }) => state !== 'down').length;
   const label = `Picture of the ring, with ${up} of ${nodes.length} nodes up. The table of nodes has the figures.`;
-  return el(
+  return htmlElement(
     'svg',
     { class: found ? 'picture located' : 'picture', viewBox: '-180 -180 360 360', role: 'img', 'aria-label': label },
-    el('g', 'partitions', ...partitionBands(leaders)),
+    htmlElement('g', 'partitions', ...partitionBands(leaders)),
     ...arcs.map((arc) => nodeArc(arc, replicaOn(arc))),
     found ? keyLines(found.position, arcs.filter(replicaOn)) : centre(nodes, up),
   );
@@ -67,7 +67,7 @@ function partitionBands(leaders: readonly number[]): View[] {
     from = to;
   }
   return Array.from(paths, ([leader, d]) =>
-    el('path', { class: leader < 0 ? 'leaderless' : nodeColourClass(leader), d }),
+    htmlElement('path', { class: leader < 0 ? 'leaderless' : nodeColourClass(leader), d }),
   );
 }
 
@@ -78,15 +78,20 @@ function nodeArc({ node, index, from, to }: Arc, replica: Replica | undefined): 
   const labelPath = middle > 0.25 && middle < 0.75 ? line(LABEL_RADIUS, to, from) : line(LABEL_RADIUS, from, to);
   const room = (2 * Math.PI * LABEL_RADIUS * (to - from)) / CHARACTER_WIDTH;
   const label = labelsOf(node, replica).find(({ length }) => length <= room) ?? '';
-  return el(
+  return htmlElement(
     'g',
     `node ${nodeColourClass(index)} ${state === 'down' ? 'down' : ''} ${replica ? 'lit' : ''}`,
-    el('title', '', `${name}: ${state}`),
-    el('path', { class: 'share', d: band(NODE_BAND, from, to) }),
-    el('path', { class: 'track', d: line(LOAD_RADIUS, from, to) }),
-    load && el('path', { class: 'load', d: line(LOAD_RADIUS, from, from + (to - from) * Math.min(1, load.cores)) }),
-    el('path', { id: `label-${index}`, d: labelPath, fill: 'none' }),
-    el('text', { dy: '0.35em' }, el('textPath', { href: `#label-${index}`, startOffset: '50%' }, label)),
+    htmlElement('title', '', `${name}: ${state}`),
+    htmlElement('path', { class: 'share', d: band(NODE_BAND, from, to) }),
+    htmlElement('path', { class: 'track', d: line(LOAD_RADIUS, from, to) }),
+    load &&
+      htmlElement('path', { class: 'load', d: line(LOAD_RADIUS, from, from + (to - from) * Math.min(1, load.cores)) }),
+    htmlElement('path', { id: `label-${index}`, d: labelPath, fill: 'none' }),
+    htmlElement(
+      'text',
+      { dy: '0.35em' },
+      htmlElement('textPath', { href: `#label-${index}`, startOffset: '50%' }, label),
+    ),
   );
 }
 
@@ -101,12 +106,12 @@ function labelsOf({ name, state, load }: NodeView, replica: Replica | undefined)
 
 function centre(nodes: readonly NodeView[], up: number): View {
   const commands = nodes.reduce((sum, { load }) => sum + (load?.commandsPerSecond ?? 0), 0);
-  return el(
+  return htmlElement(
     'g',
     'centre',
-    el('text', { class: 'total', y: 0 }, rateText(commands)),
-    el('text', { y: 22 }, 'commands per second'),
-    nodes.length > 1 && el('text', { y: 42 }, `${up} of ${nodes.length} nodes up`),
+    htmlElement('text', { class: 'total', y: 0 }, rateText(commands)),
+    htmlElement('text', { y: 22 }, 'commands per second'),
+    nodes.length > 1 && htmlElement('text', { y: 42 }, `${up} of ${nodes.length} nodes up`),
   );
 }
 
@@ -115,9 +120,9 @@ function keyLines(position: number, arcs: readonly Arc[]): View {
   const [x, y] = pointAt((HASH_BAND.inner + HASH_BAND.outer) / 2, position);
   const lines = arcs.map(({ node, index, from, to }) => {
     const d = `M${x} ${y}Q0 0 ${pointAt(NODE_BAND.inner, (from + to) / 2).join(' ')}`;
-    return el('path', { class: `${nodeColourClass(index)} ${node.state === 'down' ? 'down' : ''}`, d });
+    return htmlElement('path', { class: `${nodeColourClass(index)} ${node.state === 'down' ? 'down' : ''}`, d });
   });
-  return el('g', 'key', ...lines, el('circle', { cx: x, cy: y, r: 8 }));
+  return htmlElement('g', 'key', ...lines, htmlElement('circle', { cx: x, cy: y, r: 8 }));
 }
 
 function band({ inner, outer }: typeof NODE_BAND, from: number, to: number): string {

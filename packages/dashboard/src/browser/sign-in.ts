@@ -1,6 +1,6 @@
 /** The form that asks for a user and a password. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { el, errorNote, textField, type View } from './elements.ts';
+import { htmlElement, errorNote, textField, type View } from './elements.ts';
 import { failureText, NodeClient, HttpError } from './node-client.ts';
 
 export interface SignInProps {
@@ -28,20 +28,20 @@ export function SignIn({ onSignedIn, onCancel }: SignInProps): View {
       },
     );
   };
-  return el(
+  return htmlElement(
     'main',
     'sign-in',
-    el(
+    htmlElement(
       'form',
       { class: 'card', onSubmit },
-      el('img', { src: 'page/icon.svg', alt: '', width: 44, height: 44 }),
-      el('h1', '', 'Sign in to Torc'),
-      el('p', 'muted', 'The page is read-only, and shows what your user may see.'),
+      htmlElement('img', { src: 'page/icon.svg', alt: '', width: 44, height: 44 }),
+      htmlElement('h1', '', 'Sign in to Torc'),
+      htmlElement('p', 'muted', 'The page is read-only, and shows what your user may see.'),
       textField('User', { ref: user, name: 'user', placeholder: 'default', autocomplete: 'username' }),
       textField('Password', { ref: password, name: 'password', type: 'password', autocomplete: 'current-password' }),
       error !== undefined && errorNote(error),
-      el('button', { type: 'submit', class: 'primary' }, 'Sign in'),
-      onCancel && el('button', { type: 'button', onClick: onCancel }, 'Cancel'),
+      htmlElement('button', { type: 'submit', class: 'primary' }, 'Sign in'),
+      onCancel && htmlElement('button', { type: 'button', onClick: onCancel }, 'Cancel'),
     ),
   );
 }

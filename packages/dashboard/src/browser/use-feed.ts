@@ -1,6 +1,6 @@
 /** Follows the node's feed while the page is visible, and reconnects when it ends or falls silent. */
 import { useEffect, useState } from 'preact/hooks';
-import { HISTORY_MS, type Sample, type FeedUpdate } from '../model.ts';
+import { CHART_HISTORY_MS, type ChartSample, type FeedUpdate } from '../model.ts';
 import { type NodeClient, HttpError } from './node-client.ts';
 
 const RETRY_MS = 1000;
@@ -10,7 +10,7 @@ const SILENCE_MS = 8000;
 
 export interface FeedState {
   readonly update?: FeedUpdate;
-  readonly samples: readonly Sample[];
+  readonly samples: readonly ChartSample[];
   /** Present while there is no feed. `refusal` is the node's reason, if it answered. */
   readonly outage?: { readonly forMs: number; readonly refusal: HttpError | undefined };
 }
@@ -67,10 +67,13 @@ async function followOnce(
   }
 }
 
-function merged(samples: readonly Sample[], added: readonly Sample[]): readonly Sample[] {
+function merged(samples: readonly ChartSample[], added: readonly ChartSample[]): readonly ChartSample[] {
   const [first, last] = [added[0], added.at(-1)];
   if (first === undefined || last === undefined) return [];
-  return [...samples.filter(({ timeMs }) => timeMs < first.timeMs && timeMs > last.timeMs - HISTORY_MS), ...added];
+  return [
+    ...samples.filter(({ timeMs }) => timeMs < first.timeMs && timeMs > last.timeMs - CHART_HISTORY_MS),
+    ...added,
+  ];
 }
 
 /** A hidden tab gives up its feed, because a browser opens only six connections to a host. */

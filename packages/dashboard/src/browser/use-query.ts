@@ -1,7 +1,7 @@
 /** Hooks that send a query to the node whenever its request changes. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { el, type View } from './elements.ts';
-import { failureText, type NodeClient, type Queries } from './node-client.ts';
+import { htmlElement, type View } from './elements.ts';
+import { failureText, type NodeClient, type QueryTypesByName } from './node-client.ts';
 
 /** Typing faster than this sends only the last request. */
 const DEBOUNCE_MS = 120;
@@ -13,20 +13,20 @@ export interface QueryResult<Reply> {
 }
 
 /** A null request sends nothing. A change of `round` sends the same request again. */
-export function useQuery<Name extends keyof Queries>(
+export function useQuery<Name extends keyof QueryTypesByName>(
   client: NodeClient,
   name: Name,
-  request: Queries[Name][0] | null,
+  request: QueryTypesByName[Name][0] | null,
   round: number,
-): QueryResult<Queries[Name][1]> {
-  const [answer, setAnswer] = useState<QueryResult<Queries[Name][1]>>({});
+): QueryResult<QueryTypesByName[Name][1]> {
+  const [answer, setAnswer] = useState<QueryResult<QueryTypesByName[Name][1]>>({});
   const text = JSON.stringify(request);
   const wanted = useRef(text);
   wanted.current = text;
   useEffect(() => {
     if (request === null) return setAnswer({});
     // The answer of an earlier round still counts, or a query that takes longer than a round would never be shown.
-    const show = (next: QueryResult<Queries[Name][1]>): void => {
+    const show = (next: QueryResult<QueryTypesByName[Name][1]>): void => {
       if (wanted.current === text) setAnswer(next);
     };
     const timer = setTimeout(() => {
@@ -52,7 +52,7 @@ export function usePaging(subject: string): Paging {
   const cursors = state.subject === subject ? state.cursors : [];
   // The buttons stay focusable at either end, so that keyboard users keep their place.
   const button = (text: string, to: readonly string[] | undefined): View =>
-    el(
+    htmlElement(
       'button',
       { type: 'button', 'aria-disabled': to === undefined, onClick: () => to && setState({ subject, cursors: to }) },
       text,
@@ -63,11 +63,11 @@ export function usePaging(subject: string): Paging {
       if (next === null && cursors.length === 0) return null;
       const previous = cursors.length === 0 ? undefined : cursors.slice(0, -1);
       const following = next === null || next === cursors.at(-1) ? undefined : [...cursors, next];
-      return el(
+      return htmlElement(
         'div',
         'paging',
         button('Previous', previous),
-        el('span', 'muted', `Page ${cursors.length + 1}`),
+        htmlElement('span', 'muted', `Page ${cursors.length + 1}`),
         button('Next', following),
       );
     },

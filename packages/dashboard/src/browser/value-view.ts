@@ -1,18 +1,18 @@
 /** Shows one key's value: a string as text, and a collection as a table with pages. */
 import { sizeText } from '@torc/base/quantity-text';
 import { useEffect, useRef } from 'preact/hooks';
-import type { KeyName, ValuePage } from '../model.ts';
-import { el, emptyNote, errorNote, scrollableRegion, table, userText, type View } from './elements.ts';
+import type { DatabaseAndKey, ValuePage } from '../model.ts';
+import { htmlElement, emptyNote, errorNote, scrollableRegion, table, bidiIsolatedText, type View } from './elements.ts';
 import { expiryText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
 import type { NodeClient } from './node-client.ts';
 import { usePaging, useQuery } from './use-query.ts';
 
 export interface ValueViewProps {
   readonly client: NodeClient;
-  readonly name: KeyName;
+  readonly name: DatabaseAndKey;
   /** A change reads the value again. */
   readonly round: number;
-  readonly onLocate: ((name: KeyName) => void) | undefined;
+  readonly onLocate: ((name: DatabaseAndKey) => void) | undefined;
 }
 
 export function ValueView({ client, name, round, onLocate }: ValueViewProps): View {
@@ -23,14 +23,14 @@ export function ValueView({ client, name, round, onLocate }: ValueViewProps): Vi
   useEffect(() => {
     box.current?.scrollIntoView({ block: 'nearest' });
   }, [reply === undefined]);
-  return el(
+  return htmlElement(
     'div',
     { class: 'value', ref: box },
-    el(
+    htmlElement(
       'div',
       'value-head',
-      el('h3', 'grow', userText(name.key)),
-      onLocate && el('button', { type: 'button', onClick: () => onLocate(name) }, 'Show replicas'),
+      htmlElement('h3', 'grow', bidiIsolatedText(name.key)),
+      onLocate && htmlElement('button', { type: 'button', onClick: () => onLocate(name) }, 'Show replicas'),
     ),
     error !== undefined && errorNote(error),
     reply &&
@@ -48,13 +48,19 @@ function facts({ type, length, ttlMs, sizeBytes }: ValuePage): View {
     ['Stored size', sizeBytes === null ? UNKNOWN_VALUE_TEXT : sizeText(sizeBytes)],
     ['Expires', expiryText(ttlMs)],
   ];
-  return el('dl', '', ...entries.map(([term, text]) => el('div', '', el('dt', 'muted', term), el('dd', '', text))));
+  return htmlElement(
+    'dl',
+    '',
+    ...entries.map(([term, text]) =>
+      htmlElement('div', '', htmlElement('dt', 'muted', term), htmlElement('dd', '', text)),
+    ),
+  );
 }
 
 function content({ columns, rows }: ValuePage): View {
-  if (columns.length === 0) return el('pre', '', userText(rows[0]?.[0] ?? ''));
+  if (columns.length === 0) return htmlElement('pre', '', bidiIsolatedText(rows[0]?.[0] ?? ''));
   return table(
-    columns.map((title, at) => ({ title, cell: (row: readonly string[]) => userText(row[at] ?? '') })),
+    columns.map((title, at) => ({ title, cell: (row: readonly string[]) => bidiIsolatedText(row[at] ?? '') })),
     rows,
   );
 }

@@ -1,11 +1,17 @@
 /** Compiles assignments and declarations of local variables. */
 import { UpvalueBox, type Frame } from '../runtime/frame.ts';
 import type { Value } from '../runtime/values.ts';
-import type { Assignment, Expression, Reference, Target, Variable } from '../syntax/tree.ts';
-import { compileList } from './calls.ts';
-import { NORMAL_COMPLETION, siteOf, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
-import { writeIndex } from './tables.ts';
-import { compileBox, declareLocal, isBoxed, isReadLate } from './variables.ts';
+import type { Assignment, Expression, VariableReference, AssignmentTarget, Variable } from '../syntax/tree.ts';
+import { compileExpressionList } from './calls.ts';
+import {
+  NORMAL_COMPLETION,
+  sourceSiteOf,
+  type Compiler,
+  type CompiledExpression,
+  type CompiledStatement,
+} from './code.ts';
+import { assignTableElement } from './tables.ts';
+import { compileUpvalueBoxLookup, declareLocal, isBoxed, isReadLate } from './variables.ts';
 
 /** The target of an assignment. Its table and key are evaluated before the values, and are `nil` for a variable. */
 interface Place {
@@ -28,7 +34,7 @@ export function compileLocal(
       return NORMAL_COMPLETION;
     };
   }
-  const valuesOf = compileList(compiler, values);
+  const valuesOf = compileExpressionList(compiler, values);
   return (frame) => {
     const list = valuesOf(frame);
     for (let at = 0; at < variables.length; at += 1) declareLocal(frame, variables[at] as Variable, list[at]);
@@ -61,7 +67,7 @@ export function compileAssignment(compiler: Compiler, node: Assignment): Compile
 
 function compileMultipleAssignment(compiler: Compiler, { targets, values, line }: Assignment): CompiledStatement {
   const places = targets.map((target, at) => compilePlace(compiler, target, line, targets.slice(at + 1)));
-  const valuesOf = compileList(compiler, values);
+  const valuesOf = compileExpressionList(compiler, values);
   return (frame) => {
     const operands: Value[] = [];
     for (const { objectOf, keyOf } of places) operands.push(objectOf(frame), keyOf(frame));
@@ -75,17 +81,22 @@ function compileMultipleAssignment(compiler: Compiler, { targets, values, line }
 }
 
 /** `laterTargets` are the statement's targets to the right of this one, which are assigned before it. */
-function compilePlace(compiler: Compiler, target: Target, line: number, laterTargets: readonly Target[]): Place {
+function compilePlace(
+  compiler: Compiler,
+  target: AssignmentTarget,
+  line: number,
+  laterTargets: readonly AssignmentTarget[],
+): Place {
   if (target.kind === 'variable') {
-    const boxOf = isBoxed(target.variable) ? compileBox(target) : undefined;
+    const boxOf = isBoxed(target.variable) ? compileUpvalueBoxLookup(target) : undefined;
     const write: Place['write'] = (frame, _object, _key, value) => {
       if (boxOf === undefined) frame.slots[target.variable.slot] = value;
       else boxOf(frame).value = value;
     };
     return { objectOf: () => undefined, keyOf: () => undefined, write };
   }
-  const site = siteOf(compiler, line, target.kind === 'index' ? [target.object] : []);
-  const write: Place['write'] = (frame, object, key, value) => writeIndex(frame, site, object, key, value);
+  const site = sourceSiteOf(compiler, line, target.kind === 'index' ? [target.object] : []);
+  const write: Place['write'] = (frame, object, key, value) => assignTableElement(frame, site, object, key, value);
   if (target.kind === 'global') return { objectOf: (frame) => frame.runtime.globals, keyOf: () => target.name, write };
   const [objectOf, keyOf] = [compiler.expression(target.object), compiler.expression(target.key)];
   // Lua does copy a variable that the statement itself is about to assign.
@@ -94,13 +105,13 @@ function compilePlace(compiler: Compiler, target: Target, line: number, laterTar
   const [isObjectLate, isKeyLate] = [isLate(target.object), isLate(target.key)];
   if (!isObjectLate && !isKeyLate) return { objectOf, keyOf, write };
   const writeLate: Place['write'] = (frame, object, key, value) =>
-    writeIndex(frame, site, isObjectLate ? objectOf(frame) : object, isKeyLate ? keyOf(frame) : key, value);
+    assignTableElement(frame, site, isObjectLate ? objectOf(frame) : object, isKeyLate ? keyOf(frame) : key, value);
   return { objectOf, keyOf, write: writeLate };
 }
 
-function writeVariable(target: Reference, valueOf: CompiledExpression): CompiledStatement {
+function writeVariable(target: VariableReference, valueOf: CompiledExpression): CompiledStatement {
   if (!isBoxed(target.variable)) return writeSlot(target.variable.slot, valueOf);
-  const boxOf = compileBox(target);
+  const boxOf = compileUpvalueBoxLookup(target);
   return (frame) => {
     boxOf(frame).value = valueOf(frame);
     return NORMAL_COMPLETION;

@@ -1,9 +1,9 @@
 /** Compiles calls, `return` statements and lists of expressions, which are the places that handle multiple values. */
 import type { Frame, SourceSite } from '../runtime/frame.ts';
-import { firstResultOf, isList, NO_VALUES, type Results, type Value } from '../runtime/values.ts';
+import { firstResultOf, isResultList, NO_VALUES, type CallResults, type Value } from '../runtime/values.ts';
 import type { Call, Expression } from '../syntax/tree.ts';
 import { LuaClosure } from './closure.ts';
-import { describeExpression, nameOf, RETURN, siteOf, TAIL_CALL } from './code.ts';
+import { describeExpression, variableOrFieldNameOf, RETURN, sourceSiteOf, TAIL_CALL } from './code.ts';
 import type {
   Compiler,
   Completion,
@@ -12,7 +12,7 @@ import type {
   CompiledList,
   CompiledStatement,
 } from './code.ts';
-import { FieldReader } from './field-reader.ts';
+import { FieldInlineCache } from './field-inline-cache.ts';
 
 /** Compiles an expression that can have several values. Returns `undefined` for any other expression. */
 export function compileMultiValue(compiler: Compiler, node: Expression): CompiledMultiValue | undefined {
@@ -22,7 +22,7 @@ export function compileMultiValue(compiler: Compiler, node: Expression): Compile
 }
 
 /** Compiles a list, in which the last expression contributes all of its values. */
-export function compileList(compiler: Compiler, nodes: readonly Expression[]): CompiledList {
+export function compileExpressionList(compiler: Compiler, nodes: readonly Expression[]): CompiledList {
   const last = nodes.at(-1);
   const restOf = last === undefined ? undefined : compileMultiValue(compiler, last);
   const items = (restOf === undefined ? nodes : nodes.slice(0, -1)).map((node) => compiler.expression(node));
@@ -31,7 +31,7 @@ export function compileList(compiler: Compiler, nodes: readonly Expression[]): C
     const values: Value[] = [];
     for (const item of items) values.push(item(frame));
     const rest = restOf(frame);
-    if (isList(rest)) {
+    if (isResultList(rest)) {
       frame.runtime.spend(rest.length >>> 1);
       for (const value of rest) values.push(value);
     } else {
@@ -61,7 +61,7 @@ export function compileCall(compiler: Compiler, node: Call): CompiledMultiValue 
 }
 
 /** Compiles a call of which only the first result is needed. */
-export function compileCallForValue(compiler: Compiler, node: Call): CompiledExpression {
+export function compileSingleResultCall(compiler: Compiler, node: Call): CompiledExpression {
   if (node.method !== undefined) return compileCallWith(compiler, node, callForValue);
   const { calleeOf, argsOf, site } = compileCallParts(compiler, node);
   return (frame) => firstResultOf(call(frame, site, calleeOf(frame), argsOf(frame)));
@@ -72,7 +72,7 @@ export function compileReturn(compiler: Compiler, nodes: readonly Expression[]):
   if (only?.kind === 'call') return compileCallWith(compiler, only, tailCall);
   let resultsOf: CompiledMultiValue;
   if (only !== undefined) resultsOf = compileMultiValue(compiler, only) ?? compiler.expression(only);
-  else resultsOf = nodes.length === 0 ? () => NO_VALUES : compileList(compiler, nodes);
+  else resultsOf = nodes.length === 0 ? () => NO_VALUES : compileExpressionList(compiler, nodes);
   return (frame) => {
     frame.results = resultsOf(frame);
     return RETURN;
@@ -87,7 +87,7 @@ function compileCallWith<T>(
 ): (frame: Frame) => T {
   const { calleeOf, argsOf, site } = compileCallParts(compiler, node);
   if (node.method === undefined) return (frame) => finish(frame, site, calleeOf(frame), argsOf(frame));
-  const reader = new FieldReader(node.method, siteOf(compiler, node.line, [node.callee]));
+  const reader = new FieldInlineCache(node.method, sourceSiteOf(compiler, node.line, [node.callee]));
   return (frame) => {
     const object = calleeOf(frame);
     const method = reader.read(frame, object);
@@ -107,12 +107,18 @@ function compileCallParts(
   return {
     calleeOf: compiler.expression(callee),
     // A method call reserves the first argument for its object.
-    argsOf: compileList(compiler, isMethodCall ? [{ kind: 'constant', value: undefined }, ...args] : args),
-    site: { chunk: compiler.chunk, line, operands, calleeName: method ?? nameOf(callee) ?? '?', isMethodCall },
+    argsOf: compileExpressionList(compiler, isMethodCall ? [{ kind: 'constant', value: undefined }, ...args] : args),
+    site: {
+      chunk: compiler.chunk,
+      line,
+      operands,
+      calleeName: method ?? variableOrFieldNameOf(callee) ?? '?',
+      isMethodCall,
+    },
   };
 }
 
-function call(frame: Frame, site: SourceSite, callee: Value, args: Value[]): Results {
+function call(frame: Frame, site: SourceSite, callee: Value, args: Value[]): CallResults {
   frame.site = site;
   return callee instanceof LuaClosure ? callee.invoke(args) : frame.runtime.callAtSite(callee, args);
 }

@@ -2,11 +2,11 @@
 import { LimitError } from '../runtime/errors.ts';
 import { Frame, type UpvalueBox } from '../runtime/frame.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { ARRAY_ENTRY_BYTES, LuaTable, TABLE_BYTES } from '../runtime/table.ts';
-import { LuaFunction, NO_VALUES, type Results, type Value } from '../runtime/values.ts';
+import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from '../runtime/table.ts';
+import { LuaFunction, NO_VALUES, type CallResults, type Value } from '../runtime/values.ts';
 import type { FunctionDefinition, Variable } from '../syntax/tree.ts';
 import { TAIL_CALL, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
-import { compileBox, declareLocal } from './variables.ts';
+import { compileUpvalueBoxLookup, declareLocal } from './variables.ts';
 
 /** The compiled code of a function. It refers to no machine, so any machine can run it. */
 export interface Prototype extends Pick<FunctionDefinition, 'parameters' | 'isVararg' | 'argTable' | 'slotCount'> {
@@ -35,7 +35,7 @@ export class LuaClosure extends LuaFunction {
     this.#code = code;
   }
 
-  override invoke(args: readonly Value[]): Results {
+  override invoke(args: readonly Value[]): CallResults {
     const runtime = this.#runtime;
     const caller = runtime.frame;
     let frame = this.#enter(caller, args);
@@ -78,7 +78,7 @@ function bindVarargs(frame: Frame, { parameters, argTable }: Prototype, args: re
 }
 
 function newArgTable({ runtime, varargs }: Frame): LuaTable {
-  runtime.allocate(TABLE_BYTES + varargs.length * ARRAY_ENTRY_BYTES);
+  runtime.allocate(EMPTY_TABLE_HEAP_BYTES + varargs.length * ARRAY_ENTRY_BYTES);
   const table = new LuaTable([...varargs], varargs.length, 1);
   runtime.store(table, 'n', varargs.length);
   return table;
@@ -100,7 +100,7 @@ export function compilePrototype(compiler: Compiler, node: FunctionDefinition): 
 
 export function compileFunction(compiler: Compiler, node: FunctionDefinition): CompiledExpression {
   const code = compilePrototype(compiler, node);
-  const captures = node.captures.map(compileBox);
+  const captures = node.captures.map(compileUpvalueBoxLookup);
   const sizeBytes = CLOSURE_BYTES + captures.length * UPVALUE_BYTES;
   return (frame) => {
     frame.runtime.allocate(sizeBytes);

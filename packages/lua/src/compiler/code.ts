@@ -1,13 +1,13 @@
 /** The kinds of closure that the compiler produces, and what the parts of the compiler need from each other. */
 import type { Frame, SourceSite } from '../runtime/frame.ts';
-import type { Results, Value } from '../runtime/values.ts';
+import type { CallResults, Value } from '../runtime/values.ts';
 import type { Block, Expression } from '../syntax/tree.ts';
 
 /** Evaluates an expression to one value. */
 export type CompiledExpression = (frame: Frame) => Value;
 
 /** Evaluates a call or `...` to all of its values. */
-export type CompiledMultiValue = (frame: Frame) => Results;
+export type CompiledMultiValue = (frame: Frame) => CallResults;
 
 /** Evaluates a list of expressions to a new array. */
 export type CompiledList = (frame: Frame) => Value[];
@@ -31,7 +31,7 @@ export interface Compiler {
 }
 
 /** Returns the site of an operation other than a call. */
-export function siteOf(compiler: Compiler, line: number, operands: readonly Expression[]): SourceSite {
+export function sourceSiteOf(compiler: Compiler, line: number, operands: readonly Expression[]): SourceSite {
   return {
     chunk: compiler.chunk,
     line,
@@ -43,20 +43,20 @@ export function siteOf(compiler: Compiler, line: number, operands: readonly Expr
 
 /** Describes an expression as Lua's error messages do, as in `local 'x'`. */
 export function describeExpression(node: Expression): string | undefined {
-  const name = nameOf(node);
+  const name = variableOrFieldNameOf(node);
   if (name === undefined) return undefined;
   if (node.kind === 'variable') return `${node.upvalue === undefined ? 'local' : 'upvalue'} '${name}'`;
   return `${node.kind === 'global' ? 'global' : 'field'} '${name}'`;
 }
 
-export function nameOf(node: Expression): string | undefined {
+export function variableOrFieldNameOf(node: Expression): string | undefined {
   if (node.kind === 'variable') return node.variable.name;
   if (node.kind === 'global') return node.name;
-  return node.kind === 'index' ? (constantName(node.key) ?? '?') : undefined;
+  return node.kind === 'index' ? (shortStringConstantOf(node.key) ?? '?') : undefined;
 }
 
 /** Returns the value of a string constant that is short enough to be compared without spending steps. */
-export function constantName(node: Expression): string | undefined {
+export function shortStringConstantOf(node: Expression): string | undefined {
   return node.kind === 'constant' && typeof node.value === 'string' && node.value.length <= 256
     ? node.value
     : undefined;

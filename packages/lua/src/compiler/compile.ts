@@ -5,11 +5,11 @@
 import { LimitError } from '../runtime/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Value } from '../runtime/values.ts';
-import { resolve } from '../syntax/resolver.ts';
+import { parseAndResolveNames } from '../syntax/resolver.ts';
 import { Source } from '../syntax/source.ts';
 import type { Block, Expression, Statement } from '../syntax/tree.ts';
 import { compileAssignment, compileLocal, compileLocalFunction } from './assignments.ts';
-import { compileCall, compileCallForValue, compileReturn } from './calls.ts';
+import { compileCall, compileSingleResultCall, compileReturn } from './calls.ts';
 import { compileFunction, compilePrototype, type Prototype } from './closure.ts';
 import {
   BREAK,
@@ -29,7 +29,7 @@ import {
 } from './control-flow.ts';
 import { compileBinary, compileConcatenation, compileUnary } from './operations.ts';
 import { compileGlobal, compileIndex, compileTable } from './tables.ts';
-import { compileAppend, compileRead } from './variables.ts';
+import { compileStringAppend, compileVariableRead } from './variables.ts';
 
 export const MAX_SOURCE_BYTES: number = 1024 * 1024;
 /** The JavaScript stack that compiling the deepest valid nesting needs, in the unit of `Frame.depth`. */
@@ -43,7 +43,7 @@ export function compile(runtime: Runtime, text: string, chunk: string): Prototyp
   runtime.checkStack(COMPILER_HEIGHT);
   runtime.spend(SETUP_STEPS + text.length);
   runtime.allocateString(text.length);
-  return compilePrototype(new TreeCompiler(runtime, chunk), resolve(new Source(text, chunk), runtime));
+  return compilePrototype(new TreeCompiler(runtime, chunk), parseAndResolveNames(new Source(text, chunk), runtime));
 }
 
 export function checkSourceSize(sizeBytes: number): void {
@@ -70,13 +70,13 @@ class TreeCompiler implements Compiler {
       case 'parenthesized':
         return this.expression(node.inner);
       case 'variable':
-        return compileRead(node);
+        return compileVariableRead(node);
       case 'global':
         return compileGlobal(this, node);
       case 'index':
         return compileIndex(this, node);
       case 'call':
-        return compileCallForValue(this, node);
+        return compileSingleResultCall(this, node);
       case 'binary':
         return compileBinary(this, node);
       case 'unary':
@@ -103,7 +103,7 @@ class TreeCompiler implements Compiler {
       case 'assignment':
         return compileAssignment(this, node);
       case 'append':
-        return compileAppend(this, node);
+        return compileStringAppend(this, node);
       case 'call':
         return discardingResults(compileCall(this, node));
       case 'do':

@@ -2,9 +2,9 @@
 import type { Frame, SourceSite } from '../runtime/frame.ts';
 import { toNumber } from '../runtime/operators.ts';
 import { isTruthy, resultListOf, type Value } from '../runtime/values.ts';
-import type { Block, Clause, Expression, GenericFor, NumericFor, Variable } from '../syntax/tree.ts';
-import { compileList } from './calls.ts';
-import { BREAK, NORMAL_COMPLETION, siteOf, type Compiler, type CompiledStatement } from './code.ts';
+import type { Block, IfClause, Expression, GenericFor, NumericFor, Variable } from '../syntax/tree.ts';
+import { compileExpressionList } from './calls.ts';
+import { BREAK, NORMAL_COMPLETION, sourceSiteOf, type Compiler, type CompiledStatement } from './code.ts';
 import { declareLocal } from './variables.ts';
 
 export function sequenceStatements(statements: readonly CompiledStatement[]): CompiledStatement {
@@ -26,7 +26,7 @@ export function sequenceStatements(statements: readonly CompiledStatement[]): Co
   };
 }
 
-export function compileIf(compiler: Compiler, clauses: readonly Clause[]): CompiledStatement {
+export function compileIf(compiler: Compiler, clauses: readonly IfClause[]): CompiledStatement {
   const branches = clauses.flatMap(({ condition, body }) =>
     condition === undefined ? [] : { test: compiler.expression(condition), execute: compiler.block(body) },
   );
@@ -77,7 +77,7 @@ export function compileNumericFor(compiler: Compiler, node: NumericFor): Compile
   const limitOf = compiler.expression(node.limit);
   const stepOf = compiler.expression(node.step);
   const execute = compiler.block(node.body);
-  const site = siteOf(compiler, node.line, []);
+  const site = sourceSiteOf(compiler, node.line, []);
   const { variable } = node;
   const { steps } = node.body;
   return (frame) => {
@@ -109,9 +109,9 @@ export function compileGenericFor(
   compiler: Compiler,
   { variables, values, body, line }: GenericFor,
 ): CompiledStatement {
-  const valuesOf = compileList(compiler, values);
+  const valuesOf = compileExpressionList(compiler, values);
   const execute = compiler.block(body);
-  const site: SourceSite = { ...siteOf(compiler, line, []), calleeName: '(for generator)' };
+  const site: SourceSite = { ...sourceSiteOf(compiler, line, []), calleeName: '(for generator)' };
   const steps = body.steps + (variables.length >>> 2);
   return (frame) => {
     const { runtime } = frame;

@@ -4,13 +4,13 @@
  */
 import type { Frame, SourceSite } from '../runtime/frame.ts';
 import { arithmetic, concatenate, lessOrEqual, lessThan, modulo, power, tablesEqual } from '../runtime/operators.ts';
-import type { ArithmeticEvent } from '../runtime/operators.ts';
+import type { ArithmeticMetamethod } from '../runtime/operators.ts';
 import { LuaTable } from '../runtime/table.ts';
 import { isTruthy, type Value } from '../runtime/values.ts';
 import type { Binary, Concatenation, Unary } from '../syntax/tree.ts';
-import { compileList } from './calls.ts';
-import { constantName, siteOf, type Compiler, type CompiledExpression } from './code.ts';
-import { compileOperands, compileUnmeteredRead } from './variables.ts';
+import { compileExpressionList } from './calls.ts';
+import { shortStringConstantOf, sourceSiteOf, type Compiler, type CompiledExpression } from './code.ts';
+import { compileOperands, compileUnmeteredVariableRead } from './variables.ts';
 
 const BINARY: Readonly<
   Record<
@@ -89,15 +89,15 @@ const BINARY: Readonly<
 };
 
 export function compileBinary(compiler: Compiler, { operator, left, right, line }: Binary): CompiledExpression {
-  const site = siteOf(compiler, line, [left, right]);
+  const site = sourceSiteOf(compiler, line, [left, right]);
   const operation = BINARY[operator];
   if (operator === 'and' || operator === 'or') {
     return operation(compiler.expression(left), compiler.expression(right), site);
   }
   // A comparison with a short constant reads the bytes of a string only if that is just as short.
-  const isShortComparison = (operator === '==' || operator === '~=') && constantName(right) !== undefined;
+  const isShortComparison = (operator === '==' || operator === '~=') && shortStringConstantOf(right) !== undefined;
   if (isShortComparison && left.kind === 'variable') {
-    return operation(compileUnmeteredRead(left), compiler.expression(right), site);
+    return operation(compileUnmeteredVariableRead(left), compiler.expression(right), site);
   }
   const [leftOf, rightOf] = compileOperands(compiler, left, right);
   return operation(leftOf, rightOf, site);
@@ -105,9 +105,9 @@ export function compileBinary(compiler: Compiler, { operator, left, right, line 
 
 export function compileUnary(compiler: Compiler, { operator, operand, line }: Unary): CompiledExpression {
   const isLengthOfVariable = operator === '#' && operand.kind === 'variable';
-  const valueOf = isLengthOfVariable ? compileUnmeteredRead(operand) : compiler.expression(operand);
+  const valueOf = isLengthOfVariable ? compileUnmeteredVariableRead(operand) : compiler.expression(operand);
   if (operator === 'not') return (frame) => !isTruthy(valueOf(frame));
-  const site = siteOf(compiler, line, [operand]);
+  const site = sourceSiteOf(compiler, line, [operand]);
   if (operator === '-') {
     return (frame) => {
       const value = valueOf(frame);
@@ -124,11 +124,11 @@ export function compileUnary(compiler: Compiler, { operator, operand, line }: Un
 }
 
 export function compileConcatenation(compiler: Compiler, { operands, line }: Concatenation): CompiledExpression {
-  const operandsOf = compileList(
+  const operandsOf = compileExpressionList(
     compiler,
     operands.map((inner) => ({ kind: 'parenthesized', inner })),
   );
-  const site = siteOf(compiler, line, operands);
+  const site = sourceSiteOf(compiler, line, operands);
   return (frame) => {
     const values = operandsOf(frame);
     frame.site = site;
@@ -136,7 +136,7 @@ export function compileConcatenation(compiler: Compiler, { operands, line }: Con
   };
 }
 
-function calculate(frame: Frame, site: SourceSite, event: ArithmeticEvent, a: Value, b: Value): Value {
+function calculate(frame: Frame, site: SourceSite, event: ArithmeticMetamethod, a: Value, b: Value): Value {
   frame.site = site;
   return arithmetic(frame.runtime, event, a, b);
 }

@@ -1,28 +1,28 @@
 /** Compiles table constructors, and reads and writes of fields and globals. */
 import type { Frame, SourceSite } from '../runtime/frame.ts';
-import { assignIndex, index, tableStoreError } from '../runtime/operators.ts';
-import { ARRAY_ENTRY_BYTES, LuaTable, TABLE_BYTES } from '../runtime/table.ts';
-import { constructorCapacity, roundUpToPowerOfTwo } from '../runtime/table-sizes.ts';
+import { assignIndex, index, tableAssignmentError } from '../runtime/operators.ts';
+import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from '../runtime/table.ts';
+import { tableLiteralCapacity, roundUpToPowerOfTwo } from '../runtime/table-sizes.ts';
 import { resultListOf, type Value } from '../runtime/values.ts';
-import type { Global, Index, TableConstructor } from '../syntax/tree.ts';
-import { compileMultiValue, compileList } from './calls.ts';
-import { constantName, siteOf, type Compiler, type CompiledExpression } from './code.ts';
-import { FieldReader } from './field-reader.ts';
+import type { Global, IndexExpression, TableConstructor } from '../syntax/tree.ts';
+import { compileMultiValue, compileExpressionList } from './calls.ts';
+import { shortStringConstantOf, sourceSiteOf, type Compiler, type CompiledExpression } from './code.ts';
+import { FieldInlineCache } from './field-inline-cache.ts';
 import { compileOperands } from './variables.ts';
 
 /** Lua stores the positional items of a constructor in batches, each of which overrides earlier keyed fields. */
 const ITEMS_PER_BATCH = 50;
 
 export function compileGlobal(compiler: Compiler, node: Global): CompiledExpression {
-  const reader = new FieldReader(node.name, siteOf(compiler, node.line, []));
+  const reader = new FieldInlineCache(node.name, sourceSiteOf(compiler, node.line, []));
   return (frame) => reader.read(frame, frame.runtime.globals);
 }
 
-export function compileIndex(compiler: Compiler, node: Index): CompiledExpression {
-  const site = siteOf(compiler, node.line, [node.object]);
-  const name = constantName(node.key);
+export function compileIndex(compiler: Compiler, node: IndexExpression): CompiledExpression {
+  const site = sourceSiteOf(compiler, node.line, [node.object]);
+  const name = shortStringConstantOf(node.key);
   if (name !== undefined) {
-    const [reader, tableOf] = [new FieldReader(name, site), compiler.expression(node.object)];
+    const [reader, tableOf] = [new FieldInlineCache(name, site), compiler.expression(node.object)];
     return (frame) => reader.read(frame, tableOf(frame));
   }
   const [objectOf, keyOf] = compileOperands(compiler, node.object, node.key);
@@ -39,8 +39,8 @@ export function compileIndex(compiler: Compiler, node: Index): CompiledExpressio
   };
 }
 
-export function writeIndex(frame: Frame, site: SourceSite, object: Value, key: Value, value: Value): void {
-  if (object instanceof LuaTable && object.metatable === undefined && tableStoreError(object, key) === undefined) {
+export function assignTableElement(frame: Frame, site: SourceSite, object: Value, key: Value, value: Value): void {
+  if (object instanceof LuaTable && object.metatable === undefined && tableAssignmentError(object, key) === undefined) {
     frame.runtime.store(object, key, value);
   } else {
     frame.site = site;
@@ -50,7 +50,7 @@ export function writeIndex(frame: Frame, site: SourceSite, object: Value, key: V
 
 export function compileTable(compiler: Compiler, node: TableConstructor): CompiledExpression {
   if (node.fields.some(({ key }) => key !== undefined)) return compileTableWithKeys(compiler, node);
-  const itemsOf = compileList(
+  const itemsOf = compileExpressionList(
     compiler,
     node.fields.map(({ value }) => value),
   );
@@ -58,7 +58,7 @@ export function compileTable(compiler: Compiler, node: TableConstructor): Compil
   const arraySize = reservedArraySize(node);
   return (frame) => {
     // The listed items are counted first, because they stay in memory while a later item makes a recursive call.
-    frame.runtime.allocate(TABLE_BYTES + length * ARRAY_ENTRY_BYTES);
+    frame.runtime.allocate(EMPTY_TABLE_HEAP_BYTES + length * ARRAY_ENTRY_BYTES);
     const items = itemsOf(frame);
     if (items.length > length) frame.runtime.allocate((items.length - length) * ARRAY_ENTRY_BYTES);
     return new LuaTable(items, Math.max(arraySize, items.length));
@@ -73,18 +73,18 @@ function compileTableWithKeys(compiler: Compiler, node: TableConstructor): Compi
     const [keyOf, valueOf] = compileOperands(compiler, key, value);
     return { keyOf, valueOf };
   });
-  const site = siteOf(compiler, node.line, []);
+  const site = sourceSiteOf(compiler, node.line, []);
   const arraySize = reservedArraySize(node);
-  const nodeCount = roundUpToPowerOfTwo(constructorCapacity(fields.filter(({ keyOf }) => keyOf !== undefined).length));
+  const nodeCount = roundUpToPowerOfTwo(tableLiteralCapacity(fields.filter(({ keyOf }) => keyOf !== undefined).length));
   const hasItems = node.fields.some(({ key }) => key === undefined);
   return (frame) => {
     const { runtime } = frame;
-    runtime.allocate(TABLE_BYTES);
+    runtime.allocate(EMPTY_TABLE_HEAP_BYTES);
     const table = new LuaTable([], arraySize, nodeCount);
     const items: Value[] = [];
     let storedCount = 0;
     for (const { keyOf, valueOf } of fields) {
-      if (keyOf !== undefined) writeIndex(frame, site, table, keyOf(frame), valueOf(frame));
+      if (keyOf !== undefined) assignTableElement(frame, site, table, keyOf(frame), valueOf(frame));
       else if (items.push(valueOf(frame)) === ITEMS_PER_BATCH) {
         storedCount = storeItems(frame, table, storedCount, items.splice(0));
       }
@@ -107,5 +107,5 @@ function storeItems({ runtime }: Frame, table: LuaTable, storedCount: number, it
 function reservedArraySize({ fields }: TableConstructor): number {
   const last = fields.at(-1);
   const isOpen = last !== undefined && last.key === undefined && ['call', 'vararg'].includes(last.value.kind);
-  return constructorCapacity(fields.filter(({ key }) => key === undefined).length - Number(isOpen));
+  return tableLiteralCapacity(fields.filter(({ key }) => key === undefined).length - Number(isOpen));
 }

@@ -7,8 +7,14 @@ import { UpvalueBox, type Frame } from '../runtime/frame.ts';
 import { concatenate, toTextMetered } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Value } from '../runtime/values.ts';
-import type { Append, Expression, Reference, Variable } from '../syntax/tree.ts';
-import { NORMAL_COMPLETION, siteOf, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
+import type { StringAppendStatement, Expression, VariableReference, Variable } from '../syntax/tree.ts';
+import {
+  NORMAL_COMPLETION,
+  sourceSiteOf,
+  type Compiler,
+  type CompiledExpression,
+  type CompiledStatement,
+} from './code.ts';
 
 /**
  * The memory that links a suffix to a string. Once the links outweigh the string's bytes by the second number, the
@@ -26,14 +32,17 @@ export function declareLocal(frame: Frame, variable: Variable, value: Value): vo
 }
 
 /** Compiles the lookup of a boxed variable's box. */
-export function compileBox({ variable: { slot }, upvalue }: Reference): (frame: Frame) => UpvalueBox {
+export function compileUpvalueBoxLookup({
+  variable: { slot },
+  upvalue,
+}: VariableReference): (frame: Frame) => UpvalueBox {
   if (upvalue === undefined) return (frame) => frame.slots[slot] as UpvalueBox;
   return (frame) => frame.upvalues[upvalue] as UpvalueBox;
 }
 
-export function compileRead(node: Reference): CompiledExpression {
-  if (!node.variable.isAppendedTo) return compileUnmeteredRead(node);
-  const boxOf = compileBox(node);
+export function compileVariableRead(node: VariableReference): CompiledExpression {
+  if (!node.variable.isAppendedTo) return compileUnmeteredVariableRead(node);
+  const boxOf = compileUpvalueBoxLookup(node);
   return (frame) => {
     const box = boxOf(frame);
     if (box.suffixCount > 0) countAppended(frame.runtime, box);
@@ -42,7 +51,7 @@ export function compileRead(node: Reference): CompiledExpression {
 }
 
 /** Compiles a read for an operation that neither keeps the value nor looks at the bytes of a string. */
-export function compileUnmeteredRead({ variable, upvalue }: Reference): CompiledExpression {
+export function compileUnmeteredVariableRead({ variable, upvalue }: VariableReference): CompiledExpression {
   const { slot } = variable;
   if (upvalue !== undefined) return (frame) => (frame.upvalues[upvalue] as UpvalueBox).value;
   if (isBoxed(variable)) return (frame) => (frame.slots[slot] as UpvalueBox).value;
@@ -53,7 +62,7 @@ export function compileUnmeteredRead({ variable, upvalue }: Reference): Compiled
  * Whether an operand must be read after the operands that follow it. Lua does not copy a local variable that is an
  * operand, so the operation sees the value that a call in a later operand has assigned, as in `t[n] = nextItem()`.
  */
-export function isReadLate(node: Expression): node is Reference {
+export function isReadLate(node: Expression): node is VariableReference {
   return node.kind === 'variable' && node.upvalue === undefined && node.variable.isCaptured;
 }
 
@@ -84,10 +93,10 @@ export function compileOperands(
  * quadratic time. JavaScript only links the two parts, and copies them when the bytes are first needed. So
  * only the suffix is counted here, and the whole string is counted when another operation reads the variable.
  */
-export function compileAppend(compiler: Compiler, { target, value }: Append): CompiledStatement {
-  const boxOf = compileBox(target);
+export function compileStringAppend(compiler: Compiler, { target, value }: StringAppendStatement): CompiledStatement {
+  const boxOf = compileUpvalueBoxLookup(target);
   const suffixes = value.operands.slice(1).map((operand) => compiler.expression(operand));
-  const site = siteOf(compiler, value.line, value.operands);
+  const site = sourceSiteOf(compiler, value.line, value.operands);
   return (frame) => {
     const { runtime } = frame;
     const box = boxOf(frame);

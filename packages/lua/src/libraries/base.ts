@@ -5,7 +5,7 @@ import { parseInteger } from '../numbers/parse.ts';
 import { LuaError } from '../runtime/errors.ts';
 import { HostFunction, MAX_RESULTS, type Arguments, type LibraryMembers } from '../runtime/host-function.ts';
 import { toTextMetered, toNumber, toText } from '../runtime/operators.ts';
-import { positionPrefix, type Runtime } from '../runtime/runtime.ts';
+import { errorLocationPrefix, type Runtime } from '../runtime/runtime.ts';
 import { LuaTable } from '../runtime/table.ts';
 import {
   firstResultOf,
@@ -16,8 +16,8 @@ import {
   typeName,
   Userdata,
 } from '../runtime/values.ts';
-import type { Results, Value } from '../runtime/values.ts';
-import { checkWritable, nextPosition, rawSet } from './raw-access.ts';
+import type { CallResults, Value } from '../runtime/values.ts';
+import { checkWritable, nextOccupiedTableSlot, rawSet } from './raw-access.ts';
 
 const COLLECTOR_OPTIONS = ['stop', 'restart', 'collect', 'count', 'step', 'setpause', 'setstepmul'];
 const ADDRESS_BYTES = 64;
@@ -50,7 +50,7 @@ export function baseLibrary(runtime: Runtime): LibraryMembers {
   };
 }
 
-function assert(args: Arguments, runtime: Runtime): Results {
+function assert(args: Arguments, runtime: Runtime): CallResults {
   if (isTruthy(args.any(0))) return args.values;
   throw runtime.error(args.string(1, 'assertion failed!'));
 }
@@ -59,10 +59,10 @@ function error(args: Arguments, runtime: Runtime): never {
   const level = args.int32(1, 1);
   const message = toText(args.values[0]);
   if (message === undefined || level <= 0) throw runtime.errorWithValue(args.values[0]);
-  throw runtime.errorWithValue(runtime.counted(positionPrefix(runtime.siteAt(level)) + message));
+  throw runtime.errorWithValue(runtime.counted(errorLocationPrefix(runtime.siteAt(level)) + message));
 }
 
-function pcall(args: Arguments, runtime: Runtime): Results {
+function pcall(args: Arguments, runtime: Runtime): CallResults {
   const outcome = protectedCall(runtime, args.any(0), args.values.slice(1));
   if (!(outcome instanceof LuaError)) return [true, ...resultListOf(outcome)];
   if (!(outcome.value instanceof LuaTable)) return [false, outcome.value];
@@ -71,7 +71,7 @@ function pcall(args: Arguments, runtime: Runtime): Results {
   return toText(message) === undefined ? [false, outcome.value, message] : [false, message];
 }
 
-function xpcall(args: Arguments, runtime: Runtime): Results {
+function xpcall(args: Arguments, runtime: Runtime): CallResults {
   const handler = args.any(1);
   const outcome = protectedCall(runtime, args.values[0], NO_VALUES);
   if (!(outcome instanceof LuaError)) return [true, ...resultListOf(outcome)];
@@ -80,7 +80,7 @@ function xpcall(args: Arguments, runtime: Runtime): Results {
 }
 
 /** Catches only Lua errors. Exceeded limits and the host's exceptions pass through. */
-function protectedCall(runtime: Runtime, callee: Value, args: readonly Value[]): Results | LuaError {
+function protectedCall(runtime: Runtime, callee: Value, args: readonly Value[]): CallResults | LuaError {
   const { frame } = runtime;
   try {
     const results = runtime.call(callee, args);
@@ -119,17 +119,17 @@ function setmetatable(args: Arguments, runtime: Runtime): Value {
   return table;
 }
 
-function next(args: Arguments, runtime: Runtime): Results {
+function next(args: Arguments, runtime: Runtime): CallResults {
   const table = args.table(0);
   const key = args.values[1];
   runtime.spendOnScan(key);
   const start = key === undefined ? 0 : table.positionAfter(key);
   if (start < 0) throw runtime.errorWithValue("invalid key to 'next'");
-  const position = nextPosition(runtime, table, start);
+  const position = nextOccupiedTableSlot(runtime, table, start);
   return position < 0 ? undefined : [table.keyAt(position), table.valueAt(position)];
 }
 
-function nextItem(args: Arguments): Results {
+function nextItem(args: Arguments): CallResults {
   const index = args.int32(1) + 1;
   const value = args.table(0).get(index);
   return value === undefined ? NO_VALUES : [index, value];
@@ -150,7 +150,7 @@ function rawset(args: Arguments, runtime: Runtime): Value {
   return args.values[0];
 }
 
-function select(args: Arguments): Results {
+function select(args: Arguments): CallResults {
   const selector = args.values[0];
   if (typeof selector === 'string' && selector.startsWith('#')) return args.count - 1;
   const index = args.int32(0);
@@ -159,7 +159,7 @@ function select(args: Arguments): Results {
   return args.values.slice(start);
 }
 
-function unpack(args: Arguments, runtime: Runtime): Results {
+function unpack(args: Arguments, runtime: Runtime): CallResults {
   const table = args.table(0);
   const first = args.int32(1, 1);
   const last = args.int32(2, runtime.lengthOf(table));

@@ -5,7 +5,7 @@ import { LuaError } from '../runtime/errors.ts';
 import type { Arguments, LibraryMembers } from '../runtime/host-function.ts';
 import { toTextMetered } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { firstResultOf, type Results } from '../runtime/values.ts';
+import { firstResultOf, type CallResults } from '../runtime/values.ts';
 import { StringBuilder } from './string-builder.ts';
 
 export const LOAD_FUNCTIONS: LibraryMembers = { loadstring, load };
@@ -14,12 +14,12 @@ export const LOAD_FUNCTIONS: LibraryMembers = { loadstring, load };
 const MAX_NAME_LENGTH = 59;
 const MAX_EXCERPT_LENGTH = 43;
 
-function loadstring(args: Arguments, runtime: Runtime): Results {
+function loadstring(args: Arguments, runtime: Runtime): CallResults {
   const text = args.string(0);
   return loadChunk(runtime, args.string(1, text), () => text);
 }
 
-function load(args: Arguments, runtime: Runtime): Results {
+function load(args: Arguments, runtime: Runtime): CallResults {
   const name = args.string(1, '=(load)');
   const reader = args.callback(0);
   return loadChunk(runtime, name, () => {
@@ -35,7 +35,7 @@ function load(args: Arguments, runtime: Runtime): Results {
   });
 }
 
-function loadChunk(runtime: Runtime, name: string, read: () => string): Results {
+function loadChunk(runtime: Runtime, name: string, read: () => string): CallResults {
   const { frame } = runtime;
   try {
     return new LuaClosure(runtime, compile(runtime, read(), displayName(name)), []);

@@ -3,7 +3,7 @@ import { isNegative } from '../numbers/format.ts';
 import type { Arguments, HostFunctionBody, LibraryMembers } from '../runtime/host-function.ts';
 import { power } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { NO_VALUES, type Results } from '../runtime/values.ts';
+import { NO_VALUES, type CallResults } from '../runtime/values.ts';
 
 const RADIANS_PER_DEGREE = Math.PI / 180;
 const MAX_RANDOM = 2 ** 31 - 1;
@@ -59,13 +59,13 @@ function extreme(args: Arguments, sign: number): number {
   return best;
 }
 
-function modf(value: number): Results {
+function modf(value: number): CallResults {
   const whole = Math.trunc(value);
   if (value !== whole) return [whole, value - whole];
   return [whole, isNegative(value) ? -0 : 0];
 }
 
-function frexp(value: number): Results {
+function frexp(value: number): CallResults {
   if (value === 0 || !Number.isFinite(value)) return [value, 0];
   let exponent = Math.floor(Math.log2(Math.abs(value))) + 1;
   // The logarithm of a number just below a power of two can be rounded up.

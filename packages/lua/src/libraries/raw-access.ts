@@ -1,12 +1,12 @@
 /** Table access for library functions. It ignores metamethods, but respects the read-only flag and spends steps. */
-import { READ_ONLY_MESSAGE, tableStoreError } from '../runtime/operators.ts';
+import { READ_ONLY_MESSAGE, tableAssignmentError } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { LuaTable } from '../runtime/table.ts';
 import type { Value } from '../runtime/values.ts';
 
 /** Lua adds no position to the errors of this function, because they arise inside a library. */
 export function rawSet(runtime: Runtime, table: LuaTable, key: Value, value: Value): void {
-  const problem = tableStoreError(table, key);
+  const problem = tableAssignmentError(table, key);
   if (problem !== undefined) throw runtime.errorWithValue(problem);
   runtime.spend(1);
   runtime.store(table, key, value);
@@ -17,7 +17,7 @@ export function checkWritable(runtime: Runtime, table: LuaTable): void {
 }
 
 /** Returns the first position from `start` on that has a value, or -1. */
-export function nextPosition(runtime: Runtime, table: LuaTable, start: number): number {
+export function nextOccupiedTableSlot(runtime: Runtime, table: LuaTable, start: number): number {
   const { positionCount } = table;
   for (let position = start; position < positionCount; position += 1) {
     runtime.spend(1);
@@ -27,15 +27,18 @@ export function nextPosition(runtime: Runtime, table: LuaTable, start: number): 
 }
 
 export function forEachEntry(runtime: Runtime, table: LuaTable, visit: (key: Value, value: Value) => void): void {
-  for (let at = nextPosition(runtime, table, 0); at >= 0; at = nextPosition(runtime, table, at + 1)) {
+  for (let at = nextOccupiedTableSlot(runtime, table, 0); at >= 0; at = nextOccupiedTableSlot(runtime, table, at + 1)) {
     visit(table.keyAt(at), table.valueAt(at));
   }
 }
 
 /** Returns the number of entries and the largest key if all keys are positive integers, and otherwise `undefined`. */
-export function arrayShape(runtime: Runtime, table: LuaTable): { count: number; maxIndex: number } | undefined {
+export function arrayCountAndMaxIndex(
+  runtime: Runtime,
+  table: LuaTable,
+): { count: number; maxIndex: number } | undefined {
   const shape = { count: 0, maxIndex: 0 };
-  for (let at = nextPosition(runtime, table, 0); at >= 0; at = nextPosition(runtime, table, at + 1)) {
+  for (let at = nextOccupiedTableSlot(runtime, table, 0); at >= 0; at = nextOccupiedTableSlot(runtime, table, at + 1)) {
     const key = table.keyAt(at);
     if (typeof key !== 'number' || key < 1 || !Number.isInteger(key)) return undefined;
     shape.count += 1;

@@ -6,10 +6,17 @@ import type { Arguments } from '../runtime/host-function.ts';
 import { lessThan } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { LuaTable } from '../runtime/table.ts';
-import { firstResultOf, isTruthy, NO_VALUES, type LuaFunction, type Results, type Value } from '../runtime/values.ts';
+import {
+  firstResultOf,
+  isTruthy,
+  NO_VALUES,
+  type LuaFunction,
+  type CallResults,
+  type Value,
+} from '../runtime/values.ts';
 import { rawSet } from './raw-access.ts';
 
-export function sort(args: Arguments, runtime: Runtime): Results {
+export function sort(args: Arguments, runtime: Runtime): CallResults {
   const table = args.table(0);
   const sorter = new Sorter(runtime, table, args.values[1] === undefined ? undefined : args.callback(1));
   const caller = runtime.enterHostFrame();

@@ -1,5 +1,5 @@
 /** Builds a string from pieces, and counts each piece against the memory limit before it is added. */
-import type { Meter } from '../runtime/meter.ts';
+import type { ResourceMeter } from '../runtime/meter.ts';
 
 /**
  * Pieces are joined in batches, because a short piece takes far more memory alone than as part of a string. A batch is
@@ -10,11 +10,11 @@ const BATCH_BYTES = 64 * 1024;
 
 export class StringBuilder {
   length = 0;
-  readonly #meter: Meter;
+  readonly #meter: ResourceMeter;
   #joined = '';
   #pieces: string[] = [];
 
-  constructor(meter: Meter) {
+  constructor(meter: ResourceMeter) {
     meter.allocateString(0);
     this.#meter = meter;
   }

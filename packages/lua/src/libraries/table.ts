@@ -2,8 +2,8 @@
 import type { Arguments, LibraryMembers } from '../runtime/host-function.ts';
 import { toTextMetered } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
-import { firstResultOf, NO_VALUES, typeName, type Results } from '../runtime/values.ts';
-import { forEachEntry, nextPosition, rawSet } from './raw-access.ts';
+import { firstResultOf, NO_VALUES, typeName, type CallResults } from '../runtime/values.ts';
+import { forEachEntry, nextOccupiedTableSlot, rawSet } from './raw-access.ts';
 import { sort } from './sort.ts';
 import { StringBuilder } from './string-builder.ts';
 
@@ -40,7 +40,7 @@ function concat(args: Arguments, runtime: Runtime): string {
   return result.finish();
 }
 
-function insert(args: Arguments, runtime: Runtime): Results {
+function insert(args: Arguments, runtime: Runtime): CallResults {
   const table = args.table(0);
   if (args.count !== 2 && args.count !== 3) throw runtime.error("wrong number of arguments to 'insert'");
   const end = runtime.lengthOf(table) + 1;
@@ -50,7 +50,7 @@ function insert(args: Arguments, runtime: Runtime): Results {
   return NO_VALUES;
 }
 
-function remove(args: Arguments, runtime: Runtime): Results {
+function remove(args: Arguments, runtime: Runtime): CallResults {
   const table = args.table(0);
   const last = runtime.lengthOf(table);
   const position = args.int32(1, last);
@@ -69,17 +69,17 @@ function maxn(args: Arguments, runtime: Runtime): number {
   return largest;
 }
 
-function foreach(args: Arguments, runtime: Runtime): Results {
+function foreach(args: Arguments, runtime: Runtime): CallResults {
   const table = args.table(0);
   const visit = args.callback(1);
-  for (let at = nextPosition(runtime, table, 0); at >= 0; at = nextPosition(runtime, table, at + 1)) {
+  for (let at = nextOccupiedTableSlot(runtime, table, 0); at >= 0; at = nextOccupiedTableSlot(runtime, table, at + 1)) {
     const result = firstResultOf(runtime.call(visit, [table.keyAt(at), table.valueAt(at)]));
     if (result !== undefined) return result;
   }
   return NO_VALUES;
 }
 
-function foreachi(args: Arguments, runtime: Runtime): Results {
+function foreachi(args: Arguments, runtime: Runtime): CallResults {
   const table = args.table(0);
   const visit = args.callback(1);
   const length = runtime.lengthOf(table);

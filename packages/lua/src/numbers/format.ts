@@ -5,14 +5,14 @@
 
 /** Formats a number as `%.14g`, which is Lua's `tostring`, or with another precision. `redis.call` needs 17. */
 export function formatNumber(value: number, precision = 14): string {
-  if (precision >= 14 && isPlainInteger(value)) return `${value}`;
+  if (precision >= 14 && printsAsInteger(value)) return `${value}`;
   // A safe integer has at most 16 digits. Zero is excluded because JavaScript omits the sign of -0.
   if (precision >= 16 && value !== 0 && Number.isSafeInteger(value)) return `${value}`;
-  return (isNegative(value) ? '-' : '') + formatMagnitude(Math.abs(value), 'g', precision, false);
+  return (isNegative(value) ? '-' : '') + formatAbsoluteValue(Math.abs(value), 'g', precision, false);
 }
 
 /** Whether JavaScript prints the number as `%.14g` does, which is far quicker than the general conversion. */
-export function isPlainInteger(value: number): boolean {
+export function printsAsInteger(value: number): boolean {
   return Number.isInteger(value) && Math.abs(value) < 1e14 && !Object.is(value, -0);
 }
 
@@ -22,7 +22,12 @@ export function isNegative(value: number): boolean {
 }
 
 /** Formats a number without its sign. `precision` is at most 99, and `alternate` is the `#` flag. */
-export function formatMagnitude(value: number, style: 'e' | 'f' | 'g', precision: number, alternate: boolean): string {
+export function formatAbsoluteValue(
+  value: number,
+  style: 'e' | 'f' | 'g',
+  precision: number,
+  alternate: boolean,
+): string {
   if (!Number.isFinite(value)) return Number.isNaN(value) ? 'nan' : 'inf';
   let text: string;
   if (style === 'g') text = general(value, Math.max(precision, 1), alternate);

@@ -1,7 +1,7 @@
 /** The state of one running function, and the call stack that these frames form. */
 import type { Position } from './errors.ts';
 import type { Runtime } from './runtime.ts';
-import { NO_VALUES, type Results, type Value } from './values.ts';
+import { NO_VALUES, type CallResults, type Value } from './values.ts';
 
 /** An operation in the source text that can fail or call a function. */
 export interface SourceSite extends Position {
@@ -35,7 +35,7 @@ export class Frame {
   site: SourceSite | undefined = undefined;
   varargs: readonly Value[] = NO_VALUES;
   /** The values of the `return` statement, or the arguments of the tail call. */
-  results: Results = NO_VALUES;
+  results: CallResults = NO_VALUES;
   tailCallee: Value = undefined;
   /** Whether this call replaced the frame of its caller. */
   isTailCall = false;

@@ -3,14 +3,14 @@ import type { LuaError } from './errors.ts';
 import { toTextMetered, toNumber } from './operators.ts';
 import type { Runtime } from './runtime.ts';
 import { LuaTable } from './table.ts';
-import { LuaFunction, typeName, type Results, type Value } from './values.ts';
+import { LuaFunction, typeName, type CallResults, type Value } from './values.ts';
 
 /**
  * The body of a host function. It raises a Lua error by throwing `runtime.error(…)` or `runtime.errorWithValue(…)`. Any
  * other exception ends the run, and reaches the caller of the machine unchanged. The body must count large results with
  * `runtime.allocate`, and long work with `runtime.spend`.
  */
-export type HostFunctionBody = (args: Arguments, runtime: Runtime) => Results;
+export type HostFunctionBody = (args: Arguments, runtime: Runtime) => CallResults;
 
 /** The most values that a library function returns, as in Lua. */
 export const MAX_RESULTS = 8000;
@@ -25,7 +25,7 @@ export class HostFunction extends LuaFunction {
     this.#body = body;
   }
 
-  override invoke(args: readonly Value[]): Results {
+  override invoke(args: readonly Value[]): CallResults {
     const runtime = this.#runtime;
     runtime.spend(1 + (args.length >>> 1));
     return this.#body(new Arguments(runtime, args), runtime);

@@ -9,11 +9,11 @@
  *    concatenation by links to its parts, which a measurement would miss although the string can expand at any time,
  *    and a substring by a link to its parent, which a measurement would count although the script has dropped it.
  */
-import { isPlainInteger } from '../numbers/format.ts';
+import { printsAsInteger } from '../numbers/format.ts';
 import { LimitError } from './errors.ts';
 
 /** The limits of one run. */
-export interface Budget {
+export interface ResourceBudget {
   /** Default: unlimited, for a host that ends runs in `onCheckpoint`. */
   readonly maxSteps?: number;
   /** The maximum memory that one run may use. Default: 64 MiB. */
@@ -43,8 +43,8 @@ const MEASUREMENT_SHARE = 1 / 8;
 const STEPS_PER_MS = 20_000;
 const FORMAT_STEPS = 30;
 
-export class Meter {
-  #budget: Budget = {};
+export class ResourceMeter {
+  #budget: ResourceBudget = {};
   #maxMemoryBytes = DEFAULT_MAX_MEMORY_BYTES;
   #allocatedBytes = 0;
   /** The count beyond which the heap is measured, or the run ends. */
@@ -66,7 +66,7 @@ export class Meter {
     return this.#budget.readClockMs?.() ?? this.steps / STEPS_PER_MS;
   }
 
-  start(budget: Budget): void {
+  start(budget: ResourceBudget): void {
     this.#budget = budget;
     this.#maxMemoryBytes = budget.maxMemoryBytes ?? DEFAULT_MAX_MEMORY_BYTES;
     this.#allocatedBytes = 0;
@@ -87,7 +87,7 @@ export class Meter {
 
   /** Spends the steps for converting a number to text, which is quick only for an integer of moderate size. */
   spendOnFormat(value: number): void {
-    if (!isPlainInteger(value)) this.spend(FORMAT_STEPS);
+    if (!printsAsInteger(value)) this.spend(FORMAT_STEPS);
   }
 
   /** Counts an allocation, and spends the steps for filling it. */

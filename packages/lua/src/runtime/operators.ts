@@ -8,7 +8,7 @@ import type { Runtime } from './runtime.ts';
 import { LuaTable } from './table.ts';
 import { firstResultOf, isTruthy, LuaFunction, typeName, type Value } from './values.ts';
 
-export type ArithmeticEvent = '__add' | '__sub' | '__mul' | '__div' | '__mod' | '__pow' | '__unm';
+export type ArithmeticMetamethod = '__add' | '__sub' | '__mul' | '__div' | '__mod' | '__pow' | '__unm';
 
 export const READ_ONLY_MESSAGE = 'Attempt to modify a readonly table';
 const MAX_METATABLE_CHAIN = 100;
@@ -58,7 +58,7 @@ export function assignIndex(runtime: Runtime, object: Value, key: Value, value: 
   for (let hops = 0; hops < MAX_METATABLE_CHAIN; hops += 1) {
     const handler = runtime.metamethod(current, '__newindex');
     if (current instanceof LuaTable) {
-      const problem = tableStoreError(current, key);
+      const problem = tableAssignmentError(current, key);
       if (problem !== undefined) throw runtime.error(problem);
       if (handler === undefined || current.get(key) !== undefined) return runtime.store(current, key, value);
     } else if (handler === undefined) {
@@ -76,13 +76,13 @@ export function assignIndex(runtime: Runtime, object: Value, key: Value, value: 
 }
 
 /** Returns the error message if a script may not store this key in this table. */
-export function tableStoreError(table: LuaTable, key: Value): string | undefined {
+export function tableAssignmentError(table: LuaTable, key: Value): string | undefined {
   if (table.isReadOnly) return READ_ONLY_MESSAGE;
   if (key === undefined) return 'table index is nil';
   return Number.isNaN(key) ? 'table index is NaN' : undefined;
 }
 
-export function arithmetic(runtime: Runtime, event: ArithmeticEvent, left: Value, right: Value): Value {
+export function arithmetic(runtime: Runtime, event: ArithmeticMetamethod, left: Value, right: Value): Value {
   const a = toNumber(runtime, left);
   const b = toNumber(runtime, right);
   if (a !== undefined && b !== undefined) return calculate(event, a, b);
@@ -92,7 +92,7 @@ export function arithmetic(runtime: Runtime, event: ArithmeticEvent, left: Value
   throw runtime.typeError('perform arithmetic on', culprit === 0 ? left : right, operandName(runtime, culprit));
 }
 
-function calculate(event: ArithmeticEvent, a: number, b: number): number {
+function calculate(event: ArithmeticMetamethod, a: number, b: number): number {
   switch (event) {
     case '__add':
       return a + b;

@@ -4,9 +4,9 @@
  */
 import { LimitError, LuaError } from './errors.ts';
 import { Frame, type UpvalueBox, type SourceSite } from './frame.ts';
-import { Meter, type Budget } from './meter.ts';
-import { ARRAY_ENTRY_BYTES, LuaTable, TABLE_BYTES } from './table.ts';
-import { LuaFunction, typeName, type Results, type Value } from './values.ts';
+import { ResourceMeter, type ResourceBudget } from './meter.ts';
+import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from './table.ts';
+import { LuaFunction, typeName, type CallResults, type Value } from './values.ts';
 
 /** The JavaScript stack that a host function uses to call back into Lua, in the unit of `Frame.depth`. */
 const HOST_CALL_HEIGHT = 12;
@@ -20,7 +20,7 @@ const DEFAULT_MAX_DEPTH = 4000;
 const NO_UPVALUES: readonly UpvalueBox[] = [];
 const NO_SLOTS: Value[] = [];
 
-export class Runtime extends Meter {
+export class Runtime extends ResourceMeter {
   readonly globals: LuaTable = new LuaTable();
   readonly stringMetatable: LuaTable = new LuaTable();
   /** The number of runs so far. Libraries compare it to reset their settings for each run. */
@@ -31,7 +31,7 @@ export class Runtime extends Meter {
   frame: Frame = this.#rootFrame;
   #isRunning = false;
 
-  beginRun(budget: Budget): void {
+  beginRun(budget: ResourceBudget): void {
     if (this.#isRunning) throw new Error('the Lua machine is already running: host functions must use Runtime.call');
     this.#isRunning = true;
     this.runCount += 1;
@@ -45,7 +45,7 @@ export class Runtime extends Meter {
   }
 
   /** Calls a value from a host function. */
-  call(callee: Value, args: readonly Value[]): Results {
+  call(callee: Value, args: readonly Value[]): CallResults {
     const caller = this.enterHostFrame();
     const results = this.callAtSite(callee, args);
     this.frame = caller;
@@ -61,7 +61,7 @@ export class Runtime extends Meter {
   }
 
   /** Calls a function, or a value with a `__call` metamethod, on behalf of the innermost frame. */
-  callAtSite(callee: Value, args: readonly Value[]): Results {
+  callAtSite(callee: Value, args: readonly Value[]): CallResults {
     if (callee instanceof LuaFunction) return callee.invoke(args);
     const handler = this.metamethod(callee, '__call');
     if (handler instanceof LuaFunction) return handler.invoke([callee, ...args]);
@@ -95,7 +95,7 @@ export class Runtime extends Meter {
 
   /** Creates a table that takes ownership of `array`, and counts its memory. */
   newTable(array: Value[] = []): LuaTable {
-    this.allocate(TABLE_BYTES + array.length * ARRAY_ENTRY_BYTES);
+    this.allocate(EMPTY_TABLE_HEAP_BYTES + array.length * ARRAY_ENTRY_BYTES);
     return new LuaTable(array);
   }
 
@@ -107,7 +107,7 @@ export class Runtime extends Meter {
 
   /** Returns an error whose message starts with the position of the innermost frame, if that is Lua code. */
   error(message: string): LuaError {
-    return this.errorWithValue(this.counted(positionPrefix(this.frame.site) + message));
+    return this.errorWithValue(this.counted(errorLocationPrefix(this.frame.site) + message));
   }
 
   /** Returns an error that carries the value unchanged. */
@@ -140,6 +140,6 @@ export function stackOverflowError(): LimitError {
   return new LimitError('depth', 'stack overflow: the script nests its calls too deeply');
 }
 
-export function positionPrefix(site: SourceSite | undefined): string {
+export function errorLocationPrefix(site: SourceSite | undefined): string {
   return site === undefined ? '' : `${site.chunk}:${site.line}: `;
 }

@@ -9,7 +9,7 @@ export function roundUpToPowerOfTwo(count: number): number {
 }
 
 /** Returns the room that a constructor reserves for `count` items. Lua rounds it up to four significant bits. */
-export function constructorCapacity(count: number): number {
+export function tableLiteralCapacity(count: number): number {
   let shift = 0;
   let leading = count;
   for (; leading >= 16; shift += 1) leading = (leading + 1) >>> 1;

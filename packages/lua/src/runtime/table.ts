@@ -16,7 +16,7 @@ import { RehashKeyCounter, roundUpToPowerOfTwo } from './table-sizes.ts';
 import type { Value } from './values.ts';
 
 /** Estimated heap sizes, for the memory limit. */
-export const TABLE_BYTES = 96;
+export const EMPTY_TABLE_HEAP_BYTES = 96;
 export const ARRAY_ENTRY_BYTES = 16;
 const HASH_ENTRY_BYTES = 64;
 
@@ -26,7 +26,7 @@ const HAS_HOLES = -1;
 const EMPTY: Value[] = [];
 
 /** Counts the memory and the work of a change that a script makes. */
-export interface TableMeter {
+export interface TableResourceMeter {
   allocate(bytes: number): void;
   spend(steps: number): void;
 }
@@ -64,7 +64,7 @@ export class LuaTable {
   }
 
   /** Stores a value under a key, which must not be `nil` or NaN. As in Lua, even storing `nil` adds the key. */
-  set(key: Value, value: Value, meter?: TableMeter): void {
+  set(key: Value, value: Value, meter?: TableResourceMeter): void {
     if (typeof key === 'number' && this.#isInArray(key)) return this.#setInArray(key, value, meter);
     const entry = this.entryOf(key);
     if (entry < 0) return this.#insert(key, value, meter);
@@ -73,7 +73,7 @@ export class LuaTable {
   }
 
   /** Makes the array part at least this large, as a constructor does for the results of a call. */
-  reserveArray(size: number, meter: TableMeter): void {
+  reserveArray(size: number, meter: TableResourceMeter): void {
     if (size <= this.#arraySize) return;
     if (this.keys.length === 0) this.#arraySize = size;
     else this.#resize(size, this.#ensureLayout().entries.length, meter);
@@ -142,7 +142,7 @@ export class LuaTable {
     return (key | 0) === key && key > 0 && key <= this.#arraySize;
   }
 
-  #setInArray(key: number, value: Value, meter: TableMeter | undefined): void {
+  #setInArray(key: number, value: Value, meter: TableResourceMeter | undefined): void {
     const array = this.array;
     const length = this.#sequenceLength;
     if (value === undefined) {
@@ -156,7 +156,7 @@ export class LuaTable {
     }
   }
 
-  #insert(key: Value, value: Value, meter: TableMeter | undefined): void {
+  #insert(key: Value, value: Value, meter: TableResourceMeter | undefined): void {
     const { keys } = this;
     if (this.#layout === undefined && typeof key !== 'number' && value !== undefined) {
       // A replay can grow the hash part, but cannot know what that would have done to the array part.
@@ -184,7 +184,7 @@ export class LuaTable {
   }
 
   /** Resizes both parts for the keys that have a value, and one more. */
-  #rehash(newKey: Value, meter: TableMeter | undefined): void {
+  #rehash(newKey: Value, meter: TableResourceMeter | undefined): void {
     const { array, keys, values } = this;
     const census = new RehashKeyCounter();
     census.add(newKey);
@@ -197,7 +197,7 @@ export class LuaTable {
     this.#resize(arraySize, nodeCount, meter);
   }
 
-  #resize(arraySize: number, nodeCount: number, meter: TableMeter | undefined): void {
+  #resize(arraySize: number, nodeCount: number, meter: TableResourceMeter | undefined): void {
     const layout = this.#ensureLayout();
     const { array, keys, values } = this;
     meter?.spend(keys.length + (nodeCount >>> 1));
@@ -238,7 +238,7 @@ export class LuaTable {
     return layout;
   }
 
-  #addEntry(key: Value, value: Value, meter: TableMeter | undefined): void {
+  #addEntry(key: Value, value: Value, meter: TableResourceMeter | undefined): void {
     meter?.allocate(HASH_ENTRY_BYTES);
     if (this.keys === EMPTY) {
       this.keys = [key];

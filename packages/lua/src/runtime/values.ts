@@ -11,13 +11,13 @@ export type Value = undefined | boolean | number | string | LuaTable | LuaFuncti
  * The results of a call. A single result needs no array, which saves an allocation in most calls. `undefined` is one
  * `nil`, and `NO_VALUES` is no result at all.
  */
-export type Results = Value | readonly Value[];
+export type CallResults = Value | readonly Value[];
 
 export const NO_VALUES: readonly Value[] = [];
 
 export abstract class LuaFunction {
   /** Runs the function. Host code uses `Runtime.call` instead, which also counts the step and the call depth. */
-  abstract invoke(args: readonly Value[]): Results;
+  abstract invoke(args: readonly Value[]): CallResults;
 }
 
 /** An opaque value that is equal only to itself. The only one is `cjson.null`. */
@@ -30,14 +30,14 @@ export class Userdata {
   }
 }
 
-export const isList = Array.isArray as (results: Results) => results is readonly Value[];
+export const isResultList = Array.isArray as (results: CallResults) => results is readonly Value[];
 
-export function firstResultOf(results: Results): Value {
-  return isList(results) ? results[0] : results;
+export function firstResultOf(results: CallResults): Value {
+  return isResultList(results) ? results[0] : results;
 }
 
-export function resultListOf(results: Results): readonly Value[] {
-  return isList(results) ? results : [results];
+export function resultListOf(results: CallResults): readonly Value[] {
+  return isResultList(results) ? results : [results];
 }
 
 export function isTruthy(value: Value): boolean {

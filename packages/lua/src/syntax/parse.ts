@@ -11,7 +11,7 @@
  */
 import luaparse, { type Chunk, type Node, type Options } from 'luaparse';
 import { isStackOverflow, type LuaError } from '../runtime/errors.ts';
-import type { Meter } from '../runtime/meter.ts';
+import type { ResourceMeter } from '../runtime/meter.ts';
 import { MAX_SYNTAX_LEVELS, type Source } from './source.ts';
 
 export interface ParsedChunk {
@@ -33,7 +33,7 @@ const ESCAPES: ReadonlyMap<string, string> = new Map(
 );
 
 /** Throws a `LuaError` if the source is not valid Lua. */
-export function parse(source: Source, meter: Meter): ParsedChunk {
+export function parse(source: Source, meter: ResourceMeter): ParsedChunk {
   let lastNode: Node | undefined;
   const onCreateNode = (node: Node): void => {
     lastNode = node;
@@ -51,7 +51,7 @@ export function parse(source: Source, meter: Meter): ParsedChunk {
 }
 
 /** Returns the start and end offsets of a node. */
-export function rangeOf(node: Node): readonly [number, number] {
+export function sourceRangeOf(node: Node): readonly [number, number] {
   return (node as Node & { range: [number, number] }).range;
 }
 
@@ -68,7 +68,7 @@ export function decodeString(literal: string): string {
   });
 }
 
-function scanTokens(source: Source, meter: Meter): { text: string; closingParentheses: Map<number, number> } {
+function scanTokens(source: Source, meter: ResourceMeter): { text: string; closingParentheses: Map<number, number> } {
   const overlong = source.text.search(OVERLONG_BRACKET);
   if (overlong >= 0) throw source.error(overlong, "long string delimiter has more than 32 '=' signs");
   luaparse.parse('', OPTIONS);

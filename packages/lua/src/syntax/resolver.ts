@@ -3,8 +3,8 @@
  * enforces Lua's limits on nesting and on variables, and measures the size and height of each function.
  */
 import type * as Ast from 'luaparse';
-import type { Meter } from '../runtime/meter.ts';
-import { decodeString, parse, rangeOf, type ParsedChunk } from './parse.ts';
+import type { ResourceMeter } from '../runtime/meter.ts';
+import { decodeString, parse, sourceRangeOf, type ParsedChunk } from './parse.ts';
 import { FunctionScope } from './scope.ts';
 import { MAX_SYNTAX_LEVELS, type Source } from './source.ts';
 import type {
@@ -14,7 +14,7 @@ import type {
   Expression,
   FunctionDefinition,
   Statement,
-  Target,
+  AssignmentTarget,
   Unary,
   Variable,
 } from './tree.ts';
@@ -28,19 +28,19 @@ const NODES_PER_STEP = 8;
 const NAME_STEPS = 10;
 
 /** Parses a source text, and returns it as a function. Throws a `LuaError` if the source is not valid Lua. */
-export function resolve(source: Source, meter: Meter): FunctionDefinition {
+export function parseAndResolveNames(source: Source, meter: ResourceMeter): FunctionDefinition {
   return new Resolver(source, parse(source, meter), meter).main();
 }
 
 class Resolver {
   readonly #source: Source;
   readonly #parsed: ParsedChunk;
-  readonly #meter: Meter;
+  readonly #meter: ResourceMeter;
   #scope = new FunctionScope(undefined);
   #level = 0;
   #nodeCount = 0;
 
-  constructor(source: Source, parsed: ParsedChunk, meter: Meter) {
+  constructor(source: Source, parsed: ParsedChunk, meter: ResourceMeter) {
     this.#source = source;
     this.#parsed = parsed;
     this.#meter = meter;
@@ -59,7 +59,7 @@ class Resolver {
     const arg = isVararg ? this.#declare('arg', node) : undefined;
     const definition = this.#finishFunction(parameters, isVararg, arg, this.#block(node.body));
     if (definition.captures.length > MAX_UPVALUES) {
-      throw this.#source.error(rangeOf(node)[0], `function has more than ${MAX_UPVALUES} upvalues`);
+      throw this.#source.error(sourceRangeOf(node)[0], `function has more than ${MAX_UPVALUES} upvalues`);
     }
     [this.#scope, this.#nodeCount] = [outerScope, outerNodeCount];
     return definition;
@@ -78,7 +78,7 @@ class Resolver {
 
   #declare(name: string, node: Ast.Node): Variable {
     if (this.#scope.locals.length < MAX_LOCALS) return this.#scope.declare(name);
-    throw this.#source.error(rangeOf(node)[0], `function has more than ${MAX_LOCALS} local variables`);
+    throw this.#source.error(sourceRangeOf(node)[0], `function has more than ${MAX_LOCALS} local variables`);
   }
 
   /** Runs `resolveInner`, and then ends the scope of the variables that it declared. */
@@ -108,7 +108,7 @@ class Resolver {
     const scope = this.#scope;
     this.#nodeCount += 1;
     this.#level += levels;
-    if (this.#level > MAX_SYNTAX_LEVELS) throw this.#source.nestingError(rangeOf(node)[0]);
+    if (this.#level > MAX_SYNTAX_LEVELS) throw this.#source.nestingError(sourceRangeOf(node)[0]);
     scope.currentHeight += height;
     scope.maxHeight = Math.max(scope.maxHeight, scope.currentHeight);
     const result = resolveNode();
@@ -150,12 +150,12 @@ class Resolver {
       case 'BreakStatement':
         return { kind: 'break' };
       default:
-        throw this.#source.error(rangeOf(node)[0], 'Lua 5.1 has no goto statements or labels');
+        throw this.#source.error(sourceRangeOf(node)[0], 'Lua 5.1 has no goto statements or labels');
     }
   }
 
   #assignment(node: Ast.AssignmentStatement): Statement {
-    const targets = this.#list(node.variables) as Target[];
+    const targets = this.#list(node.variables) as AssignmentTarget[];
     const values = this.#list(node.init);
     const [target, value] = [targets[0], values[0]];
     if (targets.length === 1 && values.length === 1 && target?.kind === 'variable' && value?.kind === 'concatenation') {
@@ -173,7 +173,7 @@ class Resolver {
     if (node.isLocal && name.type === 'Identifier') {
       return { kind: 'local-function', variable: this.#declare(name.name, node), value: this.#function(node, false) };
     }
-    const targets = [this.#expression(name) as Target];
+    const targets = [this.#expression(name) as AssignmentTarget];
     const values = [this.#function(node, name.type === 'MemberExpression' && name.indexer === ':')];
     return { kind: 'assignment', targets, values, line: this.#lastLine(name) };
   }
@@ -192,7 +192,7 @@ class Resolver {
     if (node.type === 'ForGenericStatement') {
       const values = this.#list(node.iterators);
       const variables = node.variables.map(({ name }) => this.#declare(name, node));
-      const line = this.#source.lineAt(rangeOf(node.iterators[0] ?? node)[0]);
+      const line = this.#source.lineAt(sourceRangeOf(node.iterators[0] ?? node)[0]);
       return { kind: 'generic-for', values, variables, body: this.#block(node.body), line };
     }
     return {
@@ -209,11 +209,11 @@ class Resolver {
   /** Resolves a list of expressions. `callEnd` is the end of the call that has the list as its arguments. */
   #list(nodes: readonly Ast.Expression[], callEnd?: number): Expression[] {
     const excess = nodes[MAX_LIST_LENGTH];
-    if (excess !== undefined) throw this.#source.error(rangeOf(excess)[0], 'function or expression too complex');
+    if (excess !== undefined) throw this.#source.error(sourceRangeOf(excess)[0], 'function or expression too complex');
     return nodes.map((node) => {
       const inner = this.#expression(node);
       if (inner.kind !== 'call' && inner.kind !== 'vararg') return inner;
-      const parenthesisEnd = this.#parsed.closingParentheses.get(rangeOf(node)[1]);
+      const parenthesisEnd = this.#parsed.closingParentheses.get(sourceRangeOf(node)[1]);
       return parenthesisEnd === undefined || parenthesisEnd === callEnd ? inner : { kind: 'parenthesized', inner };
     });
   }
@@ -256,7 +256,7 @@ class Resolver {
       case 'FunctionDeclaration':
         return this.#function(node, false);
       case 'CallExpression':
-        return this.#call(node.base, this.#list(node.arguments, rangeOf(node)[1]));
+        return this.#call(node.base, this.#list(node.arguments, sourceRangeOf(node)[1]));
       case 'TableCallExpression':
         return this.#call(node.base, [this.#expression(node.arguments)]);
       case 'StringCallExpression':
@@ -301,7 +301,7 @@ class Resolver {
   }
 
   #lastLine(node: Ast.Node): number {
-    return this.#source.lineAt(rangeOf(node)[1]);
+    return this.#source.lineAt(sourceRangeOf(node)[1]);
   }
 }
 

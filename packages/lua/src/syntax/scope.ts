@@ -1,10 +1,10 @@
 /** Tracks the local variables and upvalues of one function while its body is resolved. */
-import type { Reference, Variable } from './tree.ts';
+import type { VariableReference, Variable } from './tree.ts';
 
 export class FunctionScope {
   readonly #parent: FunctionScope | undefined;
   /** The function's upvalues, as the enclosing function refers to them. */
-  readonly captures: Reference[] = [];
+  readonly captures: VariableReference[] = [];
   /** The variables that are in scope. A variable's slot is its index here. */
   readonly locals: Variable[] = [];
   readonly referencedLocals: Set<Variable> = new Set();
@@ -14,7 +14,7 @@ export class FunctionScope {
   currentHeight = 0;
   maxHeight = 0;
   /** Caches `#capture`, whose answers cannot change while this function is being resolved. */
-  readonly #outerNames = new Map<string, Reference | undefined>();
+  readonly #outerNames = new Map<string, VariableReference | undefined>();
 
   constructor(parent: FunctionScope | undefined) {
     this.#parent = parent;
@@ -27,7 +27,7 @@ export class FunctionScope {
   }
 
   /** Returns `undefined` if the name is a global. */
-  find(name: string): Reference | undefined {
+  find(name: string): VariableReference | undefined {
     const variable = this.locals.findLast((local) => local.name === name);
     if (variable !== undefined) {
       this.referencedLocals.add(variable);
@@ -37,7 +37,7 @@ export class FunctionScope {
     return this.#outerNames.get(name);
   }
 
-  #capture(name: string): Reference | undefined {
+  #capture(name: string): VariableReference | undefined {
     const outer = this.#parent?.find(name);
     if (outer === undefined) return undefined;
     outer.variable.isCaptured = true;

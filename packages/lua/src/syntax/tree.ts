@@ -12,7 +12,7 @@ export interface Variable {
   isAppendedTo: boolean;
 }
 
-export interface Reference {
+export interface VariableReference {
   readonly kind: 'variable';
   readonly variable: Variable;
   /** The index among the function's upvalues, or `undefined` for one of its own local variables. */
@@ -25,7 +25,7 @@ export interface Global {
   readonly line: number;
 }
 
-export interface Index {
+export interface IndexExpression {
   readonly kind: 'index';
   readonly object: Expression;
   readonly key: Expression;
@@ -75,21 +75,21 @@ export interface FunctionDefinition {
   /** The implicit variable `arg`, if the body names it. It is a table of the extra arguments, unless `...` is used. */
   readonly argTable: { readonly variable: Variable; readonly isNil: boolean } | undefined;
   /** The function's upvalues, as the enclosing function refers to them. */
-  readonly captures: readonly Reference[];
+  readonly captures: readonly VariableReference[];
   readonly slotCount: number;
   /** An estimate of the number of JavaScript stack frames that the deepest operation in the body needs. */
   readonly height: number;
   readonly body: Block;
 }
 
-export type Target = Reference | Global | Index;
+export type AssignmentTarget = VariableReference | Global | IndexExpression;
 
 export type Expression =
   | { readonly kind: 'constant'; readonly value: undefined | boolean | number | string }
   | { readonly kind: 'vararg' }
   // A call or `...` in parentheses, which yields exactly one value.
   | { readonly kind: 'parenthesized'; readonly inner: Expression }
-  | Target
+  | AssignmentTarget
   | Call
   | Binary
   | Unary
@@ -105,15 +105,15 @@ export interface Block {
 
 export interface Assignment {
   readonly kind: 'assignment';
-  readonly targets: readonly Target[];
+  readonly targets: readonly AssignmentTarget[];
   readonly values: readonly Expression[];
   readonly line: number;
 }
 
 /** The statement `x = x .. y`, where `x` is a local variable. */
-export interface Append {
+export interface StringAppendStatement {
   readonly kind: 'append';
-  readonly target: Reference;
+  readonly target: VariableReference;
   readonly value: Concatenation;
 }
 
@@ -135,7 +135,7 @@ export interface GenericFor {
   readonly line: number;
 }
 
-export interface Clause {
+export interface IfClause {
   /** `undefined` in an `else` clause. */
   readonly condition: Expression | undefined;
   readonly body: Block;
@@ -145,12 +145,12 @@ export type Statement =
   | { readonly kind: 'local'; readonly variables: readonly Variable[]; readonly values: readonly Expression[] }
   | { readonly kind: 'local-function'; readonly variable: Variable; readonly value: Expression }
   | { readonly kind: 'do'; readonly body: Block }
-  | { readonly kind: 'if'; readonly clauses: readonly Clause[] }
+  | { readonly kind: 'if'; readonly clauses: readonly IfClause[] }
   | { readonly kind: 'while' | 'repeat'; readonly condition: Expression; readonly body: Block }
   | { readonly kind: 'return'; readonly values: readonly Expression[] }
   | { readonly kind: 'break' }
   | Assignment
-  | Append
+  | StringAppendStatement
   | NumericFor
   | GenericFor
   | Call;

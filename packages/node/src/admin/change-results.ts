@@ -52,7 +52,7 @@ export interface ChangeOptions {
 }
 
 /** Runs `work`, and converts a `TopologyError` into a `RefusedChange` result. */
-export async function catchRefusal<T>(work: () => Promise<T>): Promise<T | RefusedChange> {
+export async function catchTopologyError<T>(work: () => Promise<T>): Promise<T | RefusedChange> {
   try {
     return await work();
   } catch (error) {

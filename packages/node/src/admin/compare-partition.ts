@@ -1,11 +1,11 @@
 /** Compares the replicas of one partition, and returns plain data for `torc verify` and `torc repair` to print. */
-import { hexText } from '@torc/base/hex';
+import { encodeHex } from '@torc/base/hex';
 import type { KeyDifference } from '@torc/cluster/merkle/key-differences';
-import { bucketAt, databaseOf, EngineKey, isPageBucket, KEY_PREFIX_BYTES } from '@torc/storage/key';
-import type { FollowerVerdict } from '../anti-entropy/anti-entropy.ts';
+import { readKeyBucket, databaseOf, EngineKey, isCollectionPageBucket, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import type { FollowerComparisonVerdict } from '../anti-entropy/anti-entropy.ts';
 import { Partitions } from '../replication/partitions.ts';
 import type { Member } from '../member.ts';
-import { idOfPage, numberOfPage } from '../store/collections/page-key.ts';
+import { collectionIdOfPage, numberOfPage } from '../store/collections/page-key.ts';
 
 /** Maximum number of differing keys, and of pages, reported per follower. */
 const MAX_REPORTED_KEYS = 100;
@@ -16,7 +16,7 @@ export interface DifferingKey extends Pick<KeyDifference, 'lacking'> {
   readonly key: string;
 }
 
-export interface DifferingPage extends Pick<KeyDifference, 'lacking'> {
+export interface DifferingCollectionPage extends Pick<KeyDifference, 'lacking'> {
   readonly db: number;
   /** The collection's id, as `actor:stamp`. */
   readonly collection: string;
@@ -25,12 +25,12 @@ export interface DifferingPage extends Pick<KeyDifference, 'lacking'> {
 
 export interface FollowerReport {
   readonly node: string;
-  readonly verdict: FollowerVerdict['verdict'];
+  readonly verdict: FollowerComparisonVerdict['verdict'];
   /** The number of Merkle leaves that differ, and a sample of the differing keys. */
   readonly leaves: number;
   readonly keys: readonly DifferingKey[];
   /** A sample of the differing pages of collections. Absent if there are none. */
-  readonly pages?: readonly DifferingPage[];
+  readonly pages?: readonly DifferingCollectionPage[];
 }
 
 export interface PartitionReport {
@@ -67,15 +67,15 @@ export async function comparePartition(
 }
 
 function differingKeyOf({ key, lacking }: KeyDifference): DifferingKey {
-  return { db: bucketAt(key, 0), key: hexText(key.subarray(KEY_PREFIX_BYTES)), lacking };
+  return { db: readKeyBucket(key, 0), key: encodeHex(key.subarray(KEY_PREFIX_BYTES)), lacking };
 }
 
 function isPage({ key }: KeyDifference): boolean {
-  return isPageBucket(bucketAt(key, 0));
+  return isCollectionPageBucket(readKeyBucket(key, 0));
 }
 
-function differingPageOf({ key, lacking }: KeyDifference): DifferingPage {
+function differingPageOf({ key, lacking }: KeyDifference): DifferingCollectionPage {
   const page = new EngineKey().pointAtEncoded(key, 0, key.length);
-  const { actor, stamp } = idOfPage(page);
+  const { actor, stamp } = collectionIdOfPage(page);
   return { db: databaseOf(page.bucket), collection: `${actor}:${stamp}`, page: numberOfPage(page), lacking };
 }

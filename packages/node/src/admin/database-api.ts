@@ -1,6 +1,6 @@
 /** Implements `torc db`: lists the databases, and changes their layout. The field names are public. */
 import type { Clock } from '@torc/base/ports/clock';
-import { canSwitchInPlace, withLayoutRequests } from '@torc/cluster/moves/layout-steps';
+import { canChangeLayoutWithoutCopying, withLayoutRequests } from '@torc/cluster/moves/layout-steps';
 import { ChangeRefusal } from '@torc/cluster/moves/requests';
 import {
   closedDatabasesOf,
@@ -10,23 +10,27 @@ import {
   unshardedDatabases,
 } from '@torc/cluster/topology/database-layout';
 import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
-import { AUTO_SHARDED_DATABASE, shardsOnGrowth, withPinnedLayout } from '@torc/cluster/topology/shard-on-growth';
-import { classOf, type Bucket } from '@torc/cluster/topology/topology';
+import {
+  AUTO_SHARDED_DATABASE,
+  isShardOnGrowthEnabled,
+  withPinnedLayout,
+} from '@torc/cluster/topology/shard-on-growth';
+import { placementClassNamed, type Bucket } from '@torc/cluster/topology/topology';
 import type { DatabaseReport } from '../databases/database-survey.ts';
 import { storedDatabaseSize } from '../databases/stored-databases.ts';
-import type { DatabaseUsage } from '../databases/usage-record.ts';
+import type { DatabaseMultiSlotUsage } from '../databases/multi-slot-usage-record.ts';
 import type { Member } from '../member.ts';
 import type { TopologyChange } from '../membership/topology-changes.ts';
 import type { TorcNode } from '../node.ts';
 import { sleep } from '../time/sleep.ts';
-import { type RefusedChange, catchRefusal } from './change-results.ts';
+import { type RefusedChange, catchTopologyError } from './change-results.ts';
 import type { MembershipApi } from './membership-api.ts';
 import { LayoutChange, DatabaseNotEmpty } from './layout-change.ts';
-import { type LayoutChangeStatus, layoutChangesOf, type MemberSpace, requireDiskSpace } from './layout-requests.ts';
+import { type LayoutChangeStatus, layoutChangesOf, type MemberDiskSpace, requireDiskSpace } from './layout-requests.ts';
 
-export { LAYOUTS, type Layout } from '@torc/cluster/topology/database-layout';
-export { classIndexOf, indexInClass } from '@torc/cluster/ring/partition-number';
-export { LAYOUT_CHANGE_FORMAT, UNSHARDED_CLASS } from '@torc/cluster/topology/topology';
+export { DATABASE_LAYOUTS, type Layout } from '@torc/cluster/topology/database-layout';
+export { placementClassIndexOf, indexInPlacementClass } from '@torc/cluster/ring/partition-number';
+export { MIN_FORMAT_FOR_LAYOUT_CHANGES, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
 
 export interface DatabaseStatus {
   readonly db: number;
@@ -43,7 +47,7 @@ export interface DatabaseStatus {
   /** The member that leads an unsharded database, if known. Null for a sharded one, which has many leaders. */
   readonly leader: string | null;
   /** How sharding would affect the programs that use the database. Null if it is sharded; absent before release 0.3. */
-  readonly use?: DatabaseUsage | null;
+  readonly use?: DatabaseMultiSlotUsage | null;
   /** Present while a change of the layout is unfinished. */
   readonly change?: LayoutChangeStatus;
 }
@@ -97,12 +101,12 @@ export class DatabaseApi {
   setLayout(databases: readonly number[], layout: Layout): Promise<DatabaseStatus[] | RefusedChange> {
     if (this.#isChanging) return Promise.resolve(BUSY);
     this.#isChanging = true;
-    return catchRefusal(async () => {
+    return catchTopologyError(async () => {
       const wasEmpty = await this.#changeIfEmpty(databases, layout);
       if (!wasEmpty) await this.#request(databases, layout);
       await this.#pin(databases);
       const { topology } = this.#member.ring;
-      if (!wasEmpty && layoutRequestsOf(topology).every((one) => canSwitchInPlace(topology, one)))
+      if (!wasEmpty && layoutRequestsOf(topology).every((one) => canChangeLayoutWithoutCopying(topology, one)))
         await this.#waitForChanges(databases, IN_PLACE_MS);
       return this.list();
     }).finally(() => {
@@ -119,7 +123,7 @@ export class DatabaseApi {
     layout: Layout,
     timeoutMs: number,
   ): Promise<'done' | 'pending' | RefusedChange> {
-    return catchRefusal(async () => {
+    return catchTopologyError(async () => {
       await this.#request(databases, layout);
       if (!(await this.#waitForChanges(databases, timeoutMs))) return 'pending';
       if (databases.every((db) => layoutOf(this.#member.ring.topology, db) === layout)) return 'done';
@@ -129,7 +133,7 @@ export class DatabaseApi {
 
   /** Cancels the changes of databases that still have their old layout, and resolves to the new list. */
   cancel(databases: readonly number[]): Promise<DatabaseStatus[] | RefusedChange> {
-    return catchRefusal(async () => {
+    return catchTopologyError(async () => {
       const requests = layoutRequestsOf(this.#member.ring.topology).filter(({ db }) => databases.includes(db));
       if (requests.length === 0) throw new ChangeRefusal('unknown', 'none of these databases is changing its layout');
       const former = requests.map(({ db }) => ({ db, layout: layoutOf(this.#member.ring.topology, db) }));
@@ -168,7 +172,7 @@ export class DatabaseApi {
 
   /** An operator's choice for database 0 replaces the rule that shards it when the ring grows. */
   async #pin(databases: readonly number[]): Promise<void> {
-    const applies = databases.includes(AUTO_SHARDED_DATABASE) && shardsOnGrowth(this.#member.ring.topology);
+    const applies = databases.includes(AUTO_SHARDED_DATABASE) && isShardOnGrowthEnabled(this.#member.ring.topology);
     if (applies) await this.#edit(withPinnedLayout);
   }
 
@@ -211,7 +215,7 @@ export class DatabaseApi {
     return new Map(answers.flatMap(([actor, one]) => (typeof one === 'string' ? [] : [[actor, one] as const])));
   }
 
-  async #spaces(): Promise<Map<number, MemberSpace>> {
+  async #spaces(): Promise<Map<number, MemberDiskSpace>> {
     const [diskUsages, reports] = await Promise.all([this.#member.mover.queries.queryDiskUsage([]), this.#reports()]);
     return new Map(
       [...diskUsages].map(([actor, usage]) => [actor, { ...usage, databases: reports.get(actor)?.stored ?? [] }]),
@@ -222,7 +226,7 @@ export class DatabaseApi {
     const { ring, router } = this.#member;
     const { topology } = ring;
     const layout = layoutOf(topology, db);
-    const ofClass = classOf(topology, placementClass).placements;
+    const ofClass = placementClassNamed(topology, placementClass).placements;
     const placements = layout === 'unsharded' ? ofClass.slice(db, db + 1) : ofClass;
     const holders = placements.flatMap(({ replicas }) => replicas.filter(({ actor }) => reports.has(actor)));
     const replicaCount = holders.filter(({ rebuilding }) => !rebuilding).length / placements.length;
@@ -254,7 +258,7 @@ export function layoutStatus({ databases, heat, node, ring: { topology } }: Memb
 }
 
 /** The recorded uses of the unsharded databases, as far as this node knows them. */
-export function unshardedDatabaseUsage({ buckets, member, uses }: TorcNode): Map<number, DatabaseUsage> {
+export function unshardedDatabaseUsage({ buckets, member, uses }: TorcNode): Map<number, DatabaseMultiSlotUsage> {
   const databases = member === undefined ? buckets.map(({ db }) => db) : unshardedDatabases(member.ring.topology);
   return new Map(databases.map((db) => [db, uses.of(db)]));
 }

@@ -2,9 +2,9 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { planChange, replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import {
-  DC_REBALANCE,
+  DC_REBALANCE_REQUEST,
   type DcChange,
-  dcChangeOf,
+  planDcChange,
   type DcRequest,
   startDcChange,
 } from '@torc/cluster/moves/dc-requests';
@@ -14,7 +14,7 @@ import type { Topology } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
 import { ProposedChange, requestOriginOf } from './proposed-change.ts';
 import type { MembershipApi } from './membership-api.ts';
-import { type ChangePlan, type ChangeStatus, type RefusedChange, catchRefusal } from './change-results.ts';
+import { type ChangePlan, type ChangeStatus, type RefusedChange, catchTopologyError } from './change-results.ts';
 
 export { DC_ACTIONS, type DcAction } from '@torc/cluster/moves/dc-requests';
 
@@ -87,7 +87,7 @@ export class DcApi {
 
   /** Computes the effect of a request without applying it. */
   plan(request: DcRequest): Promise<DcPlan | RefusedChange> {
-    return catchRefusal(async () => this.#planOf(request, await this.#survey(request)));
+    return catchTopologyError(async () => this.#planOf(request, await this.#survey(request)));
   }
 
   /**
@@ -95,11 +95,11 @@ export class DcApi {
    * centre may lose writes, the request is rejected unless `acceptsLoss` is set.
    */
   apply(request: DcRequest, acceptsLoss = false): Promise<ChangeStatus | RefusedChange> {
-    return catchRefusal(async () => {
+    return catchTopologyError(async () => {
       const { changes, ring } = this.#member;
       const survey = await this.#survey(request);
       const allowed = (topology: Topology): DcChange =>
-        requireLossAccepted(dcChangeOf(topology, request, survey.sound), acceptsLoss);
+        requireLossAccepted(planDcChange(topology, request, survey.sound), acceptsLoss);
       this.#planOf(request, survey);
       allowed(ring.topology);
       if (survey.gone !== undefined && !(await changes.recover(survey.gone))) {
@@ -121,8 +121,8 @@ export class DcApi {
 
   #planOf(request: DcRequest, { gone, sound, diskUsages }: RingSurvey): DcPlan {
     const last = this.#member.ring.topology;
-    const { topology, changed, atRisk, stranded } = dcChangeOf(last, request, sound);
-    const plan = planChange(topology, DC_REBALANCE, diskUsages);
+    const { topology, changed, atRisk, stranded } = planDcChange(last, request, sound);
+    const plan = planChange(topology, DC_REBALANCE_REQUEST, diskUsages);
     const copies = topology.classes.map(({ name, homes }, at) => ({
       placementClass: name,
       before: (last.classes[at]?.homes?.[0] ?? last.classes[at]?.placements[0]?.replicas)?.length ?? 0,

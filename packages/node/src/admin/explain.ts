@@ -7,9 +7,9 @@ import { isLive } from '@torc/base/record/visibility';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
-import type { ReadTrace, TableVerdict } from '@torc/storage/read/read-trace';
+import type { ReadTrace, TableLookupVerdict } from '@torc/storage/read/read-trace';
 import { RecordView } from '@torc/storage/read/record-view';
-import { siblingText } from './sibling-text.ts';
+import { formatSiblingValue } from './format-sibling-value.ts';
 
 /** Returns lines of the form `name: text`, which are both human-readable and parsable. */
 export function explainKey(engine: Engine, clock: Clock, wallMs: number, key: EngineKey): string[] {
@@ -56,7 +56,7 @@ class Trace implements ReadTrace {
     this.#addLine(`record cache: ${verdict}`);
   }
 
-  table(number: number, rank: number, verdict: TableVerdict): void {
+  table(number: number, rank: number, verdict: TableLookupVerdict): void {
     this.#addLine(`table ${number} (${rank === 0 ? 'bottom' : `run ${rank}`}): ${verdict}`);
   }
 
@@ -86,7 +86,7 @@ function recordLines(record: TorcRecord, wallMs: number, pendingBatch: number): 
   const lines = record.siblings.map((sibling, at) => {
     const expiry = sibling.expiresAtMs === undefined ? '' : `, expires at ${sibling.expiresAtMs} ms`;
     const fate = isLive(sibling, wallMs) ? '' : sibling.tombstone === true ? '' : ' (expired)';
-    return `${at === 0 ? 'winner' : 'sibling'}: dot (${sibling.dot.actor}, ${sibling.dot.stamp}), ${siblingText(sibling)}${expiry}${fate}`;
+    return `${at === 0 ? 'winner' : 'sibling'}: dot (${sibling.dot.actor}, ${sibling.dot.stamp}), ${formatSiblingValue(sibling)}${expiry}${fate}`;
   });
   const vector = record.vector.map(({ actor, since, upto }) => `${actor}: ${since}..${upto}`).join(', ');
   lines.push(`clock: ${vector}`);

@@ -5,14 +5,14 @@
 import { planChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import type { NewMember } from '@torc/cluster/topology/edits';
 import { firstTopology } from '../membership/first-topology.ts';
-import { type ChangePlan, type JoiningNode, type RefusedChange, catchRefusal } from './change-results.ts';
+import { type ChangePlan, type JoiningNode, type RefusedChange, catchTopologyError } from './change-results.ts';
 
 /** Plans the addition of `joiner` to a hypothetical ring that consists of `founder` only. */
-export function planFirstAddition(
+export function planAddingNodeToStandalone(
   founder: NewMember & DiskUsage,
   joiner: JoiningNode & Pick<DiskUsage, 'freeBytes'>,
 ): Promise<ChangePlan | RefusedChange> {
-  return catchRefusal(() => {
+  return catchTopologyError(() => {
     const { id, host, rack, dc, weight, storedBytes, freeBytes } = founder;
     const { freeBytes: joinerFreeBytes, ...node } = joiner;
     const diskUsages = new Map<string, DiskUsage>([

@@ -14,7 +14,7 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { ChangeRefusal } from '@torc/cluster/moves/requests';
-import { withUnshardedClass } from '@torc/cluster/moves/unsharded-class';
+import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
 import {
   closedDatabasesOf,
   type Layout,
@@ -99,7 +99,7 @@ export class LayoutChange {
     if (earlier === undefined && this.#databases.length === 0) return undefined;
     this.#mayDisagree ||= earlier !== undefined;
     const databases = [...new Set([...(earlier?.databases ?? []), ...this.#databases])].sort((a, b) => a - b);
-    return withClosedDatabases(this.#layout === 'unsharded' ? withUnshardedClass(now) : now, {
+    return withClosedDatabases(this.#layout === 'unsharded' ? withUnshardedPlacementClass(now) : now, {
       databases,
       owner: this.#owner,
     });

@@ -1,11 +1,11 @@
 /** Checks requests to change the layout of databases with data, and reports the progress of such changes. */
-import { reserveBytes } from '@torc/cluster/moves/change-plan';
+import { requiredFreeBytes } from '@torc/cluster/moves/change-plan';
 import { currentLayoutRequest, nextLayoutStep, layoutProgressOf } from '@torc/cluster/moves/layout-steps';
 import { ChangeRefusal } from '@torc/cluster/moves/requests';
-import { withUnshardedClass } from '@torc/cluster/moves/unsharded-class';
+import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
 import { closedDatabasesOf, type Layout } from '@torc/cluster/topology/database-layout';
-import { classOfDatabase, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
-import { classOf, type Topology, UNSHARDED_CLASS } from '@torc/cluster/topology/topology';
+import { placementClassOfDatabase, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { placementClassNamed, type Topology, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
 
 const MIB = 1024 * 1024;
@@ -45,7 +45,7 @@ export async function layoutChangesOf({ layouts, ring }: Member): Promise<Map<nu
 }
 
 /** The disk of one member. */
-export interface MemberSpace {
+export interface MemberDiskSpace {
   readonly storedBytes: number;
   readonly freeBytes: number;
   /** The part of `storedBytes` in each database. */
@@ -59,22 +59,23 @@ export interface MemberSpace {
 export function requireDiskSpace(
   topology: Topology,
   databases: readonly number[],
-  spaces: ReadonlyMap<number, MemberSpace>,
+  spaces: ReadonlyMap<number, MemberDiskSpace>,
 ): void {
-  const { homes = [] } = classOf(withUnshardedClass(topology), UNSHARDED_CLASS);
-  const bytesIn = (space: MemberSpace, db: number): number => space.databases.find((one) => one.db === db)?.bytes ?? 0;
+  const { homes = [] } = placementClassNamed(withUnshardedPlacementClass(topology), UNSHARDED_PLACEMENT_CLASS);
+  const bytesIn = (space: MemberDiskSpace, db: number): number =>
+    space.databases.find((one) => one.db === db)?.bytes ?? 0;
   for (const { actor, id } of topology.members) {
     const space = spaces.get(actor);
     if (space === undefined) continue;
     let neededBytes = 0;
     for (const db of databases.filter((one) => homes[one]?.includes(actor))) {
-      const { placements } = classOf(topology, classOfDatabase(topology, db));
+      const { placements } = placementClassNamed(topology, placementClassOfDatabase(topology, db));
       if (placements.every(({ replicas }) => replicas.some((replica) => replica.actor === actor))) continue;
       const replicaCount = placements.reduce((sum, { replicas }) => sum + replicas.length, 0) / placements.length;
       const allBytes = [...spaces.values()].reduce((sum, other) => sum + bytesIn(other, db), 0);
       neededBytes += Math.max(0, allBytes / replicaCount - bytesIn(space, db));
     }
-    const requiredBytes = neededBytes + reserveBytes(space.storedBytes + neededBytes);
+    const requiredBytes = neededBytes + requiredFreeBytes(space.storedBytes + neededBytes);
     if (neededBytes === 0 || space.freeBytes >= requiredBytes) continue;
     const [required, free] = [Math.ceil(requiredBytes / MIB), Math.floor(space.freeBytes / MIB)];
     throw new ChangeRefusal(

@@ -18,20 +18,20 @@ import {
 import { layoutOf, unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { labelOf, withLabel } from '@torc/cluster/topology/labels';
-import { AUTO_SHARDED_DATABASE, shardsOnGrowth } from '@torc/cluster/topology/shard-on-growth';
+import { AUTO_SHARDED_DATABASE, isShardOnGrowthEnabled } from '@torc/cluster/topology/shard-on-growth';
 import {
   allowsMembershipChanges,
   memberNamed,
   type Topology,
-  MEMBERSHIP_CHANGE_FORMAT,
+  MIN_FORMAT_FOR_MEMBER_CHANGES,
   usesTopologyVoting,
 } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
 import type { TopologyChange } from '../membership/topology-changes.ts';
-import { REPLICA_MOVES_FORMAT } from '../moves/replica-mover.ts';
+import { MIN_FORMAT_FOR_REPLICA_MOVES } from '../moves/replica-mover.ts';
 import { sleep } from '../time/sleep.ts';
 import { ProposedChange, requestOriginOf } from './proposed-change.ts';
-import { changeStatus } from './change-status.ts';
+import { membershipChangeStatus } from './membership-change-status.ts';
 import {
   type JoinAdmission,
   type ChangeOptions,
@@ -40,9 +40,14 @@ import {
   type ChangeStatus,
   type JoiningNode,
   type RefusedChange,
-  catchRefusal,
+  catchTopologyError,
 } from './change-results.ts';
-import { decideSharding, NO_SHARDING, planWithSharding, type ShardingDecision } from './sharding-on-growth.ts';
+import {
+  decideShardOnGrowth,
+  DECISION_NOT_TO_SHARD,
+  planChangeWithSharding,
+  type ShardOnGrowthDecision,
+} from './sharding-on-growth.ts';
 
 /**
  * How long a topology proposal is retried, and (`RETRY_MS`) the pause between attempts. Retries are needed because a
@@ -90,14 +95,19 @@ export class MembershipApi {
 
   /** All open changes and the most recently ended ones, oldest first. */
   list(): ChangeStatus[] {
-    return (this.#member.ring.topology.changes ?? []).map((change) => changeStatus(this.#member, change));
+    return (this.#member.ring.topology.changes ?? []).map((change) => membershipChangeStatus(this.#member, change));
   }
 
   /** A dry run of `apply`, which rejects the same requests. */
   plan(request: ChangeRequest, options: ChangeOptions = {}): Promise<ChangePlan | RefusedChange> {
-    return catchRefusal(async () => {
+    return catchTopologyError(async () => {
       const diskUsages = await this.#prepare(request, options);
-      return planWithSharding(await this.#decideSharding(request), this.#member.ring.topology, request, diskUsages);
+      return planChangeWithSharding(
+        await this.#decideSharding(request),
+        this.#member.ring.topology,
+        request,
+        diskUsages,
+      );
     });
   }
 
@@ -106,11 +116,11 @@ export class MembershipApi {
    * moved afterwards.
    */
   apply(request: ChangeRequest, options: ChangeOptions = {}): Promise<ChangeStatus | RefusedChange> {
-    return catchRefusal(async () => {
+    return catchTopologyError(async () => {
       const { ring } = this.#member;
       const diskUsages = await this.#prepare(request, options);
       const sharding = await this.#decideSharding(request);
-      planWithSharding(sharding, ring.topology, request, diskUsages);
+      planChangeWithSharding(sharding, ring.topology, request, diskUsages);
       if (sharding.shards) await this.#shardFirst();
       const origin = requestOriginOf(ring, this.#clock, diskUsages);
       const replicaBytes = replicaBytesOf(ring.topology, diskUsages);
@@ -120,8 +130,8 @@ export class MembershipApi {
         asked.idempotent((now) => startChange(withAddresses(now, options), request, origin, replicaBytes)),
       );
       // Nodes that join at the same time may each have found too few members.
-      if (request.kind === 'add' && !sharding.shards && (await decideSharding(this.#member, 0)).shards)
-        await catchRefusal(() => this.#requestSharding());
+      if (request.kind === 'add' && !sharding.shards && (await decideShardOnGrowth(this.#member, 0)).shards)
+        await catchTopologyError(() => this.#requestSharding());
       return this.#statusOf(asked.idIn(ring.topology) ?? 0);
     });
   }
@@ -204,7 +214,7 @@ export class MembershipApi {
 
   /** Upgrades the topology to the format that allows membership changes, and changes nothing else. */
   allowChanges(): Promise<RefusedChange | undefined> {
-    return catchRefusal(async () => {
+    return catchTopologyError(async () => {
       await this.#awaitFormatUpgrade(() => []);
       await this.#proposeWithRetries((now) =>
         allowsMembershipChanges(now) ? undefined : withNextEpoch(withTargetPlacement(now), {}),
@@ -217,20 +227,22 @@ export class MembershipApi {
    * Proposes an edit, upgrading the topology format if needed. `change` must be idempotent, because it may be retried.
    */
   edit(change: TopologyChange, excused: readonly string[] = []): Promise<RefusedChange | undefined> {
-    return catchRefusal(async () => {
+    return catchTopologyError(async () => {
       await this.#awaitFormatUpgrade(() => [...excused, ...this.#allowedDown(undefined)]);
       await this.#proposeWithRetries((now) => change(withTargetPlacement(now)));
       return undefined;
     });
   }
 
-  #decideSharding({ kind }: ChangeRequest): Promise<ShardingDecision> {
-    return kind === 'add' ? decideSharding(this.#member, 1) : Promise.resolve(NO_SHARDING);
+  #decideSharding({ kind }: ChangeRequest): Promise<ShardOnGrowthDecision> {
+    return kind === 'add' ? decideShardOnGrowth(this.#member, 1) : Promise.resolve(DECISION_NOT_TO_SHARD);
   }
 
   #requestSharding(): Promise<void> {
     const requests = [{ db: AUTO_SHARDED_DATABASE, layout: 'sharded' }] as const;
-    return this.#proposeWithRetries((now) => (shardsOnGrowth(now) ? withLayoutRequests(now, requests) : undefined));
+    return this.#proposeWithRetries((now) =>
+      isShardOnGrowthEnabled(now) ? withLayoutRequests(now, requests) : undefined,
+    );
   }
 
   async #shardFirst(): Promise<void> {
@@ -248,7 +260,7 @@ export class MembershipApi {
     id: number,
     change: (now: Topology, origin: RequestOrigin) => Topology | undefined,
   ): Promise<ChangeStatus | RefusedChange> {
-    return catchRefusal(async () => {
+    return catchTopologyError(async () => {
       const diskUsages = await this.#diskUsages();
       const origin = requestOriginOf(this.#member.ring, this.#clock, diskUsages);
       await this.#proposeWithRetries((now) => change(now, origin));
@@ -273,7 +285,7 @@ export class MembershipApi {
     return {
       actor: member.actor,
       topology: bytes,
-      change: change === undefined ? null : changeStatus(this.#member, change),
+      change: change === undefined ? null : membershipChangeStatus(this.#member, change),
     };
   }
 
@@ -284,7 +296,7 @@ export class MembershipApi {
         'unknown',
         `there is no membership change ${id}: run "torc moves" to list the changes and their ids`,
       );
-    return changeStatus(this.#member, change);
+    return membershipChangeStatus(this.#member, change);
   }
 
   async #prepare(request: ChangeRequest, { freeBytes }: ChangeOptions): Promise<Map<string, DiskUsage>> {
@@ -301,13 +313,17 @@ export class MembershipApi {
   /**
    * Returns the members that may be down while the topology is upgraded to the format that allows membership changes.
    *
-   * If the topology's format version is already at least `REPLICA_MOVES_FORMAT`, any member may be down, because no
-   * member still holds data from an earlier release that must be kept. With an older version, only the member that is
-   * leaving (`leaver`) may be down.
+   * If the topology's format version is already at least `MIN_FORMAT_FOR_REPLICA_MOVES`, any member may be down,
+   * because no member still holds data from an earlier release that must be kept. With an older version, only the
+   * member that is leaving (`leaver`) may be down.
    */
   #allowedDown(leaver: string | undefined): readonly string[] {
     const { formatNumber, members } = this.#member.ring.topology;
-    return formatNumber >= REPLICA_MOVES_FORMAT ? members.map(({ id }) => id) : leaver === undefined ? [] : [leaver];
+    return formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES
+      ? members.map(({ id }) => id)
+      : leaver === undefined
+        ? []
+        : [leaver];
   }
 
   /**
@@ -380,12 +396,12 @@ async function requireUpgradableFormat(
 ): Promise<void> {
   const { topology } = ring;
   if (allowsMembershipChanges(topology)) return;
-  const surveys = topology.formatNumber < REPLICA_MOVES_FORMAT ? await mover.queries.survey([]) : undefined;
+  const surveys = topology.formatNumber < MIN_FORMAT_FOR_REPLICA_MOVES ? await mover.queries.survey([]) : undefined;
   for (const { actor, id } of topology.members) {
     const isUp = actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor));
     if (!isUp && excused.includes(id)) continue;
     const isKnown =
-      surveys === undefined && (gossip.statusOf(actor).facts?.formatNumber ?? 0) >= MEMBERSHIP_CHANGE_FORMAT;
+      surveys === undefined && (gossip.statusOf(actor).facts?.formatNumber ?? 0) >= MIN_FORMAT_FOR_MEMBER_CHANGES;
     if (!isUp && !isKnown) {
       const why = `${id} is unreachable, and a ring's first membership change needs every member to be up: start it, or replace it`;
       throw new ChangeRefusal('unavailable', why);

@@ -4,10 +4,10 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { requireMember } from '@torc/cluster/moves/requests';
-import { quiescedMembersOf, withQuiesced } from '@torc/cluster/topology/out-of-service';
+import { quiescedMembersOf, withMemberQuiesced } from '@torc/cluster/topology/out-of-service';
 import type { Member } from '../member.ts';
 import type { MembershipApi } from './membership-api.ts';
-import { type RefusedChange, catchRefusal } from './change-results.ts';
+import { type RefusedChange, catchTopologyError } from './change-results.ts';
 import { keepsMajority, surveyReplicasOf } from './replica-survey.ts';
 
 /**
@@ -44,14 +44,14 @@ export class QuiesceApi {
   async set(name: string, forMs: number): Promise<QuiesceStatus | RefusedChange> {
     const wallMs = this.#clock.wallMs();
     const refusal = await this.#membership.edit((now) =>
-      withQuiesced(now, requireMember(now, name).actor, wallMs + forMs, wallMs),
+      withMemberQuiesced(now, requireMember(now, name).actor, wallMs + forMs, wallMs),
     );
     return refusal ?? this.status(name);
   }
 
   /** Queries the leaders for the member's current state. */
   status(name: string): Promise<QuiesceStatus | RefusedChange> {
-    return catchRefusal(async () => {
+    return catchTopologyError(async () => {
       const { topology } = this.#member.ring;
       const { actor } = requireMember(topology, name);
       const quiesced = quiescedMembersOf(topology, this.#clock.wallMs());

@@ -1,7 +1,7 @@
 /** Conditions for the readiness of a member after its start. */
 import type { PlacedReplica } from '@torc/cluster/topology/topology';
 import type { Member } from '../member.ts';
-import { canElect } from '../peers/reachable.ts';
+import { canElectLeader } from '../peers/reachable.ts';
 
 /**
  * Whether the member is ready to serve commands. Its peers must have confirmed that its disk can be trusted, and it
@@ -14,12 +14,12 @@ export function canServe(member: Member): boolean {
   // writes can be stored as hints for later delivery. The exception is when a peer runs an old release with leaderless
   // replication, because such a peer does not support this fallback.
   return everyPartition(member, (partition, replicas) =>
-    canElect(member, replicas) ? router.routes.to(partition) !== undefined : peers.incompatible.size === 0,
+    canElectLeader(member, replicas) ? router.routes.to(partition) !== undefined : peers.incompatible.size === 0,
   );
 }
 
 /** Whether this member routes each partition's commands to the partition's preferred leader, its first replica. */
-export function isBalanced(member: Member): boolean {
+export function usesPreferredLeaders(member: Member): boolean {
   return everyPartition(member, (partition, [first]) => member.router.routes.to(partition) === first?.actor);
 }
 

@@ -8,9 +8,9 @@ import type { ScalableRing } from '../autoscale/scalable-ring.ts';
 import type { Member } from '../member.ts';
 import type { GossipStats } from '../membership/gossip-host.ts';
 import type { Rejected } from '../outcome.ts';
-import type { LinkStats } from '../peers/peers.ts';
+import type { PeerLinkStats } from '../peers/peers.ts';
 import type { Recovery } from '../replication/recovery/recovery.ts';
-import { ReplicaCounter } from './replica-counter.ts';
+import { WaitCommandReplicaCounter } from './wait-command-replica-counter.ts';
 import { DatabaseApi } from './database-api.ts';
 import { DcApi } from './dc-api.ts';
 import { MembershipApi } from './membership-api.ts';
@@ -18,14 +18,14 @@ import type { ChangeStatus } from './change-results.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
 import { QuiesceApi } from './quiesce-api.ts';
-import { canServe, isInSyncWith, isBalanced } from './readiness.ts';
+import { canServe, isInSyncWith, usesPreferredLeaders } from './readiness.ts';
 import type { RequestCounts } from '../routing/request-counts.ts';
-import { firstCursor } from '../scan/cursor.ts';
+import { firstCursorAtRingPosition } from '../scan/cursor.ts';
 import type { ScannedKeys } from '../scan/ring-scan.ts';
 import type { RecoveryState } from '../store/recovery-status.ts';
 import type { ComparisonStats } from '../anti-entropy/anti-entropy.ts';
 import { comparePartition, type PartitionReport } from './compare-partition.ts';
-import { explainOnRing } from './explain-on-ring.ts';
+import { explainKeyOnRing } from './explain-key-on-ring.ts';
 import {
   leaderStatus,
   memberStatuses,
@@ -40,7 +40,7 @@ import { ScalableRingAdapter } from './scalable-ring-adapter.ts';
 import { slotRanges, type SlotRange, type LocalKeyFilter, localKeyFilter } from './slot-ranges.ts';
 import { TopologyApi } from './topology-api.ts';
 
-export { firstCursor, levelText, LevelError, parseLevel };
+export { firstCursorAtRingPosition, levelText, LevelError, parseLevel };
 export type { LocalKeyFilter, Level, Rejected, SlotRange, Topology };
 
 /**
@@ -64,7 +64,7 @@ export interface RingStats {
   /** Catch-ups of this node's replicas since the start, by outcome. */
   readonly exchanges: ReadonlyMap<string, number>;
   readonly requests: RequestCounts;
-  readonly links: readonly LinkStats[];
+  readonly links: readonly PeerLinkStats[];
   readonly gossip: GossipStats;
   readonly hints: readonly WaitingHints[];
   /** Tombstones older than this time (ms since 1970) may be purged. 0 means that none may. */
@@ -83,7 +83,7 @@ export class RingApi {
   readonly quiesce: QuiesceApi;
   readonly databases: DatabaseApi;
   readonly scaled: ScalableRing;
-  readonly replicaCounter: ReplicaCounter;
+  readonly replicaCounter: WaitCommandReplicaCounter;
   readonly #member: Member;
   readonly #clock: Clock;
   #hasServed = false;
@@ -101,7 +101,7 @@ export class RingApi {
     this.quiesce = new QuiesceApi(member, this.growth, clock);
     this.databases = new DatabaseApi(member, this.growth, clock);
     this.scaled = new ScalableRingAdapter(member, this.growth, this.databases);
-    this.replicaCounter = new ReplicaCounter(member, clock);
+    this.replicaCounter = new WaitCommandReplicaCounter(member, clock);
   }
 
   /**
@@ -121,7 +121,7 @@ export class RingApi {
 
   /** Describes a key's partition, each replica's record, and the result of a read at this level. */
   explain(bucket: number, key: Uint8Array, level: Level): Promise<string[]> {
-    return explainOnRing(this.#member, bucket, key, level, this.#deadlineMs());
+    return explainKeyOnRing(this.#member, bucket, key, level, this.#deadlineMs());
   }
 
   /** Compares a partition that this node leads with its followers. Resolves to `undefined` if it does not exist. */
@@ -240,7 +240,7 @@ export class RingApi {
     // In a new ring, also wait until each partition is led by its preferred leader, for at most `BALANCE_MS`. Otherwise
     // the first clients would cache a slot map that is about to change.
     const isNew = this.#member.node.identity.boot === 1 && this.monotonicMs() - this.#syncedMs < BALANCE_MS;
-    return !isNew || isBalanced(this.#member);
+    return !isNew || usesPreferredLeaders(this.#member);
   }
 
   /**

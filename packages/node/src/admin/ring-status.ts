@@ -37,7 +37,7 @@ export interface MemberStatus {
   readonly fillingSeats: number;
 }
 
-export interface ClassStatus {
+export interface PlacementClassStatus {
   readonly name: string;
   /** The replication factor. */
   readonly copies: number;
@@ -91,7 +91,7 @@ export interface RingStatus {
   /** The number of partitions that sharded databases are divided into. */
   readonly partitions: number;
   readonly members: readonly MemberStatus[];
-  readonly classes: readonly ClassStatus[];
+  readonly classes: readonly PlacementClassStatus[];
   /** Catch-ups of this node's replicas since it started, by outcome. */
   readonly exchanges: Readonly<Record<string, number>>;
   /** This node's replication status. Absent in replies from nodes that run Torc 0.0. */
@@ -185,7 +185,7 @@ export function memberStatuses({ gossip, ring, peers }: Pick<Member, 'gossip' | 
   }));
 }
 
-export interface ConvergenceBacklog {
+export interface ReplicationBacklogCounts {
   /** Followers of this node's partitions that are not caught up, counted once for each partition. */
   readonly behind: number;
   /** Local replicas with no known leader. */
@@ -197,7 +197,7 @@ export interface ConvergenceBacklog {
  * Counts the replication work that is outstanding on this node: lagging followers, replicas without a leader, and
  * undelivered hints. `torc converge` waits until these counts are zero.
  */
-export function convergenceBacklogOf({ behind, leaderless, hints }: LeaderStatus): ConvergenceBacklog {
+export function replicationBacklogCountsOf({ behind, leaderless, hints }: LeaderStatus): ReplicationBacklogCounts {
   return { behind: Object.values(behind).reduce((sum, count) => sum + count, 0), leaderless, hints };
 }
 

@@ -1,5 +1,5 @@
 /** Implements the autoscaler's `ScalableRing` interface on a member. */
-import type { Observation, UnshardedLoad } from '@torc/cluster/autoscale/decide';
+import type { ClusterLoadMetrics, UnshardedDatabaseLoad } from '@torc/cluster/autoscale/decide';
 import { spreadViolationOnRemoval } from '@torc/cluster/autoscale/spread-violation';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { isLayoutPinned } from '@torc/cluster/topology/shard-on-growth';
@@ -106,10 +106,10 @@ function unshardedLoads(
   { node, ring: { topology }, router }: Member,
   loads: ReadonlyMap<number, MemberLoad>,
   reports: ReadonlyMap<number, DatabaseReport | NoReportReason>,
-): UnshardedLoad[] {
+): UnshardedDatabaseLoad[] {
   const heat = ringHeat(loads.values());
   const allHeat = totalHeat([...loads.values()]);
-  const all = unshardedDatabases(topology).map((db): UnshardedLoad => {
+  const all = unshardedDatabases(topology).map((db): UnshardedDatabaseLoad => {
     const disks = [...loads].map(([actor, { dataBytes, freeBytes }]) => {
       const report = reports.get(actor);
       const bytes = typeof report === 'object' ? report.stored.find((one) => one.db === db)?.bytes : undefined;
@@ -143,7 +143,7 @@ function totalHeat(loads: readonly MemberLoad[]): number {
 function loadObservation(
   nodes: number,
   loads: readonly MemberLoad[],
-): Omit<Observation, 'isChanging' | 'isReplicated'> {
+): Omit<ClusterLoadMetrics, 'isChanging' | 'isReplicated'> {
   const maxOf = (valueOf: (load: MemberLoad) => number): number => Math.max(0, ...loads.map(valueOf));
   const mean = (valueOf: (load: MemberLoad) => number): number => sum(loads.map(valueOf)) / Math.max(1, loads.length);
   const heat = [...ringHeat(loads).values()];

@@ -3,26 +3,26 @@ import { FEATURE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { type ChangePlan, planChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import { layoutOf, withLayout } from '@torc/cluster/topology/database-layout';
 import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
-import { AUTO_SHARDED_DATABASE as DB, shardsOnGrowth } from '@torc/cluster/topology/shard-on-growth';
+import { AUTO_SHARDED_DATABASE as DB, isShardOnGrowthEnabled } from '@torc/cluster/topology/shard-on-growth';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { shardingSafety } from '../databases/sharding-safety.ts';
-import { shardingMayBreakClients } from '../databases/usage-record.ts';
+import { shardingMayBreakClients } from '../databases/multi-slot-usage-record.ts';
 import type { Member } from '../member.ts';
 import type { ChangeRequest } from './change-results.ts';
 
-export interface ShardingDecision {
+export interface ShardOnGrowthDecision {
   readonly shards: boolean;
   /** These may quote clients' keys, so they must not be logged. */
   readonly notes: readonly string[];
 }
 
-export const NO_SHARDING: ShardingDecision = { shards: false, notes: [] };
+export const DECISION_NOT_TO_SHARD: ShardOnGrowthDecision = { shards: false, notes: [] };
 
 const SHARDS = `database ${DB} is sharded first, so that it spreads over all nodes. Its transactions and scripts then need their keys in one hash slot. To keep it on one set of nodes, run torc db unshard ${DB} before this change`;
 
 /** `added` is the number of members that the ring is about to gain. */
-export async function decideSharding(member: Member, added: number): Promise<ShardingDecision> {
-  if (!exceedsReplicaCount(member.ring.topology, added)) return NO_SHARDING;
+export async function decideShardOnGrowth(member: Member, added: number): Promise<ShardOnGrowthDecision> {
+  if (!exceedsReplicaCount(member.ring.topology, added)) return DECISION_NOT_TO_SHARD;
   const { warnings } = await shardingSafety(member.node, DB);
   const obstacle = obstacleOf(member);
   if (obstacle === undefined) return { shards: true, notes: [SHARDS, ...warnings] };
@@ -32,20 +32,20 @@ export async function decideSharding(member: Member, added: number): Promise<Sha
 
 /** Whether the addition of another member may shard database 0. */
 export function mayShardOnNextJoin(topology: Topology): boolean {
-  return shardsOnGrowth(topology) && exceedsReplicaCount(topology, 1);
+  return isShardOnGrowthEnabled(topology) && exceedsReplicaCount(topology, 1);
 }
 
 /** A member that is down is no obstacle. The change waits for it, and the leader then checks the uses again. */
 function obstacleOf({ node, peers, ring }: Member): string | undefined {
-  if (!shardsOnGrowth(ring.topology)) return 'its layout is pinned';
+  if (!isShardOnGrowthEnabled(ring.topology)) return 'its layout is pinned';
   const old = ring.others.find((actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_LAYOUT_CHANGES));
   if (old !== undefined) return `${ring.nameOf(old)} runs an older release`;
   return shardingMayBreakClients(node.uses.of(DB)) ? 'sharding it may break its programs' : undefined;
 }
 
 /** Like `planChange`, for the topology that the decision leads to. */
-export function planWithSharding(
-  { shards, notes }: ShardingDecision,
+export function planChangeWithSharding(
+  { shards, notes }: ShardOnGrowthDecision,
   topology: Topology,
   request: ChangeRequest,
   diskUsages: ReadonlyMap<string, DiskUsage>,

@@ -3,7 +3,12 @@
  * which a member holds replicas.
  */
 import { SLOT_COUNT } from '@torc/base/position';
-import { classOf, partitionIndexAt, type Topology, UNSHARDED_CLASS } from '@torc/cluster/topology/topology';
+import {
+  placementClassNamed,
+  partitionIndexAt,
+  type Topology,
+  UNSHARDED_PLACEMENT_CLASS,
+} from '@torc/cluster/topology/topology';
 
 export interface SlotRange {
   readonly from: number;
@@ -20,8 +25,8 @@ export interface SlotRange {
 export function slotRanges(topology: Topology, db: number, isDown: (actor: number) => boolean): readonly SlotRange[] {
   const bucket = topology.buckets.find((one) => one.db === db);
   if (bucket === undefined) return [];
-  const ofClass = classOf(topology, bucket.placementClass).placements;
-  const placements = bucket.placementClass === UNSHARDED_CLASS ? ofClass.slice(db, db + 1) : ofClass;
+  const ofClass = placementClassNamed(topology, bucket.placementClass).placements;
+  const placements = bucket.placementClass === UNSHARDED_PLACEMENT_CLASS ? ofClass.slice(db, db + 1) : ofClass;
   const perPartition = SLOT_COUNT / placements.length;
   const ranges: SlotRange[] = [];
   for (const [partition, placement] of placements.entries()) {
@@ -43,7 +48,9 @@ export function localKeyFilter(topology: Topology, actor: number): LocalKeyFilte
   return (db, position) => {
     const bucket = topology.buckets.find((one) => one.db === db);
     if (bucket === undefined) return false;
-    const placement = classOf(topology, bucket.placementClass).placements[partitionIndexAt(topology, bucket, position)];
+    const placement = placementClassNamed(topology, bucket.placementClass).placements[
+      partitionIndexAt(topology, bucket, position)
+    ];
     return placement?.replicas.some((replica) => replica.actor === actor) === true;
   };
 }

@@ -8,11 +8,11 @@ import type { Timer } from '@torc/base/ports/clock';
 import type { ReplicaComparison } from '@torc/cluster/replication/changes';
 import type { KeyDifference } from '@torc/cluster/merkle/key-differences';
 import { runInBackground } from '@torc/storage/background-errors';
-import { CatchUpComparer } from './catch-up.ts';
+import { CatchUpMerkleComparer } from './catch-up.ts';
 import { DigestReader } from './digests.ts';
-import { FollowerTrees } from './follower-trees.ts';
+import { FollowerMerkleTrees } from './follower-merkle-trees.ts';
 import { KnownDifferences } from './known-differences.ts';
-import { LeaderTrees, type LeaderTreesParts, type ComparisonUrgency } from './leader-trees.ts';
+import { LeaderMerkleTrees, type LeaderMerkleTreesParts, type ComparisonUrgency } from './leader-merkle-trees.ts';
 
 /** Duration of one background pass over all partitions. */
 const ROUND_MS = 24 * 3_600_000;
@@ -26,12 +26,12 @@ const SIMULATED_PAUSE_MS = 2000;
 /** Interval for polling whether a repair has finished. */
 const REPAIR_POLL_MS = 1000;
 
-export interface AntiEntropyParts extends LeaderTreesParts {
+export interface AntiEntropyParts extends LeaderMerkleTreesParts {
   wake(): void;
 }
 
 /** The result of comparing a follower with its leader. `unknown` means that it is down, behind or damaged. */
-export type FollowerVerdict =
+export type FollowerComparisonVerdict =
   | { readonly follower: number; readonly verdict: 'equal' | 'unknown' }
   | {
       readonly follower: number;
@@ -44,12 +44,12 @@ export type FollowerVerdict =
       readonly keys: readonly KeyDifference[];
     };
 
-export interface ComparisonStats extends Readonly<Record<FollowerVerdict['verdict'], number>> {
+export interface ComparisonStats extends Readonly<Record<FollowerComparisonVerdict['verdict'], number>> {
   readonly last?: { readonly partition: number; readonly follower: number; readonly leaves: number };
 }
 
 export class AntiEntropy {
-  readonly follower: FollowerTrees;
+  readonly follower: FollowerMerkleTrees;
   readonly differences: KnownDifferences;
   /** Counts of comparisons by result since the node started, excluding those made for catch-up. */
   figures: ComparisonStats = { equal: 0, differs: 0, unknown: 0 };
@@ -62,8 +62,8 @@ export class AntiEntropy {
   readonly #confirmations = new Map<number, Timer>();
   readonly #parts: AntiEntropyParts;
   readonly #digests: DigestReader;
-  readonly #trees: LeaderTrees;
-  readonly #catchUp: CatchUpComparer;
+  readonly #trees: LeaderMerkleTrees;
+  readonly #catchUp: CatchUpMerkleComparer;
   /**
    * How far the background comparison has advanced through the partitions. It starts at a random partition, so that a
    * node that restarts often still compares all partitions eventually.
@@ -77,9 +77,9 @@ export class AntiEntropy {
     this.#parts = parts;
     this.#digests = new DigestReader(parts.node);
     this.differences = new KnownDifferences(parts.node.identity.actor, () => parts.partitions());
-    this.follower = new FollowerTrees(parts, this.#digests, (partition) => this.differences.forget(partition));
-    this.#trees = new LeaderTrees(parts, this.#digests);
-    this.#catchUp = new CatchUpComparer(parts, this.#trees, () => parts.wake());
+    this.follower = new FollowerMerkleTrees(parts, this.#digests, (partition) => this.differences.forget(partition));
+    this.#trees = new LeaderMerkleTrees(parts, this.#digests);
+    this.#catchUp = new CatchUpMerkleComparer(parts, this.#trees, () => parts.wake());
     this.#comparesOften = parts.node.ports.probe.cruel('trees-compared-often');
     this.#step = parts.random.uint32();
     for (const kind of ['build-tree', 'open-tree', 'digest-keys', 'digest-ranges'] as const) {
@@ -108,7 +108,7 @@ export class AntiEntropy {
     partition: number,
     aim: 'verify' | 'repair',
     urgency: ComparisonUrgency,
-  ): Promise<FollowerVerdict[] | undefined> {
+  ): Promise<FollowerComparisonVerdict[] | undefined> {
     // Let the caller finish first. A comparison commits the storage engine's open write batch, which must not happen in
     // the middle of the command that called this method.
     await Promise.resolve();
@@ -193,7 +193,7 @@ export class AntiEntropy {
     partition: number,
     follower: number,
     leaves: readonly number[] | undefined,
-  ): Promise<FollowerVerdict> {
+  ): Promise<FollowerComparisonVerdict> {
     const verdict = leaves === undefined ? 'unknown' : leaves.length === 0 ? 'equal' : 'differs';
     this.figures = { ...this.figures, [verdict]: this.figures[verdict] + 1 };
     this.#parts.node.ports.probe.reached(`trees: ${verdict}`);

@@ -5,8 +5,8 @@
  */
 import type { ReplicaComparison } from '@torc/cluster/replication/changes';
 import { ALL_RANGES_DIFFER } from '@torc/cluster/replication/protocol-context';
-import { FollowerQueues } from '../pacing/follower-queues.ts';
-import type { LeaderTrees, LeaderTreesParts } from './leader-trees.ts';
+import { PerFollowerJobQueues } from '../pacing/per-follower-job-queues.ts';
+import type { LeaderMerkleTrees, LeaderMerkleTreesParts } from './leader-merkle-trees.ts';
 
 /** Concurrent comparisons for each follower: enough to hide the round trips. */
 const MAX_AT_ONCE = 4;
@@ -17,17 +17,17 @@ const MAX_AT_ONCE = 4;
  */
 const SMALL_BYTES = 32 * 1024;
 
-export class CatchUpComparer {
-  readonly #parts: LeaderTreesParts;
-  readonly #trees: LeaderTrees;
+export class CatchUpMerkleComparer {
+  readonly #parts: LeaderMerkleTreesParts;
+  readonly #trees: LeaderMerkleTrees;
   readonly #onDone: () => void;
-  readonly #queues: FollowerQueues;
+  readonly #queues: PerFollowerJobQueues;
 
-  constructor(parts: LeaderTreesParts, trees: LeaderTrees, onDone: () => void) {
+  constructor(parts: LeaderMerkleTreesParts, trees: LeaderMerkleTrees, onDone: () => void) {
     this.#parts = parts;
     this.#trees = trees;
     this.#onDone = onDone;
-    this.#queues = new FollowerQueues(parts.node.ports.clock, MAX_AT_ONCE);
+    this.#queues = new PerFollowerJobQueues(parts.node.ports.clock, MAX_AT_ONCE);
   }
 
   /**

@@ -7,16 +7,16 @@
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { KeyDigest, KeyDigests } from '@torc/cluster/merkle/key-differences';
-import { type Digest, type DigestKey, digestOf, MerkleTree } from '@torc/cluster/merkle/tree';
+import { type Digest, type DigestSeed, digestOf, MerkleTree } from '@torc/cluster/merkle/tree';
 import { isPurgeable } from '@torc/storage/compaction/purge-rule';
 import type { Cursor } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { NodeParts } from '../node-parts.ts';
-import { SLICE_MS } from '../pacing/pacer.ts';
+import { BACKGROUND_SLICE_MS } from '../pacing/pacer.ts';
 import type { WorkKind } from '../pacing/shares.ts';
-import { enclosingRangeOf, isBelow } from '../store/ranges.ts';
+import { enclosingRangeOf, isCursorBelowBound } from '../store/ranges.ts';
 import { isAbsent } from '../store/absent-record.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 
@@ -40,7 +40,7 @@ export interface KeyRangeDigests {
 }
 
 /** The parameters of a Merkle tree comparison. The leader and the follower must use the same ones. */
-export interface DigestOptions extends DigestKey {
+export interface DigestOptions extends DigestSeed {
   /** Tombstones below this timestamp are ignored, because each replica purges them on its own compaction schedule. */
   readonly horizon: number;
   readonly isCaughtUp: boolean;
@@ -119,7 +119,7 @@ export class DigestReader {
     const range = { from: bounds[0] as Uint8Array, to: bounds.at(-1) as Uint8Array };
     let at = 0;
     const isRead = await this.#read([range], options, ({ cursor }, digest) => {
-      while (!isBelow(cursor, bounds[at + 1])) at += 1;
+      while (!isCursorBelowBound(cursor, bounds[at + 1])) at += 1;
       digests[at]?.add(digest);
       return true;
     });
@@ -155,15 +155,15 @@ export class DigestReader {
     const walk = new RecordWalk(engine, snapshot, enclosingRangeOf(ranges), engine.parts.blocks.uncached);
     let more = await walk.begin();
     for (const { from, to } of ranges) {
-      if (more && isBelow(walk.cursor, from)) more = await walk.seek(from);
-      for (; more && isBelow(walk.cursor, to); more = walk.nextNow() ?? (await walk.next())) {
+      if (more && isCursorBelowBound(walk.cursor, from)) more = await walk.seek(from);
+      for (; more && isCursorBelowBound(walk.cursor, to); more = walk.nextNow() ?? (await walk.next())) {
         const { recordBytes, recordStart, recordEnd } = walk.cursor;
         const isNone = isAbsent(recordBytes, recordStart) || isPurgeable(recordBytes, recordStart, recordEnd, rule);
         if (!isNone && !visit(walk, this.#digestAt(walk, options))) return true;
         sizeBytes += STEP_BYTES + recordEnd - recordStart;
         if (sizeBytes < LOOK_BYTES) continue;
         sizeBytes = 0;
-        if (ports.clock.monotonicMs() - beganMs < SLICE_MS) continue;
+        if (ports.clock.monotonicMs() - beganMs < BACKGROUND_SLICE_MS) continue;
         pacer.worked(kind, beganMs);
         await pacer.slice(kind);
         if (this.#hasClosed()) return false;
@@ -178,7 +178,7 @@ export class DigestReader {
     return this.#isClosed;
   }
 
-  #digestAt({ cursor }: RecordWalk, key: DigestKey): Digest {
+  #digestAt({ cursor }: RecordWalk, key: DigestSeed): Digest {
     if (!this.#ignoresRecords) return digestOf(cursor, key);
     const { keyBytes, keyStart, keyEnd } = cursor;
     return digestOf({ keyBytes, keyStart, keyEnd, recordBytes: keyBytes, recordStart: 0, recordEnd: 0 }, key);

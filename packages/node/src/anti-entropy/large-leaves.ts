@@ -10,16 +10,16 @@ import type { MerkleTreeScope } from '@torc/wire/peer/merkle-messages';
 import type { NoReplyReason, PeerReply } from '../peers/peer-request.ts';
 import type { DigestReader } from './digests.ts';
 
-export interface LeafSizes {
+export interface MerkleLeafSizeLimits {
   /** A differing leaf with more bytes of keys and records is compared again. */
   readonly largeBytes: number;
   readonly rangeBytes: number;
 }
 
-export const LEAF_SIZES: LeafSizes = { largeBytes: 1024 * 1024, rangeBytes: 64 * 1024 };
+export const MERKLE_LEAF_SIZE_LIMITS: MerkleLeafSizeLimits = { largeBytes: 1024 * 1024, rangeBytes: 64 * 1024 };
 
 /** Sizes with which the simulator's small data sets have large leaves. */
-export const TINY_LEAF_SIZES: LeafSizes = { largeBytes: 256, rangeBytes: 100 };
+export const SIMULATOR_LEAF_SIZE_LIMITS: MerkleLeafSizeLimits = { largeBytes: 256, rangeBytes: 100 };
 
 export interface LeafComparison {
   readonly digests: DigestReader;

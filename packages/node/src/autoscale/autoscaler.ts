@@ -9,20 +9,20 @@
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import {
-  decide,
+  decideScaling,
   type ScalingDecision,
   initialAutoscalerState,
   type AutoscalerState,
-  type Observation,
+  type ClusterLoadMetrics,
 } from '@torc/cluster/autoscale/decide';
 import type { Policy } from '@torc/cluster/autoscale/policy';
 import { runInBackground } from '@torc/storage/background-errors';
 import { nextManagedNode, managedNodesAmong, type ManagedNode, type NodeProvider, ProviderError } from './provider.ts';
 import type { ScalableRing, RingSnapshot } from './scalable-ring.ts';
 
-export { signalText } from '@torc/cluster/autoscale/decide';
-export { DEFAULT_POLICY, type ScalingRule, type Signal, SIGNALS } from '@torc/cluster/autoscale/policy';
-export { decide, initialAutoscalerState, type Observation, type Policy };
+export { formatLoadSignal } from '@torc/cluster/autoscale/decide';
+export { DEFAULT_POLICY, type ScalingRule, type LoadSignal, LOAD_SIGNALS } from '@torc/cluster/autoscale/policy';
+export { decideScaling, initialAutoscalerState, type ClusterLoadMetrics, type Policy };
 
 const TAKE_OVER = { intervals: 3, minMs: 5000 };
 const STOP_ATTEMPTS = 5;
@@ -33,7 +33,7 @@ const RETRY_INTERVALS = 6;
 /** A scaling decision with its inputs and outcome. The field names are part of the public output. */
 export interface DecisionRecord extends ScalingDecision {
   readonly timeMs: number;
-  readonly inputs: Observation;
+  readonly inputs: ClusterLoadMetrics;
   /** Set unless the action is `hold`. `advised` means that no provider is configured, so nothing was done. */
   readonly outcome?: 'begun' | 'advised' | 'refused';
   readonly node?: string;
@@ -185,7 +185,7 @@ export class Autoscaler {
     const isBusy = [...this.#nonMembers.values()].some(({ state }) => state !== 'unknown');
     const isOutdated = ring.members.length !== snapshot.observation.nodes;
     const inputs = isBusy || isOutdated ? { ...snapshot.observation, isChanging: true } : snapshot.observation;
-    const { decision, memory } = decide(policy, before, inputs, clock.monotonicMs());
+    const { decision, memory } = decideScaling(policy, before, inputs, clock.monotonicMs());
     this.#memory = memory;
     this.#record({ timeMs: clock.wallMs(), ...decision, ...(await this.#act(decision)), inputs });
   }

@@ -1,8 +1,8 @@
 /** The interface through which the autoscaler observes and changes a ring. */
-import type { Observation } from '@torc/cluster/autoscale/decide';
+import type { ClusterLoadMetrics } from '@torc/cluster/autoscale/decide';
 
 export interface RingSnapshot {
-  readonly observation: Observation;
+  readonly observation: ClusterLoadMetrics;
   /** Whether every member replied and has the same topology as this one, so that all agree on the membership. */
   readonly isUnanimous: boolean;
 }

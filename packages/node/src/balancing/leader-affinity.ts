@@ -2,7 +2,7 @@
  * Moves leadership towards the nodes that clients use, and away from members that are out of service. Each node decides
  * from its own counters, without messages, and passes the result to `@torc/cluster/balancing/hand-over-scheduler`.
  */
-import { LeaderColocation, type LeaderPlacement } from '@torc/cluster/balancing/leader-colocation';
+import { LeaderColocation, type LeaderPlacementPolicy } from '@torc/cluster/balancing/leader-colocation';
 import type { Leadership } from '@torc/cluster/leadership';
 import { WriteOriginTracker } from '@torc/cluster/balancing/write-origin-tracker';
 import { lastResortLeadersOf } from '@torc/cluster/topology/out-of-service';
@@ -19,7 +19,7 @@ const CHECK_MS = 1000;
 export interface LeaderAffinityParts {
   readonly clock: Clock;
   readonly ring: Pick<RingView, 'actor' | 'dcOf' | 'topology'>;
-  readonly leaderPlacement: LeaderPlacement;
+  readonly leaderPlacement: LeaderPlacementPolicy;
 }
 
 /** Counts of this node's client commands since startup, split into those run locally and those forwarded. */

@@ -1,10 +1,10 @@
 /** Reports this member's load to peers, and collects the load of all members. */
 import type { Disk } from '@torc/base/ports/disk';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import type { LoadReply } from '@torc/wire/peer/load-messages';
+import type { LoadMetricsReply } from '@torc/wire/peer/load-messages';
 import { freeBytesOf } from '../free-bytes.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
-import type { LeaderPlacement } from '../request.ts';
+import type { LeaderPlacementPolicy } from '../request.ts';
 import { refusalReply } from '../peers/peer-request.ts';
 import type { Dependencies } from '../shared-parts.ts';
 import { type HeatMeter, partitionHeat } from './heat-meter.ts';
@@ -14,7 +14,7 @@ const ANSWER_MS = 2000;
 
 const NOT_SERVING = refusalReply('stopped', 'this node has no load to report: it does not serve clients');
 
-export type MemberLoad = Omit<LoadReply, 'id' | 'stamp'>;
+export type MemberLoad = Omit<LoadMetricsReply, 'id' | 'stamp'>;
 
 /** The load figures that the server supplies, because the node cannot measure them itself. */
 export interface LoadSource {
@@ -30,7 +30,7 @@ export interface LoadSurveyParts extends Dependencies<'clock' | 'engine' | 'ring
   readonly disk: Pick<Disk, 'freeBytes'>;
   readonly leaders: ReplicationHost;
   readonly affinity: LeaderAffinity;
-  readonly leaderPlacement: LeaderPlacement;
+  readonly leaderPlacement: LeaderPlacementPolicy;
 }
 
 export class LoadSurvey {

@@ -2,42 +2,42 @@
  * A wait represents one of this node's blocked clients. It is kept registered as a waiter at the leader of its keys,
  * which may be this node (`docs/internals/blocking.md`).
  *
- * 1. An armed wait is renewed every `RENEW_INTERVAL_MS`, and registered again when its keys have another leader. This
- *    repairs every lost message, and covers the changes that are not writes, such as an expiry or a rollback.
+ * 1. An armed wait is renewed every `WAIT_RENEWAL_INTERVAL_MS`, and registered again when its keys have another leader.
+ *    This repairs every lost message, and covers the changes that are not writes, such as an expiry or a rollback.
  * 2. A wait is woken at most once for each call of `arm`.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
 import type { EngineKey } from '@torc/storage/key';
-import type { WaitRequest } from '@torc/wire/peer/wait-messages';
+import type { BlockingWaitRequest } from '@torc/wire/peer/wait-messages';
 import { type WaitCondition, Waiter, type Waiters } from './waiters.ts';
 
-export const RENEW_INTERVAL_MS = 1000;
+export const WAIT_RENEWAL_INTERVAL_MS = 1000;
 
 /** The interval at which a ring member looks for new leaders. */
 export const LEADER_CHECK_INTERVAL_MS = 100;
 
 /** The memory of all waits of a node. Published in `docs/reference/limits.md`. */
-export const MAX_WAIT_BYTES: number = 64 * 1024 * 1024;
+export const MAX_BLOCKING_WAIT_BYTES: number = 64 * 1024 * 1024;
 
 /** An estimate of the memory that a wait takes for each key, besides the key's bytes. */
 const KEY_OVERHEAD_BYTES = 512;
 
-export interface WaitOwner {
+export interface BlockingWaitOwner {
   /** A key may be ready. The owner runs its command again, and then arms or ends the wait. */
   woken(): void;
   /** The node is stopping. The owner must end the wait. */
   stopped(): void;
 }
 
-export class ClientWait implements WaitRequest {
+export class ClientWait implements BlockingWaitRequest {
   readonly wait: number;
   readonly since: number;
   readonly body: Uint8Array;
   /** @internal The form in which the wait is registered if this node is the leader. */
   readonly waiter: Waiter;
   /** @internal */
-  readonly owner: WaitOwner;
+  readonly owner: BlockingWaitOwner;
   /** @internal The node at which the wait is registered. */
   at: number | undefined;
   /** @internal */
@@ -45,7 +45,7 @@ export class ClientWait implements WaitRequest {
   /** @internal */
   isArmed = false;
 
-  constructor({ wait, since, body }: WaitRequest, interest: WaitCondition, owner: WaitOwner) {
+  constructor({ wait, since, body }: BlockingWaitRequest, interest: WaitCondition, owner: BlockingWaitOwner) {
     this.wait = wait;
     this.since = since;
     this.body = body;
@@ -61,13 +61,13 @@ export class ClientWait implements WaitRequest {
 }
 
 /** Connects the waits of a ring member to the leaders. */
-export interface WaitTransport {
+export interface BlockingWaitTransport {
   /** Returns a timestamp above all that this node has seen. */
   stamp(): number;
   /** Returns the node to register at, if there is one now, or `scattered` if the keys are in several partitions. */
   leaderOf(keys: readonly EngineKey[]): number | 'scattered' | undefined;
-  register(at: number, wait: WaitRequest): void;
-  end(at: number, wait: WaitRequest): void;
+  register(at: number, wait: BlockingWaitRequest): void;
+  end(at: number, wait: BlockingWaitRequest): void;
 }
 
 export interface ClientWaitsParts {
@@ -79,7 +79,7 @@ export interface ClientWaitsParts {
 
 export class ClientWaits {
   /** Set when the node becomes a ring member. */
-  link: WaitTransport | undefined;
+  link: BlockingWaitTransport | undefined;
   isStopped = false;
   readonly #parts: ClientWaitsParts;
   readonly #waits = new Map<number, ClientWait>();
@@ -97,9 +97,9 @@ export class ClientWaits {
    * Creates a wait, which is not armed yet. `body` is the command, from which another node derives `interest`. Returns
    * `undefined` if the node has too many waits.
    */
-  open(body: Uint8Array, interest: WaitCondition, owner: WaitOwner): ClientWait | undefined {
+  open(body: Uint8Array, interest: WaitCondition, owner: BlockingWaitOwner): ClientWait | undefined {
     const wait = new ClientWait({ wait: this.#count + 1, since: this.link?.stamp() ?? 0, body }, interest, owner);
-    if (this.#heldBytes + sizeOf(wait) > MAX_WAIT_BYTES) return undefined;
+    if (this.#heldBytes + sizeOf(wait) > MAX_BLOCKING_WAIT_BYTES) return undefined;
     this.#count += 1;
     this.#heldBytes += sizeOf(wait);
     this.#waits.set(wait.wait, wait);
@@ -137,11 +137,11 @@ export class ClientWaits {
     for (const wait of this.#waits.values()) wait.owner.stopped();
   }
 
-  #leaderOf({ waiter }: ClientWait): ReturnType<WaitTransport['leaderOf']> {
+  #leaderOf({ waiter }: ClientWait): ReturnType<BlockingWaitTransport['leaderOf']> {
     return this.link === undefined ? this.#parts.actor : this.link.leaderOf(waiter.interest.keys);
   }
 
-  #register(wait: ClientWait, leader: ReturnType<WaitTransport['leaderOf']>, nowMs: number): void {
+  #register(wait: ClientWait, leader: ReturnType<BlockingWaitTransport['leaderOf']>, nowMs: number): void {
     if (leader !== wait.at) this.#withdraw(wait);
     if (typeof leader !== 'number') return;
     wait.at = leader;
@@ -159,7 +159,7 @@ export class ClientWaits {
   #checkLater(): void {
     if (this.#waits.size === 0 || this.#skipsRenewal) return;
     this.#timer ??= this.#parts.clock.setTimer(
-      this.link === undefined ? RENEW_INTERVAL_MS : LEADER_CHECK_INTERVAL_MS,
+      this.link === undefined ? WAIT_RENEWAL_INTERVAL_MS : LEADER_CHECK_INTERVAL_MS,
       () => this.#check(),
     );
   }
@@ -172,7 +172,8 @@ export class ClientWaits {
       const leader = this.#leaderOf(wait);
       // The node has become a ring, or the database has become sharded. The owner's next take divides the keys.
       if (leader === 'scattered') wait.wake();
-      else if (leader !== wait.at || nowMs - wait.renewedMs >= RENEW_INTERVAL_MS) this.#register(wait, leader, nowMs);
+      else if (leader !== wait.at || nowMs - wait.renewedMs >= WAIT_RENEWAL_INTERVAL_MS)
+        this.#register(wait, leader, nowMs);
     }
     this.#checkLater();
   }

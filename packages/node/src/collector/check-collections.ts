@@ -2,20 +2,20 @@
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
 import { compareBytes } from '@torc/base/bytes';
-import { winnerIsTombstone, winnerType, winnerValueOffset, winnerValueBytes } from '@torc/base/record/encoded-record';
-import { PAGE } from '@torc/base/record/value-type';
+import { winnerIsTombstone, winnerType, winnerValueOffset, winnerValueLength } from '@torc/base/record/encoded-record';
+import { COLLECTION_PAGE } from '@torc/base/record/value-type';
 import { Collection } from '@torc/collections/collection';
 import { DamagedCollectionError } from '@torc/collections/pages/damaged-collection-error';
-import { type CollectionId, NO_RELEASES, OWNER_PAGE_NUMBER } from '@torc/collections/pages/page-store';
-import { DEFAULT_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
-import { AT_ENTRY, type BlockRequest, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
+import { type CollectionId, NO_RELEASES, OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
+import { DEFAULT_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
+import { AT_ENTRY, type BlockRequest, type Cursor, type CursorResultCode, NEEDS_DISK } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
-import { databaseOf, EngineKey, FIRST_PAGE_BUCKET } from '@torc/storage/key';
-import { currentCursor } from '@torc/storage/read/snapshot';
+import { databaseOf, EngineKey, FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
+import { cursorOverCurrentData } from '@torc/storage/read/snapshot';
 import { CollectionStore, type PageReader } from '../store/collections/collection-store.ts';
 import { isCollectionHead } from '../store/collections/garbage-queue.ts';
-import { encodedPageKey, idOfPage, PageKey } from '../store/collections/page-key.ts';
-import { bucketRange, isBelow } from '../store/ranges.ts';
+import { encodedPageKey, collectionIdOfPage, PageKey } from '../store/collections/page-key.ts';
+import { bucketRange, isCursorBelowBound } from '../store/ranges.ts';
 
 /** Records in the order of their engine keys. They must not change during a check. */
 export interface SortedRecords {
@@ -35,18 +35,18 @@ export interface CollectionsReport {
 
 /** Checks a node's current records, including those that are not durable yet. It blocks on the disk. */
 export function checkCollections({ parts }: Engine): CollectionsReport {
-  return checkCollectionsIn({
-    open: () => currentCursor(parts, { from: new Uint8Array(0) }),
+  return checkCollectionsInRecords({
+    open: () => cursorOverCurrentData(parts, { from: new Uint8Array(0) }),
     provide: (cursor) => cursor.provide(parts.blocks.loadOwned(cursor.wants as BlockRequest)),
   });
 }
 
-export function checkCollectionsIn(records: SortedRecords): CollectionsReport {
+export function checkCollectionsInRecords(records: SortedRecords): CollectionsReport {
   return new Check(records).run();
 }
 
 class Check implements PageReader {
-  readonly treeSizes = DEFAULT_TREE_SIZES;
+  readonly treeSizes = DEFAULT_TREE_SIZE_LIMITS;
   readonly releases = NO_RELEASES;
   readonly #records: SortedRecords;
   readonly #pageCursor: Cursor;
@@ -62,15 +62,15 @@ class Check implements PageReader {
 
   run(): CollectionsReport {
     const cursor = this.#records.open();
-    const end = bucketRange(2 * FIRST_PAGE_BUCKET).from;
+    const end = bucketRange(2 * FIRST_COLLECTION_PAGE_BUCKET).from;
     const key = new EngineKey();
     let more = this.#move(cursor, () => cursor.seek(end, 0, 0));
-    for (; more && isBelow(cursor, end); more = this.#move(cursor, () => cursor.next())) {
+    for (; more && isCursorBelowBound(cursor, end); more = this.#move(cursor, () => cursor.next())) {
       const type = winnerType(cursor.recordBytes, cursor.recordStart);
       key.pointAtEncoded(cursor.keyBytes, cursor.keyStart, cursor.keyEnd);
       if (isCollectionHead(type)) this.#checkHead(key, cursor);
-      if (type !== PAGE) continue;
-      const name = nameOf(databaseOf(key.bucket), idOfPage(key));
+      if (type !== COLLECTION_PAGE) continue;
+      const name = nameOf(databaseOf(key.bucket), collectionIdOfPage(key));
       this.#surplus.set(name, (this.#surplus.get(name) ?? 0) + 1);
       this.#report.pages += 1;
     }
@@ -110,12 +110,12 @@ class Check implements PageReader {
       if (this.#surplus.has(name)) throw new DamagedCollectionError('another key has the same pages');
       // The pages of a broken collection are not reported again as unreachable.
       this.#surplus.set(name, Number.NEGATIVE_INFINITY);
-      const owner = head.readPage(OWNER_PAGE_NUMBER);
+      const owner = head.readPage(OWNER_KEY_PAGE_NUMBER);
       if (compareBytes(owner.bytes, owner.start + 1, owner.end, key.bytes, key.start, key.end) !== 0) {
         throw new DamagedCollectionError('the owner page names another key');
       }
     }
-    const reached = new Set([OWNER_PAGE_NUMBER]);
+    const reached = new Set([OWNER_KEY_PAGE_NUMBER]);
     for (const number of collection.pages()) {
       if (reached.has(number)) throw new DamagedCollectionError(`page ${number} is used twice`);
       if (number >= head.nextPage) throw new DamagedCollectionError(`page ${number} has not been allocated`);
@@ -125,7 +125,7 @@ class Check implements PageReader {
     if (name !== undefined) this.#surplus.set(name, -reached.size);
   }
 
-  #move(cursor: Cursor, move: () => CursorCode): boolean {
+  #move(cursor: Cursor, move: () => CursorResultCode): boolean {
     for (;;) {
       const code = move();
       if (code !== NEEDS_DISK) return code === AT_ENTRY;
@@ -137,7 +137,7 @@ class Check implements PageReader {
 function copyOfValue({ recordBytes, recordStart }: Cursor): ByteRange {
   const valueAt = winnerValueOffset(recordBytes, recordStart);
   return ByteRange.of(
-    new Uint8Array(recordBytes.subarray(valueAt, valueAt + winnerValueBytes(recordBytes, recordStart))),
+    new Uint8Array(recordBytes.subarray(valueAt, valueAt + winnerValueLength(recordBytes, recordStart))),
   );
 }
 

@@ -3,7 +3,7 @@
  * leaders of a ring (`docs/internals/collections.md`).
  *
  * Writes queue the collections that they delete or trim. A sweep of the owner pages finds those that the queue has
- * lost. This file schedules the work, and `collector-step.ts` decides what is safe to free.
+ * lost. This file schedules the work, and `page-collector-step.ts` decides what is safe to free.
  *
  * The collector shares the time slices of background expiry. That share alone could fall behind clients that create
  * and delete collections at full speed. So while the collector has work, it frees one page for each page that commands
@@ -11,15 +11,15 @@
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import { type KeyRange, pageBucketOf } from '@torc/storage/key';
+import { type KeyRange, collectionPageBucketOf } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Bucket } from '../bucket.ts';
-import { standaloneExpiryScope } from '../expiry/expiry-scope.ts';
-import { type Pacer, SLICE_MS } from '../pacing/pacer.ts';
+import { standaloneExpirySweepScope } from '../expiry/expiry-sweep-scope.ts';
+import { type Pacer, BACKGROUND_SLICE_MS } from '../pacing/pacer.ts';
 import type { GarbageEntry, GarbageQueue } from '../store/collections/garbage-queue.ts';
 import { sleep } from '../time/sleep.ts';
-import { type CollectorScope, standaloneCollectorScope } from './collector-scope.ts';
-import { CollectorStep, type StepResult, type CollectorStepParts } from './collector-step.ts';
+import { type PageCollectorScope, standalonePageCollectorScope } from './page-collector-scope.ts';
+import { PageCollectorStep, type PageCollectorStepResult, type PageCollectorStepParts } from './page-collector-step.ts';
 import { discardDamagedPages } from './damaged-pages.ts';
 import { OwnerPageSweep } from './owner-page-sweep.ts';
 
@@ -40,20 +40,20 @@ const SLICE_WORK = 1024;
 /** A slice may be this many times longer while the collector is behind the creation of pages. */
 const HURRY_FACTOR = 8;
 
-export interface CollectorStats {
+export interface PageCollectorStats {
   readonly freedPages: number;
   readonly queuedCollections: number;
 }
 
-type CollectorParts = CollectorStepParts & { readonly pacer: Pacer; readonly buckets: readonly Bucket[] };
+type CollectorParts = PageCollectorStepParts & { readonly pacer: Pacer; readonly buckets: readonly Bucket[] };
 
-export class Collector {
+export class PageGarbageCollector {
   readonly garbage: GarbageQueue;
   readonly #parts: CollectorParts;
-  readonly #step: CollectorStep;
+  readonly #step: PageCollectorStep;
   readonly #sweep: OwnerPageSweep;
   readonly #skipsSweeps: boolean;
-  #scope: CollectorScope;
+  #scope: PageCollectorScope;
   #state: 'new' | 'idle' | 'busy' | 'closed' = 'new';
   #roundTimer: Timer | undefined;
   #sweepTimer: Timer | undefined;
@@ -65,12 +65,12 @@ export class Collector {
 
   constructor(parts: CollectorParts) {
     this.#parts = parts;
-    this.#scope = standaloneCollectorScope(parts.buckets, standaloneExpiryScope(parts.engine, parts.expirer));
+    this.#scope = standalonePageCollectorScope(parts.buckets, standaloneExpirySweepScope(parts.engine, parts.expirer));
     this.garbage = parts.recordStore.garbage;
     this.garbage.onAdd = () => this.#wake();
     this.garbage.onNewId = () => this.#scheduleSweep();
-    parts.holds.onAbandoned = (db, id) => this.garbage.add(db, id);
-    this.#step = new CollectorStep(parts, () => (this.#isClosed() ? undefined : this.#scope));
+    parts.keyLocks.onAbandoned = (db, id) => this.garbage.add(db, id);
+    this.#step = new PageCollectorStep(parts, () => (this.#isClosed() ? undefined : this.#scope));
     this.#sweep = new OwnerPageSweep(parts.engine, this.garbage);
     this.#skipsSweeps = parts.ports.probe.planted('collector-does-not-sweep');
   }
@@ -80,7 +80,7 @@ export class Collector {
     return this.#state !== 'busy';
   }
 
-  get figures(): CollectorStats {
+  get figures(): PageCollectorStats {
     return { freedPages: this.#step.freedPages, queuedCollections: this.garbage.size };
   }
 
@@ -90,7 +90,7 @@ export class Collector {
   }
 
   /** Replaces the scope when the node becomes a member of a ring. */
-  use(scope: CollectorScope): void {
+  use(scope: PageCollectorScope): void {
     this.#scope = scope;
   }
 
@@ -126,7 +126,7 @@ export class Collector {
 
   #hasPages(): boolean {
     const { buckets, engine } = this.#parts;
-    return buckets.some(({ db }) => engine.valueCount(pageBucketOf(db)) > 0);
+    return buckets.some(({ db }) => engine.valueCount(collectionPageBucketOf(db)) > 0);
   }
 
   #wake(): void {
@@ -176,7 +176,7 @@ export class Collector {
     return hasProgressed && !this.#mustWait() && !this.#isClosed();
   }
 
-  async #runStep(entry: GarbageEntry): Promise<StepResult> {
+  async #runStep(entry: GarbageEntry): Promise<PageCollectorStepResult> {
     const step = this.#step;
     const before = step.freedPages;
     const end = await this.#attempt(() => step.run(entry).catch((error: unknown) => this.#afterFailure(entry, error)));
@@ -185,7 +185,7 @@ export class Collector {
     return end;
   }
 
-  async #afterFailure(entry: GarbageEntry, error: unknown): Promise<StepResult> {
+  async #afterFailure(entry: GarbageEntry, error: unknown): Promise<PageCollectorStepResult> {
     if (!(error instanceof DamageError) || this.#scope.hasReplicas || this.#isClosed()) throw error;
     this.#step.lister.close();
     return (await discardDamagedPages(this.#parts, entry, error, () => this.#isClosed())) ? 'more' : 'done';
@@ -218,7 +218,7 @@ export class Collector {
     slice.work += work;
     this.#matchedPages = Math.min(this.#matchedPages + work, this.garbage.createdPages);
     const isBehind = this.#matchedPages < this.garbage.createdPages;
-    const usedShare = Math.max((clock.monotonicMs() - slice.beganMs) / SLICE_MS, slice.work / SLICE_WORK);
+    const usedShare = Math.max((clock.monotonicMs() - slice.beganMs) / BACKGROUND_SLICE_MS, slice.work / SLICE_WORK);
     if (this.#isClosed() || (usedShare < (isBehind ? HURRY_FACTOR : 1) && !probe.cruel('slice-is-long'))) return;
     if (!isBehind) pacer.worked('expiry', slice.beganMs);
     if (clock.monotonicMs() - pacer.committingSinceMs > SLOW_COMMIT_MS) await sleep(clock, SLOW_COMMIT_MS);

@@ -9,21 +9,21 @@
 import { DamageError } from '@torc/base/errors';
 import { winnerType, winnerValueOffset } from '@torc/base/record/encoded-record';
 import { readCollectionId } from '@torc/collections/pages/head';
-import { type CollectionId, OWNER_PAGE_NUMBER } from '@torc/collections/pages/page-store';
+import { type CollectionId, OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import { discardDamageWithin, markDamage } from '@torc/storage/maintenance/damage';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import { type GarbageEntry, isCollectionHead } from '../store/collections/garbage-queue.ts';
-import { rangeOfPages } from '../store/collections/page-key.ts';
+import { keyRangeOfCollectionPages } from '../store/collections/page-key.ts';
 import { bucketRange } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
-import type { CollectorStepParts } from './collector-step.ts';
+import type { PageCollectorStepParts } from './page-collector-step.ts';
 
 /** Records between yields to the event loop. */
 const PAUSE_EVERY = 512;
 
-type Parts = Pick<CollectorStepParts, 'engine' | 'holds' | 'recordStore'>;
+type Parts = Pick<PageCollectorStepParts, 'engine' | 'keyLocks' | 'recordStore'>;
 
 /** Handles the error of a step on `garbage`. Resolves to whether another step may get further. */
 export async function discardDamagedPages(
@@ -32,22 +32,22 @@ export async function discardDamagedPages(
   error: DamageError,
   isClosed: () => boolean,
 ): Promise<boolean> {
-  const { engine, holds } = parts;
+  const { engine, keyLocks } = parts;
   const { db, id } = garbage;
   await markDamage(engine, error);
-  if (isClosed() || holds.building.has(id.stamp)) return false;
+  if (isClosed() || keyLocks.building.has(id.stamp)) return false;
   engine.commitOrThrow();
   const owner = ownerOf(parts, garbage);
   const mayHaveHead = owner === undefined ? await anyHeadHas(parts, garbage, isClosed) : headHas(parts, owner, id);
   if (mayHaveHead || isClosed()) return false;
   garbage.hasNoHead ||= owner === undefined;
-  return discardDamageWithin(engine, rangeOfPages(db, id));
+  return discardDamageWithin(engine, keyRangeOfCollectionPages(db, id));
 }
 
 /** Returns the key that the owner page names, or `undefined` if that page is missing or damaged. */
 function ownerOf({ engine, recordStore }: Parts, { db, id }: GarbageEntry): EngineKey | undefined {
   try {
-    const page = engine.withLoaded(() => recordStore.pages.read(db, id, OWNER_PAGE_NUMBER, true));
+    const page = engine.withLoaded(() => recordStore.pages.read(db, id, OWNER_KEY_PAGE_NUMBER, true));
     return page && new EngineKey().pointAt(db, page.bytes, page.start + 1, page.end);
   } catch (error) {
     if (!(error instanceof DamageError)) throw error;

@@ -6,16 +6,16 @@ import { DamageError } from '@torc/base/errors';
 import { winnerIsTombstone } from '@torc/base/record/encoded-record';
 import type { Engine } from '@torc/storage/engine';
 import {
-  bucketAt,
+  readKeyBucket,
   compareKeys,
   databaseOf,
-  isPageBucket,
+  isCollectionPageBucket,
   KEY_PREFIX_BYTES,
   type KeyRange,
   keyPrefixAsNumber,
 } from '@torc/storage/key';
 import type { GarbageQueue } from '../store/collections/garbage-queue.ts';
-import { encodedPageKey, idOfPage, keyAfterPages } from '../store/collections/page-key.ts';
+import { encodedPageKey, collectionIdOfPage, keyAfterCollectionPages } from '../store/collections/page-key.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 
 /** Records read in one step. */
@@ -41,8 +41,8 @@ export class OwnerPageSweep {
   /** Schedules those of the ranges that may contain pages. */
   add(ranges: readonly KeyRange[]): void {
     for (const range of ranges) {
-      const bucket = bucketAt(range.from, 0);
-      if (!isPageBucket(bucket) || this.#engine.valueCount(bucket) === 0) continue;
+      const bucket = readKeyBucket(range.from, 0);
+      if (!isCollectionPageBucket(bucket) || this.#engine.valueCount(bucket) === 0) continue;
       const from = Uint8Array.from({ length: KEY_PREFIX_BYTES }, (_, at) => range.from[at] ?? 0);
       this.#waiting.set(keyPrefixAsNumber(from, 0), { ...range, from });
     }
@@ -63,19 +63,19 @@ export class OwnerPageSweep {
   }
 
   async #visit(walk: RecordWalk, range: KeyRange): Promise<void> {
-    const db = databaseOf(bucketAt(range.from, 0));
+    const db = databaseOf(readKeyBucket(range.from, 0));
     let more = await walk.begin();
     for (let left = STEP_RECORDS; more && left > 0; left -= 1) {
       const isFreed = winnerIsTombstone(walk.recordBytes, walk.recordStart);
       // Behind a freed owner page there are normally only freed pages. If a repair has restored one of them, it can be
-      // freed only in an empty database (`collector-step.ts`), so it is looked for only there.
+      // freed only in an empty database (`page-collector-step.ts`), so it is looked for only there.
       const readsAll = isFreed && this.#engine.valueCount(db) === 0;
-      if (!isFreed) this.#queue.add(db, idOfPage(walk.key));
-      const from = readsAll ? encodedPageKey(walk.key, 1) : keyAfterPages(walk.key);
+      if (!isFreed) this.#queue.add(db, collectionIdOfPage(walk.key));
+      const from = readsAll ? encodedPageKey(walk.key, 1) : keyAfterCollectionPages(walk.key);
       this.#current = { ...range, from };
       more = await (readsAll ? walk.next() : walk.seek(from));
     }
-    if (!more || this.#engine.valueCount(bucketAt(range.from, 0)) === 0) this.#current = undefined;
+    if (!more || this.#engine.valueCount(readKeyBucket(range.from, 0)) === 0) this.#current = undefined;
   }
 
   #takeWaiting(): KeyRange | undefined {

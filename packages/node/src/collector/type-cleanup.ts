@@ -9,7 +9,7 @@ const STEP_NODES = 32;
 
 const STEP_FIELDS = 32;
 
-export function freeSomeDetachedNodes(type: ValueType, collection: Collection): void {
+export function freeSomeDetachedTreeNodes(type: ValueType, collection: Collection): void {
   if (type === SORTED_SET) return freeDetachedMembers(collection);
   for (let left = STEP_NODES; left > 0 && collection.hasDetached; left -= 1) collection.freeDetached();
 }

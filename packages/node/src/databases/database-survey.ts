@@ -1,10 +1,10 @@
 /** Collects from all members what they store in each database, and answers their requests for the same. */
 import type { Disk } from '@torc/base/ports/disk';
-import { FEATURE_DATABASES } from '@torc/base/ports/transport';
-import { pageBucketOf } from '@torc/storage/key';
+import { FEATURE_UNSHARDED_DATABASES } from '@torc/base/ports/transport';
+import { collectionPageBucketOf } from '@torc/storage/key';
 import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import type { DatabaseStatsReply } from '@torc/wire/peer/database-messages';
-import type { Collector } from '../collector/collector.ts';
+import type { PageGarbageCollector } from '../collector/collector.ts';
 import { freeBytesOf } from '../free-bytes.ts';
 import { type ReplyBody, refusalReply } from '../peers/peer-request.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
@@ -15,7 +15,7 @@ import { storedDatabaseSize } from './stored-databases.ts';
 const TIMEOUT_MS = 1000;
 
 export interface DatabaseSurveyParts extends Dependencies<'clock' | 'engine' | 'peers' | 'ring'> {
-  readonly collector: Pick<Collector, 'isIdle' | 'sweepSoon'>;
+  readonly collector: Pick<PageGarbageCollector, 'isIdle' | 'sweepSoon'>;
   readonly disk: Pick<Disk, 'freeBytes'>;
   readonly leaders: Pick<ReplicationHost, 'hasStagedCopy' | 'hintCount' | 'partitions' | 'trusted'>;
 }
@@ -48,7 +48,7 @@ export class DatabaseSurvey {
     const { clock, peers, ring } = this.#parts;
     const isPeer = actor !== ring.actor;
     if (isPeer && (!peers.isConnected(actor) || peers.isDown(actor))) return 'unreachable';
-    if (isPeer && !peers.hasFeature(actor, FEATURE_DATABASES)) return 'too-old';
+    if (isPeer && !peers.hasFeature(actor, FEATURE_UNSHARDED_DATABASES)) return 'too-old';
     const deadlineMs = clock.monotonicMs() + TIMEOUT_MS;
     const answer = isPeer ? await peers.ask(actor, { kind: 'ask-databases' }, deadlineMs) : this.#answer();
     if (typeof answer === 'string') return 'unreachable';
@@ -63,7 +63,7 @@ export class DatabaseSurvey {
     const stored = databases.map((db) => storedDatabaseSize(engine, db));
     // A layout change waits for these pages to be freed, and the collector may have forgotten their ids.
     const emptied = stored.filter(({ keys, pages }) => keys === 0 && pages > 0);
-    if (collector.isIdle) collector.sweepSoon(emptied.map(({ db }) => bucketRange(pageBucketOf(db))));
+    if (collector.isIdle) collector.sweepSoon(emptied.map(({ db }) => bucketRange(collectionPageBucketOf(db))));
     const { hintCount: hints, hasStagedCopy } = leaders;
     return { kind: 'databases', epoch, hints, hasStagedCopy, storeId: engine.state(STATE_STORE_ID), stored };
   }

@@ -33,7 +33,7 @@ export interface LayoutSwitchParticipantParts extends Dependencies<'clock' | 'pe
   shardingObstacle(db: number): string | undefined;
 }
 
-export type SwitchStepRequest = Pick<LayoutSwitchRequest, 'step' | 'epoch' | 'db' | 'to'>;
+export type LayoutSwitchStepRequest = Pick<LayoutSwitchRequest, 'step' | 'epoch' | 'db' | 'to'>;
 type Report = Pick<LayoutSwitchReply, 'kind' | 'obstacle' | 'led'>;
 
 export class LayoutSwitchParticipant {
@@ -47,7 +47,7 @@ export class LayoutSwitchParticipant {
   }
 
   /** Runs a step on all members. Resolves to the reason why it has failed, or to `undefined`. */
-  async runOnAll(request: SwitchStepRequest, deadlineMs: number): Promise<string | undefined> {
+  async runOnAll(request: LayoutSwitchStepRequest, deadlineMs: number): Promise<string | undefined> {
     const { leaders, ring } = this.#parts;
     const { members } = ring.topology;
     const { unavailableReason } = this;
@@ -74,14 +74,14 @@ export class LayoutSwitchParticipant {
     return `${ring.nameOf(actor)} runs a release that can change the layout only of empty databases: upgrade every member first`;
   }
 
-  async #ask(actor: number, request: SwitchStepRequest, deadlineMs: number): Promise<Report> {
+  async #ask(actor: number, request: LayoutSwitchStepRequest, deadlineMs: number): Promise<Report> {
     const { peers, ring } = this.#parts;
     if (actor === ring.actor) return this.#serve(request, deadlineMs);
     const answer = await peers.ask(actor, { kind: 'prepare-switch', ...request }, deadlineMs);
     return typeof answer !== 'string' && answer.kind === 'switch-prepared' ? answer : reportOf('did not reply in time');
   }
 
-  async #serve(request: SwitchStepRequest, deadlineMs: number): Promise<Report> {
+  async #serve(request: LayoutSwitchStepRequest, deadlineMs: number): Promise<Report> {
     const { clock, peers } = this.#parts;
     const appends = new Map<string, number>();
     for (; ; await sleep(clock, POLL_MS)) {
@@ -93,7 +93,7 @@ export class LayoutSwitchParticipant {
     }
   }
 
-  #tryStep(request: SwitchStepRequest, appends: Map<string, number>): Report {
+  #tryStep(request: LayoutSwitchStepRequest, appends: Map<string, number>): Report {
     const { leaders, router } = this.#parts;
     const { partitions, trusted } = leaders;
     if (trusted === undefined) return reportOf('is still starting');

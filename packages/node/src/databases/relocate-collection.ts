@@ -9,37 +9,37 @@ import type { CollectionType } from '@torc/base/record/value-type';
 import { copyPages } from '@torc/collections/copy';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
-import { HOLD_ENDED, HoldSlicer } from '../store/hold-slicer.ts';
-import type { KeyHold } from '../store/key-hold.ts';
-import type { PageBuilderHost } from '../store/page-builder.ts';
+import { LOCK_ENDED, KeyLockSlicer } from '../store/key-lock-slicer.ts';
+import type { KeyLock } from '../store/key-lock.ts';
+import type { CollectionPageBuilderHost } from '../store/collection-page-builder.ts';
 import { ReadView } from '../store/views.ts';
 
 export interface RelocationParts {
-  readonly node: PageBuilderHost & { whileOpen<T>(work: Promise<T>): Promise<T> };
-  readonly parts: Pick<NodeParts, 'collector' | 'holds' | 'ports' | 'recordStore'>;
+  readonly node: CollectionPageBuilderHost & { whileOpen<T>(work: Promise<T>): Promise<T> };
+  readonly parts: Pick<NodeParts, 'collector' | 'keyLocks' | 'ports' | 'recordStore'>;
 }
 
 /** Makes one attempt, which a write to the key or a loss of leadership ends early. Throws if a write is rejected. */
 export async function relocateCollection(host: RelocationParts, partition: number, key: EngineKey): Promise<void> {
-  const { holds, ports } = host.parts;
-  await Promise.all(holds.on(key).map(({ waited }) => waited));
-  await holds.waitForVacancy(false, false);
-  const hold = holds.open({ partition });
+  const { keyLocks, ports } = host.parts;
+  await Promise.all(keyLocks.on(key).map(({ waited }) => waited));
+  await keyLocks.waitForVacancy(false, false);
+  const lock = keyLocks.open({ partition });
   try {
-    const slicer = new HoldSlicer(host.node, ports.clock, hold);
+    const slicer = new KeyLockSlicer(host.node, ports.clock, lock);
     slicer.storePagesEarly();
-    await slicer.run(copySteps(hold, key));
-    slicer.requireHold();
-    replaceHead(host, hold, key);
+    await slicer.run(copySteps(lock, key));
+    slicer.requireLock();
+    replaceHead(host, lock, key);
   } catch (error) {
-    if (error !== HOLD_ENDED) throw error;
+    if (error !== LOCK_ENDED) throw error;
   } finally {
-    hold.close('released');
+    lock.close('released');
   }
 }
 
 function* copySteps(
-  { keyspace }: KeyHold,
+  { keyspace }: KeyLock,
   { bucket, bytes, start, end, position }: EngineKey,
 ): Generator<void, void, void> {
   const view = new ReadView();
@@ -47,16 +47,16 @@ function* copySteps(
   const identity = source?.head.identity;
   if (source === undefined || identity === undefined || slotOf(identity.position) === slotOf(position)) return;
   const emptyHead = ByteRange.of(view.bytes.slice(view.valueStart, view.valueEnd));
-  const shape = { type: view.type as CollectionType, emptyHead, expiresAtMs: view.expiresAtMs };
-  yield* copyPages(source, keyspace.newCollection(bucket, bytes, start, end, shape));
+  const template = { type: view.type as CollectionType, emptyHead, expiresAtMs: view.expiresAtMs };
+  yield* copyPages(source, keyspace.newCollection(bucket, bytes, start, end, template));
 }
 
-function replaceHead({ node, parts: { recordStore } }: RelocationParts, hold: KeyHold, key: EngineKey): void {
+function replaceHead({ node, parts: { recordStore } }: RelocationParts, lock: KeyLock, key: EngineKey): void {
   const store = (): void => {
-    if (hold.apply() === 'written') node.probe.reached('layout: a renamed collection was relocated');
+    if (lock.apply() === 'written') node.probe.reached('layout: a renamed collection was relocated');
   };
   node.engine.withLoaded(() => {
     const stamp = recordStore.winnerStampOf(key);
-    node.writeAside(hold.partition, () => recordStore.rewriteHead(stamp, store));
+    node.writeAside(lock.partition, () => recordStore.rewriteHead(stamp, store));
   });
 }

@@ -1,7 +1,7 @@
-/** Decides from the record of uses (`usage-record.ts`) whether a database may be sharded automatically. */
+/** Decides from the record of uses (`multi-slot-usage-record.ts`) whether a database may be sharded automatically. */
 import type { TorcNode } from '../node.ts';
-import { shardingMayBreakClients } from './usage-record.ts';
-import { usageWarnings } from './usage-warnings.ts';
+import { shardingMayBreakClients } from './multi-slot-usage-record.ts';
+import { multiSlotUsageWarnings } from './multi-slot-usage-warnings.ts';
 
 export interface ShardingSafety {
   /** False if a recorded command would fail, or if the record may be incomplete. Lost atomicity is only a warning. */
@@ -14,7 +14,7 @@ export interface ShardingSafety {
 export async function shardingSafety(node: TorcNode, db: number): Promise<ShardingSafety> {
   const isCurrent = (await node.member?.uses.exchangeWithAll()) ?? true;
   const use = node.uses.of(db);
-  const warnings = usageWarnings(new Map([[db, use]]), node.wallMs());
+  const warnings = multiSlotUsageWarnings(new Map([[db, use]]), node.wallMs());
   if (!isCurrent) warnings.push(`too few members have reported how database ${db} is used: try again when they are up`);
   return { isSafe: isCurrent && !shardingMayBreakClients(use), warnings };
 }

@@ -15,24 +15,24 @@ import { withChecksum } from '../membership/small-file.ts';
  * - `cleared`: an operator has declared the earlier entries obsolete.
  */
 const ENTRY_KINDS = ['cleared', 'fails', 'loses-atomicity', 'unrecorded'] as const;
-export type UsageEntryKind = (typeof ENTRY_KINDS)[number];
+export type MultiSlotUsageEntryKind = (typeof ENTRY_KINDS)[number];
 
-export interface UsageEntry {
+export interface MultiSlotUsageEntry {
   readonly db: number;
-  readonly kind: UsageEntryKind;
+  readonly kind: MultiSlotUsageEntryKind;
   /** Wall-clock time, in ms since 1970. */
   readonly atMs: number;
-  /** Printable ASCII, at most `MAX_EXAMPLE_CHARS` long. Empty unless the entry describes a command. */
+  /** Printable ASCII, at most `MAX_EXAMPLE_COMMAND_CHARS` long. Empty unless the entry describes a command. */
   readonly example: string;
 }
 
-export const MAX_EXAMPLE_CHARS = 400;
+export const MAX_EXAMPLE_COMMAND_CHARS = 400;
 
 const HEADER = 'torc uses 1\n';
-const ENTRY_LINE = new RegExp(`^(\\d{1,5}) (\\S+) (\\d{1,15})(?: ([ -~]{1,${MAX_EXAMPLE_CHARS}}))?$`);
+const ENTRY_LINE = new RegExp(`^(\\d{1,5}) (\\S+) (\\d{1,15})(?: ([ -~]{1,${MAX_EXAMPLE_COMMAND_CHARS}}))?$`);
 
 /** Returns the entries that remain after a merge, ordered by database and kind. */
-export function mergeEntries(entries: readonly UsageEntry[]): UsageEntry[] {
+export function mergeEntries(entries: readonly MultiSlotUsageEntry[]): MultiSlotUsageEntry[] {
   const latest = entries
     .toSorted((a, b) => a.db - b.db || compare(a.kind, b.kind) || b.atMs - a.atMs || compare(a.example, b.example))
     .filter(({ db, kind }, at, all) => all[at - 1]?.db !== db || all[at - 1]?.kind !== kind);
@@ -40,13 +40,13 @@ export function mergeEntries(entries: readonly UsageEntry[]): UsageEntry[] {
   return latest.filter(({ db, kind, atMs }) => kind === 'cleared' || atMs > (clearedMs.get(db) ?? -1));
 }
 
-export function encodeEntries(entries: readonly UsageEntry[]): Uint8Array {
+export function encodeEntries(entries: readonly MultiSlotUsageEntry[]): Uint8Array {
   const lines = entries.map(({ db, kind, atMs, example }) => `${db} ${kind} ${atMs}${example && ` ${example}`}\n`);
   return asciiBytes(withChecksum(HEADER + lines.join('')));
 }
 
 /** Throws a `CodecError` if the document is damaged, or has an unknown version. */
-export function decodeEntries(bytes: Uint8Array): UsageEntry[] {
+export function decodeEntries(bytes: Uint8Array): MultiSlotUsageEntry[] {
   const text = latin1Text(bytes);
   const body = text.slice(0, text.lastIndexOf('sum '));
   const isIntact = /^[ -~\n]*$/.test(text) && body.startsWith(HEADER) && withChecksum(body) === text;
@@ -54,7 +54,7 @@ export function decodeEntries(bytes: Uint8Array): UsageEntry[] {
   return body.slice(HEADER.length).split('\n').slice(0, -1).map(decodeEntry);
 }
 
-function decodeEntry(line: string): UsageEntry {
+function decodeEntry(line: string): MultiSlotUsageEntry {
   const [, db, word, atMs, example = ''] = ENTRY_LINE.exec(line) ?? [];
   const kind = ENTRY_KINDS.find((known) => known === word);
   if (kind === undefined) throw new CodecError('the record of database uses has an invalid entry');

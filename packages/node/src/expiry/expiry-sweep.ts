@@ -15,9 +15,9 @@ import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
-import { SLICE_MS } from '../pacing/pacer.ts';
+import { BACKGROUND_SLICE_MS } from '../pacing/pacer.ts';
 import { sleep } from '../time/sleep.ts';
-import { type ExpiryScope, standaloneExpiryScope } from './expiry-scope.ts';
+import { type ExpirySweepScope, standaloneExpirySweepScope } from './expiry-sweep-scope.ts';
 
 /** Pause between two rounds of deleting expired keys. */
 const INTERVAL_MS = 500;
@@ -42,7 +42,7 @@ type SweepParts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'pacer' | 'expi
 export class ExpirySweep {
   readonly #parts: SweepParts;
   readonly #view = new RecordView();
-  #scope: ExpiryScope;
+  #scope: ExpirySweepScope;
   #timer: Timer | undefined;
   #round: Promise<void> = Promise.resolve();
   #sliceBeganMs = 0;
@@ -56,7 +56,7 @@ export class ExpirySweep {
 
   constructor(parts: SweepParts) {
     this.#parts = parts;
-    this.#scope = standaloneExpiryScope(parts.engine, parts.expirer);
+    this.#scope = standaloneExpirySweepScope(parts.engine, parts.expirer);
     // Resume expiry before each batch of writes, because any batch may add a value with an expiry.
     parts.engine.beforeBatch(() => this.#wake());
   }
@@ -69,12 +69,12 @@ export class ExpirySweep {
    * Changes which keys this node expires and how, when a standalone node joins a ring. An expiry pass that is in
    * progress ends without further writes.
    */
-  use(scope: ExpiryScope): void {
+  use(scope: ExpirySweepScope): void {
     this.#scope = scope;
     this.#wake();
   }
 
-  /** See `ExpiryScope.confirmTime`. */
+  /** See `ExpirySweepScope.confirmTime`. */
   confirmTime(ownMs: number): Promise<number> {
     return this.#scope.confirmTime(ownMs);
   }
@@ -129,7 +129,7 @@ export class ExpirySweep {
     await (this.#round = runInBackground(ports.clock, sweep));
   }
 
-  async #sweep(scope: ExpiryScope, cutoffMs: number): Promise<void> {
+  async #sweep(scope: ExpirySweepScope, cutoffMs: number): Promise<void> {
     const { engine, pacer, ports } = this.#parts;
     const owns = (first: number, last: number): boolean => scope.owns(first, last);
     let page: EngineKey[] = [];
@@ -149,7 +149,7 @@ export class ExpirySweep {
     pacer.worked('expiry', this.#sliceBeganMs);
   }
 
-  async #expire(scope: ExpiryScope, keys: readonly EngineKey[], cutoffMs: number): Promise<void> {
+  async #expire(scope: ExpirySweepScope, keys: readonly EngineKey[], cutoffMs: number): Promise<void> {
     const { engine, pacer, ports } = this.#parts;
     if (ports.clock.monotonicMs() - pacer.committingSinceMs > SLOW_COMMIT_MS) await sleep(ports.clock, SLOW_COMMIT_MS);
     const expire = (key: EngineKey): void => {
@@ -172,13 +172,14 @@ export class ExpirySweep {
   /** Waits for the next time slice when the current one is used up. */
   async #pace(): Promise<void> {
     const { pacer, ports } = this.#parts;
-    if (ports.clock.monotonicMs() - this.#sliceBeganMs < SLICE_MS && !ports.probe.cruel('slice-is-long')) return;
+    if (ports.clock.monotonicMs() - this.#sliceBeganMs < BACKGROUND_SLICE_MS && !ports.probe.cruel('slice-is-long'))
+      return;
     pacer.worked('expiry', this.#sliceBeganMs);
     await pacer.slice('expiry');
     this.#sliceBeganMs = ports.clock.monotonicMs();
   }
 
-  #isCurrent(scope: ExpiryScope): boolean {
+  #isCurrent(scope: ExpirySweepScope): boolean {
     return !this.#isClosed && scope === this.#scope;
   }
 }

@@ -12,7 +12,7 @@ import { EXPIRY_EVENT_FLAGS } from '../pubsub/keyspace-events.ts';
 /** Further keys are left to background expiry. */
 const MAX_KEYS = 1024;
 
-type Parts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'broker' | 'expirer' | 'recordStore' | 'holds'>;
+type Parts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'broker' | 'expirer' | 'recordStore' | 'keyLocks'>;
 
 export class LazyExpiry {
   readonly #parts: Parts;
@@ -24,7 +24,7 @@ export class LazyExpiry {
     this.#parts = parts;
     this.#isStandalone = isStandalone;
     parts.recordStore.expiries.onFound = (key, expiresAtMs) => {
-      for (const hold of parts.holds.all) hold.noteExpired(key, expiresAtMs);
+      for (const lock of parts.keyLocks.all) lock.noteExpired(key, expiresAtMs);
       this.#add(key);
     };
   }

@@ -5,8 +5,8 @@
  * A record's version vector says which writes the record includes. For each writer, it lists intervals of that writer's
  * timestamps. These rules keep the vectors correct:
  *
- * 1. A node uses a separate writer id for its hints (`hintActorOf`). Suppose that it used one id for everything. An
- *    interval that it extends as a leader could then span the timestamp of a hint that it has not merged yet.
+ * 1. A node uses a separate writer id for its hints (`hintedWriteActorId`). Suppose that it used one id for everything.
+ *    An interval that it extends as a leader could then span the timestamp of a hint that it has not merged yet.
  * 2. A new hint may extend an interval over earlier hints only if the new record includes those hints, or would win
  *    against them anyway.
  * 3. If the write was already sent to a leader, the leader may have run it. Such a hint supersedes no other version,
@@ -21,17 +21,17 @@ import { assert } from '@torc/base/assert';
 import { Refusal } from '@torc/base/errors';
 import { covers, type VersionVector } from '@torc/base/record/version-vector';
 import { encodedRecordBytes } from '@torc/base/record/codec';
-import { hintActorOf } from '@torc/base/record/dot';
-import { withoutLosingCollections } from '@torc/base/record/losing-collections';
+import { hintedWriteActorId } from '@torc/base/record/dot';
+import { tombstoneLosingCollections } from '@torc/base/record/losing-collections';
 import { PRUNE_THRESHOLD_ENTRIES } from '@torc/base/record/prune';
 import type { TorcRecord } from '@torc/base/record/record';
 import { STRING } from '@torc/base/record/value-type';
 import { highestKnownStamp, recordAfterWrite } from '@torc/base/record/write';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
-import { textOfKey } from '../replication/replica-store/hint-records.ts';
+import { engineKeyToString } from '../replication/replica-store/hint-records.ts';
 import { requireSiblingLimits } from '../store/sibling-limits.ts';
-import type { NextVersion } from '../store/views.ts';
+import type { VersionToWrite } from '../store/views.ts';
 
 /**
  * Maximum size of the cache that maps a key to the timestamp of this node's last hinted write of it. The cache holds
@@ -41,7 +41,7 @@ const REMEMBERED_KEYS = 4096;
 
 export interface HintedWrite {
   readonly key: EngineKey;
-  readonly next: NextVersion;
+  readonly next: VersionToWrite;
   readonly context: VersionVector | undefined;
   /** The key's record, merged from the replicas and hints that were read. */
   readonly base: TorcRecord | undefined;
@@ -88,11 +88,11 @@ export class HintMaker {
     // from a peer's clock. The new write must still win against that earlier write.
     const seen = { highest: Math.max(highestKnownStamp(base, context), sentStamp, stamps.highest) };
     stamps.prepare(seen);
-    const dot = { actor: hintActorOf(identity.actor), stamp: stamps.next(seen) };
+    const dot = { actor: hintedWriteActorId(identity.actor), stamp: stamps.next(seen) };
     if (sentStamp > 0) return recordAfterWrite(undefined, next.version(sentStamp), dot, { lineageFloor: 0 });
     const options = { lineageFloor: this.#floorOf(write, dot.stamp), ...(context === undefined ? {} : { context }) };
     const written = recordAfterWrite(base, next.version(0), dot, options);
-    const record = this.#carriesHeads ? written : withoutLosingCollections(written);
+    const record = this.#carriesHeads ? written : tombstoneLosingCollections(written);
     requireSiblingLimits(record, encodedRecordBytes(record), limits.siblings);
     if (context === undefined || base === undefined || !this.keepsSiblings(key) || !mayBeUndone(base, context))
       return record;
@@ -110,7 +110,7 @@ export class HintMaker {
    */
   #floorOf({ key, hasCompleteReplica }: HintedWrite, stamp: number): number {
     if (!this.keepsSiblings(key)) return 0;
-    const text = textOfKey(key);
+    const text = engineKeyToString(key);
     const last = this.#lastStamps.get(text) ?? stamp;
     this.#lastStamps.delete(text);
     // If this node has a replica, extend version vector intervals by the same rule as for ordinary writes. This is safe
@@ -134,6 +134,6 @@ export class HintMaker {
 function mayBeUndone({ vector, siblings }: TorcRecord, context: VersionVector): boolean {
   return (
     vector.length < PRUNE_THRESHOLD_ENTRIES &&
-    siblings.some(({ dot }) => dot.actor < hintActorOf(0) && !covers(context, dot))
+    siblings.some(({ dot }) => dot.actor < hintedWriteActorId(0) && !covers(context, dot))
   );
 }

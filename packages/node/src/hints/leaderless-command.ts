@@ -21,17 +21,17 @@ import { Keyspace } from '../store/keyspace.ts';
 import {
   type CommandResult,
   type CommandRunner,
-  type RequestHead,
+  type RoutedRequestFields,
   type RequestOutcome,
   unknownOutcome,
-  type LeaderlessProgress,
+  type LeaderlessRequestProgress,
 } from '../request.ts';
 import { rejected } from '../outcome.ts';
 import { MergedRecords, encodeChangeList } from './merged-records.ts';
 import type { HintMaker } from './hint-maker.ts';
 import type { HintPolicy } from './hint-policy.ts';
-import type { LocalReader } from './local-reader.ts';
-import { LeaderlessOverlay } from './leaderless-overlay.ts';
+import type { LocalReplicaAndHintReader } from './local-replica-and-hint-reader.ts';
+import { LeaderlessRecordOverlay } from './leaderless-record-overlay.ts';
 
 /**
  * How long a sloppy-quorum command waits for peers that appear to be up. The limit applies separately to reading
@@ -42,9 +42,9 @@ const PEER_WAIT_MS = 500;
 const TOO_OLD =
   "hints for the key's partition have waited longer than --hint-age for a leader: bring back a majority of its replicas";
 
-export interface LeaderlessHost {
+export interface LeaderlessCommandHost {
   readonly node: NodeParts;
-  readonly localReader: LocalReader;
+  readonly localReader: LocalReplicaAndHintReader;
   readonly maker: HintMaker;
   readonly policy: Pick<HintPolicy, 'hintAgeMs'>;
   runner(): CommandRunner;
@@ -63,7 +63,7 @@ export interface LeaderlessHost {
 }
 
 export interface LeaderlessRequest {
-  readonly command: RequestHead;
+  readonly command: RoutedRequestFields;
   partition(): number;
   readonly id: RequestId;
   readonly keys: readonly EngineKey[];
@@ -76,8 +76,8 @@ export interface LeaderlessRequest {
   onEnd(outcome: RequestOutcome): void;
 }
 
-export class LeaderlessCommand implements LeaderlessProgress {
-  readonly #host: LeaderlessHost;
+export class LeaderlessCommand implements LeaderlessRequestProgress {
+  readonly #host: LeaderlessCommandHost;
   readonly #request: LeaderlessRequest;
   readonly #merged = new MergedRecords();
   #step: 'reads' | 'gathers' | 'keeps' | 'over' = 'reads';
@@ -92,7 +92,7 @@ export class LeaderlessCommand implements LeaderlessProgress {
   #stamp = 0;
   #stored: { readonly hints: HintedHandoff; readonly ids: RequestId[]; readonly result: CommandResult } | undefined;
 
-  constructor(host: LeaderlessHost, request: LeaderlessRequest) {
+  constructor(host: LeaderlessCommandHost, request: LeaderlessRequest) {
     this.#host = host;
     this.#request = request;
   }
@@ -204,7 +204,7 @@ export class LeaderlessCommand implements LeaderlessProgress {
   #run(hasCompleteReplica: boolean): void {
     const { maker, node } = this.#host;
     const { command, sentStamp } = this.#request;
-    const overlay = new LeaderlessOverlay(node, this.#merged, (write) => {
+    const overlay = new LeaderlessRecordOverlay(node, this.#merged, (write) => {
       const record = maker.make({ ...write, hasCompleteReplica, sentStamp });
       this.#stamp ||= sentStamp || node.stamps.last;
       return record;

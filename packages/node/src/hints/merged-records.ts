@@ -7,18 +7,18 @@ import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { ChangeReader, ChangeWriter } from '../replication/replica-store/change-list.ts';
-import { textOfKey } from '../replication/replica-store/hint-records.ts';
+import { engineKeyToString } from '../replication/replica-store/hint-records.ts';
 
 export class MergedRecords {
   readonly #records = new Map<string, TorcRecord>();
 
   get(key: EngineKey): TorcRecord | undefined {
-    return this.#records.get(textOfKey(key));
+    return this.#records.get(engineKeyToString(key));
   }
 
   add(key: EngineKey, record: TorcRecord | undefined): void {
     if (record === undefined) return;
-    const text = textOfKey(key);
+    const text = engineKeyToString(key);
     this.#records.set(text, mergeRecords(this.#records.get(text) ?? record, record));
   }
 

@@ -21,13 +21,13 @@ import type { Vote } from '@torc/cluster/agreement/messages';
 import { NO_VOTE } from '@torc/cluster/agreement/voter';
 import { encodeTopology } from '@torc/cluster/topology/codec';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { PeerBoots } from './peer-boots.ts';
-import { OwnBoots } from './own-boots.ts';
+import { PeerBootIds } from './peer-boot-ids.ts';
+import { OwnBootHistory } from './own-boot-history.ts';
 import { AtomicFile } from './atomic-file.ts';
 import { decodeTopologyFile, TOPOLOGY_FILE } from './topology-file.ts';
 
-export const OWN_BOOTS_FILE = 'cluster/starts';
-export const PEER_BOOTS_FILE = 'cluster/heard';
+export const OWN_BOOT_HISTORY_FILE = 'cluster/starts';
+export const PEER_BOOT_IDS_FILE = 'cluster/heard';
 /**
  * A file that marks the data directory as restored from a backup. Its content is ignored, so that an operator can
  * create it by hand in a disk snapshot.
@@ -44,8 +44,8 @@ export interface ClusterFiles {
   readonly topologyFile: AtomicFile;
   readonly vote: Vote;
   readonly voteFile: AtomicFile;
-  readonly peerBoots: PeerBoots;
-  readonly ownBoots: OwnBoots;
+  readonly peerBoots: PeerBootIds;
+  readonly ownBoots: OwnBootHistory;
   readonly marker: AtomicFile;
   /**
    * Whether this disk may have lost data: the marker file that records a loss already existed, or a file in `cluster/`
@@ -82,8 +82,8 @@ export async function openClusterFiles(
 ): Promise<ClusterFiles> {
   const topologyFile = new AtomicFile(disk, TOPOLOGY_FILE);
   const voteFile = new AtomicFile(disk, VOTE_FILE);
-  const peerBootsFile = new AtomicFile(disk, PEER_BOOTS_FILE);
-  const ownBootsFile = new AtomicFile(disk, OWN_BOOTS_FILE);
+  const peerBootsFile = new AtomicFile(disk, PEER_BOOT_IDS_FILE);
+  const ownBootsFile = new AtomicFile(disk, OWN_BOOT_HISTORY_FILE);
   const marker = new AtomicFile(disk, 'cluster/lacking');
   const restored = new AtomicFile(disk, RESTORED_FILE);
   if (isCheckpoint) await restored.save(MARKER_FILE_CONTENT);
@@ -91,8 +91,8 @@ export async function openClusterFiles(
   if (isRestored) peerBootsFile.remove();
   const stored = readable(salvage, () => decodeTopologyFile(topologyFile.read()));
   const vote = readable(salvage, () => decodeVoteFile(voteFile.read()));
-  const peerBoots = readable(salvage, () => new PeerBoots(peerBootsFile));
-  const ownBoots = readable(salvage, () => new OwnBoots(ownBootsFile, actor));
+  const peerBoots = readable(salvage, () => new PeerBootIds(peerBootsFile));
+  const ownBoots = readable(salvage, () => new OwnBootHistory(ownBootsFile, actor));
   const wasMarked = marker.read() !== undefined;
   const isMarked = wasMarked || [stored, vote, peerBoots, ownBoots].includes(undefined);
   if (!wasMarked && (isMarked || salvage)) await marker.save(MARKER_FILE_CONTENT);
@@ -112,8 +112,8 @@ export async function openClusterFiles(
     marker,
     isMarked,
     restored: isRestored ? restored : undefined,
-    peerBoots: peerBoots ?? new PeerBoots(peerBootsFile),
-    ownBoots: ownBoots ?? new OwnBoots(ownBootsFile, actor),
+    peerBoots: peerBoots ?? new PeerBootIds(peerBootsFile),
+    ownBoots: ownBoots ?? new OwnBootHistory(ownBootsFile, actor),
   };
 }
 

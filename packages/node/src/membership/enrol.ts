@@ -14,8 +14,8 @@ import type { NewMember } from '@torc/cluster/topology/edits';
 import { allowsMembershipChanges, memberOf, TopologyError, type Topology } from '@torc/cluster/topology/topology';
 import { logNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import type { Bucket } from '../bucket.ts';
-import { OWN_BOOTS_FILE } from './cluster-files.ts';
-import type { FirstLayouts } from './first-layouts.ts';
+import { OWN_BOOT_HISTORY_FILE } from './cluster-files.ts';
+import type { InitialDatabaseLayouts } from './initial-database-layouts.ts';
 import { firstTopology } from './first-topology.ts';
 import { IDENTITY_FILE, readIdentity, writeIdentity, type DirectoryIdentity } from './identity-file.ts';
 import { readSmallFile, replaceSmallFile } from './small-file.ts';
@@ -34,7 +34,7 @@ export const REJOIN_ADVICE =
   'its data is no longer needed. To add it again, start it on an empty directory with --join HOST:PORT of a member, instead of --bootstrap, --expect and --peers';
 
 /** The layouts apply only if a new cluster is formed. Without them, all databases are sharded. */
-export interface EnrolOptions extends Partial<FirstLayouts> {
+export interface EnrolOptions extends Partial<InitialDatabaseLayouts> {
   /** The name of the starting node. */
   readonly node: string;
   /** All members, this one included. */
@@ -66,7 +66,7 @@ export async function enrol(disk: Disk, expected: EnrolOptions): Promise<EnrolRe
 }
 
 /** Initializes an unused directory for a node that a ring has admitted. `admission.topology` is encoded. */
-export async function enrolAdmitted(
+export async function enrolAdmittedNode(
   disk: Disk,
   node: string,
   admission: { readonly actor: number; readonly topology: Uint8Array },
@@ -91,7 +91,7 @@ export function requireNotRemoved(disk: Disk): void {
  */
 function identityOf(disk: Disk): DirectoryIdentity | undefined {
   const found = readIdentity(disk);
-  if (found === undefined && readSmallFile(disk, OWN_BOOTS_FILE, 1) !== undefined) {
+  if (found === undefined && readSmallFile(disk, OWN_BOOT_HISTORY_FILE, 1) !== undefined) {
     throw new DamageError(IDENTITY_FILE, 0, 'the file is missing, although a cluster member has used this directory');
   }
   return found;

@@ -3,7 +3,7 @@
  * whatever the order in which the members are listed. Nodes that start together therefore all compute the same
  * topology, and form a single cluster.
  */
-import { withUnshardedClass } from '@torc/cluster/moves/unsharded-class';
+import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
 import { replicaEditsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
 import { withLayout } from '@torc/cluster/topology/database-layout';
@@ -12,16 +12,16 @@ import {
   bootstrap,
   changeMember,
   setVoters,
-  votersAmong,
+  pickOddNumberOfVoters,
   type NewMember,
 } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
-import { SHARD_ON_GROWTH } from '@torc/cluster/topology/shard-on-growth';
-import { DEFAULT_CLASS, type Topology } from '@torc/cluster/topology/topology';
+import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/topology/shard-on-growth';
+import { DEFAULT_PLACEMENT_CLASS, type Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_BUCKETS, type Bucket } from '../bucket.ts';
 
 export { encodeTopology } from '@torc/cluster/topology/codec';
-export { UNSHARDED_PARTITIONS } from '@torc/cluster/topology/topology';
+export { UNSHARDED_PARTITION_COUNT } from '@torc/cluster/topology/topology';
 
 /** The base-2 logarithm of a new cluster's default partition count (256). */
 const PARTITION_BITS = 8;
@@ -69,19 +69,23 @@ export function firstTopology(
     formatNumber: FORMAT_NUMBER,
     partitionBits,
     member: first as NewMember,
-    classes: [{ name: DEFAULT_CLASS, replicaCount: DEFAULT_REPLICATION_FACTOR, replicaCountByDc: [] }],
-    buckets: buckets.map((bucket) => ({ ...bucket, placementClass: DEFAULT_CLASS })),
+    classes: [{ name: DEFAULT_PLACEMENT_CLASS, replicaCount: DEFAULT_REPLICATION_FACTOR, replicaCountByDc: [] }],
+    buckets: buckets.map((bucket) => ({ ...bucket, placementClass: DEFAULT_PLACEMENT_CLASS })),
   });
   for (const member of others) {
     const actor = topology.nextActor;
     topology = changeMember(addMember(topology, member), actor, { state: 'active' });
   }
-  topology = setVoters(topology, votersAmong(topology.members.map(({ actor }) => actor)));
+  topology = setVoters(topology, pickOddNumberOfVoters(topology.members.map(({ actor }) => actor)));
   topology = changeReplicas(topology, replicaEditsOf(topology, planReplicas(topology)));
   // A sole founder may bring collections from its time as a standalone node.
   if (isOneRelease || others.length === 0 || unsharded.length > 0) topology = { ...topology, allowsCollections: true };
   if (unsharded.length === 0) return topology;
   const addressed = topology.members.map((member) => ({ ...member, ...members.find(({ id }) => id === member.id) }));
-  const labelled = shardsOnGrowth && { labels: [SHARD_ON_GROWTH] };
-  return withLayout({ ...withUnshardedClass(topology), members: addressed, ...labelled }, unsharded, 'unsharded');
+  const labelled = shardsOnGrowth && { labels: [SHARD_ON_GROWTH_LABEL] };
+  return withLayout(
+    { ...withUnshardedPlacementClass(topology), members: addressed, ...labelled },
+    unsharded,
+    'unsharded',
+  );
 }

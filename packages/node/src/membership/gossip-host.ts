@@ -1,6 +1,6 @@
 /** Connects the gossip state machine (`@torc/cluster/gossip`) to the node's connections, clock and topology. */
 import { decodeGossip, encodeGossip } from '@torc/cluster/gossip/codec';
-import { hasLaterHeartbeat, initialEntry } from '@torc/cluster/gossip/entries';
+import { hasLaterHeartbeat, initialGossipEntry } from '@torc/cluster/gossip/entries';
 import { Gossip } from '@torc/cluster/gossip/gossip';
 import type { GossipEntry, PublishedStatus, GossipMessage, Health } from '@torc/cluster/gossip/messages';
 import { tryDecode } from '../peers/receive-message.ts';
@@ -67,7 +67,7 @@ export class GossipHost {
   statusOf(actor: number): GossipStatus {
     const { clock, ring } = this.#parts;
     const isSelf = actor === ring.actor;
-    const entry = this.#gossip.entryOf(actor) ?? initialEntry(actor);
+    const entry = this.#gossip.entryOf(actor) ?? initialGossipEntry(actor);
     return {
       health: entry.health,
       gossips: true,

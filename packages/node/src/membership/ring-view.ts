@@ -5,7 +5,7 @@ import { ringPositionOf } from '@torc/base/position';
 import type { Probe } from '@torc/base/ports/probe';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
 import {
-  classOf,
+  placementClassNamed,
   holdsReplicas,
   memberOf,
   partitionIndexAt,
@@ -122,7 +122,7 @@ export class RingView {
     const bucket = this.#topology.buckets.find((one) => one.db === db);
     if (bucket === undefined) return undefined;
     const partition = partitionIndexAt(this.#topology, bucket, position);
-    const placement = classOf(this.#topology, bucket.placementClass).placements[partition];
+    const placement = placementClassNamed(this.#topology, bucket.placementClass).placements[partition];
     assert(placement !== undefined, 'every partition must have a placement');
     return { bucket, partition, placement };
   }

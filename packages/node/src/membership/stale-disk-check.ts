@@ -18,9 +18,9 @@ import type { Dependencies } from '../shared-parts.ts';
 import type { AtomicFile } from './atomic-file.ts';
 import { MARKER_FILE_CONTENT } from './cluster-files.ts';
 import type { ReplyBody } from '../peers/peer-request.ts';
-import type { PlacementRequests } from './placement-requests.ts';
-import type { PeerBoots } from './peer-boots.ts';
-import type { OwnBoots } from './own-boots.ts';
+import type { ReplicaStateChangeRequester } from './replica-state-change-requester.ts';
+import type { PeerBootIds } from './peer-boot-ids.ts';
+import type { OwnBootHistory } from './own-boot-history.ts';
 import { isSameBoot } from './boot-list.ts';
 
 /** Interval between checks for peers that have not accepted this node's current boot yet. */
@@ -28,14 +28,14 @@ const CHECK_INTERVAL_MS = 250;
 const GREET_WITHIN_MS = 2000;
 
 /** Another process has started as this member since this one did. */
-export class SupersededError extends Error {
+export class ProcessSupersededError extends Error {
   override readonly name = 'SupersededError';
 }
 
 export interface StaleDiskCheckParts extends Dependencies<'clock' | 'ring' | 'peers' | 'recoveryStatus'> {
-  readonly peerBoots: PeerBoots;
-  readonly ownBoots: OwnBoots;
-  readonly requests: PlacementRequests;
+  readonly peerBoots: PeerBootIds;
+  readonly ownBoots: OwnBootHistory;
+  readonly requests: ReplicaStateChangeRequester;
   /**
    * A file whose existence records that this disk may have lost data. It is removed once this node's replicas have been
    * marked as rebuilding.
@@ -51,7 +51,7 @@ export interface StaleDiskCheckParts extends Dependencies<'clock' | 'ring' | 'pe
   /** Durably marks this node's replicas as empty. Returns false if the call must be retried later. */
   markReplicasEmpty(): boolean;
   /** Called at most once, when another process has started as the same member. This node must then stop. */
-  onSuperseded(error: SupersededError): void;
+  onSuperseded(error: ProcessSupersededError): void;
 }
 
 export class StaleDiskCheck {
@@ -182,7 +182,7 @@ export class StaleDiskCheck {
     const { ring } = this.#parts;
     const [own, peer] = [ring.actor, witness].map((actor) => ring.nameOf(actor));
     this.close();
-    this.#parts.onSuperseded(new SupersededError(`${peer} has seen a newer process running as ${own}`));
+    this.#parts.onSuperseded(new ProcessSupersededError(`${peer} has seen a newer process running as ${own}`));
   }
 
   #scheduleCheck(): void {

@@ -20,10 +20,10 @@ import type { ChangeReplicasRequest, ReplicaReference } from '@torc/wire/peer/me
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import { tryDecode } from '../peers/receive-message.ts';
 import { TopologyAuthority, type TopologyAuthorityParts } from './topology-authority.ts';
-import { membersLackingCollections } from './collections-upgrade.ts';
+import { membersWithoutCollectionSupport } from './collection-support-upgrade.ts';
 import { announceTopology, exchangeTopologies } from './spread-topology.ts';
 import type { TopologyChange, TopologyChanges } from './topology-changes.ts';
-import { voterHost, type VoterHostParts } from './voter-host.ts';
+import { createAgreementHost, type AgreementHostParts } from './create-agreement-host.ts';
 
 /**
  * Timeout for two operations: switching from a single decision-making node to agreement among the voting members, and
@@ -31,7 +31,7 @@ import { voterHost, type VoterHostParts } from './voter-host.ts';
  */
 const WITHIN_MS = 5000;
 
-export interface TopologyEditorParts extends TopologyAuthorityParts, VoterHostParts {
+export interface TopologyEditorParts extends TopologyAuthorityParts, AgreementHostParts {
   readonly vote: Vote;
 }
 
@@ -43,7 +43,7 @@ export class TopologyEditor implements TopologyChanges {
   #isHandingOver = false;
 
   constructor(parts: TopologyEditorParts) {
-    const host = voterHost(parts);
+    const host = createAgreementHost(parts);
     this.#parts = parts;
     this.#authority = new TopologyAuthority(parts);
     this.#voter = new Voter(host, parts.vote);
@@ -125,7 +125,7 @@ export class TopologyEditor implements TopologyChanges {
     const author = { by: ring.self?.id ?? '', wallMs: clock.wallMs() };
     const handOver: TopologyChange = (now) => {
       const upgrade =
-        membersLackingCollections(now, this.#parts).length === 0 ? ({ allowsCollections: true } as const) : {};
+        membersWithoutCollectionSupport(now, this.#parts).length === 0 ? ({ allowsCollections: true } as const) : {};
       return isTime(now) ? withHistoryEntry(now, withNextEpoch(now, upgrade), author) : undefined;
     };
     this.#isHandingOver = true;

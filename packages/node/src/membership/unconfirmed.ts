@@ -6,7 +6,7 @@
 import type { Disk } from '@torc/base/ports/disk';
 import { encodeTopology } from '@torc/cluster/topology/codec';
 import { AtomicFile } from './atomic-file.ts';
-import { PEER_BOOTS_FILE, OWN_BOOTS_FILE, VOTE_FILE } from './cluster-files.ts';
+import { PEER_BOOT_IDS_FILE, OWN_BOOT_HISTORY_FILE, VOTE_FILE } from './cluster-files.ts';
 import type { EnrolOptions } from './enrol.ts';
 import { firstTopology } from './first-topology.ts';
 import { type DirectoryIdentity, readIdentity, writeIdentity } from './identity-file.ts';
@@ -15,18 +15,22 @@ import { decodeBootList } from './boot-list.ts';
 import { TOPOLOGY_FILE } from './topology-file.ts';
 
 /** Returns the directory's identity if it is unconfirmed. Throws a `DamageError` if the identity is damaged. */
-export function unconfirmedIdentity(disk: Disk): DirectoryIdentity | undefined {
+export function readIdentityIfUnconfirmed(disk: Disk): DirectoryIdentity | undefined {
   const identity = readIdentity(disk);
-  if (identity === undefined || new AtomicFile(disk, PEER_BOOTS_FILE).read() !== undefined) return undefined;
-  const starts = new AtomicFile(disk, OWN_BOOTS_FILE).read();
-  return starts !== undefined && decodeBootList(starts, OWN_BOOTS_FILE).wasAccepted ? undefined : identity;
+  if (identity === undefined || new AtomicFile(disk, PEER_BOOT_IDS_FILE).read() !== undefined) return undefined;
+  const starts = new AtomicFile(disk, OWN_BOOT_HISTORY_FILE).read();
+  return starts !== undefined && decodeBootList(starts, OWN_BOOT_HISTORY_FILE).wasAccepted ? undefined : identity;
 }
 
 /**
  * Enrols an unconfirmed directory in the expected ring. It keeps its actor number, which depends only on the members'
  * names, and its hints. After a crash between the two writes, the topology names the ring, and this must be repeated.
  */
-export async function enrolAgain(disk: Disk, identity: DirectoryIdentity, expected: EnrolOptions): Promise<void> {
+export async function reenrolUnconfirmedDirectory(
+  disk: Disk,
+  identity: DirectoryIdentity,
+  expected: EnrolOptions,
+): Promise<void> {
   const { clusterId, members } = expected;
   // The only listed member votes without meeting anyone. Its replicas are rebuilt, as after any lost disk.
   new AtomicFile(disk, VOTE_FILE).remove();

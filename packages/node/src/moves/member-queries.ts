@@ -3,8 +3,8 @@
  * down or time out are omitted.
  */
 import type { Disk } from '@torc/base/ports/disk';
-import { reserveBytes } from '@torc/cluster/moves/change-plan';
-import type { FreeSpaceLevel } from '@torc/cluster/moves/next-steps';
+import { requiredFreeBytes } from '@torc/cluster/moves/change-plan';
+import type { FreeSpaceLevel } from '@torc/cluster/moves/next-replica-move-steps';
 import { leavingMemberOf, openChanges } from '@torc/cluster/moves/open-changes';
 import type {
   ReplicaStatusRequest,
@@ -24,7 +24,7 @@ const TIMEOUT_MS = 1000;
  * How long a leaving member keeps running by default. Cluster clients refresh the slot map every 5 s, and load
  * balancers take as long to notice an unready node.
  */
-export const DEFAULT_DRAIN_MS = 6000;
+export const DEFAULT_CLIENT_DRAIN_MS = 6000;
 
 export interface MemberQueriesParts extends Dependencies<'engine' | 'ring' | 'clock' | 'peers'> {
   readonly disk: Pick<Disk, 'freeBytes'>;
@@ -36,7 +36,7 @@ export interface MemberQueriesParts extends Dependencies<'engine' | 'ring' | 'cl
 export type MemberQuery = Pick<ReplicaStatusRequest | DrainStatusRequest, 'kind' | 'partitions'>;
 
 /** The status reports that the members returned, keyed by numeric node id. */
-export type SurveyReplies = ReadonlyMap<number, Omit<ReplicaStatusReply, 'id' | 'stamp'>>;
+export type ReplicaSurveyReplies = ReadonlyMap<number, Omit<ReplicaStatusReply, 'id' | 'stamp'>>;
 export type DiskUsageReplies = ReadonlyMap<number, DiskUsageReply>;
 
 export class MemberQueries {
@@ -64,7 +64,7 @@ export class MemberQueries {
     return Promise.resolve(answerSurvey(parts, partitions));
   }
 
-  async survey(partitions: readonly number[]): Promise<SurveyReplies> {
+  async survey(partitions: readonly number[]): Promise<ReplicaSurveyReplies> {
     const answers = await this.#askAll({ kind: 'survey', partitions });
     return new Map(answers.flatMap(([actor, answer]) => (answer.kind === 'surveyed' ? [[actor, answer]] : [])));
   }
@@ -149,5 +149,5 @@ function answerSurvey(parts: MemberQueriesParts, partitions: readonly number[]):
 
 function roomOf({ disk, engine }: MemberQueriesParts): FreeSpaceLevel {
   if (engine.isFull) return 'none';
-  return (freeBytesOf(disk) ?? 0) >= reserveBytes(engine.parts.versionSet.liveBytes) ? 'enough' : 'little';
+  return (freeBytesOf(disk) ?? 0) >= requiredFreeBytes(engine.parts.versionSet.liveBytes) ? 'enough' : 'little';
 }

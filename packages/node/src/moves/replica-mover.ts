@@ -6,20 +6,20 @@
  * others and proposes the next steps. It sends no messages while there is nothing to do.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import { mayHaveCompletionStep, nextCompletionStep } from '@torc/cluster/moves/change-completion';
+import { mayHaveChangeToComplete, nextChangeCompletionStep } from '@torc/cluster/moves/change-completion';
 import {
-  hasSpares,
+  hasSpareNodes,
   type TargetPlacement,
   targetPlacementCacheKey,
   targetPlacementOf,
 } from '@torc/cluster/moves/target-placement';
 import {
   type PlantedMoveBugs,
-  nextSteps,
+  nextReplicaMoveSteps,
   type MemberReports,
-  type MoveInputs,
-  partitionsToReview,
-} from '@torc/cluster/moves/next-steps';
+  type ReplicaMoveInputs,
+  partitionsThatMayNeedMoves,
+} from '@torc/cluster/moves/next-replica-move-steps';
 import { deadLeavingMembers, openChanges } from '@torc/cluster/moves/open-changes';
 import { type MemberAvailability, AvailabilityTracker } from '@torc/cluster/moves/availability-tracker';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
@@ -32,9 +32,14 @@ import { Partitions } from '../replication/partitions.ts';
 import type { GossipHost } from '../membership/gossip-host.ts';
 import type { TopologyChanges } from '../membership/topology-changes.ts';
 import type { Dependencies } from '../shared-parts.ts';
-import { MemberQueries, type MemberQueriesParts, type DiskUsageReplies, type SurveyReplies } from './member-queries.ts';
+import {
+  MemberQueries,
+  type MemberQueriesParts,
+  type DiskUsageReplies,
+  type ReplicaSurveyReplies,
+} from './member-queries.ts';
 
-export const DEFAULT_SPARE_AFTER_MS = 60_000;
+export const DEFAULT_DOWNTIME_BEFORE_SPARE_MS = 60_000;
 
 /**
  * The first version of the topology format that allows replicas to move between nodes.
@@ -43,7 +48,7 @@ export const DEFAULT_SPARE_AFTER_MS = 60_000;
  * data from an old release with leaderless replication, which a move must not drop. The version thus records in the
  * topology that both conditions were met, so they need not be checked with a member that is down.
  */
-export const REPLICA_MOVES_FORMAT = 3;
+export const MIN_FORMAT_FOR_REPLICA_MOVES = 3;
 
 /**
  * Intervals between checks for replica moves that can proceed. `moving` applies for `movingFor` ms after a move has
@@ -95,7 +100,7 @@ export class ReplicaMover {
    */
   get targetPlacement(): TargetPlacement | undefined {
     const { topology } = this.#parts.ring;
-    return topology.formatNumber >= REPLICA_MOVES_FORMAT ? this.#homePlanOf(topology) : undefined;
+    return topology.formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES ? this.#homePlanOf(topology) : undefined;
   }
 
   begin(): void {
@@ -127,7 +132,7 @@ export class ReplicaMover {
     if (this.#isBusy || !changes.isLeading) return;
     this.#isBusy = true;
     const round =
-      ring.topology.formatNumber >= REPLICA_MOVES_FORMAT
+      ring.topology.formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES
         ? this.#step(presence).then(() => this.#endChange(presence))
         : this.#allowMoves();
     void runInBackground(
@@ -143,13 +148,13 @@ export class ReplicaMover {
     const { members } = ring.topology;
     if (!usesTopologyVoting(ring.topology) || spareAfterMs === Number.POSITIVE_INFINITY) return;
     if (!members.every(({ actor }) => actor === ring.actor || peers.isConnected(actor))) return;
-    if (!hasSpares(this.#homePlanOf(ring.topology))) return;
+    if (!hasSpareNodes(this.#homePlanOf(ring.topology))) return;
     const answers = await this.queries.survey([]);
     if (this.#isClosed || !members.every(({ actor }) => answers.get(actor)?.hasOldCopies === false)) return;
     await changes.propose(
       (now) =>
-        now.formatNumber < REPLICA_MOVES_FORMAT
-          ? withNextEpoch(now, { formatNumber: REPLICA_MOVES_FORMAT })
+        now.formatNumber < MIN_FORMAT_FOR_REPLICA_MOVES
+          ? withNextEpoch(now, { formatNumber: MIN_FORMAT_FOR_REPLICA_MOVES })
           : undefined,
       clock.monotonicMs() + PROPOSE_MS,
     );
@@ -157,10 +162,10 @@ export class ReplicaMover {
 
   async #step(presence: MemberAvailability): Promise<void> {
     const { changes, clock, probe, ring } = this.#parts;
-    const situationOf = (topology: Topology): MoveInputs => {
+    const situationOf = (topology: Topology): ReplicaMoveInputs => {
       return { ...presence, topology, targetPlacement: this.#homePlanOf(topology), flaws: this.#plantedBugs };
     };
-    const asked = partitionsToReview(situationOf(ring.topology)).slice(0, PEER_LIMITS.replicas);
+    const asked = partitionsThatMayNeedMoves(situationOf(ring.topology)).slice(0, PEER_LIMITS.replicas);
     if (asked.length === 0) return;
     const [partitions, bits] = [new Partitions(ring.topology), ring.topology.partitionBits];
     const numberOf: NumberOf = (placementClass, index) => partitions.numberAt(placementClass, index) ?? -1;
@@ -171,7 +176,7 @@ export class ReplicaMover {
     ]);
     const reports = reportsOf(surveys, diskUsages, numberOf);
     const stepsAt = (topology: Topology): ReplicaEdit[] =>
-      topology.partitionBits === bits ? nextSteps(situationOf(topology), reports) : [];
+      topology.partitionBits === bits ? nextReplicaMoveSteps(situationOf(topology), reports) : [];
     const steps = stepsAt(ring.topology);
     if (this.#isClosed || steps.length === 0) return;
     // The topology may change before the proposal is applied, so the move steps are recomputed from the newest one.
@@ -188,12 +193,12 @@ export class ReplicaMover {
 
   async #endChange({ down }: MemberAvailability): Promise<void> {
     const { changes, clock, ring } = this.#parts;
-    if (this.#isClosed || !mayHaveCompletionStep(ring.topology, down)) return;
+    if (this.#isClosed || !mayHaveChangeToComplete(ring.topology, down)) return;
     const diskUsages = await this.queries.queryDiskUsage([]);
     const drained = new Map([...diskUsages].map(([actor, { drainedFor }]) => [actor, drainedFor]));
     const facts = { down, up: new Set(diskUsages.keys()), drained, wallMs: clock.wallMs() };
-    if (this.#isClosed || nextCompletionStep(ring.topology, facts) === undefined) return;
-    await changes.propose((now) => nextCompletionStep(now, facts), clock.monotonicMs() + PROPOSE_MS);
+    if (this.#isClosed || nextChangeCompletionStep(ring.topology, facts) === undefined) return;
+    await changes.propose((now) => nextChangeCompletionStep(now, facts), clock.monotonicMs() + PROPOSE_MS);
   }
 
   #homePlanOf(topology: Topology): TargetPlacement {
@@ -206,7 +211,7 @@ export class ReplicaMover {
 }
 
 function reportsOf(
-  surveys: SurveyReplies,
+  surveys: ReplicaSurveyReplies,
   diskUsages: DiskUsageReplies | undefined,
   numberOf: NumberOf,
 ): MemberReports {

@@ -11,9 +11,9 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
-import { INITIAL_PACING_STATE, nextPacingState, shareOf, WORK_KINDS, type WorkKind } from './shares.ts';
+import { INITIAL_PACING_STATE, nextPacingState, backgroundWorkShareOf, WORK_KINDS, type WorkKind } from './shares.ts';
 
-export const SLICE_MS = 1;
+export const BACKGROUND_SLICE_MS = 1;
 export const LATENCY_WINDOW_MS = 250;
 
 /**
@@ -143,7 +143,7 @@ export class Pacer {
   /** Runs a slice of work now. Returns false if this kind of work is paused, in which case the caller retries later. */
   attempt(kind: WorkKind, work: () => void): boolean {
     const beganMs = this.#clock.monotonicMs();
-    if (this.#lanes[kind].restEndMs - beganMs >= SLICE_MS) {
+    if (this.#lanes[kind].restEndMs - beganMs >= BACKGROUND_SLICE_MS) {
       this.#probe.reached(`pacer: ${kind} rests`);
       return false;
     }
@@ -168,8 +168,8 @@ export class Pacer {
     const lane = this.#lanes[kind];
     const nowMs = this.#clock.monotonicMs();
     // In a simulation, work takes no time, so the pause that follows a time slice would never be tested. The simulator
-    // can therefore make a slice count as lasting the full `SLICE_MS`.
-    const tookMs = this.#probe.cruel('slice-is-long') ? SLICE_MS : Math.min(nowMs - beganMs, MAX_COUNTED_MS);
+    // can therefore make a slice count as lasting the full `BACKGROUND_SLICE_MS`.
+    const tookMs = this.#probe.cruel('slice-is-long') ? BACKGROUND_SLICE_MS : Math.min(nowMs - beganMs, MAX_COUNTED_MS);
     lane.restEndMs = Math.max(lane.restEndMs, nowMs - tookMs) + tookMs / this.#shareAt(kind, nowMs);
     lane.workedMs += nowMs - beganMs;
     lane.lastMs = nowMs;
@@ -177,7 +177,7 @@ export class Pacer {
 
   #next(lane: Lane): void {
     const restMs = lane.restEndMs - this.#clock.monotonicMs();
-    if (restMs >= SLICE_MS) return void this.#clock.setTimer(restMs, () => this.#next(lane));
+    if (restMs >= BACKGROUND_SLICE_MS) return void this.#clock.setTimer(restMs, () => this.#next(lane));
     lane.waiting.shift()?.();
     if (lane.waiting.length > 0) this.#clock.onTurnEnd(() => this.#next(lane));
   }
@@ -185,7 +185,9 @@ export class Pacer {
   #shareAt(kind: WorkKind, nowMs: number): number {
     this.#endWindowIfDue(nowMs);
     const isIdle = nowMs - this.#lastSampleMs > LATENCY_WINDOW_MS;
-    return shareOf(kind, isIdle ? 'idle' : this.#state.allowance, (other) => this.#isActive(other, nowMs));
+    return backgroundWorkShareOf(kind, isIdle ? 'idle' : this.#state.allowance, (other) =>
+      this.#isActive(other, nowMs),
+    );
   }
 
   #isActive(kind: WorkKind, nowMs: number): boolean {

@@ -85,7 +85,11 @@ export function nextPacingState(
  * Returns the fraction of time or I/O that one kind of background work may use. `allowance` is the overall amount of
  * background work that is permitted, from 0 to 1, or `'idle'` if the node has no client load.
  */
-export function shareOf(kind: WorkKind, allowance: number | 'idle', isActive: (kind: WorkKind) => boolean): number {
+export function backgroundWorkShareOf(
+  kind: WorkKind,
+  allowance: number | 'idle',
+  isActive: (kind: WorkKind) => boolean,
+): number {
   const { ceiling, floor, idle } = WORK_SHARES[kind];
   if (allowance === 'idle') return idle;
   const first = WORK_KINDS.find((one) => one === kind || isActive(one));

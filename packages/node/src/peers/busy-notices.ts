@@ -10,8 +10,8 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { FEATURE_BUSY_NOTICES, type Connection } from '@torc/base/ports/transport';
-import { type BusyNodes, busyMsFor, MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
-import { encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
+import { type BusyNodes, estimateBusyTimeMs, MAX_BUSY_NOTICE_MS } from '@torc/cluster/failure/busy-nodes';
+import { encodeMessageInto, encodedMessageBytes } from '@torc/wire/peer/codec';
 import type { BusyNoticeMessage } from '@torc/wire/peer/messages';
 import type { RingView } from '../membership/ring-view.ts';
 import type { StampSource } from '../time/stamp-source.ts';
@@ -69,13 +69,13 @@ export class BusyNotices {
     const { busy, clock, ring } = this.#parts;
     if (this.#turnBytes === 0) clock.onTurnEnd(this.#onTurnEnd);
     this.#turnBytes += bytes;
-    const durationMs = busyMsFor(this.#turnBytes);
+    const durationMs = estimateBusyTimeMs(this.#turnBytes);
     if (durationMs === 0) return;
     this.#hasWorkedSinceReview = true;
     // A notice is renewed only when less than half of the needed time remains, which limits the number of notices.
     if (busy.isBusy(ring.actor, clock.monotonicMs() + durationMs / 2)) return;
     // Over TLS, a second notice cannot be sent in this turn if the work grows, so the first allows for any size.
-    this.#send(this.#dedicated.size > 0 ? MAX_BUSY_MS : durationMs);
+    this.#send(this.#dedicated.size > 0 ? MAX_BUSY_NOTICE_MS : durationMs);
     this.#scheduleReview();
   }
 
@@ -105,7 +105,7 @@ export class BusyNotices {
     this.#sequence += 1;
     const notice: BusyNoticeMessage = { kind: 'busy', stamp: stamps.last, sequence: this.#sequence, durationMs };
     // The shared encoding buffer may hold the large message that is being announced.
-    const bytes = new Uint8Array(messageBytes(notice));
+    const bytes = new Uint8Array(encodedMessageBytes(notice));
     encodeMessageInto(notice, bytes, 0);
     busy.note(ring.actor, notice.sequence, durationMs, clock.monotonicMs());
     for (const peer of ring.others) {

@@ -11,7 +11,7 @@ interface FetchedNode extends Pick<NodeParts, 'buckets' | 'engine' | 'keyspace'>
   load(keys: readonly EngineKey[]): Promise<void>;
 }
 
-export function serveFetches(handlers: PeerHandlers, node: FetchedNode): void {
+export function registerFetchRecordHandler(handlers: PeerHandlers, node: FetchedNode): void {
   handlers.onRequest('fetch', (_from, { bucket, key }) => fetchRecord(node, bucket, key));
 }
 

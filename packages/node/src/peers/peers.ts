@@ -18,12 +18,12 @@ import type { BusyNodes } from '@torc/cluster/failure/busy-nodes';
 import type { SilenceDetector } from '@torc/cluster/failure/detector';
 import { ROUND_MS } from '@torc/cluster/gossip/gossip';
 import { runInBackground } from '@torc/storage/background-errors';
-import { encodeMessageInto, REPLICATION_BODY_OFFSET, messageBytes } from '@torc/wire/peer/codec';
+import { encodeMessageInto, REPLICATION_BODY_OFFSET, encodedMessageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { StampSource } from '../time/stamp-source.ts';
 import type { Deadlines } from '../time/deadlines.ts';
 import { BusyNotices } from './busy-notices.ts';
-import { KnownFeatures } from './known-features.ts';
+import { KnownPeerFeatures } from './known-peer-features.ts';
 import { PeerHandlers } from './peer-handlers.ts';
 import { receiveMessage } from './receive-message.ts';
 import {
@@ -80,7 +80,7 @@ export class Peers {
   readonly inbound: InboundConnections;
   readonly busy: BusyNodes;
   readonly busyNotices: BusyNotices;
-  readonly knownFeatures: KnownFeatures = new KnownFeatures();
+  readonly knownFeatures: KnownPeerFeatures = new KnownPeerFeatures();
   /** The incoming connections that carry published messages. */
   readonly #publishing = new InboundConnections((actor) => this.handlers.emit('publisher-left', actor));
   /** Members that run an older release without leader-based replication. The handshake with them fails. */
@@ -135,7 +135,7 @@ export class Peers {
     return true;
   }
 
-  links(): readonly LinkStats[] {
+  links(): readonly PeerLinkStats[] {
     return Array.from(this.#links.values(), ({ actor, isOpen, connection, bulk, waiting }) => ({
       actor,
       isOpen,
@@ -273,7 +273,7 @@ export class Peers {
   }
 
   #send(connection: Connection, message: PeerMessage, isHeld = false): boolean {
-    const length = messageBytes(message);
+    const length = encodedMessageBytes(message);
     // Nothing else from this node arrives on the connection until a large message has been transmitted.
     this.busyNotices.announce(length);
     const bytes = length <= OUT.length ? OUT : new Uint8Array(length);
@@ -559,7 +559,7 @@ interface Link {
   readonly waiting: Map<number, PendingRequest>;
 }
 
-export interface LinkStats {
+export interface PeerLinkStats {
   readonly actor: number;
   readonly isOpen: boolean;
   readonly queuedBytes: number;

@@ -18,7 +18,7 @@ export function reachableReplicas({ peers, ring }: View, replicas: readonly Plac
 /**
  * Whether a majority can vote. Unlike `Routes.hasMajority`, this excludes reachable replicas that are being rebuilt.
  */
-export function canElect(view: View, replicas: readonly PlacedReplica[]): boolean {
+export function canElectLeader(view: View, replicas: readonly PlacedReplica[]): boolean {
   const counted = replicas.filter((replica) => replica.counted).map(({ actor }) => actor);
   return isQuorumMet(majorityOf(counted), reachableReplicas(view, replicas));
 }

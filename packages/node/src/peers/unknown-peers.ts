@@ -16,7 +16,7 @@ import { receiveMessage } from './receive-message.ts';
 
 const ACTOR = 'actor=';
 
-export function actorIdFeature(actor: number): string {
+export function actorIdHandshakeFeature(actor: number): string {
   return `${ACTOR}${actor}`;
 }
 

@@ -7,8 +7,8 @@
  * 3. A keyspace event is published only after its write is committed, and never if the write may have been rolled back.
  */
 import type { Probe } from '@torc/base/ports/probe';
-import type { TopicCount } from './codec.ts';
-import { CommitQueue } from './commit-queue.ts';
+import type { SubscriberCount } from './codec.ts';
+import { PublishAfterCommitQueue } from './publish-after-commit-queue.ts';
 import type { Message } from './message.ts';
 import { Subscriptions, type TopicQuery } from './subscriptions.ts';
 
@@ -24,7 +24,7 @@ export interface RingBroker {
   readonly outdatedMember: string | undefined;
   send(message: Message): void;
   /** Collects the subscriber counts of the other reachable members. */
-  ask(query: TopicQuery): Promise<TopicCount[]>;
+  ask(query: TopicQuery): Promise<SubscriberCount[]>;
   /** Sends `Broker.eventClasses` to the reachable members, and resolves when they have it. */
   spreadEventClasses(): Promise<void>;
 }
@@ -63,7 +63,7 @@ export class Broker {
   keepsEventsLocal = false;
   /** Set when the node becomes a ring member. */
   ring: RingBroker | undefined;
-  readonly #events = new CommitQueue((message) => this.#publish(message, !this.keepsEventsLocal));
+  readonly #events = new PublishAfterCommitQueue((message) => this.#publish(message, !this.keepsEventsLocal));
   readonly #skipsCommit: boolean;
   #committedBatch = 0;
   #isDeferring = false;

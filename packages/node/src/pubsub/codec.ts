@@ -13,7 +13,7 @@ import type { Message } from './message.ts';
 
 const FIRST_COUNT_TYPE = 2;
 
-export interface TopicCount {
+export interface SubscriberCount {
   readonly kind: TopicKind;
   /** The channel or pattern, as a byte string. */
   readonly name: string;
@@ -26,17 +26,20 @@ export function writeMessage(writer: ByteWriter, { kind, channel, payload }: Mes
   writeBytes(writer, payload);
 }
 
-export function writeCount(writer: ByteWriter, { kind, name, count }: TopicCount): void {
+export function writeSubscriberCount(writer: ByteWriter, { kind, name, count }: SubscriberCount): void {
   writer.u8(FIRST_COUNT_TYPE + TOPIC_KINDS.indexOf(kind));
   writeBytes(writer, latin1Bytes(name));
   writer.varint(count);
 }
 
 /** Throws a `CodecError` if the list is malformed. The messages' fields are views of `bytes`. */
-export function readItems(bytes: Uint8Array): { readonly messages: Message[]; readonly counts: TopicCount[] } {
+export function readMessagesAndSubscriberCounts(bytes: Uint8Array): {
+  readonly messages: Message[];
+  readonly counts: SubscriberCount[];
+} {
   const reader = new ByteReader('a pub/sub list', bytes);
   const messages: Message[] = [];
-  const counts: TopicCount[] = [];
+  const counts: SubscriberCount[] = [];
   while (!reader.isDone) {
     const type = reader.u8();
     const name = reader.raw(reader.varint());

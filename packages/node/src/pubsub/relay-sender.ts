@@ -8,11 +8,11 @@
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { type Connection, FEATURE_PUBSUB } from '@torc/base/ports/transport';
-import { encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
+import { encodeMessageInto, encodedMessageBytes } from '@torc/wire/peer/codec';
 import { TOPIC_KINDS, type TopicKind } from '@torc/wire/peer/pubsub-messages';
 import type { Dependencies } from '../shared-parts.ts';
 import type { Broker } from './broker.ts';
-import { type TopicCount, writeCount, writeMessage } from './codec.ts';
+import { type SubscriberCount, writeSubscriberCount, writeMessage } from './codec.ts';
 import type { Message } from './message.ts';
 
 /** A batch of this size is sent without waiting for the end of the turn. */
@@ -101,7 +101,7 @@ export class RelaySender {
 
   #sendChanges(): void {
     const { broker, ring } = this.#parts;
-    const counts: TopicCount[] = [];
+    const counts: SubscriberCount[] = [];
     for (const kind of TOPIC_KINDS) {
       const names = this.#changed[kind];
       if (names.size === 0) continue;
@@ -113,10 +113,10 @@ export class RelaySender {
     for (const peer of ring.others) this.#connectionTo(peer);
   }
 
-  #sendCounts(peers: readonly number[], counts: readonly TopicCount[]): void {
+  #sendCounts(peers: readonly number[], counts: readonly SubscriberCount[]): void {
     const writer = new ByteWriter();
     for (const [at, count] of counts.entries()) {
-      writeCount(writer, count);
+      writeSubscriberCount(writer, count);
       if (writer.end < BATCH_BYTES && at < counts.length - 1) continue;
       const bytes = this.#encode(writer.written);
       writer.end = 0;
@@ -152,7 +152,7 @@ export class RelaySender {
     const { bootId, stamps } = this.#parts;
     this.#sequence += 1;
     const message = { kind: 'publish', stamp: stamps.last, bootId, sequence: this.#sequence, body } as const;
-    const length = messageBytes(message);
+    const length = encodedMessageBytes(message);
     const into = length <= this.#room.message.length ? this.#room.message : new Uint8Array(length);
     return into.subarray(0, encodeMessageInto(message, into, 0));
   }

@@ -18,7 +18,7 @@ import {
 import { type ReplyBody, type RequestBody, type PeerReply, refusalReply } from '../peers/peer-request.ts';
 import { tryDecode } from '../peers/receive-message.ts';
 import type { RingBroker } from './broker.ts';
-import { readItems, type TopicCount, writeCount } from './codec.ts';
+import { readMessagesAndSubscriberCounts, type SubscriberCount, writeSubscriberCount } from './codec.ts';
 import { IncomingQueue } from './incoming-queue.ts';
 import type { Message } from './message.ts';
 import { type RelayParts, RelaySender } from './relay-sender.ts';
@@ -68,7 +68,7 @@ export class Relay implements RingBroker {
     this.#sender.send(message);
   }
 
-  async ask({ kind, pattern, names }: TopicQuery): Promise<TopicCount[]> {
+  async ask({ kind, pattern, names }: TopicQuery): Promise<SubscriberCount[]> {
     const listed = names && encodeCounts(names.map((name) => ({ kind, name, count: 0 })));
     const filter = {
       ...(pattern !== undefined && { pattern }),
@@ -88,7 +88,10 @@ export class Relay implements RingBroker {
 
   #receive(from: number, { bootId, sequence, body }: PublishMessage): boolean {
     const last = this.#lastBatches.get(from);
-    const items = last?.bootId === bootId && sequence <= last.sequence ? undefined : tryDecode(() => readItems(body));
+    const items =
+      last?.bootId === bootId && sequence <= last.sequence
+        ? undefined
+        : tryDecode(() => readMessagesAndSubscriberCounts(body));
     if (items === undefined) return false;
     this.#lastBatches.set(from, { bootId, sequence });
     for (const count of items.counts) this.#report(from, count);
@@ -96,7 +99,7 @@ export class Relay implements RingBroker {
     return true;
   }
 
-  #report(peer: number, { kind, name, count }: TopicCount): void {
+  #report(peer: number, { kind, name, count }: SubscriberCount): void {
     const reported: Counts = this.#reported.get(peer) ?? { channel: new Map(), shard: new Map(), pattern: new Map() };
     const counts = reported[kind];
     this.#reported.set(peer, reported);
@@ -162,13 +165,13 @@ export class Relay implements RingBroker {
   }
 }
 
-function encodeCounts(counts: readonly TopicCount[]): Uint8Array {
+function encodeCounts(counts: readonly SubscriberCount[]): Uint8Array {
   const writer = new ByteWriter();
-  for (const count of counts) writeCount(writer, count);
+  for (const count of counts) writeSubscriberCount(writer, count);
   return writer.written;
 }
 
 /** Returns `undefined` if the list is malformed. */
-function decodeCounts(bytes: Uint8Array): TopicCount[] | undefined {
-  return tryDecode(() => readItems(bytes).counts);
+function decodeCounts(bytes: Uint8Array): SubscriberCount[] | undefined {
+  return tryDecode(() => readMessagesAndSubscriberCounts(bytes).counts);
 }

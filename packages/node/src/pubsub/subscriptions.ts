@@ -8,7 +8,7 @@
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { Glob } from '@torc/base/glob';
 import { TOPIC_KINDS, type TopicKind } from '@torc/wire/peer/pubsub-messages';
-import type { TopicCount } from './codec.ts';
+import type { SubscriberCount } from './codec.ts';
 import { MAX_CHANNEL_BYTES, type Message } from './message.ts';
 
 /** Limits on the subscriptions of one node. Published in `docs/reference/limits.md`. */
@@ -133,7 +133,7 @@ export class Subscriptions {
   }
 
   /** Lists the selected topics that have local subscribers, each once. */
-  list({ kind, pattern, names }: TopicQuery): TopicCount[] {
+  list({ kind, pattern, names }: TopicQuery): SubscriberCount[] {
     const glob = pattern && new Glob(pattern);
     return [...(names === undefined ? this.#topics[kind].keys() : new Set(names))]
       .map((name) => ({ kind, name, count: this.countOf(kind, name) }))

@@ -12,19 +12,19 @@
 import { DiskError, Refusal } from '@torc/base/errors';
 import type { BacklogHistory } from '@torc/cluster/replication/backlog';
 import {
-  type ChangeRange,
+  type ChangesByteRange,
   type Changes,
-  changesIn,
+  changesInByteRange,
   type ReplicaStore,
-  type MergeSource,
+  type ReplicaMergeSource,
   type KeyPage,
   type EncodedKeys,
   type KeySet,
   type RecordPage,
   type PartitionKeyRange,
-  rangeOf,
+  byteRangeOfChanges,
 } from '@torc/cluster/replication/changes';
-import { type Entries, partitionAt, unpackEntries } from '@torc/cluster/replication/codec/entries';
+import { type Entries, partitionOfEntryAt, unpackEntries } from '@torc/cluster/replication/codec/entries';
 import type { StoredPartition } from '@torc/cluster/leadership';
 import type {
   PersistedPartitionState,
@@ -35,22 +35,22 @@ import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { LogPosition } from '@torc/cluster/replication/position';
 import { EMPTY_REPLICA_STATE } from '@torc/cluster/replication/replica';
 import { copyEntryKeys } from '@torc/storage/commit-log/entry';
-import { bucketAt, type EngineKey, isPageBucket } from '@torc/storage/key';
+import { readKeyBucket, type EngineKey, isCollectionPageBucket } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import { RecordOverwriter } from '../store/record-overwriter.ts';
-import { LogBookmarks } from './replica-store/bookmarks.ts';
-import { keyList, keysIn } from './replica-store/change-list.ts';
+import { LogPositionBookmarks } from './replica-store/bookmarks.ts';
+import { encodeKeyList, decodeDistinctKeys } from './replica-store/change-list.ts';
 import { DroppedPartitions } from './replica-store/dropped-partitions.ts';
 import { ReplicaMerger } from './replica-store/replica-merger.ts';
 import { HintRecords } from './replica-store/hint-records.ts';
 import { EngineKeySet } from './replica-store/key-set.ts';
-import { BackgroundLoads } from './replica-store/background-loads.ts';
-import { readHistories } from './replica-store/log-history.ts';
-import { readUnchangedRange, writeUnchangedRange } from './replica-store/state-codec.ts';
-import { ReplicationStateRecords, commitOpenBatch, unlessDamaged } from './replica-store/state-records.ts';
+import { BackgroundDiskReads } from './replica-store/background-disk-reads.ts';
+import { readChangeHistoriesFromLog } from './replica-store/log-history.ts';
+import { readUnchangedLogRange, writeUnchangedLogRange } from './replica-store/state-codec.ts';
+import { ReplicationStateRecords, syncPendingLogBatch, readUnlessDamaged } from './replica-store/state-records.ts';
 import { ReplicationState } from './replica-store/replication-state.ts';
 import { PartitionRecords } from './replica-store/partition-records.ts';
-import { ReceivedPatches } from './replica-store/received-patches.ts';
+import { FollowerPatchApplier } from './replica-store/follower-patch-applier.ts';
 import { UncommittedKeyArchive, UncommittedChanges } from './replica-store/uncommitted-key-archive.ts';
 import { UncommittedBatches } from './replica-store/uncommitted-keys.ts';
 import type { Partitions } from './partitions.ts';
@@ -78,11 +78,11 @@ export class EngineReplicaStore implements ReplicaStore {
   readonly #parts: NodeParts;
   readonly #partitions: () => Partitions;
   readonly #putter: RecordOverwriter;
-  readonly #patches: ReceivedPatches;
+  readonly #patches: FollowerPatchApplier;
   readonly #records: PartitionRecords;
   readonly #merger: ReplicaMerger;
   readonly #unchangedRanges: ReplicationStateRecords;
-  readonly #bookmarks: LogBookmarks;
+  readonly #bookmarks: LogPositionBookmarks;
   readonly #dropped: DroppedPartitions;
   #state: ReplicationState;
   #hints: HintRecords;
@@ -100,11 +100,11 @@ export class EngineReplicaStore implements ReplicaStore {
     this.#parts = parts;
     this.#partitions = partitions;
     this.#putter = new RecordOverwriter(engine);
-    this.#patches = new ReceivedPatches(engine, this.#putter, ports.probe);
-    this.#records = new PartitionRecords(engine, this.#putter, this.#patches, new BackgroundLoads(ports.clock));
+    this.#patches = new FollowerPatchApplier(engine, this.#putter, ports.probe);
+    this.#records = new PartitionRecords(engine, this.#putter, this.#patches, new BackgroundDiskReads(ports.clock));
     this.#merger = new ReplicaMerger(parts, this.#putter, this.#records);
     this.#unchangedRanges = new ReplicationStateRecords(engine, this.#putter);
-    this.#bookmarks = new LogBookmarks(parts, new ReplicationStateRecords(engine, this.#putter));
+    this.#bookmarks = new LogPositionBookmarks(parts, new ReplicationStateRecords(engine, this.#putter));
     parts.recordStore.running.onCut = () => this.#state.beforeLocalWrite();
     this.#dropped = new DroppedPartitions(engine, ports.clock, {
       isDropped: (partition) => this.#state.isDropped(partition),
@@ -141,7 +141,7 @@ export class EngineReplicaStore implements ReplicaStore {
   /**
    * Returns the client records written since `begin` was called, if any. Records of internal databases are excluded.
    */
-  written(): ChangeRange | undefined {
+  written(): ChangesByteRange | undefined {
     const changes = this.#parts.recordStore.running.end();
     if (changes === undefined) this.#state.wroteNothing();
     return changes;
@@ -162,7 +162,7 @@ export class EngineReplicaStore implements ReplicaStore {
     this.#tail ??= this.#readTail();
     const backlog = this.#tail.of(partition, mark.copy.at);
     if (backlog === undefined) return { mark: { ...mark, copy: EMPTY_REPLICA_STATE }, backlog: [] };
-    this.#histories ??= readHistories(this.#parts, this.#partitions());
+    this.#histories ??= readChangeHistoriesFromLog(this.#parts, this.#partitions());
     return { mark, backlog, quiet: this.#unchangedRangeOf(partition), history: this.#histories.get(partition) };
   }
 
@@ -207,7 +207,7 @@ export class EngineReplicaStore implements ReplicaStore {
 
   /** Writes and syncs the open log batch before returning. Returns false if the disk refused it. */
   commit(): boolean {
-    return commitOpenBatch(this.#parts.engine);
+    return syncPendingLogBatch(this.#parts.engine);
   }
 
   /**
@@ -220,7 +220,7 @@ export class EngineReplicaStore implements ReplicaStore {
     try {
       this.#state.writeCommits();
       for (const [partition, span] of spans)
-        this.#unchangedRanges.put(this.#unchangedRangeKey(partition), (to) => writeUnchangedRange(to, span));
+        this.#unchangedRanges.put(this.#unchangedRangeKey(partition), (to) => writeUnchangedLogRange(to, span));
     } catch (error) {
       // Ignore a failed write, because a disk failure may be the reason why the node is stopping.
       if (!(error instanceof DiskError || error instanceof Refusal)) throw error;
@@ -245,19 +245,21 @@ export class EngineReplicaStore implements ReplicaStore {
       this.failedPartitions.push(...unpackEntries(entries).map(({ partition }) => partition));
     const { failedOffsets } = this.#patches;
     if (failedOffsets.length > 0)
-      this.failedPartitions.push(...new Set(failedOffsets.splice(0).map((offset) => partitionAt(entries, offset))));
+      this.failedPartitions.push(
+        ...new Set(failedOffsets.splice(0).map((offset) => partitionOfEntryAt(entries, offset))),
+      );
   }
 
-  withoutPatches(changes: ChangeRange): ChangeRange {
-    return rangeOf(this.#records.withoutPatches(changesIn(changes)));
+  withoutPatches(changes: ChangesByteRange): ChangesByteRange {
+    return byteRangeOfChanges(this.#records.withoutPatches(changesInByteRange(changes)));
   }
 
   eachKey(lists: readonly EncodedKeys[]): EncodedKeys[] {
-    return keysIn(lists).map((key) => keyList([key]));
+    return decodeDistinctKeys(lists).map((key) => encodeKeyList([key]));
   }
 
   keysOf(lists: readonly EncodedKeys[]): EncodedKeys {
-    return keyList(keysIn(lists));
+    return encodeKeyList(decodeDistinctKeys(lists));
   }
 
   keySet(): KeySet {
@@ -271,7 +273,7 @@ export class EngineReplicaStore implements ReplicaStore {
 
   valuesOf(partition: number, keys: readonly EncodedKeys[]): Changes | undefined {
     const partitions = this.#partitions();
-    const own = keysIn(keys).filter((key) => partitions.ofKey(key, 0) === partition);
+    const own = decodeDistinctKeys(keys).filter((key) => partitions.ofKey(key, 0) === partition);
     return this.#records.valuesOf(partition, own);
   }
 
@@ -279,7 +281,7 @@ export class EngineReplicaStore implements ReplicaStore {
     const partitions = this.#partitions();
     // `within` may predate a change of a database's layout. The follower deletes every record that a page's ranges
     // cover and the page lacks, so the page must not cover a database that has left this partition.
-    const ranges = within?.filter((range) => partitions.spans(partition, bucketAt(range.from, 0)));
+    const ranges = within?.filter((range) => partitions.spans(partition, readKeyBucket(range.from, 0)));
     return this.#records.page(partition, ranges ?? partitions.rangesOf(partition), from);
   }
 
@@ -317,11 +319,12 @@ export class EngineReplicaStore implements ReplicaStore {
 
   hasPages(partition: number): boolean {
     const partitions = this.#partitions();
-    const isUsed = (bucket: number): boolean => isPageBucket(bucket) && this.#parts.engine.valueCount(bucket) > 0;
+    const isUsed = (bucket: number): boolean =>
+      isCollectionPageBucket(bucket) && this.#parts.engine.valueCount(bucket) > 0;
     return partitions.buckets.some((bucket) => isUsed(bucket) && partitions.spans(partition, bucket));
   }
 
-  gather(source: MergeSource, page: RecordPage, changed: (changes: Changes) => number): boolean {
+  gather(source: ReplicaMergeSource, page: RecordPage, changed: (changes: Changes) => number): boolean {
     this.#state.beforeLocalWrite();
     return this.#merger.gather(source, page, (changes) => this.onMerged(changed(changes)));
   }
@@ -348,8 +351,8 @@ export class EngineReplicaStore implements ReplicaStore {
   }
 
   #unchangedRangeOf(partition: number): UnchangedLogRange | undefined {
-    const value = unlessDamaged(() => this.#unchangedRanges.get(this.#unchangedRangeKey(partition)));
-    return value && readUnchangedRange(value);
+    const value = readUnlessDamaged(() => this.#unchangedRanges.get(this.#unchangedRangeKey(partition)));
+    return value && readUnchangedLogRange(value);
   }
 
   #tails(): UncommittedBatches {
@@ -362,7 +365,7 @@ export class EngineReplicaStore implements ReplicaStore {
     const tails = isForgotten ? new UncommittedBatches(this.#partitions(), new Map()) : this.#tails();
     const omitsPages = this.#parts.ports.probe.planted('join-omits-tail-pages');
     const withoutPages = (keys: EncodedKeys): EncodedKeys =>
-      keyList(keysIn([keys]).filter((key) => !isPageBucket(bucketAt(key, 0))));
+      encodeKeyList(decodeDistinctKeys([keys]).filter((key) => !isCollectionPageBucket(readKeyBucket(key, 0))));
     return new UncommittedChanges(this.#archive, tails, (keys) =>
       this.#records.valuesNow(omitsPages ? withoutPages(keys) : keys),
     );
@@ -400,7 +403,7 @@ export class EngineReplicaStore implements ReplicaStore {
     const { engine, identity } = this.#parts;
     const records = new ReplicationStateRecords(engine, this.#putter);
     this.#refusedBatches = engine.refusedBatches;
-    const loaded = unlessDamaged(() => records.load());
+    const loaded = readUnlessDamaged(() => records.load());
     const found = loaded ?? [];
     this.isStateLost = loaded === undefined;
     const marks = new ReplicationState({ engine, records, partitions: this.#partitions, node: identity.actor }, found);

@@ -6,7 +6,7 @@
  * 2. After a switch, the database's records are in no log of their new partitions, so no catch-up would restore them. A
  *    disk may keep its replicas only if it froze for that switch, and has dropped no damaged block since.
  */
-import type { SwitchAttempt } from '@torc/cluster/topology/layout-changes';
+import type { LayoutSwitchAttempt } from '@torc/cluster/topology/layout-changes';
 import type { Engine } from '@torc/storage/engine';
 import { STATE_LAYOUT_SWITCH } from '@torc/storage/state-variable-ids';
 
@@ -25,14 +25,14 @@ export class LayoutSwitchRecord {
   }
 
   /** Syncs the log. Returns false if the disk is full. */
-  freeze({ epoch }: SwitchAttempt): boolean {
+  freeze({ epoch }: LayoutSwitchAttempt): boolean {
     const value = Math.max(this.#value, PHASES * epoch + FROZEN);
     if (!this.#engine.setState(STATE_LAYOUT_SWITCH, value)) return false;
     this.#value = value;
     return true;
   }
 
-  isFrozenFor({ epoch }: SwitchAttempt): boolean {
+  isFrozenFor({ epoch }: LayoutSwitchAttempt): boolean {
     return Math.floor(this.#value / PHASES) === epoch;
   }
 
@@ -45,7 +45,7 @@ export class LayoutSwitchRecord {
    * Notes a completed switch with the open log batch. Returns false if the local replicas may lack records of its
    * database. The caller must then discard them in the same batch.
    */
-  apply({ epoch }: SwitchAttempt): boolean {
+  apply({ epoch }: LayoutSwitchAttempt): boolean {
     if (this.#value >= PHASES * epoch + APPLIED) return true;
     const isIntact = this.#value === PHASES * epoch + FROZEN;
     this.#setLater(PHASES * epoch + APPLIED);

@@ -6,25 +6,30 @@
 import { assert } from '@torc/base/assert';
 import { readU32BigEndian } from '@torc/base/bytes';
 import { partitionOf } from '@torc/base/position';
-import { rangeIdOf, partitionOfRange, targetPartitionBits } from '@torc/cluster/ring/doubling';
-import { classIndexOf, firstPartitionOf, indexInClass, isUnsharded } from '@torc/cluster/ring/partition-number';
+import { hashRangeIdOf, partitionOfHashRange, targetPartitionBits } from '@torc/cluster/ring/doubling';
+import {
+  placementClassIndexOf,
+  firstPartitionOfPlacementClass,
+  indexInPlacementClass,
+  isUnsharded,
+} from '@torc/cluster/ring/partition-number';
 import { closedDatabasesOf } from '@torc/cluster/topology/database-layout';
 import {
-  switchAttemptOf,
-  partitionIndexesOf,
+  pendingLayoutSwitchOf,
+  partitionIndexesOfDatabase,
   type LayoutSwitch,
-  type SwitchAttempt,
+  type LayoutSwitchAttempt,
 } from '@torc/cluster/topology/layout-changes';
 import { standInsOf } from '@torc/cluster/topology/stand-ins';
-import { type Placement, type Topology, UNSHARDED_CLASS } from '@torc/cluster/topology/topology';
-import { bucketAt, databaseOf, type KeyRange, pageBucketOf } from '@torc/storage/key';
+import { type Placement, type Topology, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
+import { readKeyBucket, databaseOf, type KeyRange, collectionPageBucketOf } from '@torc/storage/key';
 import { positionRange } from '../store/ranges.ts';
 
 /**
  * Identifies a partition on disk. Unlike the partition's number, this does not change when placement classes (groups of
  * databases with the same replication settings) are added or removed.
  */
-export interface PartitionName {
+export interface PersistentPartitionId {
   readonly placementClass: string;
   /** The class had 2^`bits` partitions when the name was given. Always 0 for an unsharded database. */
   readonly bits: number;
@@ -44,7 +49,7 @@ export class Partitions {
   /** The buckets of all databases' keys and pages, in ascending order. */
   readonly buckets: readonly number[];
   /** The running attempt to switch a database's layout, if there is one. */
-  readonly attempt: SwitchAttempt | undefined;
+  readonly attempt: LayoutSwitchAttempt | undefined;
   readonly #rangeBits: number;
   /**
    * For each bucket (database), the number of its first partition. Sharded buckets with the same replication settings
@@ -59,13 +64,13 @@ export class Partitions {
   constructor(topology: Topology) {
     this.bits = topology.partitionBits;
     this.databases = topology.buckets.map(({ db }) => db);
-    this.buckets = [...this.databases, ...this.databases.map(pageBucketOf)];
-    this.attempt = switchAttemptOf(topology);
+    this.buckets = [...this.databases, ...this.databases.map(collectionPageBucketOf)];
+    this.attempt = pendingLayoutSwitchOf(topology);
     this.#rangeBits = targetPartitionBits(topology);
     this.#topology = topology;
     const closed = closedDatabasesOf(topology)?.databases ?? [];
     for (const { db, placementClass } of topology.buckets) {
-      const first = this.numberAt(placementClass, placementClass === UNSHARDED_CLASS ? db : 0) ?? 0;
+      const first = this.numberAt(placementClass, placementClass === UNSHARDED_PLACEMENT_CLASS ? db : 0) ?? 0;
       this.#firsts[db] = first;
       if (!closed.includes(db)) this.#openFirsts[db] = first;
     }
@@ -98,7 +103,7 @@ export class Partitions {
   spans(partition: number, bucket: number): boolean {
     const first = this.#firsts[databaseOf(bucket)];
     if (first === undefined || isUnsharded(first)) return first === partition;
-    return classIndexOf(first) === classIndexOf(partition);
+    return placementClassIndexOf(first) === placementClassIndexOf(partition);
   }
 
   /** Whether the partition holds a part of the database that the running attempt would switch. */
@@ -110,7 +115,7 @@ export class Partitions {
   involvedIn({ db, to }: LayoutSwitch): number[] {
     const from = this.#topology.buckets.find((bucket) => bucket.db === db)?.placementClass ?? to;
     return [...new Set([from, to])].flatMap((name) =>
-      partitionIndexesOf(this.#topology, name, db).flatMap((index) => this.numberAt(name, index) ?? []),
+      partitionIndexesOfDatabase(this.#topology, name, db).flatMap((index) => this.numberAt(name, index) ?? []),
     );
   }
 
@@ -125,7 +130,7 @@ export class Partitions {
    */
   rangeIdAt(db: number, position: number): number | undefined {
     const part = partitionAt(this.#openFirsts[db], position, this.#rangeBits);
-    return part === undefined ? undefined : rangeIdOf(part, this.#rangeBits);
+    return part === undefined ? undefined : hashRangeIdOf(part, this.#rangeBits);
   }
 
   /**
@@ -134,38 +139,38 @@ export class Partitions {
    * also returns `undefined` if the partition no longer exists.
    */
   ofRange(rangeId: number): number | undefined {
-    const partition = partitionOfRange(rangeId, this.bits);
+    const partition = partitionOfHashRange(rangeId, this.bits);
     return partition !== undefined && this.has(partition) ? partition : undefined;
   }
 
   /** The partition of the engine key at `start`. */
   ofKey(bytes: Uint8Array, start: number): number | undefined {
-    return this.at(bucketAt(bytes, start), readU32BigEndian(bytes, start + 2));
+    return this.at(readKeyBucket(bytes, start), readU32BigEndian(bytes, start + 2));
   }
 
   *all(): Generator<{ readonly partition: number; readonly placement: Placement }> {
     for (const [i, { name, placements }] of this.#topology.classes.entries()) {
-      const first = firstPartitionOf(i, name === UNSHARDED_CLASS);
+      const first = firstPartitionOfPlacementClass(i, name === UNSHARDED_PLACEMENT_CLASS);
       for (const [index, placement] of placements.entries()) yield { partition: first + index, placement };
     }
   }
 
-  nameOf(partition: number): PartitionName {
-    const placed = this.#topology.classes[classIndexOf(partition)];
+  nameOf(partition: number): PersistentPartitionId {
+    const placed = this.#topology.classes[placementClassIndexOf(partition)];
     assert(placed !== undefined, 'the partition must belong to a placement class');
-    return { placementClass: placed.name, bits: this.bitsOf(placed.name), index: indexInClass(partition) };
+    return { placementClass: placed.name, bits: this.bitsOf(placed.name), index: indexInPlacementClass(partition) };
   }
 
-  /** The value of `PartitionName.bits` for the current partitions of a placement class. */
+  /** The value of `PersistentPartitionId.bits` for the current partitions of a placement class. */
   bitsOf(placementClass: string): number {
-    return placementClass === UNSHARDED_CLASS ? 0 : this.bits;
+    return placementClass === UNSHARDED_PLACEMENT_CLASS ? 0 : this.bits;
   }
 
   /**
    * Converts a partition's name on disk to its number. `undefined` if the name refers to an unknown group of databases
    * (placement class) or to a different partition count.
    */
-  numberOf({ placementClass, bits, index }: PartitionName): number | undefined {
+  numberOf({ placementClass, bits, index }: PersistentPartitionId): number | undefined {
     return bits === this.bitsOf(placementClass) ? this.numberAt(placementClass, index) : undefined;
   }
 
@@ -174,7 +179,7 @@ export class Partitions {
     const { classes } = this.#topology;
     const at = classes.findIndex(({ name }) => name === placementClass);
     if (classes[at]?.placements[index] === undefined) return undefined;
-    return firstPartitionOf(at, placementClass === UNSHARDED_CLASS) + index;
+    return firstPartitionOfPlacementClass(at, placementClass === UNSHARDED_PLACEMENT_CLASS) + index;
   }
 
   /** The database's keys are divided among 2^bits partitions. */
@@ -183,7 +188,9 @@ export class Partitions {
   }
 
   shareOf(partition: number): RingFraction {
-    return isUnsharded(partition) ? { bits: 0, index: 0 } : { bits: this.bits, index: indexInClass(partition) };
+    return isUnsharded(partition)
+      ? { bits: 0, index: 0 }
+      : { bits: this.bits, index: indexInPlacementClass(partition) };
   }
 
   /** The ids of the nodes that have a replica, whether or not it counts towards a majority. */
@@ -202,9 +209,9 @@ export class Partitions {
     const { classes, members } = this.#topology;
     let standIns = this.#standIns.get(partition);
     if (standIns === undefined) {
-      const placements = classes[classIndexOf(partition)]?.placements ?? [];
+      const placements = classes[placementClassIndexOf(partition)]?.placements ?? [];
       const actors = members.filter(({ state }) => state !== 'leaving').map(({ actor }) => actor);
-      this.#standIns.set(partition, (standIns = standInsOf(placements, indexInClass(partition), actors)));
+      this.#standIns.set(partition, (standIns = standInsOf(placements, indexInPlacementClass(partition), actors)));
     }
     return standIns;
   }
@@ -220,7 +227,7 @@ export class Partitions {
   }
 
   #placementOf(partition: number): Placement | undefined {
-    return this.#topology.classes[classIndexOf(partition)]?.placements[indexInClass(partition)];
+    return this.#topology.classes[placementClassIndexOf(partition)]?.placements[indexInPlacementClass(partition)];
   }
 }
 

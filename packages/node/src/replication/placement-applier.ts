@@ -10,9 +10,9 @@ import { DiskError, Refusal } from '@torc/base/errors';
 import type { StoredPartition, Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICA_STATE, RESTORED_REPLICA_STATE, type Placement } from '@torc/cluster/replication/replica';
 import { NO_TERM } from '@torc/cluster/replication/term';
-import { classIndexOf } from '@torc/cluster/ring/partition-number';
+import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
-import { lastSwitchOf } from '@torc/cluster/topology/layout-changes';
+import { lastLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
 import { needsUnanimousVote, type Topology } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
 import { STATE_HAS_STRAY_KEYS } from '@torc/storage/state-variable-ids';
@@ -140,7 +140,7 @@ export class PlacementApplier {
   #mustRenumber(): boolean {
     const [before, now] = [this.#current, this.#parts.ring.topology];
     if (now.partitionBits !== before.partitionBits || now.classes.length < before.classes.length) return true;
-    return lastSwitchOf(now)?.epoch !== lastSwitchOf(before)?.epoch;
+    return lastLayoutSwitchOf(now)?.epoch !== lastLayoutSwitchOf(before)?.epoch;
   }
 
   #refreshPartitions(): void {
@@ -188,7 +188,7 @@ export class PlacementApplier {
       const nodes = replicas.map((replica) => ({ node: replica.actor, counts: replica.counted }));
       const next = { number, replicas: nodes, isUnanimous: needsUnanimousVote(placement) };
       // The partitions of a placement class that a running ring gains begin as in a new ring.
-      if (classIndexOf(partition) < knownClasses) {
+      if (placementClassIndexOf(partition) < knownClasses) {
         const untilMs = this.#draining.get(partition)?.untilMs ?? clock.monotonicMs() + DRAIN_MS;
         this.#draining.set(partition, { placement: next, untilMs });
         continue;
@@ -214,7 +214,7 @@ export class PlacementApplier {
   #removeStrayKeys(leadership: Leadership, store: EngineReplicaStore): void {
     const { engine, probe, ring } = this.#parts;
     const [before, now] = [this.#laidOut, this.#current];
-    const last = lastSwitchOf(now);
+    const last = lastLayoutSwitchOf(now);
     const isOutdated = last !== undefined && !this.switches.apply(last) && !probe.planted('switch-keeps-outdated-disk');
     const stray =
       before === undefined || isOutdated ? nonEmptyDatabases(engine, now) : databasesWithStrayKeys(engine, before, now);

@@ -14,19 +14,19 @@ import { assert } from '@torc/base/assert';
 import type { ProtocolParts } from '@torc/cluster/replication/protocol-context';
 import type { ReplicaComparison } from '@torc/cluster/replication/changes';
 import { decodeReplicationMessage, encodeReplicationMessage } from '@torc/cluster/replication/codec/codec';
-import { LEADER_OPTIONS, type LeaderOptions, type PacedWork } from '@torc/cluster/replication/protocol-context';
-import type { ProtocolNotice, OutgoingMessage } from '@torc/cluster/replication/outbox';
+import { LEADER_OPTIONS, type LeaderOptions, type PacedWorkKind } from '@torc/cluster/replication/protocol-context';
+import type { ReplicationNotice, OutgoingMessage } from '@torc/cluster/replication/outbox';
 import { Leadership } from '@torc/cluster/leadership';
-import { NO_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
+import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
 import { AntiEntropy, type AntiEntropyParts } from '../anti-entropy/anti-entropy.ts';
 import { REPLICATION_SEND_BUFFER } from '../peers/peers.ts';
-import type { PlacementRequests } from '../membership/placement-requests.ts';
+import type { ReplicaStateChangeRequester } from '../membership/replica-state-change-requester.ts';
 import { tryDecode } from '../peers/receive-message.ts';
 import type { Dependencies } from '../shared-parts.ts';
 import { Ticker } from '../time/ticker.ts';
-import { withLocalPartition } from './replica-store/hint-records.ts';
+import { withLocalPartitionNumber } from './replica-store/hint-records.ts';
 import { EngineReplicaStore } from './engine-replica-store.ts';
-import { AppendBatches } from './append-batches.ts';
+import { LogBatchToAppendMap } from './log-batch-to-append-map.ts';
 import { Lifecycle } from './lifecycle.ts';
 import type { Partitions } from './partitions.ts';
 import { PlacementApplier } from './placement-applier.ts';
@@ -51,7 +51,7 @@ const SHORT_BACKLOGS: Partial<LeaderOptions> = { backlogBytes: 64, backlogReview
 
 export interface ReplicationHostParts
   extends Dependencies<'node' | 'clock' | 'probe' | 'random' | 'ring' | 'peers' | 'recoveryStatus'> {
-  readonly requests: PlacementRequests;
+  readonly requests: ReplicaStateChangeRequester;
   /** Called when all batches up to this one are committed, so that their writes can be acknowledged. */
   onCommitted(batch: number): void;
   /** Called when this node loses leadership. Unacknowledged writes in batches after `above` may be rolled back. */
@@ -66,7 +66,7 @@ export interface ReplicationObserver {
   readonly open: number;
   /** A replication message has arrived from the peer. */
   onActivity(peer: number): void;
-  onNotice(notice: ProtocolNotice, nowMs: number): void;
+  onNotice(notice: ReplicationNotice, nowMs: number): void;
   onTick(nowMs: number): void;
   onTurnEnd(nowMs: number): void;
   /**
@@ -94,7 +94,7 @@ interface ReplicationCounts {
 
 export class ReplicationHost {
   readonly store: EngineReplicaStore;
-  readonly appends: AppendBatches;
+  readonly appends: LogBatchToAppendMap;
   readonly recovery: Recovery;
   readonly antiEntropy: AntiEntropy;
   readonly transfers: SstableTransfers;
@@ -151,7 +151,7 @@ export class ReplicationHost {
       onLayoutChange: () => this.#onLayoutChange(),
     });
     this.store = new EngineReplicaStore(node, partitions);
-    this.appends = new AppendBatches(engine.durableBatch);
+    this.appends = new LogBatchToAppendMap(engine.durableBatch);
     this.store.onMerged = (number) => this.appends.wrote(engine.openBatch, number);
     const placed = { ...parts, store: this.store, placing: this.#placing, partitions };
     this.recovery = new Recovery({ ...placed, leadership: () => this.leadership });
@@ -195,7 +195,7 @@ export class ReplicationHost {
   }
 
   get overview(): ReplicationOverview {
-    return this.leadership?.overview ?? NO_OVERVIEW;
+    return this.leadership?.overview ?? EMPTY_REPLICATION_OVERVIEW;
   }
 
   /** Whether ticks are paused because all peers are up, all local replicas have leaders, and no work is pending. */
@@ -316,7 +316,7 @@ export class ReplicationHost {
       onCatchUp: (outcome: string): void => void catchUps.set(outcome, (catchUps.get(outcome) ?? 0) + 1),
       compare: (partition: number, follower: number): ReplicaComparison =>
         this.antiEntropy.compare(partition, follower),
-      pace: (kind: PacedWork, work: () => void): boolean => node.pacer.attempt(kind, work),
+      pace: (kind: PacedWorkKind, work: () => void): boolean => node.pacer.attempt(kind, work),
       holdsCommands: (): boolean => this.#observer?.holdsCommands === true,
       wake: (): void => this.#ticker.wake(),
       busy: peers.busy,
@@ -378,7 +378,7 @@ export class ReplicationHost {
   }
 
   #regroupHints(): void {
-    this.#protocol.hints.regroup((hint) => withLocalPartition(hint, this.partitions));
+    this.#protocol.hints.regroup((hint) => withLocalPartitionNumber(hint, this.partitions));
   }
 
   #onReached(peer: number): void {

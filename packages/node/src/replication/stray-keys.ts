@@ -8,10 +8,10 @@
  */
 import { DiskError } from '@torc/base/errors';
 import { layoutOf } from '@torc/cluster/topology/database-layout';
-import { lastSwitchOf } from '@torc/cluster/topology/layout-changes';
+import { lastLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Engine } from '@torc/storage/engine';
-import { pageBucketOf } from '@torc/storage/key';
+import { collectionPageBucketOf } from '@torc/storage/key';
 import { STATE_HAS_STRAY_KEYS } from '@torc/storage/state-variable-ids';
 
 /** Returns the databases that have local keys or pages, and whose layout differs between the topologies. */
@@ -19,17 +19,19 @@ export function databasesWithStrayKeys(engine: Engine, before: Topology, now: To
   // A ring of one member keeps its keys when the layout changes.
   if (before.members.length === 1 || now.members.length === 1) return [];
   // So does a switch, after which `LayoutSwitchRecord` tells whether the disk is outdated.
-  const last = lastSwitchOf(now);
-  const switched = last?.epoch === lastSwitchOf(before)?.epoch ? undefined : last?.db;
+  const last = lastLayoutSwitchOf(now);
+  const switched = last?.epoch === lastLayoutSwitchOf(before)?.epoch ? undefined : last?.db;
   return nonEmptyDatabases(engine, now).filter((db) => db !== switched && layoutOf(before, db) !== layoutOf(now, db));
 }
 
 export function nonEmptyDatabases(engine: Engine, { buckets }: Topology): number[] {
-  return buckets.map(({ db }) => db).filter((db) => engine.valueCount(db) + engine.valueCount(pageBucketOf(db)) > 0);
+  return buckets
+    .map(({ db }) => db)
+    .filter((db) => engine.valueCount(db) + engine.valueCount(collectionPageBucketOf(db)) > 0);
 }
 
 /** Call before `next` is stored. Throws a `DiskError` if the note cannot be written. */
-export function noteStrayKeys(engine: Engine, current: Topology, next: Topology): void {
+export function markDatabasesWithStrayKeys(engine: Engine, current: Topology, next: Topology): void {
   if (databasesWithStrayKeys(engine, current, next).length === 0 || engine.setState(STATE_HAS_STRAY_KEYS, 1)) return;
   throw new DiskError('full', '', 'cannot store a new topology because the disk is full');
 }

@@ -14,13 +14,13 @@
  *    replicas cannot resurrect the deleted value.
  */
 import { Refusal } from '@torc/base/errors';
-import { stampAt, wallMsOf } from '@torc/base/record/dot';
+import { stampFromWallMs, wallMsFromStamp } from '@torc/base/record/dot';
 import type { PublishedStatus } from '@torc/cluster/gossip/messages';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { PurgeRule } from '@torc/storage/compaction/purge-rule';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
-import { saveExpiryTime } from '../time/expiry-clock.ts';
+import { persistExpiryClock } from '../time/expiry-clock.ts';
 
 /**
  * Minimum and maximum interval between updates of the cutoff time for purging tombstones. Within these bounds, the
@@ -28,7 +28,7 @@ import { saveExpiryTime } from '../time/expiry-clock.ts';
  */
 const STEP_MS = { min: 500, max: 60_000 };
 
-export type HorizonGossip = Pick<PublishedStatus, 'oldestStamp' | 'horizon'>;
+export type TombstoneHorizonGossip = Pick<PublishedStatus, 'oldestStamp' | 'horizon'>;
 
 export interface TombstoneHorizonParts {
   readonly node: NodeParts;
@@ -44,7 +44,7 @@ export interface TombstoneHorizonParts {
    */
   oldestUnanswered(): number;
   /** The timestamps for tombstone purging that each other member last gossiped. */
-  others(): readonly (HorizonGossip | undefined)[];
+  others(): readonly (TombstoneHorizonGossip | undefined)[];
 }
 
 export class TombstoneHorizon {
@@ -52,7 +52,7 @@ export class TombstoneHorizon {
   readonly #stepMs: number;
   readonly #purgesByAge: boolean;
   #steppedMs: number;
-  #facts: HorizonGossip = { oldestStamp: 0, horizon: 0 };
+  #facts: TombstoneHorizonGossip = { oldestStamp: 0, horizon: 0 };
   /**
    * The cutoff timestamp for purging tombstones that all local replicas have stored durably. None of them accepts a
    * hinted write that is older.
@@ -80,13 +80,13 @@ export class TombstoneHorizon {
    */
   get purgesBeforeMs(): number {
     const stamp = Math.min(this.purgesBelow, this.#parts.node.stamps.last);
-    return stamp === 0 ? 0 : wallMsOf(stamp);
+    return stamp === 0 ? 0 : wallMsFromStamp(stamp);
   }
 
   /**
    * Returns the timestamps that this node gossips to agree on purging tombstones. Call once in each round of gossip.
    */
-  facts(): HorizonGossip {
+  facts(): TombstoneHorizonGossip {
     const nowMs = this.#parts.node.ports.clock.monotonicMs();
     const leadership = this.#parts.leadership();
     if (leadership !== undefined && nowMs - this.#steppedMs >= this.#stepMs) {
@@ -119,10 +119,10 @@ export class TombstoneHorizon {
 
   #stampBeforeGrace(): number {
     const { graceMs, node } = this.#parts;
-    return stampAt(Math.max(node.ports.clock.wallMs() - graceMs, 0));
+    return stampFromWallMs(Math.max(node.ports.clock.wallMs() - graceMs, 0));
   }
 
-  #lowest(fact: keyof HorizonGossip): number {
+  #lowest(fact: keyof TombstoneHorizonGossip): number {
     return Math.min(...this.#parts.others().map((facts) => facts?.[fact] ?? 0));
   }
 
@@ -139,7 +139,7 @@ export class TombstoneHorizon {
     const { clock, engine, ports, stamps } = this.#parts.node;
     const wanted = Math.min(this.purgesBelow, stamps.last);
     if (wanted > this.#durable) {
-      if (await saveExpiryTime(engine, clock.wallMs())) this.#durable = Math.min(wanted, this.purgesBelow);
+      if (await persistExpiryClock(engine, clock.wallMs())) this.#durable = Math.min(wanted, this.purgesBelow);
     }
     const below = Math.min(this.#durable, this.purgesBelow);
     if (below > 0) ports.probe.reached('horizon: tombstones may go');

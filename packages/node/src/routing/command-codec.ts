@@ -111,7 +111,7 @@ export interface ResultsMessage {
 }
 
 /** Writes the message header. It must be followed by `count` calls of `writeCommand`. */
-export function writeCommandsHead(writer: ByteWriter, bootId: number, sentMs: number, count: number): void {
+export function writeCommandsHeader(writer: ByteWriter, bootId: number, sentMs: number, count: number): void {
   writer.u8(VERSION);
   writer.u8(COMMANDS);
   writer.varint(bootId);
@@ -138,7 +138,7 @@ export function writeCommand(writer: ByteWriter, command: ForwardedCommand): voi
 }
 
 /** Writes the message header. It must be followed by `count` calls of `writeResult`. */
-export function writeResultsHead(writer: ByteWriter, nowMs: number, count: number): void {
+export function writeResultsHeader(writer: ByteWriter, nowMs: number, count: number): void {
   writer.u8(VERSION);
   writer.u8(RESULTS);
   writer.varint(nowMs);

@@ -15,7 +15,7 @@
  * 6. A command that follows another takes effect after it (`request-chain.ts`). Its deadline applies only once it is
  *    the first of its chain, and is renewed when the command before it succeeds.
  */
-import { type BusyNodes, busyMsFor, MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
+import { type BusyNodes, estimateBusyTimeMs, MAX_BUSY_NOTICE_MS } from '@torc/cluster/failure/busy-nodes';
 import type { HintedHandoff } from '@torc/cluster/hints/hinted-handoff';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
@@ -25,16 +25,22 @@ import {
   type RoutedRequest,
   type RequestOutcome,
   unknownOutcome,
-  type LeaderlessProgress,
+  type LeaderlessRequestProgress,
 } from '../request.ts';
 import type { Dependencies } from '../shared-parts.ts';
 import { rejected } from '../outcome.ts';
 import type { OutcomeLabel, RequestCounts } from './request-counts.ts';
 import { EarliestDeadline } from '../time/earliest-deadline.ts';
 import type { ForwardedResult } from './command-codec.ts';
-import { RequestBatch, keepsOrderWithoutLeader, laterWriteStamp, link, unlink } from './request-chain.ts';
+import {
+  RequestBatch,
+  canRunLeaderlessInOrder,
+  firstLaterWriteStamp,
+  insertIntoRequestChain,
+  removeFromRequestChain,
+} from './request-chain.ts';
 import { LEADER_WAIT_MS, type Routes } from './routes.ts';
-import { SerialMap } from './serial-map.ts';
+import { IncreasingKeyMap } from './increasing-key-map.ts';
 import { LeaderTimeout } from './leader-timeout.ts';
 
 /**
@@ -104,10 +110,10 @@ export interface CommandCoordinatorParts extends Dependencies<'clock' | 'deadlin
 export class CommandCoordinator {
   readonly #parts: CommandCoordinatorParts;
   /** Requests in progress by sequence number, oldest first. */
-  readonly #open = new SerialMap<RoutedRequest>();
+  readonly #open = new IncreasingKeyMap<RoutedRequest>();
   /** The requests that are waiting for a leader, by partition, in order. */
   readonly held: Map<number, RoutedRequest[]> = new Map();
-  readonly #leaderless = new Set<LeaderlessProgress>();
+  readonly #leaderless = new Set<LeaderlessRequestProgress>();
   readonly #leaderTimeout = new LeaderTimeout();
   readonly #expiry: EarliestDeadline;
   /**
@@ -160,7 +166,7 @@ export class CommandCoordinator {
     this.#open.add(request.count, request);
     this.#expiry.expireBy(request.deadlineMs);
     if (request.previous === undefined) return this.#start(request);
-    link(request, request.previous);
+    insertIntoRequestChain(request, request.previous);
     this.#startWithPrevious(request);
   }
 
@@ -354,7 +360,7 @@ export class CommandCoordinator {
   #sendToLeader(request: RoutedRequest): boolean {
     const to = this.#destinationOf(request);
     if (to === undefined) return false;
-    if (request.isRetry && !this.#parts.keepsOrder(to) && laterWriteStamp(request) > 0) {
+    if (request.isRetry && !this.#parts.keepsOrder(to) && firstLaterWriteStamp(request) > 0) {
       // A leader of an earlier release could run the command again, after the later write.
       this.#end(request, lostInFailover(request));
       return true;
@@ -383,12 +389,12 @@ export class CommandCoordinator {
     const { body, writes } = request;
     const nowMs = this.#parts.sendTimeMs(to);
     const maxMs =
-      writes && request.mayRunLeaderless ? LEADER_WAIT_MS + busyMsFor(body.length) : Number.POSITIVE_INFINITY;
+      writes && request.mayRunLeaderless ? LEADER_WAIT_MS + estimateBusyTimeMs(body.length) : Number.POSITIVE_INFINITY;
     const withinMs = Math.max(0, Math.floor(Math.min(request.deadlineMs - nowMs, maxMs)));
     if (request.attempt === 0 && body.length > 0)
       counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
     if (writes && !request.isRetry) request.firstSentStamp = this.#parts.stamp();
-    else if (!writes && request.isRetry) request.firstSentStamp = laterWriteStamp(request);
+    else if (!writes && request.isRetry) request.firstSentStamp = firstLaterWriteStamp(request);
     request.at = to;
     request.gap = gap;
     request.attempt += 1;
@@ -425,7 +431,7 @@ export class CommandCoordinator {
   }
 
   #beginLeaderless(request: RoutedRequest): boolean {
-    if (request.mayRunLeaderless && !keepsOrderWithoutLeader(request)) return false;
+    if (request.mayRunLeaderless && !canRunLeaderlessInOrder(request)) return false;
     const leaderless = request.mayRunLeaderless
       ? this.#parts.prepareLeaderless(request, (outcome) => this.#end(request, outcome))
       : 'never';
@@ -520,7 +526,7 @@ export class CommandCoordinator {
     this.#report(request, outcome);
     const { previous, next } = request;
     if (previous === undefined && next === undefined) return undefined;
-    unlink(request);
+    removeFromRequestChain(request);
     if (next !== undefined) this.#updateSuccessor(request, next, outcome);
     return previous === undefined ? next : undefined;
   }
@@ -559,7 +565,7 @@ export class CommandCoordinator {
     const involved = [node, ...routes.replicasOf(request.partition)];
     if (involved.every((one) => busy.untilMs(one) < nowMs - RECENTLY_BUSY_MS)) return;
     request.hasBusyExtension = true;
-    request.deadlineMs = nowMs + MAX_BUSY_MS;
+    request.deadlineMs = nowMs + MAX_BUSY_NOTICE_MS;
   }
 }
 

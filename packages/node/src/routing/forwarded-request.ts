@@ -7,7 +7,7 @@ import type { Level } from '@torc/base/consistency-level';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { CommandResult } from '../request.ts';
 import type { ResultKind, ForwardedCommand, ForwardedResult } from './command-codec.ts';
-import type { UnloggedReplies } from './unlogged-replies.ts';
+import type { UnreplicatedReadReplies } from './unreplicated-read-replies.ts';
 
 /** The node that forwarded a message of commands. All commands in the message share one instance. */
 export interface RequestSender {
@@ -55,7 +55,7 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
    */
   progress: 'stopped' | 'paused' | 'unchanged' | 'logged' = 'stopped';
   /** The replies of the pipelined commands that ran directly before this one and wrote nothing to the log. */
-  unlogged: UnloggedReplies | undefined = undefined;
+  unlogged: UnreplicatedReadReplies | undefined = undefined;
   kind: ResultKind = 'answered';
   reply: ByteRange = EMPTY_RANGE;
   leader = 0;

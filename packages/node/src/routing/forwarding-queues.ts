@@ -13,9 +13,9 @@ import {
   type ForwardedCommand,
   type ForwardedResult,
   writeCommand,
-  writeCommandsHead,
+  writeCommandsHeader,
   writeResult,
-  writeResultsHead,
+  writeResultsHeader,
 } from './command-codec.ts';
 
 /** A batch of this size accepts no more commands or results. A single larger one is sent in its own message. */
@@ -170,7 +170,7 @@ export class ForwardingQueues {
     let hasRoom = true;
     for (let run = commands.shift(); run !== undefined; run = commands.shift()) {
       this.#head.end = 0;
-      writeCommandsHead(this.#head, bootId, Math.floor(this.clocks.at(node, run.sinceMs)), run.counts.length);
+      writeCommandsHeader(this.#head, bootId, Math.floor(this.clocks.at(node, run.sinceMs)), run.counts.length);
       hasRoom &&= peers.send(node, { kind: 'run', stamp: stamps.last, body: run.withHeader(this.#head) });
       if (!hasRoom) onUnsent(node, run.counts);
       this.#release(run);
@@ -181,7 +181,7 @@ export class ForwardingQueues {
     const { peers, stamps } = this.#parts;
     for (let run = results[0]; run !== undefined; run = results[0]) {
       this.#head.end = 0;
-      writeResultsHead(this.#head, Math.floor(nowMs), run.counts.length);
+      writeResultsHeader(this.#head, Math.floor(nowMs), run.counts.length);
       if (!peers.sendBack(node, { kind: 'run', stamp: stamps.last, body: run.withHeader(this.#head) })) return;
       results.shift();
       this.#release(run);

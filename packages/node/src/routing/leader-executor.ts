@@ -11,7 +11,7 @@
  * 5. A long script or command runs outside this class, on locked keys. It is then executed again, and applies its
  *    writes in one turn. Meanwhile the senders of waiting commands get reports, which extend their deadlines.
  * 6. A command that follows another in its message runs only if that one has run. Otherwise it is returned, and the
- *    sender keeps the order. A write replicates the replies of the commands before it (`unlogged-replies.ts`).
+ *    sender keeps the order. A write replicates the replies of the commands before it (`unreplicated-read-replies.ts`).
  * 7. A retry continues the work of an earlier attempt that is still running here, or that has just finished too late.
  */
 import { ByteRange } from '@torc/base/byte-range';
@@ -24,18 +24,18 @@ import { runInBackground } from '@torc/storage/background-errors';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import type { EngineReplicaStore } from '../replication/engine-replica-store.ts';
-import type { AppendBatches } from '../replication/append-batches.ts';
+import type { LogBatchToAppendMap } from '../replication/log-batch-to-append-map.ts';
 import { type CommandResult, type CommandRunner, isReplicaCountQuery } from '../request.ts';
-import { ExpiredDeletes } from './expired-deletes.ts';
+import { ExpiredKeyDeleter } from './expired-key-deleter.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 import type { Routes } from './routes.ts';
-import { SerialMap } from './serial-map.ts';
-import { UnloggedReplies, readOnlyReplyId } from './unlogged-replies.ts';
+import { IncreasingKeyMap } from './increasing-key-map.ts';
+import { UnreplicatedReadReplies, requestLogIdOfReadReply } from './unreplicated-read-replies.ts';
 
 export interface LeaderExecutorParts {
   readonly node: NodeParts;
   readonly store: Pick<EngineReplicaStore, 'batch' | 'begin' | 'written'>;
-  readonly appends: AppendBatches;
+  readonly appends: LogBatchToAppendMap;
   readonly routes: Pick<Routes, 'demandOf' | 'hasMajority' | 'isReachable'>;
   runner(): CommandRunner;
   /**
@@ -52,7 +52,7 @@ export interface LeaderExecutorParts {
   wake(): void;
 }
 
-export type ExpireOutcome = 'done' | 'not-leader' | 'refused';
+export type KeyExpiryOutcome = 'done' | 'not-leader' | 'refused';
 
 /** A command that has run, and whose reply waits. */
 interface ExecutedCommand {
@@ -74,14 +74,14 @@ const START_WITHIN_MS = 2000;
 const KEEP_FINISHED_MS = 2000;
 
 export class LeaderExecutor {
-  readonly expiredDeletes: ExpiredDeletes;
+  readonly expiredDeletes: ExpiredKeyDeleter;
   /** The request whose command is being executed at this moment. */
   runningRequest: RequestId | undefined = undefined;
   readonly #parts: LeaderExecutorParts;
   /**
    * Requests that are waiting for replication, keyed by the token with which the protocol will report their outcome.
    */
-  readonly #waiting = new SerialMap<ForwardedRequest>();
+  readonly #waiting = new IncreasingKeyMap<ForwardedRequest>();
   /** Requests that are committed, but not yet on as many replicas as their consistency level requires. */
   #awaitingReplicas: ForwardedRequest[] = [];
   /** The time at which this node became leader, for each partition that it leads. */
@@ -98,7 +98,7 @@ export class LeaderExecutor {
 
   constructor(parts: LeaderExecutorParts) {
     this.#parts = parts;
-    this.expiredDeletes = new ExpiredDeletes(parts.node, (partition, work) => this.#write(partition, work));
+    this.expiredDeletes = new ExpiredKeyDeleter(parts.node, (partition, work) => this.#write(partition, work));
     const { probe } = parts.node.ports;
     this.#repeatsScripts = probe.planted('script-runs-twice-after-failover');
     this.#overtakesPaused = probe.planted('pipeline-overtakes-paused-command');
@@ -117,7 +117,7 @@ export class LeaderExecutor {
   /** Call when this node stops leading a partition. */
   steppedDown(partition: number): void {
     this.#servedSinceMs.delete(partition);
-    this.#parts.node.holds.closeAll('outdated', partition);
+    this.#parts.node.keyLocks.closeAll('outdated', partition);
     this.expiredDeletes.abandon(partition);
   }
 
@@ -143,7 +143,7 @@ export class LeaderExecutor {
     }
     if (previous.progress === 'stopped') return false;
     const unlogged =
-      previous.progress === 'unchanged' ? (previous.unlogged ?? new UnloggedReplies()) : previous.unlogged;
+      previous.progress === 'unchanged' ? (previous.unlogged ?? new UnreplicatedReadReplies()) : previous.unlogged;
     if (previous.progress === 'unchanged') unlogged?.add(previous, previous.reply.view());
     request.unlogged = unlogged;
     if (unlogged === undefined || !request.writes) return true;
@@ -184,7 +184,7 @@ export class LeaderExecutor {
    * Deletes the key's values that have expired at `cutoffMs`, for background expiry. Does not wait for the delete to be
    * committed.
    */
-  expire(partition: number, key: EngineKey, cutoffMs: number): ExpireOutcome {
+  expire(partition: number, key: EngineKey, cutoffMs: number): KeyExpiryOutcome {
     let isAccepted = false as boolean;
     if (!this.writeAside(partition, () => (isAccepted = this.#parts.node.expirer.expire(key, cutoffMs))))
       return 'not-leader';
@@ -234,7 +234,7 @@ export class LeaderExecutor {
   /** Returns all waiting commands to their senders, which retry them on the next leader. */
   returnAllToSenders(): void {
     this.#servedSinceMs.clear();
-    this.#parts.node.holds.closeAll('outdated');
+    this.#parts.node.keyLocks.closeAll('outdated');
     this.expiredDeletes.abandon();
     this.#waiting.forEach((_, token) => this.returnToSender(token));
   }
@@ -246,7 +246,7 @@ export class LeaderExecutor {
   onSplit(): void {
     const loading = [...this.#loading.values()];
     this.#loading.clear();
-    this.#parts.node.holds.closeAll('outdated');
+    this.#parts.node.keyLocks.closeAll('outdated');
     this.expiredDeletes.abandon();
     for (const request of loading) request.end('elsewhere');
   }
@@ -405,8 +405,8 @@ export class LeaderExecutor {
   }
 
   #scheduleReport(): void {
-    const { holds, ports, workBudget } = this.#parts.node;
-    if (this.#isReportDue || !(holds.any || workBudget.hasWaiters) || this.#loading.size === 0) return;
+    const { keyLocks, ports, workBudget } = this.#parts.node;
+    if (this.#isReportDue || !(keyLocks.any || workBudget.hasWaiters) || this.#loading.size === 0) return;
     this.#isReportDue = true;
     ports.clock.setTimer(REPORT_MS, () => {
       this.#isReportDue = false;
@@ -455,7 +455,9 @@ export class LeaderExecutor {
     if (!isRetry || (!writes && firstSentStamp === 0)) return true;
     const asWrite = leadership.lookUpRetry(partition, request, firstSentStamp);
     const { was, number, reply } =
-      asWrite.was === 'done' ? asWrite : leadership.lookUpRetry(partition, readOnlyReplyId(request), firstSentStamp);
+      asWrite.was === 'done'
+        ? asWrite
+        : leadership.lookUpRetry(partition, requestLogIdOfReadReply(request), firstSentStamp);
     if (was === 'new') return true;
     request.progress = 'logged';
     // The result `done` would say that the command has changed data.

@@ -13,7 +13,7 @@ import type { Engine } from '@torc/storage/engine';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { LocalFastPath } from '../request.ts';
 import type { RunningCommand } from '../store/running-command.ts';
-import type { ExpiredDeletes } from './expired-deletes.ts';
+import type { ExpiredKeyDeleter } from './expired-key-deleter.ts';
 import type { RequestCounts } from './request-counts.ts';
 
 export interface LocalCommandsParts {
@@ -23,7 +23,7 @@ export interface LocalCommandsParts {
   /** The commands that are waiting for a leader, by partition. */
   readonly held: ReadonlyMap<number, unknown>;
   readonly counts: RequestCounts;
-  readonly expiredDeletes: Pick<ExpiredDeletes, 'deleteSome'>;
+  readonly expiredDeletes: Pick<ExpiredKeyDeleter, 'deleteSome'>;
   /**
    * Reports that the writes in commit log batch `batch` will be sent to the followers in the replication message whose
    * sequence number is `number`.

@@ -47,13 +47,13 @@ export class RequestBatch {
 }
 
 /** Inserts a request into the chain of its predecessor. */
-export function link(request: RoutedRequest, previous: RoutedRequest): void {
+export function insertIntoRequestChain(request: RoutedRequest, previous: RoutedRequest): void {
   request.next = previous.next;
   if (request.next !== undefined) request.next.previous = request;
   previous.next = request;
 }
 
-export function unlink(request: RoutedRequest): void {
+export function removeFromRequestChain(request: RoutedRequest): void {
   const { previous, next } = request;
   if (previous !== undefined) previous.next = next;
   if (next !== undefined) next.previous = previous;
@@ -62,7 +62,7 @@ export function unlink(request: RoutedRequest): void {
 }
 
 /** The timestamp at which the first of the later writes that may have run was sent, or 0 if there is none. */
-export function laterWriteStamp(request: RoutedRequest): number {
+export function firstLaterWriteStamp(request: RoutedRequest): number {
   for (let later = request.next; later !== undefined; later = later.next) {
     if (later.mayHaveWritten) return later.firstSentStamp;
   }
@@ -73,7 +73,7 @@ export function laterWriteStamp(request: RoutedRequest): number {
  * Whether a request keeps its order if it is served without a leader now. It must not overtake a request that waits for
  * a leader or conflicts with it, and must not see the effect of a later write.
  */
-export function keepsOrderWithoutLeader(request: RoutedRequest): boolean {
+export function canRunLeaderlessInOrder(request: RoutedRequest): boolean {
   const { keys, writes } = request;
   for (let earlier = request.previous; earlier !== undefined; earlier = earlier.previous) {
     if (earlier.leaderless === undefined || ((writes || earlier.writes) && overlap(keys, earlier.keys))) return false;

@@ -9,18 +9,18 @@
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import { FEATURE_PIPELINES, FEATURE_SCRIPTS } from '@torc/base/ports/transport';
+import { FEATURE_PIPELINED_FORWARDING, FEATURE_SCRIPTS } from '@torc/base/ports/transport';
 import type { Leadership } from '@torc/cluster/leadership';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
-import type { ProtocolNotice } from '@torc/cluster/replication/outbox';
-import { isRangeId } from '@torc/cluster/ring/doubling';
+import type { ReplicationNotice } from '@torc/cluster/replication/outbox';
+import { isHashRangeId } from '@torc/cluster/ring/doubling';
 import type { EngineKey } from '@torc/storage/key';
 import { MergedRecords, encodeChangeList } from '../hints/merged-records.ts';
 import { HintMaker } from '../hints/hint-maker.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
-import { LocalReader } from '../hints/local-reader.ts';
-import { LeaderlessCommand, type LeaderlessHost } from '../hints/leaderless-command.ts';
+import { LocalReplicaAndHintReader } from '../hints/local-replica-and-hint-reader.ts';
+import { LeaderlessCommand, type LeaderlessCommandHost } from '../hints/leaderless-command.ts';
 import type { ReplicationHost, ReplicationObserver } from '../replication/replication-host.ts';
 import type { CommandRunner, RoutedRequest, RequestOutcome, NoMajorityPolicy, RouterApi } from '../request.ts';
 import type { Partitions } from '../replication/partitions.ts';
@@ -29,12 +29,12 @@ import type { Dependencies } from '../shared-parts.ts';
 import { MAX_CLOCK_SKEW_MS, tryDecode } from '../peers/receive-message.ts';
 import { RequestCounts } from './request-counts.ts';
 import { ForwardedRequest, type RequestSender } from './forwarded-request.ts';
-import { LeaderExecutor, type ExpireOutcome } from './leader-executor.ts';
+import { LeaderExecutor, type KeyExpiryOutcome } from './leader-executor.ts';
 import { type CommandsMessage, decodeCommandMessage, type ForwardedResult } from './command-codec.ts';
 import { CommandCoordinator, PARTITIONS_SPLIT_MESSAGE } from './command-coordinator.ts';
 import { ForwardingQueues } from './forwarding-queues.ts';
 import type { LeaderAffinity } from '../balancing/leader-affinity.ts';
-import { LayoutPause } from './layout-pause.ts';
+import { LayoutSwitchCommandGate } from './layout-switch-command-gate.ts';
 import { LocalCommands } from './local-commands.ts';
 import { Routes } from './routes.ts';
 
@@ -97,8 +97,8 @@ export class Router implements RouterApi, ReplicationObserver {
   readonly #coordinator: CommandCoordinator;
   readonly #executor: LeaderExecutor;
   readonly #forwarding: ForwardingQueues;
-  readonly #leaderlessHost: LeaderlessHost;
-  readonly #pause: LayoutPause;
+  readonly #leaderlessHost: LeaderlessCommandHost;
+  readonly #pause: LayoutSwitchCommandGate;
   readonly #callers = new Map<number, Caller>();
   /** The commands that this node has sent to itself in this event-loop turn, which count as one message. */
   #ownRequests: ForwardedRequest[] = [];
@@ -107,7 +107,7 @@ export class Router implements RouterApi, ReplicationObserver {
   #runner: CommandRunner | undefined;
   readonly #onUnsent = (to: number, counts: readonly number[]): void => this.#coordinator.unsent(to, counts);
   readonly #partitionOf = (named: number): number =>
-    isRangeId(named) ? (this.#parts.partitions().ofRange(named) ?? NO_PARTITION) : named;
+    isHashRangeId(named) ? (this.#parts.partitions().ofRange(named) ?? NO_PARTITION) : named;
 
   constructor(given: RouterParts) {
     const { leaders, peers } = given;
@@ -118,7 +118,7 @@ export class Router implements RouterApi, ReplicationObserver {
     const onEnd = (end: ForwardedResult): void => this.#coordinator.onResult(node, end);
     this.#parts = parts;
     this.routes = routes;
-    this.#pause = new LayoutPause(clock);
+    this.#pause = new LayoutSwitchCommandGate(clock);
     this.#executor = new LeaderExecutor({
       ...parts,
       routes,
@@ -142,8 +142,8 @@ export class Router implements RouterApi, ReplicationObserver {
         else this.#runOwn({ node, bootId: parts.bootId, sentMs, onEnd }, request);
       },
       gapAfter: (to, place) => (to === node ? this.#ownGapAfter(place) : this.#forwarding.gapAfter(to, place)),
-      keepsOrder: (to) => to === node || peers.knownFeatures.has(to, FEATURE_PIPELINES),
-      allKeepOrder: () => peers.knownFeatures.lacking(FEATURE_PIPELINES).length === 0,
+      keepsOrder: (to) => to === node || peers.knownFeatures.has(to, FEATURE_PIPELINED_FORWARDING),
+      allKeepOrder: () => peers.knownFeatures.lacking(FEATURE_PIPELINED_FORWARDING).length === 0,
       prepareLeaderless: (request, onLeaderlessEnd) => this.#prepareLeaderless(request, onLeaderlessEnd),
       suspect: (partition) => parts.leadership()?.suspect(partition, clock.monotonicMs()),
     });
@@ -242,7 +242,7 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   /** Deletes the key's values that have expired at `cutoffMs`. See `LeaderExecutor.expire`. */
-  expire(partition: number, key: EngineKey, cutoffMs: number): ExpireOutcome {
+  expire(partition: number, key: EngineKey, cutoffMs: number): KeyExpiryOutcome {
     return this.#executor.expire(partition, key, cutoffMs);
   }
 
@@ -260,7 +260,7 @@ export class Router implements RouterApi, ReplicationObserver {
     this.#coordinator.onMessage(peer);
   }
 
-  onNotice(notice: ProtocolNotice, nowMs: number): void {
+  onNotice(notice: ReplicationNotice, nowMs: number): void {
     if (notice.type === 'committed') this.#executor.committed(notice.token);
     else if (notice.type === 'unknown') this.#executor.returnToSender(notice.token);
     else if (notice.type === 'left') this.#executor.steppedDown(notice.partition);
@@ -455,7 +455,7 @@ export class Router implements RouterApi, ReplicationObserver {
     });
   }
 
-  #makeLeaderlessHost(): LeaderlessHost {
+  #makeLeaderlessHost(): LeaderlessCommandHost {
     const parts = this.#parts;
     const { store, node, recoveryStatus } = parts;
     // While the node's disk may have been restored from an older copy, the node must not serve reads from that disk or
@@ -465,7 +465,7 @@ export class Router implements RouterApi, ReplicationObserver {
       trusted()?.hasCompleteReplica(parts.partitions().at(bucket, position) ?? NO_PARTITION) === true;
     return {
       ...parts,
-      localReader: new LocalReader({ node, hasCompleteReplica, hinted: () => store.hinted }),
+      localReader: new LocalReplicaAndHintReader({ node, hasCompleteReplica, hinted: () => store.hinted }),
       maker: new HintMaker(node, () => store.hinted.memoryBytes >= parts.policy.hintBytes),
       hints: () => (trusted()?.isPlaced === true && parts.ring.keepsHints ? trusted()?.hints : undefined),
       isReachable: (peer) => this.routes.isReachable(peer),

@@ -18,7 +18,7 @@ const PLACE_BITS = 21;
  * The number of cursor values per ring position. Several keys can have the same ring position. The low bits of the
  * cursor, a second hash of the key, define the scan order among such keys.
  */
-export const CURSORS_PER_POSITION: number = 2 ** PLACE_BITS;
+export const CURSORS_PER_RING_POSITION: number = 2 ** PLACE_BITS;
 
 /** The cursor that marks the end of a scan. It is greater than all others, and is sent to clients and peers as 0. */
 export const END_CURSOR: number = 2 ** 53;
@@ -36,16 +36,19 @@ export class Cursors {
   }
 
   of({ position, bytes, start, end }: EngineKey): number {
-    return firstCursor(position) + (halfSipHash13(bytes, start, end, this.#key0, this.#key1) >>> (32 - PLACE_BITS));
+    return (
+      firstCursorAtRingPosition(position) +
+      (halfSipHash13(bytes, start, end, this.#key0, this.#key1) >>> (32 - PLACE_BITS))
+    );
   }
 }
 
-export function firstCursor(position: number): number {
-  return position * CURSORS_PER_POSITION;
+export function firstCursorAtRingPosition(position: number): number {
+  return position * CURSORS_PER_RING_POSITION;
 }
 
 /** The last ring position of the partition that contains `position`, in a ring of 2^`partitionBits` partitions. */
-export function lastPositionOf(position: number, partitionBits: number): number {
+export function lastRingPositionInPartition(position: number, partitionBits: number): number {
   if (partitionBits === 0) return LAST_POSITION;
   return (position | (LAST_POSITION >>> partitionBits)) >>> 0;
 }

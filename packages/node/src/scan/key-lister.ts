@@ -8,19 +8,25 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { winnerIsTombstone, winnerType } from '@torc/base/record/encoded-record';
-import { rangeIdOf } from '@torc/cluster/ring/doubling';
+import { hashRangeIdOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { ReplicationHost } from '../replication/replication-host.ts';
-import { CallbackRequest } from '../request.ts';
+import { RoutedRequestWithCallback } from '../request.ts';
 import type { Router } from '../routing/router.ts';
 import type { Dependencies } from '../shared-parts.ts';
-import type { KeyHolds } from '../store/key-holds.ts';
+import type { KeyLocks } from '../store/key-locks.ts';
 import { positionRange } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import { refusalReply, type ReplyBody, type RequestBody } from '../peers/peer-request.ts';
-import { END_CURSOR, firstCursor, lastPositionOf, CURSORS_PER_POSITION, type Cursors } from './cursor.ts';
+import {
+  END_CURSOR,
+  firstCursorAtRingPosition,
+  lastRingPositionInPartition,
+  CURSORS_PER_RING_POSITION,
+  type Cursors,
+} from './cursor.ts';
 import { KeyPage } from './key-page.ts';
 
 export const PAGE_BYTES: number = 1024 * 1024;
@@ -42,7 +48,7 @@ export type ListKeysRequest = Extract<RequestBody, { kind: 'list-keys' | 'list-t
 /** The members of `TorcNode` that are needed to list its keys. */
 interface ScannedNode {
   readonly engine: Engine;
-  readonly holds: Pick<KeyHolds, 'barrierOf'>;
+  readonly keyLocks: Pick<KeyLocks, 'barrierOf'>;
   isLive(walk: RecordWalk): boolean;
   wallMs(): number;
   whileOpen<T>(work: Promise<T>): Promise<T>;
@@ -57,7 +63,7 @@ export interface ScanParts extends Dependencies<'clock' | 'ring'> {
 
 export async function listKeys(parts: ScanParts, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
   const { leaders, node, ring, router } = parts;
-  for (let flush; (flush = node.holds.barrierOf(ask.bucket)) !== undefined; ) await flush.waited;
+  for (let flush; (flush = node.keyLocks.barrierOf(ask.bucket)) !== undefined; ) await flush.waited;
   const partitions = partitionsOf(parts, ask);
   const isHere = (partition: number): boolean =>
     ask.fromAnyReplica ? leaders.hasCompleteReplica(partition) : router.routes.to(partition) === ring.actor;
@@ -68,7 +74,7 @@ export async function listKeys(parts: ScanParts, ask: ListKeysRequest, deadlineM
     const answer = await node.whileOpen(walkPage(parts, ask, deadlineMs));
     if (ask.fromAnyReplica || answer.kind !== 'listed-keys') return answer;
     const last =
-      leaders.partitions.at(ask.bucket, Math.floor(((answer.next || END_CURSOR) - 1) / CURSORS_PER_POSITION)) ??
+      leaders.partitions.at(ask.bucket, Math.floor(((answer.next || END_CURSOR) - 1) / CURSORS_PER_RING_POSITION)) ??
       Infinity;
     const walked = partitions.filter((partition) => partition <= last);
     const confirmed = await Promise.all(walked.map((partition) => confirmLeader(parts, partition, deadlineMs)));
@@ -90,13 +96,13 @@ export function confirmLeader(
   deadlineMs: number,
 ): Promise<boolean> {
   const read = {
-    rangeId: rangeIdOf(partition, leaders.partitions.bits),
+    rangeId: hashRangeIdOf(partition, leaders.partitions.bits),
     body: new Uint8Array(0),
     writes: false,
     level: 'strict',
   } as const;
   return new Promise((resolve) =>
-    router.run(new CallbackRequest(read, deadlineMs, ({ outcome }) => resolve(outcome === 'answered'))),
+    router.run(new RoutedRequestWithCallback(read, deadlineMs, ({ outcome }) => resolve(outcome === 'answered'))),
   );
 }
 
@@ -109,7 +115,7 @@ function partitionsOf({ leaders }: ScanParts, { bucket, ranges }: ListKeysReques
   const partitions: number[] = [];
   const bits = leaders.partitions.bitsOfDatabase(bucket);
   for (const { from, to } of ranges) {
-    for (let at = from; at <= to; at = lastPositionOf(at, bits) + 1) {
+    for (let at = from; at <= to; at = lastRingPositionInPartition(at, bits) + 1) {
       const partition = leaders.partitions.at(bucket, at);
       if (partition !== undefined) partitions.push(partition);
     }
@@ -129,7 +135,7 @@ function deleteIfExpired({ leaders, node, router }: ScanParts, walk: RecordWalk)
 async function walkPage(parts: ScanParts, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
   const { clock, cursors, node } = parts;
   const { bucket, limit, place, ranges } = ask;
-  const first = firstCursor(ranges[0]?.from ?? 0) + place;
+  const first = firstCursorAtRingPosition(ranges[0]?.from ?? 0) + place;
   const page = new KeyPage(Math.max(limit, TAG_KEYS), PAGE_BYTES);
   const listed = (next: number): ReplyBody => {
     const keys = page.finish();
@@ -151,7 +157,8 @@ async function walkPage(parts: ScanParts, ask: ListKeysRequest, deadlineMs: numb
           emptyBelow = walk.key.position;
           break;
         }
-        if (records > 0 && walk.key.position !== position && isFull()) return listed(firstCursor(walk.key.position));
+        if (records > 0 && walk.key.position !== position && isFull())
+          return listed(firstCursorAtRingPosition(walk.key.position));
         position = walk.key.position;
         const cursor = cursors.of(walk.key);
         const hasType = ask.kind === 'list-keys' || ask.type === winnerType(walk.recordBytes, walk.recordStart);

@@ -16,9 +16,14 @@ import type { PositionRange } from '@torc/wire/peer/messages';
 import { unknownBucketRejection, rejected, type Rejected } from '../outcome.ts';
 import type { ReplyBody, NoReplyReason } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
-import { canElect, reachableReplicas } from '../peers/reachable.ts';
+import { canElectLeader, reachableReplicas } from '../peers/reachable.ts';
 import { sleep } from '../time/sleep.ts';
-import { END_CURSOR, firstCursor, lastPositionOf, CURSORS_PER_POSITION } from './cursor.ts';
+import {
+  END_CURSOR,
+  firstCursorAtRingPosition,
+  lastRingPositionInPartition,
+  CURSORS_PER_RING_POSITION,
+} from './cursor.ts';
 import { confirmLeaders, listKeys, PAGE_BYTES, type ListKeysRequest, type ScanParts } from './key-lister.ts';
 
 /**
@@ -91,7 +96,7 @@ export class RingScan {
     let { cursor } = operation;
     if (!Number.isSafeInteger(cursor) || cursor < 0) return rejected('bad-cursor', 'invalid scan cursor');
     const { leaders, router } = this.#parts;
-    const partition = leaders.partitions.at(operation.bucket, Math.floor(cursor / CURSORS_PER_POSITION));
+    const partition = leaders.partitions.at(operation.bucket, Math.floor(cursor / CURSORS_PER_RING_POSITION));
     if (partition === undefined) return unknownBucketRejection(operation.bucket);
     const impossible = router.routes.impossible(partition, operation.level);
     if (impossible !== undefined) return impossible;
@@ -138,9 +143,9 @@ export class RingScan {
     const { bucket, count, cursor, isWanted } = operation;
     const { cursors, leaders } = this.#parts;
     const shares = new Map<string, Source & { readonly ranges: PositionRange[] }>();
-    let from = Math.floor(cursor / CURSORS_PER_POSITION);
-    for (let left = partitions; left > 0 && firstCursor(from) < END_CURSOR; left -= 1) {
-      const to = lastPositionOf(from, leaders.partitions.bitsOfDatabase(bucket));
+    let from = Math.floor(cursor / CURSORS_PER_RING_POSITION);
+    for (let left = partitions; left > 0 && firstCursorAtRingPosition(from) < END_CURSOR; left -= 1) {
+      const to = lastRingPositionInPartition(from, leaders.partitions.bitsOfDatabase(bucket));
       if (isWanted?.(from) !== false) {
         const source = this.#sourceOf(operation, from, attempt);
         const name = `${source.actor} ${source.fromAnyReplica}`;
@@ -154,16 +159,21 @@ export class RingScan {
     const limit = Math.max(MIN_KEYS, Math.ceil(count / shares.size));
     const pages = await Promise.all(
       [...shares.values()].map(({ actor, fromAnyReplica, ranges }) => {
-        const place = Math.max(0, cursor - firstCursor(ranges[0]?.from ?? 0));
+        const place = Math.max(0, cursor - firstCursorAtRingPosition(ranges[0]?.from ?? 0));
         return this.#listOfType(actor, { kind: 'list-keys', bucket, fromAnyReplica, place, limit, ranges }, operation);
       }),
     );
-    const next = Math.min(firstCursor(from), ...pages.map((page) => page.next));
+    const next = Math.min(firstCursorAtRingPosition(from), ...pages.map((page) => page.next));
     const keys = pages
       .flatMap((page) => page.keys.map((key) => new EngineKey().pointAt(bucket, key, 0, key.length)))
       .filter((key) => cursors.of(key) < next)
       .sort((a, b) => a.position - b.position);
-    return { keys: keys.map(({ bytes }) => bytes), next, isCut: next < firstCursor(from), failure: pages[0]?.failure };
+    return {
+      keys: keys.map(({ bytes }) => bytes),
+      next,
+      isCut: next < firstCursorAtRingPosition(from),
+      failure: pages[0]?.failure,
+    };
   }
 
   /**
@@ -181,7 +191,7 @@ export class RingScan {
     // If this node holds undelivered writes (hints) for the partition, scan the leader instead of any replica. Hints
     // are delivered to the leader, so a scan of another replica could miss those writes.
     const isHinted = leaders.hints.has(partition) && router.routes.to(partition) !== undefined;
-    const fromAnyReplica = canElect(this.#parts, replicas) ? isOne && !isHinted : isOne || mayFallBack;
+    const fromAnyReplica = canElectLeader(this.#parts, replicas) ? isOne && !isHinted : isOne || mayFallBack;
     if (!fromAnyReplica) return { actor: router.routes.to(partition) ?? NO_NODE, fromAnyReplica };
     const others = reachableReplicas(this.#parts, replicas).filter((actor) => actor !== ring.actor);
     const candidates = leaders.hasCompleteReplica(partition) ? [ring.actor, ...others] : others;
@@ -205,7 +215,7 @@ export class RingScan {
   /** If the node does not reply, the result is an empty page that ends where it began. */
   async #list(actor: number, ask: ListKeysRequest, deadlineMs: number): Promise<Page> {
     const answer = await this.#ask(actor, ask, deadlineMs);
-    const none = { keys: [], next: firstCursor(ask.ranges[0]?.from ?? 0) + ask.place };
+    const none = { keys: [], next: firstCursorAtRingPosition(ask.ranges[0]?.from ?? 0) + ask.place };
     if (typeof answer !== 'string') {
       if (answer.kind === 'listed-keys') return { keys: answer.keys, next: answer.next || END_CURSOR };
       const isDamaged = answer.kind === 'refused' && answer.code === 'damaged';

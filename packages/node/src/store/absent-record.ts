@@ -8,13 +8,13 @@ import { winnerIsTombstone, winnerStamp } from '@torc/base/record/encoded-record
 /**
  * The write id (node id and timestamp) of the tombstone. No real node has this id, and no real write this timestamp.
  */
-export const ABSENT_DOT = { actor: 0, stamp: 1 } as const;
+export const ABSENT_RECORD_DOT = { actor: 0, stamp: 1 } as const;
 
 export const ABSENT_RECORD: Uint8Array = encodeRecord({
-  vector: [{ actor: ABSENT_DOT.actor, since: ABSENT_DOT.stamp, upto: ABSENT_DOT.stamp }],
-  siblings: [{ dot: ABSENT_DOT, tombstone: true, value: new Uint8Array(0) }],
+  vector: [{ actor: ABSENT_RECORD_DOT.actor, since: ABSENT_RECORD_DOT.stamp, upto: ABSENT_RECORD_DOT.stamp }],
+  siblings: [{ dot: ABSENT_RECORD_DOT, tombstone: true, value: new Uint8Array(0) }],
 }).slice();
 
 export function isAbsent(bytes: Uint8Array, start: number): boolean {
-  return winnerStamp(bytes, start) === ABSENT_DOT.stamp && winnerIsTombstone(bytes, start);
+  return winnerStamp(bytes, start) === ABSENT_RECORD_DOT.stamp && winnerIsTombstone(bytes, start);
 }

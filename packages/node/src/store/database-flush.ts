@@ -2,7 +2,7 @@
  * Deletes all keys of some databases, on a standalone node or at the leader of an unsharded database. The keys are
  * listed from a snapshot, and each gets its own tombstone, in small batches.
  *
- * Commands for these databases wait behind a barrier (`key-hold.ts`) meanwhile, so they see all keys or none. The
+ * Commands for these databases wait behind a barrier (`key-lock.ts`) meanwhile, so they see all keys or none. The
  * batches are separate log entries, so a flush that is interrupted leaves some keys.
  */
 import { siblingCount, winnerIsTombstone } from '@torc/base/record/encoded-record';
@@ -10,10 +10,10 @@ import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
 import { sleep } from '../time/sleep.ts';
-import type { KeyHold } from './key-hold.ts';
+import type { KeyLock } from './key-lock.ts';
 import { bucketRange } from './ranges.ts';
 import { RecordWalk } from './record-walk.ts';
-import { NextVersion, ReadView } from './views.ts';
+import { VersionToWrite, ReadView } from './views.ts';
 
 const BATCH = { keys: 256, keyBytes: 1024 * 1024 };
 
@@ -24,9 +24,9 @@ const PAUSE_EVERY = 1024;
 const MAX_UNCOMMITTED_BATCHES = 16;
 const COMMIT_POLL_MS = 1;
 
-type Parts = Pick<NodeParts, 'clock' | 'engine' | 'expirer' | 'holds' | 'ports' | 'recordStore'>;
+type Parts = Pick<NodeParts, 'clock' | 'engine' | 'expirer' | 'keyLocks' | 'ports' | 'recordStore'>;
 
-export interface FlushHost {
+export interface DatabaseFlushHost {
   /** The partition that this node leads. Undefined on a standalone node. */
   readonly partition: number | undefined;
   /**
@@ -40,19 +40,19 @@ export interface FlushHost {
 
 export class DatabaseFlush {
   readonly #parts: Parts;
-  readonly #host: FlushHost;
+  readonly #host: DatabaseFlushHost;
   readonly #databases: readonly number[];
-  readonly #barrier: KeyHold;
+  readonly #barrier: KeyLock;
   /** The log batch of each recent batch of deletes, oldest first. */
   readonly #uncommitted: number[] = [];
 
   /** Commands wait from now on, until `run` has ended. */
-  constructor(parts: Parts, host: FlushHost, databases: readonly number[]) {
+  constructor(parts: Parts, host: DatabaseFlushHost, databases: readonly number[]) {
     this.#parts = parts;
     this.#host = host;
     // An empty database is skipped, so its commands need not wait. The count omits siblings behind a tombstone.
     this.#databases = databases.filter((db) => parts.engine.valueCount(db) > 0 || parts.recordStore.keepsSiblings(db));
-    this.#barrier = parts.holds.openBarrier(host.partition, this.#databases);
+    this.#barrier = parts.keyLocks.openBarrier(host.partition, this.#databases);
   }
 
   /**
@@ -122,7 +122,7 @@ export class DatabaseFlush {
 /** With `mustWrite`, there is a log entry to carry the request id even if all the keys are already gone. */
 function deleteKeys({ clock, expirer, recordStore }: Parts, keys: readonly EngineKey[], mustWrite: boolean): void {
   const view = new ReadView();
-  const next = new NextVersion();
+  const next = new VersionToWrite();
   recordStore.prepare();
   for (const key of keys) {
     if (recordStore.read(key, view) || (mustWrite && key === keys[0])) recordStore.write(key, next.deletion());

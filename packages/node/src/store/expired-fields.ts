@@ -1,5 +1,5 @@
 /** The key of a hash, with the fields that a command has found expired in it (`RunningCommand.expired`). */
-import type { Span } from '@torc/collections/pages/span';
+import type { ByteSpan } from '@torc/collections/pages/span';
 import { EngineKey } from '@torc/storage/key';
 
 /** A command that has found more fields than this counts as having found all. */
@@ -9,7 +9,7 @@ export class ExpiredFields extends EngineKey {
   /** The time at which the command read the hash. */
   readonly cutoffMs: number;
   /** Undefined if the command's result depends on all fields that have expired at `cutoffMs`. */
-  names: Span[] | undefined = [];
+  names: ByteSpan[] | undefined = [];
 
   constructor(cutoffMs: number) {
     super();
@@ -17,7 +17,7 @@ export class ExpiredFields extends EngineKey {
   }
 
   /** Adds one field, or without a name all expired fields. */
-  add(name: Span | undefined): void {
+  add(name: ByteSpan | undefined): void {
     if (name === undefined || this.names?.length === MAX_NAMES) this.names = undefined;
     else this.names?.push(name.copy());
   }

@@ -19,13 +19,13 @@ import type { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { Broker } from '../pubsub/broker.ts';
 import { eventMessages, type KeyEvent } from '../pubsub/keyspace-events.ts';
-import { type ExpiryCause, expiryCauseOf } from './expiry-watch.ts';
-import type { KeyHold } from './key-hold.ts';
-import type { KeyHolds } from './key-holds.ts';
+import { type ExpiryCause, expiryCauseOf } from './expired-access-reporter.ts';
+import type { KeyLock } from './key-lock.ts';
+import type { KeyLocks } from './key-locks.ts';
 import type { RecordStore } from './record-store.ts';
 
 const NO_VALUE = new Uint8Array(0);
-const NO_HOLDS: readonly KeyHold[] = [];
+const NO_LOCKS: readonly KeyLock[] = [];
 
 export class Expirer {
   /** Number of expired keys that this node has deleted since it started. */
@@ -33,11 +33,11 @@ export class Expirer {
   readonly #engine: Engine;
   readonly #recordStore: RecordStore;
   readonly #broker: Broker;
-  readonly #holds: KeyHolds;
+  readonly #keyLocks: KeyLocks;
   readonly #view = new RecordView();
 
-  constructor(engine: Engine, recordStore: RecordStore, broker: Broker, holds: KeyHolds) {
-    this.#holds = holds;
+  constructor(engine: Engine, recordStore: RecordStore, broker: Broker, keyLocks: KeyLocks) {
+    this.#keyLocks = keyLocks;
     this.#engine = engine;
     this.#recordStore = recordStore;
     this.#broker = broker;
@@ -50,29 +50,29 @@ export class Expirer {
    * `Engine.read` does, and nothing has changed then.
    */
   expire(key: EngineKey, cutoffMs: number): boolean {
-    return this.#holdsThatSee(key, cutoffMs).length === 0 && this.#expire(key, cutoffMs);
+    return this.#locksThatSee(key, cutoffMs).length === 0 && this.#expire(key, cutoffMs);
   }
 
   /** Like `expire`, for a key that a client has been told is gone. A long run that still sees it starts again. */
-  expireEvenIfHeld(key: EngineKey, cutoffMs: number): boolean {
-    for (const hold of this.#holdsThatSee(key, cutoffMs)) hold.close('outdated');
+  expireEvenIfLocked(key: EngineKey, cutoffMs: number): boolean {
+    for (const lock of this.#locksThatSee(key, cutoffMs)) lock.close('outdated');
     return this.#expire(key, cutoffMs);
   }
 
   /** Returns the locks on the key for which a value is live that has expired at `cutoffMs`. */
-  #holdsThatSee(key: EngineKey, cutoffMs: number): readonly KeyHold[] {
+  #locksThatSee(key: EngineKey, cutoffMs: number): readonly KeyLock[] {
     const view = this.#view;
-    const holds = this.#holds.any ? this.#holds.on(key) : NO_HOLDS;
-    if (holds.length === 0 || !this.#engine.read(key, view)) return NO_HOLDS;
+    const keyLocks = this.#keyLocks.any ? this.#keyLocks.on(key) : NO_LOCKS;
+    if (keyLocks.length === 0 || !this.#engine.read(key, view)) return NO_LOCKS;
     const expired = decodeRecord(view.bytes, view.start, view.end).siblings.filter((one) => !isLive(one, cutoffMs));
-    return holds.filter(({ wallMs }) => expired.some((one) => isLive(one, wallMs)));
+    return keyLocks.filter(({ wallMs }) => expired.some((one) => isLive(one, wallMs)));
   }
 
   #expire(key: EngineKey, cutoffMs: number): boolean {
     const view = this.#view;
     try {
       if (!this.#engine.readForWrite(key, view)) return true;
-      if (siblingCount(view.bytes, view.start) > 1) this.#holds.keepOpen(() => this.#expireSiblings(key, cutoffMs));
+      if (siblingCount(view.bytes, view.start) > 1) this.#keyLocks.keepOpen(() => this.#expireSiblings(key, cutoffMs));
       else if (!winnerIsTombstone(view.bytes, view.start) && !winnerIsLive(view.bytes, view.start, cutoffMs)) {
         this.#expireOnlyValue(key);
       }

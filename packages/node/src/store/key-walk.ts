@@ -13,7 +13,7 @@ import { positionRange } from './ranges.ts';
 import { RecordWalk, type ScanResumePoint } from './record-walk.ts';
 
 /** A page also ends after this many deleted or expired keys, which cost little to skip. */
-export const MAX_DEAD_RECORDS = 16_384;
+export const MAX_DEAD_RECORDS_PER_PAGE = 16_384;
 
 /** Records between yields to the event loop. */
 const PAUSE_EVERY = 512;
@@ -22,7 +22,7 @@ const PAUSE_EVERY = 512;
  * Maximum number of records that a scan reads beyond its page limit, so that keys with the same ring position stay on
  * one page.
  */
-export const MAX_EXTRA_RECORDS = 64;
+export const MAX_RECORDS_OVER_PAGE_LIMIT = 64;
 
 export interface KeyWalkOptions {
   /** The range of positions to read, inclusive. */
@@ -34,8 +34,8 @@ export interface KeyWalkOptions {
    */
   readonly afterKey?: Uint8Array | undefined;
   /**
-   * The number of live keys to examine for one page, or Infinity to read the whole range. Up to `MAX_EXTRA_RECORDS`
-   * more records are read, so that keys with the same ring position stay on one page.
+   * The number of live keys to examine for one page, or Infinity to read the whole range. Up to
+   * `MAX_RECORDS_OVER_PAGE_LIMIT` more records are read, so that keys with the same ring position stay on one page.
    */
   readonly maxKeys: number;
 }
@@ -61,7 +61,7 @@ export async function walkKeys(
   try {
     const walk = new RecordWalk(engine, snapshot, positionRange(bucket, from, to));
     const place = afterKey === undefined ? undefined : { position: from, key: afterKey };
-    const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS);
+    const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS_PER_PAGE);
     let [live, dead] = [0, 0];
     let last = from;
     for (let more = await walk.begin(place); more; more = walk.nextNow() ?? (await walk.next())) {
@@ -72,7 +72,8 @@ export async function walkKeys(
       if (hasValue) live += 1;
       else dead += 1;
       const wantsNoMore = hasValue && visit(walk.key, winnerType(walk.recordBytes, walk.recordStart));
-      if (wantsNoMore || Math.max(live - maxKeys, dead - maxDead) >= MAX_EXTRA_RECORDS) return { place: walk.place() };
+      if (wantsNoMore || Math.max(live - maxKeys, dead - maxDead) >= MAX_RECORDS_OVER_PAGE_LIMIT)
+        return { place: walk.place() };
       if ((live + dead) % PAUSE_EVERY === 0) await engine.pause();
     }
     return undefined;

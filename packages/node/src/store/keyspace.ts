@@ -11,19 +11,19 @@ import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
 import { STRING } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
-import type { CollectionShape } from '@torc/collections/shape';
+import type { CollectionTemplate } from '@torc/collections/template';
 import { EngineKey } from '@torc/storage/key';
 import { MAX_PREFETCH_KEYS } from '@torc/storage/memtable/memtable';
 import type { KeyChanges } from './key-changes.ts';
 import type { RecordStore } from './record-store.ts';
-import { NextVersion, ReadView } from './views.ts';
+import { VersionToWrite, ReadView } from './views.ts';
 
 /**
  * The results of `ConditionalWrite.decide`, the callback of a conditional write: leave the key unchanged
- * (`KEEP_VALUE`), or write the new value (`WRITE_VALUE`).
+ * (`DECISION_KEEP_VALUE`), or write the new value (`DECISION_WRITE_VALUE`).
  */
-export const KEEP_VALUE = 0;
-export const WRITE_VALUE = 1;
+export const DECISION_KEEP_VALUE = 0;
+export const DECISION_WRITE_VALUE = 1;
 
 /**
  * A conditional write. Its `decide` method inspects the key's current value, and either declines to write or puts the
@@ -31,7 +31,7 @@ export const WRITE_VALUE = 1;
  * reused for all requests of a session.
  */
 export interface ConditionalWrite {
-  decide(current: ReadView, next: NextVersion): typeof KEEP_VALUE | typeof WRITE_VALUE;
+  decide(current: ReadView, next: VersionToWrite): typeof DECISION_KEEP_VALUE | typeof DECISION_WRITE_VALUE;
 }
 
 type Reads = 'read' | 'stampOf' | 'record';
@@ -51,7 +51,7 @@ export interface RecordAccess
 export interface PendingRecords extends RecordAccess {
   readonly size: number;
   readonly keyChanges?: KeyChanges;
-  newCollection?(key: EngineKey, shape: CollectionShape): Collection;
+  newCollection?(key: EngineKey, template: CollectionTemplate): Collection;
   truncate(size: number): void;
   apply(): void;
 }
@@ -67,7 +67,7 @@ export class Keyspace {
   #records: RecordAccess;
   #writeSet: PendingRecords | undefined;
   readonly #key = new EngineKey();
-  readonly #next = new NextVersion();
+  readonly #next = new VersionToWrite();
   readonly #view = new ReadView();
   /**
    * The keys that `prefetch` has loaded and hashed. Commands access them in the same order, so a lookup only has to
@@ -155,9 +155,9 @@ export class Keyspace {
   }
 
   /** Returns an empty collection, whose first edit replaces the key's value. Call it inside `atomically`. */
-  newCollection(db: number, bytes: Uint8Array, start: number, end: number, shape: CollectionShape): Collection {
+  newCollection(db: number, bytes: Uint8Array, start: number, end: number, template: CollectionTemplate): Collection {
     assert(this.#writeSet?.newCollection !== undefined, 'a collection can only be created in a write set');
-    return this.#writeSet.newCollection(this.#aim(db, bytes, start, end), shape);
+    return this.#writeSet.newCollection(this.#aim(db, bytes, start, end), template);
   }
 
   /** Returns a version number that changes with every write of the key, or 0 if it has no value or tombstone. */
@@ -179,7 +179,14 @@ export class Keyspace {
    * Writes a new version of the key. Without a causal `context` it replaces all current versions. Throws a `Refusal` if
    * the write is rejected.
    */
-  write(db: number, bytes: Uint8Array, start: number, end: number, next: NextVersion, context?: VersionVector): void {
+  write(
+    db: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    next: VersionToWrite,
+    context?: VersionVector,
+  ): void {
     const key = this.#aim(db, bytes, start, end);
     if (context === undefined) this.#records.write(key, next);
     else this.#records.writeSeen(key, next, context);
@@ -192,7 +199,7 @@ export class Keyspace {
   update(db: number, bytes: Uint8Array, start: number, end: number, change: ConditionalWrite, seen: ReadView): boolean {
     const key = this.#aim(db, bytes, start, end);
     this.#records.read(key, seen);
-    if (change.decide(seen, this.#next) === KEEP_VALUE) return false;
+    if (change.decide(seen, this.#next) === DECISION_KEEP_VALUE) return false;
     this.#records.write(key, this.#next);
     return true;
   }

@@ -27,7 +27,7 @@ export function enclosingRangeOf(ranges: readonly KeyRange[]): KeyRange {
 }
 
 /** Whether the cursor's key is below `bound`. An undefined bound is unlimited. */
-export function isBelow({ keyBytes, keyStart, keyEnd }: Cursor, bound: Uint8Array | undefined): boolean {
+export function isCursorBelowBound({ keyBytes, keyStart, keyEnd }: Cursor, bound: Uint8Array | undefined): boolean {
   return bound === undefined || compareBytes(keyBytes, keyStart, keyEnd, bound, 0, bound.length) < 0;
 }
 

@@ -3,7 +3,7 @@
  *
  * If the other replica does not have a key, the local record is replaced with the absent record.
  */
-import { copyViewBytes, dataViewOf } from '@torc/base/bytes';
+import { copyBetweenDataViews, dataViewOf } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { winnerIsTombstone } from '@torc/base/record/encoded-record';
 import { KEY_COUNT_INCREMENT } from '@torc/storage/commit-log/entry';
@@ -43,7 +43,7 @@ export class RecordOverwriter {
     const change = knownChange ?? this.#changeOf(key, this.#find(key) === true, !winnerIsTombstone(from, start));
     const ref = engine.stage(key, view, end - start, view.from === FROM_ACTIVE_MEMTABLE);
     const { memtable } = engine;
-    copyViewBytes(this.#words, start, end, memtable.wordsOf(ref), memtable.recordAt(ref));
+    copyBetweenDataViews(this.#words, start, end, memtable.wordsOf(ref), memtable.recordAt(ref));
     engine.publish(ref, key, view, change);
   }
 

@@ -14,17 +14,17 @@ import { decodeRecord, encodedRecordBytes, encodeRecord, encodeRecordInto } from
 import {
   vectorEndOffset,
   overwriteRecordInPlace,
-  winnerExpiryInView,
+  readWinnerExpiresAtMs,
   writeInitialRecord,
   VersionVectorScan,
 } from '@torc/base/record/in-place';
-import { withoutLosingCollections } from '@torc/base/record/losing-collections';
+import { tombstoneLosingCollections } from '@torc/base/record/losing-collections';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import {
   vectorLengthAfterBlindWrite,
   blindWriteRecordBytes,
-  highestStampAt,
+  readHighestStamp,
   isSingleSiblingRecord,
   optionalFieldsBytes,
   siblingCount,
@@ -35,7 +35,7 @@ import {
   winnerStamp,
   winnerType,
   winnerValueOffset,
-  winnerValueBytes,
+  winnerValueLength,
   encodeBlindWrite,
   writeOptionalFields,
   type BlindWriteMetadata,
@@ -43,7 +43,7 @@ import {
 import { highestKnownStamp, forwardedWriteStamp, recordAfterWrite } from '@torc/base/record/write';
 import { copyToSlab } from '@torc/base/slab';
 import type { Collection } from '@torc/collections/collection';
-import type { Draft } from '@torc/collections/pages/draft';
+import type { PageDraft } from '@torc/collections/pages/draft';
 import type { Engine } from '@torc/storage/engine';
 import {
   KEY_COUNT_INCREMENT,
@@ -56,20 +56,20 @@ import { FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/record-view
 import { liveSiblings } from '@torc/base/record/visibility';
 import type { NodeLimits } from '../options.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
-import { CollectionGate } from './collections/collection-gate.ts';
+import { CollectionFeatureGate } from './collections/collection-feature-gate.ts';
 import { StoredCollections, type StoredCollectionsParts } from './collections/stored-collections.ts';
 import { GarbageQueue } from './collections/garbage-queue.ts';
 import { WatchStampAliases } from './collections/watch-stamp-aliases.ts';
-import { Patcher } from './collections/patcher.ts';
+import { InPlaceRecordPatcher } from './collections/in-place-record-patcher.ts';
 import { StoredPages } from './collections/stored-pages.ts';
-import { ExpiryWatch } from './expiry-watch.ts';
+import { ExpiredAccessReporter } from './expired-access-reporter.ts';
 import { RunningCommand } from './running-command.ts';
 import { ScratchBuffer } from './scratch-buffer.ts';
 import { requireSiblingLimits } from './sibling-limits.ts';
 import { forwardedWriteOrderStamp } from './order-stamp.ts';
 import type { StampSource } from '../time/stamp-source.ts';
-import { type NextVersion, type ReadView, ValueCopier } from './views.ts';
-import { WriteSet, type WriteTotals } from './write-set.ts';
+import { type VersionToWrite, type ReadView, ValueCopier } from './views.ts';
+import { WriteSet, type WriteSetTotals } from './write-set.ts';
 import type { WriteSetBug } from './write-set-bugs.ts';
 
 export interface RecordStoreIdentity {
@@ -117,12 +117,12 @@ export class RecordStore {
    */
   #hasRoom = false;
   readonly running: RunningCommand;
-  readonly expiries: ExpiryWatch;
+  readonly expiries: ExpiredAccessReporter;
   readonly pages: StoredPages;
-  readonly gate: CollectionGate = new CollectionGate();
+  readonly gate: CollectionFeatureGate = new CollectionFeatureGate();
   readonly garbage: GarbageQueue = new GarbageQueue();
   readonly stampAliases: WatchStampAliases = new WatchStampAliases();
-  readonly #patcher: Patcher;
+  readonly #patcher: InPlaceRecordPatcher;
   readonly collections: StoredCollections;
   readonly writeSetBug: WriteSetBug | undefined;
   readonly mayBeStale = false;
@@ -131,8 +131,8 @@ export class RecordStore {
    * existing ones.
    */
   onWrite: ((key: EngineKey) => void) | undefined;
-  /** Like `onWrite`. It is set while a long script has locked keys (`key-holds.ts`). */
-  onWriteWhileHeld: ((key: EngineKey) => void) | undefined;
+  /** Like `onWrite`. It is set while a long script has locked keys (`key-locks.ts`). */
+  onWriteWhileLocked: ((key: EngineKey) => void) | undefined;
   /** Like `onWrite`. It is set while clients wait for keys (`blocking/waiters.ts`). */
   onWriteWhileWaiting: ((key: EngineKey) => void) | undefined;
   /** Called with the size of work that is about to be done in one turn. A ring member then warns its peers. */
@@ -150,8 +150,8 @@ export class RecordStore {
     this.#identity = identity;
     this.#engine = parts.engine;
     this.running = new RunningCommand(parts.engine);
-    this.expiries = new ExpiryWatch(parts.clock);
-    this.#patcher = new Patcher(parts.engine, this.running);
+    this.expiries = new ExpiredAccessReporter(parts.clock);
+    this.#patcher = new InPlaceRecordPatcher(parts.engine, this.running);
     this.pages = new StoredPages(parts.engine, this.running, this.#patcher, identity.actor);
     this.collections = new StoredCollections(parts, this.pages, this.gate, identity.actor);
     this.writeSetBug = parts.writeSetBug;
@@ -195,7 +195,7 @@ export class RecordStore {
     if (siblingCount(bytes, start) > 1 && this.running.isActive) this.#noteExpiredSiblings(key);
     if (winnerIsTombstone(bytes, start)) return this.#readBehindWinner(key, into);
     const words = view.from === FROM_ACTIVE_MEMTABLE ? this.#engine.memtable.wordsOf(view.ref) : undefined;
-    const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : winnerExpiryInView(words, start);
+    const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : readWinnerExpiresAtMs(words, start);
     if (this.hasExpired(expiresAtMs)) {
       this.running.foundExpired(key);
       this.expiries.onFound?.(key, expiresAtMs);
@@ -205,7 +205,7 @@ export class RecordStore {
     into.live = true;
     into.bytes = bytes;
     into.valueStart = winnerValueOffset(bytes, start);
-    into.valueEnd = into.valueStart + winnerValueBytes(bytes, start);
+    into.valueEnd = into.valueStart + winnerValueLength(bytes, start);
     into.expiresAtMs = expiresAtMs;
     into.type = winnerType(bytes, start);
     into.words = words ?? (into.type === STRING ? undefined : this.#engine.lend(view));
@@ -320,7 +320,7 @@ export class RecordStore {
    * Writes a value without a causal context, so that it supersedes all versions in the local record. If this throws a
    * `Refusal`, nothing has changed.
    */
-  write(key: EngineKey, next: NextVersion): void {
+  write(key: EngineKey, next: VersionToWrite): void {
     this.#admit(key, next);
     const found = this.#engine.readForWrite(key, this.#view);
     // A write set has examined the old value when it buffered the write.
@@ -330,7 +330,7 @@ export class RecordStore {
   }
 
   /** `#view` must show the key's record, if `foundBefore` says that there is one. */
-  #writeOver(key: EngineKey, next: NextVersion, foundBefore: boolean): void {
+  #writeOver(key: EngineKey, next: VersionToWrite, foundBefore: boolean): void {
     const old = this.#view;
     let found = foundBefore;
     if (found && winnerType(old.bytes, old.start) !== STRING) this.garbage.replaces(key.bucket, old, next);
@@ -347,7 +347,7 @@ export class RecordStore {
    * Fast path for overwriting a record. It requires that the record is in the active memtable, and that its version
    * vector needs no new entry. The record is modified in place if the engine allows it.
    */
-  #overwrite(key: EngineKey, next: NextVersion, words: DataView): void {
+  #overwrite(key: EngineKey, next: VersionToWrite, words: DataView): void {
     const engine = this.#engine;
     const old = this.#view;
     const version = this.#aim(next, old.start);
@@ -369,11 +369,11 @@ export class RecordStore {
    * Writes the changed head of a collection as a patch, with a reserved timestamp. `next` has its type and expiry.
    * Returns false, and changes nothing, if it must be written whole.
    */
-  patch(key: EngineKey, next: NextVersion, draft: Draft): boolean {
+  patch(key: EngineKey, next: VersionToWrite, draft: PageDraft): boolean {
     const old = this.#view;
     if (!this.#engine.readForWrite(key, old) || old.from !== FROM_ACTIVE_MEMTABLE) return false;
     const words = this.#engine.memtable.wordsOf(old.ref);
-    if (winnerType(old.bytes, old.start) !== next.type || winnerExpiryInView(words, old.start) !== next.expiresAtMs)
+    if (winnerType(old.bytes, old.start) !== next.type || readWinnerExpiresAtMs(words, old.start) !== next.expiresAtMs)
       return false;
     this.#seen.scan(words, old.start, this.#identity);
     if (this.#seen.own < 0 || !this.#patcher.write(old.ref, draft, this.#aim(next, old.start))) return false;
@@ -381,11 +381,11 @@ export class RecordStore {
     return true;
   }
 
-  #replace(key: EngineKey, next: NextVersion, foundBefore: boolean): void {
+  #replace(key: EngineKey, next: VersionToWrite, foundBefore: boolean): void {
     const engine = this.#engine;
     const old = this.#view;
     let found = foundBefore;
-    this.#seen.highest = highestStampAt(old.bytes, found ? old.start : -1);
+    this.#seen.highest = readHighestStamp(old.bytes, found ? old.start : -1);
     if (this.#stamps.prepare(this.#seen)) found = engine.readForWrite(key, old);
     const oldAt = found ? old.start : -1;
     const { actor, lineageFloor } = this.#identity;
@@ -415,7 +415,7 @@ export class RecordStore {
 
   #announce(key: EngineKey): void {
     this.onWrite?.(key);
-    this.onWriteWhileHeld?.(key);
+    this.onWriteWhileLocked?.(key);
     this.onWriteWhileWaiting?.(key);
   }
 
@@ -423,7 +423,7 @@ export class RecordStore {
    * Fills the reusable `#version` object with the timestamps and metadata of a write. `oldAt` is the byte offset of the
    * record that the write replaces, or -1 if there is no such record.
    */
-  #aim(next: NextVersion, oldAt: number): BlindWriteMetadata {
+  #aim(next: VersionToWrite, oldAt: number): BlindWriteMetadata {
     const version = this.#version;
     version.stamp = this.#stamps.next(this.#seen);
     const { sentStamp } = this.running;
@@ -443,7 +443,7 @@ export class RecordStore {
   }
 
   /** A write with a causal context. It supersedes the versions in `context`, and keeps the others as siblings. */
-  writeSeen(key: EngineKey, next: NextVersion, context: VersionVector): void {
+  writeSeen(key: EngineKey, next: VersionToWrite, context: VersionVector): void {
     this.#admit(key, next);
     const cause = this.#engine.readForWrite(key, this.#view) ? this.expiries.causeIn(this.#view) : undefined;
     this.#writeLong(key, next, context);
@@ -493,7 +493,7 @@ export class RecordStore {
   }
 
   #mergeWith(local: TorcRecord | undefined, incoming: TorcRecord): TorcRecord {
-    const merged = local === undefined ? incoming : withoutLosingCollections(mergeRecords(local, incoming));
+    const merged = local === undefined ? incoming : tombstoneLosingCollections(mergeRecords(local, incoming));
     if (this.#dropsSiblings && merged.siblings.length > 2) return { ...merged, siblings: merged.siblings.slice(0, 2) };
     return merged;
   }
@@ -511,13 +511,13 @@ export class RecordStore {
    * highest replaced timestamp of the transaction's earlier writes. Returns those totals with this write included.
    * Throws a `Refusal` if the write is rejected, or `NEEDS_DISK_ERROR` if a disk read is needed.
    */
-  admit(key: EngineKey, next: NextVersion, pending: WriteTotals): WriteTotals {
+  admit(key: EngineKey, next: VersionToWrite, pending: WriteSetTotals): WriteSetTotals {
     this.#admit(key, next);
     return this.measure(key, (next.id?.length ?? 0) + next.valueEnd - next.valueStart, pending);
   }
 
   /** Like `admit`, for a value of `valueBytes`. It checks only the size limit of the whole command. */
-  measure(key: EngineKey, valueBytes: number, pending: WriteTotals): WriteTotals {
+  measure(key: EngineKey, valueBytes: number, pending: WriteSetTotals): WriteSetTotals {
     const old = this.#view;
     const oldAt = this.#engine.readForWrite(key, old) ? old.start : -1;
     const headBytes = GROWTH_BYTES + (oldAt < 0 ? 0 : winnerValueOffset(old.bytes, oldAt) - oldAt);
@@ -525,7 +525,7 @@ export class RecordStore {
     const logBytes = pending.logBytes + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES + key.end - key.start + recordBytes;
     this.running.requireRoom(logBytes);
     const expired = oldAt < 0 ? undefined : this.expiries.causeIn(old);
-    return { logBytes, highest: Math.max(pending.highest, highestStampAt(old.bytes, oldAt)), expired };
+    return { logBytes, highest: Math.max(pending.highest, readHighestStamp(old.bytes, oldAt)), expired };
   }
 
   /**
@@ -533,7 +533,7 @@ export class RecordStore {
    * size in the commit log. `admitted` is the estimate that `admit` returned for the write `next`. Call this if the
    * write's record has already been built.
    */
-  admitRecord(record: TorcRecord, next: NextVersion, admitted: WriteTotals): WriteTotals {
+  admitRecord(record: TorcRecord, next: VersionToWrite, admitted: WriteSetTotals): WriteSetTotals {
     const logBytes = admitted.logBytes + encodedRecordBytes(record) - (next.valueEnd - next.valueStart);
     this.running.requireRoom(logBytes);
     return { ...admitted, logBytes };
@@ -544,22 +544,22 @@ export class RecordStore {
    * disk. Those writes then need no disk sync in between, so they go into one commit log batch. Throws a `Refusal` if
    * the disk is full.
    */
-  reserveStamps(seen: WriteTotals, count: number): void {
+  reserveStamps(seen: WriteSetTotals, count: number): void {
     this.#stamps.reserve(seen, count);
   }
 
   /** Issues one of the timestamps that `reserveStamps` has reserved. */
-  nextStamp(seen: WriteTotals): number {
+  nextStamp(seen: WriteSetTotals): number {
     return this.#stamps.next(seen);
   }
 
-  #admit(key: EngineKey, next: NextVersion): void {
+  #admit(key: EngineKey, next: VersionToWrite): void {
     this.requireSizes(key.end - key.start, next.valueEnd - next.valueStart, next.storedBytes);
     if (this.running.isActive) this.running.requireRoom(next.valueEnd - next.valueStart);
     if (!this.#hasRoom) this.#engine.admit(next.tombstone);
   }
 
-  /** Throws a `Refusal` if a key or a value is too long. See `NextVersion.storedBytes`. */
+  /** Throws a `Refusal` if a key or a value is too long. See `VersionToWrite.storedBytes`. */
   requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {
     const limits = this.#limits;
     if (keyBytes > limits.keyBytes) {
@@ -583,7 +583,7 @@ export class RecordStore {
     }
   }
 
-  #writeLong(key: EngineKey, next: NextVersion, context?: VersionVector): void {
+  #writeLong(key: EngineKey, next: VersionToWrite, context?: VersionVector): void {
     const before = this.record(key);
     // If reserving the timestamp synced the log, read the record again. A failed sync may have rolled back the version
     // that was just read.
@@ -592,7 +592,7 @@ export class RecordStore {
   }
 
   /** Builds the record that results from writing over `local`, without storing it. Throws a `Refusal`. */
-  draft(local: TorcRecord | undefined, next: NextVersion, context?: VersionVector): TorcRecord {
+  draft(local: TorcRecord | undefined, next: VersionToWrite, context?: VersionVector): TorcRecord {
     const { actor, lineageFloor } = this.#identity;
     // The new version must win over all known versions, so its timestamp must exceed theirs. Conflict resolution may
     // order a forwarded write by the time at which it was sent, instead of by its timestamp. That time is never later
@@ -608,7 +608,7 @@ export class RecordStore {
       context === undefined ? { lineageFloor } : { lineageFloor, context },
     );
     requireSiblingLimits(record, encodedRecordBytes(record), this.#limits.siblings);
-    return withoutLosingCollections(record);
+    return tombstoneLosingCollections(record);
   }
 
   /** Stores a record that was built by the method `draft`. */

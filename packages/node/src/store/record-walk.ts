@@ -8,7 +8,7 @@ import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { BlockSource } from '@torc/storage/sstable/block-source';
 import { EngineKey, KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '@torc/storage/key';
-import { AT_ENTRY, NEEDS_DISK, type Cursor, type CursorCode } from '@torc/storage/cursor';
+import { AT_ENTRY, NEEDS_DISK, type Cursor, type CursorResultCode } from '@torc/storage/cursor';
 
 /** The point at which a scan resumes: after this key at this position. */
 export interface ScanResumePoint {
@@ -84,7 +84,7 @@ export class RecordWalk {
     }
   }
 
-  async #settle(call: () => CursorCode): Promise<boolean> {
+  async #settle(call: () => CursorResultCode): Promise<boolean> {
     for (;;) {
       const code = call();
       if (code !== NEEDS_DISK) return this.#arrive(code);
@@ -94,7 +94,7 @@ export class RecordWalk {
     }
   }
 
-  #arrive(code: CursorCode): boolean {
+  #arrive(code: CursorResultCode): boolean {
     if (code !== AT_ENTRY) return false;
     const { keyBytes, keyStart, keyEnd } = this.cursor;
     this.key.pointAtEncoded(keyBytes, keyStart, keyEnd);

@@ -5,10 +5,10 @@
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { Refusal } from '@torc/base/errors';
-import { type ChangeRange, changesIn, rangeOf } from '@torc/cluster/replication/changes';
+import { type ChangesByteRange, changesInByteRange, byteRangeOfChanges } from '@torc/cluster/replication/changes';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
-import type { Span } from '@torc/collections/pages/span';
-import { ENTRY_HEADER_BYTES, ENTRY_STATE } from '@torc/storage/commit-log/entry';
+import type { ByteSpan } from '@torc/collections/pages/span';
+import { ENTRY_HEADER_BYTES, ENTRY_STATE_VARIABLE } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { ExpiredFields } from './expired-fields.ts';
@@ -45,7 +45,7 @@ export class RunningCommand {
   /** Called if the commit log is about to write its current batch to disk in the middle of this command. */
   onCut: () => void = () => {};
   readonly #engine: Engine;
-  readonly #range = { ...rangeOf(new Uint8Array(0)) };
+  readonly #range = { ...byteRangeOfChanges(new Uint8Array(0)) };
   /**
    * The number of the commit log batch to which the command's changes are being added. `#fromBytes` is the offset in
    * that batch at which the changes begin. Both fields are updated if the batch is written to disk while the command
@@ -82,7 +82,7 @@ export class RunningCommand {
    * object is reused for the next command. The bytes that it refers to stay valid until the current commit log batch is
    * written to disk.
    */
-  end(): ChangeRange | undefined {
+  end(): ChangesByteRange | undefined {
     this.sentStamp = 0;
     this.isActive = false;
     const range = this.#take();
@@ -91,7 +91,7 @@ export class RunningCommand {
     while (at < end && isOfClient(words, at)) at = entryEnd(words, at);
     if (at < end || this.#copied !== undefined) this.#copy(range);
     else if (start < end) return range;
-    return this.#copied && rangeOf(this.#copied.written);
+    return this.#copied && byteRangeOfChanges(this.#copied.written);
   }
 
   /**
@@ -118,7 +118,7 @@ export class RunningCommand {
   }
 
   /** Returns the list for the expired fields of a hash that was read at `nowMs`, or `undefined` if none is needed. */
-  foundExpiredFields(db: number, { bytes, start, end }: Span, nowMs: number): ExpiredFields | undefined {
+  foundExpiredFields(db: number, { bytes, start, end }: ByteSpan, nowMs: number): ExpiredFields | undefined {
     if (!this.isActive) return undefined;
     const fields = new ExpiredFields(nowMs);
     fields.pointAt(db, bytes.slice(start, end), 0, end - start);
@@ -143,7 +143,7 @@ export class RunningCommand {
    * Returns the entries that were added to the current commit log batch since the command began, or since the previous
    * call of this method.
    */
-  #take(): ChangeRange {
+  #take(): ChangesByteRange {
     const { words, end, payloadBytes } = this.#engine.log.open;
     const range = this.#range;
     if (range.words !== words) range.words = words;
@@ -154,11 +154,11 @@ export class RunningCommand {
     return range;
   }
 
-  #copy({ words, start, end }: ChangeRange): void {
+  #copy({ words, start, end }: ChangesByteRange): void {
     for (let at = start; at < end; at = entryEnd(words, at)) {
       if (!isOfClient(words, at)) continue;
       this.#copied ??= new ByteWriter();
-      this.#copied.raw(changesIn({ words, start: at, end: entryEnd(words, at) }));
+      this.#copied.raw(changesInByteRange({ words, start: at, end: entryEnd(words, at) }));
     }
   }
 }
@@ -166,7 +166,7 @@ export class RunningCommand {
 /** False for the engine's internal state entries, and for records of system buckets. */
 function isOfClient(words: DataView, at: number): boolean {
   const kind = words.getUint8(at + 3) & 0x0f;
-  return kind !== ENTRY_STATE && words.getUint16(at + ENTRY_HEADER_BYTES) < FIRST_SYSTEM_BUCKET;
+  return kind !== ENTRY_STATE_VARIABLE && words.getUint16(at + ENTRY_HEADER_BYTES) < FIRST_SYSTEM_BUCKET;
 }
 
 function entryEnd(words: DataView, at: number): number {

@@ -4,7 +4,7 @@
  */
 import { dataViewOf } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
-import { DraftJournal } from '@torc/collections/pages/draft-journal';
+import { PageDraftJournal } from '@torc/collections/pages/draft-journal';
 
 const INITIAL_BYTES = 64 * 1024;
 
@@ -17,9 +17,9 @@ const MAX_BYTES = 256 * 1024 * 1024;
 export class ScratchBuffer {
   readonly bytes: Uint8Array;
   readonly words: DataView;
-  readonly journal: DraftJournal;
+  readonly journal: PageDraftJournal;
 
-  constructor(sizeBytes: number = INITIAL_BYTES, journal: DraftJournal = new DraftJournal()) {
+  constructor(sizeBytes: number = INITIAL_BYTES, journal: PageDraftJournal = new PageDraftJournal()) {
     this.journal = journal;
     this.bytes = new Uint8Array(sizeBytes);
     this.words = dataViewOf(this.bytes);

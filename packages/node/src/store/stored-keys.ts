@@ -5,7 +5,7 @@
 import { compareBytes } from '@torc/base/bytes';
 import { siblingCount, winnerIsLive, winnerIsTombstone, winnerType } from '@torc/base/record/encoded-record';
 import type { ValueType } from '@torc/base/record/value-type';
-import { AT_END, AT_ENTRY, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
+import { AT_END, AT_ENTRY, type Cursor, type CursorResultCode, NEEDS_DISK } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import { bucketRange } from './ranges.ts';
@@ -53,7 +53,7 @@ export class StoredKeys {
   #read(cursor: Cursor, maxCount: number, wallMs: number): StoredKey[] {
     const from = this.#from;
     const keys: StoredKey[] = [];
-    const next = (): CursorCode => cursor.next();
+    const next = (): CursorResultCode => cursor.next();
     let code = this.#move(cursor, () => cursor.seek(from, 0, from.length));
     if (code === AT_ENTRY && this.#skipsFrom && isAt(cursor, from)) code = this.#move(cursor, next);
     for (let bytes = 0; code === AT_ENTRY; code = this.#move(cursor, next)) {
@@ -66,7 +66,7 @@ export class StoredKeys {
   }
 
   /** Returns `NEEDS_DISK` only if the cursor has paused. */
-  #move(cursor: Cursor, move: () => CursorCode): CursorCode {
+  #move(cursor: Cursor, move: () => CursorResultCode): CursorResultCode {
     for (;;) {
       const code = move();
       if (code !== NEEDS_DISK || cursor.wants === undefined) return code;

@@ -9,7 +9,7 @@
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { Refusal } from '@torc/base/errors';
-import { winnerIsLive, winnerValueBytes } from '@torc/base/record/encoded-record';
+import { winnerIsLive, winnerValueLength } from '@torc/base/record/encoded-record';
 import { type CollectionType, STRING, type ValueType } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { copyPages } from '@torc/collections/copy';
@@ -20,7 +20,7 @@ import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { bucketRange } from './ranges.ts';
 import type { RecordStore } from './record-store.ts';
 import { RecordWalk } from './record-walk.ts';
-import { NextVersion, ReadView } from './views.ts';
+import { VersionToWrite, ReadView } from './views.ts';
 
 /**
  * Maximum number of distinct keys in the two databases of a swap. `MAX_BYTES` limits the total size of their keys and
@@ -84,7 +84,7 @@ async function listKeys(
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
         if (winnerIsLive(walk.recordBytes, walk.recordStart, clock.wallMs())) {
           keys.add(walk.key);
-          liveBytes += winnerValueBytes(walk.recordBytes, walk.recordStart);
+          liveBytes += winnerValueLength(walk.recordBytes, walk.recordStart);
         }
         if (keys.isOverLimit || liveBytes > MAX_BYTES) throw tooLarge();
         records += 1;
@@ -102,7 +102,7 @@ async function listKeys(
  * the number of the log batch that must be durable before the swap is acknowledged.
  */
 function exchange({ engine, recordStore }: SwapParts, pairs: readonly Pair<EngineKey>[]): number {
-  const [view, next] = [new ReadView(), new NextVersion()];
+  const [view, next] = [new ReadView(), new VersionToWrite()];
   let [bytes, pendingBatch] = [0, 0];
   const read = (key: EngineKey): Value | undefined => {
     const isLive = recordStore.read(key, view);
@@ -122,8 +122,8 @@ function exchange({ engine, recordStore }: SwapParts, pairs: readonly Pair<Engin
     if (collection === undefined)
       return writes.write(key, next.value(head, 0, head.length, expiresAtMs).fromStored(head.length));
     // Pages lie in the page bucket of their database, so they are copied. The write set limits their total size.
-    const shape = { type: type as CollectionType, emptyHead: ByteRange.of(head), expiresAtMs };
-    for (const steps = copyPages(collection, writes.newCollection(key, shape)); steps.next().done !== true; );
+    const template = { type: type as CollectionType, emptyHead: ByteRange.of(head), expiresAtMs };
+    for (const steps = copyPages(collection, writes.newCollection(key, template)); steps.next().done !== true; );
   };
   recordStore.prepare();
   const writes = recordStore.writeSet();

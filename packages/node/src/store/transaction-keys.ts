@@ -8,11 +8,11 @@ import type { ValueType } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import {
-  MAX_EXTRA_RECORDS,
+  MAX_RECORDS_OVER_PAGE_LIMIT,
   type KeyVisitor,
   type NextPageStart,
   type KeyWalkOptions,
-  MAX_DEAD_RECORDS,
+  MAX_DEAD_RECORDS_PER_PAGE,
 } from './key-walk.ts';
 import type { Keyspace } from './keyspace.ts';
 import { type StoredKey, StoredKeys } from './stored-keys.ts';
@@ -26,7 +26,7 @@ const BATCH_RECORDS = 128;
 /** The number of keys that are looked up between two yields, and the number that are only compared with a range. */
 const YIELD_EVERY = { lookups: 8, comparisons: 1024 };
 
-export interface ListOptions extends Omit<KeyWalkOptions, 'to'> {
+export interface ListKeysOptions extends Omit<KeyWalkOptions, 'to'> {
   /** Called for each expired key that is still stored, and that the transaction has not written. */
   readonly onExpired?: (key: EngineKey) => void;
 }
@@ -55,7 +55,7 @@ export class TransactionKeys {
    * Visits one page of live keys, like `walkKeys`. The stored keys decide where the page ends. The keys that the
    * transaction has added within that range come last, and are all visited. `visit` may delete its key.
    */
-  *list(options: ListOptions, visit: KeyVisitor): Steps<NextPageStart> {
+  *list(options: ListKeysOptions, visit: KeyVisitor): Steps<NextPageStart> {
     yield* this.#examineWrites();
     const end = yield* this.#listStored(options, visit);
     for (const [at, { key }] of (this.#keyspace.keyChanges?.added ?? []).entries()) {
@@ -74,12 +74,12 @@ export class TransactionKeys {
     }
   }
 
-  *#listStored({ from, afterKey, maxKeys, onExpired }: ListOptions, visit: KeyVisitor): Steps<NextPageStart> {
+  *#listStored({ from, afterKey, maxKeys, onExpired }: ListKeysOptions, visit: KeyVisitor): Steps<NextPageStart> {
     const start = new Uint8Array(KEY_PREFIX_BYTES + (afterKey?.length ?? 0));
     writeKeyPrefix(start, 0, this.#db, from);
     start.set(afterKey ?? [], KEY_PREFIX_BYTES);
     const stored = new StoredKeys(this.#engine, this.#db, start, afterKey !== undefined);
-    const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS);
+    const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS_PER_PAGE);
     let [live, dead, last] = [0, 0, from];
     for (let wanted = Math.min(maxKeys + 1, BATCH_RECORDS); ; wanted = BATCH_RECORDS) {
       for (const one of stored.next(wanted, this.#wallMs)) {
@@ -89,7 +89,10 @@ export class TransactionKeys {
         const type = this.#typeOf(one, onExpired);
         if (type === undefined) dead += 1;
         else live += 1;
-        if ((type !== undefined && visit(key, type)) || Math.max(live - maxKeys, dead - maxDead) >= MAX_EXTRA_RECORDS) {
+        if (
+          (type !== undefined && visit(key, type)) ||
+          Math.max(live - maxKeys, dead - maxDead) >= MAX_RECORDS_OVER_PAGE_LIMIT
+        ) {
           return { place: { position: last, key: key.bytes.slice(key.start, key.end) } };
         }
         if ((live + dead) % YIELD_EVERY.lookups === 0) yield;
@@ -100,7 +103,7 @@ export class TransactionKeys {
   }
 
   /** Returns a stored key's type, or `undefined` if it has no value or is listed with the transaction's new keys. */
-  #typeOf({ key, state, type }: StoredKey, onExpired: ListOptions['onExpired']): ValueType | undefined {
+  #typeOf({ key, state, type }: StoredKey, onExpired: ListKeysOptions['onExpired']): ValueType | undefined {
     if (state === 'deleted') return undefined;
     const isWritten = this.#keyspace.keyChanges?.writes.has(key) === true;
     if (state === 'live') return isWritten ? this.#lookUp(key) : type;
@@ -116,7 +119,7 @@ export class TransactionKeys {
   }
 }
 
-function isWithin(key: EngineKey, { from, afterKey }: ListOptions, end: NextPageStart): boolean {
+function isWithin(key: EngineKey, { from, afterKey }: ListKeysOptions, end: NextPageStart): boolean {
   if (afterKey === undefined ? key.position < from : !isAfter(key, from, afterKey)) return false;
   if (end === undefined) return true;
   return 'place' in end ? !isAfter(key, end.place.position, end.place.key) : key.position < end.nextPosition;

@@ -1,5 +1,5 @@
 /** Reusable objects for read results and write arguments, so that the hot path allocates nothing per request. */
-import { copyBytes, copyViewBytes, dataViewOf } from '@torc/base/bytes';
+import { copyBytes, copyBetweenDataViews, dataViewOf } from '@torc/base/bytes';
 import { STRING, type ValueType } from '@torc/base/record/value-type';
 import type { NewVersion } from '@torc/base/record/write';
 
@@ -50,7 +50,7 @@ export class ReadView {
 }
 
 /** The version that a write will store. The value's bytes must not change until the write returns. */
-export class NextVersion {
+export class VersionToWrite {
   bytes: Uint8Array = NO_BYTES;
   valueStart = 0;
   valueEnd = 0;
@@ -139,14 +139,14 @@ export class ValueCopier {
   #words: DataView | undefined;
 
   /** Copies the version's value into `into` at offset `at`. `words` must be a `DataView` of `into`. */
-  copy({ bytes, valueStart, valueEnd }: NextVersion, into: Uint8Array, words: DataView, at: number): void {
+  copy({ bytes, valueStart, valueEnd }: VersionToWrite, into: Uint8Array, words: DataView, at: number): void {
     if (bytes !== this.#from) {
       this.#from = bytes;
       this.#words = undefined;
       return copyBytes(bytes, valueStart, valueEnd, into, at);
     }
     this.#words ??= dataViewOf(bytes);
-    copyViewBytes(this.#words, valueStart, valueEnd, words, at);
+    copyBetweenDataViews(this.#words, valueStart, valueEnd, words, at);
   }
 
   /**

@@ -3,7 +3,7 @@
  * the node's records or all dropped.
  *
  * 1. Only the transaction's own reads see the buffered writes. A write set exists for at most one event-loop turn,
- *    unless its keys are locked (`key-hold.ts`).
+ *    unless its keys are locked (`key-lock.ts`).
  * 2. Every check that can reject a write is made when the write is buffered. `apply` therefore either stores all
  *    writes, or throws before it has stored any.
  * 3. A write without a causal context normally gets its timestamp in `apply`, which encodes its record directly into
@@ -20,36 +20,41 @@ import { Refusal } from '@torc/base/errors';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { Collection } from '@torc/collections/collection';
-import { Draft } from '@torc/collections/pages/draft';
-import { type DraftJournal, checkDraftSizeLimit } from '@torc/collections/pages/draft-journal';
+import { PageDraft } from '@torc/collections/pages/draft';
+import { type PageDraftJournal, checkPageDraftMemoryLimit } from '@torc/collections/pages/draft-journal';
 import {
   type CollectionId,
-  type CollectionIdentity,
+  type CollectionIdAndHashSeed,
   NO_RELEASES,
   type ReleaseCounter,
   USED_AFTER_RELEASE,
 } from '@torc/collections/pages/page-store';
-import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
-import type { CollectionShape } from '@torc/collections/shape';
+import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
+import type { CollectionTemplate } from '@torc/collections/template';
 import { EngineKey } from '@torc/storage/key';
 import { MAX_VALUE_BYTES } from '../options.ts';
-import { CollectionStore, type OpenedHead, type PageEditor, type PageReader } from './collections/collection-store.ts';
+import {
+  CollectionStore,
+  type OpenedCollectionRecord,
+  type PageEditor,
+  type PageReader,
+} from './collections/collection-store.ts';
 import { isCollectionHead } from './collections/garbage-queue.ts';
 import { PendingPages } from './collections/pending-pages.ts';
-import type { ExpiryCause } from './expiry-watch.ts';
+import type { ExpiryCause } from './expired-access-reporter.ts';
 import { KeyChanges } from './key-changes.ts';
 import type { RecordStore } from './record-store.ts';
 import type { ScratchBuffer } from './scratch-buffer.ts';
-import { NextVersion, type ReadView, type ValueCopier } from './views.ts';
+import { VersionToWrite, type ReadView, type ValueCopier } from './views.ts';
 
 /**
  * One write that a transaction has buffered. The object is kept flat to save memory, because one command can make half
- * a million writes. The fields inherited from `WriteTotals` are running totals over all of the transaction's writes up
- * to and including this one.
+ * a million writes. The fields inherited from `WriteSetTotals` are running totals over all of the transaction's writes
+ * up to and including this one.
  */
 interface PendingWrite
-  extends WriteTotals,
-    Pick<NextVersion, 'expiresAtMs' | 'tombstone' | 'id' | 'storedBytes' | 'type'> {
+  extends WriteSetTotals,
+    Pick<VersionToWrite, 'expiresAtMs' | 'tombstone' | 'id' | 'storedBytes' | 'type'> {
   /** The write set's size just before this write was added. */
   readonly savepoint: number;
   /** This write's share of `logBytes`. */
@@ -57,7 +62,7 @@ interface PendingWrite
   /** The running total of the memory that replaced writes keep. */
   readonly replacedBytes: number;
   /** The head of a collection that is being edited. It replaces the value in the shared buffer, which is then empty. */
-  readonly draft: Draft | undefined;
+  readonly draft: PageDraft | undefined;
   readonly bucket: number;
   readonly position: number;
   readonly hash: number;
@@ -78,11 +83,11 @@ interface PendingWrite
 
 type Addition = Pick<PendingWrite, 'hash' | 'collision' | 'previous' | 'record' | 'draft'> & {
   /** The running totals without and with the new write. */
-  readonly before: WriteTotals;
-  readonly totals: WriteTotals;
+  readonly before: WriteSetTotals;
+  readonly totals: WriteSetTotals;
 };
 
-export interface WriteTotals {
+export interface WriteSetTotals {
   /** An upper bound on the number of bytes that the writes add to the commit log. */
   readonly logBytes: number;
   /** The highest timestamp in the existing records that a transaction's writes will overwrite. */
@@ -91,7 +96,7 @@ export interface WriteTotals {
   readonly expired?: ExpiryCause | undefined;
 }
 
-const NO_WRITES: WriteTotals = { logBytes: 0, highest: 0 };
+const NO_WRITES: WriteSetTotals = { logBytes: 0, highest: 0 };
 
 const NO_PAGES = [] as const;
 
@@ -111,7 +116,7 @@ export class WriteSet implements PageReader, PageEditor {
   readonly mayBeStale = false;
   /** Whether heads and pages are copied when they are read, as is necessary if the set outlasts the turn. */
   protected readonly copiesPages: boolean = false;
-  readonly #journal: DraftJournal;
+  readonly #journal: PageDraftJournal;
   #pages: PendingPages | undefined;
   #keyChanges: KeyChanges | undefined;
   #editsOldHead = false;
@@ -125,7 +130,7 @@ export class WriteSet implements PageReader, PageEditor {
   readonly #lineageFloor: number;
   readonly #releaseCountAtStart: number;
   readonly #key = new EngineKey();
-  readonly #next = new NextVersion();
+  readonly #next = new VersionToWrite();
   readonly #values: ValueCopier;
   #scratch: ScratchBuffer;
 
@@ -204,11 +209,11 @@ export class WriteSet implements PageReader, PageEditor {
     return new Collection(new CollectionStore(this, this, { key, type, expiresAtMs, isNew: false }), head, false);
   }
 
-  newCollection(key: EngineKey, { type, emptyHead, expiresAtMs = 0 }: CollectionShape): Collection {
+  newCollection(key: EngineKey, { type, emptyHead, expiresAtMs = 0 }: CollectionTemplate): Collection {
     return new Collection(new CollectionStore(this, this, { key, type, expiresAtMs, isNew: true }), emptyHead, true);
   }
 
-  get treeSizes(): TreeSizes {
+  get treeSizes(): TreeSizeLimits {
     return this.#store.collections.treeSizes;
   }
 
@@ -221,10 +226,10 @@ export class WriteSet implements PageReader, PageEditor {
     return pending === undefined ? this.#store.pages.read(db, id, number, this.copiesPages) : pending.draft?.content();
   }
 
-  editPage(db: number, id: CollectionId, number: number, content: ByteRange): Draft {
+  editPage(db: number, id: CollectionId, number: number, content: ByteRange): PageDraft {
     const pending = this.#pages?.find(id, number)?.draft;
     if (pending !== undefined) return this.#withinLimits(pending);
-    const draft = new Draft(this.#journal, content);
+    const draft = new PageDraft(this.#journal, content);
     this.#addPage(db, id, number, draft, draft.sizeBytes);
     return draft;
   }
@@ -235,7 +240,7 @@ export class WriteSet implements PageReader, PageEditor {
     }
     this.#store.garbage.createdPages += 1;
     const content = this.#journal.allocate(sizeBytes);
-    this.#addPage(db, id, number, new Draft(this.#journal, content), -1);
+    this.#addPage(db, id, number, new PageDraft(this.#journal, content), -1);
     return content;
   }
 
@@ -243,7 +248,7 @@ export class WriteSet implements PageReader, PageEditor {
     this.#addPage(db, id, number, undefined, sizeBytes);
   }
 
-  editHead({ key, type, expiresAtMs, isNew }: OpenedHead, content: ByteRange): Draft {
+  editHead({ key, type, expiresAtMs, isNew }: OpenedCollectionRecord, content: ByteRange): PageDraft {
     const store = this.#store;
     const hash = store.hashOf(key);
     const collision = this.#lastWith(hash);
@@ -253,7 +258,7 @@ export class WriteSet implements PageReader, PageEditor {
       store.collections.requireAllowed(key.bucket);
       store.requireSizes(key.end - key.start, 0);
     } else this.#editsOldHead = true;
-    const draft = new Draft(this.#journal, content);
+    const draft = new PageDraft(this.#journal, content);
     const before = this.#totalsWithout(previous);
     const totals = store.measure(key, draft.sizeBytes, before);
     const next = this.#next.value(content.bytes, 0, 0, expiresAtMs).typed(type);
@@ -261,7 +266,7 @@ export class WriteSet implements PageReader, PageEditor {
     return draft;
   }
 
-  newIdentity(_db: number, position: number): CollectionIdentity {
+  newIdentity(_db: number, position: number): CollectionIdAndHashSeed {
     const identity = this.#store.collections.newIdentity(position);
     this.#requireNoRollback();
     this.#store.garbage.onNewId();
@@ -272,7 +277,7 @@ export class WriteSet implements PageReader, PageEditor {
     this.#store.garbage.add(db, id);
   }
 
-  #addPage(db: number, id: CollectionId, number: number, draft: Draft | undefined, storedBytes: number): void {
+  #addPage(db: number, id: CollectionId, number: number, draft: PageDraft | undefined, storedBytes: number): void {
     const savepoint = this.size;
     (this.#pages ??= new PendingPages()).add(db, id, number, draft, storedBytes, savepoint);
     this.#withinLimits(undefined);
@@ -281,7 +286,7 @@ export class WriteSet implements PageReader, PageEditor {
   /** Returns `result`, unless the buffered changes are too large. */
   #withinLimits<T>(result: T): T {
     this.#store.running.requireRoom(this.#logBytes);
-    checkDraftSizeLimit(this.bufferedBytes + this.#journal.end);
+    checkPageDraftMemoryLimit(this.bufferedBytes + this.#journal.end);
     return result;
   }
 
@@ -295,7 +300,7 @@ export class WriteSet implements PageReader, PageEditor {
   }
 
   /** Buffers a write. If it throws a `Refusal` or `NEEDS_DISK_ERROR`, nothing was added. */
-  write(key: EngineKey, next: NextVersion, context?: VersionVector): void {
+  write(key: EngineKey, next: VersionToWrite, context?: VersionVector): void {
     const hash = this.#store.hashOf(key);
     const collision = this.#lastWith(hash);
     const previous = this.#findFrom(collision, key);
@@ -312,7 +317,7 @@ export class WriteSet implements PageReader, PageEditor {
   }
 
   /** Returns the running totals without `replaced`, the write that the next one replaces, because it is not stored. */
-  #totalsWithout(replaced: PendingWrite | undefined): WriteTotals {
+  #totalsWithout(replaced: PendingWrite | undefined): WriteSetTotals {
     const totals = this.#writes.at(-1) ?? NO_WRITES;
     if (replaced === undefined) return totals;
     return { logBytes: totals.logBytes - logBytesOf(replaced), highest: totals.highest };
@@ -320,7 +325,7 @@ export class WriteSet implements PageReader, PageEditor {
 
   #add(
     key: EngineKey,
-    next: NextVersion,
+    next: VersionToWrite,
     { hash, collision, previous, record, draft, before, totals }: Addition,
   ): void {
     const { bucket, position, start, end } = key;
@@ -364,7 +369,7 @@ export class WriteSet implements PageReader, PageEditor {
     if (previous !== undefined) previous.isReplaced = true;
   }
 
-  writeSeen(key: EngineKey, next: NextVersion, context: VersionVector): void {
+  writeSeen(key: EngineKey, next: VersionToWrite, context: VersionVector): void {
     this.write(key, next, context);
   }
 
@@ -553,7 +558,7 @@ export class WriteSet implements PageReader, PageEditor {
     type,
     valueEnd,
     valueStart,
-  }: PendingWrite): NextVersion {
+  }: PendingWrite): VersionToWrite {
     if (draft !== undefined) {
       const { bytes, start, end } = draft.content();
       return this.#next

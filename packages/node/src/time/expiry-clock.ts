@@ -5,7 +5,7 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Engine } from '@torc/storage/engine';
-import { STATE_WALL_MS } from '@torc/storage/state-variable-ids';
+import { STATE_EXPIRY_CLOCK_MS } from '@torc/storage/state-variable-ids';
 
 type Clocks = Pick<Clock, 'monotonicMs' | 'wallMs'>;
 
@@ -60,8 +60,8 @@ export class ExpiryClock {
  * Saves a time durably, so that the expiry clock is never earlier after a restart. Resolves to false if the disk is
  * full.
  */
-export function saveExpiryTime(engine: Engine, wallMs: number): Promise<boolean> {
+export function persistExpiryClock(engine: Engine, wallMs: number): Promise<boolean> {
   return new Promise((resolve) => {
-    engine.setStatesLater([[STATE_WALL_MS, wallMs]], resolve);
+    engine.setStatesLater([[STATE_EXPIRY_CLOCK_MS, wallMs]], resolve);
   });
 }

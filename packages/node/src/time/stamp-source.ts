@@ -10,7 +10,7 @@
  * they must stay close to real time, because they order writes made on different sides of a network partition. A ring
  * member therefore sets its ceiling only slightly ahead, and waits at startup for the wall clock to catch up.
  */
-import { MAX_STAMP, STAMPS_PER_MS, stampAt, wallMsOf } from '@torc/base/record/dot';
+import { MAX_STAMP, STAMPS_PER_MS, stampFromWallMs, wallMsFromStamp } from '@torc/base/record/dot';
 import { Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 
@@ -128,7 +128,7 @@ export class StampSource {
     this.#ceiling = ceiling;
     this.#highestFromPeers = store.peerCeiling;
     this.#peerCeiling = store.peerCeiling;
-    this.#last = Math.max(ceiling, stampAt(clock.wallMs()));
+    this.#last = Math.max(ceiling, stampFromWallMs(clock.wallMs()));
   }
 
   /**
@@ -145,7 +145,7 @@ export class StampSource {
    * interval. A larger gap has another cause, such as a wall clock that was set back.
    */
   get startDelayMs(): number {
-    const leadMs = wallMsOf(this.#last) - this.#clock.wallMs();
+    const leadMs = wallMsFromStamp(this.#last) - this.#clock.wallMs();
     return Math.min(Math.max(leadMs, 0), this.#aheadStamps / STAMPS_PER_MS);
   }
 
@@ -283,8 +283,8 @@ export class StampSource {
   adopt(stamp: number, skewMs: number): void {
     if (stamp <= this.#last) return;
     const wallMs = this.#clock.wallMs();
-    if (stamp > stampAt(wallMs + FURTHEST_MS)) return;
-    if (this.#adoptsAll || stamp <= stampAt(wallMs + skewMs)) this.#last = stamp;
+    if (stamp > stampFromWallMs(wallMs + FURTHEST_MS)) return;
+    if (this.#adoptsAll || stamp <= stampFromWallMs(wallMs + skewMs)) this.#last = stamp;
     // The timestamp is too far ahead to adopt, but record it. This node's wall clock may be the wrong one, or this node
     // may have issued the timestamp itself before losing its disk.
     else if (stamp > this.#highestFromPeers) this.#recordPeerStamp(stamp);
@@ -337,7 +337,7 @@ export class StampSource {
   }
 
   #readWall(): void {
-    this.#wallStamp = stampAt(this.#clock.wallMs());
+    this.#wallStamp = stampFromWallMs(this.#clock.wallMs());
     this.#wallIsKnown = true;
     this.#clock.onTurnEnd(this.#turnEnded);
   }

@@ -10,7 +10,7 @@
  * and commands that resume after a wait.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { TurnQueue } from './turn-queue.ts';
+import { GradualWakeQueue } from './gradual-wake-queue.ts';
 
 /** Published in `docs/reference/limits.md`. Both are far below the time after which a silent leader is suspected. */
 const RUN_MS = 20;
@@ -27,11 +27,11 @@ const SMALL_UNITS = 128;
 const WAKES_PER_TURN = 32;
 
 /** `long`: the run must continue over several turns. `postponed`: it must start again after `nextTurn`. */
-export type BudgetVerdict = 'within' | 'long' | 'postponed';
+export type WorkBudgetVerdict = 'within' | 'long' | 'postponed';
 
 export class WorkBudget {
   readonly #clock: Clock;
-  readonly #queue: TurnQueue;
+  readonly #queue: GradualWakeQueue;
   readonly #onTurnEnd = (): void => {
     this.#turnUnits = 0;
     this.#turnMs = 0;
@@ -46,7 +46,7 @@ export class WorkBudget {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#queue = new TurnQueue(clock, () => WAKES_PER_TURN);
+    this.#queue = new GradualWakeQueue(clock, () => WAKES_PER_TURN);
   }
 
   get hasWaiters(): boolean {
@@ -63,7 +63,7 @@ export class WorkBudget {
   }
 
   /** Counts work of the current run. */
-  spend(units: number): BudgetVerdict {
+  spend(units: number): WorkBudgetVerdict {
     const clock = this.#clock;
     this.#runUnits += units;
     const elapsedMs = clock.monotonicMs() - this.#beganMs;

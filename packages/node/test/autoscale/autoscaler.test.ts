@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_POLICY, type Policy } from '@torc/cluster/autoscale/policy';
 import { SimClock } from '@torc/sim/clock';
-import type { UnshardedLoad } from '@torc/cluster/autoscale/decide';
+import type { UnshardedDatabaseLoad } from '@torc/cluster/autoscale/decide';
 import { Scheduler } from '@torc/sim/scheduler';
 import { Autoscaler } from '../../src/autoscale/autoscaler.ts';
 import { nextManagedNode, type NodeProvider, ProviderError } from '../../src/autoscale/provider.ts';
@@ -26,7 +26,7 @@ class World {
   named: string | undefined;
   commands = 50;
   isChanging = false;
-  unsharded: readonly UnshardedLoad[] = [];
+  unsharded: readonly UnshardedDatabaseLoad[] = [];
   readonly down = new Set<string>();
   /** The provider's running nodes. */
   readonly running = new Set<string>();

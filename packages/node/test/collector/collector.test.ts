@@ -4,52 +4,52 @@ import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { lastWriteWinsStamp, type Sibling } from '@torc/base/record/record';
 import type { Collection } from '@torc/collections/collection';
-import type { CollectionIdentity } from '@torc/collections/pages/page-store';
-import { EMPTY_SPAN, Span } from '@torc/collections/pages/span';
-import { TINY_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
-import type { CollectionShape } from '@torc/collections/shape';
-import { Hash, HASH_SHAPE } from '@torc/collections/types/hash';
-import { LIST_SHAPE } from '@torc/collections/types/list';
-import { SORTED_SET_SHAPE, SortedSet } from '@torc/collections/types/sorted-set';
-import { pageBucketOf } from '@torc/storage/key';
+import type { CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
+import { EMPTY_SPAN, ByteSpan } from '@torc/collections/pages/span';
+import { TINY_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
+import type { CollectionTemplate } from '@torc/collections/template';
+import { Hash, EMPTY_HASH_TEMPLATE } from '@torc/collections/types/hash';
+import { EMPTY_LIST_TEMPLATE } from '@torc/collections/types/list';
+import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/sorted-set';
+import { collectionPageBucketOf } from '@torc/storage/key';
 import { checkCollections } from '../../src/collector/check-collections.ts';
 import type { NodeOptions } from '../../src/options.ts';
-import { NextVersion, ReadView } from '../../src/store/views.ts';
+import { VersionToWrite, ReadView } from '../../src/store/views.ts';
 import { EAGER_PURGE_OPTIONS, NodeWorld } from '../support/node-world.ts';
 
-const TINY: NodeOptions = { ...EAGER_PURGE_OPTIONS, treeSizes: TINY_TREE_SIZES };
+const TINY: NodeOptions = { ...EAGER_PURGE_OPTIONS, treeSizes: TINY_TREE_SIZE_LIMITS };
 const HOUR_MS = 3_600_000;
 
 class World extends NodeWorld {
   get pages(): number {
-    return this.node.engine.valueCount(pageBucketOf(0));
+    return this.node.engine.valueCount(collectionPageBucketOf(0));
   }
 
-  edit(key: string, shape: CollectionShape, work: (collection: Collection) => void): CollectionIdentity {
+  edit(key: string, template: CollectionTemplate, work: (collection: Collection) => void): CollectionIdAndHashSeed {
     const { keyspace } = this.node;
     const bytes = asciiBytes(key);
-    let identity: CollectionIdentity | undefined;
+    let identity: CollectionIdAndHashSeed | undefined;
     this.node.withLoaded(() =>
       keyspace.atomically(() => {
         const collection =
           keyspace.openCollection(0, bytes, 0, bytes.length, new ReadView()) ??
-          keyspace.newCollection(0, bytes, 0, bytes.length, shape);
+          keyspace.newCollection(0, bytes, 0, bytes.length, template);
         work(collection);
         identity = collection.head.identity;
       }),
     );
-    return identity as CollectionIdentity;
+    return identity as CollectionIdAndHashSeed;
   }
 
-  push(key: string, count: number): CollectionIdentity {
-    return this.edit(key, LIST_SHAPE, (list) => {
+  push(key: string, count: number): CollectionIdAndHashSeed {
+    return this.edit(key, EMPTY_LIST_TEMPLATE, (list) => {
       for (let n = 0; n < count; n += 1) list.tree(0).insertAt(list.tree(0).count, EMPTY_SPAN, spanOf(`element ${n}`));
     });
   }
 
   setExpiry(key: string, expiresAtMs: number): void {
     const { type, value } = this.winner(key);
-    const next = new NextVersion().value(value, 0, value.length, expiresAtMs).typed(type ?? 0);
+    const next = new VersionToWrite().value(value, 0, value.length, expiresAtMs).typed(type ?? 0);
     this.node.keyspace.write(0, asciiBytes(key), 0, key.length, next);
   }
 
@@ -75,8 +75,8 @@ async function opened(): Promise<World> {
   return world;
 }
 
-function spanOf(text: string): Span {
-  return new Span(asciiBytes(text), 0, text.length);
+function spanOf(text: string): ByteSpan {
+  return new ByteSpan(asciiBytes(text), 0, text.length);
 }
 
 const REPLACEMENTS: Record<string, (world: World) => unknown> = {
@@ -130,7 +130,7 @@ test('a large collection is deleted with one write, and its pages are freed in s
   await world.restart('dropped', 0, TINY);
   assert.ok(world.pages > 100);
   await world.expectRest();
-  world.edit('key', LIST_SHAPE, (list) => assert.equal(list.tree(0).count, 50));
+  world.edit('key', EMPTY_LIST_TEMPLATE, (list) => assert.equal(list.tree(0).count, 50));
 });
 
 test('no page is freed of a collection whose TTL is removed just before it expires', async () => {
@@ -163,7 +163,7 @@ test('an expired collection does not reappear without its pages after a restart 
 test("freeing a trimmed list's pages does not trigger WATCH, and barely moves its last-write-wins time", async () => {
   const world = await opened();
   world.push('key', 400);
-  world.edit('key', LIST_SHAPE, (list) => list.trim(0, 0, 390));
+  world.edit('key', EMPTY_LIST_TEMPLATE, (list) => list.trim(0, 0, 390));
   const watched = (): number => world.node.keyspace.stampOf(0, asciiBytes('key'), 0, 3);
   const [stamp, before] = [watched(), world.winner('key')];
   await world.expectRest();
@@ -176,28 +176,28 @@ test("freeing a trimmed list's pages does not trigger WATCH, and barely moves it
 
 test('the index entries of members removed from a sorted set are freed after a flush and restart', async () => {
   const world = await opened();
-  world.edit('key', SORTED_SET_SHAPE, (collection) => {
+  world.edit('key', EMPTY_SORTED_SET_TEMPLATE, (collection) => {
     const set = new SortedSet(collection);
     for (let n = 0; n < 300; n += 1) set.set(spanOf(`member ${n}`), n);
   });
-  world.edit('key', SORTED_SET_SHAPE, (collection) => new SortedSet(collection).removeRange(0, 290));
+  world.edit('key', EMPTY_SORTED_SET_TEMPLATE, (collection) => new SortedSet(collection).removeRange(0, 290));
   await world.scheduler.settle(world.node.flush());
   await world.restart('dropped', 0, TINY);
   await world.expectRest();
-  world.edit('key', SORTED_SET_SHAPE, (collection) => assert.equal(collection.tree(1).count, 10));
+  world.edit('key', EMPTY_SORTED_SET_TEMPLATE, (collection) => assert.equal(collection.tree(1).count, 10));
 });
 
 test('the hourly sweep deletes expired fields that are never read', async () => {
   const world = await opened();
   const nowMs = world.node.wallMs();
-  world.edit('key', HASH_SHAPE, (collection) => {
+  world.edit('key', EMPTY_HASH_TEMPLATE, (collection) => {
     const hash = new Hash(collection, nowMs);
     for (let n = 0; n < 100; n += 1) hash.set(spanOf(`field ${n}`), spanOf('value'));
     for (let n = 10; n < 100; n += 1) hash.setExpiry(spanOf(`field ${n}`), nowMs + (n < 90 ? 1000 : 9 * HOUR_MS));
   });
   await world.pass(HOUR_MS);
   await world.expectRest();
-  world.edit('key', HASH_SHAPE, (collection) => assert.equal(collection.tree(0).count, 20));
+  world.edit('key', EMPTY_HASH_TEMPLATE, (collection) => assert.equal(collection.tree(0).count, 20));
 });
 
 test('a garbage collection sweep looks up only one page of each collection', async () => {
@@ -225,19 +225,19 @@ test('the pages of a collection are not freed while a command is still building 
   const world = await opened();
   const id = world.push('key', 100);
   const { pages } = world;
-  world.node.holds.building.add(id.stamp);
+  world.node.keyLocks.building.add(id.stamp);
   world.remove('key');
   await world.pass(5000);
   assert.equal(world.pages, pages);
-  world.node.holds.building.clear();
-  world.node.holds.onAbandoned(0, id);
+  world.node.keyLocks.building.clear();
+  world.node.keyLocks.onAbandoned(0, id);
   await world.expectRest();
 });
 
 test('a collection with a missing page can be deleted, and does not block the freeing of others', async () => {
   const world = await opened();
   world.push('broken', 100);
-  world.edit('broken', LIST_SHAPE, (list) => {
+  world.edit('broken', EMPTY_LIST_TEMPLATE, (list) => {
     list.trim(0, 0, 90);
     const [page] = [...list.pages()].slice(-1);
     list.head.freePage(page as number, 0);
@@ -255,7 +255,7 @@ test('a collection with a missing page can be deleted, and does not block the fr
 test('the pages of a collection whose owner page is missing are freed only after its key is deleted', async () => {
   const world = await opened();
   world.push('key', 100);
-  world.edit('key', LIST_SHAPE, (list) => list.head.freePage(0, 0));
+  world.edit('key', EMPTY_LIST_TEMPLATE, (list) => list.head.freePage(0, 0));
   const { pages } = world;
   await world.pass(10);
   await world.restart('kept', 0, TINY);

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
-import { EMPTY_SPAN, Span } from '@torc/collections/pages/span';
-import { LIST_SHAPE } from '@torc/collections/types/list';
+import { EMPTY_SPAN, ByteSpan } from '@torc/collections/pages/span';
+import { EMPTY_LIST_TEMPLATE } from '@torc/collections/types/list';
 import { damagedRanges } from '@torc/storage/maintenance/damage';
 import type { NodeOptions } from '../../src/options.ts';
 import { ReadView } from '../../src/store/views.ts';
@@ -21,9 +21,9 @@ class World extends NodeWorld {
   writeList(key: string): void {
     const { keyspace } = this.node;
     keyspace.atomically(() => {
-      const tree = keyspace.newCollection(0, asciiBytes(key), 0, key.length, LIST_SHAPE).tree(0);
+      const tree = keyspace.newCollection(0, asciiBytes(key), 0, key.length, EMPTY_LIST_TEMPLATE).tree(0);
       for (let n = 0; n < ELEMENTS; n += 1)
-        tree.insertAt(n, EMPTY_SPAN, Span.of(asciiBytes(`${key} ${n} `.padEnd(100, '.'))));
+        tree.insertAt(n, EMPTY_SPAN, ByteSpan.of(asciiBytes(`${key} ${n} `.padEnd(100, '.'))));
     });
   }
 

@@ -4,18 +4,21 @@ import { test } from 'node:test';
 import { slotOf } from '@torc/base/position';
 import { lastWriteWinsStamp, type Sibling } from '@torc/base/record/record';
 import type { Collection } from '@torc/collections/collection';
-import { changeOwnerKey } from '@torc/collections/copy';
+import { reassignPagesToKey } from '@torc/collections/copy';
 import { readCollectionId } from '@torc/collections/pages/head';
-import { Span } from '@torc/collections/pages/span';
-import { ELEMENTS_TREE, LIST_SHAPE, pushElement } from '@torc/collections/types/list';
+import { ByteSpan } from '@torc/collections/pages/span';
+import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
 import { checkCollections } from '../../src/collector/check-collections.ts';
-import { composeParts, type NodePorts } from '../../src/compose.ts';
-import { PageRelocation, type PageRelocationParts } from '../../src/databases/page-relocation.ts';
+import { composeNodeParts, type NodePorts } from '../../src/compose.ts';
+import {
+  CollectionPageRelocator,
+  type CollectionPageRelocatorParts,
+} from '../../src/databases/collection-page-relocator.ts';
 import type { NodeListener } from '../../src/node-parts.ts';
 import { TorcNode } from '../../src/node.ts';
 import type { NodeOptions } from '../../src/options.ts';
 import type { Keyspace } from '../../src/store/keyspace.ts';
-import { NextVersion, ReadView } from '../../src/store/views.ts';
+import { VersionToWrite, ReadView } from '../../src/store/views.ts';
 import { asBytes, NodeWorld } from '../support/node-world.ts';
 
 const [OLD_KEY, KEY] = [asBytes('old'), asBytes('new')];
@@ -23,22 +26,22 @@ const [OLD_KEY, KEY] = [asBytes('old'), asBytes('new')];
 const PARTITION = 1 << 15;
 
 /** Each element has a page of its own. A list of `LONG` elements is copied in several slices. */
-const ELEMENT = Span.of(new Uint8Array(600));
+const ELEMENT = ByteSpan.of(new Uint8Array(600));
 const [SHORT, LONG] = [10, 300];
 
 class World extends NodeWorld {
-  #relocation: PageRelocation | undefined;
+  #relocation: CollectionPageRelocator | undefined;
 
   /** Background expiry is not started, so only the collector deletes an expired head. */
   protected override async compose(ports: NodePorts, listener: NodeListener, options: NodeOptions): Promise<TorcNode> {
-    const parts = await composeParts(ports, listener, options, { actor: 1, isStandalone: true });
+    const parts = await composeNodeParts(ports, listener, options, { actor: 1, isStandalone: true });
     const node = new TorcNode(parts);
     const term = {};
     const leaders = {
       partitions: { at: () => PARTITION },
       trusted: { termOf: () => term, canRun: () => true },
-    } as unknown as PageRelocationParts['leaders'];
-    this.#relocation = new PageRelocation({ node, parts, leaders, isPending: () => true });
+    } as unknown as CollectionPageRelocatorParts['leaders'];
+    this.#relocation = new CollectionPageRelocator({ node, parts, leaders, isPending: () => true });
     parts.collector.begin();
     return node;
   }
@@ -54,7 +57,7 @@ class World extends NodeWorld {
 
   /** Whether the pass has ended. Starts one if none is running. */
   get isDone(): boolean {
-    return (this.#relocation as PageRelocation).advance(0) === undefined;
+    return (this.#relocation as CollectionPageRelocator).advance(0) === undefined;
   }
 
   async until(condition: () => boolean): Promise<void> {
@@ -67,7 +70,7 @@ class World extends NodeWorld {
     await this.until(() => this.isDone && collector.isIdle);
     assert.ok(this.isInSlot);
     const { broken, unreachable } = checkCollections(engine);
-    const { count } = engine.withLoaded(() => openList(keyspace, KEY).tree(ELEMENTS_TREE));
+    const { count } = engine.withLoaded(() => openList(keyspace, KEY).tree(ELEMENTS_TREE_INDEX));
     assert.deepEqual({ broken, unreachable, count }, { broken: [], unreachable: [], count: length });
   }
 }
@@ -76,7 +79,7 @@ async function withList(length: number): Promise<World> {
   const world = new World();
   const { keyspace } = await world.open();
   keyspace.atomically(() => {
-    const list = keyspace.newCollection(0, OLD_KEY, 0, OLD_KEY.length, LIST_SHAPE);
+    const list = keyspace.newCollection(0, OLD_KEY, 0, OLD_KEY.length, EMPTY_LIST_TEMPLATE);
     for (let n = 0; n < length; n += 1) pushElement(list, 'right', ELEMENT);
   });
   await world.turn();
@@ -92,9 +95,9 @@ function rename(keyspace: Keyspace, expiresAtMs = 0): void {
   keyspace.atomically(() => {
     const list = openList(keyspace, OLD_KEY);
     const head = list.head.content().view().slice();
-    changeOwnerKey(list, Span.of(KEY));
+    reassignPagesToKey(list, ByteSpan.of(KEY));
     keyspace.remove(0, OLD_KEY, 0, OLD_KEY.length);
-    const next = new NextVersion().value(head, 0, head.length, expiresAtMs).typed(LIST_SHAPE.type);
+    const next = new VersionToWrite().value(head, 0, head.length, expiresAtMs).typed(EMPTY_LIST_TEMPLATE.type);
     keyspace.write(0, KEY, 0, KEY.length, next);
   });
 }
@@ -114,18 +117,18 @@ test('a relocated head keeps its expiry, its timestamp for WATCH and its rank ag
 
 test('a pass waits for an earlier long run, and relocates the collection that this run renames', async () => {
   const world = await withList(SHORT);
-  const hold = world.node.holds.open({ partition: PARTITION });
-  hold.run(() => rename(hold.keyspace));
+  const lock = world.node.keyLocks.open({ partition: PARTITION });
+  lock.run(() => rename(lock.keyspace));
   assert.equal(world.isDone, false);
   await world.pass(1000);
   assert.equal(world.isDone, false);
-  assert.equal(hold.apply(), 'written');
+  assert.equal(lock.apply(), 'written');
   await world.expectRelocated(SHORT);
 });
 
 test('a write during the copy is kept, and the copy starts again', async () => {
   const world = await withList(LONG);
-  const { holds, keyspace } = world.node;
+  const { keyLocks: holds, keyspace } = world.node;
   rename(keyspace);
   await world.until(() => !world.isDone && holds.any);
   keyspace.atomically(() => pushElement(openList(keyspace, KEY), 'right', ELEMENT));

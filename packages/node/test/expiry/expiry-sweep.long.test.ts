@@ -85,10 +85,10 @@ test("deleting a key's already expired sibling value does not abort a script tha
     world.write('a', String(ttlMs), { context: [], expiresAtMs: world.node.wallMs() + ttlMs });
   }
   await world.pass(20);
-  const hold = world.node.holds.open({ scope: { covers: () => true } });
+  const lock = world.node.keyLocks.open({ scope: { covers: () => true } });
   await world.pass(3000);
   const tombstones = world.record('a')?.siblings.map(({ tombstone }) => tombstone === true);
-  assert.deepEqual([tombstones, hold.end], [[false, true], undefined]);
+  assert.deepEqual([tombstones, lock.end], [[false, true], undefined]);
 });
 
 test('after its first pass over a table the sweep reads only blocks with expired keys', async () => {

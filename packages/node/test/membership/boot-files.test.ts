@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { DamageError, DiskError } from '@torc/base/errors';
 import { AtomicFile } from '@torc/node/membership/atomic-file';
-import { PeerBoots } from '../../src/membership/peer-boots.ts';
-import { OwnBoots } from '../../src/membership/own-boots.ts';
+import { PeerBootIds } from '../../src/membership/peer-boot-ids.ts';
+import { OwnBootHistory } from '../../src/membership/own-boot-history.ts';
 import { decodeBootList, encodeBootList } from '../../src/membership/boot-list.ts';
 import { SimClock } from '@torc/sim/clock';
 import { SimDisk } from '@torc/sim/disk/disk';
@@ -49,7 +49,7 @@ test('any flipped bit or truncation of a boot list is detected as damage', () =>
 
 test("a peer's restart is recorded only if the peer presents the boot id that was last recorded for it", async () => {
   const { scheduler, disk } = world(1);
-  const heard = new PeerBoots(files(disk).heard);
+  const heard = new PeerBootIds(files(disk).heard);
   const settle = <T>(work: Promise<T>): Promise<T> => scheduler.settle(work);
   const first = { boot: 1, bootId: 10 };
   const second = { boot: 2, bootId: 20 };
@@ -60,16 +60,16 @@ test("a peer's restart is recorded only if the peer presents the boot id that wa
   assert.equal(await settle(heard.record(7, second, first)), undefined);
   // A node on an outdated copy of the data directory cannot replace the recorded start, however often it restarts.
   for (const boot of [2, 3, 4]) assert.deepEqual(await settle(heard.record(7, { boot, bootId: 30 }, first)), second);
-  const again = new PeerBoots(files(disk.restart('dropped')).heard);
+  const again = new PeerBootIds(files(disk.restart('dropped')).heard);
   assert.deepEqual(again.of(7), second, 'what was noted is durable');
 });
 
 test('a node recognizes its own past boot ids, and assumes that boots too old to be listed are its own', async () => {
   const { scheduler, disk } = world(2);
-  const own = new OwnBoots(files(disk).own, 3);
+  const own = new OwnBootHistory(files(disk).own, 3);
   for (let boot = 1; boot <= 1030; boot += 1) await scheduler.settle(own.add({ boot, bootId: boot * 2 }));
   await scheduler.settle(own.markAccepted());
-  const again = new OwnBoots(files(disk.restart('dropped')).own, 3);
+  const again = new OwnBootHistory(files(disk.restart('dropped')).own, 3);
   assert.equal(again.wasAccepted, true);
   assert.equal(again.knows({ boot: 1030, bootId: 2060 }), true);
   assert.equal(again.knows({ boot: 1030, bootId: 2061 }), false);

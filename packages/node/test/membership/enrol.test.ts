@@ -8,7 +8,7 @@ import { encodeTopology } from '@torc/cluster/topology/codec';
 import { startChange } from '@torc/cluster/moves/requests';
 import {
   enrol,
-  enrolAdmitted,
+  enrolAdmittedNode,
   MembershipError,
   requireStandaloneDirectory,
   requireUnusedDirectory,
@@ -220,8 +220,8 @@ test('a node that joined restarts without a member list, and is rejected after i
   const node = { id: 'n4', host: 'n4', rack: 'r', dc: 'd', weight: 1, address: 'n4:6379' };
   const grown = startChange(first, { kind: 'add', node }, { by: 'n1', wallMs: 0, silent: [] });
   const admission = { actor: 4, topology: encodeTopology(grown) };
-  await assert.rejects(settle(disk, enrolAdmitted(disk, 'n3', admission)), /the ring has not admitted n3/);
-  await settle(disk, enrolAdmitted(disk, 'n4', admission));
+  await assert.rejects(settle(disk, enrolAdmittedNode(disk, 'n3', admission)), /the ring has not admitted n3/);
+  await settle(disk, enrolAdmittedNode(disk, 'n4', admission));
   const again = expected('n4', { members: [], mayFound: false });
   assert.deepEqual((await settle(disk, enrol(disk, again))).identity, {
     clusterId: 'ducks',

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
-import { Pacer, SLICE_MS } from '../../src/pacing/pacer.ts';
+import { Pacer, BACKGROUND_SLICE_MS } from '../../src/pacing/pacer.ts';
 import { WORK_SHARES, type WorkKind } from '../../src/pacing/shares.ts';
 import { sleep } from '../../src/time/sleep.ts';
 
@@ -24,7 +24,7 @@ class World {
     for (;;) {
       await this.pacer.slice(kind);
       const beganMs = this.clock.monotonicMs();
-      this.clock.block(SLICE_MS);
+      this.clock.block(BACKGROUND_SLICE_MS);
       this.pacer.worked(kind, beganMs);
       // Wait on a timer, because only that lets the scheduler's time catch up after `clock.block`.
       await sleep(this.clock, 0);

@@ -6,7 +6,7 @@ import {
   MAX_LOOP_LAG_MS,
   nextPacingState,
   WORK_SHARES,
-  shareOf,
+  backgroundWorkShareOf,
   WORK_KINDS,
 } from '../../src/pacing/shares.ts';
 import type { PacingState, LatencyWindow } from '../../src/pacing/shares.ts';
@@ -43,7 +43,7 @@ test('only the highest-priority active kind of work gets more than its minimum s
   for (const [at, kind] of WORK_KINDS.entries()) {
     const { ceiling, floor } = WORK_SHARES[kind];
     const share = (allowance: number, others: readonly string[]): string =>
-      shareOf(kind, allowance, (other) => others.includes(other)).toFixed(3);
+      backgroundWorkShareOf(kind, allowance, (other) => others.includes(other)).toFixed(3);
     assert.ok(floor > 0);
     assert.equal(share(0, []), floor.toFixed(3));
     assert.equal(share(1, WORK_KINDS.slice(at)), ceiling.toFixed(3));
@@ -52,6 +52,6 @@ test('only the highest-priority active kind of work gets more than its minimum s
 });
 
 test('without client load, only the daily repair is throttled', () => {
-  const heldBack = WORK_KINDS.filter((kind) => shareOf(kind, 'idle', () => true) < 1);
+  const heldBack = WORK_KINDS.filter((kind) => backgroundWorkShareOf(kind, 'idle', () => true) < 1);
   assert.deepEqual(heldBack, ['daily-repair']);
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_BUSY_NOTICES, type Connection, type SendResult } from '@torc/base/ports/transport';
-import { BusyNodes, MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
+import { BusyNodes, MAX_BUSY_NOTICE_MS } from '@torc/cluster/failure/busy-nodes';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
 import { decodeMessage } from '@torc/wire/peer/codec';
@@ -107,9 +107,9 @@ test('over TLS, a node announces the maximum busy time once, on both the usual a
   notices.announce(600 * KIB);
   notices.announce(20_000 * KIB);
   await pass(1000);
-  assert.deepEqual(link.durations, [MAX_BUSY_MS, 0]);
+  assert.deepEqual(link.durations, [MAX_BUSY_NOTICE_MS, 0]);
   assert.deepEqual(
     dedicated.map(({ durations }) => durations),
-    [[MAX_BUSY_MS]],
+    [[MAX_BUSY_NOTICE_MS]],
   );
 });

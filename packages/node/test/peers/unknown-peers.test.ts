@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PeerIdentity } from '@torc/base/ports/transport';
 import { firstTopology } from '../../src/membership/first-topology.ts';
-import { actorIdFeature, memberActorIdOf } from '../../src/peers/unknown-peers.ts';
+import { actorIdHandshakeFeature, memberActorIdOf } from '../../src/peers/unknown-peers.ts';
 
 const FIXED = firstTopology('c', [{ id: 'n1', host: 'h', rack: 'r', dc: 'd', weight: 100 }], { partitionBits: 0 });
 
@@ -11,8 +11,8 @@ function peer(node: string, ...features: string[]): PeerIdentity {
 }
 
 test('a peer is recognized as a member only if both its name and its numeric id match', () => {
-  assert.equal(memberActorIdOf(FIXED, peer('n1', actorIdFeature(1))), 1);
-  assert.equal(memberActorIdOf(FIXED, peer('n1', actorIdFeature(2))), undefined);
+  assert.equal(memberActorIdOf(FIXED, peer('n1', actorIdHandshakeFeature(1))), 1);
+  assert.equal(memberActorIdOf(FIXED, peer('n1', actorIdHandshakeFeature(2))), undefined);
   assert.equal(memberActorIdOf(FIXED, peer('n1')), undefined);
-  assert.equal(memberActorIdOf(FIXED, peer('n2', actorIdFeature(1))), undefined);
+  assert.equal(memberActorIdOf(FIXED, peer('n2', actorIdHandshakeFeature(1))), undefined);
 });

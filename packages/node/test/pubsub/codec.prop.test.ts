@@ -6,7 +6,7 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { TOPIC_KINDS } from '@torc/wire/peer/pubsub-messages';
-import { readItems, writeCount, writeMessage } from '../../src/pubsub/codec.ts';
+import { readMessagesAndSubscriberCounts, writeSubscriberCount, writeMessage } from '../../src/pubsub/codec.ts';
 
 const OPTIONS = { seed: 1, numRuns: 300 };
 const bytes = fc.uint8Array({ maxLength: 200, size: 'max' });
@@ -21,8 +21,8 @@ test('a list of messages and subscriber counts survives an encoding round trip',
   const property = fc.property(fc.array(message), fc.array(count), (messages, counts) => {
     const writer = new ByteWriter();
     for (const one of messages) writeMessage(writer, one);
-    for (const one of counts) writeCount(writer, one);
-    assert.deepEqual(readItems(writer.written), structuredClone({ messages, counts }));
+    for (const one of counts) writeSubscriberCount(writer, one);
+    assert.deepEqual(readMessagesAndSubscriberCounts(writer.written), structuredClone({ messages, counts }));
   });
   fc.assert(property, OPTIONS);
 });
@@ -31,8 +31,11 @@ test('a truncated message and an unknown type are rejected', () => {
   const property = fc.property(message, fc.nat(), (one, cut) => {
     const writer = new ByteWriter();
     writeMessage(writer, one);
-    assert.throws(() => readItems(writer.written.subarray(0, 1 + (cut % (writer.end - 1)))), CodecError);
+    assert.throws(
+      () => readMessagesAndSubscriberCounts(writer.written.subarray(0, 1 + (cut % (writer.end - 1)))),
+      CodecError,
+    );
   });
   fc.assert(property, OPTIONS);
-  assert.throws(() => readItems(Uint8Array.of(5, 0, 0)), /unknown item type 5/);
+  assert.throws(() => readMessagesAndSubscriberCounts(Uint8Array.of(5, 0, 0)), /unknown item type 5/);
 });

@@ -3,13 +3,13 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { changesIn } from '@torc/cluster/replication/changes';
+import { changesInByteRange } from '@torc/cluster/replication/changes';
 import { packEntries } from '@torc/cluster/replication/codec/entries';
 import { asciiBytes } from '@torc/base/bytes';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { ChangeReader, ChangeWriter } from '../../src/replication/replica-store/change-list.ts';
 import { positionRange } from '../../src/store/ranges.ts';
-import { NextVersion } from '../../src/store/views.ts';
+import { VersionToWrite } from '../../src/store/views.ts';
 import { logPositionAt, ReplicaStoreWorld, partitionOf } from '../support/replica-store-world.ts';
 
 function keysIn(changes: Uint8Array | undefined): string[] {
@@ -71,14 +71,14 @@ test('all writes of a command are replicated, even if the log is committed in th
   const { store, parts } = await new ReplicaStoreWorld().open();
   const write = (key: string): void => {
     const bytes = asciiBytes(key);
-    parts.keyspace.write(0, bytes, 0, bytes.length, new NextVersion().value(bytes, 0, bytes.length, 0));
+    parts.keyspace.write(0, bytes, 0, bytes.length, new VersionToWrite().value(bytes, 0, bytes.length, 0));
   };
   parts.keyspace.prepare();
   store.begin();
   write('a');
   parts.engine.commitNow();
   write('b');
-  assert.deepEqual(keysIn(changesIn(store.written() ?? assert.fail())), ['a', 'b']);
+  assert.deepEqual(keysIn(changesInByteRange(store.written() ?? assert.fail())), ['a', 'b']);
 });
 
 test("a record from the leader overwrites a follower's record, even a newer one", async () => {

@@ -11,9 +11,9 @@ import {
   decodeCommandMessage,
   type ResultsMessage,
   writeCommand,
-  writeCommandsHead,
+  writeCommandsHeader,
   writeResult,
-  writeResultsHead,
+  writeResultsHeader,
 } from '../../src/routing/command-codec.ts';
 
 const number = fc.maxSafeNat();
@@ -51,14 +51,14 @@ const results = fc.array(
 
 function encodeCommands({ bootId, sentMs, commands: list }: CommandsMessage): Uint8Array {
   const writer = new ByteWriter(1);
-  writeCommandsHead(writer, bootId, sentMs, list.length);
+  writeCommandsHeader(writer, bootId, sentMs, list.length);
   for (const command of list) writeCommand(writer, command);
   return writer.written;
 }
 
 function encodeResults({ nowMs, results: list }: ResultsMessage): Uint8Array {
   const writer = new ByteWriter(1);
-  writeResultsHead(writer, nowMs, list.length);
+  writeResultsHeader(writer, nowMs, list.length);
   for (const end of list) writeResult(writer, end);
   return writer.written;
 }

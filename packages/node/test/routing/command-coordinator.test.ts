@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteRange } from '@torc/base/byte-range';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
-import { BusyNodes, MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
+import { BusyNodes, MAX_BUSY_NOTICE_MS } from '@torc/cluster/failure/busy-nodes';
 import { quorumRequirementsOf } from '@torc/cluster/quorum/requirements';
 import { CommandCoordinator } from '../../src/routing/command-coordinator.ts';
-import { CallbackRequest, type RequestOutcome, type RoutedRequest } from '../../src/request.ts';
+import { RoutedRequestWithCallback, type RequestOutcome, type RoutedRequest } from '../../src/request.ts';
 import { Deadlines } from '../../src/time/deadlines.ts';
 import { RequestCounts } from '../../src/routing/request-counts.ts';
 import { SimClock } from '@torc/sim/clock';
@@ -81,7 +81,7 @@ function world(): World {
       const command = { rangeId: 7, body: new TextEncoder().encode(text), writes, level: 'quorum' } as const;
       const onEnd = ({ outcome, ...rest }: RequestOutcome): void =>
         void ends.push(`${text} ${'code' in rest ? rest.code : outcome}`);
-      self.commands.run(new CallbackRequest(command, clock.monotonicMs() + withinMs, onEnd), 7);
+      self.commands.run(new RoutedRequestWithCallback(command, clock.monotonicMs() + withinMs, onEnd), 7);
     },
   };
   return self;
@@ -136,7 +136,9 @@ test('a command above the size limit is rejected without being sent', () => {
   ring.leader = 2;
   const body = new Uint8Array(REPLICATION_LIMITS.changesBytes + 1);
   const command = { rangeId: 7, body, writes: true, level: 'quorum' } as const;
-  const request = new CallbackRequest(command, 1000, (end) => ring.ends.push('code' in end ? end.code : end.outcome));
+  const request = new RoutedRequestWithCallback(command, 1000, (end) =>
+    ring.ends.push('code' in end ? end.code : end.outcome),
+  );
   ring.commands.run(request, 7);
   assert.deepEqual([ring.ends, ring.sent, ring.commands.open], [['batch-too-large'], [], 0]);
 });
@@ -223,11 +225,11 @@ test("a replica that keeps announcing that it is busy extends a command's deadli
   ring.ask('a', true, 1000);
   let notices = 0;
   const renew = (): void => {
-    ring.busy.note(3, (notices += 1), MAX_BUSY_MS, ring.clock.monotonicMs());
+    ring.busy.note(3, (notices += 1), MAX_BUSY_NOTICE_MS, ring.clock.monotonicMs());
     ring.clock.setTimer(500, renew);
   };
   renew();
   await ring.scheduler.runUntil(() => ring.ends.length > 0, 60_000);
   assert.deepEqual(ring.ends, ['a unknown']);
-  assert.equal(Math.floor(ring.clock.monotonicMs() / 100) * 100, 1000 + MAX_BUSY_MS);
+  assert.equal(Math.floor(ring.clock.monotonicMs() / 100) * 100, 1000 + MAX_BUSY_NOTICE_MS);
 });

@@ -2,14 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Collection } from '@torc/collections/collection';
-import { Span } from '@torc/collections/pages/span';
-import { ELEMENTS_TREE, LIST_SHAPE, pushElement } from '@torc/collections/types/list';
+import { ByteSpan } from '@torc/collections/pages/span';
+import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
 import type { Keyspace } from '../../src/store/keyspace.ts';
 import { ReadView } from '../../src/store/views.ts';
 import { asBytes, NodeWorld } from '../support/node-world.ts';
 
 const KEY = asBytes('list');
-const ELEMENT = Span.of(new Uint8Array(100).fill(7));
+const ELEMENT = ByteSpan.of(new Uint8Array(100).fill(7));
 const CAUGHT = { name: 'InvariantError', message: /after a memtable was released/ };
 
 /** Returns a node whose last flushed memtable holds a list. */
@@ -17,7 +17,7 @@ async function withFlushedList(length: number): Promise<NodeWorld> {
   const world = new NodeWorld();
   const { engine, keyspace } = await world.open();
   keyspace.atomically(() => {
-    const list = keyspace.newCollection(0, KEY, 0, KEY.length, LIST_SHAPE);
+    const list = keyspace.newCollection(0, KEY, 0, KEY.length, EMPTY_LIST_TEMPLATE);
     for (let n = 0; n < length; n += 1) pushElement(list, 'right', ELEMENT);
   });
   await world.flush();
@@ -30,7 +30,7 @@ function openList(keyspace: Keyspace): Collection {
 }
 
 function lengthByWalking(list: Collection): number {
-  const cursor = list.tree(ELEMENTS_TREE).cursor();
+  const cursor = list.tree(ELEMENTS_TREE_INDEX).cursor();
   let length = 0;
   for (let more = cursor.seekRank(0); more && cursor.value().equals(ELEMENT); more = cursor.next()) length += 1;
   return length;
@@ -58,7 +58,7 @@ test('reading a head fails if its collection was kept open across the next flush
 
 test('a cursor fails within its page if the memtable is released during its walk', async () => {
   const { engine, keyspace } = (await withFlushedList(50)).node;
-  const cursor = openList(keyspace).tree(ELEMENTS_TREE).cursor();
+  const cursor = openList(keyspace).tree(ELEMENTS_TREE_INDEX).cursor();
   cursor.seekRank(0);
   engine.parts.memtables.releaseLastFlushed();
   assert.throws(() => cursor.value(), CAUGHT);
@@ -66,12 +66,12 @@ test('a cursor fails within its page if the memtable is released during its walk
 
 test('the owner of a key lock may keep a collection open across a flush, because it copies the pages', async () => {
   const world = await withFlushedList(50);
-  const { engine, holds } = world.node;
-  const hold = holds.open({});
+  const { engine, keyLocks: holds } = world.node;
+  const lock = holds.open({});
   let list: Collection | undefined;
-  hold.run(() => pushElement((list = openList(hold.keyspace)), 'right', ELEMENT));
+  lock.run(() => pushElement((list = openList(lock.keyspace)), 'right', ELEMENT));
   world.write('other', 'value');
   await world.flush();
-  engine.withLoaded(() => hold.run(() => assert.equal(lengthByWalking(list as Collection), 51)));
-  assert.equal(hold.apply(), 'written');
+  engine.withLoaded(() => lock.run(() => assert.equal(lengthByWalking(list as Collection), 51)));
+  assert.equal(lock.apply(), 'written');
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
-import { scanValues } from '@torc/testkit/scan-values';
+import { scanLiveKeyValues } from '@torc/testkit/scan-values';
 import type { TorcNode } from '../../src/node.ts';
 import { NodeWorld } from '../support/node-world.ts';
 
@@ -26,7 +26,7 @@ test('FLUSHDB durably deletes all keys of one database, and leaves other databas
   assert.ok(await world.scheduler.settle(node.flushDatabases([0], undefined)));
   await world.turn();
   const again = await world.restart('dropped');
-  await world.scheduler.settle(scanValues(again, 0, undefined, 1, () => assert.fail('a key is left')));
+  await world.scheduler.settle(scanLiveKeyValues(again, 0, undefined, 1, () => assert.fail('a key is left')));
   assert.equal(again.figures().keysByDb.get(0), 0);
 });
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { type NextPageStart, MAX_DEAD_RECORDS } from '../../src/store/key-walk.ts';
+import { type NextPageStart, MAX_DEAD_RECORDS_PER_PAGE } from '../../src/store/key-walk.ts';
 import { NodeWorld } from '../support/node-world.ts';
 
 const LAST_POSITION = 0xffff_ffff;
@@ -98,8 +98,8 @@ for (const [where, prefix] of [
       );
       return world.scheduler.settle(page);
     };
-    assert.equal(await pageAfterDeleting(0, MAX_DEAD_RECORDS), undefined);
-    assert.notEqual(await pageAfterDeleting(MAX_DEAD_RECORDS, MAX_DEAD_RECORDS + 100), undefined);
+    assert.equal(await pageAfterDeleting(0, MAX_DEAD_RECORDS_PER_PAGE), undefined);
+    assert.notEqual(await pageAfterDeleting(MAX_DEAD_RECORDS_PER_PAGE, MAX_DEAD_RECORDS_PER_PAGE + 100), undefined);
     assert.deepEqual((await walkAll(world, 10)).keys, []);
   });
 }

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Collection } from '@torc/collections/collection';
-import { Span } from '@torc/collections/pages/span';
-import { ELEMENTS_TREE, LIST_SHAPE, pushElement, removeElements } from '@torc/collections/types/list';
+import { ByteSpan } from '@torc/collections/pages/span';
+import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, pushElement, removeElements } from '@torc/collections/types/list';
 import { ReadView } from '../../src/store/views.ts';
 import { asBytes, NodeWorld } from '../support/node-world.ts';
 
@@ -20,18 +20,18 @@ function edit(world: NodeWorld, work: (list: Collection) => void): number {
   keyspace.prepare();
   const before = engine.log.writtenBytes + engine.openBytes;
   engine.withLoaded(() =>
-    keyspace.atomically(() => work(open(world) ?? keyspace.newCollection(0, KEY, 0, KEY.length, LIST_SHAPE))),
+    keyspace.atomically(() => work(open(world) ?? keyspace.newCollection(0, KEY, 0, KEY.length, EMPTY_LIST_TEMPLATE))),
   );
   return engine.log.writtenBytes + engine.openBytes - before;
 }
 
 function push(world: NodeWorld, number: number): number {
-  return edit(world, (list) => pushElement(list, 'right', Span.of(asBytes(`${number}`.padEnd(ELEMENT_BYTES)))));
+  return edit(world, (list) => pushElement(list, 'right', ByteSpan.of(asBytes(`${number}`.padEnd(ELEMENT_BYTES)))));
 }
 
 function numbersIn(world: NodeWorld): number[] {
   return world.node.engine.withLoaded(() => {
-    const cursor = (open(world) as Collection).tree(ELEMENTS_TREE).cursor();
+    const cursor = (open(world) as Collection).tree(ELEMENTS_TREE_INDEX).cursor();
     const numbers: number[] = [];
     for (let more = cursor.seekRank(0); more; more = cursor.next())
       numbers.push(Number(String.fromCharCode(...cursor.value().view())));

@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { compareBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
 import { SimRandom } from '@torc/sim/random';
-import { scanValues } from '@torc/testkit/scan-values';
+import { scanLiveKeyValues } from '@torc/testkit/scan-values';
 import type { NodeOptions } from '../../src/options.ts';
 import type { ScanResumePoint } from '../../src/store/record-walk.ts';
-import { NextVersion } from '../../src/store/views.ts';
+import { VersionToWrite } from '../../src/store/views.ts';
 import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 /** Returns all keys in order, scanning with this page size. */
@@ -16,7 +16,7 @@ async function scanAll(world: NodeWorld, limit: number, between: () => void = ()
   let after: ScanResumePoint | undefined;
   for (let pages = 0; pages < 1000; pages += 1) {
     let shown = 0;
-    const page = scanValues(world.node, 0, after, limit, (bytes, start, end, value, from, to) => {
+    const page = scanLiveKeyValues(world.node, 0, after, limit, (bytes, start, end, value, from, to) => {
       keys.push(bytes.slice(start, end));
       shown += 1;
       assert.ok(from <= to && to <= value.length);
@@ -63,7 +63,7 @@ test('a scan omits deleted keys, expired keys and the keys of other databases', 
     else live.push(key);
   }
   const other = asBytes('{one tag}other');
-  world.node.keyspace.write(1, other, 0, other.length, new NextVersion().value(other, 0, 1, 0));
+  world.node.keyspace.write(1, other, 0, other.length, new VersionToWrite().value(other, 0, 1, 0));
   await world.pass(5);
   for (const limit of [1, 5, 1000]) assert.deepEqual(await scanAll(world, limit), live);
 });
@@ -87,14 +87,16 @@ test('keys that exist throughout a scan are returned once, despite writes and de
 test('a scan resumes at the right key after its last key was deleted and the node restarted', async () => {
   const { world, keys } = await filled();
   const first: Uint8Array[] = [];
-  const page = scanValues(world.node, 0, undefined, 30, (bytes, start, end) => first.push(bytes.slice(start, end)));
+  const page = scanLiveKeyValues(world.node, 0, undefined, 30, (bytes, start, end) =>
+    first.push(bytes.slice(start, end)),
+  );
   const after = await world.scheduler.settle(page);
   assert.deepEqual(first, keys.slice(0, 30));
   world.remove(keys[29] as Uint8Array);
   await world.turn();
   await world.restart();
   const rest: Uint8Array[] = [];
-  const last = scanValues(world.node, 0, after, 1000, (bytes, start, end) => rest.push(bytes.slice(start, end)));
+  const last = scanLiveKeyValues(world.node, 0, after, 1000, (bytes, start, end) => rest.push(bytes.slice(start, end)));
   assert.equal(await world.scheduler.settle(last), undefined);
   assert.deepEqual(rest, keys.slice(30));
 });
@@ -152,7 +154,9 @@ test('a scan merges tables and the memtable in order and without duplicates, als
 test('a scan page omits a key that is written while the page waits for the disk', async () => {
   const { world, keys } = await filledTables(TEST_NODE_OPTIONS, 1);
   const shown: Uint8Array[] = [];
-  const page = scanValues(world.node, 0, undefined, 1000, (bytes, start, end) => shown.push(bytes.slice(start, end)));
+  const page = scanLiveKeyValues(world.node, 0, undefined, 1000, (bytes, start, end) =>
+    shown.push(bytes.slice(start, end)),
+  );
   await world.load(asBytes('{0}new'));
   world.node.withLoaded(() => world.write('{0}new', 'v'));
   await world.turn();

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '@torc/base/distributions/random';
 import { Refusal } from '@torc/base/errors';
-import { Span } from '@torc/collections/pages/span';
-import { LIST_SHAPE, pushElement, removeElements } from '@torc/collections/types/list';
+import { ByteSpan } from '@torc/collections/pages/span';
+import { EMPTY_LIST_TEMPLATE, pushElement, removeElements } from '@torc/collections/types/list';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
 import { Memtable } from '@torc/storage/memtable/memtable';
 import type { Keyspace } from '../../src/store/keyspace.ts';
 import { TooManyChanges } from '../../src/store/running-command.ts';
-import { NextVersion } from '../../src/store/views.ts';
+import { VersionToWrite } from '../../src/store/views.ts';
 import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `key ${n}`);
@@ -91,13 +91,13 @@ const MIB = new Uint8Array(1 << 20);
 
 /** Runs `work` as a transaction on a partition's leader, where the size of its changes is limited. Discards them. */
 async function asLeader(work: (keyspace: Keyspace) => void): Promise<void> {
-  const { holds } = await new NodeWorld().open();
-  const hold = holds.open({ partition: 0 });
-  hold.run(() => work(hold.keyspace));
+  const { keyLocks: holds } = await new NodeWorld().open();
+  const lock = holds.open({ partition: 0 });
+  lock.run(() => work(lock.keyspace));
 }
 
 function writeMib(keyspace: Keyspace, key: string): void {
-  keyspace.write(0, asBytes(key), 0, key.length, new NextVersion().value(MIB, 0, MIB.length, 0));
+  keyspace.write(0, asBytes(key), 0, key.length, new VersionToWrite().value(MIB, 0, MIB.length, 0));
 }
 
 test("overwritten values do not count towards a leader's limit on the size of a transaction", () =>
@@ -108,9 +108,9 @@ test("overwritten values do not count towards a leader's limit on the size of a 
 
 test("freed pages do not count towards a leader's limit on the size of a transaction", () =>
   asLeader((keyspace) => {
-    const list = keyspace.newCollection(0, asBytes('list'), 0, 4, LIST_SHAPE);
+    const list = keyspace.newCollection(0, asBytes('list'), 0, 4, EMPTY_LIST_TEMPLATE);
     for (let n = 0; n < 24; n += 1) {
-      pushElement(list, 'right', Span.of(MIB));
+      pushElement(list, 'right', ByteSpan.of(MIB));
       removeElements(list, 'left', 1);
     }
     assert.ok(keyspace.pendingBytes > 24 * MIB.length, 'they still count as buffered');
@@ -153,7 +153,7 @@ test('a transaction gives the same records as direct writes, and discards the wr
       const value = Buffer.from(text);
       // `world.write` reads the write's timestamp, which builds the record early. Writing to the keyspace directly
       // avoids that.
-      const blind = new NextVersion().value(value, 0, value.length, kind === 0 ? 1 : 0);
+      const blind = new VersionToWrite().value(value, 0, value.length, kind === 0 ? 1 : 0);
       if (kind < 3) return (world) => world.node.keyspace.write(0, Buffer.from(key), 0, 1, blind);
       if (kind === 3) return (world) => void world.remove(key);
       return (world) =>

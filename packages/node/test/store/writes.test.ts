@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Refusal, type RefusalCode } from '@torc/base/errors';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import { KEEP_VALUE, WRITE_VALUE, type ConditionalWrite } from '../../src/store/keyspace.ts';
+import { DECISION_KEEP_VALUE, DECISION_WRITE_VALUE, type ConditionalWrite } from '../../src/store/keyspace.ts';
 import { requireSiblingLimits } from '../../src/store/sibling-limits.ts';
 import { ReadView } from '../../src/store/views.ts';
 import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
@@ -146,10 +146,10 @@ test('after an unsynced delete, a read or a second delete reports the log batch 
 function setIf(world: NodeWorld, key: string, wanted: 'absent' | 'present', value: string): boolean {
   const raw = asBytes(value);
   const change: ConditionalWrite = {
-    decide(current, next): typeof KEEP_VALUE | typeof WRITE_VALUE {
-      if (current.live !== (wanted === 'present')) return KEEP_VALUE;
+    decide(current, next): typeof DECISION_KEEP_VALUE | typeof DECISION_WRITE_VALUE {
+      if (current.live !== (wanted === 'present')) return DECISION_KEEP_VALUE;
       next.value(raw, 0, raw.length, 0);
-      return WRITE_VALUE;
+      return DECISION_WRITE_VALUE;
     },
   };
   const bytes = asBytes(key);

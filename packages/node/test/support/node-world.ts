@@ -12,11 +12,11 @@ import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import { EngineKey } from '@torc/storage/key';
 import { storageJobs } from '@torc/storage/jobs';
-import { compose, type NodePorts } from '../../src/compose.ts';
+import { composeNode, type NodePorts } from '../../src/compose.ts';
 import type { NodeListener } from '../../src/node-parts.ts';
 import type { TorcNode } from '../../src/node.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '../../src/options.ts';
-import { NextVersion, ReadView } from '../../src/store/views.ts';
+import { VersionToWrite, ReadView } from '../../src/store/views.ts';
 
 export const TEST_NODE_OPTIONS: NodeOptions = {
   ...DEFAULT_NODE_OPTIONS,
@@ -91,7 +91,7 @@ export class NodeWorld {
 
   /** A test that needs the node's parts overrides this method. */
   protected compose(ports: NodePorts, listener: NodeListener, options: NodeOptions): Promise<TorcNode> {
-    return compose(ports, listener, options);
+    return composeNode(ports, listener, options);
   }
 
   /** Simulates a power failure and restarts, with the wall clock shifted by `jumpMs`. */
@@ -115,7 +115,7 @@ export class NodeWorld {
   /** Writes a key in database 0, and returns the timestamp of the write. */
   write(key: string | Uint8Array, value: string | Uint8Array, options: WriteOptions = {}): number {
     const [bytes, raw] = [asBytes(key), asBytes(value)];
-    const next = new NextVersion().value(raw, 0, raw.length, options.expiresAtMs ?? 0);
+    const next = new VersionToWrite().value(raw, 0, raw.length, options.expiresAtMs ?? 0);
     this.node.keyspace.write(0, bytes, 0, bytes.length, next, options.context);
     return this.node.keyspace.lastStamp;
   }

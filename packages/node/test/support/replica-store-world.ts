@@ -4,27 +4,27 @@ import { ringPositionOf } from '@torc/base/position';
 import type { LogPosition } from '@torc/cluster/replication/position';
 import type { PersistedPartitionState, PersistedStreamState } from '@torc/cluster/replication/persisted-state';
 import { SimClock } from '@torc/sim/clock';
-import { topologyOf } from '@torc/sim/cluster/cluster-world';
+import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { SimDisk } from '@torc/sim/disk/disk';
 import type { LossMode } from '@torc/sim/disk/loss';
 import { SimProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
-import { composeParts } from '../../src/compose.ts';
-import { changesIn } from '@torc/cluster/replication/changes';
+import { composeNodeParts } from '../../src/compose.ts';
+import { changesInByteRange } from '@torc/cluster/replication/changes';
 import type { NodeParts } from '../../src/node-parts.ts';
 import { EngineReplicaStore } from '../../src/replication/engine-replica-store.ts';
 import { Partitions } from '../../src/replication/partitions.ts';
 import { TorcNode } from '../../src/node.ts';
 import type { NodeOptions } from '../../src/options.ts';
-import { NextVersion, ReadView } from '../../src/store/views.ts';
+import { VersionToWrite, ReadView } from '../../src/store/views.ts';
 import { TEST_NODE_OPTIONS } from './node-world.ts';
 
 const PARTITION_BITS = 1;
 
 export const PARTITIONS: Partitions = new Partitions(
-  topologyOf({
+  buildInitialTopology({
     members: [{ id: 'a', host: 'a', rack: 'r', dc: 'd', weight: 100 }],
     partitionBits: PARTITION_BITS,
     classes: [{ name: 'main', replicaCount: 1, replicaCountByDc: [] }],
@@ -67,7 +67,7 @@ export class ReplicaStoreWorld {
       refused: (batch: number) => void this.refused.push(batch),
       stopped(): void {},
     };
-    const composed = composeParts(ports, listener, options, { actor: this.actor, isStandalone: false });
+    const composed = composeNodeParts(ports, listener, options, { actor: this.actor, isStandalone: false });
     this.#parts = await this.scheduler.settle(composed);
     this.#store = new EngineReplicaStore(this.#parts, () => PARTITIONS);
     return this;
@@ -89,7 +89,7 @@ export class ReplicaStoreWorld {
   /** Writes a key as a server would, and returns the encoded changes. */
   write(key: string, value: string | undefined, db = 0): Uint8Array {
     const bytes = asciiBytes(key);
-    const next = new NextVersion();
+    const next = new VersionToWrite();
     const raw = asciiBytes(value ?? '');
     if (value === undefined) next.deletion();
     else next.value(raw, 0, raw.length, 0);
@@ -97,7 +97,7 @@ export class ReplicaStoreWorld {
     this.parts.keyspace.prepare();
     this.parts.keyspace.write(db, bytes, 0, bytes.length, next);
     const range = this.store.written();
-    return range === undefined ? new Uint8Array(0) : changesIn(range);
+    return range === undefined ? new Uint8Array(0) : changesInByteRange(range);
   }
 
   value(key: string, db = 0): string | undefined {

@@ -12,7 +12,7 @@
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { writeU16, writeU32 } from '@torc/base/bytes';
-import { type PackedItem, type PackedItems, readSigned } from './packed-item.ts';
+import { type PackedItem, type PackedItems, readSignedInteger } from './packed-item.ts';
 
 const HEADER_BYTES = 6;
 const UNKNOWN_COUNT = 0xffff;
@@ -31,7 +31,7 @@ const PADDED_SIZES: readonly number[] = [0x3fff, 0x1fffff, 0xfffffff];
 const LONG_STRING_HEADER_BYTES = 5;
 
 /** Whether a listpack with a string of this length is unreadable for either Redis 7.0 or the newest servers. */
-export function isUnportableStringLength(lengthBytes: number): boolean {
+export function hasVersionDependentEncoding(lengthBytes: number): boolean {
   return PADDED_SIZES.includes(LONG_STRING_HEADER_BYTES + lengthBytes);
 }
 
@@ -60,7 +60,7 @@ function readItem(reader: ByteReader, first: number): PackedItem {
   if (first < LONG_STRING) return reader.raw(((first & 0x0f) << 8) | reader.u8());
   if (first === LONG_STRING) return reader.raw(reader.u32());
   reader.require(first <= INT64, 'unknown encoding');
-  return readSigned(reader, first === INT64 ? 8 : first - INT16 + 2);
+  return readSignedInteger(reader, first === INT64 ? 8 : first - INT16 + 2);
 }
 
 export class ListpackWriter {

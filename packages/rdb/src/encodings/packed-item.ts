@@ -10,7 +10,7 @@ export type PackedItem = Uint8Array | number | bigint;
 export type PackedItems = Generator<PackedItem, void, void>;
 
 /** Reads a signed little-endian integer of 1, 2, 3, 4 or 8 bytes. */
-export function readSigned(reader: ByteReader, sizeBytes: number): number | bigint {
+export function readSignedInteger(reader: ByteReader, sizeBytes: number): number | bigint {
   if (sizeBytes === 8) return BigInt(reader.u32()) | (BigInt(reader.u32() | 0) << 32n);
   let value = 0;
   for (let shift = 0; shift < 8 * sizeBytes; shift += 8) value |= reader.u8() << shift;
@@ -25,7 +25,7 @@ export function nextItem(items: PackedItems): PackedItem {
   return value;
 }
 
-export function itemBytes(item: PackedItem): Uint8Array {
+export function itemAsBytes(item: PackedItem): Uint8Array {
   if (typeof item === 'object') return item;
   const text = String(item);
   const bytes = allocateSlabBytes(text.length);
@@ -33,7 +33,7 @@ export function itemBytes(item: PackedItem): Uint8Array {
   return bytes;
 }
 
-export function itemInteger(item: PackedItem): number | bigint {
+export function itemAsInteger(item: PackedItem): number | bigint {
   if (typeof item === 'object') throw new CodecError('a packed collection has a string in place of an integer');
   return item;
 }
@@ -42,7 +42,7 @@ const MAX_SCORE_BYTES = 400;
 const DECIMAL = /^[+-]?(?:\d+(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?$/i;
 const INFINITY = /^[+-]?inf(?:inity)?$/i;
 
-export function itemScore(item: PackedItem): number {
+export function itemAsScore(item: PackedItem): number {
   if (typeof item !== 'object') return Number(item);
   const text = item.length <= MAX_SCORE_BYTES ? latin1Text(item) : '';
   if (DECIMAL.test(text)) return Number(text);

@@ -8,7 +8,7 @@
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import { readU32BigEndian } from '@torc/base/bytes';
-import { type PackedItem, type PackedItems, readSigned } from './packed-item.ts';
+import { type PackedItem, type PackedItems, readSignedInteger } from './packed-item.ts';
 
 const UNKNOWN_COUNT = 0xffff;
 /** The previous item's size is one byte, or this byte and a u32. */
@@ -39,5 +39,5 @@ function readItem(reader: ByteReader): PackedItem {
   if (first >= 0xf1 && first <= 0xfd) return first - 0xf1;
   const sizeBytes = INTEGER_BYTES[first];
   reader.require(sizeBytes !== undefined, 'unknown encoding');
-  return readSigned(reader, sizeBytes);
+  return readSignedInteger(reader, sizeBytes);
 }

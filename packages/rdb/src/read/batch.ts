@@ -1,18 +1,18 @@
 /** Collects the items of a collection into events of limited size. */
-import type { ContentEvent, OmittedData } from '../events.ts';
+import type { CollectionItemsEvent, OmittedDataEvent } from '../events.ts';
 
 /** A parser for the content of a collection. It yields `undefined` while it waits for input. */
-export type ContentParser = Generator<ContentEvent | OmittedData | undefined, void, void>;
+export type CollectionParser = Generator<CollectionItemsEvent | OmittedDataEvent | undefined, void, void>;
 
 const MAX_ITEMS = 1024;
 const MAX_BYTES: number = 1024 * 1024;
 
-export class Batch<Item> {
-  readonly #eventOf: (items: readonly Item[]) => ContentEvent;
+export class CollectionItemBatch<Item> {
+  readonly #eventOf: (items: readonly Item[]) => CollectionItemsEvent;
   #items: Item[] = [];
   #sizeBytes = 0;
 
-  constructor(eventOf: (items: readonly Item[]) => ContentEvent) {
+  constructor(eventOf: (items: readonly Item[]) => CollectionItemsEvent) {
     this.#eventOf = eventOf;
   }
 
@@ -23,7 +23,7 @@ export class Batch<Item> {
   }
 
   /** Emits the items, if there are any. */
-  *flush(): ContentParser {
+  *flush(): CollectionParser {
     if (this.#items.length === 0) return;
     const event = this.#eventOf(this.#items);
     this.#items = [];

@@ -4,11 +4,11 @@
  */
 import { CodecError } from '@torc/base/errors';
 import { listpackItems } from '../encodings/listpack.ts';
-import { itemBytes, itemInteger, itemScore, nextItem, type PackedItems } from '../encodings/packed-item.ts';
+import { itemAsBytes, itemAsInteger, itemAsScore, nextItem, type PackedItems } from '../encodings/packed-item.ts';
 import { ziplistItems } from '../encodings/ziplist.ts';
 import type { HashField, ScoredMember } from '../events.ts';
-import { Batch, type ContentParser } from './batch.ts';
-import { type Input, OVERSIZED_STRING, type ResumableParser } from './input.ts';
+import { CollectionItemBatch, type CollectionParser } from './batch.ts';
+import { type RdbInput, OVERSIZED_STRING, type ResumableParser } from './input.ts';
 
 type Unpack = (bytes: Uint8Array) => PackedItems;
 
@@ -19,7 +19,7 @@ const PACKED_ELEMENTS = 2;
 /** In place of the length of a score's text, these bytes stand for special values. */
 const SPECIAL_SCORES: Readonly<Record<number, number>> = { 253: Number.NaN, 254: Infinity, 255: -Infinity };
 
-export function* readLengthPrefixedElements(input: Input): ContentParser {
+export function* readLengthPrefixedElements(input: RdbInput): CollectionParser {
   const batch = elementBatch();
   for (let left = yield* input.length(); left > 0; left -= 1) {
     const element = input.tryString() ?? (yield* input.string());
@@ -28,20 +28,20 @@ export function* readLengthPrefixedElements(input: Input): ContentParser {
   yield* batch.flush();
 }
 
-export function* readPackedElements(input: Input, unpack: Unpack): ContentParser {
+export function* readPackedElements(input: RdbInput, unpack: Unpack): CollectionParser {
   const batch = elementBatch();
   for (const item of yield* packedItems(input, unpack)) {
-    const element = itemBytes(item);
+    const element = itemAsBytes(item);
     if (batch.add(element, element.length)) yield* batch.flush();
   }
   yield* batch.flush();
 }
 
-export function* listOfZiplists(input: Input): ContentParser {
+export function* readListOfZiplists(input: RdbInput): CollectionParser {
   for (let left = yield* input.length(); left > 0; left -= 1) yield* readPackedElements(input, ziplistItems);
 }
 
-export function* listOfListpacks(input: Input): ContentParser {
+export function* readListOfListpacks(input: RdbInput): CollectionParser {
   for (let left = yield* input.length(); left > 0; left -= 1) {
     const nodeKind = yield* input.length();
     if (nodeKind === PACKED_ELEMENTS) yield* readPackedElements(input, listpackItems);
@@ -50,7 +50,7 @@ export function* listOfListpacks(input: Input): ContentParser {
   }
 }
 
-export function* readLengthPrefixedScores(input: Input, encoding: 'binary' | 'text'): ContentParser {
+export function* readLengthPrefixedScores(input: RdbInput, encoding: 'binary' | 'text'): CollectionParser {
   const batch = scoreBatch();
   for (let left = yield* input.length(); left > 0; left -= 1) {
     const member = input.tryString() ?? (yield* input.string());
@@ -61,17 +61,17 @@ export function* readLengthPrefixedScores(input: Input, encoding: 'binary' | 'te
   yield* batch.flush();
 }
 
-function* textScore(input: Input): ResumableParser<number> {
+function* textScore(input: RdbInput): ResumableParser<number> {
   const length = yield* input.byte();
-  return SPECIAL_SCORES[length] ?? itemScore(yield* input.raw(length));
+  return SPECIAL_SCORES[length] ?? itemAsScore(yield* input.raw(length));
 }
 
-export function* readPackedScores(input: Input, unpack: Unpack): ContentParser {
+export function* readPackedScores(input: RdbInput, unpack: Unpack): CollectionParser {
   const batch = scoreBatch();
   const items = yield* packedItems(input, unpack);
   for (const item of items) {
-    const member = itemBytes(item);
-    if (batch.add({ member, score: itemScore(nextItem(items)) }, member.length)) yield* batch.flush();
+    const member = itemAsBytes(item);
+    if (batch.add({ member, score: itemAsScore(nextItem(items)) }, member.length)) yield* batch.flush();
   }
   yield* batch.flush();
 }
@@ -80,7 +80,7 @@ export function* readPackedScores(input: Input, unpack: Unpack): ContentParser {
  * Redis starts with the earliest expiry, and precedes each field with its distance from that time plus 1, or with 0.
  * Valkey follows each value with its expiry, or with -1.
  */
-export function* readLengthPrefixedFields(input: Input, expiries: 'none' | 'redis' | 'valkey'): ContentParser {
+export function* readLengthPrefixedFields(input: RdbInput, expiries: 'none' | 'redis' | 'valkey'): CollectionParser {
   const batch = fieldBatch();
   const earliestMs = expiries === 'redis' ? yield* input.timeMs() : 0;
   for (let left = yield* input.length(); left > 0; left -= 1) {
@@ -95,21 +95,21 @@ export function* readLengthPrefixedFields(input: Input, expiries: 'none' | 'redi
 }
 
 /** With expiries, the earliest one comes first, and each value is followed by its own, or by 0. */
-export function* readPackedFields(input: Input, unpack: Unpack, expiries: 'none' | 'redis'): ContentParser {
+export function* readPackedFields(input: RdbInput, unpack: Unpack, expiries: 'none' | 'redis'): CollectionParser {
   const batch = fieldBatch();
   if (expiries === 'redis') yield* input.timeMs();
   const items = yield* packedItems(input, unpack);
   for (const item of items) {
-    const field = itemBytes(item);
-    const value = itemBytes(nextItem(items));
-    const timeMs = expiries === 'redis' ? Number(itemInteger(nextItem(items))) : 0;
+    const field = itemAsBytes(item);
+    const value = itemAsBytes(nextItem(items));
+    const timeMs = expiries === 'redis' ? Number(itemAsInteger(nextItem(items))) : 0;
     const expiresAtMs = timeMs === 0 ? undefined : timeMs;
     if (batch.add({ field, value, expiresAtMs }, field.length + value.length)) yield* batch.flush();
   }
   yield* batch.flush();
 }
 
-function* packedItems(input: Input, unpack: Unpack): ResumableParser<PackedItems> {
+function* packedItems(input: RdbInput, unpack: Unpack): ResumableParser<PackedItems> {
   const bytes = input.tryString() ?? (yield* input.string());
   return bytes === OVERSIZED_STRING ? noItems() : unpack(bytes);
 }
@@ -118,14 +118,14 @@ function* noItems(): PackedItems {
   yield* [];
 }
 
-function elementBatch(): Batch<Uint8Array> {
-  return new Batch((elements) => ({ kind: 'elements', elements }));
+function elementBatch(): CollectionItemBatch<Uint8Array> {
+  return new CollectionItemBatch((elements) => ({ kind: 'elements', elements }));
 }
 
-function scoreBatch(): Batch<ScoredMember> {
-  return new Batch((members) => ({ kind: 'scores', members }));
+function scoreBatch(): CollectionItemBatch<ScoredMember> {
+  return new CollectionItemBatch((members) => ({ kind: 'scores', members }));
 }
 
-function fieldBatch(): Batch<HashField> {
-  return new Batch((fields) => ({ kind: 'fields', fields }));
+function fieldBatch(): CollectionItemBatch<HashField> {
+  return new CollectionItemBatch((fields) => ({ kind: 'fields', fields }));
 }

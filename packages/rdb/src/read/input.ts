@@ -10,7 +10,7 @@ import { readF64, readU16, readU32, readU32BigEndian } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { Crc64 } from '../encodings/crc64.ts';
 import { decompressLzf } from '../encodings/lzf.ts';
-import { itemBytes } from '../encodings/packed-item.ts';
+import { itemAsBytes } from '../encodings/packed-item.ts';
 import { LENGTH_PREFIX } from '../format.ts';
 
 /** A parser that emits no events. */
@@ -23,7 +23,7 @@ export const DEFAULT_MAX_STRING_BYTES: number = 32 * 1024 * 1024;
 
 const TWO_32 = 4294967296;
 
-export class Input {
+export class RdbInput {
   /** Describes the first part of the current key that exceeded a limit. The key's parser resets it. */
   excess: string | undefined;
   readonly #maxStringBytes: number;
@@ -133,8 +133,8 @@ export class Input {
     if (!this.#has(1 + sizeBytes)) return undefined;
     const at = this.#at + 1;
     this.#at = at + sizeBytes;
-    if (sizeBytes === 1) return itemBytes(((this.#bytes[at] as number) << 24) >> 24);
-    return itemBytes(sizeBytes === 2 ? (readU16(this.#bytes, at) << 16) >> 16 : readU32(this.#bytes, at) | 0);
+    if (sizeBytes === 1) return itemAsBytes(((this.#bytes[at] as number) << 24) >> 24);
+    return itemAsBytes(sizeBytes === 2 ? (readU16(this.#bytes, at) << 16) >> 16 : readU32(this.#bytes, at) | 0);
   }
 
   /** The prefix is followed by the block's size, the string's size, and the block. */

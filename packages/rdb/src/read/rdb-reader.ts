@@ -13,10 +13,10 @@
 import { latin1Text, printableText, readU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { RdbEvent, RdbKey } from '../events.ts';
-import { NEWEST_REDIS_VERSION, OPCODE, TYPE, VALKEY_VERSION } from '../format.ts';
+import { NEWEST_REDIS_RDB_VERSION, OPCODE, RDB_VALUE_TYPE, VALKEY_RDB_VERSION } from '../format.ts';
 import { skipKeyMetadata, skipModuleValue } from './unsupported-values.ts';
-import { DEFAULT_MAX_STRING_BYTES, Input, OVERSIZED_STRING, type ResumableParser } from './input.ts';
-import { stringEvent, valueEvents } from './value.ts';
+import { DEFAULT_MAX_STRING_BYTES, RdbInput, OVERSIZED_STRING, type ResumableParser } from './input.ts';
+import { stringValueEvent, readValueAsEvents } from './value.ts';
 
 export interface RdbReaderOptions {
   /** A key is skipped if it has a longer string, or a longer block of packed elements. Default: 32 MiB. */
@@ -30,7 +30,7 @@ const FIRST_VERSION_WITH_CHECKSUM = 5;
 const MAX_SHOWN_KEY_BYTES = 100;
 
 export class RdbReader {
-  readonly #input: Input;
+  readonly #input: RdbInput;
   readonly #events: Events;
   #version = 0;
   #db = 0;
@@ -43,7 +43,7 @@ export class RdbReader {
   #failure: CodecError | undefined;
 
   constructor({ maxStringBytes = DEFAULT_MAX_STRING_BYTES }: RdbReaderOptions = {}) {
-    this.#input = new Input(maxStringBytes);
+    this.#input = new RdbInput(maxStringBytes);
     this.#events = this.#file();
   }
 
@@ -83,7 +83,11 @@ export class RdbReader {
   *#file(): Events {
     const input = this.#input;
     this.#version = versionOf(latin1Text(yield* input.raw(HEADER_BYTES)));
-    yield { kind: 'header', dialect: this.#version === VALKEY_VERSION ? 'valkey' : 'redis', version: this.#version };
+    yield {
+      kind: 'header',
+      dialect: this.#version === VALKEY_RDB_VERSION ? 'valkey' : 'redis',
+      version: this.#version,
+    };
     for (;;) {
       const code = input.tryByte() ?? (yield* input.byte());
       if (code === OPCODE.end) break;
@@ -97,9 +101,9 @@ export class RdbReader {
       this.#key = key;
       if (this.#hasMetadata) yield { kind: 'omitted', key, detail: 'metadata of a module' };
       // Most keys are strings, which are read without a further generator.
-      const value = code === TYPE.string ? input.tryString() : undefined;
-      if (value !== undefined) yield stringEvent(input, key, value);
-      else yield* valueEvents(input, this.#version, code, key);
+      const value = code === RDB_VALUE_TYPE.string ? input.tryString() : undefined;
+      if (value !== undefined) yield stringValueEvent(input, key, value);
+      else yield* readValueAsEvents(input, this.#version, code, key);
       this.#key = undefined;
       this.#expiresAtMs = undefined;
       this.#hasMetadata = false;
@@ -130,7 +134,7 @@ export class RdbReader {
       case OPCODE.moduleData:
         return yield omitted(`global data of the module type ${yield* skipModuleValue(input)}`);
       case OPCODE.keyMetadata:
-        if (this.#version === VALKEY_VERSION) throw new CodecError(SLOT_IMPORT);
+        if (this.#version === VALKEY_RDB_VERSION) throw new CodecError(SLOT_IMPORT);
         this.#hasMetadata = true;
         return yield* skipKeyMetadata(input);
       case OPCODE.frequency:
@@ -174,10 +178,10 @@ function versionOf(header: string): number {
   const [, redis, valkey] = /^(?:REDIS(\d{4})|VALKEY(\d{3}))$/.exec(header) ?? [];
   const version = Number(redis ?? valkey ?? 0);
   if (version === 0) throw new CodecError('not an RDB file: it does not start with REDIS or VALKEY and a version');
-  if (redis === undefined ? version === VALKEY_VERSION : version <= NEWEST_REDIS_VERSION) return version;
+  if (redis === undefined ? version === VALKEY_RDB_VERSION : version <= NEWEST_REDIS_RDB_VERSION) return version;
   throw new CodecError(
-    `the RDB file has version ${version}; this release reads up to ${NEWEST_REDIS_VERSION} (Redis 8.8), ` +
-      `and ${VALKEY_VERSION} (Valkey 9.1)`,
+    `the RDB file has version ${version}; this release reads up to ${NEWEST_REDIS_RDB_VERSION} (Redis 8.8), ` +
+      `and ${VALKEY_RDB_VERSION} (Valkey 9.1)`,
   );
 }
 
@@ -185,6 +189,6 @@ function omitted(detail: string): RdbEvent {
   return { kind: 'omitted', key: undefined, detail };
 }
 
-function* skipLengths(input: Input, count: number): ResumableParser<void> {
+function* skipLengths(input: RdbInput, count: number): ResumableParser<void> {
   for (let left = count; left > 0; left -= 1) yield* input.length();
 }

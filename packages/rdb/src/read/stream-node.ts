@@ -8,7 +8,7 @@
  */
 import { CodecError } from '@torc/base/errors';
 import { listpackItems } from '../encodings/listpack.ts';
-import { itemBytes, itemInteger, nextItem, type PackedItems } from '../encodings/packed-item.ts';
+import { itemAsBytes, itemAsInteger, nextItem, type PackedItems } from '../encodings/packed-item.ts';
 import type { EntryId, StreamEntry } from '../events.ts';
 import { STREAM_ENTRY_DELETED, STREAM_ENTRY_SAME_FIELDS } from '../format.ts';
 
@@ -16,12 +16,15 @@ import { STREAM_ENTRY_DELETED, STREAM_ENTRY_SAME_FIELDS } from '../format.ts';
 export const MAX_ENTRY_FIELDS = 131_072;
 
 /** Yields the live entries. It ends with `undefined` if an entry has too many fields. */
-export function* nodeEntries(nodeId: EntryId, listpack: Uint8Array): Generator<StreamEntry | undefined, void, void> {
+export function* readStreamNodeEntries(
+  nodeId: EntryId,
+  listpack: Uint8Array,
+): Generator<StreamEntry | undefined, void, void> {
   const items = listpackItems(listpack);
   const entryCount = nextCount(items) + nextCount(items);
   const nodeFieldCount = nextCount(items);
   if (nodeFieldCount > MAX_ENTRY_FIELDS) return yield;
-  const nodeFields = Array.from({ length: nodeFieldCount }, () => itemBytes(nextItem(items)));
+  const nodeFields = Array.from({ length: nodeFieldCount }, () => itemAsBytes(nextItem(items)));
   nextItem(items);
   for (let left = entryCount; left > 0; left -= 1) {
     const flags = nextCount(items);
@@ -32,8 +35,8 @@ export function* nodeEntries(nodeId: EntryId, listpack: Uint8Array): Generator<S
     if (fieldCount === 0) throw new CodecError('a stream entry has no fields');
     const strings: Uint8Array[] = [];
     for (let index = 0; index < fieldCount; index += 1) {
-      strings.push(hasNodeFields ? (nodeFields[index] as Uint8Array) : itemBytes(nextItem(items)));
-      strings.push(itemBytes(nextItem(items)));
+      strings.push(hasNodeFields ? (nodeFields[index] as Uint8Array) : itemAsBytes(nextItem(items)));
+      strings.push(itemAsBytes(nextItem(items)));
     }
     nextItem(items);
     if ((flags & STREAM_ENTRY_DELETED) === 0) yield { id, strings };
@@ -42,11 +45,11 @@ export function* nodeEntries(nodeId: EntryId, listpack: Uint8Array): Generator<S
 }
 
 function nextCount(items: PackedItems): number {
-  const count = Number(itemInteger(nextItem(items)));
+  const count = Number(itemAsInteger(nextItem(items)));
   if (count < 0) throw new CodecError('a stream node has a negative count');
   return count;
 }
 
 function nextSum(items: PackedItems, base: bigint): bigint {
-  return BigInt.asUintN(64, base + BigInt(itemInteger(nextItem(items))));
+  return BigInt.asUintN(64, base + BigInt(itemAsInteger(nextItem(items))));
 }

@@ -11,14 +11,14 @@ import { CodecError } from '@torc/base/errors';
 import { compareEntryIds, ZERO_ENTRY_ID } from '../entry-id.ts';
 import type { EntryId, PendingEntry, RdbKey, StreamEntry } from '../events.ts';
 import { UNKNOWN_ENTRIES_READ } from '../format.ts';
-import { Batch, type ContentParser } from './batch.ts';
-import { type Input, readU64BigEndian, type ResumableParser } from './input.ts';
-import { MAX_PENDING_ENTRIES, PendingTable } from './pending-table.ts';
-import { MAX_ENTRY_FIELDS, nodeEntries } from './stream-node.ts';
+import { CollectionItemBatch, type CollectionParser } from './batch.ts';
+import { type RdbInput, readU64BigEndian, type ResumableParser } from './input.ts';
+import { MAX_PENDING_ENTRIES, StreamPendingEntries } from './stream-pending-entries.ts';
+import { MAX_ENTRY_FIELDS, readStreamNodeEntries } from './stream-node.ts';
 
 const ID_BYTES = 16;
 
-export function* streamContent(input: Input, key: RdbKey, layout: number): ContentParser {
+export function* readStreamValue(input: RdbInput, key: RdbKey, layout: number): CollectionParser {
   const seen = { count: 0, lastId: ZERO_ENTRY_ID };
   for (let left = yield* input.length(); left > 0; left -= 1) yield* node(input, seen);
   const length = yield* input.length();
@@ -36,13 +36,13 @@ export function* streamContent(input: Input, key: RdbKey, layout: number): Conte
   }
 }
 
-function* node(input: Input, seen: { count: number; lastId: EntryId }): ContentParser {
+function* node(input: RdbInput, seen: { count: number; lastId: EntryId }): CollectionParser {
   const idBytes = yield* input.string();
   const listpack = yield* input.string();
   if (input.excess !== undefined) return;
   if (idBytes.length !== ID_BYTES) throw new CodecError('a stream node has an invalid ID');
-  const batch = new Batch<StreamEntry>((entries) => ({ kind: 'entries', entries }));
-  for (const entry of nodeEntries(idOfBytes(idBytes), listpack)) {
+  const batch = new CollectionItemBatch<StreamEntry>((entries) => ({ kind: 'entries', entries }));
+  for (const entry of readStreamNodeEntries(idOfBytes(idBytes), listpack)) {
     if (entry === undefined) {
       input.excess = `a stream entry with more than ${MAX_ENTRY_FIELDS} fields`;
       return;
@@ -57,12 +57,12 @@ function* node(input: Input, seen: { count: number; lastId: EntryId }): ContentP
   yield* batch.flush();
 }
 
-function* group(input: Input, key: RdbKey, layout: number): ContentParser {
+function* group(input: RdbInput, key: RdbKey, layout: number): CollectionParser {
   const name = yield* input.string();
   const lastDeliveredId = yield* idOfLengths(input);
   const read = layout >= 2 ? yield* input.u64() : UNKNOWN_ENTRIES_READ;
   yield { kind: 'group', name, lastDeliveredId, entriesRead: read === UNKNOWN_ENTRIES_READ ? undefined : read };
-  const table = new PendingTable();
+  const table = new StreamPendingEntries();
   let unassigned = yield* input.length();
   for (let left = unassigned; left > 0; left -= 1) {
     const id = idOfBytes(yield* input.raw(ID_BYTES));
@@ -85,8 +85,8 @@ function* group(input: Input, key: RdbKey, layout: number): ContentParser {
   }
 }
 
-function* pendingEntries(input: Input, table: PendingTable, count: number): ContentParser {
-  const batch = new Batch<PendingEntry>((entries) => ({ kind: 'pending', entries }));
+function* pendingEntries(input: RdbInput, table: StreamPendingEntries, count: number): CollectionParser {
+  const batch = new CollectionItemBatch<PendingEntry>((entries) => ({ kind: 'pending', entries }));
   for (let left = count; left > 0; left -= 1) {
     if (batch.add(table.assign(idOfBytes(yield* input.raw(ID_BYTES))), 0)) yield* batch.flush();
   }
@@ -94,7 +94,7 @@ function* pendingEntries(input: Input, table: PendingTable, count: number): Cont
 }
 
 /** Skips two settings, the producers with their recent IDs, and two counters. Returns the number of those IDs. */
-function* skipProducers(input: Input): ResumableParser<number> {
+function* skipProducers(input: RdbInput): ResumableParser<number> {
   let idCount = 0;
   yield* input.length();
   yield* input.length();
@@ -111,7 +111,7 @@ function* skipProducers(input: Input): ResumableParser<number> {
   return idCount;
 }
 
-function* idOfLengths(input: Input): ResumableParser<EntryId> {
+function* idOfLengths(input: RdbInput): ResumableParser<EntryId> {
   return { ms: yield* input.u64(), sequence: yield* input.u64() };
 }
 

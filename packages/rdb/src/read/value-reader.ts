@@ -1,11 +1,11 @@
 /** A streaming reader for one value: a DUMP payload without its trailer. It is used like `RdbReader`. */
 import { CodecError } from '@torc/base/errors';
 import type { KeyEvent, RdbKey } from '../events.ts';
-import { DEFAULT_MAX_STRING_BYTES, Input } from './input.ts';
-import { valueEvents } from './value.ts';
+import { DEFAULT_MAX_STRING_BYTES, RdbInput } from './input.ts';
+import { readValueAsEvents } from './value.ts';
 
 export class ValueReader {
-  readonly #input = new Input(DEFAULT_MAX_STRING_BYTES);
+  readonly #input = new RdbInput(DEFAULT_MAX_STRING_BYTES);
   readonly #events: Generator<KeyEvent | undefined, void, void>;
   #isDone = false;
 
@@ -30,7 +30,7 @@ export class ValueReader {
   }
 
   *#value(version: number, key: RdbKey): Generator<KeyEvent | undefined, void, void> {
-    yield* valueEvents(this.#input, version, yield* this.#input.byte(), key);
+    yield* readValueAsEvents(this.#input, version, yield* this.#input.byte(), key);
     this.#isDone = true;
   }
 }

@@ -4,85 +4,87 @@ import { intsetItems } from '../encodings/intset.ts';
 import { listpackItems } from '../encodings/listpack.ts';
 import { ziplistItems } from '../encodings/ziplist.ts';
 import type { CollectionType, KeyEvent, RdbKey } from '../events.ts';
-import { TYPE, VALKEY_VERSION } from '../format.ts';
-import type { ContentParser } from './batch.ts';
+import { RDB_VALUE_TYPE, VALKEY_RDB_VERSION } from '../format.ts';
+import type { CollectionParser } from './batch.ts';
 import {
   readLengthPrefixedElements,
   readLengthPrefixedFields,
   readLengthPrefixedScores,
-  listOfListpacks,
-  listOfZiplists,
+  readListOfListpacks,
+  readListOfZiplists,
   readPackedElements,
   readPackedFields,
   readPackedScores,
 } from './collections.ts';
-import { skipArray, skipModuleValue } from './unsupported-values.ts';
-import type { Input } from './input.ts';
-import { streamContent } from './stream.ts';
+import { skipArrayValue, skipModuleValue } from './unsupported-values.ts';
+import type { RdbInput } from './input.ts';
+import { readStreamValue } from './stream.ts';
 
-type Encodings = Readonly<Record<number, readonly [CollectionType, (input: Input, key: RdbKey) => ContentParser]>>;
+type Encodings = Readonly<
+  Record<number, readonly [CollectionType, (input: RdbInput, key: RdbKey) => CollectionParser]>
+>;
 
 const SHARED: Encodings = {
-  [TYPE.list]: ['list', readLengthPrefixedElements],
-  [TYPE.listZiplist]: ['list', (input) => readPackedElements(input, ziplistItems)],
-  [TYPE.listOfZiplists]: ['list', listOfZiplists],
-  [TYPE.listOfListpacks]: ['list', listOfListpacks],
-  [TYPE.set]: ['set', readLengthPrefixedElements],
-  [TYPE.setIntset]: ['set', (input) => readPackedElements(input, intsetItems)],
-  [TYPE.setListpack]: ['set', (input) => readPackedElements(input, listpackItems)],
-  [TYPE.zset]: ['zset', (input) => readLengthPrefixedScores(input, 'binary')],
-  [TYPE.zsetWithTextScores]: ['zset', (input) => readLengthPrefixedScores(input, 'text')],
-  [TYPE.zsetZiplist]: ['zset', (input) => readPackedScores(input, ziplistItems)],
-  [TYPE.zsetListpack]: ['zset', (input) => readPackedScores(input, listpackItems)],
-  [TYPE.hash]: ['hash', (input) => readLengthPrefixedFields(input, 'none')],
-  [TYPE.hashZiplist]: ['hash', (input) => readPackedFields(input, ziplistItems, 'none')],
-  [TYPE.hashListpack]: ['hash', (input) => readPackedFields(input, listpackItems, 'none')],
-  [TYPE.stream1]: ['stream', (input, key) => streamContent(input, key, 1)],
-  [TYPE.stream2]: ['stream', (input, key) => streamContent(input, key, 2)],
-  [TYPE.stream3]: ['stream', (input, key) => streamContent(input, key, 3)],
+  [RDB_VALUE_TYPE.list]: ['list', readLengthPrefixedElements],
+  [RDB_VALUE_TYPE.listZiplist]: ['list', (input) => readPackedElements(input, ziplistItems)],
+  [RDB_VALUE_TYPE.listOfZiplists]: ['list', readListOfZiplists],
+  [RDB_VALUE_TYPE.listOfListpacks]: ['list', readListOfListpacks],
+  [RDB_VALUE_TYPE.set]: ['set', readLengthPrefixedElements],
+  [RDB_VALUE_TYPE.setIntset]: ['set', (input) => readPackedElements(input, intsetItems)],
+  [RDB_VALUE_TYPE.setListpack]: ['set', (input) => readPackedElements(input, listpackItems)],
+  [RDB_VALUE_TYPE.zset]: ['zset', (input) => readLengthPrefixedScores(input, 'binary')],
+  [RDB_VALUE_TYPE.zsetWithTextScores]: ['zset', (input) => readLengthPrefixedScores(input, 'text')],
+  [RDB_VALUE_TYPE.zsetZiplist]: ['zset', (input) => readPackedScores(input, ziplistItems)],
+  [RDB_VALUE_TYPE.zsetListpack]: ['zset', (input) => readPackedScores(input, listpackItems)],
+  [RDB_VALUE_TYPE.hash]: ['hash', (input) => readLengthPrefixedFields(input, 'none')],
+  [RDB_VALUE_TYPE.hashZiplist]: ['hash', (input) => readPackedFields(input, ziplistItems, 'none')],
+  [RDB_VALUE_TYPE.hashListpack]: ['hash', (input) => readPackedFields(input, listpackItems, 'none')],
+  [RDB_VALUE_TYPE.stream1]: ['stream', (input, key) => readStreamValue(input, key, 1)],
+  [RDB_VALUE_TYPE.stream2]: ['stream', (input, key) => readStreamValue(input, key, 2)],
+  [RDB_VALUE_TYPE.stream3]: ['stream', (input, key) => readStreamValue(input, key, 3)],
 };
 
 const REDIS: Encodings = {
   ...SHARED,
-  [TYPE.hashWithExpiries]: ['hash', (input) => readLengthPrefixedFields(input, 'redis')],
-  [TYPE.hashListpackWithExpiries]: ['hash', (input) => readPackedFields(input, listpackItems, 'redis')],
-  [TYPE.stream4]: ['stream', (input, key) => streamContent(input, key, 4)],
-  [TYPE.stream5]: ['stream', (input, key) => streamContent(input, key, 5)],
+  [RDB_VALUE_TYPE.hashWithExpiries]: ['hash', (input) => readLengthPrefixedFields(input, 'redis')],
+  [RDB_VALUE_TYPE.hashListpackWithExpiries]: ['hash', (input) => readPackedFields(input, listpackItems, 'redis')],
+  [RDB_VALUE_TYPE.stream4]: ['stream', (input, key) => readStreamValue(input, key, 4)],
+  [RDB_VALUE_TYPE.stream5]: ['stream', (input, key) => readStreamValue(input, key, 5)],
 };
 
 const VALKEY: Encodings = {
   ...SHARED,
-  [TYPE.valkeyHashWithExpiries]: ['hash', (input) => readLengthPrefixedFields(input, 'valkey')],
+  [RDB_VALUE_TYPE.valkeyHashWithExpiries]: ['hash', (input) => readLengthPrefixedFields(input, 'valkey')],
 };
 
 /** Yields `undefined` while it waits for input. The caller must reset `input.excess` before the key's name. */
-export function* valueEvents(
-  input: Input,
+export function* readValueAsEvents(
+  input: RdbInput,
   version: number,
   typeNumber: number,
   key: RdbKey,
 ): Generator<KeyEvent | undefined, void, void> {
-  const isValkey = version === VALKEY_VERSION;
+  const isValkey = version === VALKEY_RDB_VERSION;
   const encoding = (isValkey ? VALKEY : REDIS)[typeNumber];
   if (encoding !== undefined) {
     const [type, content] = encoding;
     if (input.excess === undefined) yield { kind: 'begin', key, type };
     for (const event of content(input, key)) if (event === undefined || input.excess === undefined) yield event;
     yield tooLarge(input, key) ?? { kind: 'end' };
-  } else if (typeNumber === TYPE.string) yield stringEvent(input, key, yield* input.string());
-  else if (typeNumber === TYPE.module) {
+  } else if (typeNumber === RDB_VALUE_TYPE.string) yield stringValueEvent(input, key, yield* input.string());
+  else if (typeNumber === RDB_VALUE_TYPE.module) {
     const detail = `a value of the module type ${yield* skipModuleValue(input)}`;
     yield { kind: 'skipped', key, reason: 'module', detail };
-  } else if (typeNumber === TYPE.array && !isValkey) {
-    yield* skipArray(input);
+  } else if (typeNumber === RDB_VALUE_TYPE.array && !isValkey) {
+    yield* skipArrayValue(input);
     yield { kind: 'skipped', key, reason: 'unsupported-type', detail: 'an array' };
   } else throw new CodecError(`the type ${typeNumber} is unknown`);
 }
 
-export function stringEvent(input: Input, key: RdbKey, value: Uint8Array): KeyEvent {
+export function stringValueEvent(input: RdbInput, key: RdbKey, value: Uint8Array): KeyEvent {
   return tooLarge(input, key) ?? { kind: 'string', key, value };
 }
 
-function tooLarge({ excess }: Input, key: RdbKey): KeyEvent | undefined {
+function tooLarge({ excess }: RdbInput, key: RdbKey): KeyEvent | undefined {
   return excess === undefined ? undefined : { kind: 'skipped', key, reason: 'too-large', detail: excess };
 }

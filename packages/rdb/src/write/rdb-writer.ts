@@ -5,7 +5,7 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { Crc64 } from '../encodings/crc64.ts';
 import type { RdbKey } from '../events.ts';
-import { OPCODE, REDIS_7_0_VERSION } from '../format.ts';
+import { OPCODE, REDIS_7_0_RDB_VERSION } from '../format.ts';
 import { RdbOutput } from './rdb-output.ts';
 
 /** Buffer space reserved for a key's opcodes, lengths and timestamps. */
@@ -16,7 +16,7 @@ export class RdbWriter {
   #db: number | undefined;
 
   header(): Uint8Array {
-    return this.more(asciiBytes(`REDIS${String(REDIS_7_0_VERSION).padStart(4, '0')}`));
+    return this.more(asciiBytes(`REDIS${String(REDIS_7_0_RDB_VERSION).padStart(4, '0')}`));
   }
 
   library(code: Uint8Array): Uint8Array {

@@ -1,7 +1,12 @@
 /** Feeds a file to the reader, and assembles its events in the form in which tests read a server. */
 import assert from 'node:assert/strict';
 import { latin1Text } from '@torc/base/bytes';
-import type { GroupContents, HashContents, KeyContents, StreamContents } from '@torc/testkit/clients/every-type';
+import type {
+  ConsumerGroupContents,
+  HashContents,
+  KeyContents,
+  StreamContents,
+} from '@torc/testkit/clients/every-type';
 import { entryIdText } from '../../src/entry-id.ts';
 import type { CollectionType, RdbEvent } from '../../src/events.ts';
 import { RdbReader, type RdbReaderOptions } from '../../src/read/rdb-reader.ts';
@@ -56,7 +61,7 @@ function add(value: KeyContents['value'], event: RdbEvent): void {
 }
 
 function addToStream(stream: StreamContents, event: RdbEvent): void {
-  const { consumers } = ([...(stream.groups?.values() ?? [])].at(-1) ?? {}) as GroupContents;
+  const { consumers } = ([...(stream.groups?.values() ?? [])].at(-1) ?? {}) as ConsumerGroupContents;
   if (event.kind === 'entries') {
     for (const { id, strings } of event.entries) stream.entries.push([entryIdText(id), strings.map(text)]);
   } else if (event.kind === 'stream-state') {

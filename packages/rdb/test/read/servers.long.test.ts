@@ -12,17 +12,17 @@ import {
   writeFieldExpiries,
 } from '@torc/testkit/clients/every-type';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { findReferenceServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { findNewerRedisServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { fuzz } from './fuzzing.ts';
 import { keyContentsOf, eventsOf, describeSkippedData } from './read-events.ts';
 
-const REDIS_8 = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS_8 = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
 const LIBRARY = "#!lua name=sample\nredis.register_function('one', function() return 1 end)";
 
 /** `types` are the type numbers that the sample data must cover. */
 const SERVERS = [
   {
-    ...findReferenceServer('redis-server', '6.2', 'TORC_REDIS_6'),
+    ...findNewerRedisServer('redis-server', '6.2', 'TORC_REDIS_6'),
     version: 9,
     types: [0, 2, 4, 5, 11, 12, 13, 14, 15],
   },
@@ -35,7 +35,7 @@ const SERVERS = [
   },
   { ...REDIS_8, version: 14, types: [0, 2, 4, 5, 11, 16, 17, 18, 20, 24, 25, 27] },
   {
-    ...findReferenceServer('valkey-server', '9.1', 'TORC_VALKEY_9'),
+    ...findNewerRedisServer('valkey-server', '9.1', 'TORC_VALKEY_9'),
     version: 80,
     types: [0, 2, 4, 5, 11, 16, 17, 18, 20, 21, 22],
   },

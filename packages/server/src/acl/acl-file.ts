@@ -3,7 +3,7 @@
  */
 import { statSync } from 'node:fs';
 import { escapeByteString } from '@torc/base/bytes';
-import { type Catalog, lowerCase } from '@torc/commands/acl/catalog';
+import { type CommandCatalog, asciiLowerCase } from '@torc/commands/acl/command-catalog';
 import { NEW_USER, type User, isUserName } from '@torc/commands/acl/user';
 import { UsersError, RuleError } from '@torc/commands/acl/user-store';
 import { decodeTextFile } from '../process/decode-text-file.ts';
@@ -20,7 +20,7 @@ const MAX_BYTES = 4 * 1024 * 1024;
 const MAX_PROBLEMS_SHOWN = 5;
 
 /** Throws a `UsersError` that lists the invalid lines. */
-export function readAclFile(path: string, catalog: Catalog): ReadonlyMap<string, User> {
+export function readAclFile(path: string, catalog: CommandCatalog): ReadonlyMap<string, User> {
   // Require a regular file. It is read more than once, and a pipe would be empty the second time.
   if (fallbackOnSystemError(false, () => !statSync(path).isFile()))
     throw new UsersError(`${path}: an ACL file must be a regular file`);
@@ -32,7 +32,7 @@ export function readAclFile(path: string, catalog: Catalog): ReadonlyMap<string,
   }
 }
 
-export function parseAclFile(bytes: Buffer, path: string, catalog: Catalog): ReadonlyMap<string, User> {
+export function parseAclFile(bytes: Buffer, path: string, catalog: CommandCatalog): ReadonlyMap<string, User> {
   const decoded = decodeTextFile(bytes);
   // Redis writes key patterns as raw bytes, so invalid UTF-8 is preserved.
   const text = (decoded.includes('\uFFFD') ? bytes : Buffer.from(decoded)).toString('latin1');
@@ -50,9 +50,9 @@ export function parseAclFile(bytes: Buffer, path: string, catalog: Catalog): Rea
 }
 
 /** Returns an error message if the line is invalid. */
-function addUser(users: Map<string, User>, words: readonly string[], catalog: Catalog): string | undefined {
+function addUser(users: Map<string, User>, words: readonly string[], catalog: CommandCatalog): string | undefined {
   const [keyword = '', name = '', ...rules] = words;
-  if (lowerCase(keyword) !== 'user' || !isUserName(name)) return 'expected "user" followed by a name';
+  if (asciiLowerCase(keyword) !== 'user' || !isUserName(name)) return 'expected "user" followed by a name';
   if (users.has(name)) return `duplicate user ${escapeByteString(name)}`;
   try {
     users.set(name, applyRules(NEW_USER, rules, { catalog, keepsUnknown: true }));

@@ -4,7 +4,7 @@
  * Rules must round-trip: applying `userRules(user)`, split at spaces, to a new user gives the same user. The ACL file
  * and the users document depend on this, so a word that would not round-trip is rejected.
  */
-import { type Catalog, CATEGORIES, parentCommandOf, lowerCase } from '@torc/commands/acl/catalog';
+import { type CommandCatalog, CATEGORIES, parentCommandOf, asciiLowerCase } from '@torc/commands/acl/command-catalog';
 import {
   ALL_KEYS,
   NEW_USER,
@@ -13,7 +13,7 @@ import {
   type Selector,
   type User,
   WRITE,
-  hasBlank,
+  hasSeparatorChar,
 } from '@torc/commands/acl/user';
 import { RuleError, UNMATCHED_PARENTHESIS } from '@torc/commands/acl/user-store';
 import { hashPassword } from './passwords.ts';
@@ -24,7 +24,7 @@ const BAD_HASH = 'The password hash must be exactly 64 characters and contain on
 const NO_SUCH_PASSWORD = 'The password you are trying to remove from the user does not exist';
 
 export interface RuleContext {
-  readonly catalog: Catalog;
+  readonly catalog: CommandCatalog;
   /**
    * Whether to accept command and category names that neither Torc nor Redis 7.0 has. ACL files may come from newer
    * servers or from servers with modules.
@@ -41,7 +41,7 @@ export function applyRules(user: User, words: readonly string[], context: RuleCo
 }
 
 /** The user's rules that name a command or category that Torc does not have. */
-export function rulesWithoutEffect({ root, selectors }: User, { commands }: Catalog): string[] {
+export function rulesWithoutEffect({ root, selectors }: User, { commands }: CommandCatalog): string[] {
   const categories = new Set(['all', ...[...commands.values()].flatMap((entry) => entry.categories)]);
   const hasEffect = (target: string): boolean => {
     if (target.startsWith('@')) return categories.has(target.slice(1));
@@ -64,7 +64,7 @@ function joinSelectors(words: readonly string[]): string[] {
 }
 
 function applyRule(user: User, rule: string, context: RuleContext): User {
-  const word = lowerCase(rule);
+  const word = asciiLowerCase(rule);
   if (word === '') return user;
   if (word === 'on' || word === 'off') return { ...user, isOn: word === 'on' };
   if (word === 'nopass' || word === 'resetpass') return { ...user, isNopass: word === 'nopass', hashes: [] };
@@ -107,9 +107,9 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
 ]);
 
 function applySelectorRule(selector: Selector, given: string, context: RuleContext): Selector {
-  const word = lowerCase(given);
+  const word = asciiLowerCase(given);
   const rule = ALIASES.get(word) ?? given;
-  if (hasBlank(rule)) throw new RuleError(rule, SYNTAX);
+  if (hasSeparatorChar(rule)) throw new RuleError(rule, SYNTAX);
   if (word === 'resetkeys') return { ...selector, keys: [] };
   if (word === 'resetchannels') return { ...selector, channels: [] };
   if (word === 'alldbs' || word === 'resetdbs') return { ...selector, databases: word === 'alldbs' ? undefined : [] };
@@ -146,7 +146,7 @@ function afterWildcardError(flag: string, reset: string, things: string): string
 
 /** Drops earlier rules that the new one completely overrides, so the list does not grow with repeated changes. */
 function withCommand({ commands }: Selector, given: string, context: RuleContext): Selector['commands'] {
-  const rule = lowerCase(given);
+  const rule = asciiLowerCase(given);
   const target = rule.slice(1);
   if (target === '@all') return [rule];
   const problem = problemOf(rule, context);

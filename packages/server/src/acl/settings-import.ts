@@ -10,8 +10,8 @@
  */
 import { DEFAULT_USER, type User, userRules, withOnlyPassword } from '@torc/commands/acl/user';
 import { hashPassword } from './passwords.ts';
-import { FIRST_STAMP, nextStamp, withUserChanges } from './users-document.ts';
-import type { ImportDigests, StoredUsers } from './users-file.ts';
+import { INITIAL_USER_STAMP, nextChangeStamp, withUserChanges } from './users-document.ts';
+import type { AclSettingsDigests, StoredUsers } from './users-file.ts';
 
 export interface ConfiguredUsers {
   /** The users of the ACL file, if one is set. */
@@ -32,7 +32,7 @@ export function importConfiguredUsers(
   { defaultUser, wallMs }: { readonly defaultUser: User; readonly wallMs: number },
 ): StoredUsers {
   const { document, imported: before } = stored;
-  const imported = importDigestsOf(settings, before);
+  const imported = aclSettingsDigestsOf(settings, before);
   const users = new Map<string, User | undefined>();
   for (const [name, user] of settings.file ?? []) {
     if (imported.file.get(name) !== before.file.get(name)) users.set(name, user);
@@ -47,11 +47,14 @@ export function importConfiguredUsers(
   const changes = [...users]
     .map(([name, user]) => [name, user && userRules(user)] as const)
     .filter(([name, rules]) => rules !== document.get(name)?.rules);
-  const stamp = document.size === 0 ? FIRST_STAMP : nextStamp(document, wallMs);
+  const stamp = document.size === 0 ? INITIAL_USER_STAMP : nextChangeStamp(document, wallMs);
   return { document: withUserChanges(document, new Map(changes), stamp), imported };
 }
 
-export function importDigestsOf({ file, requirepass }: ConfiguredUsers, before: ImportDigests): ImportDigests {
+export function aclSettingsDigestsOf(
+  { file, requirepass }: ConfiguredUsers,
+  before: AclSettingsDigests,
+): AclSettingsDigests {
   return {
     file: file === undefined ? before.file : new Map([...file].map(([name, user]) => [name, digest(userRules(user))])),
     requirepass: requirepass === undefined ? before.requirepass : digest(requirepass),

@@ -29,7 +29,7 @@ export type UserChanges = ReadonlyMap<string, string | undefined>;
  * The timestamp of the users that a node with a new data directory imports from its settings. Any change made in the
  * ring is newer, and overrides them.
  */
-export const FIRST_STAMP = 1;
+export const INITIAL_USER_STAMP = 1;
 
 const HEAD = 'torc users 1\n';
 const LINE = /^(?:user ([1-9]\d{0,14}) ([^ ]+) (.+)|deleted ([1-9]\d{0,14}) ([^ ]+))$/s;
@@ -49,8 +49,8 @@ function wins(entry: UserEntry, over: UserEntry | undefined): boolean {
   return over.rules !== undefined && (entry.rules === undefined || entry.rules > over.rules);
 }
 
-export function nextStamp(document: UsersDocument, wallMs: number): number {
-  let stamp = Math.max(Math.floor(wallMs), FIRST_STAMP + 1);
+export function nextChangeStamp(document: UsersDocument, wallMs: number): number {
+  let stamp = Math.max(Math.floor(wallMs), INITIAL_USER_STAMP + 1);
   for (const entry of document.values()) stamp = Math.max(stamp, entry.stamp + 1);
   return stamp;
 }

@@ -17,7 +17,7 @@ const MAX_BYTES = 32 * 1024 * 1024;
  * Digests of the ACL file and of `requirepass`, taken when they were last imported into the stored users. At the next
  * startup, a setting is imported again only if its digest has changed.
  */
-export interface ImportDigests {
+export interface AclSettingsDigests {
   /** The digest of each user's rules in the ACL file. */
   readonly file: ReadonlyMap<string, string>;
   readonly requirepass: string | undefined;
@@ -25,7 +25,7 @@ export interface ImportDigests {
 
 export interface StoredUsers {
   readonly document: UsersDocument;
-  readonly imported: ImportDigests;
+  readonly imported: AclSettingsDigests;
 }
 
 /** Returns `undefined` if the file does not exist. Throws a `DamageError` if it is invalid. */

@@ -7,7 +7,7 @@
  * 4. An `Account` remains the same object while its user exists, so connections see every change.
  * 5. An ACL file that would lock out all users is rejected, so an accidentally empty file cannot disable the ring.
  */
-import type { Catalog } from '@torc/commands/acl/catalog';
+import type { CommandCatalog } from '@torc/commands/acl/command-catalog';
 import { type Account, Rights } from '@torc/commands/acl/rights';
 import {
   canLogIn,
@@ -19,20 +19,20 @@ import {
   withOnlyPassword,
 } from '@torc/commands/acl/user';
 import { type UserStore, RuleError, UsersError } from '@torc/commands/acl/user-store';
-import type { DocumentExchange } from '@torc/node/membership/document-exchange';
+import type { SharedDocumentExchange } from '@torc/node/membership/shared-document-exchange';
 import { readAclFile, writeAclFile } from './acl-file.ts';
 import { acceptsPassword } from './passwords.ts';
 import { applyRules } from './rules.ts';
-import { importDigestsOf, importConfiguredUsers, NO_USERS, type ConfiguredUsers } from './settings-import.ts';
+import { aclSettingsDigestsOf, importConfiguredUsers, NO_USERS, type ConfiguredUsers } from './settings-import.ts';
 import {
   documentText,
   mergeUsers,
-  nextStamp,
+  nextChangeStamp,
   parseDocument,
   type UsersDocument,
   withUserChanges,
 } from './users-document.ts';
-import type { ImportDigests, StoredUsers } from './users-file.ts';
+import type { AclSettingsDigests, StoredUsers } from './users-file.ts';
 
 /**
  * Maximum size of the serialized users, including tombstones of deleted users. Published in `docs/reference/limits.md`.
@@ -44,7 +44,7 @@ const MAX_USER_BYTES = 64 * 1024;
 const ADMINISTRATOR_COMMANDS: readonly string[] = ['acl|setuser', 'acl|load'];
 
 export interface UsersParts {
-  readonly catalog: Catalog;
+  readonly catalog: CommandCatalog;
   readonly wallMs: () => number;
   /** The users read from the data directory. */
   readonly stored?: StoredUsers | undefined;
@@ -64,7 +64,7 @@ type Edits = ReadonlyMap<string, User | undefined>;
  */
 type Watcher = (names: readonly string[], cause: 'here' | 'peer') => void;
 
-type Exchange = Pick<DocumentExchange, 'caughtUp' | 'spread'>;
+type Exchange = Pick<SharedDocumentExchange, 'caughtUp' | 'spread'>;
 
 export class Users implements UserStore {
   readonly #parts: UsersParts;
@@ -95,7 +95,7 @@ export class Users implements UserStore {
     }
   }
 
-  get catalog(): Catalog {
+  get catalog(): CommandCatalog {
     return this.#parts.catalog;
   }
 
@@ -201,7 +201,7 @@ export class Users implements UserStore {
           `${path} would leave no administrator: it needs a user who can log in and run ACL LOAD or ACL SETUSER. The users are unchanged`,
         );
       }
-      return { edits, imported: importDigestsOf(settings, this.#stored.imported) };
+      return { edits, imported: aclSettingsDigestsOf(settings, this.#stored.imported) };
     });
   }
 
@@ -211,7 +211,7 @@ export class Users implements UserStore {
       await writeAclFile(this.#requireFile(), this.lines);
       const file = new Map(this.accounts.map(({ name, user }) => [name, user]));
       const { document, imported } = this.#stored;
-      this.#stored = { document, imported: importDigestsOf({ file, requirepass: undefined }, imported) };
+      this.#stored = { document, imported: aclSettingsDigestsOf({ file, requirepass: undefined }, imported) };
       await this.#write(this.#stored);
     });
   }
@@ -243,7 +243,9 @@ export class Users implements UserStore {
     return canLogIn(user) && ADMINISTRATOR_COMMANDS.some((command) => rights.allows(command));
   }
 
-  async #change(plan: () => { readonly edits: Edits; readonly imported?: ImportDigests }): Promise<readonly string[]> {
+  async #change(
+    plan: () => { readonly edits: Edits; readonly imported?: AclSettingsDigests },
+  ): Promise<readonly string[]> {
     const names = await this.#runExclusive(async () => {
       const { edits, imported = this.#stored.imported } = plan();
       if (edits.size === 0) return [];
@@ -265,7 +267,7 @@ export class Users implements UserStore {
     const { document } = this.#stored;
     const changes = new Map([...edits].map(([name, user]) => [name, user && userRules(user)]));
     for (const [name, rules = ''] of changes) if (name.length + rules.length > MAX_USER_BYTES) throw tooLong();
-    const edited = withUserChanges(document, changes, nextStamp(document, this.#parts.wallMs()));
+    const edited = withUserChanges(document, changes, nextChangeStamp(document, this.#parts.wallMs()));
     if (documentText(edited).length <= Math.max(MAX_DOCUMENT_BYTES, this.#bytes.length)) return edited;
     throw new UsersError(
       `the rules of all users together must not exceed ${MAX_DOCUMENT_BYTES} bytes: delete some users`,

@@ -6,14 +6,14 @@ import { randomUUID } from 'node:crypto';
 import type { Level } from '@torc/base/consistency-level';
 import { CodecError, Refusal } from '@torc/base/errors';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
-import { PAGE } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE } from '@torc/base/record/value-type';
 import { READ, WRITE } from '@torc/commands/acl/user';
 import { jsonOrRefusalReply } from '@torc/commands/admin/ring/json-reply';
 import { SYNTAX_ERROR } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
 import { renderError } from '@torc/commands/render';
-import { snapshotCaller, forwardToPosition } from '@torc/commands/routing/forward';
+import { snapshotCaller, forwardToRingPosition } from '@torc/commands/routing/forward';
 import { EngineKey } from '@torc/storage/key';
 import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { backupPartitionName, backupPartitionOf } from '../backup/backup-partition.ts';
@@ -23,7 +23,7 @@ import { EntryWriter } from '../backup/entry-writer.ts';
 import { type BackupEntry, NO_BYTES, readEntries } from '../backup/entry.ts';
 import { TRY_AGAIN } from '../backup/open-snapshots.ts';
 import { ringBackupPlan, standaloneBackupPlan } from './backup-plan.ts';
-import type { ServerCall, ServerContainer, ServerSubcommand } from './server-info.ts';
+import type { ServerCall, ServerContainerCommand, ServerSubcommand } from './server-info.ts';
 
 const POSITION_SYNTAX = 'database:integer position:integer';
 const BATCH = `${POSITION_SYNTAX} snapshot batch:integer`;
@@ -31,7 +31,7 @@ const BAD_POSITION = 'ERR invalid database or ring position';
 const SNAPSHOT_ID_CHARS = 36;
 const MAX_CLUSTER_ID_CHARS = 255;
 
-export const torcBackup: ServerContainer = {
+export const torcBackup: ServerContainerCommand = {
   name: 'torc.backup',
   since: '0.2.0',
   helpSince: '0.2.0',
@@ -137,7 +137,7 @@ function atLeader(level: Level): Partial<ServerSubcommand> {
     forward(call, ringHost, forwarder): void {
       const [place] = placeKeys(call);
       if (place === undefined) forwarder.sink.settle(renderError(BAD_POSITION), 0, snapshotCaller(call));
-      else forwardToPosition(call, ringHost, forwarder, place, level);
+      else forwardToRingPosition(call, ringHost, forwarder, place, level);
     },
   };
 }
@@ -214,6 +214,6 @@ function entriesOf({ args: { bytes, starts, ends, count } }: Call): BackupEntry[
 
 function keysOf(entries: readonly BackupEntry[]): EngineKey[] {
   return entries
-    .filter(({ kind }) => kind !== PAGE)
+    .filter(({ kind }) => kind !== COLLECTION_PAGE)
     .map(({ db, key }) => new EngineKey().pointAt(db, key, 0, key.length));
 }

@@ -3,12 +3,12 @@ import { jsonOrRefusalReply } from '@torc/commands/admin/ring/json-reply';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
 import { RING_ONLY_ERROR } from '@torc/commands/errors';
 import { renderError, type ReplyRenderer } from '@torc/commands/render';
-import { LAYOUTS } from '@torc/node/admin/database-api';
-import type { ChangeCommand } from '../join/member-changes.ts';
-import { type LayoutPins, parseDatabaseList, layoutPinConflict } from '../settings/database-list.ts';
+import { DATABASE_LAYOUTS } from '@torc/node/admin/database-api';
+import type { MembershipChangeCommand } from '../join/membership-change-handler.ts';
+import { type PinnedDatabaseLayouts, parseDatabaseList, pinnedLayoutConflict } from '../settings/database-list.ts';
 import { parseAddress } from '../settings/node-address.ts';
 import { PeerListError } from '../settings/peer-list.ts';
-import type { ServerCall, ServerContainer, ServerSubcommand } from './server-info.ts';
+import type { ServerCall, ServerContainerCommand, ServerSubcommand } from './server-info.ts';
 
 /** Maximum length of an argument. It fits an address with the longest valid host name. */
 const MAX_CHARS = 300;
@@ -17,7 +17,7 @@ const MAX_WEIGHT = 65_535;
 const CHANGE_SYNTAX =
   '<ADD address [SHARDED databases] [UNSHARDED databases] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE>';
 
-export const torcChange: ServerContainer = {
+export const torcChange: ServerContainerCommand = {
   name: 'torc.change',
   since: '0.1.0',
   helpSince: '0.1.0',
@@ -72,7 +72,7 @@ function controlSubcommand(verb: 'pause' | 'resume' | 'cancel', summary: string)
  * Parses a membership change from the command's arguments, starting at index 2. If they are invalid, returns the error
  * reply as a string.
  */
-function parseChange(call: ServerCall): ChangeCommand | string {
+function parseChange(call: ServerCall): MembershipChangeCommand | string {
   const more = call.args.count - 3;
   const is = (word: string, count: number): boolean => more === count && call.isWord(2, word);
   const text = (arg: number): string => call.text(arg, MAX_CHARS);
@@ -92,14 +92,14 @@ function parseChange(call: ServerCall): ChangeCommand | string {
   return weight < 0 || weight > MAX_WEIGHT ? NOT_AN_INTEGER : { kind: 'weight', node: text(3), weight };
 }
 
-function parseAddition(call: ServerCall): ChangeCommand | string {
+function parseAddition(call: ServerCall): MembershipChangeCommand | string {
   const at = parseAddress(call.text(3, MAX_CHARS));
-  let pins: LayoutPins | undefined;
+  let pins: PinnedDatabaseLayouts | undefined;
   for (let arg = 4; arg < call.args.count; arg += 2) {
-    const layout = LAYOUTS.find((one) => call.isWord(arg, one));
+    const layout = DATABASE_LAYOUTS.find((one) => call.isWord(arg, one));
     if (layout === undefined || pins?.[layout] !== undefined) return SYNTAX_ERROR;
     pins = { ...pins, [layout]: parseDatabaseList(call.text(arg + 1, MAX_CHARS)) };
   }
-  const conflict = layoutPinConflict(pins ?? {});
+  const conflict = pinnedLayoutConflict(pins ?? {});
   return conflict === undefined ? { kind: 'add', at, ...(pins && { pins }) } : `ERR ${conflict}`;
 }

@@ -3,13 +3,13 @@ import { RING_ONLY_ERROR } from '@torc/commands/errors';
 import type { RefusedChange } from '@torc/node/admin/change-results';
 import { writeJoinReply } from '../join/bootstrap-server.ts';
 import { memberListAnswer } from '../join/join-answer.ts';
-import { StandaloneChanges } from '../join/standalone-changes.ts';
+import { StandaloneMembershipHandler } from '../join/standalone-membership-handler.ts';
 import { parseMember, PeerListError } from '../settings/peer-list.ts';
-import type { ServerCall, ServerRow } from './server-info.ts';
+import type { ServerCall, ServerCommandRow } from './server-info.ts';
 
 const MAX_CHARS = 1024;
 
-export const torcJoin: ServerRow = {
+export const torcJoin: ServerCommandRow = {
   name: 'torc.join',
   flags: ['stale'],
   since: '0.1.0',
@@ -40,7 +40,7 @@ class NoRing extends Error {}
  */
 function becomeRing(call: ServerCall): Promise<NoRing | undefined> | undefined {
   const { changes } = call.server;
-  if (!(changes instanceof StandaloneChanges) || call.session.needsAclCheck) return undefined;
+  if (!(changes instanceof StandaloneMembershipHandler) || call.session.needsAclCheck) return undefined;
   try {
     const ring: Promise<object> = changes.convertForJoiner(parseMember(call.text(1, MAX_CHARS)));
     return ring.then((outcome) => ('refused' in outcome ? new NoRing((outcome as RefusedChange).message) : undefined));

@@ -2,10 +2,10 @@
 import type { AdminRing } from '@torc/commands/admin/admin-ring';
 import { KEY_SCOPES, CROSS_SLOT_MULTI_MODES, type RoutingOptions } from '@torc/commands/ring-access';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
-import { DEFAULT_SPARE_AFTER_MS } from '@torc/node/moves/replica-mover';
+import { DEFAULT_DOWNTIME_BEFORE_SPARE_MS } from '@torc/node/moves/replica-mover';
 import {
-  LEADER_PLACEMENTS,
-  type LeaderPlacement,
+  LEADER_PLACEMENT_POLICIES,
+  type LeaderPlacementPolicy,
   NO_MAJORITY_POLICIES,
   type NoMajorityPolicy,
 } from '@torc/node/request';
@@ -20,9 +20,9 @@ export const REDIRECT_MODES = ['off', 'moved'] as const;
 
 export {
   DEFAULT_HINT_POLICY,
-  DEFAULT_SPARE_AFTER_MS,
+  DEFAULT_DOWNTIME_BEFORE_SPARE_MS,
   KEY_SCOPES,
-  LEADER_PLACEMENTS,
+  LEADER_PLACEMENT_POLICIES,
   CROSS_SLOT_MULTI_MODES,
   NO_MAJORITY_POLICIES,
 };
@@ -31,7 +31,7 @@ export {
 export interface RingOptions extends Partial<HintPolicy>, RoutingOptions {
   readonly redirect?: (typeof REDIRECT_MODES)[number];
   readonly withoutMajority?: NoMajorityPolicy;
-  readonly leaderPlacement?: LeaderPlacement;
+  readonly leaderPlacement?: LeaderPlacementPolicy;
   /** How long a member may be down before other nodes (spares) take over its replicas. `Infinity` disables this. */
   readonly spareAfterMs?: number;
 }

@@ -2,12 +2,12 @@
  * The server's command table. Four commands are defined in this folder, because they use parts of this package: the
  * backup codecs (TORC.BACKUP), the join protocol (TORC.CHANGE, TORC.JOIN) and the CLI's status format (TORC.STATUS).
  */
-import type { Catalog } from '@torc/commands/acl/catalog';
-import { catalogOf } from '@torc/commands/acl/catalog-of';
+import type { CommandCatalog } from '@torc/commands/acl/command-catalog';
+import { commandCatalogOf } from '@torc/commands/acl/command-catalog-of';
 import { ADMIN_COMMANDS } from '@torc/commands/admin/admin-commands';
 import { DATA_COMMANDS } from '@torc/commands/data-commands';
 import { CommandTable } from '@torc/commands/table/command-table';
-import { commandFamily } from '@torc/commands/table/row';
+import { defineCommandGroup } from '@torc/commands/table/row';
 import { torcBackup } from './backup.ts';
 import { torcChange } from './change.ts';
 import { torcJoin } from './join.ts';
@@ -16,7 +16,7 @@ import { torcStatus } from './status.ts';
 export const COMMANDS: CommandTable = new CommandTable([
   ...DATA_COMMANDS,
   ...ADMIN_COMMANDS,
-  ...commandFamily('server', [torcBackup, torcChange, torcJoin, torcStatus]),
+  ...defineCommandGroup('server', [torcBackup, torcChange, torcJoin, torcStatus]),
 ]);
 
 const ON_SENTINEL_PORT =
@@ -28,4 +28,4 @@ export const SENTINEL_PORT_COMMANDS: CommandTable = new CommandTable(
 );
 
 /** The command catalog against which ACL rules are evaluated. */
-export const CATALOG: Catalog = catalogOf(COMMANDS);
+export const ACL_COMMAND_CATALOG: CommandCatalog = commandCatalogOf(COMMANDS);

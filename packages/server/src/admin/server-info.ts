@@ -1,28 +1,28 @@
 /** The state that connections, HTTP and metrics share: `AdminServer`, and the parts that only this package uses. */
 import type { AdminServer } from '@torc/commands/admin/admin-server';
-import type { ClientAccess } from '@torc/commands/admin/clients/client-access';
+import type { ClientAuthenticator } from '@torc/commands/admin/clients/client-authenticator';
 import type { Call } from '@torc/commands/call';
-import type { ContainerRow, Row, Subcommand } from '@torc/commands/table/row';
+import type { ContainerCommandRow, Row, Subcommand } from '@torc/commands/table/row';
 import type { Users } from '../acl/users.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
-import type { PartialCollections } from '../backup/partial-collections.ts';
+import type { CollectionsBeingRestored } from '../backup/collections-being-restored.ts';
 import type { CheckpointSaver } from '../directory/checkpoint-saver.ts';
-import type { MemberChanges } from '../join/member-changes.ts';
+import type { MembershipChangeHandler } from '../join/membership-change-handler.ts';
 import type { RingHost } from './ring-host.ts';
 
 export type ServerCall = Call<ServerInfo>;
-export type ServerRow = Row<ServerInfo>;
-export type ServerContainer = ContainerRow<ServerInfo>;
+export type ServerCommandRow = Row<ServerInfo>;
+export type ServerContainerCommand = ContainerCommandRow<ServerInfo>;
 export type ServerSubcommand = Subcommand<ServerInfo>;
 
 /** The counters of `AdminServer` are writable here. */
 export interface ServerInfo extends AdminServer {
   ringHost: RingHost | undefined;
-  readonly access: ClientAccess<Users>;
+  readonly access: ClientAuthenticator<Users>;
   readonly saves: CheckpointSaver;
-  readonly backups: { readonly snapshots: OpenSnapshots; readonly builds: PartialCollections };
+  readonly backups: { readonly snapshots: OpenSnapshots; readonly builds: CollectionsBeingRestored };
   /** Adds and removes members. Absent on an embedded node. */
-  changes?: MemberChanges;
+  changes?: MembershipChangeHandler;
   refusedBatches: number;
   blockedClients: number;
   totalConnections: number;

@@ -1,15 +1,15 @@
 /** TORC.STATUS: this node's state and its view of the ring, as JSON. Used by `torc status` and `torc ring`. */
 import type { MemberAddress } from '@torc/base/address';
-import { ringHostForClient } from '@torc/commands/admin/cluster/client-addresses';
+import { ringWithClientPorts } from '@torc/commands/admin/cluster/client-addresses';
 import type { AdminRing } from '@torc/commands/admin/admin-ring';
-import type { AdminServer, AdminRow } from '@torc/commands/admin/admin-server';
+import type { AdminServer, AdminCommandRow } from '@torc/commands/admin/admin-server';
 import type { TorcNode } from '@torc/node/node';
 import type { Status } from '../status.ts';
 
 /** Incremented when a field changes its meaning. */
 const STATUS_VERSION = 1;
 
-export const torcStatus: AdminRow = {
+export const torcStatus: AdminCommandRow = {
   name: 'torc.status',
   flags: ['stale'],
   since: '0.1.0',
@@ -17,7 +17,7 @@ export const torcStatus: AdminRow = {
   complexity: 'O(M) with M members',
   run(call): void {
     const { reply, node, server, ringHost: host } = call;
-    reply.verbatim(JSON.stringify(statusOf(node, server, host && ringHostForClient(call, host))));
+    reply.verbatim(JSON.stringify(statusOf(node, server, host && ringWithClientPorts(call, host))));
   },
 };
 

@@ -1,14 +1,20 @@
 /** The content of an autoscaling policy file, and re-exports that the command line needs to parse and evaluate one. */
 import type { Policy } from '@torc/node/autoscale/autoscaler';
-import type { CommandSettings } from './command-provider.ts';
+import type { ExternalCommandSettings } from './external-command-node-provider.ts';
 import type { KubernetesSettings } from './kubernetes-provider.ts';
-import type { ProcessSettings } from './process-provider.ts';
+import type { LocalProcessSettings } from './local-process-node-provider.ts';
 
 export type { AutoscaleStatus, DecisionRecord } from '@torc/node/autoscale/autoscaler';
-export { decide, DEFAULT_POLICY, initialAutoscalerState, SIGNALS, signalText } from '@torc/node/autoscale/autoscaler';
-export type { ScalingRule, Observation, Policy, Signal } from '@torc/node/autoscale/autoscaler';
+export {
+  decideScaling,
+  DEFAULT_POLICY,
+  initialAutoscalerState,
+  LOAD_SIGNALS,
+  formatLoadSignal,
+} from '@torc/node/autoscale/autoscaler';
+export type { ScalingRule, ClusterLoadMetrics, Policy, LoadSignal } from '@torc/node/autoscale/autoscaler';
 
-export type ProviderSettings = ProcessSettings | KubernetesSettings | CommandSettings;
+export type ProviderSettings = LocalProcessSettings | KubernetesSettings | ExternalCommandSettings;
 
 export interface AutoscaleSettings {
   readonly policy: Policy;

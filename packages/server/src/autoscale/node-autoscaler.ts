@@ -6,9 +6,9 @@ import type { ScalableRing } from '@torc/node/autoscale/scalable-ring';
 import process from 'node:process';
 import type { NodeLog } from '../log/node-log.ts';
 import type { AutoscaleSettings, ProviderSettings } from './autoscale-settings.ts';
-import { CommandProvider } from './command-provider.ts';
+import { ExternalCommandNodeProvider } from './external-command-node-provider.ts';
 import { KubernetesProvider } from './kubernetes-provider.ts';
-import { ProcessProvider } from './process-provider.ts';
+import { LocalProcessNodeProvider } from './local-process-node-provider.ts';
 
 export interface AutoscalerHost {
   readonly clock: Clock;
@@ -40,8 +40,8 @@ export function createAutoscaler(settings: AutoscaleSettings, { clock, log, ring
 
 function providerOf(settings: ProviderSettings, seed: string): NodeProvider {
   if (settings.kind === 'kubernetes') return new KubernetesProvider(settings);
-  if (settings.kind === 'command') return new CommandProvider(settings, seed);
+  if (settings.kind === 'command') return new ExternalCommandNodeProvider(settings, seed);
   // The provider starts new nodes by running this same program. An autoscaler exists only under `torc start`, so
   // `argv[1]` is known to be the `torc` script.
-  return new ProcessProvider(settings, seed, [...process.execArgv, ...process.argv.slice(1, 2)]);
+  return new LocalProcessNodeProvider(settings, seed, [...process.execArgv, ...process.argv.slice(1, 2)]);
 }

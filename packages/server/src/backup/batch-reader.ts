@@ -14,20 +14,20 @@ import {
   winnerIsLive,
   winnerType,
   winnerValueOffset,
-  winnerValueBytes,
+  winnerValueLength,
 } from '@torc/base/record/encoded-record';
-import { PAGE, STRING } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE, STRING } from '@torc/base/record/value-type';
 import { readCollectionId } from '@torc/collections/pages/head';
-import { type CollectionId, OWNER_PAGE_NUMBER } from '@torc/collections/pages/page-store';
+import { type CollectionId, OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import type { TorcNode } from '@torc/node/node';
-import { encodedPageKey, keyAfterPages, numberOfPage, PageKey } from '@torc/node/store/collections/page-key';
+import { encodedPageKey, keyAfterCollectionPages, numberOfPage, PageKey } from '@torc/node/store/collections/page-key';
 import { positionRange } from '@torc/node/store/ranges';
 import { RecordWalk } from '@torc/node/store/record-walk';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
-import { Batch, BATCH_BYTES, type OwnerKey } from './batch.ts';
+import { Batch, BATCH_BYTES, type KeyOfEntry } from './batch.ts';
 import { keyHash } from './digest-list.ts';
-import { type BackupEntry, NO_BYTES, OWNER_ENTRY, SIBLINGS_ENTRY, encodeSiblings } from './entry.ts';
+import { type BackupEntry, NO_BYTES, COLLECTION_OWNER_ENTRY, SIBLINGS_ENTRY, encodeSiblings } from './entry.ts';
 import type { BackupPartition } from './backup-partition.ts';
 
 /** Each record that is visited counts as this many bytes besides its entry. */
@@ -87,7 +87,7 @@ export class BatchReader {
       const batch = this.#batch;
       const kind = winnerType(recordBytes, recordStart);
       const valueStart = winnerValueOffset(recordBytes, recordStart);
-      const valueBytes = winnerValueBytes(recordBytes, recordStart);
+      const valueBytes = winnerValueLength(recordBytes, recordStart);
       if (kind !== STRING && readCollectionId(recordBytes, valueStart) !== undefined) return false;
       batch.begin(kind, key.bucket, winnerExpiresAtMs(recordBytes, recordStart), key.end - key.start, valueBytes);
       batch.append(key.bytes, key.start, key.end);
@@ -111,13 +111,17 @@ export class BatchReader {
     const [key, value] = [Uint8Array.from(keyAt(heads)), Uint8Array.from(valueAt(heads))];
     const head = { kind: winnerType(recordBytes, recordStart), number: winnerExpiresAtMs(recordBytes, recordStart) };
     const [owner, version] = [ownerAt(heads), versionAt(heads)];
-    this.#add({ kind: OWNER_ENTRY, number: 0, key, value: NO_BYTES }, owner, 0);
-    const firstPage = new PageKey().aim(owner.db, readCollectionId(value, 0) as CollectionId, OWNER_PAGE_NUMBER + 1);
-    const pages = { from: encodedPageKey(firstPage), to: keyAfterPages(firstPage) };
+    this.#add({ kind: COLLECTION_OWNER_ENTRY, number: 0, key, value: NO_BYTES }, owner, 0);
+    const firstPage = new PageKey().aim(
+      owner.db,
+      readCollectionId(value, 0) as CollectionId,
+      OWNER_KEY_PAGE_NUMBER + 1,
+    );
+    const pages = { from: encodedPageKey(firstPage), to: keyAfterCollectionPages(firstPage) };
     const walk = new RecordWalk(this.#node.engine, this.#snapshot, pages, this.#pageBlocks);
     for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
-      if (winnerType(walk.recordBytes, walk.recordStart) === PAGE) {
-        const page = { kind: PAGE, number: numberOfPage(walk.key), key: NO_BYTES, value: valueAt(walk) };
+      if (winnerType(walk.recordBytes, walk.recordStart) === COLLECTION_PAGE) {
+        const page = { kind: COLLECTION_PAGE, number: numberOfPage(walk.key), key: NO_BYTES, value: valueAt(walk) };
         this.#add(page, owner, versionAt(walk));
       }
       if (this.#countRecord()) yield* this.#pause();
@@ -125,7 +129,7 @@ export class BatchReader {
     this.#add({ ...head, key, value }, owner, version);
   }
 
-  #add({ kind, number, key, value }: Omit<BackupEntry, 'db'>, owner: OwnerKey, version: number): void {
+  #add({ kind, number, key, value }: Omit<BackupEntry, 'db'>, owner: KeyOfEntry, version: number): void {
     const batch = this.#batch;
     batch.begin(kind, owner.db, number, key.length, value.length);
     batch.append(key, 0, key.length);
@@ -160,10 +164,10 @@ function keyAt({ key }: RecordWalk): Uint8Array {
 
 function valueAt({ recordBytes, recordStart }: RecordWalk): Uint8Array {
   const start = winnerValueOffset(recordBytes, recordStart);
-  return recordBytes.subarray(start, start + winnerValueBytes(recordBytes, recordStart));
+  return recordBytes.subarray(start, start + winnerValueLength(recordBytes, recordStart));
 }
 
-function ownerAt({ key }: RecordWalk): OwnerKey {
+function ownerAt({ key }: RecordWalk): KeyOfEntry {
   return { db: key.bucket, position: key.position, hash: keyHash(key.bytes, key.start, key.end) };
 }
 

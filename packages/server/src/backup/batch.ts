@@ -12,7 +12,7 @@ import { isLastEntryOfKey, writeEntryHeader } from './entry.ts';
 export const BATCH_BYTES: number = 512 * 1024;
 
 /** The key to which an entry belongs. */
-export interface OwnerKey {
+export interface KeyOfEntry {
   readonly db: number;
   readonly position: number;
   /** The `keyHash`. */
@@ -62,7 +62,7 @@ export class Batch {
   }
 
   /** `version` is a hash of the identity of the write that stored the entry. */
-  end({ db, position, hash }: OwnerKey, version: number): void {
+  end({ db, position, hash }: KeyOfEntry, version: number): void {
     const { bytes, end } = this.#entries;
     const start = this.#ends.at(-1) ?? 0;
     const isKey = isLastEntryOfKey(bytes[start] as number);

@@ -8,7 +8,7 @@
 import { ByteReader, MAX_VARINT_BYTES } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { hash32 } from '@torc/base/hash';
-import { xxh32OfView } from '@torc/base/xxh32';
+import { xxh32OfDataView } from '@torc/base/xxh32';
 
 export const RING_POSITION_COUNT: number = 2 ** 32;
 
@@ -26,7 +26,7 @@ export function keyHash(bytes: Uint8Array, start: number, end: number): number {
 
 /** Hashes an encoded entry. `ownerHash` is the `keyHash` of its key, so equal pages of different keys differ. */
 export function contentHash(words: DataView, start: number, end: number, ownerHash: number): number {
-  return xxh32OfView(words, start, end, ownerHash | 0);
+  return xxh32OfDataView(words, start, end, ownerHash | 0);
 }
 
 export class DigestWriter {

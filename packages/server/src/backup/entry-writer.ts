@@ -4,31 +4,36 @@
  * 1. Every value is a new write of this node, and every collection with pages gets a new id. Nothing of the source's
  *    clocks or node ids is stored, so nothing can clash with earlier or later writes.
  * 2. A collection becomes visible with its head, which follows all its pages. If a command ends before the head, its
- *    result is a token, and the next command begins with the same `OWNER_ENTRY` entry and that token as its number.
+ *    result is a token, and the next command begins with the same `COLLECTION_OWNER_ENTRY` entry and that token as its
+ *    number.
  * 3. The layout of every head and page is verified before it is stored.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { equalBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { type CollectionType, HASH, PAGE, STRING } from '@torc/base/record/value-type';
+import { type CollectionType, HASH, COLLECTION_PAGE, STRING } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { verifyHead, verifyPage } from '@torc/collections/layout-check';
 import { DamagedCollectionError } from '@torc/collections/pages/damaged-collection-error';
-import { emptyHead, readCollectionIdStamp, headWithCollectionId } from '@torc/collections/pages/head';
-import { type CollectionIdentity, OWNER_PAGE_NUMBER, type PageStore } from '@torc/collections/pages/page-store';
+import { emptyCollectionHead, readCollectionIdStamp, headWithCollectionId } from '@torc/collections/pages/head';
+import {
+  type CollectionIdAndHashSeed,
+  OWNER_KEY_PAGE_NUMBER,
+  type PageStore,
+} from '@torc/collections/pages/page-store';
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
-import { holdReplyForRead } from '@torc/commands/key-access';
-import { type BackupEntry, OWNER_ENTRY, readSiblings, SIBLINGS_ENTRY, type SiblingValue } from './entry.ts';
+import { holdReplyUntilValueCommits } from '@torc/commands/key-access';
+import { type BackupEntry, COLLECTION_OWNER_ENTRY, readSiblings, SIBLINGS_ENTRY, type SiblingValue } from './entry.ts';
 import { TRY_AGAIN } from './open-snapshots.ts';
-import type { PartialCollections } from './partial-collections.ts';
+import type { CollectionsBeingRestored } from './collections-being-restored.ts';
 
 /** The token of a collection that is skipped because its key exists. Other tokens are timestamps. */
 const SKIPPED = 1;
 const MAX_PAGE_NUMBER = 2 ** 48 - 1;
 
 /** A shape for opening a key's page store. It is never edited, so it leaves no head. */
-const ANY_SHAPE = { type: HASH, emptyHead: emptyHead(1, 0) } as const;
+const ANY_SHAPE = { type: HASH, emptyHead: emptyCollectionHead(1, 0) } as const;
 
 /** The collection whose pages are arriving. */
 interface PagedCollection {
@@ -37,17 +42,17 @@ interface PagedCollection {
   readonly placeholder: Collection;
   readonly store: PageStore;
   /** Undefined if the collection is skipped. */
-  readonly identity: CollectionIdentity | undefined;
+  readonly identity: CollectionIdAndHashSeed | undefined;
   lastPage: number;
 }
 
 export class EntryWriter {
   readonly #call: Call;
-  readonly #builds: PartialCollections;
+  readonly #builds: CollectionsBeingRestored;
   readonly #keepsExisting: boolean;
   #paged: PagedCollection | undefined;
 
-  constructor(call: Call, builds: PartialCollections, keepsExisting: boolean) {
+  constructor(call: Call, builds: CollectionsBeingRestored, keepsExisting: boolean) {
     this.#call = call;
     this.#builds = builds;
     this.#keepsExisting = keepsExisting;
@@ -60,8 +65,8 @@ export class EntryWriter {
   write(entries: readonly BackupEntry[]): number {
     for (const entry of entries) {
       this.#call.keyspace.requireSizes(entry.key.length, 0);
-      if (entry.kind === OWNER_ENTRY) this.#beginPages(entry);
-      else if (entry.kind === PAGE) this.#writePage(entry);
+      if (entry.kind === COLLECTION_OWNER_ENTRY) this.#beginPages(entry);
+      else if (entry.kind === COLLECTION_PAGE) this.#writePage(entry);
       else this.#writeKey(entry);
     }
     if (this.#paged === undefined) return 0;
@@ -78,15 +83,15 @@ export class EntryWriter {
     node.collectionGate.require();
     const placeholder = keyspace.newCollection(db, key, 0, key.length, ANY_SHAPE);
     const { store } = placeholder.head;
-    let identity: CollectionIdentity | undefined;
+    let identity: CollectionIdAndHashSeed | undefined;
     if (token === 0) identity = this.#keepsExistingKey(owner) ? undefined : store.identify();
     else if (token !== SKIPPED) identity = this.#resumeBuild(owner, store);
-    this.#paged = { owner, placeholder, store, identity, lastPage: OWNER_PAGE_NUMBER };
+    this.#paged = { owner, placeholder, store, identity, lastPage: OWNER_KEY_PAGE_NUMBER };
   }
 
-  #resumeBuild({ db, key, number: token }: BackupEntry, store: PageStore): CollectionIdentity {
+  #resumeBuild({ db, key, number: token }: BackupEntry, store: PageStore): CollectionIdAndHashSeed {
     const identity = this.#builds.find(db, token);
-    const page = identity && store.read(identity, OWNER_PAGE_NUMBER);
+    const page = identity && store.read(identity, OWNER_KEY_PAGE_NUMBER);
     if (identity === undefined || !page || !equalBytes(page.bytes, page.start + 1, page.end, key, 0, key.length)) {
       throw new CommandAborted(`${TRY_AGAIN} the pages of a partly restored collection were discarded`);
     }
@@ -144,7 +149,7 @@ export class EntryWriter {
     if (!this.#keepsExisting) return false;
     const { keyspace, view } = this.#call;
     const exists = keyspace.read(db, key, 0, key.length, view);
-    holdReplyForRead(this.#call);
+    holdReplyUntilValueCommits(this.#call);
     return exists;
   }
 }

@@ -4,14 +4,15 @@
  *
  *     u8 kind | u8 database | varint number | varint key length | varint value length | key | value
  *
- * A key is one entry, except for a collection with pages: that is an `OWNER_ENTRY`, its `PAGE`s, and then its head.
+ * A key is one entry, except for a collection with pages: that is an `COLLECTION_OWNER_ENTRY`, its `COLLECTION_PAGE`s,
+ * and then its head.
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { PAGE } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE } from '@torc/base/record/value-type';
 
-/** Begins a collection with pages. The kinds below it are the value types, including `PAGE`. */
-export const OWNER_ENTRY = 7;
+/** Begins a collection with pages. The kinds below it are the value types, including `COLLECTION_PAGE`. */
+export const COLLECTION_OWNER_ENTRY = 7;
 /** A string with several concurrent versions. */
 export const SIBLINGS_ENTRY = 8;
 
@@ -42,7 +43,7 @@ export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** Whether an entry of this kind is the last one of its key. */
 export function isLastEntryOfKey(kind: number): boolean {
-  return kind !== OWNER_ENTRY && kind !== PAGE;
+  return kind !== COLLECTION_OWNER_ENTRY && kind !== COLLECTION_PAGE;
 }
 
 export function writeEntry(into: ByteWriter, { kind, db, number, key, value }: BackupEntry): void {

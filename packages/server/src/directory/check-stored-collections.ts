@@ -1,10 +1,10 @@
 /** Checks the collections in the data directory of a stopped node, for `torc fsck`. */
 import { assert } from '@torc/base/assert';
 import type { Disk } from '@torc/base/ports/disk';
-import { checkCollectionsIn, type CollectionsReport } from '@torc/node/collector/check-collections';
+import { checkCollectionsInRecords, type CollectionsReport } from '@torc/node/collector/check-collections';
 import { IDENTITY_FILE } from '@torc/node/membership/identity-file';
 import { COLLECTIONS_FORMAT_VERSION } from '@torc/storage/commit-log/frame';
-import { withOfflineRecords } from '@torc/storage/inspect/offline-records';
+import { withOfflineRecordReader } from '@torc/storage/inspect/offline-records';
 import { NativeCompressor } from '../ports/compressor-native.ts';
 import { SystemRandom } from '../ports/random-system.ts';
 
@@ -16,11 +16,11 @@ export interface StoredCollectionsReport extends CollectionsReport {
 /** Throws a `DamageError` or a `DiskError` if the records cannot be read. */
 export function checkStoredCollections(disk: Disk): StoredCollectionsReport {
   const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom() };
-  const report = withOfflineRecords(ports, (records): CollectionsReport => {
+  const report = withOfflineRecordReader(ports, (records): CollectionsReport => {
     // A directory raises its version before it stores its first collection.
     if (records.logVersion < COLLECTIONS_FORMAT_VERSION)
       return { collections: 0, pages: 0, broken: [], unreachable: [] };
-    return checkCollectionsIn({
+    return checkCollectionsInRecords({
       open: () => records.open(),
       provide: () => assert(false, 'an offline cursor loads its own blocks'),
     });

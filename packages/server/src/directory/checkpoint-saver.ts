@@ -4,10 +4,10 @@
  */
 import type { Checkpoints } from '@torc/commands/admin/admin-server';
 import { USERS_FILE } from '../acl/users-file.ts';
-import { USAGE_FILE } from '@torc/node/databases/usage-record';
+import { MULTI_SLOT_USAGE_FILE } from '@torc/node/databases/multi-slot-usage-record';
 import { FUNCTIONS_FILE } from '../scripts/functions-file.ts';
 
-export interface SavePorts {
+export interface CheckpointStorage {
   /**
    * Writes a checkpoint called `name`: a consistent copy of all acknowledged data. The files in `otherFiles` are
    * included in it.
@@ -25,13 +25,13 @@ export interface SavePorts {
 export const SAVE_NAME_PATTERN: RegExp = /^save-\d+$/;
 
 export class CheckpointSaver implements Checkpoints {
-  readonly #ports: SavePorts;
+  readonly #ports: CheckpointStorage;
   #isRunning = false;
   #lastMs: number;
   #savedWrites: number;
   #succeeded = true;
 
-  constructor(ports: SavePorts) {
+  constructor(ports: CheckpointStorage) {
     this.#ports = ports;
     this.#lastMs = ports.wallMs();
     this.#savedWrites = ports.writes();
@@ -78,7 +78,7 @@ export class CheckpointSaver implements Checkpoints {
     const name = `save-${Math.max(wallMs, newest + 1)}`;
     const writes = ports.writes();
     try {
-      await ports.checkpoint(name, [USERS_FILE, FUNCTIONS_FILE, USAGE_FILE]);
+      await ports.checkpoint(name, [USERS_FILE, FUNCTIONS_FILE, MULTI_SLOT_USAGE_FILE]);
     } catch (error) {
       // Remove the partial checkpoint. Its hard links would otherwise keep obsolete tables on disk until a later SAVE
       // succeeds.

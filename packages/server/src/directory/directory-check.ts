@@ -15,7 +15,7 @@ interface MemberSettings {
 }
 
 /** Thrown by the read-only disk. Reaching a write means that the directory passed the checks. */
-export class WriteRefused extends DiskError {}
+export class ReadOnlyDiskError extends DiskError {}
 
 /**
  * Throws if the directory belongs to a ring member, or to a node that has stored a member list but has not started as a
@@ -36,6 +36,6 @@ export async function checkDirectory(disk: Disk, member: MemberSettings | undefi
   try {
     await enrol(disk, expectedMembership(members, node, mayFound));
   } catch (error) {
-    if (!(error instanceof WriteRefused)) throw error;
+    if (!(error instanceof ReadOnlyDiskError)) throw error;
   }
 }

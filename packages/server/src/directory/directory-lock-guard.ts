@@ -14,7 +14,7 @@
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { DiskError } from '@torc/base/errors';
-import { asDiskError } from '../ports/disk-fs-file.ts';
+import { systemErrorToDiskError } from '../ports/disk-fs-file.ts';
 import { readTextIfExists } from './takeover-mutex.ts';
 import { LOCK_FILE_NAME, describeHolder, parseLockFile } from './lock-holder.ts';
 
@@ -107,7 +107,7 @@ export class LockGuard {
     try {
       return readTextIfExists(join(this.#directory, LOCK_FILE_NAME));
     } catch (error: unknown) {
-      throw asDiskError(error, LOCK_FILE_NAME);
+      throw systemErrorToDiskError(error, LOCK_FILE_NAME);
     }
   }
 

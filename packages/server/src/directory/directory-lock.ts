@@ -20,7 +20,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { DiskError } from '@torc/base/errors';
 import { DiskReserve } from '@torc/storage/disk-reserve';
-import { asDiskError } from '../ports/disk-fs-file.ts';
+import { systemErrorToDiskError } from '../ports/disk-fs-file.ts';
 import { FsDisk, makeDirectoryDurably } from '../ports/disk-fs.ts';
 import { errorCodeOf } from '../process/error-code.ts';
 import { withTakeoverMutex, readMutexOwner, readTextIfExists, removeMutex } from './takeover-mutex.ts';
@@ -33,7 +33,7 @@ import {
   holderStateOf,
   thisProcessAsHolder,
 } from './lock-holder.ts';
-import { HEARTBEAT_INTERVAL_MS, observeHolder, type LockObservation, type LockProbe } from './lock-watch.ts';
+import { HEARTBEAT_INTERVAL_MS, observeHolder, type LockObservation, type LockHolderProbe } from './lock-watch.ts';
 import { refillSpareDescriptors, withSpareDescriptors } from '../process/spare-descriptors.ts';
 import { LockGuard } from './directory-lock-guard.ts';
 
@@ -81,7 +81,7 @@ export class DirectoryLock {
         if (mutex.text !== undefined) removeMutex(directory, mutex.text, holder.nonce);
       }
     } catch (error: unknown) {
-      throw asDiskError(error, directory);
+      throw systemErrorToDiskError(error, directory);
     }
     throw new DiskError('busy', directory, 'several processes are starting on this directory at once: start only one');
   }
@@ -131,7 +131,7 @@ export function requireUnlocked(directory: string): void {
     if (holder !== undefined && holderStateOf(holder, directory) === 'alive')
       throw busy(directory, LOCK_FILE_NAME, holder);
   } catch (error: unknown) {
-    throw asDiskError(error, directory);
+    throw systemErrorToDiskError(error, directory);
   }
 }
 
@@ -163,7 +163,7 @@ async function requireDead(
   return observation;
 }
 
-function lockProbeOf(directory: string, name: string): LockProbe {
+function lockProbeOf(directory: string, name: string): LockHolderProbe {
   return {
     read: () =>
       name === LOCK_FILE_NAME ? readTextIfExists(join(directory, LOCK_FILE_NAME)) : readMutexOwner(directory),
@@ -217,7 +217,7 @@ function retryIfDiskFull<T>(directory: string, work: () => T): T {
   try {
     return work();
   } catch (error: unknown) {
-    const full = asDiskError(error, directory);
+    const full = systemErrorToDiskError(error, directory);
     if (full.code !== 'full' || !new DiskReserve(new FsDisk(directory), 0).release()) throw full;
     return work();
   }

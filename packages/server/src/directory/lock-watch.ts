@@ -23,7 +23,7 @@ export const POLLS_BEFORE_TAKEOVER = 40;
  */
 export const POLLS_BEFORE_INSPECTION = 12;
 
-export interface LockProbe {
+export interface LockHolderProbe {
   /** Returns the current content of the file, or `undefined` if it does not exist. */
   readonly read: () => string | undefined;
   readonly stateOf: (holder: LockHolder) => HolderState;
@@ -43,7 +43,7 @@ export interface LockObservation {
 /**
  * Determines whether the holder is alive: immediately if its process is visible, otherwise by watching its heartbeat.
  */
-export async function observeHolder(probe: LockProbe, isTakeover: boolean): Promise<LockObservation> {
+export async function observeHolder(probe: LockHolderProbe, isTakeover: boolean): Promise<LockObservation> {
   const { read, stateOf, onWait, pause = () => sleep(POLL_MS) } = probe;
   const text = read();
   const holder = parseLockFile(text ?? '');

@@ -4,7 +4,12 @@
  */
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { PEER_BOOTS_FILE, OWN_BOOTS_FILE, decodeVoteFile, VOTE_FILE } from '@torc/node/membership/cluster-files';
+import {
+  PEER_BOOT_IDS_FILE,
+  OWN_BOOT_HISTORY_FILE,
+  decodeVoteFile,
+  VOTE_FILE,
+} from '@torc/node/membership/cluster-files';
 import { IDENTITY_FILE, readIdentity } from '@torc/node/membership/identity-file';
 import { readSmallFile } from '@torc/node/membership/small-file';
 import { readTopology } from '@torc/node/membership/topology-file';
@@ -21,15 +26,15 @@ const READS: readonly ((disk: Disk) => unknown)[] = [
   (disk) => decodeVoteFile(readSmallFile(disk, VOTE_FILE, PEER_LIMITS.messageBytes)),
   readUsersFile,
   readFunctionsFile,
-  (disk) => readStarts(disk, OWN_BOOTS_FILE),
-  (disk) => readStarts(disk, PEER_BOOTS_FILE),
+  (disk) => readStarts(disk, OWN_BOOT_HISTORY_FILE),
+  (disk) => readStarts(disk, PEER_BOOT_IDS_FILE),
 ];
 
 /**
  * The membership files that `--salvage` discards if they are damaged. A node that has lost one of them does not vote
  * until its state has been rebuilt from the other members.
  */
-const SALVAGEABLE = [OWN_BOOTS_FILE, PEER_BOOTS_FILE, VOTE_FILE];
+const SALVAGEABLE = [OWN_BOOT_HISTORY_FILE, PEER_BOOT_IDS_FILE, VOTE_FILE];
 
 const USERS_REMEDY =
   'Move the file away and start with --aclfile or --requirepass-file; a ring member also recovers the users from its peers';

@@ -69,7 +69,7 @@ export function requireNoMembersFile(disk: Disk): void {
  * Does not lock the directory. Returns `undefined` if the directory is unreadable; that error is reported later, when
  * the node opens it.
  */
-export function readSoleFounder(directory: string): string | undefined {
+export function readSoleFoundingNodeName(directory: string): string | undefined {
   const [, node, lines] =
     FORM.exec(fallbackOnSystemError('', () => readFileSync(join(directory, MEMBERS_FILE), 'latin1'))) ?? [];
   return listOf(lines ?? '').length === 1 ? node : undefined;

@@ -7,9 +7,9 @@ import { CHECKPOINTS_DIRECTORY, isCheckpoint } from '@torc/storage/maintenance/c
 import type { FilePorts } from '@torc/storage/commit-log/log-file';
 import { manifestNumbers } from '@torc/storage/commit-log/names';
 import { errorCodeOf } from '../process/error-code.ts';
-import { type SavePorts, SAVE_NAME_PATTERN } from './checkpoint-saver.ts';
+import { type CheckpointStorage, SAVE_NAME_PATTERN } from './checkpoint-saver.ts';
 
-export function savedCheckpoints(dataDirectory: string): Pick<SavePorts, 'list' | 'remove'> {
+export function savedCheckpoints(dataDirectory: string): Pick<CheckpointStorage, 'list' | 'remove'> {
   const folder = join(dataDirectory, CHECKPOINTS_DIRECTORY);
   return {
     list: () =>
@@ -30,7 +30,7 @@ function refuse(folder: string, error: unknown): never {
  * Throws a `MembershipError` if the data directory contains such a nested backup, and no node has run in the directory
  * yet.
  */
-export function requireNoNestedSave(ports: FilePorts): void {
+export function requireNoNestedCheckpoint(ports: FilePorts): void {
   const names = ports.disk.list('');
   const nested = names.findLast((name) => SAVE_NAME_PATTERN.test(name));
   if (nested === undefined || (manifestNumbers(names).length > 0 && !isCheckpoint(ports))) return;

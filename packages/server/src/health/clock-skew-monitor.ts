@@ -3,7 +3,7 @@
  * do not respond are omitted; the failure detector reports those.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import { provenSkewMs, estimateClockOffset } from '@torc/base/clock-offset';
+import { minClockSkewMs, estimateClockOffset } from '@torc/base/clock-offset';
 
 const POLL_INTERVAL_MS = 10_000;
 /** Delay before the first measurement, which gives the members time to connect. */
@@ -51,6 +51,7 @@ export class ClockSkewMonitor {
     const askedMs = wallMs();
     const remoteMs = await ask(peer);
     if (remoteMs === undefined) this.#aheadMsByPeer.delete(peer);
-    else this.#aheadMsByPeer.set(peer, provenSkewMs(estimateClockOffset({ askedMs, answeredMs: wallMs(), remoteMs })));
+    else
+      this.#aheadMsByPeer.set(peer, minClockSkewMs(estimateClockOffset({ askedMs, answeredMs: wallMs(), remoteMs })));
   }
 }

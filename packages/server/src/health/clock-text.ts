@@ -1,5 +1,5 @@
 /** Clock problems: skew between members, and a system clock that was set back. */
-import { provenSkewMs, CLOCK_SKEW_WARNING_MS } from '@torc/base/clock-offset';
+import { minClockSkewMs, CLOCK_SKEW_WARNING_MS } from '@torc/base/clock-offset';
 import { AskError } from '../net/ask-server.ts';
 import type { Status } from '../status.ts';
 import type { PolledStatus } from './cluster-view.ts';
@@ -15,7 +15,7 @@ export function clockSkewProblem(
 ): readonly string[] {
   if (clock === undefined || answer === undefined || answer instanceof AskError || answer.clock === undefined)
     return [];
-  const aheadMs = provenSkewMs(clock, answer.clock);
+  const aheadMs = minClockSkewMs(clock, answer.clock);
   if (Math.abs(aheadMs) < CLOCK_SKEW_WARNING_MS) return [];
   const side = aheadMs > 0 ? 'ahead of' : 'behind';
   const seconds = (Math.abs(aheadMs) / 1000).toFixed(1);

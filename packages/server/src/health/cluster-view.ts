@@ -8,18 +8,18 @@ export interface PolledStatus extends Status {
   readonly clock?: ClockOffset;
 }
 
-export type ReportedRing = NonNullable<Status['ring']>;
+export type ReportedRingStatus = NonNullable<Status['ring']>;
 
 export interface ClusterView {
   /** The ring as reported by the node that was asked first. */
-  readonly ring: ReportedRing;
+  readonly ring: ReportedRingStatus;
   readonly places: NonNullable<Status['places']>;
   /** Each member's own status, or the error from requesting it, by member name. */
   readonly answers: ReadonlyMap<string, PolledStatus | AskError>;
 }
 
 /** Merges the leaders reported by all members. A member's report that it leads a partition itself takes precedence. */
-export function mergeReportedLeaders({ ring, answers }: ClusterView): ReportedRing {
+export function mergeReportedLeaders({ ring, answers }: ClusterView): ReportedRingStatus {
   const statuses = [...answers.values()].flatMap((answer) =>
     answer instanceof AskError || answer.ring === undefined ? [] : [answer.ring],
   );

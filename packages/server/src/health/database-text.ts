@@ -2,7 +2,7 @@
 import { sizeText } from '@torc/base/quantity-text';
 import { databaseListText } from '../settings/database-list.ts';
 import { AskError } from '../net/ask-server.ts';
-import { type Status, UNSHARDED_CLASS } from '../status.ts';
+import { type Status, UNSHARDED_PLACEMENT_CLASS } from '../status.ts';
 import type { ClusterView } from './cluster-view.ts';
 
 /** An unsharded database limits the ring if it has more than this share of the data or of the key accesses. */
@@ -35,8 +35,8 @@ export function databaseSizeProblems(node: string, { ring }: Status): string[] {
  * Reports each unsharded database that keeps the ring from using all of its nodes. That needs more nodes than
  * replicas, because until then every node stores every key.
  */
-export function unshardedBottleneckNotes({ ring, answers }: ClusterView): string[] {
-  const replicaCount = ring.classes.find(({ name }) => name === UNSHARDED_CLASS)?.copies ?? Infinity;
+export function unshardedBottleneckWarnings({ ring, answers }: ClusterView): string[] {
+  const replicaCount = ring.classes.find(({ name }) => name === UNSHARDED_PLACEMENT_CLASS)?.copies ?? Infinity;
   if (ring.members.length <= replicaCount) return [];
   const statuses = [...answers.values()].flatMap((answer) => (answer instanceof AskError ? [] : [answer]));
   const stored = statuses.flatMap((status) => status.ring?.databases?.unsharded ?? []);

@@ -29,10 +29,10 @@ export interface MemberReport {
   readonly p99Ms: number;
   readonly diskBytes: number;
   readonly residentBytes: number;
-  readonly details?: ReportDetails;
+  readonly details?: MemberReportDetails;
 }
 
-export interface ReportDetails {
+export interface MemberReportDetails {
   readonly status: PolledStatus;
   /** The number of partitions that wait for a repair. */
   readonly queuedRepairs: number;
@@ -85,7 +85,7 @@ export class MemberReporter {
     }));
   }
 
-  #details(nowMs: number): ReportDetails {
+  #details(nowMs: number): MemberReportDetails {
     const { node, ringHost, stats } = this.#info;
     const decisions = ringHost?.autoscaler?.status.decisions.slice(-DECISIONS);
     return {

@@ -4,7 +4,7 @@ import { AskError } from '../net/ask-server.ts';
 import type { Status } from '../status.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockSkewProblem, clockSetBackProblem } from './clock-text.ts';
-import type { ClusterView, ReportedRing } from './cluster-view.ts';
+import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
 import { closedDatabaseProblems, databaseSizeProblems } from './database-text.ts';
 
 /** Returns one line per problem, with its remedy. Empty if the ring is healthy. */
@@ -65,7 +65,11 @@ export function standaloneProblems(status: Status): string[] {
   ];
 }
 
-function leaderProblems(node: string, leaders: ReportedRing['leaders'], { members }: ReportedRing): string[] {
+function leaderProblems(
+  node: string,
+  leaders: ReportedRingStatus['leaders'],
+  { members }: ReportedRingStatus,
+): string[] {
   if (leaders === undefined) return [];
   const { behind, differing = {}, leaderless } = leaders;
   // List lagging followers only if they are up. A member that is down is already reported as a separate problem.

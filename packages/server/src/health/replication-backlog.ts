@@ -1,10 +1,10 @@
 /** Computes the replication backlog of a ring from the status of its members. */
 import { countText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
-import { type ConvergenceBacklog, convergenceBacklogOf } from '../convergence.ts';
+import { type ReplicationBacklogCounts, replicationBacklogCountsOf } from '../convergence.ts';
 import type { ClusterView } from './cluster-view.ts';
 
-export interface ReplicationBacklog extends ConvergenceBacklog {
+export interface ReplicationBacklog extends ReplicationBacklogCounts {
   /** Lower bound on the number of writes that lagging replicas are missing. */
   readonly missedWrites: number;
   /** The number of partitions with a replica that is temporarily held by a substitute node. Omitted if zero. */
@@ -27,7 +27,7 @@ export function replicationBacklogOf({ answers }: ClusterView): ReplicationBackl
     if (ring?.standing !== 'sound' || held < (ring.members.find((one) => one.node === node)?.seats ?? 0))
       sum.absent.push(node);
     if (leaders === undefined) continue;
-    const { behind, leaderless, hints } = convergenceBacklogOf(leaders);
+    const { behind, leaderless, hints } = replicationBacklogCountsOf(leaders);
     sum.behind += behind;
     sum.leaderless += leaderless;
     sum.hints += hints;

@@ -2,7 +2,7 @@
 import { OpenAPIHono } from '@hono/zod-openapi';
 import { addApiRoutes } from './api.ts';
 import type { HttpApp, HttpContext, HttpEnv } from './context.ts';
-import type { Exchange } from './exchange.ts';
+import type { HttpExchange } from './http-exchange.ts';
 import { HttpError } from './http-error.ts';
 import { addLivePageRoutes } from './page/routes.ts';
 import { errorResponse } from './responses.ts';
@@ -12,7 +12,7 @@ const METHODS = ['GET', 'PUT', 'POST', 'DELETE'];
 /** `failed` converts an exception of a route into its response. */
 export function createApp(context: HttpContext, failed: (error: unknown) => Response): HttpApp {
   // Match the path as it was sent, because decoding it or resolving its dot segments would change the key in it.
-  const app = new OpenAPIHono<HttpEnv>({ getPath: (_request, options) => (options as { env: Exchange }).env.path });
+  const app = new OpenAPIHono<HttpEnv>({ getPath: (_request, options) => (options as { env: HttpExchange }).env.path });
   addApiRoutes(app, context.info.table, context.info.version);
   addLivePageRoutes(app, context);
   app.notFound(({ env }) => unmatched(app, env.path));

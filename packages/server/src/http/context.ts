@@ -2,10 +2,10 @@
 import type { OpenAPIHono } from '@hono/zod-openapi';
 import type { ServerInfo } from '../admin/server-info.ts';
 import type { MetricSources } from '../metrics/metrics-snapshot.ts';
-import type { Exchange } from './exchange.ts';
+import type { HttpExchange } from './http-exchange.ts';
 
 export interface HttpEnv {
-  readonly Bindings: Exchange;
+  readonly Bindings: HttpExchange;
 }
 
 export type HttpApp = OpenAPIHono<HttpEnv>;

@@ -14,7 +14,7 @@ import type { ClientSocket } from '../net/client-socket.ts';
 import type { Connection } from '../resp/connection.ts';
 import type { ConnectionHost } from '../resp/connection/connection-host.ts';
 import { type BufferOwner, BufferUsage } from '../resp/connection/buffer-memory-limit.ts';
-import { CommandLink } from './command-link.ts';
+import { InMemoryCommandLink } from './in-memory-command-link.ts';
 import { HttpError } from './http-error.ts';
 import { MAX_BODY_BYTES, MAX_QUEUED_REQUESTS } from './limits.ts';
 import { Login } from './login.ts';
@@ -25,7 +25,7 @@ export type RequestListener = (incoming: IncomingMessage, outgoing: ServerRespon
 export class HttpConnection implements BufferOwner {
   readonly info: ServerInfo;
   readonly session: Session;
-  readonly link: CommandLink;
+  readonly link: InMemoryCommandLink;
   readonly login: Login;
   /** The response in progress. */
   current: ServerResponse | undefined;
@@ -51,7 +51,7 @@ export class HttpConnection implements BufferOwner {
     this.#listener = listener;
     this.#held = new BufferUsage(host.inputMemory, this);
     this.#unsent = new BufferUsage(host.outputMemory, this);
-    this.link = new CommandLink(socket, {
+    this.link = new InMemoryCommandLink(socket, {
       onBufferedBytes: (bytes) => this.#held.set(bytes, true),
       ended: () => this.#ended(),
     });

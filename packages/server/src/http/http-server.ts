@@ -16,7 +16,7 @@ import type { Connection } from '../resp/connection.ts';
 import { lingeringClose } from '../resp/connection/lingering-close.ts';
 import type { RespServer } from '../resp/resp-server.ts';
 import { createApp } from './app.ts';
-import { Exchange } from './exchange.ts';
+import { HttpExchange } from './http-exchange.ts';
 import { HttpConnection, type RequestListener } from './http-connection.ts';
 import { HttpError } from './http-error.ts';
 import { HttpPortError } from './http-port-error.ts';
@@ -117,8 +117,8 @@ export class HttpServer implements ClientProtocol {
     }
   };
 
-  #exchangeOf(outgoing: ServerResponse): Exchange {
-    return new Exchange(this.#connectionOf(outgoing.req.socket), outgoing);
+  #exchangeOf(outgoing: ServerResponse): HttpExchange {
+    return new HttpExchange(this.#connectionOf(outgoing.req.socket), outgoing);
   }
 
   #connectionOf(socket: Duplex): HttpConnection {

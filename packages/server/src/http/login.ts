@@ -5,13 +5,13 @@
 import { timingSafeEqual } from 'node:crypto';
 import { DEFAULT_USER, type User } from '@torc/commands/acl/user';
 import type { Session } from '@torc/commands/session';
-import type { ClientAccess } from '@torc/commands/admin/clients/client-access';
+import type { ClientAuthenticator } from '@torc/commands/admin/clients/client-authenticator';
 import { HttpError } from './http-error.ts';
 
 const AUTHORIZATION = /^(basic|bearer)(?: +(.*))?$/i;
 
 export class Login {
-  readonly #access: ClientAccess;
+  readonly #access: ClientAuthenticator;
   readonly #session: Session;
   /**
    * The last accepted header, so that its password is not hashed again. It is valid while the session has this `User`
@@ -19,7 +19,7 @@ export class Login {
    */
   #accepted: { readonly header: Buffer; readonly user: User | undefined } | undefined;
 
-  constructor(access: ClientAccess, session: Session) {
+  constructor(access: ClientAuthenticator, session: Session) {
     this.#access = access;
     this.#session = session;
   }

@@ -11,7 +11,7 @@ export const SECURITY_HEADERS: Readonly<HeaderFields> = {
   'cache-control': 'no-store',
 };
 
-export function valueHeaders({ length }: Uint8Array, etag: string): HeaderFields {
+export function valueResponseHeaders({ length }: Uint8Array, etag: string): HeaderFields {
   return { 'content-type': 'application/octet-stream', 'content-length': String(length), etag, ...SECURITY_HEADERS };
 }
 

@@ -1,13 +1,13 @@
 /** Declares a route once, for both the router and the OpenAPI document. */
 import { type RouteConfig, z } from '@hono/zod-openapi';
 import type { HttpApp } from './context.ts';
-import type { Exchange } from './exchange.ts';
+import type { HttpExchange } from './http-exchange.ts';
 import { STATUS_OF_CODE } from './http-error.ts';
 
 /** Its `responses` list only successes. The errors are the same for all routes. */
 export type Route = RouteConfig;
 
-export type Handler = (exchange: Exchange) => Promise<Response>;
+export type Handler = (exchange: HttpExchange) => Promise<Response>;
 
 const ERROR = z
   .object({

@@ -72,7 +72,7 @@ export class BootstrapRegistry {
     if (member.node === this.#founder.node) {
       throw new JoinRefusal('refused', `${member.node} is the name of the bootstrapping node: choose another --node`);
     }
-    if (sharesPort(member, this.#founder)) {
+    if (havePortConflict(member, this.#founder)) {
       throw new JoinRefusal(
         'refused',
         `${memberText(member)} uses the same port as the bootstrapping node ${memberText(this.#founder)}: choose another --port or --peer-port`,
@@ -81,7 +81,7 @@ export class BootstrapRegistry {
     // Drop any listed node that has the same host and port as the joining node. Only one process can bind a port, so
     // that listed node must have exited.
     for (const [node, guest] of this.#registrations)
-      if (sharesPort(member, guest.member)) this.#registrations.delete(node);
+      if (havePortConflict(member, guest.member)) this.#registrations.delete(node);
     const namesake = this.#registrations.get(member.node);
     if (namesake === undefined) return;
     throw new JoinRefusal(
@@ -96,6 +96,6 @@ export class BootstrapRegistry {
   }
 }
 
-export function sharesPort(a: MemberAddress, b: MemberAddress): boolean {
+export function havePortConflict(a: MemberAddress, b: MemberAddress): boolean {
   return a.host === b.host && [a.respPort, a.peerPort].some((port) => port === b.respPort || port === b.peerPort);
 }

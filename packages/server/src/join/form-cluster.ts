@@ -12,8 +12,13 @@
 import { CodecError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { PeerIdentity } from '@torc/base/ports/transport';
-import { MembershipError, requireUnusedDirectory, enrolAdmitted, requireNotRemoved } from '@torc/node/membership/enrol';
-import { firstLayouts, type LayoutPins } from '@torc/node/membership/first-layouts';
+import {
+  MembershipError,
+  requireUnusedDirectory,
+  enrolAdmittedNode,
+  requireNotRemoved,
+} from '@torc/node/membership/enrol';
+import { initialDatabaseLayouts, type PinnedDatabaseLayouts } from '@torc/node/membership/initial-database-layouts';
 import { encodeTopology, firstTopology } from '@torc/node/membership/first-topology';
 import { readIdentity } from '@torc/node/membership/identity-file';
 import { readTopology, decodeTopologyFile } from '@torc/node/membership/topology-file';
@@ -37,7 +42,7 @@ import { admittedAnswer, joinReply, JoinRefusal } from './join-answer.ts';
 import { readMembers, type StoredMembers, writeMembers } from '../directory/members-file.ts';
 import { parseAddress } from '../settings/node-address.ts';
 import { type AddressOptions, hostToAdvertise, ownAddress, type OwnAddress } from '../settings/own-address.ts';
-import { type OwnAttributes, ownMemberEntry, defaultPeerPort } from '../settings/own-entry.ts';
+import { type OwnMemberAttributes, ownMemberEntry, defaultPeerPort } from '../settings/own-entry.ts';
 import { memberText, type ListedMember, randomClusterId } from '../settings/peer-list.ts';
 import type { PeerSettings } from './peer-network.ts';
 import { encodeCandidate, parsePeerRequest } from './peer-requests.ts';
@@ -45,7 +50,7 @@ import { hasAddresses, toJoiningNode, membersWithAddresses } from './topology-me
 
 const IDLE_TIMEOUT_MS = 3000;
 
-interface Bootstrap extends LayoutPins {
+interface Bootstrap extends PinnedDatabaseLayouts {
   readonly expect: number;
 }
 
@@ -67,7 +72,7 @@ export interface FormClusterOptions extends AddressOptions, SecurityOptions {
    * The member attributes that were set explicitly for this node. Omitted ones come from the data directory, or have
    * their defaults.
    */
-  readonly own: OwnAttributes;
+  readonly own: OwnMemberAttributes;
   /** Bootstrap a ring of `expect` nodes, join through the node at `host:port`, or wait in standby to be added. */
   readonly how: FormationMode;
   readonly log: NodeLog;
@@ -124,7 +129,13 @@ function peeringOf(
   how: FormationMode,
 ): Omit<PeerSettings, 'mayFound'> {
   const isSoleFounder = members.length === 1;
-  return { node, members, address, isSoleFounder, ...(isSoleFounder && firstLayouts('expect' in how ? how : {}, 1)) };
+  return {
+    node,
+    members,
+    address,
+    isSoleFounder,
+    ...(isSoleFounder && initialDatabaseLayouts('expect' in how ? how : {}, 1)),
+  };
 }
 
 /**
@@ -225,8 +236,8 @@ function found(own: ListedMember, how: Bootstrap, { server, peerPort }: Ports, l
  * there are no others, or if all databases are sharded. Otherwise the founder computes the first topology, with the
  * addresses of all members.
  */
-function newRing(members: readonly ListedMember[], pins: LayoutPins): JoinSuccess {
-  const layouts = firstLayouts(pins, members.length);
+function newRing(members: readonly ListedMember[], pins: PinnedDatabaseLayouts): JoinSuccess {
+  const layouts = initialDatabaseLayouts(pins, members.length);
   if (members.length === 1 || layouts.unsharded.length === 0) return { state: 'formed', members };
   return admittedAnswer(encodeTopology(firstTopology(randomClusterId(), members.map(toJoiningNode), layouts)));
 }
@@ -308,7 +319,7 @@ async function storeMembership(disk: Disk, node: string, joined: JoinSuccess): P
       `cannot join the ring: the received topology does not include ${node}, or lacks the address of a member`,
     );
   }
-  await enrolAdmitted(disk, node, { actor, topology: bytes });
+  await enrolAdmittedNode(disk, node, { actor, topology: bytes });
   return { node, members: membersWithAddresses(topology), hasChanged: true };
 }
 

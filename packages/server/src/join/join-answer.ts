@@ -84,15 +84,15 @@ export function refusalReply(error: unknown): string {
 /**
  * Builds the rejection for a new node that asks to join on the client (RESP) port. Any client can use that port, so new
  * nodes must use the peer port instead. The message contains the peer port number, which the joining node extracts with
- * `parsePeerPortRefusal`. A joining node that runs an earlier release does not extract the port and gives up, as
+ * `parsePeerPortRedirect`. A joining node that runs an earlier release does not extract the port and gives up, as
  * intended.
  */
-export function usePeerPortRefusal(node: string, peerPort: number): JoinRefusal {
+export function redirectToPeerPortError(node: string, peerPort: number): JoinRefusal {
   return new JoinRefusal('refused', `${node} is not a member; new members must ask at the peer port ${peerPort}`);
 }
 
-/** Extracts the port from a reply made by `usePeerPortRefusal`. */
-export function parsePeerPortRefusal(reply: string): number | undefined {
+/** Extracts the port from a reply made by `redirectToPeerPortError`. */
+export function parsePeerPortRedirect(reply: string): number | undefined {
   const port = /^-REFUSED .* ask at the peer port (\d{1,5})$/.exec(reply)?.[1];
   return port === undefined ? undefined : Number(port);
 }

@@ -3,10 +3,10 @@
  * the client (RESP) port. That port is therefore tried as well, unless this node requires peer authentication.
  */
 import type { Endpoint, MemberAddress } from '@torc/base/address';
-import { FEATURES } from '@torc/base/ports/transport';
+import { COMMON_PEER_FEATURES } from '@torc/base/ports/transport';
 import { askServer, AskError } from '../net/ask-server.ts';
 import { DialError, type PeerDialer } from '../peer-auth/peer-dialer.ts';
-import { JoinRefusal, parsePeerPortRefusal } from './join-answer.ts';
+import { JoinRefusal, parsePeerPortRedirect } from './join-answer.ts';
 import { isPort } from '../settings/node-address.ts';
 import { type ListedMember, memberText } from '../settings/peer-list.ts';
 import { parseAddressReply, type AddressReply, addressReplyFromStatus, type PeerRequest } from './peer-requests.ts';
@@ -59,7 +59,7 @@ export async function sendJoinRequest(
   const reply = dialer.credentials.methods.includes('none')
     ? await joinViaClientPort({ host, port: respPort }, member)
     : '';
-  const toldPort = parsePeerPortRefusal(reply);
+  const toldPort = parsePeerPortRedirect(reply);
   if (reply !== '' && toldPort === undefined) return reply;
   const port = toldPort ?? usualPort;
   if (!isPort(port))
@@ -67,7 +67,12 @@ export async function sendJoinRequest(
       `the default peer port of ${host} (${respPort} + 10,000) is out of range: use host:port@peer-port`,
     );
   try {
-    const question = JSON.stringify({ ...own, kind: 'join', member, features: FEATURES } satisfies PeerRequest);
+    const question = JSON.stringify({
+      ...own,
+      kind: 'join',
+      member,
+      features: COMMON_PEER_FEATURES,
+    } satisfies PeerRequest);
     return (await withRequestTimeout(signal, (limit) => dialer.ask({ host, port }, question, limit))).answer;
   } catch (error) {
     if (!(error instanceof DialError)) throw error;

@@ -19,12 +19,12 @@ import { addressText } from '../settings/node-address.ts';
 import { type AddressOptions, ownAddress, type OwnAddress } from '../settings/own-address.ts';
 import { type ListedMember, PeerListError, randomClusterId, type RingSettings } from '../settings/peer-list.ts';
 import { parsePeerRequest } from './peer-requests.ts';
-import { RingChanges } from './ring-changes.ts';
-import { RingSelector } from './ring-selector.ts';
+import { RingMembershipHandler } from './ring-membership-handler.ts';
+import { ShardingLayoutSelector } from './sharding-layout-selector.ts';
 import { AddressExchange } from './address-exchange.ts';
 
 export { MembershipError, REJOIN_ADVICE, requireNotRemoved };
-export { SupersededError } from '@torc/node/membership/stale-disk-check';
+export { ProcessSupersededError } from '@torc/node/membership/stale-disk-check';
 
 /**
  * Timeout of each request in the startup check for a second process running as this member. It is short, so that an
@@ -75,14 +75,14 @@ export class PeerNetwork {
   readonly port: PeerPort;
   readonly node: string;
   readonly own: OwnAddress;
-  readonly choice: RingSelector;
+  readonly choice: ShardingLayoutSelector;
   readonly #peering: PeerSettings;
   readonly #dialer: PeerDialer;
   readonly #log: NodeLog;
   readonly #refused: ReturnType<typeof peerRefusalLogger>;
   #addressExchange: AddressExchange | undefined;
   /** The running node and its handler for membership changes. Undefined until `serve` is called. */
-  #serving: { readonly member: Member; readonly changes: RingChanges } | undefined;
+  #serving: { readonly member: Member; readonly changes: RingMembershipHandler } | undefined;
 
   constructor(peering: PeerSettings, own: OwnAddress, credentials: PeerCredentials, log: NodeLog) {
     const { node } = peering;
@@ -90,7 +90,7 @@ export class PeerNetwork {
     this.node = node;
     this.own = own;
     this.#dialer = new PeerDialer(node, credentials);
-    this.choice = new RingSelector(peering, this.#dialer);
+    this.choice = new ShardingLayoutSelector(peering, this.#dialer);
     this.#log = log;
     this.#refused = peerRefusalLogger(log, () => performance.now());
     this.port = new PeerPort(
@@ -138,10 +138,10 @@ export class PeerNetwork {
     member: Member,
     ring: RingApi,
     mayJoin: (node: string) => boolean,
-  ): { readonly addressExchange: AddressExchange; readonly changes: RingChanges } {
+  ): { readonly addressExchange: AddressExchange; readonly changes: RingMembershipHandler } {
     const addressExchange = this.#addressExchange;
     assert(addressExchange !== undefined, 'a member is enrolled before it serves');
-    const changes = new RingChanges({
+    const changes = new RingMembershipHandler({
       ring,
       view: member.ring,
       addressExchange,

@@ -3,7 +3,7 @@
  * node, and to exchange addresses and clock readings. See `docs/internals/protocols/peer-auth.md`.
  */
 import type { MemberAddress } from '@torc/base/address';
-import { FEATURES } from '@torc/base/ports/transport';
+import { COMMON_PEER_FEATURES } from '@torc/base/ports/transport';
 import { normalizeHost, isWildcard } from '../net/endpoint.ts';
 import { isPort } from '../settings/node-address.ts';
 import { type ListedMember, memberText, MAX_MEMBERS, parseMember, PeerListError } from '../settings/peer-list.ts';
@@ -56,7 +56,7 @@ export function parsePeerRequest(line: string): PeerRequest | undefined {
   return { kind, clusterId, ...(address && { address }) };
 }
 
-export function encodeCandidate({ member, freeBytes, features = FEATURES }: JoinCandidate): string {
+export function encodeCandidate({ member, freeBytes, features = COMMON_PEER_FEATURES }: JoinCandidate): string {
   return JSON.stringify({ member: memberText(member), freeBytes, features });
 }
 

@@ -7,7 +7,7 @@ import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { ENGINE_METRICS } from './engine-metrics.ts';
 import type { Labels, Metric, Sample } from './metric.ts';
 import { takeMetricsSnapshot, type MetricSources } from './metrics-snapshot.ts';
-import { PACING_METRICS } from './pacing-metrics.ts';
+import { BACKGROUND_PACING_METRICS } from './background-pacing-metrics.ts';
 import { PROCESS_METRICS } from './process-metrics.ts';
 import { PUBSUB_METRICS } from './pubsub-metrics.ts';
 import { RESP_METRICS } from './resp-metrics.ts';
@@ -35,7 +35,7 @@ export async function renderMetricsPage(observed: MetricSources): Promise<string
   const add = <From>(metrics: readonly Metric<From>[], from: From): void => {
     for (const metric of metrics) registry.registerMetric(new ReadMetric(metric, linesOf(metric, from)));
   };
-  add([...PROCESS_METRICS, ...RESP_METRICS, ...PUBSUB_METRICS, ...ENGINE_METRICS, ...PACING_METRICS], now);
+  add([...PROCESS_METRICS, ...RESP_METRICS, ...PUBSUB_METRICS, ...ENGINE_METRICS, ...BACKGROUND_PACING_METRICS], now);
   if (now.ring !== undefined) add(RING_METRICS, now.ring);
   return registry.metrics();
 }

@@ -1,5 +1,5 @@
 /** Metrics of a ring member: its view of the other members, its replicas, request outcomes and queue sizes. */
-import { convergenceBacklogOf } from '@torc/node/admin/ring-status';
+import { replicationBacklogCountsOf } from '@torc/node/admin/ring-status';
 import type { OutcomeLabel, RequestKind } from '@torc/node/routing/request-counts';
 import { REJECTION_CODES } from '@torc/commands/render';
 import { type Metric, defineMetrics, type Sample, withZeroCounts } from './metric.ts';
@@ -112,7 +112,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
     help: 'Number of pending items on this node that block torc converge: lagging followers, replicas without a leader, hints, partitions with a replica moved to a spare node, and followers with differing data. The ring has converged when this is 0 on all nodes.',
     labels: ['kind'],
     read: ({ leaders, moves }) => {
-      const { behind, leaderless, hints } = convergenceBacklogOf(leaders);
+      const { behind, leaderless, hints } = replicationBacklogCountsOf(leaders);
       const differing = Object.values(leaders.differing ?? {}).reduce((sum, count) => sum + count, 0);
       const counts = { behind, leaderless, hints, displaced: moves.ledAwayFromHome, differing };
       return Object.entries(counts).map(([kind, count]) => [{ kind }, count]);

@@ -2,7 +2,7 @@
 import { connect } from 'node:net';
 import { inspect } from 'node:util';
 import { type Endpoint, endpointText } from '@torc/base/address';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { lookupHost } from './host-resolver.ts';
@@ -56,7 +56,7 @@ function exchange({ host, port }: Endpoint, words: readonly string[], waitMs: nu
     }, waitMs);
     const lost = (message: string): AskError =>
       Object.assign(new AskError(message), { wasReached: socket.bytesWritten > 0 });
-    socket.on('connect', () => socket.write(commandBytes(words)));
+    socket.on('connect', () => socket.write(encodeRespCommand(words)));
     socket.on('data', (chunk: Buffer) => {
       try {
         if (socket.bytesRead > MAX_BYTES) throw new AskError(`the reply from ${where} is too large`);

@@ -11,7 +11,7 @@
 import { createRequire } from 'node:module';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { CompressorError } from '@torc/base/errors';
-import type { Codec, Compressor } from '@torc/base/ports/compressor';
+import type { CompressionCodec, Compressor } from '@torc/base/ports/compressor';
 import { compressLz4Block, decompressLz4Block } from '@torc/storage/compression/lz4-block';
 
 /** The part of lz4-napi that is used. */
@@ -35,7 +35,7 @@ export interface NativeCompressorOptions {
 }
 
 export class NativeCompressor implements Compressor {
-  readonly codecs: readonly Codec[] = [0, 1, 2];
+  readonly codecs: readonly CompressionCodec[] = [0, 1, 2];
   /** Whether the native LZ4 library is loaded. */
   readonly isNative: boolean;
   readonly #lz4: NativeLz4 | undefined;
@@ -45,7 +45,7 @@ export class NativeCompressor implements Compressor {
     this.isNative = this.#lz4 !== undefined;
   }
 
-  compress(codec: Codec, input: Uint8Array, room?: Uint8Array): Uint8Array {
+  compress(codec: CompressionCodec, input: Uint8Array, room?: Uint8Array): Uint8Array {
     switch (codec) {
       case 0:
         return new Uint8Array(input);
@@ -59,7 +59,7 @@ export class NativeCompressor implements Compressor {
     }
   }
 
-  decompress(codec: Codec, input: Uint8Array, sizeBytes: number, room?: Uint8Array): Uint8Array {
+  decompress(codec: CompressionCodec, input: Uint8Array, sizeBytes: number, room?: Uint8Array): Uint8Array {
     switch (codec) {
       case 0:
         return checked(new Uint8Array(input), sizeBytes);

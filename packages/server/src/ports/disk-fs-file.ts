@@ -55,7 +55,7 @@ export class FsFile implements DiskFile {
     try {
       return fstatSync(this.#descriptor);
     } catch (error: unknown) {
-      throw asDiskError(error, this.path);
+      throw systemErrorToDiskError(error, this.path);
     }
   }
 
@@ -70,7 +70,7 @@ export class FsFile implements DiskFile {
         done += count;
       }
     } catch (error: unknown) {
-      throw asDiskError(error, this.path);
+      throw systemErrorToDiskError(error, this.path);
     }
     return done;
   }
@@ -104,7 +104,7 @@ export class FsFile implements DiskFile {
       this.#appender?.invalidate();
       written = writeSync(this.#descriptor, from, start, Math.min(length, MAX_CALL_BYTES), position);
     } catch (error: unknown) {
-      throw asDiskError(error, this.path);
+      throw systemErrorToDiskError(error, this.path);
     }
     if (written === 0) throw nothingWritten(this.path);
     return written;
@@ -127,7 +127,7 @@ export class FsFile implements DiskFile {
     try {
       fdatasyncSync(this.#descriptor);
     } catch (error: unknown) {
-      throw asDiskError(error, this.path);
+      throw systemErrorToDiskError(error, this.path);
     }
     this.#requireLock();
   }
@@ -148,7 +148,7 @@ export class FsFile implements DiskFile {
       this.#appender?.invalidate();
       ftruncateSync(this.#descriptor, sizeBytes);
     } catch (error: unknown) {
-      throw asDiskError(error, this.path);
+      throw systemErrorToDiskError(error, this.path);
     }
   }
 
@@ -172,7 +172,7 @@ export class FsFile implements DiskFile {
         this.#pendingCalls--;
         if (this.#closed && this.#pendingCalls === 0) this.#closeDescriptor();
         if (error === null) resolve(value);
-        else reject(asDiskError(error, this.path));
+        else reject(systemErrorToDiskError(error, this.path));
       });
     });
   }
@@ -218,7 +218,7 @@ const CODES: Readonly<Record<string, DiskErrorCode>> = {
 };
 
 /** Converts a system error into a `DiskError`. An error without an errno is a bug, and is rethrown. */
-export function asDiskError(error: unknown, path: string): DiskError {
+export function systemErrorToDiskError(error: unknown, path: string): DiskError {
   if (error instanceof DiskError) return error;
   if (!(error instanceof Error) || !('errno' in error) || !('code' in error)) throw error;
   const code = String(error.code);
@@ -235,9 +235,9 @@ const LINK_REFUSALS: Readonly<Record<string, string>> = {
   EMLINK: 'the file has reached the maximum number of hard links',
 };
 
-/** Like `asDiskError`, with explanations for errors that are specific to hard links. */
-export function asLinkError(error: unknown, path: string): DiskError {
-  const general = asDiskError(error, path);
+/** Like `systemErrorToDiskError`, with explanations for errors that are specific to hard links. */
+export function hardLinkErrorToDiskError(error: unknown, path: string): DiskError {
+  const general = systemErrorToDiskError(error, path);
   const code = error instanceof Error && 'code' in error ? String(error.code) : '';
   const reason = LINK_REFUSALS[code];
   return reason === undefined ? general : new DiskError('io', path, `${code} (link): ${reason}`);

@@ -32,7 +32,7 @@ import { dirname, join, resolve } from 'node:path';
 import { assert } from '@torc/base/assert';
 import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
 import { copyOwnerAndMode, PRIVATE_MODE } from '../process/file-access.ts';
-import { asDiskError, asLinkError, FsFile } from './disk-fs-file.ts';
+import { systemErrorToDiskError, hardLinkErrorToDiskError, FsFile } from './disk-fs-file.ts';
 import { refillSpareDescriptors, withSpareDescriptors } from '../process/spare-descriptors.ts';
 import { syncDirectory, syncDirectoryAsync } from '../process/sync-directory.ts';
 
@@ -91,7 +91,7 @@ export class FsDisk implements Disk {
     try {
       return this.#freeSpace.bytes();
     } catch (error: unknown) {
-      throw asDiskError(error, '');
+      throw systemErrorToDiskError(error, '');
     }
   }
 
@@ -100,7 +100,7 @@ export class FsDisk implements Disk {
     try {
       return withSpareDescriptors(() => readdirSync(absolute)).sort();
     } catch (error: unknown) {
-      throw asDiskError(error, directory);
+      throw systemErrorToDiskError(error, directory);
     }
   }
 
@@ -110,7 +110,7 @@ export class FsDisk implements Disk {
     try {
       renameSync(absoluteFrom, absoluteTo);
     } catch (error: unknown) {
-      throw asDiskError(error, from);
+      throw systemErrorToDiskError(error, from);
     }
   }
 
@@ -120,11 +120,11 @@ export class FsDisk implements Disk {
     try {
       linkSync(absoluteFrom, absoluteTo);
     } catch (error: unknown) {
-      const refused = asLinkError(error, from);
+      const refused = hardLinkErrorToDiskError(error, from);
       // The error from `link` does not say whether the source or the destination path caused it. Work that out, so that
       // the message names the right path.
       const isTo = refused.code === 'exists' || (refused.code === 'missing' && existsSync(absoluteFrom));
-      throw isTo ? asLinkError(error, to) : refused;
+      throw isTo ? hardLinkErrorToDiskError(error, to) : refused;
     }
   }
 
@@ -134,7 +134,7 @@ export class FsDisk implements Disk {
     try {
       unlinkSync(absolute);
     } catch (error: unknown) {
-      throw asDiskError(error, path);
+      throw systemErrorToDiskError(error, path);
     }
   }
 
@@ -144,7 +144,7 @@ export class FsDisk implements Disk {
     try {
       mkdirSync(absolute, { recursive: true });
     } catch (error: unknown) {
-      throw asDiskError(error, path);
+      throw systemErrorToDiskError(error, path);
     }
   }
 
@@ -153,13 +153,13 @@ export class FsDisk implements Disk {
     try {
       syncDirectory(absolute);
     } catch (error: unknown) {
-      throw asDiskError(error, path);
+      throw systemErrorToDiskError(error, path);
     }
   }
 
   syncDirectoryLater(path: string): Promise<void> {
     return syncDirectoryAsync(this.#absolute(path)).catch((error: unknown) => {
-      throw asDiskError(error, path);
+      throw systemErrorToDiskError(error, path);
     });
   }
 
@@ -171,7 +171,7 @@ export class FsDisk implements Disk {
       this.#open.add(file);
       return file;
     } catch (error: unknown) {
-      throw asDiskError(error, path);
+      throw systemErrorToDiskError(error, path);
     }
   }
 
@@ -194,7 +194,7 @@ export function makeDirectoryDurably(path: string): void {
     makeOne(absolute);
     syncDirectory(parent);
   } catch (error: unknown) {
-    throw asDiskError(error, absolute);
+    throw systemErrorToDiskError(error, absolute);
   }
 }
 

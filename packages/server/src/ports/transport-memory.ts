@@ -6,7 +6,7 @@ import { assert } from '@torc/base/assert';
 import type { Clock } from '@torc/base/ports/clock';
 import { FrameTransport, type FrameTransportParts } from '../transport/frame-transport.ts';
 import type { ByteLink } from '../transport/link.ts';
-import { MemoryLink, type DeliveryScheduler, type Route } from '../transport/memory-link.ts';
+import { MemoryLink, type DeliveryScheduler, type LinkAddresses } from '../transport/memory-link.ts';
 
 interface Acceptor {
   readonly clock: Clock;
@@ -19,7 +19,7 @@ export class MemoryNetwork implements DeliveryScheduler {
   #isHeld = false;
   /** Pairs of nodes that are partitioned from each other. */
   readonly #partitions = new Set<string>();
-  #held: { readonly route: Route; readonly what: () => void }[] = [];
+  #held: { readonly route: LinkAddresses; readonly what: () => void }[] = [];
 
   /** Creates the transport of one node. The address must not be in use. */
   open({ address, ...parts }: Omit<FrameTransportParts, 'network'>): FrameTransport {
@@ -76,7 +76,7 @@ export class MemoryNetwork implements DeliveryScheduler {
   }
 
   /** Runs the delivery callback now, or later if the route is paused or partitioned. */
-  deliver(route: Route, what: () => void): void {
+  deliver(route: LinkAddresses, what: () => void): void {
     if (this.#isHeldBack(route)) this.#held.push({ route, what });
     else what();
   }
@@ -89,7 +89,7 @@ export class MemoryNetwork implements DeliveryScheduler {
     this.#links.delete(link);
   }
 
-  #isHeldBack({ from, to }: Route): boolean {
+  #isHeldBack({ from, to }: LinkAddresses): boolean {
     return this.#isHeld || this.#partitions.has(pairOf(from, to));
   }
 
@@ -97,7 +97,7 @@ export class MemoryNetwork implements DeliveryScheduler {
     for (const { route, what } of this.#held.splice(0)) this.deliver(route, what);
   }
 
-  #dial(clock: Clock, route: Route): MemoryLink {
+  #dial(clock: Clock, route: LinkAddresses): MemoryLink {
     return new MemoryLink(this, clock, route, (near) => {
       const taker = this.#acceptors.get(route.to);
       if (taker === undefined) return undefined;

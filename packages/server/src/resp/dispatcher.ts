@@ -1,12 +1,12 @@
 /** Passes the commands of one connection to `execute`, immediately or after a wait, or routes them to other nodes. */
 import { type BlockingCommand, isBlocking, timeoutOf } from '@torc/commands/blocking-specs/wait-condition';
 import type { Call } from '@torc/commands/call';
-import type { Command, Preparation } from '@torc/commands/command';
+import type { Command, CommandPreparation } from '@torc/commands/command';
 import { dispatch } from '@torc/commands/dispatch';
 import { execute } from '@torc/commands/execute';
-import { MUST_FORWARD } from '@torc/commands/restart';
-import { readLevelAt } from '@torc/commands/routing/levels';
-import { SharedHashRange } from '@torc/commands/routing/shared-hash-range';
+import { MUST_FORWARD_TO_LEADER } from '@torc/commands/restart';
+import { readConsistencyLevelFor } from '@torc/commands/routing/levels';
+import { CommonHashRangeFinder } from '@torc/commands/routing/common-hash-range-finder';
 import type { RouterApi } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
@@ -39,7 +39,7 @@ export class Dispatcher {
    * The result of asynchronous work, such as a disk read, that the next command needed. The result is kept here until
    * the command is retried.
    */
-  prepared: Preparation | undefined;
+  prepared: CommandPreparation | undefined;
   /** The command whose preparation step (its `begin` function) has been called, but which has not been executed yet. */
   begun: Command | undefined;
   readonly #call: ServerCall;
@@ -127,7 +127,7 @@ export class Dispatcher {
 
   #beginsLocally(command: Command, local: RouterApi['local']): boolean {
     const call = this.#call;
-    if (this.prepared === MUST_FORWARD) return false;
+    if (this.prepared === MUST_FORWARD_TO_LEADER) return false;
     if (command.script !== undefined) return beginLocalScript(call, command, local);
     return (command.isSimple || this.#ring.isSimple(command)) && beginLocal(call, command, local);
   }
@@ -174,7 +174,7 @@ export class Dispatcher {
   }
 
   /** Rewinds the decoder to the start of the command, and waits for `work`. */
-  #waitFor(work: Promise<Preparation | undefined>, isUnderWay: boolean): void {
+  #waitFor(work: Promise<CommandPreparation | undefined>, isUnderWay: boolean): void {
     this.#decoder.rewind();
     this.isWaiting = true;
     this.isUnderWay = isUnderWay;
@@ -204,7 +204,8 @@ function sizeOf({ args, session }: Call, { runsQueue }: Command): number {
 function beginLocal(call: Call, { keys, writes }: Command, local: RouterApi['local']): boolean {
   const { args, db, keyspace, session } = call;
   const position = keyspace.positionOf(db, args.bytes, args.starts[keys[0]] as number, args.ends[keys[0]] as number);
-  if (!local.begin(db, position, writes, writes ? session.writeLevel : readLevelAt(call, position))) return false;
+  if (!local.begin(db, position, writes, writes ? session.writeLevel : readConsistencyLevelFor(call, position)))
+    return false;
   const rangeId = writes ? call.ringHost?.leaders.rangeIdAt(db, position) : undefined;
   if (rangeId !== undefined) session.recentWrites.addLocal(rangeId);
   return true;
@@ -214,7 +215,7 @@ function beginLocal(call: Call, { keys, writes }: Command, local: RouterApi['loc
 function beginLocalScript(call: Call, command: Command, local: RouterApi['local']): boolean {
   const { db, ringHost, session } = call;
   if (ringHost === undefined || session.readLevel !== 'quorum' || session.writeLevel !== 'quorum') return false;
-  const place = new SharedHashRange(ringHost.leaders);
+  const place = new CommonHashRangeFinder(ringHost.leaders);
   place.addKeys(call, command);
   const { rangeId, position, problem } = place;
   if (rangeId === undefined || problem !== undefined || !local.begin(db, position, command.writes, 'quorum'))

@@ -5,23 +5,23 @@ import type { ScriptWorkers } from '@torc/commands/scripting/lua/bridge';
 import type { ScriptingState } from '@torc/commands/scripting/scripts';
 import type { CommandTable } from '@torc/commands/table/command-table';
 import type { RespLimits } from '@torc/wire/resp/limits';
-import type { ClientAccess } from '@torc/commands/admin/clients/client-access';
+import type { ClientAuthenticator } from '@torc/commands/admin/clients/client-authenticator';
 import type { Users } from '../acl/users.ts';
 import type { ClientEviction } from './connection/client-eviction.ts';
 import type { RingHost } from '../admin/ring-host.ts';
-import type { SavePorts } from '../directory/checkpoint-saver.ts';
+import type { CheckpointStorage } from '../directory/checkpoint-saver.ts';
 import type { ClientPortOptions } from '../net/client-ports.ts';
 import type { Certificates } from '../tls/certificates.ts';
 
 /** The settings that decide which kinds of Redis server a node imitates. */
-export interface ModeOptions {
+export interface RedisModeOptions {
   /** With false, INFO, HELLO and CLUSTER answer as a Redis server without cluster support does. Default: true. */
   readonly clusterEnabled?: boolean | undefined;
   /** The master name that Sentinel clients ask for. Default: `mymaster`. */
   readonly sentinelName?: string | undefined;
 }
 
-export interface RespServerOptions extends ClientPortOptions, ModeOptions {
+export interface RespServerOptions extends ClientPortOptions, RedisModeOptions {
   readonly maxConnections: number;
   /** The number of clients that the open file limit currently allows. */
   readonly clientLimit?: () => number;
@@ -34,7 +34,7 @@ export interface RespServerOptions extends ClientPortOptions, ModeOptions {
   readonly sync: 'always' | 'everysec';
   readonly debugAllowed: boolean;
   /** Lists and removes the checkpoints that SAVE keeps in the data directory. */
-  readonly saves: Pick<SavePorts, 'list' | 'remove'>;
+  readonly saves: Pick<CheckpointStorage, 'list' | 'remove'>;
   random(): number;
   shutdown(): void;
   /**
@@ -52,7 +52,7 @@ export interface RespServerOptions extends ClientPortOptions, ModeOptions {
   /** The node's TLS certificates, used for clients, peers or both. */
   readonly certificates?: Certificates | undefined;
   /** If omitted, only the user `default` exists initially, and changes to users are not persisted. */
-  readonly access?: ClientAccess<Users>;
+  readonly access?: ClientAuthenticator<Users>;
   /** The scripts of an embedded node, which exist before its server does. */
   readonly scripts?: ScriptingState;
   /** Runs long scripts. If omitted, they fail. */

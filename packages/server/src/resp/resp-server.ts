@@ -7,14 +7,14 @@ import { BufferPool } from '@torc/base/buffer-pool';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Command } from '@torc/commands/command';
 import { ScanCursors } from '@torc/commands/keys/scan-cursors';
-import { ForwardedRunner } from '@torc/commands/routing/forwarded-runner';
+import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
 import { ScriptingState } from '@torc/commands/scripting/scripts';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
 import type { CommandRunner } from '@torc/node/request';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import { Users } from '../acl/users.ts';
-import { ClientAccess } from '@torc/commands/admin/clients/client-access';
+import { ClientAuthenticator } from '@torc/commands/admin/clients/client-authenticator';
 import type { ClientEviction } from './connection/client-eviction.ts';
 import { ClientPause } from '@torc/commands/admin/clients/client-pause';
 import type { ClientInfo } from '@torc/commands/admin/clients/client-info';
@@ -22,12 +22,12 @@ import { CommandStats } from '@torc/commands/admin/info/command-stats';
 import { processInfo } from '../process/process-info.ts';
 import { type MonitorOutput, Monitors } from '@torc/commands/admin/monitor/monitors';
 import type { RingHost } from '../admin/ring-host.ts';
-import { MasterWatch } from '@torc/commands/admin/sentinel/master-watch';
-import { CATALOG, COMMANDS } from '../admin/server-commands.ts';
+import { SentinelEventPublisher } from '@torc/commands/admin/sentinel/sentinel-event-publisher';
+import { ACL_COMMAND_CATALOG, COMMANDS } from '../admin/server-commands.ts';
 import { initialCounters, type ServerInfo } from '../admin/server-info.ts';
 import { diskUsageBytes } from '../directory/disk-usage.ts';
 import { OpenSnapshots } from '../backup/open-snapshots.ts';
-import { PartialCollections } from '../backup/partial-collections.ts';
+import { CollectionsBeingRestored } from '../backup/collections-being-restored.ts';
 import { CheckpointSaver } from '../directory/checkpoint-saver.ts';
 import { ClientPorts } from '../net/client-ports.ts';
 import type { ClientSocket } from '../net/client-socket.ts';
@@ -42,10 +42,10 @@ import { lingeringClose } from './connection/lingering-close.ts';
 import { type BufferOwner, BufferMemoryLimit } from './connection/buffer-memory-limit.ts';
 import { LatencyBudget } from './connection/load-shedder.ts';
 import type { ReplyOutput } from './connection/reply-output.ts';
-import { ResumeQueue } from './connection/resume-queue.ts';
+import { ConnectionResumeQueue } from './connection/connection-resume-queue.ts';
 import { SubscriberInboxes } from './pubsub/inboxes.ts';
-import type { ModeOptions, RespServerOptions } from './resp-server-options.ts';
-import { announceWhenDraining } from './ring/drain-redirector.ts';
+import type { RedisModeOptions, RespServerOptions } from './resp-server-options.ts';
+import { notifyClientsWhenDrained } from './ring/drain-redirector.ts';
 
 /** How long shutdown waits for commands in progress. */
 const IDLE_MS = 5000;
@@ -106,7 +106,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   readonly maxWaitingBytes: number;
   readonly budget: LatencyBudget | undefined;
   readonly #waiting: ReplyOutput[] = [];
-  readonly #paused = new ResumeQueue<HostedConnection>();
+  readonly #paused = new ConnectionResumeQueue<HostedConnection>();
   #resumeIsSet = false;
   readonly #resume = (): void => {
     this.#resumeIsSet = false;
@@ -202,7 +202,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       encodingThresholds: new Map(),
       monitors: new Monitors({ clock, command: MONITOR, outputOf: ({ id }) => this.#monitorOutput(id) }),
       saves: savesOf(node, options),
-      backups: { snapshots: new OpenSnapshots(node, clock), builds: new PartialCollections(node, clock) },
+      backups: { snapshots: new OpenSnapshots(node, clock), builds: new CollectionsBeingRestored(node, clock) },
       scanCursors: new ScanCursors(node.identity.boot, node.identity.actor),
       random: () => options.random(),
       shutdown: () => options.shutdown(),
@@ -230,7 +230,7 @@ export class RespServer implements NodeListener, ConnectionHost {
 
   /** Runs the commands that other nodes forward to this one. */
   get runner(): CommandRunner {
-    this.#runner ??= new ForwardedRunner(this.info, this.info.table);
+    this.#runner ??= new ForwardedCommandRunner(this.info, this.info.table);
     return this.#runner;
   }
 
@@ -239,7 +239,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.info.ringHost = ringHost;
     this.node.broker.keepsEventsLocal = ringHost.keyScope === 'node';
     for (const connection of this.#connections.values()) connection.enterRing();
-    announceWhenDraining(ringHost, this.#connections);
+    notifyClientsWhenDrained(ringHost, this.#connections);
   }
 
   /** Starts listening and resolves with the port. Rejects with the system error, such as `EADDRINUSE`. */
@@ -502,14 +502,18 @@ function observers(info: () => ServerInfo): Pick<ServerInfo, 'onQueued' | 'onScr
 }
 
 function modesOf(
-  { clusterEnabled = true, sentinelName = DEFAULT_SENTINEL_NAME }: ModeOptions,
+  { clusterEnabled = true, sentinelName = DEFAULT_SENTINEL_NAME }: RedisModeOptions,
   info: () => ServerInfo,
 ): Pick<ServerInfo, 'clusterEnabled' | 'sentinelName' | 'masterWatch'> {
-  return { clusterEnabled, sentinelName, masterWatch: new MasterWatch(info) };
+  return { clusterEnabled, sentinelName, masterWatch: new SentinelEventPublisher(info) };
 }
 
-function scriptsOf({ holds }: TorcNode, clock: Clock, { libraries, scriptWorkers }: RespServerOptions): ScriptingState {
-  return new ScriptingState({ clock, holds, libraries, catalog: () => CATALOG, workers: scriptWorkers });
+function scriptsOf(
+  { keyLocks }: TorcNode,
+  clock: Clock,
+  { libraries, scriptWorkers }: RespServerOptions,
+): ScriptingState {
+  return new ScriptingState({ clock, keyLocks, libraries, catalog: () => ACL_COMMAND_CATALOG, workers: scriptWorkers });
 }
 
 function savesOf(node: TorcNode, { saves }: RespServerOptions): CheckpointSaver {
@@ -522,6 +526,6 @@ function savesOf(node: TorcNode, { saves }: RespServerOptions): CheckpointSaver 
   });
 }
 
-function passwordlessAccess(clock: Clock): ClientAccess<Users> {
-  return new ClientAccess(new Users({ catalog: CATALOG, wallMs: () => clock.wallMs() }), clock);
+function passwordlessAccess(clock: Clock): ClientAuthenticator<Users> {
+  return new ClientAuthenticator(new Users({ catalog: ACL_COMMAND_CATALOG, wallMs: () => clock.wallMs() }), clock);
 }

@@ -4,7 +4,7 @@ import { RedisLoadCheck } from '@torc/commands/scripting/lua/redis-load-check';
 import { libraryName } from '@torc/commands/scripting/lua/shebang';
 
 /** Returns a function that is called with each library of one file, and says why it must be left out, if it must. */
-export function createRdbLibraryCheck(): (code: Uint8Array) => string | undefined {
+export function createRedisCompatibilityCheck(): (code: Uint8Array) => string | undefined {
   const redis = new RedisLoadCheck();
   return (code) => {
     const source = latin1Text(code);

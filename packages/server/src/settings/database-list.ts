@@ -1,12 +1,16 @@
 /** Parses and formats lists of database numbers, such as `1-15` or `1,4-6`. */
-import { databasesIn } from '@torc/commands/admin/ring/database-list';
+import { parseDatabaseNumbers } from '@torc/commands/admin/ring/database-list';
 import { PeerListError } from './peer-list.ts';
 
-export { firstLayouts, type LayoutPins, layoutPinConflict } from '@torc/node/membership/first-layouts';
+export {
+  initialDatabaseLayouts,
+  type PinnedDatabaseLayouts,
+  pinnedLayoutConflict,
+} from '@torc/node/membership/initial-database-layouts';
 
-/** Like `databasesIn`, but throws a `PeerListError` for an invalid list. */
+/** Like `parseDatabaseNumbers`, but throws a `PeerListError` for an invalid list. */
 export function parseDatabaseList(text: string): number[] {
-  const databases = databasesIn(text);
+  const databases = parseDatabaseNumbers(text);
   if (typeof databases === 'string') throw new PeerListError(databases);
   return databases;
 }

@@ -4,11 +4,11 @@ import { endpointText } from '@torc/base/address';
 import type { OwnAddress } from './own-address.ts';
 import { type ListedMember, memberText, parseMember, PEER_PORT_OFFSET, PeerListError } from './peer-list.ts';
 
-export type OwnAttributes = Partial<Pick<ListedMember, 'node' | 'dc' | 'rack' | 'hostLabel' | 'weight'>>;
+export type OwnMemberAttributes = Partial<Pick<ListedMember, 'node' | 'dc' | 'rack' | 'hostLabel' | 'weight'>>;
 
 /** Builds this node's entry for a member list. Throws a `PeerListError` for an invalid name or weight. */
 export function ownMemberEntry(
-  own: OwnAttributes,
+  own: OwnMemberAttributes,
   { advertised: { host, respPort, peerPort } }: OwnAddress,
 ): ListedMember {
   const node = own.node ?? `${hostname().replaceAll(/[^\w.-]/g, '-')}-${respPort}`;

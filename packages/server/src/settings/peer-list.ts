@@ -7,7 +7,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { type MemberAddress, endpointText } from '@torc/base/address';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import type { EnrolOptions } from '@torc/node/membership/enrol';
-import type { FirstLayouts } from '@torc/node/membership/first-layouts';
+import type { InitialDatabaseLayouts } from '@torc/node/membership/initial-database-layouts';
 import { normalizeHost, isWildcard } from '../net/endpoint.ts';
 
 export { DEFAULT_PARTITION_COUNT } from '@torc/node/membership/first-topology';
@@ -60,7 +60,7 @@ export function validateMemberList(list: readonly ListedMember[]): readonly List
  * The settings with which a new ring is created. They have no effect on an existing ring. Without layouts, all
  * databases are sharded.
  */
-export interface RingSettings extends Partial<FirstLayouts> {
+export interface RingSettings extends Partial<InitialDatabaseLayouts> {
   /** The names and conflict rules of the databases. Default: `DEFAULT_BUCKETS`. */
   readonly buckets?: readonly Bucket[];
   /** The partition count, if lower than the default. Must be a power of two. */

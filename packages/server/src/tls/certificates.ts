@@ -2,7 +2,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { CredentialError, CredentialFiles } from '../process/credential-files.ts';
-import { type CertificateSet, reloadLockoutProblem, SERVER_AUTH_OID } from './lockout.ts';
+import { type CertificateSet, checkReloadForLockout, SERVER_AUTH_OID } from './lockout.ts';
 
 export interface CertificatePaths {
   readonly certFile: string;
@@ -14,7 +14,7 @@ export interface CertificatePaths {
 }
 
 /** The kind of remote party. Each kind has its own trusted CAs. */
-export type RemoteKind = 'clients' | 'peers';
+export type RemotePartyKind = 'clients' | 'peers';
 
 interface Pem {
   readonly cert: string;
@@ -23,7 +23,7 @@ interface Pem {
 }
 
 export interface LoadedCertificates extends CertificateSet {
-  readonly pem: Readonly<Record<RemoteKind, Pem>>;
+  readonly pem: Readonly<Record<RemotePartyKind, Pem>>;
   /** The TLS context for outgoing peer connections. */
   readonly context: SecureContext;
   readonly own: X509Certificate;
@@ -50,7 +50,7 @@ export function loadCertificates(paths: CertificatePaths, node?: string): Certif
     // name. If such a node uses TLS for peers, the expected name is taken from its current certificate.
     const name = node ?? (current && peerCaFile !== undefined ? nodeNameOf(current.own) : undefined);
     const loaded = parseCertificates(paths, (path) => texts[files.indexOf(path)] ?? '', name);
-    const lockout = current && reloadLockoutProblem(loaded, current, paths, Date.now());
+    const lockout = current && checkReloadForLockout(loaded, current, paths, Date.now());
     if (lockout !== undefined) throw new CredentialError(lockout);
     return loaded;
   });

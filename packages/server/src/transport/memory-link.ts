@@ -6,7 +6,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { ByteLink, LinkEndReason, LinkEvents } from './link.ts';
 
 /** The sender's and receiver's addresses. */
-export interface Route {
+export interface LinkAddresses {
   readonly from: string;
   readonly to: string;
 }
@@ -14,23 +14,23 @@ export interface Route {
 /** Delivers events between the two ends of a link. */
 export interface DeliveryScheduler {
   /** Runs the delivery callback now or later, preserving the order on each route. */
-  deliver(route: Route, what: () => void): void;
+  deliver(route: LinkAddresses, what: () => void): void;
   joined(link: MemoryLink): void;
   left(link: MemoryLink): void;
 }
 
 /** The accepting end of a new link. Calling `take` delivers it to the listening node as an incoming link. */
-export interface RemoteEnd {
+export interface AcceptingLinkEnd {
   readonly far: MemoryLink;
   take(): void;
 }
 
 export class MemoryLink implements ByteLink {
-  readonly route: Route;
+  readonly route: LinkAddresses;
   readonly #network: DeliveryScheduler;
   readonly #clock: Clock;
   /** Looks up the remote end of an outgoing link. Undefined for an incoming link, whose remote end is already known. */
-  readonly #dial: ((near: MemoryLink) => RemoteEnd | undefined) | undefined;
+  readonly #dial: ((near: MemoryLink) => AcceptingLinkEnd | undefined) | undefined;
   #other: MemoryLink | undefined;
   #events: LinkEvents | undefined;
   /** Whether this end has stopped sending. */
@@ -39,8 +39,8 @@ export class MemoryLink implements ByteLink {
   constructor(
     network: DeliveryScheduler,
     clock: Clock,
-    route: Route,
-    dial?: (near: MemoryLink) => RemoteEnd | undefined,
+    route: LinkAddresses,
+    dial?: (near: MemoryLink) => AcceptingLinkEnd | undefined,
   ) {
     this.route = route;
     this.#network = network;

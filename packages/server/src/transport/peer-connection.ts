@@ -22,7 +22,7 @@ import {
   type TransportLimits,
 } from '@torc/base/ports/transport';
 import { decodeBye, encodeBye, type ByeReason } from '@torc/wire/frame/bye';
-import { BYE, HEADER_BYTES, HELLO, MESSAGE, PROBE, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
+import { BYE, HEADER_BYTES, HELLO, MESSAGE, LIVENESS_PROBE, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
 import { FRAME_ERROR, FrameReader, NEED_MORE } from '@torc/wire/frame/frame-reader';
 import { decodeHello, encodeHello, versionOfHello, WIRE_VERSION, type Hello } from '@torc/wire/frame/hello';
 import type { ByteLink, LinkEndReason, LinkEvents } from './link.ts';
@@ -266,7 +266,7 @@ export class PeerConnection implements Connection, LinkEvents {
   }
 
   #probe(): void {
-    this.#queue.push(PROBE, NO_BYTES, 0, 0, false);
+    this.#queue.push(LIVENESS_PROBE, NO_BYTES, 0, 0, false);
     this.#flushSoon();
   }
 

@@ -2,7 +2,7 @@
 import type { Clock } from '@torc/base/ports/clock';
 import type { Socket } from 'node:net';
 import { READ_BUFFER_BYTES, withSharedReadBuffer } from '../net/shared-read-buffer.ts';
-import { writeNow } from '../net/write-now.ts';
+import { writeToSocketSync } from '../net/write-to-socket-sync.ts';
 import type { ByteLink, LinkEndReason, LinkEvents } from './link.ts';
 
 /** How long the other side may take to close after this side has finished. */
@@ -68,7 +68,7 @@ export class TcpLink implements ByteLink {
   }
 
   writeNow(bytes: Uint8Array, length: number): number {
-    return this.#socket === undefined ? 0 : writeNow(this.#socket, bytes, length);
+    return this.#socket === undefined ? 0 : writeToSocketSync(this.#socket, bytes, length);
   }
 
   write(chunks: readonly Uint8Array[], done: () => void): void {

@@ -13,7 +13,7 @@ import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { untilNumber } from '@torc/testkit/until';
+import { pollNumberUntil } from '@torc/testkit/until';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -72,7 +72,7 @@ describe('a node with 10,000 connections', { skip: skipUnlessTorc }, () => {
     const idle = MAX - HOSTILE - 10;
     for (let n = 0; n < idle; n += 100)
       await Promise.all(Array.from({ length: Math.min(100, idle - n) }, () => open()));
-    await untilNumber('all are connected', 30_000, clients, (count) => count === idle + 1);
+    await pollNumberUntil('all are connected', 30_000, clients, (count) => count === idle + 1);
     const each = resident.grownBytes / idle;
     assert.ok(each <= IDLE_BYTES, `an idle connection costs ${Math.round(each / KIB)} KiB`);
 
@@ -93,9 +93,9 @@ describe('a node with 10,000 connections', { skip: skipUnlessTorc }, () => {
   });
 
   test('at the connection limit, new clients are rejected until an existing one disconnects', async () => {
-    await untilNumber('visitors are forgotten', 30_000, clients, (count) => count === sockets.size + 1);
+    await pollNumberUntil('visitors are forgotten', 30_000, clients, (count) => count === sockets.size + 1);
     while (sockets.size + 1 < MAX) await open();
-    await untilNumber('the server is full', 30_000, clients, (count) => count === MAX);
+    await pollNumberUntil('the server is full', 30_000, clients, (count) => count === MAX);
     const before = await infoNumber(other, 'rejected_connections');
     for (let n = 0; n < 3; n += 1) {
       assert.deepEqual(await exchangeRawBytes(torc.port, ''), {
@@ -105,7 +105,7 @@ describe('a node with 10,000 connections', { skip: skipUnlessTorc }, () => {
     }
     assert.equal(await infoNumber(other, 'rejected_connections'), before + 3);
     for (const socket of [...sockets].slice(0, 5)) socket.destroy();
-    await untilNumber('some have gone', 30_000, clients, (count) => count < MAX);
+    await pollNumberUntil('some have gone', 30_000, clients, (count) => count < MAX);
     using next = await RawClient.connect(torc.port);
     assert.equal(await next.command('PING'), 'PONG');
   });
@@ -113,7 +113,7 @@ describe('a node with 10,000 connections', { skip: skipUnlessTorc }, () => {
   test('buffer memory is released when the clients disconnect', async () => {
     assert.ok(vanished > 0);
     for (const socket of sockets) socket.destroy();
-    await untilNumber('connections are given back', 60_000, clients, (count) => count === 1);
+    await pollNumberUntil('connections are given back', 60_000, clients, (count) => count === 1);
     // The remaining client keeps a small buffer for commands that arrive in fragments.
     assert.ok((await infoNumber(other, 'mem_clients_normal')) <= 4 * KIB);
   });

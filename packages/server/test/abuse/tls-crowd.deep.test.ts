@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { HostProcess } from '@torc/testkit/processes/hosts';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
@@ -20,7 +20,7 @@ const LIMIT_MS = 60_000;
 test(`${CROWD} simultaneous TLS clients are served within a minute, and the ring keeps answering`, {
   skip: skipUnlessTorc,
 }, async (t) => {
-  using authority = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
   const ports = await freePorts(3);
   const list = ports.map((port, at) => `n${at}=127.0.0.1:${port + 10_000}`).join();
   const start = async (at: number): Promise<TorcProcess> => {

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { userRules } from '@torc/commands/acl/user';
-import { SecretFiles } from '@torc/testkit/clients/acl-client';
+import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { parseAclFile } from '../../src/acl/acl-file.ts';
-import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
+import { ACL_COMMAND_CATALOG as catalog } from '../../src/admin/server-commands.ts';
 import { readPasswordFile } from '../../src/process/text-file.ts';
 
 function linesOf(bytes: Buffer): string[] {
@@ -39,7 +39,7 @@ test('errors identify each invalid line without quoting anything that could be a
 });
 
 test('a password file is read as one line, in any encoding', () => {
-  using files = new SecretFiles();
+  using files = new TempSecretFiles();
   for (const bytes of savedBy('\nsé cret\n\n')) assert.equal(readPasswordFile(files.write('p', bytes)), 'sé cret');
   assert.throws(() => readPasswordFile(files.write('p', '\n')), /the file is empty/);
   assert.throws(() => readPasswordFile(files.write('p', 'a\nb\n')), /the file has 2 lines/);

@@ -9,7 +9,7 @@ import { type RequiredPermissions, Rights } from '@torc/commands/acl/rights';
 import { NEW_USER, INITIAL_DEFAULT_USER, type User, userRules } from '@torc/commands/acl/user';
 import { RuleError } from '@torc/commands/acl/user-store';
 import { applyRules, rulesWithoutEffect } from '../../src/acl/rules.ts';
-import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
+import { ACL_COMMAND_CATALOG as catalog } from '../../src/admin/server-commands.ts';
 
 const strict = { catalog, keepsUnknown: false };
 const lenient = { catalog, keepsUnknown: true };

@@ -6,7 +6,7 @@ import * as fc from 'fast-check';
 import {
   documentText,
   mergeUsers,
-  nextStamp,
+  nextChangeStamp,
   parseDocument,
   withUserChanges,
   type UsersDocument,
@@ -34,7 +34,7 @@ test('merging is commutative, associative and idempotent', () => {
 test('a change to a user wins the merge with the state that it was made on, whatever the clock says', () => {
   fc.assert(
     fc.property(document, name, rules, fc.nat(5), (before, who, now, wallMs) => {
-      const after = withUserChanges(before, new Map([[who, now]]), nextStamp(before, wallMs));
+      const after = withUserChanges(before, new Map([[who, now]]), nextChangeStamp(before, wallMs));
       assert.equal(mergeUsers(before, after).get(who)?.rules, now);
     }),
     RUNS,

@@ -6,7 +6,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
-import { DocumentExchange, type DocumentExchangeParts } from '@torc/node/membership/document-exchange';
+import {
+  SharedDocumentExchange,
+  type SharedDocumentExchangeParts,
+} from '@torc/node/membership/shared-document-exchange';
 import { PeerHandlers } from '@torc/node/peers/peer-handlers';
 import type { PeerReply } from '@torc/node/peers/peer-request';
 import { sleep } from '@torc/node/time/sleep';
@@ -16,14 +19,14 @@ import { NO_USERS } from '../../src/acl/settings-import.ts';
 import { mergeUsers, type UsersDocument } from '../../src/acl/users-document.ts';
 import type { StoredUsers } from '../../src/acl/users-file.ts';
 import { Users } from '../../src/acl/users.ts';
-import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
+import { ACL_COMMAND_CATALOG as catalog } from '../../src/admin/server-commands.ts';
 import { SeededRandom } from '../differential/random.ts';
 
 const ACTORS = [0, 1, 2, 3, 4];
 
 interface Running {
   readonly users: Users;
-  readonly exchange: DocumentExchange;
+  readonly exchange: SharedDocumentExchange;
   readonly handlers: PeerHandlers;
 }
 
@@ -69,7 +72,7 @@ class World {
       write,
     });
     const handlers = new PeerHandlers();
-    const exchange = new DocumentExchange({
+    const exchange = new SharedDocumentExchange({
       name: 'users',
       clock: this.#neverRetries ? withoutTimers(this.clock) : this.clock,
       peers: {
@@ -95,7 +98,7 @@ class World {
   async #ask(
     from: number,
     to: number,
-    ask: Parameters<DocumentExchangeParts['peers']['ask']>[1],
+    ask: Parameters<SharedDocumentExchangeParts['peers']['ask']>[1],
   ): Promise<PeerReply | 'lost'> {
     assert.ok(ask.kind === 'merge-users');
     this.messages += 1;
@@ -110,7 +113,7 @@ class World {
   }
 }
 
-function withoutTimers(clock: SimClock): DocumentExchangeParts['clock'] {
+function withoutTimers(clock: SimClock): SharedDocumentExchangeParts['clock'] {
   return { monotonicMs: () => clock.monotonicMs(), setTimer: () => ({ cancel: () => {} }) } as unknown as SimClock;
 }
 

@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { readFileSync, statSync, rmSync } from 'node:fs';
 import { test } from 'node:test';
 import { DamageError, DiskError } from '@torc/base/errors';
-import { SecretFiles } from '@torc/testkit/clients/acl-client';
+import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { hashPassword } from '../../src/acl/passwords.ts';
 import { decodeUsersFile, readUsersFile, writeUsersFile } from '../../src/acl/users-file.ts';
 import { Users } from '../../src/acl/users.ts';
-import { CATALOG as catalog } from '../../src/admin/server-commands.ts';
+import { ACL_COMMAND_CATALOG as catalog } from '../../src/admin/server-commands.ts';
 import { MemoryDisk } from '../../src/ports/disk-memory.ts';
 
 let wallMs = 1000;
@@ -59,7 +59,7 @@ test('a node with requirepass never starts without a password', async () => {
 });
 
 test('removing ACL settings before a restart keeps the stored users and the need for a password', async () => {
-  using files = new SecretFiles();
+  using files = new TempSecretFiles();
   const directory = new Directory();
   await directory.start({ aclFile: files.write('acl', 'user default off\nuser a on >a\n') });
   assert.equal(namesOf(await directory.start()), 'a default');
@@ -67,7 +67,7 @@ test('removing ACL settings before a restart keeps the stored users and the need
 });
 
 test('a restart applies the changed lines of the ACL file, and leaves other users unchanged', async () => {
-  using files = new SecretFiles();
+  using files = new TempSecretFiles();
   const directory = new Directory();
   const first = await directory.start({ aclFile: files.write('acl', 'user a on >a\nuser b on >b\nuser c on >c\n') });
   await first.setUser('a', ['off']);
@@ -86,7 +86,7 @@ test('a restart applies the changed lines of the ACL file, and leaves other user
 const ADMIN_FILE = 'user default off\nuser admin on >secret ~* +@all\n';
 
 test('ACL LOAD rejects a file without an administrator, and keeps the users', async () => {
-  using files = new SecretFiles();
+  using files = new TempSecretFiles();
   const directory = new Directory();
   const users = await directory.start({ aclFile: files.write('acl', ADMIN_FILE) });
   for (const text of [
@@ -107,7 +107,7 @@ test('ACL LOAD rejects a file without an administrator, and keeps the users', as
 });
 
 test('startup rejects an ACL file that locks out every user, and keeps the users', async () => {
-  using files = new SecretFiles();
+  using files = new TempSecretFiles();
   const directory = new Directory();
   await directory.start({ aclFile: files.write('acl', ADMIN_FILE) });
   await assert.rejects(directory.start({ aclFile: files.write('acl', '') }), /no user who can log in/);
@@ -118,7 +118,7 @@ test('startup rejects an ACL file that locks out every user, and keeps the users
 });
 
 test('requirepass overrides the passwords that the ACL file gives the default user', async () => {
-  using files = new SecretFiles();
+  using files = new TempSecretFiles();
   const aclFile = files.write('acl', 'user default on nopass ~* +@read +acl|load\n');
   const users = await new Directory().start({ aclFile, password: 'p' });
   assert.ok(users.needsPassword);
@@ -127,7 +127,7 @@ test('requirepass overrides the passwords that the ACL file gives the default us
 });
 
 test('a saved ACL file has mode 0600, and does not count as a change at the next start', async () => {
-  using files = new SecretFiles();
+  using files = new TempSecretFiles();
   const directory = new Directory();
   const aclFile = files.write('acl', '');
   const users = await directory.start({ aclFile });
@@ -141,7 +141,7 @@ test('a saved ACL file has mode 0600, and does not count as a change at the next
 });
 
 test('a member that rejoins with an empty disk and old settings revives no deleted user or old password', async () => {
-  using files = new SecretFiles();
+  using files = new TempSecretFiles();
   const settings = { aclFile: files.write('acl', 'user a on >a\n'), password: 'old' };
   const member = await new Directory().start(settings);
   await member.deleteUsers(['a']);

@@ -8,10 +8,10 @@ import { join } from 'node:path';
 import { after, test, type TestContext } from 'node:test';
 import type { ManagedNode } from '@torc/node/autoscale/provider';
 import { KubernetesProvider, type KubernetesSettings } from '../../src/autoscale/kubernetes-provider.ts';
-import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { ScaleServer } from './scale-server.ts';
 
-const authority = await TestAuthority.make();
+const authority = await TestCertificateAuthority.make();
 const { pem } = await authority.node('api');
 const tokenFile = join(authority.folder, 'token');
 after(() => authority[Symbol.dispose]());

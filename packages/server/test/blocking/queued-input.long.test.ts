@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { sendCommandLine, textOf } from '@torc/testkit/clients/acl-client';
+import { sendCommandLine, flatReplyText } from '@torc/testkit/clients/acl-client';
 import { InProcessRing } from '../support/in-process-ring.ts';
 import { BlockedClients } from './blocked-clients.ts';
 
@@ -20,5 +20,5 @@ test('time spent blocked does not count against the latency budget of queued com
   await using ring = await InProcessRing.start({ latencyBudgetMs: 500 });
   using client = await RawClient.connect(ring.port);
   await sendCommandLine(client, 'SET key value');
-  assert.deepEqual((await client.sendMany('BLPOP list 0.7\r\nGET key\r\n', 2)).map(textOf), ['null', 'value']);
+  assert.deepEqual((await client.sendMany('BLPOP list 0.7\r\nGET key\r\n', 2)).map(flatReplyText), ['null', 'value']);
 });

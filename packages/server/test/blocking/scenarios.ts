@@ -1,13 +1,13 @@
 /** The behaviour of blocking commands that is the same on a standalone node and on a ring. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
-import { sendCommandLine, textOf } from '@torc/testkit/clients/acl-client';
+import { sendCommandLine, flatReplyText } from '@torc/testkit/clients/acl-client';
 import { BlockedClients, type Deployment } from './blocked-clients.ts';
 
 type Scenario = (clients: BlockedClients) => Promise<void>;
 
 async function replies(clients: BlockedClients, ...commands: readonly string[]): Promise<string[]> {
-  return (await clients.far.sendMany(commands.map((one) => `${one}\r\n`).join(''), commands.length)).map(textOf);
+  return (await clients.far.sendMany(commands.map((one) => `${one}\r\n`).join(''), commands.length)).map(flatReplyText);
 }
 
 const WAKING: Readonly<Record<string, Scenario>> = {
@@ -147,7 +147,10 @@ const CONNECTIONS: Readonly<Record<string, Scenario>> = {
 
   async 'a call with too many keys is refused at once'({ near }) {
     const keys = Array.from({ length: 1025 }, (_, n) => `key${n}`);
-    assert.match(textOf(await near.command('BLPOP', ...keys, '0')), /^-ERR a blocking command may have at most 1024/);
+    assert.match(
+      flatReplyText(await near.command('BLPOP', ...keys, '0')),
+      /^-ERR a blocking command may have at most 1024/,
+    );
   },
 
   async 'a stopping node ends the wait with an error'(clients) {

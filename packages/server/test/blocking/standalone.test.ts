@@ -1,7 +1,7 @@
 /** Blocking commands on a standalone node. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { sendCommandLine, textOf } from '@torc/testkit/clients/acl-client';
+import { sendCommandLine, flatReplyText } from '@torc/testkit/clients/acl-client';
 import { BlockedClients } from './blocked-clients.ts';
 import { testBlocking } from './scenarios.ts';
 
@@ -13,7 +13,7 @@ test("a blocked client is served before the pusher's next command, in the same l
   await sendCommandLine(clients.near, 'SET warm up');
   const { reply } = await clients.block('BLPOP list 0');
   const batch = engine.openBatch;
-  assert.deepEqual((await clients.near.sendMany('RPUSH list a\r\nLPOP list\r\n', 2)).map(textOf), ['1', 'null']);
+  assert.deepEqual((await clients.near.sendMany('RPUSH list a\r\nLPOP list\r\n', 2)).map(flatReplyText), ['1', 'null']);
   assert.equal(await reply, 'list a');
   assert.equal(engine.openBatch, batch + 1);
 });

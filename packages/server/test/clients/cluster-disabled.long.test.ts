@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { SecretFiles } from '@torc/testkit/clients/acl-client';
+import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -70,7 +70,7 @@ describe('--cluster-enabled no', { skip: skipUnlessTorc }, () => {
   });
 
   test("Torc's own commands work, and still discover all nodes", async () => {
-    using files = new SecretFiles();
+    using files = new TempSecretFiles();
     const file = files.write('keys.jsonl', '');
     const [first = 0, second = 0] = ports();
     await torc(first, 'put', 'greeting', 'hello');

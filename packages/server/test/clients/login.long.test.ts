@@ -7,14 +7,14 @@ import { execFile } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { SecretFiles } from '@torc/testkit/clients/acl-client';
+import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { installPrograms } from './installed.ts';
 
 const LIMIT_MS = 120_000;
@@ -31,7 +31,11 @@ async function outputOf(file: string, args: readonly string[], options: object):
 }
 
 /** Starts one node or a ring of three. If a certificate authority is given, the RESP ports use TLS. */
-async function startNodes(count: number, aclFile: string, authority?: TestAuthority): Promise<TorcProcess[]> {
+async function startNodes(
+  count: number,
+  aclFile: string,
+  authority?: TestCertificateAuthority,
+): Promise<TorcProcess[]> {
   const ports = await freePorts(count * 2);
   const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
   const peers = names.map((name, at) => `${name}=127.0.0.1:${ports[count + at]}/resp=${ports[at]}`).join();
@@ -54,8 +58,8 @@ for (const [mode, isTls] of [
   describe(`${mode === 'single' ? 'a standalone node' : 'a ring in cluster mode'}, ${isTls ? 'TLS' : 'no TLS'}`, {
     skip: skipUnlessTorc,
   }, () => {
-    const files = new SecretFiles();
-    let authority: TestAuthority;
+    const files = new TempSecretFiles();
+    let authority: TestCertificateAuthority;
     let nodes: TorcProcess[] = [];
     let port = 0;
     const urlOf = (login: string): string => `${isTls ? 'rediss' : 'redis'}://${login}@127.0.0.1:${port}`;
@@ -67,7 +71,7 @@ for (const [mode, isTls] of [
       });
     };
     before(async () => {
-      authority = await TestAuthority.make();
+      authority = await TestCertificateAuthority.make();
       await authority.client('app');
       nodes = await startNodes(
         mode === 'single' ? 1 : 3,

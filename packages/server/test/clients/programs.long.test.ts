@@ -9,7 +9,7 @@ import { promisify } from 'node:util';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
-import { until, untilNumber } from '@torc/testkit/until';
+import { until, pollNumberUntil } from '@torc/testkit/until';
 import { installPrograms, type InstalledPrograms } from './installed.ts';
 import { TESTED_PROGRAMS } from './tested-programs.ts';
 
@@ -53,6 +53,6 @@ describe('programs with client libraries on a ring of three', { skip: skipUnless
     await empty(scoped);
     // The sum is not a snapshot: a partition that changes its leader meanwhile is counted twice or not at all.
     const sum = async (): Promise<number> => Number(await outputOf(go, './dbsize', 'cluster', scoped));
-    await untilNumber('the sum over all masters is 200', LIMIT_MS / 4, sum, (keys) => keys === 200);
+    await pollNumberUntil('the sum over all masters is 200', LIMIT_MS / 4, sum, (keys) => keys === 200);
   });
 });

@@ -1,6 +1,6 @@
 /** Generates `docs/reference/commands.md` from the command table. */
 import type { Command, CommandGroup } from '@torc/commands/command';
-import { withoutTypes } from '@torc/commands/table/syntax';
+import { stripTypeAnnotations } from '@torc/commands/table/syntax';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { TORC_ONLY_COMMANDS, RULES } from '../differential/rules.ts';
 import { EXAMPLES, exampleText } from './command-examples.ts';
@@ -53,7 +53,7 @@ of its keys, \`all\` across the whole ring, and \`here\` on the node or connecti
 
 function tableLine(row: Command): string {
   const { name, syntax, summary, since } = row;
-  const words = `${name.replace('|', ' ').toUpperCase()} ${withoutTypes(syntax)}`.trim();
+  const words = `${name.replace('|', ' ').toUpperCase()} ${stripTypeAnnotations(syntax)}`.trim();
   return `| \`${words.replaceAll('|', '\\|')}\` | ${summary} | ${onRingWord(row)} | ${name.startsWith('torc.') ? 'Torc' : since} |`;
 }
 

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import { argsFrom } from '@torc/commands/args';
+import { argsFromValues } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
 import { refusalReply, unknownCommand, unknownSubcommand } from '@torc/commands/errors';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
@@ -59,9 +59,9 @@ test('a refusal is formatted as an upper-case code and its message', () => {
 });
 
 function within(container: string, ...words: string[]): string {
-  return unknownSubcommand(argsFrom([container, ...words]), COMMANDS.findByName(container) as Command);
+  return unknownSubcommand(argsFromValues([container, ...words]), COMMANDS.findByName(container) as Command);
 }
 
 function told(...words: string[]): string {
-  return unknownCommand(argsFrom(words));
+  return unknownCommand(argsFromValues(words));
 }

@@ -5,11 +5,11 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { CommandPermissions } from '@torc/commands/acl/command-permissions';
-import { argsFrom } from '@torc/commands/args';
+import { argsFromValues } from '@torc/commands/args';
 import { readKey, writeKey } from '@torc/commands/key-access';
 import { encodeForwarded } from '@torc/commands/routing/wire-format';
 import { CommandTable } from '@torc/commands/table/command-table';
-import { commandFamily, type Row } from '@torc/commands/table/row';
+import { defineCommandGroup, type Row } from '@torc/commands/table/row';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { MemberWithClient } from '../support/member-with-client.ts';
 
@@ -45,7 +45,7 @@ const count: Row = {
   },
 };
 
-const table = new CommandTable([...COMMANDS.rows, ...commandFamily('string', [mclear, count])]);
+const table = new CommandTable([...COMMANDS.rows, ...defineCommandGroup('string', [mclear, count])]);
 
 describe('on a ring', () => {
   let talk: MemberWithClient;
@@ -68,7 +68,10 @@ describe('on a ring', () => {
 
   test('a new unconditional write command works leaderless, in a cross-slot MULTI and across a failover', async () => {
     assert.deepEqual((await talk.ask('MULTI', 'MCLEAR e', 'MCLEAR f', 'EXEC', 'EXISTS e f')).at(-1), ':"2"');
-    assert.equal(talk.node.server.runner.hintableKeys(encodeForwarded(argsFrom(['MCLEAR', 'e']), 0, 2))?.length, 1);
+    assert.equal(
+      talk.node.server.runner.hintableKeys(encodeForwarded(argsFromValues(['MCLEAR', 'e']), 0, 2))?.length,
+      1,
+    );
     talk.endAll({ outcome: 'done', disks: 2 });
     assert.deepEqual(await talk.ask('MCLEAR a b'), ['+"OK"']);
   });
@@ -92,7 +95,7 @@ describe('on a ring', () => {
 test('the ACL check covers the keys that numkeys counts, and no other argument', () => {
   const needs = new CommandPermissions(
     table.findByName('count') ?? assert.fail(),
-    argsFrom(['COUNT', '2', 'a', 'b', 'c']),
+    argsFromValues(['COUNT', '2', 'a', 'b', 'c']),
     0,
   );
   assert.deepEqual(

@@ -9,11 +9,11 @@ import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { MemberWithClient } from '../support/member-with-client.ts';
 import { ConnectionPair, type PairOfReplies, type CommandToSend } from './pair.ts';
 import { SeededRandom } from './random.ts';
-import { findReferenceServer, RedisProcess } from '@torc/testkit/processes/redis-process';
+import { findNewerRedisServer, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { line } from '@torc/testkit/clients/reply-tree';
 
-const REDIS = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
-const VALKEY = findReferenceServer('valkey-server', '9.1', 'TORC_VALKEY_9');
+const REDIS = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
+const VALKEY = findNewerRedisServer('valkey-server', '9.1', 'TORC_VALKEY_9');
 
 /** The digest of the value `old`. */
 const DIGEST = '0f3ca07a8cc8bf40';

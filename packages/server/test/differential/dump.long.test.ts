@@ -12,15 +12,15 @@ import {
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { findReferenceServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { findNewerRedisServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { StandaloneNode } from '../support/standalone-node.ts';
 import { SeededRandom } from './random.ts';
 
-const REDIS_8 = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS_8 = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
 const SOURCES = [
-  { ...findReferenceServer('redis-server', '6.2', 'TORC_REDIS_6'), hasFieldExpiries: false },
+  { ...findNewerRedisServer('redis-server', '6.2', 'TORC_REDIS_6'), hasFieldExpiries: false },
   { ...REDIS_8, hasFieldExpiries: true },
-  { ...findReferenceServer('valkey-server', '9.1', 'TORC_VALKEY_9'), hasFieldExpiries: true },
+  { ...findNewerRedisServer('valkey-server', '9.1', 'TORC_VALKEY_9'), hasFieldExpiries: true },
 ];
 
 /** Copies the keys that match, and asserts that they are equal afterwards. */

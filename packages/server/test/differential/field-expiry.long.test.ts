@@ -1,17 +1,17 @@
 /** Compares the expiry of hash fields with Redis 8.8: replies, keyspace events, and the data that is left. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { TINY_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
+import { TINY_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { MemberWithClient } from '../support/member-with-client.ts';
 import { StandaloneNode } from '../support/standalone-node.ts';
 import { type RespConnection, ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
-import { findReferenceServer, RedisProcess } from '@torc/testkit/processes/redis-process';
+import { findNewerRedisServer, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { line } from '@torc/testkit/clients/reply-tree';
 import { SEED } from './seed.ts';
 
-const REDIS = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
 
 const KEYS = ['{t}a', '{t}b'];
 const FIELDS = ['a', 'b', 'fields', 'ex', 'long'.repeat(20)];
@@ -99,7 +99,7 @@ describe(`hash field expiry matches Redis 8.8, seed ${SEED}`, { skip: skipUnless
   let redis: RedisProcess;
   before(async () => {
     [standalone, ring, redis] = await Promise.all([
-      StandaloneNode.start({ treeSizes: TINY_TREE_SIZES }),
+      StandaloneNode.start({ treeSizes: TINY_TREE_SIZE_LIMITS }),
       MemberWithClient.begin(),
       RedisProcess.startProgram(REDIS.program),
     ]);

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { LAZY_EXPIRY_CASES } from '@torc/testkit/clients/lazy-expiry-cases';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { findReferenceServer, RedisProcess } from '@torc/testkit/processes/redis-process';
+import { findNewerRedisServer, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { StandaloneNode } from '../support/standalone-node.ts';
 import { RespConnection, ConnectionPair } from './pair.ts';
 import { line } from '@torc/testkit/clients/reply-tree';
 
-const REDIS = findReferenceServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
 
 const RANKS = ['z a', 'z b', 'z none', 'none a', 'text a'].flatMap((target) =>
   ['', ' WITHSCORE', ' withscores', ' WITHSCORE x'].flatMap((end) => [

@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { keyArguments } from '@torc/commands/table/keys';
-import { argsFrom } from '@torc/commands/args';
+import { argsFromValues } from '@torc/commands/args';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { encode } from '@torc/testkit/clients/raw-client';
 import { TreeReader, type ReplyTree } from '@torc/testkit/clients/reply-tree';
@@ -60,7 +60,9 @@ export class ConnectionPair implements Disposable {
 function tagged(command: CommandToSend): CommandToSend {
   const [name = '', sub = ''] = command.map(String);
   const row = COMMANDS.findByFullName(`${name}|${sub}`) ?? COMMANDS.findByName(name);
-  const keys = new Set(row === undefined ? [] : keyArguments(row, argsFrom(command.map((arg) => Buffer.from(arg)))));
+  const keys = new Set(
+    row === undefined ? [] : keyArguments(row, argsFromValues(command.map((arg) => Buffer.from(arg)))),
+  );
   return command.map((arg, at) => (keys.has(at) ? Buffer.concat([Buffer.from('{t}'), Buffer.from(arg)]) : arg));
 }
 

@@ -6,11 +6,11 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
-import { CATEGORIES } from '@torc/commands/acl/catalog';
+import { CATEGORIES } from '@torc/commands/acl/command-catalog';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { isTestingRedis } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { SecretFiles } from '@torc/testkit/clients/acl-client';
+import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { randomCommand } from './arguments.ts';
 import { ConnectionPair, type CommandToSend } from './pair.ts';
 import { SeededRandom } from './random.ts';
@@ -40,7 +40,7 @@ function isMergeWithoutSources(command: readonly Buffer[]): boolean {
 describe('ACL decisions match redis-server', {
   skip: isTestingRedis ? 'Torc is what is compared' : redisServerMissing,
 }, () => {
-  const files = new SecretFiles();
+  const files = new TempSecretFiles();
   const [torcFile, redisFile] = [files.write('torc.acl', ''), files.write('redis.acl', '')];
   let torc: TorcProcess;
   let redis: RedisProcess;

@@ -1,7 +1,7 @@
 /** Compares SORT with redis-server: combinations of options on each type, the syntax of weights, and permissions. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { TINY_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
+import { TINY_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { StandaloneNode } from '../support/standalone-node.ts';
 import { ConnectionPair } from './pair.ts';
@@ -44,7 +44,7 @@ describe('SORT matches redis-server', { skip: skipUnlessTorc || redisServerMissi
   let pair: ConnectionPair;
   before(async () => {
     [standalone, redis] = await Promise.all([
-      StandaloneNode.start({ treeSizes: TINY_TREE_SIZES }),
+      StandaloneNode.start({ treeSizes: TINY_TREE_SIZE_LIMITS }),
       RedisProcess.start(),
     ]);
     pair = await ConnectionPair.open(standalone.port, redis.port, 2);

@@ -4,19 +4,22 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { connectWith } from '@torc/client/connect';
+import { connectOnPlatform } from '@torc/client/connect';
 import { NODE_JS_PLATFORM } from '@torc/client/socket';
-import { outcomeOf } from '@torc/testkit/clients/outcome-of';
+import { okOrErrorCode } from '@torc/testkit/clients/ok-or-error-code';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 for (const level of ['quorum', 'strict'] as const) {
   test(`a ${level} delete does not make 4096 concurrent puts end as unknown`, { timeout: 300_000 }, async () => {
     await using ring = await TorcRing.start(3);
-    const store = await connectWith(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${ring.node(1).port}`], timeoutMs: 20_000 });
+    const store = await connectOnPlatform(NODE_JS_PLATFORM, {
+      nodes: [`127.0.0.1:${ring.node(1).port}`],
+      timeoutMs: 20_000,
+    });
     await store.put('{a}', 'warm');
     // All keys share one hash tag, so they go to the same node.
-    const puts = Array.from({ length: 4096 }, (_, n) => outcomeOf(store.put(`{a}${n}`, 'v')));
-    await outcomeOf(store.delete('{a}', { level }));
+    const puts = Array.from({ length: 4096 }, (_, n) => okOrErrorCode(store.put(`{a}${n}`, 'v')));
+    await okOrErrorCode(store.delete('{a}', { level }));
     const codes = new Set(await Promise.all(puts));
     await store.close();
     assert.equal(codes.has('unknown'), false, 'writes that were under way are answered');

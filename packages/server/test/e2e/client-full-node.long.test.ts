@@ -1,9 +1,9 @@
 /** Tests that the client uses other nodes when one node accepts no more connections. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { connectWith } from '@torc/client/connect';
+import { connectOnPlatform } from '@torc/client/connect';
 import { NODE_JS_PLATFORM } from '@torc/client/socket';
-import { outcomeOf } from '@torc/testkit/clients/outcome-of';
+import { okOrErrorCode } from '@torc/testkit/clients/ok-or-error-code';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
@@ -15,12 +15,12 @@ test('calls go to other nodes when one is at its connection limit', { timeout: 3
     await one.command('PING');
     held.push(one);
   }
-  const store = await connectWith(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${ring.node(2).port}`] });
+  const store = await connectOnPlatform(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${ring.node(2).port}`] });
   const outcomes = new Set<string>();
   try {
     for (let n = 0; n < 60; n += 1) {
-      outcomes.add(await outcomeOf(store.put(`k${n}`, 'v')));
-      outcomes.add(await outcomeOf(store.get(`k${n}`)));
+      outcomes.add(await okOrErrorCode(store.put(`k${n}`, 'v')));
+      outcomes.add(await okOrErrorCode(store.get(`k${n}`)));
     }
     assert.deepEqual([...outcomes], ['ok']);
   } finally {

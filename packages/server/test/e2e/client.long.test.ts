@@ -7,13 +7,13 @@ import { after, before, describe, test } from 'node:test';
 import { TorcError, UnknownOutcome } from '@torc/client/api/errors';
 import { latest } from '@torc/client/api/resolvers';
 import type { Store } from '@torc/client/api/store';
-import { connectWith, type ConnectOptions } from '@torc/client/connect';
+import { connectOnPlatform, type ConnectOptions } from '@torc/client/connect';
 import { NODE_JS_PLATFORM } from '@torc/client/socket';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
-import { Relay } from '@torc/testkit/processes/relay';
+import { TcpRelay } from '@torc/testkit/processes/tcp-relay';
 import { exchangeRawBytes } from '@torc/testkit/clients/raw-exchange';
 
 function has(code: TorcError['code']): (error: unknown) => boolean {
@@ -26,7 +26,7 @@ describe('the client and a ring of three processes', { skip: skipUnlessTorc || r
 
   async function connect(options: Partial<ConnectOptions> = {}): Promise<Store> {
     const nodes = ring.ports.map((port) => `127.0.0.1:${port}`);
-    const store = await connectWith(NODE_JS_PLATFORM, { nodes, ...options });
+    const store = await connectOnPlatform(NODE_JS_PLATFORM, { nodes, ...options });
     opened.push(store);
     return store;
   }
@@ -154,8 +154,8 @@ describe('the client and a ring of three processes', { skip: skipUnlessTorc || r
 describe('the client and a standalone node', { skip: skipUnlessTorc }, () => {
   test('consistency levels and write ids work, and the client connects only to the configured address', async () => {
     await using node = await TorcProcess.start();
-    await using tunnel = await Relay.to(() => node.port);
-    const store = await connectWith(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${tunnel.port}`], bucket: 3 });
+    await using tunnel = await TcpRelay.to(() => node.port);
+    const store = await connectOnPlatform(NODE_JS_PLATFORM, { nodes: [`127.0.0.1:${tunnel.port}`], bucket: 3 });
     try {
       await store.put('k', 'v', { expiresInMs: 60_000 });
       assert.equal(String(await store.get('k')), 'v');

@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { Cluster, Redis } from 'ioredis';
 import { createCluster } from 'redis';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { partitionOfRange } from '@torc/cluster/ring/doubling';
+import { partitionOfHashRange } from '@torc/cluster/ring/doubling';
 import { InProcessRing } from '../support/in-process-ring.ts';
 
 const KEYS = Array.from({ length: 60 }, (_, i) => `c${i}`);
@@ -19,7 +19,7 @@ describe('cluster clients on a ring', { skip: skipUnlessTorc }, () => {
     ring = await InProcessRing.start();
     for (const { leaders } of ring.nodes) {
       leaders.interceptor = ({ rangeId }, _ended, carry) => {
-        if (!leaders.leads(partitionOfRange(rangeId, 8) ?? 0)) forwarded += 1;
+        if (!leaders.leads(partitionOfHashRange(rangeId, 8) ?? 0)) forwarded += 1;
         carry();
       };
     }

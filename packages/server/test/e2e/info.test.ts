@@ -5,7 +5,7 @@ import { infoNumber, infoOf } from '@torc/testkit/clients/info';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { untilNumber } from '@torc/testkit/until';
+import { pollNumberUntil } from '@torc/testkit/until';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 
 describe('INFO', () => {
@@ -37,11 +37,11 @@ describe('INFO', () => {
   test('connected_clients tracks the open connections', async () => {
     using watcher = await RawClient.connect(torc.port);
     const clients = (): Promise<number> => infoNumber(watcher, 'connected_clients');
-    const base = await untilNumber('other connections are gone', 60_000, clients, (count) => count === 1);
+    const base = await pollNumberUntil('other connections are gone', 60_000, clients, (count) => count === 1);
     const more = await Promise.all(Array.from({ length: 5 }, () => RawClient.connect(torc.port)));
-    await untilNumber('five more are counted', 60_000, clients, (count) => count === base + 5);
+    await pollNumberUntil('five more are counted', 60_000, clients, (count) => count === base + 5);
     for (const one of more) one.socket.destroy();
-    await untilNumber('and not when they left', 60_000, clients, (count) => count === base);
+    await pollNumberUntil('and not when they left', 60_000, clients, (count) => count === base);
   });
 
   test('the keyspace line counts keys', async () => {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Redis, type RedisOptions } from 'ioredis';
-import { Relay } from '@torc/testkit/processes/relay';
+import { TcpRelay } from '@torc/testkit/processes/tcp-relay';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
@@ -102,7 +102,7 @@ describe('ioredis', () => {
   });
 
   test('reconnects automatically after a restart, and finds its data', async () => {
-    await using relay = await Relay.to(() => torc.port);
+    await using relay = await TcpRelay.to(() => torc.port);
     const redis = await client({ port: relay.port, retryStrategy: () => 20, maxRetriesPerRequest: null });
     assert.equal(await redis.set('io:restart', 'before'), 'OK');
     await torc.kill();

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
 import { createClient, RESP_TYPES } from 'redis';
-import { Relay } from '@torc/testkit/processes/relay';
+import { TcpRelay } from '@torc/testkit/processes/tcp-relay';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 
@@ -82,7 +82,7 @@ describe('node-redis', () => {
   });
 
   test('reconnects automatically after a restart, and finds its data', async () => {
-    await using relay = await Relay.to(() => torc.port);
+    await using relay = await TcpRelay.to(() => torc.port);
     const redis = await client({ port: relay.port });
     assert.equal(await redis.set('nr:restart', 'before'), 'OK');
     await torc.kill();

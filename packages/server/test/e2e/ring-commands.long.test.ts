@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { Redis } from 'ioredis';
 import { keyArguments } from '@torc/commands/table/keys';
-import { argsFrom } from '@torc/commands/args';
+import { argsFromValues } from '@torc/commands/args';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { EXAMPLES, expectedOutput } from '../command-table/command-examples.ts';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
@@ -39,7 +39,7 @@ function inOneSlot(input: string): string {
   return input.replaceAll(/^(\w+).*/gm, (line, name: string) => {
     const words = line.split(' ');
     const command = COMMANDS.findByName(name.toLowerCase());
-    const keys = command === undefined ? [] : keyArguments(command, argsFrom(words));
+    const keys = command === undefined ? [] : keyArguments(command, argsFromValues(words));
     return words.map((word, at) => (keys.includes(at) ? `{slot}${word}` : word)).join(' ');
   });
 }

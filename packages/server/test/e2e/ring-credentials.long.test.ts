@@ -4,7 +4,7 @@ import { copyFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { test } from 'node:test';
-import { TestAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
+import { TestCertificateAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawClient } from '@torc/testkit/clients/raw-client';
@@ -40,8 +40,8 @@ async function whileCounting({ port }: TorcProcess, work: () => Promise<void>): 
 test('a running ring switches peer authentication from none to a secret, a new secret, TLS and a new CA', {
   skip: skipUnlessTorc,
 }, async () => {
-  using authority = await TestAuthority.make();
-  using next = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
+  using next = await TestCertificateAuthority.make();
   await using ring = await TorcRing.start(3);
   const secretOf = (name: string): string => join(authority.folder, `${name}.secret`);
   const restart = async (at: number, flags: readonly string[]): Promise<void> => {
@@ -97,7 +97,7 @@ test('a running ring switches peer authentication from none to a secret, a new s
 test('nodes bootstrap a ring over their peer ports while clients need passwords and TLS', {
   skip: skipUnlessTorc,
 }, async () => {
-  using authority = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
   const [one = 0, two = 0, three = 0, peerPort = 0] = await freePorts(4);
   const passwordFile = join(authority.folder, 'password');
   writeFileSync(passwordFile, 'sesame');
@@ -138,7 +138,7 @@ test('nodes bootstrap a ring over their peer ports while clients need passwords 
 });
 
 test('loopback nodes with only a client password can form a ring', { skip: skipUnlessTorc }, async () => {
-  using authority = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
   const [one = 0, two = 0] = await freePorts(2);
   const password = ['--requirepass-file', authority.caFile];
   writeFileSync(authority.caFile, 'sesame');

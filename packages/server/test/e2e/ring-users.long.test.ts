@@ -7,13 +7,13 @@ import { after, before, describe, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { canLogIn, connectAndLogIn, sendCommandLine, SecretFiles } from '@torc/testkit/clients/acl-client';
+import { canLogIn, connectAndLogIn, sendCommandLine, TempSecretFiles } from '@torc/testkit/clients/acl-client';
 
 const LIMIT_MS = 60_000;
 const KEYS = Array.from({ length: 12 }, (_, at) => `app:${at}`);
 
 describe('a ring of three with a password', { skip: skipUnlessTorc }, () => {
-  const files = new SecretFiles();
+  const files = new TempSecretFiles();
   let ring: TorcRing;
   before(async () => {
     ring = await TorcRing.start(3, undefined, '--requirepass-file', files.write('password', 'admin'));

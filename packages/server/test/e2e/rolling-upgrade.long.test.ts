@@ -15,7 +15,7 @@ import { NemesisClient } from '@torc/testkit/nemesis/client';
 import { countUndeletedExpiredKeys, checkAllKeys } from '@torc/testkit/nemesis/final-check';
 import { isViolation } from '@torc/testkit/nemesis/key-history';
 import { NemesisLoad, SIBLINGS_DB } from '@torc/testkit/nemesis/load';
-import { leaderOnlyMix, strictLevelMix } from '@torc/testkit/nemesis/command-mixes';
+import { leaderExecutedCommandMix, strictConsistencyCommandMix } from '@torc/testkit/nemesis/command-mixes';
 import { checkLinearizability, LinearizabilityLoad } from '@torc/testkit/nemesis/linearizability-load';
 import { QueueLoad } from '@torc/testkit/nemesis/queue-load';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
@@ -58,7 +58,7 @@ class Loads implements AsyncDisposable {
       const caller = this.#caller(n % 2 === 0);
       this.#ordered.add(
         caller,
-        caller.isStrict ? strictLevelMix : leaderOnlyMix,
+        caller.isStrict ? strictConsistencyCommandMix : leaderExecutedCommandMix,
         this.#random.fork(`calls ${n}`),
         THINK_MS,
       );

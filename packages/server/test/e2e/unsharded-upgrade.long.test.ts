@@ -36,7 +36,9 @@ async function changeLayout(node: TorcProcess, db: number, layout: string): Prom
   });
 }
 
-test('a ring of 0.2 with data changes its layouts once all members are upgraded', { skip: release.missing }, async () => {
+test('a ring of 0.2 with data changes its layouts once all members are upgraded', {
+  skip: release.missing,
+}, async () => {
   await using ring = await TorcRing.startRelease(release.checkout, 3, '--unsharded', '1');
   const n1 = ring.node(1);
   await ask(n1, 'RPUSH old a b', 'RENAME old list', 'SET text v', 'SELECT 0', 'MSET a 1 b 2');

@@ -9,12 +9,12 @@ import { launchCommandFor, skipUnlessTorc } from '@torc/testkit/processes/launch
 import { metricValueOf } from '@torc/testkit/processes/metrics';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { until } from '@torc/testkit/until';
-import { SecretFiles } from '@torc/testkit/clients/acl-client';
+import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 
 const skip = skipUnlessTorc || (!existsSync('/dev/full') && 'there is no /dev/full');
 
 test('log lines are dropped and counted while the disk is full', { skip }, async (t) => {
-  using files = new SecretFiles();
+  using files = new TempSecretFiles();
   const { file, args, cwd, ready } = await launchCommandFor(join(files.folder, 'data'), ['--metrics-port', '0']);
   const full = openSync('/dev/full', 'w');
   const child = spawn(file, args, { cwd, stdio: ['ignore', 'pipe', full] });

@@ -9,10 +9,16 @@ import { after, before, describe, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { canLogIn, connectAndLogIn, sendCommandLine, SecretFiles, textOf } from '@torc/testkit/clients/acl-client';
+import {
+  canLogIn,
+  connectAndLogIn,
+  sendCommandLine,
+  TempSecretFiles,
+  flatReplyText,
+} from '@torc/testkit/clients/acl-client';
 
 describe('a node with users', { skip: skipUnlessTorc }, () => {
-  const files = new SecretFiles();
+  const files = new TempSecretFiles();
   let node: TorcProcess;
   let admin: RawClient;
   before(async () => {
@@ -87,10 +93,13 @@ describe('a node with users', { skip: skipUnlessTorc }, () => {
   test('input is limited before AUTH, but a long pipeline that starts with AUTH is accepted', async () => {
     const large = encode(['SET', 'large', 'x'.repeat(200_000)]);
     using unauthenticated = await RawClient.connect(node.port);
-    assert.match(textOf(await unauthenticated.send(large)), /^-NOAUTH too much/);
+    assert.match(flatReplyText(await unauthenticated.send(large)), /^-NOAUTH too much/);
     await unauthenticated.closed;
     using known = await RawClient.connect(node.port);
-    assert.equal(textOf(await known.sendMany(Buffer.concat([encode(['AUTH', 'admin-secret']), large]), 2)), 'OK OK');
+    assert.equal(
+      flatReplyText(await known.sendMany(Buffer.concat([encode(['AUTH', 'admin-secret']), large]), 2)),
+      'OK OK',
+    );
   });
 
   test('wrong passwords get increasing delays, also in a pipeline, while other clients are served', async () => {
@@ -98,7 +107,7 @@ describe('a node with users', { skip: skipUnlessTorc }, () => {
     const beganMs = performance.now();
     const guesses = guesser.sendMany('AUTH guess-secret\r\n'.repeat(6), 6);
     assert.ok(await canLogIn(node.port, 'app app-secret'));
-    assert.match(textOf(await guesses), /^(-WRONGPASS[^.]*\. ?){6}$/);
+    assert.match(flatReplyText(await guesses), /^(-WRONGPASS[^.]*\. ?){6}$/);
     assert.ok(performance.now() - beganMs > 600);
     assert.match(
       await sendCommandLine(admin, 'ACL LOG 1'),

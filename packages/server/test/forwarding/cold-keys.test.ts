@@ -4,8 +4,8 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { argsFrom } from '@torc/commands/args';
-import { encodeForwarded, replyOf, encodeTransaction } from '@torc/commands/routing/wire-format';
+import { argsFromValues } from '@torc/commands/args';
+import { encodeForwarded, replyOfResult, encodeTransaction } from '@torc/commands/routing/wire-format';
 import type { CommandResult } from '@torc/node/request';
 import { coldValueOf } from '../simulated-server/cold-keys.ts';
 import { PlainClient } from '../simulated-server/plain-client.ts';
@@ -28,15 +28,16 @@ async function coldWorld(): Promise<RespWorld> {
   return world;
 }
 
-function words(text: string): ReturnType<typeof argsFrom> {
-  return argsFrom(text.split(' '));
+function words(text: string): ReturnType<typeof argsFromValues> {
+  return argsFromValues(text.split(' '));
 }
 
 /** Runs a forwarded command. Returns its reply, and the number of times that it had to wait for a disk load. */
 async function carry(world: RespWorld, body: Uint8Array): Promise<{ readonly reply: string; readonly loads: number }> {
   for (let loads = 0; ; loads += 1) {
     const result: CommandResult | Promise<void> = world.server.runner.run(body, 0, 0);
-    if (!(result instanceof Promise)) return { reply: Buffer.from(replyOf(result.reply).view()).toString(), loads };
+    if (!(result instanceof Promise))
+      return { reply: Buffer.from(replyOfResult(result.reply).view()).toString(), loads };
     await world.scheduler.settle(result);
   }
 }

@@ -1,7 +1,7 @@
 /** Tests how a ring routes the conditional commands. Their replies are compared in `differential/`. */
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
-import { argsFrom } from '@torc/commands/args';
+import { argsFromValues } from '@torc/commands/args';
 import { encodeForwarded } from '@torc/commands/routing/wire-format';
 import { MemberWithClient } from '../support/member-with-client.ts';
 
@@ -30,7 +30,7 @@ describe('conditional commands on a ring', () => {
 
   test('only writes without a condition may be accepted without a leader', () => {
     const isHintable = (command: string): boolean =>
-      talk.node.server.runner.hintableKeys(encodeForwarded(argsFrom(command.split(' ')), 0, 2)) !== undefined;
+      talk.node.server.runner.hintableKeys(encodeForwarded(argsFromValues(command.split(' ')), 0, 2)) !== undefined;
     assert.deepEqual([...CONDITIONAL_WRITES, ...UNCONDITIONAL].filter(isHintable), UNCONDITIONAL);
   });
 

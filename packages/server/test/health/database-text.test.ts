@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Status } from '../../src/status.ts';
 import type { ClusterView } from '../../src/health/cluster-view.ts';
-import { unshardedBottleneckNotes, databaseSizeProblems } from '../../src/health/database-text.ts';
+import { unshardedBottleneckWarnings, databaseSizeProblems } from '../../src/health/database-text.ts';
 
 const GIB = 2 ** 30;
 
@@ -23,7 +23,7 @@ test('torc status flags an unsharded database with most of the data or load if n
     const databases = { unsharded: [{ db: 1, bytes: gib * GIB }], accesses };
     const ring = { members: Array(nodes), classes: [{ name: 'unsharded', copies: 3 }], databases };
     const answers = new Map([['n1', { ring, engine: { tableBytes: 10 * GIB } }]]);
-    return unshardedBottleneckNotes({ ring, answers } as unknown as ClusterView).join();
+    return unshardedBottleneckWarnings({ ring, answers } as unknown as ClusterView).join();
   };
   assert.match(notesOf(5, 9, 0), /^the unsharded database 1 limits the ring: it has 90 % of the data, .* 3 of 5 nodes/);
   assert.match(notesOf(4, 1, 3000), /it has 75 % of the key accesses, .* torc db shard 1 /);

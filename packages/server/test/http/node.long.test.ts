@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { textOf } from '@torc/testkit/clients/reply-reader';
-import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { scrape, metricValueOf } from '@torc/testkit/processes/metrics';
 import { ShellSandbox } from '@torc/testkit/processes/running-torc';
@@ -165,7 +165,7 @@ test('HTTP clients count towards --max-connections, and shutdown answers blocked
 });
 
 test('with a TLS port, HTTP needs TLS and a client certificate too', async () => {
-  using authority = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
   const [own, client] = await Promise.all([authority.node('n1'), authority.client('app')]);
   await using node = await TorcProcess.start('--http-port', '0', '--tls-port', '0', ...own.flags);
   assert.match(node.output, /^torc http https:/m);

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { OpenAPIHono } from '@hono/zod-openapi';
 import { wrapPage } from '../../../../tools/source/wrap.ts';
-import { CATALOG, COMMANDS } from '../../src/admin/server-commands.ts';
+import { ACL_COMMAND_CATALOG, COMMANDS } from '../../src/admin/server-commands.ts';
 import { addApiRoutes } from '../../src/http/api.ts';
 import type { HttpEnv } from '../../src/http/context.ts';
 import { type ApiDocument, operationsOf } from './api-document.ts';
@@ -35,7 +35,7 @@ function referencePage(document: ApiDocument): string {
   const statuses = Object.entries(document.components.responses).map(
     ([name, { description }]) => `| ${name.slice(-3)} | ${description} |`,
   );
-  const refused = [...CATALOG.commands.keys()].filter(
+  const refused = [...ACL_COMMAND_CATALOG.commands.keys()].filter(
     (name) => COMMANDS.findByFullName(name)?.needsConnection === true,
   );
   return `# HTTP reference

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RingApi } from '@torc/node/admin/ring-api';
-import { compose, type NodePorts } from '@torc/node/compose';
+import { composeNode, type NodePorts } from '@torc/node/compose';
 import type { Member, Membership } from '@torc/node/member';
 import { enrol } from '@torc/node/membership/enrol';
 import { readIdentity } from '@torc/node/membership/identity-file';
@@ -64,7 +64,7 @@ class World {
     };
     const membership = readIdentity(this.#disk) && (await this.scheduler.settle(this.#enrol()));
     const node = await this.scheduler.settle(
-      compose(ports, listener, { ...DEFAULT_NODE_OPTIONS, engine: ENGINE }, membership),
+      composeNode(ports, listener, { ...DEFAULT_NODE_OPTIONS, engine: ENGINE }, membership),
     );
     this.#server = new RespServer(node, this.#clock, {
       host: '',

@@ -1,7 +1,7 @@
 /** Generates `docs/reference/metrics.md` from the metric table and the alerting rules file. */
 import { readFileSync } from 'node:fs';
 import { ENGINE_METRICS } from '../../src/metrics/engine-metrics.ts';
-import { PACING_METRICS } from '../../src/metrics/pacing-metrics.ts';
+import { BACKGROUND_PACING_METRICS } from '../../src/metrics/background-pacing-metrics.ts';
 import type { Metric } from '../../src/metrics/metric.ts';
 import { PROCESS_METRICS } from '../../src/metrics/process-metrics.ts';
 import { PUBSUB_METRICS } from '../../src/metrics/pubsub-metrics.ts';
@@ -13,7 +13,7 @@ export const METRICS: readonly (readonly [title: string, metrics: readonly Metri
   ['Clients and commands', RESP_METRICS],
   ['The engine', ENGINE_METRICS],
   ['Publish and subscribe', PUBSUB_METRICS],
-  ['Background work', PACING_METRICS],
+  ['Background work', BACKGROUND_PACING_METRICS],
   ['The ring', RING_METRICS],
 ];
 

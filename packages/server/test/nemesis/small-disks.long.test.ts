@@ -13,7 +13,7 @@ import { RawClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { until } from '@torc/testkit/until';
 import { NemesisRing } from '@torc/testkit/nemesis/faults/ring';
-import { whyTmpfsIsUnavailable } from '@torc/testkit/nemesis/faults/small-disk';
+import { whyTmpfsIsUnavailable } from '@torc/testkit/nemesis/faults/fillable-tmpfs';
 
 const MB = 1_000_000;
 const VALUE_BYTES = 10_000;

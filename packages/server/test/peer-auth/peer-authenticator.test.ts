@@ -14,13 +14,13 @@ import { PeerDialer } from '../../src/peer-auth/peer-dialer.ts';
 import { SystemClock } from '../../src/ports/clock-system.ts';
 import { PeerPort, tcpTransport } from '../../src/ports/transport-tcp.ts';
 import { type CertificatePaths, loadCertificates } from '../../src/tls/certificates.ts';
-import { DAY_MS, TestAuthority } from '@torc/testkit/processes/certificates';
+import { DAY_MS, TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { until } from '@torc/testkit/until';
 import { identityOf } from '../transport/conformance-fixtures.ts';
 import { helloFrame, RawPeer } from '../transport/raw-peer.ts';
 
 const LIMIT_MS = 30_000;
-const [authority, foreign] = await Promise.all([TestAuthority.make(), TestAuthority.make()]);
+const [authority, foreign] = await Promise.all([TestCertificateAuthority.make(), TestCertificateAuthority.make()]);
 after(() => {
   for (const one of [authority, foreign]) one[Symbol.dispose]();
 });

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import { argsFrom } from '@torc/commands/args';
+import { argsFromValues } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
 import { writeKeyFromArg } from '@torc/commands/key-access';
 import { runCommand } from '@torc/commands/run-command';
 import { CommandTable } from '@torc/commands/table/command-table';
-import { commandFamily, type Row } from '@torc/commands/table/row';
+import { defineCommandGroup, type Row } from '@torc/commands/table/row';
 import { Subscriber } from '@torc/node/pubsub/subscriptions';
 import { until } from '@torc/testkit/until';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
@@ -24,7 +24,7 @@ const announce: Row = {
   keySpecs: [{ flags: ['OW', 'update'] }],
   run(call): void {
     runCommand(
-      call.nested(argsFrom(['PUBLISH', 'c', call.copy(2)]), call.db),
+      call.nested(argsFromValues(['PUBLISH', 'c', call.copy(2)]), call.db),
       COMMANDS.findByName('publish') as Command,
     );
     if (call.isWord(2, 'fail')) throw new Refusal('value-too-long', 'the command failed');
@@ -36,7 +36,9 @@ describe('publishing from forwarded commands', () => {
   let talk: MemberWithClient;
   const heard: string[] = [];
   before(async () => {
-    talk = await MemberWithClient.begin(new CommandTable([...COMMANDS.rows, ...commandFamily('string', [announce])]));
+    talk = await MemberWithClient.begin(
+      new CommandTable([...COMMANDS.rows, ...defineCommandGroup('string', [announce])]),
+    );
     const subscriber = new Subscriber(({ payload }) => void heard.push(Buffer.from(payload).toString()));
     talk.node.server.node.broker.subscriptions.add(subscriber, 'channel', 'c');
     // These replies tell the connection that replies are small, so that it lets several commands run at once.

@@ -4,8 +4,8 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { hexText } from '@torc/base/hex';
-import { stampAt, wallMsOf } from '@torc/base/record/dot';
+import { encodeHex } from '@torc/base/hex';
+import { stampFromWallMs, wallMsFromStamp } from '@torc/base/record/dot';
 import { encodeVector } from '@torc/base/record/vector-codec';
 import { TorcServer } from '../../src/server.ts';
 import { RespConnection } from '../differential/pair.ts';
@@ -49,8 +49,8 @@ for (const isStandalone of [true, false]) {
 
     test('TORC.PUT rejects a version vector that is further in the future than the allowed clock skew', async () => {
       const putAhead = (aheadMs: number): string => {
-        const stamp = stampAt(Date.now() + aheadMs);
-        return `TORC.PUT ahead v CONTEXT ${hexText(encodeVector([{ actor: 1, since: stamp, upto: stamp }]))}`;
+        const stamp = stampFromWallMs(Date.now() + aheadMs);
+        return `TORC.PUT ahead v CONTEXT ${encodeHex(encodeVector([{ actor: 1, since: stamp, upto: stamp }]))}`;
       };
       for (const aheadMs of [9 * 365 * 86_400_000, 3_600_000, 90_000])
         assert.match((await ask(putAhead(aheadMs))).join(), /^-"ERR the context is ahead of/);
@@ -58,7 +58,7 @@ for (const isStandalone of [true, false]) {
       const [first = '', second = '', other = ''] = await ask(putAhead(50_000), putAhead(100_000), 'TORC.PUT other v');
       assert.match(first, /dot/);
       assert.match(second, /^-"ERR the context is ahead of/);
-      assert.ok(wallMsOf(Number(/:(\d+)/.exec(other)?.[1])) <= Date.now() + 60_000);
+      assert.ok(wallMsFromStamp(Number(/:(\d+)/.exec(other)?.[1])) <= Date.now() + 60_000);
     });
 
     test('TORC.LEVEL without arguments fails only on a standalone node, as old clients expect', async () => {

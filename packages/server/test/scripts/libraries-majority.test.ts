@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
 import { Libraries, type Library } from '@torc/commands/scripting/libraries';
-import { DocumentExchange } from '@torc/node/membership/document-exchange';
+import { SharedDocumentExchange } from '@torc/node/membership/shared-document-exchange';
 import { PeerHandlers } from '@torc/node/peers/peer-handlers';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
@@ -44,7 +44,7 @@ class Ring {
         if (states[actor] === 'disk-full') throw new DiskError('full', 'functions', 'full');
       },
     });
-    const exchange = new DocumentExchange({
+    const exchange = new SharedDocumentExchange({
       name: 'functions',
       clock: this.#clock,
       peers: {

@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
 import { RawClient } from '@torc/testkit/clients/raw-client';
-import { SecretFiles } from '@torc/testkit/clients/acl-client';
-import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
+import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts, freePortRange } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
@@ -45,7 +45,7 @@ async function startNodes(
 
 /** Starts a master, a replica and two Sentinels, and returns the port of a Sentinel that knows them all. */
 async function startRedis(stack: AsyncDisposableStack): Promise<number> {
-  const files = stack.use(new SecretFiles());
+  const files = stack.use(new TempSecretFiles());
   const master = stack.use(await RedisProcess.start('--repl-diskless-sync-delay', '0'));
   stack.use(await RedisProcess.start('--replicaof', '127.0.0.1', String(master.port)));
   await until('the replica is connected', LIMIT_MS, async () => {
@@ -112,8 +112,8 @@ describe('with a password and TLS', { skip: skipUnlessTorc }, () => {
   for (const count of [1, 2]) {
     test(`with ${count} node(s), SENTINEL needs AUTH, and gives TLS ports only to TLS clients`, async () => {
       await using stack = new AsyncDisposableStack();
-      const authority = stack.use(await TestAuthority.make());
-      const password = stack.use(new SecretFiles()).write('password', 'secret');
+      const authority = stack.use(await TestCertificateAuthority.make());
+      const password = stack.use(new TempSecretFiles()).write('password', 'secret');
       const nodes = await startNodes(stack, count, async (name, { tls }) => {
         const { flags } = await authority.node(name);
         return [...flags, '--tls-port', String(tls), '--tls-auth-clients', 'no', '--requirepass-file', password];

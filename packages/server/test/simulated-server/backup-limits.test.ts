@@ -2,9 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { LIST, PAGE, STRING } from '@torc/base/record/value-type';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
-import { type BackupEntry, NO_BYTES, OWNER_ENTRY, SIBLINGS_ENTRY, writeEntry } from '../../src/backup/entry.ts';
+import { LIST, COLLECTION_PAGE, STRING } from '@torc/base/record/value-type';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
+import {
+  type BackupEntry,
+  NO_BYTES,
+  COLLECTION_OWNER_ENTRY,
+  SIBLINGS_ENTRY,
+  writeEntry,
+} from '../../src/backup/entry.ts';
 import { MAX_SNAPSHOTS } from '../../src/backup/open-snapshots.ts';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
@@ -22,7 +28,7 @@ async function connect(): Promise<Ask> {
   const client = new PlainClient(world);
   return async (...words) => {
     const count = client.replies.length;
-    client.socket.push(Buffer.from(commandBytes(words)));
+    client.socket.push(Buffer.from(encodeRespCommand(words)));
     assert.ok(await world.scheduler.runUntil(() => client.replies.length > count, 10_000));
     return client.replies[count] as string;
   };
@@ -30,11 +36,11 @@ async function connect(): Promise<Ask> {
 
 function entry(kind: number, hex: string, number = 0): BackupEntry {
   const value = Buffer.from(hex.replaceAll(/\s/g, ''), 'hex');
-  return { kind, db: 0, number, key: kind === PAGE ? NO_BYTES : Buffer.from('key'), value };
+  return { kind, db: 0, number, key: kind === COLLECTION_PAGE ? NO_BYTES : Buffer.from('key'), value };
 }
 
 function pagedList(page: string, number = 1): BackupEntry[] {
-  return [entry(OWNER_ENTRY, ''), entry(PAGE, page, number), entry(LIST, PAGED_HEAD)];
+  return [entry(COLLECTION_OWNER_ENTRY, ''), entry(COLLECTION_PAGE, page, number), entry(LIST, PAGED_HEAD)];
 }
 
 function restore(ask: Ask, entries: readonly BackupEntry[]): Promise<string> {
@@ -105,6 +111,6 @@ for (const [fault, entries] of Object.entries(MALFORMED)) {
 }
 
 test('RESTORE rejects the pages of a key that is too long, before their head arrives', async () => {
-  const owner = { ...entry(OWNER_ENTRY, ''), key: new Uint8Array(100_000) };
-  assert.match(await restore(await connect(), [owner, entry(PAGE, LEAF, 1)]), /^ERR .*key/);
+  const owner = { ...entry(COLLECTION_OWNER_ENTRY, ''), key: new Uint8Array(100_000) };
+  assert.match(await restore(await connect(), [owner, entry(COLLECTION_PAGE, LEAF, 1)]), /^ERR .*key/);
 });

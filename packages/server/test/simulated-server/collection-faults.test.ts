@@ -32,8 +32,8 @@ test('a disk crash during a long-running LRANGE releases its key without an unha
   engine.parts.cache.resize(0);
   world.disk.onCrash(() => world.clock.kill());
   client.send('LRANGE list 0 -1');
-  assert.equal(world.server.node.holds.all.length, 1);
+  assert.equal(world.server.node.keyLocks.all.length, 1);
   world.disk.crash();
   await setImmediate();
-  assert.equal(world.server.node.holds.all.length, 0);
+  assert.equal(world.server.node.keyLocks.all.length, 0);
 });

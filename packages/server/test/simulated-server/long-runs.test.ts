@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import { argsFrom } from '@torc/commands/args';
+import { argsFromValues } from '@torc/commands/args';
 import { encodeForwarded } from '@torc/commands/routing/wire-format';
-import { ForwardedRunner } from '@torc/commands/routing/forwarded-runner';
+import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
 
@@ -64,7 +64,7 @@ test('a large transaction is invisible until it ends, and delays only writes to 
   await world.scheduler.runFor(20);
   const writer = start(world, 'INCR n');
   assert.deepEqual(await ask(world, 'SET other 1', 'EXISTS n out', 'ZCARD a'), ['OK', '0', '3000']);
-  assert.equal(world.node.holds.all.length, 1);
+  assert.equal(world.node.keyLocks.all.length, 1);
   assert.deepEqual(writer.replies, []);
   assert.match((await answered(world, client, 5))[4] ?? '', /^\D*1\D+6000\D+1\D*$/);
   assert.deepEqual(await answered(world, writer, 1), ['2']);
@@ -169,7 +169,7 @@ for (const [order, queue] of [
     const client = start(world, 'MULTI', ...queue, 'EXEC');
     await world.scheduler.runFor(15);
     assert.deepEqual(await ask(world, 'GET k'), ['nothing']);
-    assert.ok(world.node.holds.any);
+    assert.ok(world.node.keyLocks.any);
     await answered(world, client, 4);
     assert.deepEqual(await ask(world, 'GET k', 'ZCARD out'), ['nothing', '6000']);
   });
@@ -186,7 +186,7 @@ for (const [queue, read, expired] of [
     const client = start(world, 'MULTI', ...queue, 'EXEC');
     await world.scheduler.runFor(15);
     assert.deepEqual(await ask(world, read), [expired]);
-    assert.ok(world.node.holds.any);
+    assert.ok(world.node.keyLocks.any);
     await answered(world, client, 4);
     assert.deepEqual(await ask(world, read, 'ZCARD out'), [expired, '6000']);
   });
@@ -199,7 +199,7 @@ test('a long-running transaction is not restarted when a hash field expires whos
   await world.scheduler.runFor(15);
   assert.deepEqual(await ask(world, 'HLEN h'), ['1']);
   assert.deepEqual(
-    world.node.holds.all.map(({ isValid }) => isValid),
+    world.node.keyLocks.all.map(({ isValid }) => isValid),
     [true],
   );
   assert.match((await answered(world, client, 4))[3] ?? '', /\b1\W+6000/);
@@ -236,11 +236,11 @@ for (const [kind, command, reply] of [
 test('a large MSET that is retried without a leader does not reuse the work begun as leader', async () => {
   const world = await RespWorld.open();
   const { info } = world.server;
-  const runner = new ForwardedRunner(info, info.table);
-  const body = encodeForwarded(argsFrom(['MSET', ...words(5000, (n) => `k${n} v`).split(' ')]), 0, 2);
+  const runner = new ForwardedCommandRunner(info, info.table);
+  const body = encodeForwarded(argsFromValues(['MSET', ...words(5000, (n) => `k${n} v`).split(' ')]), 0, 2);
   await world.scheduler.settle(Promise.resolve(runner.run(body, 0, 0)));
-  assert.ok(world.node.holds.any);
-  const copies = world.node.holds.open({});
+  assert.ok(world.node.keyLocks.any);
+  const copies = world.node.keyLocks.open({});
   copies.run(() => assert.ok(!(runner.run(body, 0, 0, copies.keyspace) instanceof Promise)));
   assert.equal(world.node.engine.valueCount(0), 0);
 });

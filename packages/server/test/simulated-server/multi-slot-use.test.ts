@@ -1,7 +1,7 @@
 /** The record of the uses that sharding would affect, on a standalone node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { USAGE_SAMPLING, USAGE_FILE } from '@torc/node/databases/usage-record';
+import { USAGE_RECORDING_RATE_LIMIT, MULTI_SLOT_USAGE_FILE } from '@torc/node/databases/multi-slot-usage-record';
 import { STATE_BOOT_COUNT } from '@torc/storage/state-variable-ids';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
@@ -31,8 +31,8 @@ test('frequent cross-slot commands are sampled, and the first after TORC.DB CLEA
   const world = await RespWorld.open({ hasLedger: false });
   const example = (): string | undefined => world.node.uses.of(0).losesAtomicity?.example;
   await run(world, ...Array.from({ length: 1000 }, (_, n) => `MGET a b${n + 1}`));
-  assert.equal(example(), `MGET with keys 'a' and 'b${USAGE_SAMPLING.uses}'`);
-  await world.scheduler.runFor(USAGE_SAMPLING.windowMs);
+  assert.equal(example(), `MGET with keys 'a' and 'b${USAGE_RECORDING_RATE_LIMIT.uses}'`);
+  await world.scheduler.runFor(USAGE_RECORDING_RATE_LIMIT.windowMs);
   await run(world, ...Array<string>(1000).fill('DEL a b'));
   assert.equal(example(), "DEL with keys 'a' and 'b'");
   await run(world, 'TORC.DB CLEARUSES 0', 'EXISTS a b');
@@ -52,7 +52,7 @@ test('cross-slot usage is reported as unknown after an older release ran, until 
 test('a corrupt usage file makes cross-slot usage unknown, and does not prevent startup', async () => {
   const world = await RespWorld.open({ hasLedger: false });
   await run(world, 'RENAME a b');
-  world.disk.flipBit(USAGE_FILE, 20, 0);
+  world.disk.flipBit(MULTI_SLOT_USAGE_FILE, 20, 0);
   assert.equal((await restarted(await restarted(world))).node.uses.of(0).verdict, 'unknown');
 });
 

@@ -10,7 +10,7 @@ import process from 'node:process';
 import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { garbageFrame } from '@torc/testkit/clients/garbage';
+import { randomMutatedRespFrame } from '@torc/testkit/clients/garbage';
 import { RespWorld } from './resp-world.ts';
 import { PlainClient } from './plain-client.ts';
 
@@ -34,7 +34,7 @@ test(`${FRAMES} mutated frames affect neither the node nor a well-behaved client
     const clients = Array.from({ length: SHARE }, () => new PlainClient(world));
     for (const { socket } of clients) {
       const count = 1 + random.below(2 * SHARE);
-      const bytes = Buffer.concat(Array.from({ length: count }, () => garbageFrame(random)));
+      const bytes = Buffer.concat(Array.from({ length: count }, () => randomMutatedRespFrame(random)));
       sent += count;
       // Deliver the bytes in two fragments, as a network might.
       const cut = random.below(bytes.length + 1);

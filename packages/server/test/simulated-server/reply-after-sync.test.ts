@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NextVersion } from '@torc/node/store/views';
+import { VersionToWrite } from '@torc/node/store/views';
 import { RespDecoder } from '@torc/wire/resp/decoder';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -94,7 +94,7 @@ for (const row of ROWS) {
 async function checkOnStrings(row: Command): Promise<void> {
   const world = await RespWorld.open();
   const random = new SeededRandom(11);
-  const next = new NextVersion();
+  const next = new VersionToWrite();
   let answered = 0;
   for (let n = 0; n < MAX_TRIES && answered < STRING_ANSWERS; n += 1) {
     const args = decode(randomCommand(row, random));

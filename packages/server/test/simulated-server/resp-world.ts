@@ -1,5 +1,5 @@
 /** Runs the production RESP server and node with virtual time, one simulated disk and fake sockets. */
-import { compose, type NodePorts } from '@torc/node/compose';
+import { composeNode, type NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
@@ -107,7 +107,7 @@ export class RespWorld {
     const random = this.random.fork(name);
     const disk = new SimDisk({ clock, random }, { image });
     const probe = new SimProbe({ random, cruelty: 0 });
-    const node = await scheduler.settle(compose(portsOf({ clock, disk, random, probe }), SILENT, this.#options));
+    const node = await scheduler.settle(composeNode(portsOf({ clock, disk, random, probe }), SILENT, this.#options));
     this.ledger.judgeImage(node, known, name);
   }
 
@@ -128,7 +128,7 @@ export class RespWorld {
       },
     };
     const ports = portsOf({ clock, disk, probe, random: this.random.fork('node') });
-    this.#node = await this.scheduler.settle(compose(ports, listener, this.#options));
+    this.#node = await this.scheduler.settle(composeNode(ports, listener, this.#options));
     if (hasLedger) ledger.listen(this.#node);
     const commandRandom = this.random.fork('commands');
     this.#server = new RespServer(this.#node, clock, {

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ListpackWriter } from '@torc/rdb/encodings/listpack';
-import { TYPE } from '@torc/rdb/format';
+import { RDB_VALUE_TYPE } from '@torc/rdb/format';
 import { appendDumpTrailer } from '@torc/rdb/payload';
 import { RdbOutput } from '@torc/rdb/write/rdb-output';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
 
@@ -16,7 +16,7 @@ function sparseList(emptyNodeCount: number, trailingBytes = 0): Uint8Array {
   const [empty, last] = [new ListpackWriter().finish(), new ListpackWriter()];
   last.integer(7);
   const out = new RdbOutput();
-  out.u8(TYPE.listOfListpacks);
+  out.u8(RDB_VALUE_TYPE.listOfListpacks);
   out.length(emptyNodeCount + 1);
   for (let node = 0; node <= emptyNodeCount; node += 1) {
     out.length(PACKED_NODE);
@@ -28,7 +28,7 @@ function sparseList(emptyNodeCount: number, trailingBytes = 0): Uint8Array {
 
 async function restoreInto(world: RespWorld, payload: Uint8Array): Promise<readonly string[]> {
   const client = new PlainClient(world);
-  client.socket.push(Buffer.from(commandBytes(['RESTORE', 'list', '0', payload])));
+  client.socket.push(Buffer.from(encodeRespCommand(['RESTORE', 'list', '0', payload])));
   client.send('LINDEX list 0');
   assert.ok(await world.scheduler.runUntil(() => client.replies.length === 2, 10_000));
   return client.replies;

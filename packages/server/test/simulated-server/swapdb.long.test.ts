@@ -1,7 +1,7 @@
 /** Tests that SWAPDB is atomic with concurrent clients, across a crash, and on a full disk. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { ReadView } from '@torc/node/store/views';
 import { SimClock } from '@torc/sim/clock';
@@ -45,7 +45,7 @@ async function countsAfterStart(image: DiskImage): Promise<string> {
   const ports = createEnginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
   const engine = { ...DEFAULT_NODE_OPTIONS.engine, reserveBytes: 4096, aheadBytes: 0, scrubBytesPerSecond: 0 };
   const node = await scheduler.settle(
-    compose(ports, { durable() {}, refused() {}, stopped() {} }, { ...DEFAULT_NODE_OPTIONS, engine }),
+    composeNode(ports, { durable() {}, refused() {}, stopped() {} }, { ...DEFAULT_NODE_OPTIONS, engine }),
   );
   const has = (db: number, key: string): boolean =>
     node.withLoaded(() => node.keyspace.read(db, Buffer.from(key), 0, key.length, new ReadView()));

@@ -91,7 +91,7 @@ test('a write waits for a long transaction that lists the keys, also if its key 
   const world = await filled(500, MODES['in slices']);
   const lister = new PlainClient(world);
   lister.send('MULTI', 'KEYS new*', 'KEYS new*', 'DBSIZE', 'EXEC');
-  assert.ok(await world.scheduler.runUntil(() => world.node.holds.any, 1000));
+  assert.ok(await world.scheduler.runUntil(() => world.node.keyLocks.any, 1000));
   await ask(world, 'SET new 1');
   assert.equal(lister.replies.at(-1), '[[], [], 500]');
 });
@@ -140,11 +140,11 @@ test("a transaction and a script list only the user's keys", async () => {
 
 test('a long-running transaction waits for a FLUSHDB of the database that it selects', async () => {
   const world = await filled(1, MODES['in slices']);
-  const { engine, holds } = world.node;
+  const { engine, keyLocks } = world.node;
   const writer = new PlainClient(world);
   writer.send('MULTI', 'SELECT 1', `MSET ${Array.from({ length: 5000 }, (_, n) => `k${n} v`).join(' ')}`, 'EXEC');
-  assert.ok(await world.scheduler.runUntil(() => holds.any, 1000));
-  const barrier = holds.openBarrier(undefined, [1]);
+  assert.ok(await world.scheduler.runUntil(() => keyLocks.any, 1000));
+  const barrier = keyLocks.openBarrier(undefined, [1]);
   await world.scheduler.runFor(5000);
   assert.equal(engine.valueCount(1), 0);
   barrier.close('released');

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import type { MemberAddress } from '@torc/base/address';
 import { RingApi } from '@torc/node/admin/ring-api';
 import { enrol } from '@torc/node/membership/enrol';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import { NodeRuntime } from '../../src/runtime.ts';
 import { expectedMembership, type ListedMember, parsePeerList } from '../../src/settings/peer-list.ts';
 import { RespServer } from '../../src/resp/resp-server.ts';
@@ -66,7 +66,7 @@ export class InProcessMember implements AsyncDisposable {
     const { clock, disk } = setting.ports;
     const { identity, topology } = await enrol(disk, expectedMembership(members, name, true));
     const { actor, boot } = identity;
-    const { member } = await compose(setting.ports, setting.listener, setting.options, {
+    const { member } = await composeNode(setting.ports, setting.listener, setting.options, {
       actor,
       topology,
       boot,

@@ -2,7 +2,7 @@
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import { NodeRuntime } from '../../src/runtime.ts';
 import { respOptions, type ServeOptions } from '../../src/server.ts';
@@ -32,7 +32,7 @@ export class StandaloneNode implements AsyncDisposable {
     const place = { dataDirectory: join(folder, 'data'), host: '127.0.0.1', port: 0 };
     const options = { ...settings, ...place, maxConnections: 1000, version: '0.1.0' };
     const runtime = await NodeRuntime.acquireSilently(options);
-    const node = await compose(runtime.ports, runtime.listener, runtime.options);
+    const node = await composeNode(runtime.ports, runtime.listener, runtime.options);
     const resp = respOptions(options, runtime);
     const server = new RespServer(node, runtime.ports.clock, {
       ...resp,

@@ -8,10 +8,10 @@ import type { CredentialFiles } from '../../src/process/credential-files.ts';
 import { createAuthority } from '../../src/tls/authority.ts';
 import { loadCertificates } from '../../src/tls/certificates.ts';
 import { daysLeft } from '../../src/tls/expiry.ts';
-import { DAY_MS, type IssuedFiles, TestAuthority } from '@torc/testkit/processes/certificates';
+import { DAY_MS, type IssuedCertificateFiles, TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 
 test('a byte-order mark, UTF-16, CRLF, surrounding text and a key in the same file are accepted', async () => {
-  using authority = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
   const files = await authority.node('n1');
   const clean = loadCertificates(files, 'n1').value;
   const { cert, key } = files.pem;
@@ -30,7 +30,7 @@ test('a byte-order mark, UTF-16, CRLF, surrounding text and a key in the same fi
 });
 
 test('the error for an unusable file names the file and the cause', async () => {
-  using authority = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
   const [n1, n2, client] = await Promise.all([authority.node('n1'), authority.node('n2'), authority.client('n3')]);
   assert.throws(() => loadCertificates({ ...n1, keyFile: n2.keyFile }), /n2\.key is not the key of .*n1\.crt/);
   assert.throws(() => loadCertificates({ ...n1, certFile: n1.keyFile }), /n1\.key contains no PEM certificate/);
@@ -47,7 +47,7 @@ test('the error for an unusable file names the file and the cause', async () => 
 });
 
 test('a new certificate and key are loaded only once they match, and a missing file is reported once', async () => {
-  using authority = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
   const old = await authority.node('n1');
   const certificates = loadCertificates(old);
   const heard: string[] = [];
@@ -76,13 +76,13 @@ function reload<T>(files: CredentialFiles<T>): string {
   return heard.join();
 }
 
-function install(from: IssuedFiles, to: IssuedFiles): void {
+function install(from: IssuedCertificateFiles, to: IssuedCertificateFiles): void {
   copyFileSync(from.certFile, to.certFile);
   copyFileSync(from.keyFile, to.keyFile);
 }
 
 test('a certificate or authority that clients could not use does not replace a good one', async (t) => {
-  using authority = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
   const files = await authority.node('n1');
   const certificates = loadCertificates(files);
   const good = certificates.value;
@@ -106,8 +106,8 @@ test('a certificate or authority that clients could not use does not replace a g
 });
 
 test("a changed CA file is reloaded even if the node's own certificate has expired", async () => {
-  using authority = await TestAuthority.make();
-  using other = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
+  using other = await TestCertificateAuthority.make();
   const files = await authority.node('n1', { endsMs: Date.now() - DAY_MS });
   const certificates = loadCertificates(files);
   writeFileSync(files.caFile, other.cert);
@@ -115,8 +115,8 @@ test("a changed CA file is reloaded even if the node's own certificate has expir
 });
 
 test('a reload of the peer CA is rejected unless the new file overlaps with the current CAs', async () => {
-  using old = await TestAuthority.make();
-  using next = await TestAuthority.make();
+  using old = await TestCertificateAuthority.make();
+  using next = await TestCertificateAuthority.make();
   const [files, renewed] = [await old.node('n1'), await next.node('n1')];
   const certificates = loadCertificates({ ...files, peerCaFile: files.caFile });
   install(await old.node('n2'), files);
@@ -133,7 +133,7 @@ test('a reload of the peer CA is rejected unless the new file overlaps with the 
 });
 
 test('a reloaded peer secrets file must keep one of the current secrets', async () => {
-  using authority = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
   const [path, first, second] = [`${authority.folder}/secret`, 'a'.repeat(64), 'b'.repeat(64)];
   writeFileSync(path, first);
   const secrets = loadPeerCredentials({ peerSecretFile: path }, undefined).secrets ?? assert.fail();

@@ -9,7 +9,12 @@ import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
 import { Listeners } from '../../src/net/listen.ts';
 import { loadCertificates } from '../../src/tls/certificates.ts';
 import { TlsAcceptor } from '../../src/tls/tls-acceptor.ts';
-import { DAY_MS, TestAuthority, tlsPortOf, type IssuedFiles } from '@torc/testkit/processes/certificates';
+import {
+  DAY_MS,
+  TestCertificateAuthority,
+  tlsPortOf,
+  type IssuedCertificateFiles,
+} from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encode, RawClient } from '@torc/testkit/clients/raw-client';
@@ -25,14 +30,14 @@ async function ping(port: number, options: ConnectionOptions): Promise<string> {
 }
 
 describe('the TLS port', { skip: skipUnlessTorc }, () => {
-  let authority: TestAuthority;
-  let other: TestAuthority;
-  let own: IssuedFiles;
-  let app: IssuedFiles;
+  let authority: TestCertificateAuthority;
+  let other: TestCertificateAuthority;
+  let own: IssuedCertificateFiles;
+  let app: IssuedCertificateFiles;
   let node: TorcProcess;
   let port = 0;
   before(async () => {
-    [authority, other] = await Promise.all([TestAuthority.make(), TestAuthority.make()]);
+    [authority, other] = await Promise.all([TestCertificateAuthority.make(), TestCertificateAuthority.make()]);
     [own, app] = await Promise.all([authority.node('n1'), authority.client('app')]);
     node = await TorcProcess.start('--tls-port', '0', '--metrics-port', '0', ...own.flags);
     port = tlsPortOf(node);
@@ -130,7 +135,7 @@ describe('the TLS port', { skip: skipUnlessTorc }, () => {
 });
 
 test('a resumed session has a certificate only if its first handshake had one', async () => {
-  using authority = await TestAuthority.make();
+  using authority = await TestCertificateAuthority.make();
   const acceptor = new TlsAcceptor(loadCertificates(await authority.node('n1')), 'optional', 'clients');
   const answer = async (socket: Socket): Promise<void> => {
     const outcome = await acceptor.accept(socket);

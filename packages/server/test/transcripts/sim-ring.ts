@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { RingApi } from '@torc/node/admin/ring-api';
-import { compose, type NodePorts } from '@torc/node/compose';
+import { composeNode, type NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '@torc/sim/clock';
-import { topologyOf } from '@torc/sim/cluster/cluster-world';
+import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { SimNetwork } from '@torc/sim/network/network';
 import { SimProbe } from '@torc/sim/probe';
@@ -18,7 +18,7 @@ import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
-import { ScanScope } from '@torc/commands/routing/scan-scope';
+import { NodeScanSlots } from '@torc/commands/routing/node-scan-slots';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import type { RingHost, RingOptions } from '../../src/admin/ring-host.ts';
 import { FakeSocket } from '../simulated-server/fake-socket.ts';
@@ -211,7 +211,7 @@ export class SimRing {
       if (this.#isShown) for (const line of this.#linesOf(bytes, name, to)) this.#note(name, to, line);
     };
     const ports = createEnginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
-    const composed = compose(ports, listener, OPTIONS, {
+    const composed = composeNode(ports, listener, OPTIONS, {
       actor: NAMES.indexOf(name) + 1,
       topology: this.#topology,
       withoutMajority: this.#options.withoutMajority,
@@ -241,7 +241,7 @@ function plain(reply: Reply): PlainReply {
 
 /** The replicas of a single partition are on `n1`, the preferred leader, `n2` and `n3`. */
 function ringOf(names: readonly Name[], partitionBits: number): Topology {
-  const planned = topologyOf({
+  const planned = buildInitialTopology({
     members: names.map((id) => ({ id, host: id, rack: 'rack', dc: 'dc', weight: 100 })),
     partitionBits,
     classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
@@ -262,7 +262,7 @@ function serve(node: TorcNode, { clock }: NodePorts, { keyScope = 'ring' }: SimR
   const { member } = node;
   assert(member !== undefined);
   const ring = new RingApi(member, clock);
-  const scanScope = keyScope === 'node' ? new ScanScope({ leaders: member.router, ring }, clock) : undefined;
+  const scanScope = keyScope === 'node' ? new NodeScanSlots({ leaders: member.router, ring }, clock) : undefined;
   const ringHost: RingHost = {
     ring,
     placeOf: (host) => ({ host, respPort: 7379, peerPort: 17379, tlsPort: 7380 }),

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import type { Connection } from '@torc/base/ports/transport';
 import { pseudoRandomBytes } from '@torc/testkit/conformance/suite';
 import { SimRandom } from '@torc/sim/random';
-import { BYE, MESSAGE, PROBE, type FrameKind } from '@torc/wire/frame/frame';
+import { BYE, MESSAGE, LIVENESS_PROBE, type FrameKind } from '@torc/wire/frame/frame';
 import { until } from '@torc/testkit/until';
 import { identityOf } from './conformance-fixtures.ts';
 import { openPort } from './peer-port.ts';
@@ -24,7 +24,7 @@ function said(random: SimRandom): Uint8Array {
   const frames = [
     helloFrame(identityOf('stranger', 1 + random.below(9))),
     frameOf(MESSAGE, 1, pseudoRandomBytes(random.below(3000), 1 + random.below(1000))),
-    frameOf(PROBE, 2, new Uint8Array(0)),
+    frameOf(LIVENESS_PROBE, 2, new Uint8Array(0)),
     frameOf(MESSAGE, 3, pseudoRandomBytes(random.below(60), 1 + random.below(1000))),
     frameOf(random.below(6) as FrameKind, 4, pseudoRandomBytes(random.below(100))),
     frameOf(BYE, 5, Uint8Array.of(1 + random.below(8))),

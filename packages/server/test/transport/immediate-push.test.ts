@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { after, test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import type { Connection } from '@torc/base/ports/transport';
-import { TestAuthority } from '@torc/testkit/processes/certificates';
+import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { until } from '@torc/testkit/until';
 import { loadPeerCredentials, type PeerCredentials } from '../../src/peer-auth/peer-credentials.ts';
 import { PeerDialer } from '../../src/peer-auth/peer-dialer.ts';
@@ -33,7 +33,7 @@ const RELAY = `
   }).listen(0, '127.0.0.1', () => parentPort.postMessage(server.address().port));
 `;
 
-const authority = await TestAuthority.make();
+const authority = await TestCertificateAuthority.make();
 after(() => authority[Symbol.dispose]());
 
 async function credentialsOf(node: string, isTls: boolean): Promise<PeerCredentials> {

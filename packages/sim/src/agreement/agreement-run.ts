@@ -13,11 +13,11 @@
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { decodeReply, decodeRequest, encodeReply, encodeRequest } from '@torc/cluster/agreement/codec';
 import type { AgreementReply, AgreementRequest } from '@torc/cluster/agreement/messages';
-import { RECOVERY_EPOCH_SKIP } from '@torc/cluster/agreement/proposer';
+import { EPOCHS_SKIPPED_ON_RECOVERY } from '@torc/cluster/agreement/proposer';
 import { withNextEpoch, setVoters } from '@torc/cluster/topology/edits';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { TopologyEpochChecker } from '../checkers/topology-epochs.ts';
-import { topologyOf } from '../cluster/cluster-world.ts';
+import { buildInitialTopology } from '../cluster/cluster-world.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
@@ -27,7 +27,7 @@ const STEPS = 150;
 const WITHIN_MS = 3000;
 const SIZES = [1, 2, 3, 3, 3, 4, 5, 5, 7];
 
-export class AgreementRun {
+export class TopologyConsensusSimulation {
   readonly probe: SimProbe;
   readonly #scheduler = new Scheduler();
   readonly #random: SimRandom;
@@ -186,7 +186,7 @@ export class AgreementRun {
     const has = ({ buckets }: Topology, db: number): boolean => buckets.some((bucket) => bucket.db === db);
     for (const [at, later] of documents.entries()) {
       const earlier = documents[at - 1];
-      if (earlier === undefined || later.epoch - earlier.epoch > RECOVERY_EPOCH_SKIP / 2) continue;
+      if (earlier === undefined || later.epoch - earlier.epoch > EPOCHS_SKIPPED_ON_RECOVERY / 2) continue;
       const lost = earlier.buckets.find(({ db }) => !has(later, db));
       if (lost !== undefined) this.#violations.push(`epoch ${later.epoch} lacks change ${lost.db} of ${earlier.epoch}`);
     }
@@ -196,7 +196,7 @@ export class AgreementRun {
 }
 
 function firstOf(size: number): Topology {
-  return topologyOf({
+  return buildInitialTopology({
     members: Array.from({ length: size }, (_, n) => ({
       id: `n${n + 1}`,
       host: `h${n}`,

@@ -28,7 +28,7 @@ export interface VoterEnvironment {
   used(actor: number, topology: Topology): void;
 }
 
-export interface Incarnation {
+export interface VoterProcess {
   readonly host: AgreementHost;
   readonly clock: SimClock;
   readonly voter: Voter;
@@ -43,7 +43,7 @@ export class VoterNode {
    * proposed after the loss.
    */
   mayHaveLostVotes = false;
-  incarnation: Incarnation | undefined;
+  incarnation: VoterProcess | undefined;
   readonly #world: VoterEnvironment;
 
   constructor(actor: number, world: VoterEnvironment) {

@@ -4,9 +4,9 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { CRASH_MOMENTS } from '../disk/operations.ts';
-import { OneKeyModel, type DisabledVersioningRules } from '../models/one-key.ts';
+import { OneKeyModel, type InjectedVersioningBugs } from '../models/one-key.ts';
 import { SimRandom } from '../random.ts';
-import { AgreementRun } from '../agreement/agreement-run.ts';
+import { TopologyConsensusSimulation } from '../agreement/agreement-run.ts';
 import { ClusterRun } from '../cluster/cluster-run.ts';
 import { generatePlan } from '../cluster/plan-generator.ts';
 import { ResurrectionRun, RESURRECTION_SCENARIOS } from '../deletes/resurrection-run.ts';
@@ -25,8 +25,8 @@ import {
   type StepWeights,
 } from '../runs/script.ts';
 import { runBlockingPopWorkload } from '../workloads/blocking-pops.ts';
-import { runEmptyShardingWorkload } from '../workloads/empty-database-sharding.ts';
-import { runPageCollectorWorkload } from '../workloads/page-collector.ts';
+import { runEmptyDbShardingWorkload } from '../workloads/empty-database-sharding.ts';
+import { runPageGarbageCollectionWorkload } from '../workloads/page-collector.ts';
 import { type ContendedCollectionsOptions, runContendedCollections } from '../workloads/contended-collections.ts';
 import { runCrashCatchUpWorkload } from '../workloads/crash-catch-up.ts';
 import { runPartitionSplitWorkload } from '../workloads/partition-split.ts';
@@ -117,7 +117,7 @@ const copyingRun: BugDetector = {
 const collectingRun: BugDetector = {
   name: 'collector run: whole trees, no unreachable page',
   cost: 1,
-  run: runPageCollectorWorkload,
+  run: runPageGarbageCollectionWorkload,
 };
 const hintedCollections: BugDetector = {
   name: 'hint run: strings replace collections',
@@ -182,7 +182,7 @@ const cuts: BugDetector = {
 };
 
 /** Runs the model of one replicated key (`models/one-key.ts`) with one versioning rule disabled. */
-function model(broken: DisabledVersioningRules): BugDetector {
+function model(broken: InjectedVersioningBugs): BugDetector {
   return {
     name: 'one-key model: causality',
     cost: 1,
@@ -246,7 +246,7 @@ const gossipRun: BugDetector = {
 const agreementRun: BugDetector = {
   name: 'agreement run: one topology for each epoch',
   cost: 1,
-  run: (seed, planted) => new AgreementRun(seed, planted).run(),
+  run: (seed, planted) => new TopologyConsensusSimulation(seed, planted).run(),
 };
 
 const returningFollower: BugDetector = {
@@ -276,7 +276,7 @@ const doublingRing: BugDetector = {
 const changingLayout: BugDetector = {
   name: 'layouts change: no write is lost',
   cost: 10,
-  run: async (seed, planted) => (await runEmptyShardingWorkload({ seed, planted, hasFaults: true })).violations,
+  run: async (seed, planted) => (await runEmptyDbShardingWorkload({ seed, planted, hasFaults: true })).violations,
 };
 
 const switchingRing: BugDetector = {
@@ -465,7 +465,7 @@ export interface DetectionResult {
 }
 
 /** Maps each bug to a seed that has exposed it before. */
-export type SeedsByBug = Readonly<Partial<Record<PlantedBug, number>>>;
+export type KnownSeedsByPlantedBug = Readonly<Partial<Record<PlantedBug, number>>>;
 
 /**
  * Checks that the simulator detects each deliberately injected ("planted") bug. For each bug, its check is run with
@@ -477,7 +477,7 @@ export type SeedsByBug = Readonly<Partial<Record<PlantedBug, number>>>;
 export async function* detectPlantedBugs(
   bugs: readonly PlantedBug[],
   maxRuns: number,
-  known: SeedsByBug = {},
+  known: KnownSeedsByPlantedBug = {},
   onProgress: (done: number) => void = () => {},
 ): AsyncGenerator<DetectionResult> {
   for (const [at, bug] of bugs.entries()) {

@@ -13,7 +13,7 @@
  * One call in a history. Rejected calls are left out of histories. Its times are logical: they come from one counter
  * that increases with every event.
  */
-export interface Call<Input> {
+export interface RecordedCall<Input> {
   readonly input: Input;
   readonly sent: number;
   /** Absent if the outcome is unknown. The call may then take effect at any time after `sent`, or never. */
@@ -21,7 +21,7 @@ export interface Call<Input> {
 }
 
 /** The sequential specification that a history is checked against. Its states are immutable. */
-export interface Model<State, Input> {
+export interface SequentialModel<State, Input> {
   readonly initial: State;
   step(state: State, input: Input): { readonly state: State; readonly output: string };
   /** Equal states must have equal texts. */
@@ -33,10 +33,10 @@ export interface Model<State, Input> {
 /** The point at which the longest legal order ends. */
 interface DeadEnd<State, Input> {
   /** The first call whose reply cannot be explained by any order of the calls. */
-  readonly stuck: Call<Input>;
+  readonly stuck: RecordedCall<Input>;
   readonly state: State;
   /** The calls that real time allows to come next. */
-  readonly candidates: readonly Call<Input>[];
+  readonly candidates: readonly RecordedCall<Input>[];
 }
 
 export type LinearizationResult<State, Input> =
@@ -51,12 +51,12 @@ const MAX_STATES = 2_000_000;
  * Searches for a linearization of the calls. The verdicts `legal` and `illegal` are exact. The cost is exponential in
  * the number of concurrent calls.
  */
-export function findOrder<State, Input>(
-  model: Model<State, Input>,
-  history: readonly Call<Input>[],
+export function findLinearizableOrder<State, Input>(
+  model: SequentialModel<State, Input>,
+  history: readonly RecordedCall<Input>[],
   maxStates: number = MAX_STATES,
 ): LinearizationResult<State, Input> {
-  const endOf = ({ answer }: Call<Input>): number => answer?.at ?? Number.MAX_SAFE_INTEGER;
+  const endOf = ({ answer }: RecordedCall<Input>): number => answer?.at ?? Number.MAX_SAFE_INTEGER;
   const calls = history.toSorted((a, b) => endOf(a) - endOf(b)).map((call, n) => ({ call, bit: 1n << BigInt(n) }));
   const visited = new Set<string>();
   const stack = [{ placed: 0n, state: model.initial }];

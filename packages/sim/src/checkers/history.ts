@@ -14,7 +14,7 @@ import { groupBy } from '@torc/base/group-by';
 export type RegisterValue = string | undefined;
 
 /** A point in the history. `atMs` is simulated time, and `sequence` orders the events within one millisecond. */
-export interface Moment {
+export interface HistoryMoment {
   readonly atMs: number;
   readonly sequence: number;
 }
@@ -51,9 +51,9 @@ export interface Operation {
   readonly client: string;
   readonly key: string;
   readonly request: Request;
-  readonly invoked: Moment;
+  readonly invoked: HistoryMoment;
   /** The time of the reply, or `undefined` if none has arrived. */
-  readonly replied: Moment | undefined;
+  readonly replied: HistoryMoment | undefined;
   readonly reply: Reply;
 }
 
@@ -89,7 +89,7 @@ export class History {
     return groupBy(this.#operations, (operation) => operation.key);
   }
 
-  #moment(atMs: number): Moment {
+  #moment(atMs: number): HistoryMoment {
     assert(atMs >= this.#latestMs, 'history: time does not go back');
     this.#latestMs = atMs;
     this.#sequence += 1;
@@ -97,7 +97,7 @@ export class History {
   }
 }
 
-export function compareMoments(a: Moment, b: Moment): number {
+export function compareHistoryMoments(a: HistoryMoment, b: HistoryMoment): number {
   return a.atMs - b.atMs || a.sequence - b.sequence;
 }
 

@@ -25,13 +25,13 @@ import {
   type ValueAccesses,
 } from './linearizability-facts.ts';
 
-export interface OperationBlock {
+export interface AdjacentOperationBlock {
   readonly entry: 'anything' | 'absence';
   readonly exit: 'free' | 'absence';
   /**
    * The values that this group of operations writes, in order, each with the period during which the register holds it.
    */
-  readonly periods: readonly ValuePeriod[];
+  readonly periods: readonly RegisterValuePeriod[];
   readonly firstEnd: number;
   readonly lastStart: number;
   /** The start time of the first operation in this block. */
@@ -45,7 +45,7 @@ export interface OperationBlock {
 }
 
 /** The period during which the register holds one value. */
-export interface ValuePeriod {
+export interface RegisterValuePeriod {
   readonly value: string;
   readonly entryStart: number;
   /** The earliest end time among the operations that write or read the value. */
@@ -63,13 +63,13 @@ export interface ValuePeriod {
   readonly nextFirstEnd: number;
 }
 
-export interface HistoryBlocks {
-  readonly blocks: readonly OperationBlock[];
-  readonly optionalDeletes: readonly OperationBlock[];
+export interface OperationBlocksOfHistory {
+  readonly blocks: readonly AdjacentOperationBlock[];
+  readonly optionalDeletes: readonly AdjacentOperationBlock[];
   readonly contradiction: string | undefined;
 }
 
-export function buildBlocks(facts: RegisterAccesses): HistoryBlocks {
+export function groupOperationsIntoBlocks(facts: RegisterAccesses): OperationBlocksOfHistory {
   const builder = new ChainBuilder(facts);
   const chains = builder.build();
   const blocks = [...chains, ...facts.deletes.map(deleteBlock), ...facts.absenceSeen.map(absenceBlock)];
@@ -86,12 +86,12 @@ export function buildBlocks(facts: RegisterAccesses): HistoryBlocks {
  * register is never absent and no compare-and-set failed (Gibbons and Korach). Otherwise it still finds most
  * violations.
  */
-function describeClash(blocks: readonly OperationBlock[]): string | undefined {
+function describeClash(blocks: readonly AdjacentOperationBlock[]): string | undefined {
   const byEnd = blocks.toSorted((a, b) => a.firstEnd - b.firstEnd);
   const ends = byEnd.map(({ firstEnd }) => firstEnd);
   // The blocks (groups of operations) in `byEnd` are sorted by end time. For each position in that list, find the two
   // blocks with the latest start times among the blocks up to that position.
-  let latest: readonly OperationBlock[] = [];
+  let latest: readonly AdjacentOperationBlock[] = [];
   const latestUpTo = byEnd.map((block) => {
     latest = [...latest, block].sort((a, b) => b.lastStart - a.lastStart).slice(0, 2);
     return latest;
@@ -106,7 +106,7 @@ function describeClash(blocks: readonly OperationBlock[]): string | undefined {
   return undefined;
 }
 
-function describeBlock({ periods, entry }: OperationBlock): string {
+function describeBlock({ periods, entry }: AdjacentOperationBlock): string {
   const [first] = periods;
   const last = periods.at(-1);
   if (first === undefined || last === undefined) return entry === 'absence' ? 'a read of absence' : 'a delete';
@@ -129,35 +129,35 @@ export function upperBound(ascending: readonly number[], limit: number): number 
  * An index that answers one query: given a block, what is the earliest end time among the value-writing blocks that
  * must come after it? A block is a group of operations that must be adjacent in a linearization.
  */
-export class SuccessorEndTimeIndex {
+export class EarliestSuccessorEndIndex {
   readonly #starts: readonly number[];
   /**
    * A precomputed table over the value-writing blocks (groups of operations), sorted by `lastStart`. Element `i` holds
    * the two blocks with the earliest `firstEnd` among the blocks from position `i` onwards.
    */
-  readonly #least: (readonly OperationBlock[])[] = [];
+  readonly #least: (readonly AdjacentOperationBlock[])[] = [];
 
-  constructor(blocks: readonly OperationBlock[]) {
+  constructor(blocks: readonly AdjacentOperationBlock[]) {
     const sorted = blocks.filter(({ periods }) => periods.length > 0).sort((a, b) => a.lastStart - b.lastStart);
     this.#starts = sorted.map(({ lastStart }) => lastStart);
-    let least: readonly OperationBlock[] = [];
+    let least: readonly AdjacentOperationBlock[] = [];
     for (let at = sorted.length - 1; at >= 0; at -= 1) {
-      least = [...least, sorted[at] as OperationBlock].sort((a, b) => a.firstEnd - b.firstEnd).slice(0, 2);
+      least = [...least, sorted[at] as AdjacentOperationBlock].sort((a, b) => a.firstEnd - b.firstEnd).slice(0, 2);
       this.#least[at] = least;
     }
   }
 
-  leastAfter(block: OperationBlock): number {
+  leastAfter(block: AdjacentOperationBlock): number {
     const least = this.#least[upperBound(this.#starts, block.firstEnd)] ?? [];
     return least.find((other) => other !== block)?.firstEnd ?? Number.POSITIVE_INFINITY;
   }
 }
 
-function deleteBlock(span: OperationInterval): OperationBlock {
+function deleteBlock(span: OperationInterval): AdjacentOperationBlock {
   return { ...absenceBlock(span), entry: 'anything' };
 }
 
-function absenceBlock({ start, end }: OperationInterval): OperationBlock {
+function absenceBlock({ start, end }: OperationInterval): AdjacentOperationBlock {
   return {
     entry: 'absence',
     exit: 'absence',
@@ -178,8 +178,8 @@ class ChainBuilder {
     this.#facts = facts;
   }
 
-  build(): OperationBlock[] {
-    const blocks: OperationBlock[] = [];
+  build(): AdjacentOperationBlock[] {
+    const blocks: AdjacentOperationBlock[] = [];
     let placed = 0;
     for (const root of this.#facts.values.values()) {
       if (root.from !== 'anything' && root.from.value !== undefined) continue;
@@ -207,7 +207,7 @@ class ChainBuilder {
     return chain;
   }
 
-  #blockOf(root: ValueAccesses, chain: readonly ValueAccesses[]): OperationBlock {
+  #blockOf(root: ValueAccesses, chain: readonly ValueAccesses[]): AdjacentOperationBlock {
     const exit = chain.at(-1)?.replacers[0];
     const groups = [...chain.flatMap(({ writer, readers }) => [asList(writer), readers]), asList(exit)];
     let lastStart = INITIAL_TIME;
@@ -235,13 +235,19 @@ class ChainBuilder {
   }
 }
 
-function periodsOf(chain: readonly ValueAccesses[], exit: OperationInterval | undefined): ValuePeriod[] {
+function periodsOf(chain: readonly ValueAccesses[], exit: OperationInterval | undefined): RegisterValuePeriod[] {
   let nextFirstEnd = exit?.end ?? Number.POSITIVE_INFINITY;
   const periods = chain.toReversed().map(({ value, writer, readers, replacers }) => {
     const holders = [...asList(writer), ...readers];
     const firstEnd = holders.reduce((least, { end }) => Math.min(least, end), Number.POSITIVE_INFINITY);
     const lastStart = [...holders, ...replacers].reduce((max, { start }) => Math.max(max, start), INITIAL_TIME);
-    const period: ValuePeriod = { value, entryStart: writer?.start ?? INITIAL_TIME, firstEnd, lastStart, nextFirstEnd };
+    const period: RegisterValuePeriod = {
+      value,
+      entryStart: writer?.start ?? INITIAL_TIME,
+      firstEnd,
+      lastStart,
+      nextFirstEnd,
+    };
     nextFirstEnd = Math.min(nextFirstEnd, firstEnd);
     return period;
   });

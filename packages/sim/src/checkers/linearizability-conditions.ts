@@ -34,10 +34,10 @@
 import { groupBy } from '@torc/base/group-by';
 import {
   upperBound,
-  SuccessorEndTimeIndex,
-  type OperationBlock,
-  type HistoryBlocks,
-  type ValuePeriod,
+  EarliestSuccessorEndIndex,
+  type AdjacentOperationBlock,
+  type OperationBlocksOfHistory,
+  type RegisterValuePeriod,
 } from './linearizability-blocks.ts';
 import { INITIAL_TIME, type FailedCas, type RegisterAccesses } from './linearizability-facts.ts';
 import type { RegisterValue } from './history.ts';
@@ -46,7 +46,7 @@ import type { RegisterValue } from './history.ts';
  * Computes the time by which the register must stop holding a value, given the failed compare-and-sets that expected
  * that value.
  */
-export class OverwriteDeadline {
+export class FailedCasOverwriteDeadline {
   readonly #starts: readonly number[];
   /** Element `i` is the earliest end time among the failed compare-and-sets that start at `#starts[i]` or later. */
   readonly #leastEnds: number[] = [];
@@ -72,28 +72,28 @@ export class OverwriteDeadline {
 }
 
 export interface FailedCasConstraints {
-  readonly limits: ReadonlyMap<RegisterValue, OverwriteDeadline>;
+  readonly limits: ReadonlyMap<RegisterValue, FailedCasOverwriteDeadline>;
   /** The end times, ascending, of the failed compare-and-sets that can constrain the order. */
   readonly ends: readonly number[];
 }
 
 export function buildFailedCasConstraints(
   facts: RegisterAccesses,
-  blocks: HistoryBlocks,
-  after: SuccessorEndTimeIndex,
+  blocks: OperationBlocksOfHistory,
+  after: EarliestSuccessorEndIndex,
 ): FailedCasConstraints {
   const filter = new FailedCasFilter(facts, blocks, after);
   const kept = filter.kept();
   const byValue = groupBy(kept, ({ expected }) => expected);
   return {
-    limits: new Map([...byValue].map(([value, conditions]) => [value, new OverwriteDeadline(conditions)])),
+    limits: new Map([...byValue].map(([value, conditions]) => [value, new FailedCasOverwriteDeadline(conditions)])),
     ends: kept.map(({ span }) => span.end).sort((a, b) => a - b),
   };
 }
 
 class FailedCasFilter {
   readonly #facts: RegisterAccesses;
-  readonly #chains: readonly OperationBlock[];
+  readonly #chains: readonly AdjacentOperationBlock[];
   /**
    * One entry for each operation that may delete the register's value. `start` is its start time. `leastAfter` is the
    * earliest end time among the operations that must be linearized after it.
@@ -103,10 +103,14 @@ class FailedCasFilter {
    * Information about each written value. `period` is the time during which the register holds the value.
    * `leastAfter` is the earliest end time among the operations that must be linearized after that period.
    */
-  readonly #periods = new Map<string, { readonly period: ValuePeriod; readonly leastAfter: number }>();
+  readonly #periods = new Map<string, { readonly period: RegisterValuePeriod; readonly leastAfter: number }>();
   readonly #spare: ReadonlySet<string>;
 
-  constructor(facts: RegisterAccesses, { blocks, optionalDeletes }: HistoryBlocks, after: SuccessorEndTimeIndex) {
+  constructor(
+    facts: RegisterAccesses,
+    { blocks, optionalDeletes }: OperationBlocksOfHistory,
+    after: EarliestSuccessorEndIndex,
+  ) {
     this.#facts = facts;
     this.#chains = blocks.filter(({ periods }) => periods.length > 0);
     const first = this.#chains.reduce((least, { firstEnd }) => Math.min(least, firstEnd), Number.POSITIVE_INFINITY);

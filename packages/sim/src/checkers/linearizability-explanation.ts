@@ -1,7 +1,7 @@
 /** Builds a human-readable explanation of why a register's history is not linearizable. */
 import { assert } from '@torc/base/assert';
 import {
-  compareMoments,
+  compareHistoryMoments,
   describeOperation,
   describeValue,
   writtenValue,
@@ -23,7 +23,7 @@ export function explainViolation(
   isLegal: (operations: readonly Operation[]) => boolean,
   initial: RegisterValue,
 ): ViolationExplanation {
-  const last = prefix.filter(hasReply).reduce((a, b) => (compareMoments(b.replied, a.replied) > 0 ? b : a));
+  const last = prefix.filter(hasReply).reduce((a, b) => (compareHistoryMoments(b.replied, a.replied) > 0 ? b : a));
   const overlapping = prefix.filter((operation) => operation !== last && overlaps(operation, last));
   const possible = possibleAnswers(prefix, last, isLegal, initial);
   const lines = [
@@ -46,7 +46,7 @@ function hasReply(operation: Operation): operation is Replied {
 function overlaps({ replied, reply }: Operation, last: Operation): boolean {
   if (reply.outcome === 'unknown') return true;
   assert(replied !== undefined, 'linearizability: an outcome comes with a reply');
-  return compareMoments(replied, last.invoked) > 0;
+  return compareHistoryMoments(replied, last.invoked) > 0;
 }
 
 function possibleAnswers(

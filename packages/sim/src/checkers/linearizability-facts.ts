@@ -18,10 +18,10 @@
  */
 import { assert } from '@torc/base/assert';
 import {
-  compareMoments,
+  compareHistoryMoments,
   describeValue,
   writtenValue,
-  type Moment,
+  type HistoryMoment,
   type Operation,
   type RegisterValue,
 } from './history.ts';
@@ -92,7 +92,7 @@ export interface RegisterAccesses {
 /** The logical time of the initial state, which precedes all operations. */
 export const INITIAL_TIME = -1;
 
-export function collectAccesses(operations: readonly Operation[], initial: RegisterValue): RegisterAccesses {
+export function collectRegisterAccesses(operations: readonly Operation[], initial: RegisterValue): RegisterAccesses {
   return new AccessCollector(operations, initial).facts();
 }
 
@@ -256,18 +256,21 @@ class AccessCollector {
 
 /** Replaces the operations' start and end times with their ranks in the order of all events. */
 function ranked(operations: readonly Operation[]): OperationInterval[] {
-  const moments: Moment[] = [];
+  const moments: HistoryMoment[] = [];
   for (const { invoked, replied } of operations) {
     moments.push(invoked);
     if (replied !== undefined) moments.push(replied);
   }
-  moments.sort(compareMoments);
+  moments.sort(compareHistoryMoments);
   for (const [at, moment] of moments.entries()) {
     const before = moments[at - 1];
-    assert(before === undefined || compareMoments(before, moment) < 0, 'linearizability: every moment is different');
+    assert(
+      before === undefined || compareHistoryMoments(before, moment) < 0,
+      'linearizability: every moment is different',
+    );
   }
   const ranks = new Map(moments.map((moment, rank) => [moment, rank]));
-  const rankOf = (moment: Moment): number => ranks.get(moment) ?? INITIAL_TIME;
+  const rankOf = (moment: HistoryMoment): number => ranks.get(moment) ?? INITIAL_TIME;
   return operations.map((operation) => {
     const { invoked, replied, reply } = operation;
     const known = replied !== undefined && reply.outcome !== 'unknown';

@@ -3,10 +3,10 @@
  * lists: one sorted by latest start time (`lastStart`), one by earliest end time (`firstEnd`). Removing and restoring a
  * block takes constant time, provided that blocks are restored in reverse order (Knuth's dancing links).
  */
-import type { OperationBlock } from './linearizability-blocks.ts';
+import type { AdjacentOperationBlock } from './linearizability-blocks.ts';
 
-export class UnplacedBlocks {
-  readonly #blocks: readonly OperationBlock[];
+export class NotYetLinearizedBlocks {
+  readonly #blocks: readonly AdjacentOperationBlock[];
   readonly #byStart: LinkedOrder;
   readonly #byEnd: LinkedOrder;
   /**
@@ -17,9 +17,9 @@ export class UnplacedBlocks {
   readonly #isTaken: Uint8Array;
   #taken = 0;
 
-  constructor(blocks: readonly OperationBlock[]) {
+  constructor(blocks: readonly AdjacentOperationBlock[]) {
     const numbers = blocks.map((_, at) => at);
-    const at = (number: number): OperationBlock => blocks[number] as OperationBlock;
+    const at = (number: number): AdjacentOperationBlock => blocks[number] as AdjacentOperationBlock;
     const byEnd = numbers.toSorted((a, b) => at(a).firstEnd - at(b).firstEnd);
     this.#blocks = blocks;
     this.#byStart = new LinkedOrder(numbers.toSorted((a, b) => at(a).lastStart - at(b).lastStart));
@@ -48,7 +48,7 @@ export class UnplacedBlocks {
     const first = this.firstEnd();
     const ready: number[] = [];
     for (let at = this.#byStart.first(); at !== this.#blocks.length; at = this.#byStart.after(at)) {
-      const { lastStart } = this.#blocks[at] as OperationBlock;
+      const { lastStart } = this.#blocks[at] as AdjacentOperationBlock;
       if (lastStart > second) break;
       if (lastStart < (at === earliest ? second : first)) ready.push(at);
     }

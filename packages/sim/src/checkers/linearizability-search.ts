@@ -32,14 +32,14 @@
  */
 import {
   upperBound,
-  SuccessorEndTimeIndex,
-  type OperationBlock,
-  type HistoryBlocks,
+  EarliestSuccessorEndIndex,
+  type AdjacentOperationBlock,
+  type OperationBlocksOfHistory,
 } from './linearizability-blocks.ts';
 import { buildFailedCasConstraints, type FailedCasConstraints } from './linearizability-conditions.ts';
 import { INITIAL_TIME, type RegisterAccesses, type UnobservedWrite } from './linearizability-facts.ts';
 import type { RegisterValue } from './history.ts';
-import { UnplacedBlocks } from './linearizability-lists.ts';
+import { NotYetLinearizedBlocks } from './linearizability-lists.ts';
 
 export type SearchVerdict = 'legal' | 'illegal' | 'undecided';
 
@@ -106,9 +106,9 @@ interface Frame {
 
 export class LinearizationSearch {
   readonly #facts: RegisterAccesses;
-  readonly #blocks: HistoryBlocks;
+  readonly #blocks: OperationBlocksOfHistory;
   readonly #conditions: FailedCasConstraints;
-  readonly #lists: UnplacedBlocks;
+  readonly #lists: NotYetLinearizedBlocks;
   readonly #limits: SearchLimits;
   readonly #safe: readonly boolean[];
   /**
@@ -120,12 +120,12 @@ export class LinearizationSearch {
   #memory = 0;
   states = 0;
 
-  constructor(facts: RegisterAccesses, blocks: HistoryBlocks, limits: SearchLimits) {
+  constructor(facts: RegisterAccesses, blocks: OperationBlocksOfHistory, limits: SearchLimits) {
     this.#facts = facts;
     this.#blocks = blocks;
-    this.#lists = new UnplacedBlocks(blocks.blocks);
+    this.#lists = new NotYetLinearizedBlocks(blocks.blocks);
     this.#limits = limits;
-    const after = new SuccessorEndTimeIndex(blocks.blocks);
+    const after = new EarliestSuccessorEndIndex(blocks.blocks);
     this.#conditions = buildFailedCasConstraints(facts, blocks, after);
     this.#safe = blocks.blocks.map((block) => this.#isSafe(block, after));
   }
@@ -167,7 +167,7 @@ export class LinearizationSearch {
         this.#lists.take(choice.number);
         return this.#after(this.#block(choice.number), place);
       case 'delete': {
-        const after = this.#after(this.#blocks.optionalDeletes[place.usedDeletes] as OperationBlock, place);
+        const after = this.#after(this.#blocks.optionalDeletes[place.usedDeletes] as AdjacentOperationBlock, place);
         return after === undefined ? undefined : { ...after, usedDeletes: place.usedDeletes + 1 };
       }
       case 'spare': {
@@ -178,7 +178,7 @@ export class LinearizationSearch {
     }
   }
 
-  #after({ periods, exit, exitEnd }: OperationBlock, place: SearchState): SearchState | undefined {
+  #after({ periods, exit, exitEnd }: AdjacentOperationBlock, place: SearchState): SearchState | undefined {
     let carried = place.leaveBy;
     let value: RegisterValue;
     for (const period of periods) {
@@ -329,7 +329,11 @@ export class LinearizationSearch {
     return this.#lists.ready().filter((at) => this.#block(at).entryStart < place.leaveBy);
   }
 
-  #only(numbers: readonly number[], entry: OperationBlock['entry'], exit: OperationBlock['exit']): number[] {
+  #only(
+    numbers: readonly number[],
+    entry: AdjacentOperationBlock['entry'],
+    exit: AdjacentOperationBlock['exit'],
+  ): number[] {
     return numbers.filter((at) => this.#block(at).entry === entry && this.#block(at).exit === exit);
   }
 
@@ -337,12 +341,12 @@ export class LinearizationSearch {
     return numbers.toSorted((a, b) => this.#block(a).firstEnd - this.#block(b).firstEnd);
   }
 
-  #block(at: number): OperationBlock {
-    return this.#blocks.blocks[at] as OperationBlock;
+  #block(at: number): AdjacentOperationBlock {
+    return this.#blocks.blocks[at] as AdjacentOperationBlock;
   }
 
   /** Whether no failed compare-and-set expects any of the block's values. */
-  #isQuiet({ periods }: OperationBlock): boolean {
+  #isQuiet({ periods }: AdjacentOperationBlock): boolean {
     return periods.every(({ value }) => !this.#conditions.limits.has(value));
   }
 
@@ -357,7 +361,7 @@ export class LinearizationSearch {
    *    linearized up to that later block started before T, and so before the CAS ended. The CAS can be linearized among
    *    those operations.
    */
-  #isSafe(block: OperationBlock, after: SuccessorEndTimeIndex): boolean {
+  #isSafe(block: AdjacentOperationBlock, after: EarliestSuccessorEndIndex): boolean {
     if (!this.#isQuiet(block)) return false;
     const end = this.#conditions.ends[upperBound(this.#conditions.ends, block.entryStart)];
     return end === undefined || end > after.leastAfter(block);

@@ -12,10 +12,10 @@
  *    the first reply that no order can explain.
  */
 import { assert } from '@torc/base/assert';
-import { compareMoments, type Moment, type Operation, type RegisterValue } from './history.ts';
-import { buildBlocks } from './linearizability-blocks.ts';
+import { compareHistoryMoments, type HistoryMoment, type Operation, type RegisterValue } from './history.ts';
+import { groupOperationsIntoBlocks } from './linearizability-blocks.ts';
 import { explainViolation } from './linearizability-explanation.ts';
-import { collectAccesses } from './linearizability-facts.ts';
+import { collectRegisterAccesses } from './linearizability-facts.ts';
 import { LinearizationSearch, type SearchLimits } from './linearizability-search.ts';
 
 export interface RegisterCheckOptions {
@@ -78,8 +78,8 @@ interface Judgement {
 }
 
 function judge(operations: readonly Operation[], { initial, limits }: RegisterCheckOptions): Judgement {
-  const facts = collectAccesses(operations, initial);
-  const blocks = buildBlocks(facts);
+  const facts = collectRegisterAccesses(operations, initial);
+  const blocks = groupOperationsIntoBlocks(facts);
   const { contradiction } = blocks;
   if (contradiction !== undefined) return { verdict: 'illegal', states: 0, contradiction };
   const search = new LinearizationSearch(facts, blocks, limits ?? LIMITS);
@@ -98,7 +98,7 @@ function shortestIllegal(
 ): { readonly prefix: readonly Operation[]; readonly why: string | undefined } {
   const moments = operations
     .flatMap(({ invoked, replied }) => (replied === undefined ? [invoked] : [invoked, replied]))
-    .sort(compareMoments);
+    .sort(compareHistoryMoments);
   let why = contradiction;
   // Binary search over the length of the prefix. Initially the empty prefix is known to be linearizable (`legal`), and
   // the full history is known not to be (`illegal`).
@@ -106,7 +106,7 @@ function shortestIllegal(
   let illegal = moments.length;
   while (illegal - legal > 1) {
     const middle = (legal + illegal) >>> 1;
-    const judged = judge(prefixOf(operations, moments[middle - 1] as Moment), options);
+    const judged = judge(prefixOf(operations, moments[middle - 1] as HistoryMoment), options);
     if (judged.verdict === 'illegal') {
       illegal = middle;
       why = judged.contradiction;
@@ -114,19 +114,19 @@ function shortestIllegal(
       legal = middle;
     }
   }
-  return { prefix: prefixOf(operations, moments[illegal - 1] as Moment), why };
+  return { prefix: prefixOf(operations, moments[illegal - 1] as HistoryMoment), why };
 }
 
 /**
  * Returns the history up to and including the moment `until`. Operations that had no reply by then get an unknown
  * outcome.
  */
-function prefixOf(operations: readonly Operation[], until: Moment): Operation[] {
+function prefixOf(operations: readonly Operation[], until: HistoryMoment): Operation[] {
   return operations
-    .filter(({ invoked }) => compareMoments(invoked, until) <= 0)
+    .filter(({ invoked }) => compareHistoryMoments(invoked, until) <= 0)
     .map((operation) => {
       const { replied } = operation;
-      const open = replied === undefined || compareMoments(replied, until) > 0;
+      const open = replied === undefined || compareHistoryMoments(replied, until) > 0;
       return open ? { ...operation, replied: undefined, reply: { outcome: 'unknown' } } : operation;
     });
 }

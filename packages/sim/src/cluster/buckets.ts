@@ -11,12 +11,12 @@ export const SIBLINGS_DB = 1;
 /** The database number of an optional third database, which uses last-write-wins and has its own replica count. */
 export const CUSTOM_REPLICATION_DB = 2;
 
-export interface BucketKey {
+export interface DbAndKey {
   readonly db: number;
   readonly key: string;
 }
 
-export function formatBucketKey({ db, key }: BucketKey): string {
+export function formatDbAndKey({ db, key }: DbAndKey): string {
   return `${db}/${key}`;
 }
 
@@ -26,7 +26,7 @@ export function isLastWriteWinsKey(name: string): boolean {
 }
 
 /** Reads a node's local record of a key. If the record is not in memory, reads it from disk synchronously. */
-export function readLocalRecord(node: TorcNode, { db, key }: BucketKey): TorcRecord | undefined {
+export function readLocalRecord(node: TorcNode, { db, key }: DbAndKey): TorcRecord | undefined {
   return node.withLoaded(() => node.keyspace.record(db, asciiBytes(key), 0, key.length));
 }
 

@@ -1,7 +1,7 @@
 /** The call log of a run: every client request with its reply. It is the input of the checkers. */
 import { groupBy } from '@torc/base/group-by';
-import type { Moment } from '../checkers/history.ts';
-import { formatBucketKey } from './buckets.ts';
+import type { HistoryMoment } from '../checkers/history.ts';
+import { formatDbAndKey } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { RequestResult, SimRequest } from './requests.ts';
 import type { SimConnection } from './sim-connection.ts';
@@ -24,8 +24,8 @@ export interface ClientRequest extends SimRequest {
 }
 
 export interface CallInterval {
-  readonly invoked: Moment;
-  readonly replied: Moment;
+  readonly invoked: HistoryMoment;
+  readonly replied: HistoryMoment;
 }
 
 export interface CompletedCall extends ClientRequest, CallInterval {
@@ -44,7 +44,7 @@ export interface CompletedCall extends ClientRequest, CallInterval {
 export type OperationCounts = Readonly<Record<'writes' | 'reads' | RequestResult['outcome'], number>>;
 
 /** The client that reads every key after the ring has healed. */
-export const FINAL_READ_CLIENT = 'last';
+export const FINAL_READ_CLIENT_NAME = 'last';
 
 export class CallLog {
   /** All completed calls, ordered by reply time. */
@@ -70,22 +70,22 @@ export class CallLog {
     const placedMs = this.#world.placements.settledSinceMs(intent) === before ? before : undefined;
     const call = { ...intent, node: at.id, dc: at.dc, isAtReplica, placedMs, invoked, replied: this.now(), answer };
     this.calls.push(call);
-    this.#world.trace.note(() => `${formatBucketKey(call)} ${describeCall(call)}`);
+    this.#world.trace.note(() => `${formatDbAndKey(call)} ${describeCall(call)}`);
     return call;
   }
 
-  now(): Moment {
+  now(): HistoryMoment {
     this.#sequence += 1;
     return { atMs: this.#world.scheduler.nowMs(), sequence: this.#sequence };
   }
 
   byKey(): ReadonlyMap<string, readonly CompletedCall[]> {
-    return groupBy(this.calls, formatBucketKey);
+    return groupBy(this.calls, formatDbAndKey);
   }
 
   counts(): OperationCounts {
     const counts = { writes: 0, reads: 0, applied: 0, rejected: 0, unknown: 0, silent: 0 };
-    for (const { kind, answer } of this.calls.filter(({ client }) => client !== FINAL_READ_CLIENT)) {
+    for (const { kind, answer } of this.calls.filter(({ client }) => client !== FINAL_READ_CLIENT_NAME)) {
       counts[kind === 'read' ? 'reads' : 'writes'] += 1;
       counts[answer.outcome] += 1;
     }
@@ -102,7 +102,7 @@ export class CallLog {
 }
 
 /** Whether the first call completed before the second was invoked. */
-export function precedes(first: CallInterval, second: CallInterval): boolean {
+export function completedBeforeStartOf(first: CallInterval, second: CallInterval): boolean {
   return first.replied.sequence < second.invoked.sequence;
 }
 
@@ -111,7 +111,7 @@ export function precedes(first: CallInterval, second: CallInterval): boolean {
  * before `second` began, or if `first` was sent earlier in the same pipeline, since a pipeline sees its own writes.
  */
 export function happensBefore(first: CompletedCall, second: CompletedCall): boolean {
-  if (first.pipeline === undefined || first.pipeline !== second.pipeline) return precedes(first, second);
+  if (first.pipeline === undefined || first.pipeline !== second.pipeline) return completedBeforeStartOf(first, second);
   return first.invoked.sequence < second.invoked.sequence;
 }
 

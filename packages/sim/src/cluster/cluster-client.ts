@@ -2,12 +2,12 @@
 import type { Level } from '@torc/base/consistency-level';
 import type { Probe } from '@torc/base/ports/probe';
 import type { SimRandom } from '../random.ts';
-import { LWW_DB, formatBucketKey, CUSTOM_REPLICATION_DB, SIBLINGS_DB } from './buckets.ts';
+import { LWW_DB, formatDbAndKey, CUSTOM_REPLICATION_DB, SIBLINGS_DB } from './buckets.ts';
 import { describeCall, wasServedByLeader, type CompletedCall, type CallLog, type ClientRequest } from './call-log.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { FaultInjector } from './fault-injector.ts';
-import type { DurabilitySample } from './write-durability.ts';
-import { scanBucket, type ScanResult } from './scans.ts';
+import type { WriteWithDiskImages } from './write-durability.ts';
+import { scanDatabase, type ScanResult } from './scans.ts';
 import type { ClientPlan, ClusterPlan } from './plan.ts';
 import type { RequestResult } from './requests.ts';
 import type { SimConnection } from './sim-connection.ts';
@@ -56,7 +56,7 @@ export interface ClientContext {
    * holds the completed database scans.
    */
   readonly scans: ScanResult[];
-  readonly samples: DurabilitySample[];
+  readonly samples: WriteWithDiskImages[];
   readonly violations: string[];
 }
 
@@ -98,7 +98,7 @@ export class ClusterClient {
       if (count === 1 && this.#random.chance(SAMPLES)) await this.#sample(at, `${name}.${done}`);
       else await this.#send(at, done, count);
       const scan = this.#random.chance(SCANS * count)
-        ? await scanBucket(world, this.#run.log, this.#random)
+        ? await scanDatabase(world, this.#run.log, this.#random)
         : undefined;
       if (scan !== undefined) this.#run.scans.push(scan);
     }
@@ -138,10 +138,10 @@ export class ClusterClient {
   async #ask(at: SimMember, intent: ClientRequest, timeoutMs: number | undefined): Promise<RequestResult> {
     const call = await this.#run.log.ask(at, intent, timeoutMs, this.#connections.get(at));
     const { answer } = call;
-    if (answer.context !== undefined) this.#read.set(formatBucketKey(call), answer);
+    if (answer.context !== undefined) this.#read.set(formatDbAndKey(call), answer);
     if (answer.outcome !== 'applied' && timeoutMs === undefined && this.#hadToSucceed(at, call)) {
       this.#run.violations.push(
-        `key ${formatBucketKey(call)}: ${describeCall(call)} failed, although enough nodes were reachable`,
+        `key ${formatDbAndKey(call)}: ${describeCall(call)} failed, although enough nodes were reachable`,
       );
     }
     return answer;
@@ -213,7 +213,7 @@ export class ClusterClient {
 
   #write(read: Drawn, fresh: string, at: SimMember): Drawn {
     const random = this.#random;
-    const saw = this.#read.get(formatBucketKey(read));
+    const saw = this.#read.get(formatDbAndKey(read));
     // Delete less often in the database that keeps concurrent versions (siblings). A DEL removes all versions of a key,
     // so frequent deletes would hide lost writes from the checker.
     const isDelete = random.chance(read.db === SIBLINGS_DB ? 0.05 : 0.15);

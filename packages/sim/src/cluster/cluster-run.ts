@@ -12,16 +12,16 @@ import { CollectionWorkload } from './collections/collection-workload.ts';
 import { RELIABLE_NETWORK, UNRELIABLE_NETWORK } from '../network/settings.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
-import { formatBucketKey } from './buckets.ts';
-import { CallLog, FINAL_READ_CLIENT, type CompletedCall, type OperationCounts } from './call-log.ts';
+import { formatDbAndKey } from './buckets.ts';
+import { CallLog, FINAL_READ_CLIENT_NAME, type CompletedCall, type OperationCounts } from './call-log.ts';
 import { ClusterClient } from './cluster-client.ts';
 import { ClusterWorld } from './cluster-world.ts';
 import type { FaultKind } from './fault-plan.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { compactAll, stopOrphanedNodes, convergenceProblems } from './convergence.ts';
 import { SimShardingOperator } from './sharding-operator.ts';
-import { checkMixedConsistency } from './mixed-keys.ts';
-import { checkWriteDurability, type DurabilitySample } from './write-durability.ts';
+import { checkMixedConsistencyLevels } from './mixed-keys.ts';
+import { checkWriteDurability, type WriteWithDiskImages } from './write-durability.ts';
 import { generatePlan, type GeneratePlanOptions } from './plan-generator.ts';
 import { topologyOfPlan } from './plan-topology.ts';
 import type { ClusterPlan } from './plan.ts';
@@ -69,7 +69,7 @@ export class ClusterRun {
   readonly #collections: CollectionWorkload | undefined;
   readonly #violations: string[] = [];
   readonly #scans: ScanResult[] = [];
-  readonly #samples: DurabilitySample[] = [];
+  readonly #samples: WriteWithDiskImages[] = [];
   readonly #registers: RegisterVerdictCounts = { legal: 0, illegal: 0, undecided: 0 };
 
   constructor(options: ClusterRunOptions) {
@@ -185,7 +185,7 @@ export class ClusterRun {
 
   async #readLast({ db, key, twin, use }: CompletedCall): Promise<void> {
     const read = {
-      client: FINAL_READ_CLIENT,
+      client: FINAL_READ_CLIENT_NAME,
       kind: 'read',
       level: 'strict',
       isPlain: false,
@@ -197,7 +197,7 @@ export class ClusterRun {
     const at = this.#random.pick(this.#world.members);
     const { outcome, code = outcome } = (await this.log.ask(at, read, LAST_READ_MS)).answer;
     if (outcome !== 'applied')
-      this.#violations.push(`after healing: ${at.id} cannot read ${formatBucketKey(read)}: ${code}`);
+      this.#violations.push(`after healing: ${at.id} cannot read ${formatDbAndKey(read)}: ${code}`);
   }
 
   async #check(): Promise<void> {
@@ -217,7 +217,7 @@ export class ClusterRun {
       const { use } = calls[0] as CompletedCall;
       const [first] =
         use === 'mixed'
-          ? checkMixedConsistency(calls, lostAtMs)
+          ? checkMixedConsistencyLevels(calls, lostAtMs)
           : use === 'counter'
             ? checkCounterCalls(calls)
             : this.#checkRegister(calls);

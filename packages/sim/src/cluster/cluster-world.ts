@@ -7,16 +7,22 @@ import { ringPositionOf } from '@torc/base/position';
 import { leavingMemberOf, openChanges } from '@torc/cluster/moves/open-changes';
 import { replicaEditsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
-import { addMember, bootstrap, changeMember, votersAmong, type NewMember } from '@torc/cluster/topology/edits';
+import {
+  addMember,
+  bootstrap,
+  changeMember,
+  pickOddNumberOfVoters,
+  type NewMember,
+} from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import {
-  VOTING_FORMAT,
+  MIN_FORMAT_FOR_VOTING,
   type Bucket,
   memberOf,
   type PlacementClass,
   type Topology,
 } from '@torc/cluster/topology/topology';
-import { DEFAULT_TREE_SIZES, TINY_TREE_SIZES } from '@torc/collections/pages/tree-sizes';
+import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { Partitions } from '@torc/node/replication/partitions';
@@ -30,7 +36,7 @@ import type { SimRandom } from '../random.ts';
 import { randomEngineOptions } from '../runs/engine-setup.ts';
 import { Scheduler } from '../scheduler.ts';
 import { TimerSlack } from '../timer-slack.ts';
-import type { BucketKey } from './buckets.ts';
+import type { DbAndKey } from './buckets.ts';
 import { PlacementChecker } from './placement-checker.ts';
 import { SimMember } from './sim-member.ts';
 import { Trace } from './trace.ts';
@@ -162,7 +168,7 @@ export class ClusterWorld {
   }
 
   /** Returns the replicas of a key that count towards quorums, in order of preference. */
-  replicasOf({ db, key }: BucketKey): readonly SimMember[] {
+  replicasOf({ db, key }: DbAndKey): readonly SimMember[] {
     const partitions = new Partitions(this.topology);
     const partition = partitions.at(db, ringPositionOf(asciiBytes(key), 0, key.length));
     const counted = partition === undefined ? [] : partitions.countedOf(partition);
@@ -225,7 +231,7 @@ export class ClusterWorld {
       place.actor > 1 && random.fork('sizes').chance(this.#options.roomyShare ?? 0) ? LARGE_ENGINE_SIZES : {};
     const engine = { ...randomEngineOptions(random.fork('engine')), ...sizes, scrubBytesPerSecond: 0 };
     for (const size of SCALED_SIZES) engine[size] *= this.#options.engineScale ?? 1;
-    const treeSizes = this.#options.hasTinyPages === true ? TINY_TREE_SIZES : DEFAULT_TREE_SIZES;
+    const treeSizes = this.#options.hasTinyPages === true ? TINY_TREE_SIZE_LIMITS : DEFAULT_TREE_SIZE_LIMITS;
     return new SimMember({
       ...place,
       scheduler: this.scheduler,
@@ -270,16 +276,16 @@ export interface ClusterShape {
 /**
  * Builds the topology for a cluster of the given shape, with all members active and all replicas placed and complete.
  */
-export function topologyOf(shape: ClusterShape): Topology {
+export function buildInitialTopology(shape: ClusterShape): Topology {
   const { members, partitionBits, classes, buckets } = shape;
-  const formatNumber = shape.hasFixedAuthority === true ? 1 : VOTING_FORMAT;
+  const formatNumber = shape.hasFixedAuthority === true ? 1 : MIN_FORMAT_FOR_VOTING;
   const [first, ...others] = members as readonly [NewMember, ...NewMember[]];
   let topology = bootstrap({ clusterId: 'sim', formatNumber, partitionBits, member: first, classes, buckets });
   for (const member of others) {
     const actor = topology.nextActor;
     topology = changeMember(addMember(topology, member), actor, { state: 'active' });
   }
-  const voters = votersAmong(topology.members.slice(0, shape.voters).map(({ actor }) => actor));
+  const voters = pickOddNumberOfVoters(topology.members.slice(0, shape.voters).map(({ actor }) => actor));
   if (shape.predatesCollections !== true) topology = { ...topology, allowsCollections: true };
   return changeReplicas({ ...topology, voters }, replicaEditsOf(topology, planReplicas(topology)));
 }

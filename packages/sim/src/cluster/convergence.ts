@@ -3,17 +3,17 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { openChanges } from '@torc/cluster/moves/open-changes';
-import { hasStagingClass, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { hasStagingPlacementClass, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { memberOf } from '@torc/cluster/topology/topology';
 import type { Member } from '@torc/node/member';
-import { formatBucketKey, readLocalRecord, bytesToText, type BucketKey } from './buckets.ts';
+import { formatDbAndKey, readLocalRecord, bytesToText, type DbAndKey } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { SimMember } from './sim-member.ts';
 
 /**
  * Describes what is still wrong with the cluster after the injected faults. An empty list means that it has recovered.
  */
-export function convergenceProblems(world: ClusterWorld, keys: readonly BucketKey[]): readonly string[] {
+export function convergenceProblems(world: ClusterWorld, keys: readonly DbAndKey[]): readonly string[] {
   const { topology } = world;
   const [change] = openChanges(topology);
   if (change !== undefined) return [`change ${change.id}, ${change.kind} ${change.node}, is still ${change.state}`];
@@ -36,12 +36,12 @@ export function convergenceProblems(world: ClusterWorld, keys: readonly BucketKe
   if (ofNodes.length > 0) return ofNodes;
   const [request] = layoutRequestsOf(topology);
   if (request !== undefined) return [`database ${request.db} is not ${request.layout} yet`];
-  if (hasStagingClass(topology)) return ['the staging class remains'];
+  if (hasStagingPlacementClass(topology)) return ['the staging class remains'];
   const leftOver = world.placements.checkFinalPlacement();
   if (leftOver.length > 0) return leftOver;
   return keys.flatMap((key) => {
     const replicas = world.replicasOf(key).map((replica) => copyAt(replica, key));
-    return new Set(replicas).size > 1 ? [`key ${formatBucketKey(key)}: replicas differ [${replicas.join('; ')}]`] : [];
+    return new Set(replicas).size > 1 ? [`key ${formatDbAndKey(key)}: replicas differ [${replicas.join('; ')}]`] : [];
   });
 }
 
@@ -86,7 +86,7 @@ export function isFullyRecovered(member: Member | undefined): boolean {
  * Describes a replica's copy of a key, for comparison. Tombstones and values with an expiry are left out, since
  * replicas purge them at different times.
  */
-function copyAt(replica: SimMember, key: BucketKey): string {
+function copyAt(replica: SimMember, key: DbAndKey): string {
   try {
     return (readLocalRecord(replica.running.node, key)?.siblings ?? [])
       .filter(({ tombstone, expiresAtMs }) => tombstone !== true && expiresAtMs === undefined)

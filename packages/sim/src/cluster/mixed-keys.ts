@@ -18,13 +18,19 @@
  * hold both with and without a leader are checked.
  */
 import { SIBLINGS_DB } from './buckets.ts';
-import { describeCall, happensBefore, wasServedByLeader, FINAL_READ_CLIENT, type CompletedCall } from './call-log.ts';
+import {
+  describeCall,
+  happensBefore,
+  wasServedByLeader,
+  FINAL_READ_CLIENT_NAME,
+  type CompletedCall,
+} from './call-log.ts';
 
 /**
  * Checks the calls on one key against the rules in the file header, and returns the violations. `lostAtMs` is the last
  * time that a disk lost data. Writes stored for hinted handoff before then are allowed to be missing.
  */
-export function checkMixedConsistency(calls: readonly CompletedCall[], lostAtMs: number): readonly string[] {
+export function checkMixedConsistencyLevels(calls: readonly CompletedCall[], lostAtMs: number): readonly string[] {
   const reads = calls.filter(({ kind, answer }) => kind === 'read' && answer.outcome === 'applied');
   const writes = calls.filter(({ kind, answer }) => kind !== 'read' && answer.outcome !== 'rejected');
   const refused = calls.filter(({ kind, answer }) => kind !== 'read' && answer.code === 'DISKFULL');
@@ -68,7 +74,7 @@ function mustSee(read: CompletedCall, write: CompletedCall): boolean {
   if (write.answer.outcome !== 'applied' || !happensBefore(write, read)) return false;
   if (sharesReplica(read, write)) return true;
   if (wasServedByLeader(write)) return wasServedByLeader(read);
-  if (read.client === FINAL_READ_CLIENT) return true;
+  if (read.client === FINAL_READ_CLIENT_NAME) return true;
   return (
     read.node === write.node && (wasServedByLeader(read) || (read.isAtReplica && write.answer.isLeaderless === true))
   );

@@ -21,13 +21,13 @@ import { ringPositionOf } from '@torc/base/position';
 import type { ReplicaReport } from '@torc/cluster/replication/recovery-plan';
 import { leavingMemberOf, openChanges } from '@torc/cluster/moves/open-changes';
 import { childPartitionsOf } from '@torc/cluster/ring/doubling';
-import { classIndexOf } from '@torc/cluster/ring/partition-number';
-import { lastSwitchOf } from '@torc/cluster/topology/layout-changes';
+import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
+import { lastLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
 import { needsUnanimousVote, memberOf, type Placement, type Topology } from '@torc/cluster/topology/topology';
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
 import { Partitions } from '@torc/node/replication/partitions';
 import type { Member } from '@torc/node/member';
-import type { BucketKey } from './buckets.ts';
+import type { DbAndKey } from './buckets.ts';
 import type { SimMember } from './sim-member.ts';
 
 /**
@@ -36,14 +36,14 @@ import type { SimMember } from './sim-member.ts';
  */
 const SETTLED_MS = 2000;
 
-export interface PlacementCheckerHost {
+export interface PlacementCheckerDependencies {
   members(): readonly SimMember[];
   nowMs(): number;
   reportViolation(what: string): void;
 }
 
 export class PlacementChecker {
-  readonly #world: PlacementCheckerHost;
+  readonly #world: PlacementCheckerDependencies;
   #partitions: Partitions;
   #first: ReadonlyMap<number, Placement>;
   /**
@@ -55,7 +55,7 @@ export class PlacementChecker {
   /** The time of each partition's last replica change. */
   #movedMs = new Map<number, number>();
 
-  constructor(first: Topology, world: PlacementCheckerHost) {
+  constructor(first: Topology, world: PlacementCheckerDependencies) {
     this.#world = world;
     this.#partitions = new Partitions(first);
     this.#first = placementsOf(first);
@@ -77,7 +77,7 @@ export class PlacementChecker {
     if (doublings > 0) this.#onSplit(before, doublings, isNext);
     // The switch of a layout ends the term of every leader.
     if (
-      lastSwitchOf(topology)?.epoch !== lastSwitchOf(previous)?.epoch ||
+      lastLayoutSwitchOf(topology)?.epoch !== lastLayoutSwitchOf(previous)?.epoch ||
       topology.classes.length !== previous.classes.length
     )
       for (const { partition } of this.#partitions.all()) this.#movedMs.set(partition, this.#world.nowMs());
@@ -103,7 +103,7 @@ export class PlacementChecker {
    * Returns the time since which the key's replicas have been unchanged. Returns undefined if they changed very
    * recently, or if some member has not seen the change.
    */
-  settledSinceMs({ db, key }: BucketKey): number | undefined {
+  settledSinceMs({ db, key }: DbAndKey): number | undefined {
     const partition = this.#partitions.at(db, ringPositionOf(asciiBytes(key), 0, key.length)) ?? 0;
     const movedMs = this.#movedMs.get(partition);
     if (movedMs === undefined) return 0;
@@ -147,7 +147,9 @@ export class PlacementChecker {
     this.#first = halved(this.#first, doublings);
     this.#movedMs = new Map([...before.keys()].map((partition) => [partition, this.#world.nowMs()]));
     for (const [partition, now] of isNext ? placementsOf(this.#newest) : []) {
-      const ofClass = [...before].filter(([other]) => classIndexOf(other) === classIndexOf(partition));
+      const ofClass = [...before].filter(
+        ([other]) => placementClassIndexOf(other) === placementClassIndexOf(partition),
+      );
       const isAbove = ofClass.every(([, { number }]) => number < now.number);
       if (!isAbove || textOf(now) !== textOf(before.get(partition) as Placement))
         this.#world.reportViolation(

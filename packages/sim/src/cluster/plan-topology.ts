@@ -2,11 +2,11 @@
  * Builds the initial cluster topology for a simulation plan. All members are active, all replicas are placed and
  * complete, and there is one database of each kind.
  */
-import { withUnshardedClass } from '@torc/cluster/moves/unsharded-class';
+import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
 import { withLayout } from '@torc/cluster/topology/database-layout';
 import type { DcReplicaCount, Topology } from '@torc/cluster/topology/topology';
 import { LWW_DB, CUSTOM_REPLICATION_DB, SIBLINGS_DB } from './buckets.ts';
-import { topologyOf } from './cluster-world.ts';
+import { buildInitialTopology } from './cluster-world.ts';
 import type { ClusterShapePlan } from './plan.ts';
 
 export function topologyOfPlan({
@@ -19,7 +19,7 @@ export function topologyOfPlan({
   const isOnePlace = members.every(({ dc }) => dc === copies[0]?.dc);
   const byDc = copies.map((one): DcReplicaCount => ({ dc: one.dc, replicaCount: one.copies }));
   const others = otherCopies === undefined ? [] : [Math.min(otherCopies, members.length)];
-  const sharded = topologyOf({
+  const sharded = buildInitialTopology({
     members: members.map((member) => ({ ...member, weight: 100 })),
     partitionBits,
     classes: [
@@ -37,7 +37,7 @@ export function topologyOfPlan({
       })),
     ],
   });
-  return isUnsharded === true ? withLayout(withUnshardedClass(sharded), [LWW_DB], 'unsharded') : sharded;
+  return isUnsharded === true ? withLayout(withUnshardedPlacementClass(sharded), [LWW_DB], 'unsharded') : sharded;
 }
 
 function totalReplicaCount(copies: readonly DcReplicaCount[]): number {

@@ -5,14 +5,14 @@
  * `docs/reference/errors.md` promises: `UNKNOWN` may have been applied, and every other error wrote nothing.
  */
 import { assert } from '@torc/base/assert';
-import { hexBytes, hexText } from '@torc/base/hex';
+import { decodeHex, encodeHex } from '@torc/base/hex';
 import { levelText, type Level } from '@torc/base/consistency-level';
 import { decodeVector, encodeVector } from '@torc/base/record/vector-codec';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { SIBLINGS_DB, bytesToText, type BucketKey } from './buckets.ts';
+import { SIBLINGS_DB, bytesToText, type DbAndKey } from './buckets.ts';
 
-export interface SimRequest extends BucketKey {
+export interface SimRequest extends DbAndKey {
   /** The operation. `swap` writes a value and returns the old one. `increment` returns the new value. */
   readonly kind: 'read' | 'write' | 'swap' | 'compare-and-set' | 'increment';
   readonly level: Level;
@@ -94,7 +94,7 @@ export function mayRunLeaderless({ isPlain, level }: SimRequest): boolean {
 }
 
 /** The commands that put a connection into the state that the request needs. */
-export function setupCommandsFor({ db, level }: Pick<SimRequest, 'db' | 'level'>): readonly RespCommand[] {
+export function connectionSetupCommandsFor({ db, level }: Pick<SimRequest, 'db' | 'level'>): readonly RespCommand[] {
   const levels = ['TORC.LEVEL', 'READ', levelText(level), 'WRITE', levelText(level)];
   return [
     { args: ['SELECT', String(db)], parse: parseOk },
@@ -103,7 +103,7 @@ export function setupCommandsFor({ db, level }: Pick<SimRequest, 'db' | 'level'>
 }
 
 /** Returns the commands that implement a request. The reply to the last one is the request's result. */
-export function commandsFor(request: SimRequest): readonly RespCommand[] {
+export function respCommandsForRequest(request: SimRequest): readonly RespCommand[] {
   const { form, isPlain, key, kind, level, twin, value } = request;
   const keys = twin === undefined ? [key] : [key, twin];
   // Use GETEX for a read that must be served by the leader. Without options it is equivalent to GET, but GET may be
@@ -154,7 +154,7 @@ function stepOf({ context, db, expiresAtMs, form, kind, value }: SimRequest, key
   if (value === undefined) return { args: ['DEL', key], parse: parseCount };
   const expiry = expiresAtMs === undefined ? [] : ['PXAT', String(expiresAtMs)];
   if (!isTorc) return { args: ['SET', key, value, ...expiry], parse: parseOk };
-  const seen = context === undefined ? [] : ['CONTEXT', hexText(encodeVector(context))];
+  const seen = context === undefined ? [] : ['CONTEXT', encodeHex(encodeVector(context))];
   return { args: ['TORC.PUT', key, value, ...seen, ...expiry, 'MET'], parse: parseTorcPut };
 }
 
@@ -221,7 +221,7 @@ function parseValue(reply: Reply): RequestResult | undefined {
 
 function parseTorcGet(reply: Reply): RequestResult | undefined {
   const [met, hex = '', ...values] = bulkStringsOf(reply) ?? [];
-  const context = hexBytes(hex);
+  const context = decodeHex(hex);
   if ((met !== 'eventual' && met !== 'linearizable') || context === undefined) return undefined;
   return { outcome: 'applied', values, context: decodeVector(context), isLeaderless: met === 'eventual' };
 }

@@ -6,7 +6,13 @@ import type { Reply } from '@torc/wire/resp/reply';
 import { isCollectionKey } from './collections/key-names.ts';
 import type { SimRandom } from '../random.ts';
 import { LWW_DB } from './buckets.ts';
-import { wasServedByLeader, precedes, type CompletedCall, type CallLog, type CallInterval } from './call-log.ts';
+import {
+  wasServedByLeader,
+  completedBeforeStartOf,
+  type CompletedCall,
+  type CallLog,
+  type CallInterval,
+} from './call-log.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import { isArrayReply, bulkStringsOf, type RequestResult } from './requests.ts';
 
@@ -16,7 +22,7 @@ const MAX_FAILURES = 3;
  * Scans a whole database with SCAN, one page of keys at a time. Returns undefined if the scan was abandoned because too
  * many SCAN commands failed.
  */
-export async function scanBucket(
+export async function scanDatabase(
   world: ClusterWorld,
   log: CallLog,
   random: SimRandom,
@@ -57,15 +63,19 @@ export interface ScanResult extends CallInterval {
  */
 export function checkScan(scan: ScanResult, calls: readonly CompletedCall[]): readonly string[] {
   const writes = calls.filter(
-    (call) => call.db === LWW_DB && call.kind !== 'read' && call.answer.outcome !== 'rejected' && !precedes(scan, call),
+    (call) =>
+      call.db === LWW_DB &&
+      call.kind !== 'read' &&
+      call.answer.outcome !== 'rejected' &&
+      !completedBeforeStartOf(scan, call),
   );
   return [...new Set([...scan.keys, ...writes.map(({ key }) => key)])].flatMap((key) => {
     const own = writes.filter((write) => write.key === key || write.twin === key);
     const settled = own.filter(
-      (write) => wasServedByLeader(write) && write.context === undefined && precedes(write, scan),
+      (write) => wasServedByLeader(write) && write.context === undefined && completedBeforeStartOf(write, scan),
     );
     const current = own.filter(
-      (write) => !wasServedByLeader(write) || !settled.some((later) => precedes(write, later)),
+      (write) => !wasServedByLeader(write) || !settled.some((later) => completedBeforeStartOf(write, later)),
     );
     const sets = ({ kind, value }: CompletedCall): boolean => kind === 'increment' || value !== undefined;
     const what = `the scan from ${scan.invoked.atMs.toFixed(1)} ms`;

@@ -4,7 +4,7 @@
  */
 import { groupBy } from '@torc/base/group-by';
 import type { Level } from '@torc/base/consistency-level';
-import { FINAL_READ_CLIENT, type CompletedCall } from './call-log.ts';
+import { FINAL_READ_CLIENT_NAME, type CompletedCall } from './call-log.ts';
 import { ClusterRun } from './cluster-run.ts';
 import { DC_LOSS_SCENARIO } from './scenarios/dc-loss.ts';
 import type { Expectation, Scenario } from './scenarios/scenario.ts';
@@ -51,7 +51,7 @@ function rowsOf(
     const atMs = row.invoked.atMs - beganMs;
     const phase = phases.find(({ fromMs, toMs }) => atMs >= fromMs && atMs < toMs);
     const kind: ScenarioOutcomeCounts['kind'] = row.kind === 'read' ? 'read' : 'write';
-    return phase === undefined || row.client === FINAL_READ_CLIENT
+    return phase === undefined || row.client === FINAL_READ_CLIENT_NAME
       ? []
       : [{ ...row, kind, phase: phase.name, dc: dcs.get(row.client) ?? 'any' }];
   });

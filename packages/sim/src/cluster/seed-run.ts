@@ -48,7 +48,7 @@ export async function runSeed(plan: ClusterPlan, options: SeedRunOptions = {}): 
     const again = isTwice ? await (options.run?.(plan) ?? new ClusterRun({ plan, planted }).run()) : result;
     return summarize(plan.seed, result, isTwice, again.hash);
   } catch (error) {
-    return resultForException(plan, error);
+    return seedResultFromException(plan, error);
   }
 }
 
@@ -59,7 +59,7 @@ function summarize(seed: number, result: ClusterRunResult, isTwice: boolean, aga
     ...result,
     seed,
     violations: [...violations, ...differs],
-    lacks: unmetActivityMinimums(result),
+    lacks: insufficientActivityWarnings(result),
     isTwice,
     contended: contended.length,
     faults: Object.fromEntries(result.faults),
@@ -68,7 +68,7 @@ function summarize(seed: number, result: ClusterRunResult, isTwice: boolean, aga
 }
 
 /** Builds the result for a simulation run that threw an exception. The exception is reported as a violation. */
-export function resultForException({ seed, shape }: ClusterPlan, error: unknown): SeedResult {
+export function seedResultFromException({ seed, shape }: ClusterPlan, error: unknown): SeedResult {
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
   return {
     seed,
@@ -93,7 +93,7 @@ export function resultForException({ seed, shape }: ClusterPlan, error: unknown)
  * Lists the reasons why a run had too little activity to be a meaningful test. They are reported, but are not
  * violations.
  */
-export function unmetActivityMinimums(result: ClusterRunResult): readonly string[] {
+export function insufficientActivityWarnings(result: ClusterRunResult): readonly string[] {
   const { nodes, partitions, contended, operations, faults, reached } = result;
   const asked = operations.reads + operations.writes;
   const struck = [...faults.values()].reduce((sum, count) => sum + count, 0);

@@ -9,7 +9,7 @@
 import { inspect } from 'node:util';
 import type { Timer } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import type { SimClock } from '../clock.ts';
 import type { TimerSlack } from '../timer-slack.ts';
@@ -17,15 +17,15 @@ import { SimSocket, COMMAND_TIMEOUT_MS, type MemberServer } from './member-serve
 import {
   interpretReply,
   mayRunLeaderless,
-  setupCommandsFor,
-  commandsFor,
+  connectionSetupCommandsFor,
+  respCommandsForRequest,
   type RequestResult,
   type SimRequest,
   type RespCommand,
 } from './requests.ts';
 
 /** If a node has died, its client stops waiting for a reply this long after the command's deadline. */
-export const REPLY_GRACE_MS = 500;
+export const REPLY_WAIT_AFTER_DEADLINE_MS = 500;
 /** A reply from a running node is considered lost after this long, which exceeds any simulated pause or disk delay. */
 const OVERDUE_MS = 20_000;
 
@@ -65,7 +65,7 @@ export class SimConnection {
   }
 
   async ask(request: SimRequest, timeoutMs: number = COMMAND_TIMEOUT_MS): Promise<RequestResult> {
-    const steps = commandsFor(request);
+    const steps = respCommandsForRequest(request);
     const answers = await this.send(request, steps, timeoutMs);
     const failedWatch = request.form === 'watch' ? answers.find(({ outcome }) => outcome !== 'applied') : undefined;
     // If WATCH or its read failed, close the connection. Otherwise a later transaction on it could inherit the watched
@@ -86,7 +86,7 @@ export class SimConnection {
     timeoutMs: number = COMMAND_TIMEOUT_MS,
   ): Promise<RequestResult[]> {
     this.#timeoutMs = timeoutMs;
-    for (const [at, step] of setupCommandsFor(where).entries()) {
+    for (const [at, step] of connectionSetupCommandsFor(where).entries()) {
       // Send SELECT or TORC.LEVEL if the connection's database or consistency level has to change. Ignore the reply,
       // because these commands take effect even if a failover turns their reply into an error.
       if (this.#setup[at] !== step.args.join()) void this.#send(step);
@@ -104,7 +104,7 @@ export class SimConnection {
 
   #send(step: RespCommand): Promise<RequestResult> {
     const { clock, server } = this.#options;
-    if (this.#unsent.push(commandBytes(step.args)) === 1)
+    if (this.#unsent.push(encodeRespCommand(step.args)) === 1)
       clock.setTimer(0, () => server?.deliver(this.#socket, Buffer.concat(this.#unsent.splice(0)), this.#timeoutMs));
     if (this.#pending.length === 0) this.#awaitReply();
     return new Promise((resolve) => void this.#pending.push({ step, resolve }));
@@ -124,7 +124,7 @@ export class SimConnection {
 
   #awaitReply(waitedMs = 0): void {
     const { clock } = this.#options;
-    const waitMs = this.#timeoutMs + REPLY_GRACE_MS;
+    const waitMs = this.#timeoutMs + REPLY_WAIT_AFTER_DEADLINE_MS;
     this.#timer = clock.scheduler.at(clock.monotonicMs() + waitMs, () => {
       if (!this.isOpen) this.close();
       else if (waitedMs < OVERDUE_MS) this.#awaitReply(waitedMs + waitMs);

@@ -8,7 +8,7 @@ import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import { ringPositionOf } from '@torc/base/position';
 import type { NodeListener } from '@torc/node/node-parts';
 import type { NodeOptions } from '@torc/node/options';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import type { Member, Membership } from '@torc/node/member';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { SimClock } from '../clock.ts';
@@ -21,11 +21,11 @@ import type { SimRandom } from '../random.ts';
 import { createEnginePorts } from '../runs/engine-setup.ts';
 import type { Scheduler } from '../scheduler.ts';
 import type { TimerSlack } from '../timer-slack.ts';
-import type { BucketKey } from './buckets.ts';
+import type { DbAndKey } from './buckets.ts';
 import { MemberServer, COMMAND_TIMEOUT_MS } from './member-server.ts';
 import { RawConnection } from './raw-connection.ts';
 import type { RequestResult, SimRequest } from './requests.ts';
-import { REPLY_GRACE_MS, SimConnection } from './sim-connection.ts';
+import { REPLY_WAIT_AFTER_DEADLINE_MS, SimConnection } from './sim-connection.ts';
 
 const WALL_START_MS = 1_800_000_000_000;
 /**
@@ -123,7 +123,7 @@ export class SimMember {
     return this.#clock;
   }
 
-  hasReplica({ db, key }: BucketKey): boolean {
+  hasReplica({ db, key }: DbAndKey): boolean {
     const member = this.#member;
     return (
       member?.leaders.hasCompleteReplica(
@@ -158,7 +158,7 @@ export class SimMember {
   serve<T>(work: (deadlineMs: number) => Promise<T>, timeoutMs: number = COMMAND_TIMEOUT_MS): Promise<T | undefined> {
     const [clock, { scheduler, slack }] = [this.#clock, this.#options];
     const answered = new Promise<T | undefined>((resolve, reject) => {
-      scheduler.at(clock.monotonicMs() + timeoutMs + REPLY_GRACE_MS, () => resolve(undefined));
+      scheduler.at(clock.monotonicMs() + timeoutMs + REPLY_WAIT_AFTER_DEADLINE_MS, () => resolve(undefined));
       clock.setTimer(0, () => {
         if (this.#member === undefined) return;
         work(clock.monotonicMs() + timeoutMs).then(resolve, (error: unknown) => {
@@ -215,7 +215,7 @@ export class SimMember {
         transport,
       };
       const engine = { ...options.engine, ...this.engineOptions };
-      const composed = compose(ports, events, { ...options, engine }, membership);
+      const composed = composeNode(ports, events, { ...options, engine }, membership);
       const { member } = await disk.alive(composed);
       assert(member !== undefined, 'a node with a membership is a member');
       this.#options.adopted(member.ring.topology);

@@ -7,13 +7,13 @@
  */
 import { assert } from '@torc/base/assert';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { REPLICATED_SYNC_LIMITS } from '@torc/storage/commit-log/inline-sync-policy';
+import { CLUSTER_INLINE_SYNC_LIMITS } from '@torc/storage/commit-log/inline-sync-policy';
 import { DEFAULT_ENGINE_OPTIONS, type EngineOptions } from '@torc/storage/options';
 import { RELIABLE_NETWORK, sampleLatencyMs } from '../network/settings.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { ClusterWorld } from './cluster-world.ts';
-import { commandsFor } from './requests.ts';
+import { respCommandsForRequest } from './requests.ts';
 import type { SimMember } from './sim-member.ts';
 
 export interface WriteLoad {
@@ -74,7 +74,7 @@ async function startRing(topology: Topology, random: SimRandom): Promise<Cluster
   await world.start();
   for (const member of world.members) {
     member.disk.faults.set({ shortWrites: 0, nowMs: DISK_MS, laterMs: [DISK_MS, DISK_MS] });
-    member.running.node.engine.log.pace.limits = REPLICATED_SYNC_LIMITS;
+    member.running.node.engine.log.pace.limits = CLUSTER_INLINE_SYNC_LIMITS;
   }
   return world;
 }
@@ -109,7 +109,7 @@ class Clients {
     for (;;) {
       await this.#world.sleep(oneWayMs() + oneWayMs());
       const steps = Array.from({ length: pipeline }, () =>
-        commandsFor({ ...WHERE, kind: 'write', isPlain: true, key: this.#random.pick(keys), value: VALUE }),
+        respCommandsForRequest({ ...WHERE, kind: 'write', isPlain: true, key: this.#random.pick(keys), value: VALUE }),
       );
       for (const { outcome, code } of await connection.send(WHERE, steps.flat()))
         assert(outcome === 'applied', `a SET at ${leader.id} ended with ${code ?? outcome}`);

@@ -5,7 +5,7 @@
  */
 import { groupBy } from '@torc/base/group-by';
 import type { Level } from '@torc/base/consistency-level';
-import { composeParts } from '@torc/node/compose';
+import { composeNodeParts } from '@torc/node/compose';
 import { TorcNode } from '@torc/node/node';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '../clock.ts';
@@ -14,23 +14,23 @@ import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { randomEngineOptions, createEnginePorts } from '../runs/engine-setup.ts';
 import { Scheduler } from '../scheduler.ts';
-import { formatBucketKey, readLocalRecord } from './buckets.ts';
+import { formatDbAndKey, readLocalRecord } from './buckets.ts';
 import type { ClientRequest } from './call-log.ts';
 
-export interface DurabilitySample {
+export interface WriteWithDiskImages {
   /** The write whose durability is checked. No other write uses its key. */
   readonly write: ClientRequest;
   readonly disks: readonly { readonly dc: string; readonly image: DiskImage }[];
 }
 
-export async function checkWriteDurability({ write, disks }: DurabilitySample): Promise<readonly string[]> {
+export async function checkWriteDurability({ write, disks }: WriteWithDiskImages): Promise<readonly string[]> {
   const { level } = write;
   for (const group of groupBy(disks, ({ dc }) => (level === 'each_quorum' ? dc : '')).values()) {
     let missing = needed(level, group.length);
     for (const { image } of group) if (missing > 0 && (await holds(image, write))) missing -= 1;
     if (missing > 0)
       return [
-        `key ${formatBucketKey(write)}: a write at [${level}] was acknowledged while it was missing from ${missing} required disks`,
+        `key ${formatDbAndKey(write)}: a write at [${level}] was acknowledged while it was missing from ${missing} required disks`,
       ];
   }
   return [];
@@ -48,6 +48,6 @@ async function holds(image: DiskImage, write: ClientRequest): Promise<boolean> {
   const ports = createEnginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
   const options = { ...DEFAULT_NODE_OPTIONS, engine: randomEngineOptions(random) };
   const deaf = { durable(): void {}, refused(): void {}, stopped(): void {} };
-  const parts = await clock.scheduler.settle(composeParts(ports, deaf, options, { actor: 1, isStandalone: false }));
+  const parts = await clock.scheduler.settle(composeNodeParts(ports, deaf, options, { actor: 1, isStandalone: false }));
   return readLocalRecord(new TorcNode(parts), write) !== undefined;
 }

@@ -18,7 +18,7 @@ import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import type { SimClock } from '../clock.ts';
 import { Crash } from '../crash.ts';
 import type { SimRandom } from '../random.ts';
-import { type FaultRates, DiskFaultInjector, type SyncFailure } from './faults.ts';
+import { type FaultRates, DiskFaultInjector, type SyncFailureMode } from './faults.ts';
 import { SimDiskFile } from './file.ts';
 import type { Inode } from './inode.ts';
 import { type FileState, flipBit, inspectVolume, volumeDigest } from './inspect.ts';
@@ -68,10 +68,10 @@ export class DiskImage {
  * The effects of an operation on the stored files in three cases: it completes, a crash interrupts it, or its sync
  * fails.
  */
-export interface OperationEffect<T> {
+export interface DiskOperationEffects<T> {
   whole(): T;
   partly?(random: SimRandom): void;
-  syncFails?(how: SyncFailure): void;
+  syncFails?(how: SyncFailureMode): void;
 }
 
 export class SimDisk implements Disk {
@@ -284,7 +284,7 @@ export class SimDisk implements Disk {
    * Runs a disk operation that changes stored data. Applies the simulated latency, any injected fault, and any crash
    * that is scheduled for this operation. Also used by `SimDiskFile`.
    */
-  change<T>(operation: Operation, now: boolean, effect: OperationEffect<T>): T {
+  change<T>(operation: Operation, now: boolean, effect: DiskOperationEffects<T>): T {
     this.#refuseIfDead();
     const moment = this.#log.enter(operation);
     if (now) this.clock.block(this.faults.rates.nowMs);
@@ -325,7 +325,7 @@ export class SimDisk implements Disk {
     return length - Math.max(0, growth - Math.max(0, this.freeBytes()));
   }
 
-  #attempt<T>(operation: Operation, effect: OperationEffect<T>): T {
+  #attempt<T>(operation: Operation, effect: DiskOperationEffects<T>): T {
     this.faults.check(operation.kind, operation.path, (how) => effect.syncFails?.(how));
     return effect.whole();
   }

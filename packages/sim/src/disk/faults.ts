@@ -30,8 +30,8 @@ export type OperationKind =
  * - `forgotten`: the data is readable, but no later sync writes it.
  * - `dropped`: the data is gone, and reads return the old bytes immediately.
  */
-export const SYNC_FAILURES = ['dirty', 'forgotten', 'dropped'] as const;
-export type SyncFailure = (typeof SYNC_FAILURES)[number];
+export const SYNC_FAILURE_MODES = ['dirty', 'forgotten', 'dropped'] as const;
+export type SyncFailureMode = (typeof SYNC_FAILURE_MODES)[number];
 
 /**
  * The random faults and latencies of a simulated disk. Probabilities range from 0 to 1, and times are in simulated
@@ -64,7 +64,7 @@ interface Armed {
   readonly kind: OperationKind;
   calls: number;
   readonly code: DiskErrorCode;
-  readonly syncFailure: SyncFailure;
+  readonly syncFailure: SyncFailureMode;
   readonly sticky: boolean;
 }
 
@@ -88,7 +88,7 @@ export class DiskFaultInjector {
   }
 
   /** Makes the `nth` file sync from now fail, leaving the page cache in the given state. */
-  failSync(nth: number, syncFailure: SyncFailure): void {
+  failSync(nth: number, syncFailure: SyncFailureMode): void {
     this.#arm({ kind: 'sync', calls: nth, code: 'io', syncFailure, sticky: false });
   }
 
@@ -104,7 +104,7 @@ export class DiskFaultInjector {
   }
 
   /** Throws if this call should fail. Before failing a sync, calls `onSyncFailure` with the kind of failure. */
-  check(kind: OperationKind, path: string, onSyncFailure?: (how: SyncFailure) => void): void {
+  check(kind: OperationKind, path: string, onSyncFailure?: (how: SyncFailureMode) => void): void {
     let failing: Armed | undefined;
     for (const armed of this.#armed) {
       if (armed.kind !== kind || --armed.calls > 0) continue;
@@ -118,7 +118,7 @@ export class DiskFaultInjector {
     }
     const rate = kind === 'sync' ? this.rates.syncFailures : this.rates.ioErrors;
     if (!this.random.chance(rate)) return;
-    if (kind === 'sync') onSyncFailure?.(this.random.pick(SYNC_FAILURES));
+    if (kind === 'sync') onSyncFailure?.(this.random.pick(SYNC_FAILURE_MODES));
     throw new DiskError('io', path, `${kind} failed (random fault)`);
   }
 

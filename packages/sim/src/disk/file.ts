@@ -11,7 +11,7 @@ import { DiskError } from '@torc/base/errors';
 import type { DiskFile } from '@torc/base/ports/disk';
 import type { SimRandom } from '../random.ts';
 import type { SimDisk } from './disk.ts';
-import type { SyncFailure } from './faults.ts';
+import type { SyncFailureMode } from './faults.ts';
 import type { Inode, PendingSync } from './inode.ts';
 import { SECTORS_PER_PAGE } from './pages.ts';
 import type { Volume } from './volume.ts';
@@ -165,7 +165,7 @@ function persistSome(inode: Inode, random: SimRandom): void {
   if (random.chance(0.5)) inode.durableSize = inode.sizeBytes;
 }
 
-function failSync(inode: Inode, how: SyncFailure, random: SimRandom): void {
+function failSync(inode: Inode, how: SyncFailureMode, random: SimRandom): void {
   if (random.chance(0.5) && !inode.isSyncing()) persistSome(inode, random);
   if (how === 'dirty') return;
   inode.forgetUnsynced();

@@ -12,14 +12,14 @@
  * `forgotten` sectors come from a failed sync. They are visible but marked clean, so no later sync writes them
  * (PostgreSQL's "fsyncgate"). Every crash loses them, however many syncs have succeeded since.
  */
-import { Pages } from './pages.ts';
+import { CopyOnWritePages } from './pages.ts';
 import { SectorSet } from './sector-set.ts';
 
 /**
  * The most recent write to the file. It is recorded so that a simulated crash can keep only a prefix of the write and
  * undo the rest.
  */
-export interface LastWrite {
+export interface LastWriteUndoRecord {
   readonly order: number;
   readonly position: number;
   readonly length: number;
@@ -33,7 +33,7 @@ export interface PendingSync {
   readonly frozen: readonly FrozenPage[];
   readonly sizeBytes: number;
   readonly sizesSeen: number;
-  readonly lastWrite: LastWrite | undefined;
+  readonly lastWrite: LastWriteUndoRecord | undefined;
   /** The sectors written since the sync began. */
   readonly since: SectorSet;
   done: boolean;
@@ -48,14 +48,14 @@ interface FrozenPage {
 const MAX_SIZES = 64;
 
 export class Inode {
-  readonly bytes: Pages;
-  readonly durable: Pages;
+  readonly bytes: CopyOnWritePages;
+  readonly durable: CopyOnWritePages;
   readonly unsynced: SectorSet = new SectorSet();
   readonly forgotten: SectorSet = new SectorSet();
   sizeBytes: number;
   durableSize: number;
   sizes: number[] = [];
-  lastWrite: LastWrite | undefined;
+  lastWrite: LastWriteUndoRecord | undefined;
   /**
    * Number of hard links to the file, including unsynced ones. At zero, the file no longer counts against the disk's
    * capacity.
@@ -64,7 +64,7 @@ export class Inode {
   #tickets: PendingSync[] = [];
 
   /** Creates a file whose contents are all durable; by default an empty one. */
-  constructor(durable: Pages = new Pages(), sizeBytes: number = 0) {
+  constructor(durable: CopyOnWritePages = new CopyOnWritePages(), sizeBytes: number = 0) {
     this.durable = durable;
     this.bytes = durable.clone();
     this.bytes.cut(sizeBytes);

@@ -4,7 +4,7 @@
  */
 import { assert } from '@torc/base/assert';
 import type { Inode } from './inode.ts';
-import { PAGE_BYTES, type Pages } from './pages.ts';
+import { PAGE_BYTES, type CopyOnWritePages } from './pages.ts';
 import type { Volume } from './volume.ts';
 
 export interface FileState {
@@ -64,13 +64,13 @@ export function volumeDigest(volume: Volume): number {
   return hash >>> 0;
 }
 
-function mixBytes(pages: Pages, sizeBytes: number, mix: (word: number) => void): void {
+function mixBytes(pages: CopyOnWritePages, sizeBytes: number, mix: (word: number) => void): void {
   const bytes = new Uint8Array(sizeBytes);
   pages.read(bytes, 0, sizeBytes, 0);
   for (let i = 0; i < sizeBytes; i++) mix(bytes[i] as number);
 }
 
-function flip(pages: Pages, index: number, within: number, bit: number): void {
+function flip(pages: CopyOnWritePages, index: number, within: number, bit: number): void {
   const page = pages.writable(index);
   page[within] = (page[within] as number) ^ (1 << bit);
 }

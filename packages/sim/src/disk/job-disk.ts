@@ -6,15 +6,15 @@ import type { Disk } from '@torc/base/ports/disk';
 import { WrappedDisk } from '@torc/base/ports/wrapped-disk';
 
 /** Names the job whose disk call is currently executing, if any. */
-export interface ActiveJob {
+export interface CurrentBackgroundJob {
   job: string | undefined;
 }
 
 export class JobTrackingDisk extends WrappedDisk {
   readonly #job: string;
-  readonly #activeJob: ActiveJob;
+  readonly #activeJob: CurrentBackgroundJob;
 
-  constructor(disk: Disk, job: string, atWork: ActiveJob) {
+  constructor(disk: Disk, job: string, atWork: CurrentBackgroundJob) {
     super(disk);
     this.#job = job;
     this.#activeJob = atWork;

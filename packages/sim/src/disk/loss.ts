@@ -16,7 +16,7 @@
  */
 import type { SimRandom } from '../random.ts';
 import { Inode } from './inode.ts';
-import { ALL_SECTORS_MASK, type Pages, SECTOR_BYTES, SECTORS_PER_PAGE } from './pages.ts';
+import { ALL_SECTORS_MASK, type CopyOnWritePages, SECTOR_BYTES, SECTORS_PER_PAGE } from './pages.ts';
 import { parentOf } from '@torc/base/ports/disk-path';
 import { applyDirectoryChange, type DirectoryEntry, type DirectoryChange, Volume } from './volume.ts';
 
@@ -98,7 +98,7 @@ function survivingSize(inode: Inode, random: SimRandom): number {
   return random.pick([inode.durableSize, ...inode.sizes]);
 }
 
-function keepSome(inode: Inode, pages: Pages, random: SimRandom): void {
+function keepSome(inode: Inode, pages: CopyOnWritePages, random: SimRandom): void {
   const bias = random.pick(BIASES);
   for (const [page, mask] of inode.unsynced.entries()) {
     const visible = inode.bytes.page(page);
@@ -115,7 +115,13 @@ function keepSome(inode: Inode, pages: Pages, random: SimRandom): void {
 const TEAR_CHANCE = 0.1;
 
 /** Tears a sector: new bytes before a random offset and old bytes after it, or the reverse. */
-function tear(pages: Pages, page: number, sector: number, visible: Uint8Array | undefined, random: SimRandom): void {
+function tear(
+  pages: CopyOnWritePages,
+  page: number,
+  sector: number,
+  visible: Uint8Array | undefined,
+  random: SimRandom,
+): void {
   const base = sector * SECTOR_BYTES;
   const cut = base + 1 + random.below(SECTOR_BYTES - 1);
   const [from, to] = random.chance(0.75) ? [base, cut] : [cut, base + SECTOR_BYTES];
@@ -137,7 +143,7 @@ function lastWritten(volume: Volume): Inode | undefined {
  * Keeps a random prefix of the file's last write and undoes the rest. Half of the time, the prefix ends at a sector
  * boundary. Returns the resulting file size.
  */
-function takeBack(inode: Inode, pages: Pages, random: SimRandom): number {
+function takeBack(inode: Inode, pages: CopyOnWritePages, random: SimRandom): number {
   const { lastWrite } = inode;
   if (lastWrite === undefined) return inode.sizeBytes;
   const { position, length, before, sizeBefore } = lastWrite;

@@ -14,7 +14,7 @@ export const SECTORS_PER_PAGE: number = PAGE_BYTES / SECTOR_BYTES;
 /** The mask that selects every sector of a page. */
 export const ALL_SECTORS_MASK = 0xff;
 
-export class Pages {
+export class CopyOnWritePages {
   readonly #pages: (Uint8Array | undefined)[] = [];
   /** True for each page that another copy of the file may share. */
   readonly #shared: boolean[] = [];
@@ -44,8 +44,8 @@ export class Pages {
     this.#shared[index] = true;
   }
 
-  clone(): Pages {
-    const copy = new Pages();
+  clone(): CopyOnWritePages {
+    const copy = new CopyOnWritePages();
     for (let index = 0; index < this.#pages.length; index++) copy.adopt(index, this.share(index));
     return copy;
   }

@@ -41,7 +41,7 @@ export interface MassFailureStats {
 }
 
 /** Crashes random members, one at a time, and measures how long the other nodes take to detect each crash. */
-export function measureCrashes(nodes: number, seed: number, crashes: number): CrashDetectionStats {
+export function measureCrashDetection(nodes: number, seed: number, crashes: number): CrashDetectionStats {
   const world = warmWorld(nodes, seed, 0);
   world.pass(WARM_UP_MS);
   const bytesPerSecond = mean(world.nodes.map(({ sentBytes }) => (1000 * sentBytes) / WARM_UP_MS));

@@ -1,6 +1,6 @@
 /**
  * A small model of a few replicas that store a single key, using the production code for records. It is small enough to
- * try thousands of random interleavings. Each versioning rule can be disabled (`DisabledVersioningRules`), to
+ * try thousands of random interleavings. Each versioning rule can be disabled (`InjectedVersioningBugs`), to
  * demonstrate that the rule is necessary. The model has three kinds of step:
  *
  * - `write`: a client writes at a replica. The write has no causal context, an empty one, or one that was read from
@@ -17,7 +17,7 @@ import { CausalHistory, type SeenWriteIds } from '../checkers/causal-history.ts'
 import type { SimRandom } from '../random.ts';
 
 /** Switches that each break one rule. With all of them false, the model behaves like Torc. */
-export interface DisabledVersioningRules {
+export interface InjectedVersioningBugs {
   /**
    * Version vectors normally hold, for each node, an interval of timestamps that have been seen. With this bug they
    * hold a single counter per node, which claims that all earlier writes of that node have been seen.
@@ -39,7 +39,7 @@ export interface DisabledVersioningRules {
 export interface OneKeyModelOptions {
   readonly replicas: number;
   readonly steps: number;
-  readonly broken?: DisabledVersioningRules;
+  readonly broken?: InjectedVersioningBugs;
 }
 
 interface Replica {
@@ -61,7 +61,7 @@ export class OneKeyModel {
   readonly history: CausalHistory = new CausalHistory();
   readonly #random: SimRandom;
   readonly #options: OneKeyModelOptions;
-  readonly #broken: DisabledVersioningRules;
+  readonly #broken: InjectedVersioningBugs;
   readonly #replicas: Replica[];
   #stamp = 0;
 

@@ -31,7 +31,7 @@ export function sendSyn({ end, out, back, target }: ConnectAttempt): void {
 }
 
 /** Handles the dialer's handshake message: accepts the connection, or replies with the reason for rejecting it. */
-export function acceptOrReject(
+export function answerHandshake(
   from: SimTransport,
   dialed: ConnectAttempt,
   makeTaken: (target: SimTransport) => SimConnection,

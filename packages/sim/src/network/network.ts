@@ -19,7 +19,7 @@ import type { SimClock } from '../clock.ts';
 import type { SimRandom } from '../random.ts';
 import type { Scheduler } from '../scheduler.ts';
 import { SimConnection } from './connection.ts';
-import { acceptOrReject, sendSyn, type ConnectAttempt } from './dial.ts';
+import { answerHandshake, sendSyn, type ConnectAttempt } from './dial.ts';
 import { type NetworkPartitionKind, type Host, NetworkPath, type LinkSlowdown } from './path.ts';
 import { RELIABLE_NETWORK, checkSettings, type NetworkSettings } from './settings.ts';
 import { SimTransport } from './transport.ts';
@@ -167,7 +167,7 @@ export class SimNetwork {
     }
   }
 
-  /** Records a trace event. This method, `release` and `dial` implement the `NetworkServices` interface. */
+  /** Records a trace event. This method, `release` and `dial` implement the `SimTransportDependencies` interface. */
   trace(text: () => string): void {
     this.#ports.trace?.event(this.#ports.scheduler.nowMs(), text());
   }
@@ -248,7 +248,7 @@ export class SimNetwork {
   }
 
   #greeted(from: SimTransport, dialed: ConnectAttempt): void {
-    acceptOrReject(from, dialed, (there) => {
+    answerHandshake(from, dialed, (there) => {
       const { end, out, back } = dialed;
       const name = `${end.name} taken`;
       const random = this.#ports.random.fork(`connection ${name}`);

@@ -59,7 +59,7 @@ export interface DataPacket extends Packet {
   readonly delayMs: number;
 }
 
-export interface PathEnvironment {
+export interface NetworkPathDependencies {
   readonly scheduler: Scheduler;
   readonly settings: NetworkSettings;
   readonly random: SimRandom;
@@ -72,14 +72,14 @@ export class NetworkPath {
   readonly slowed: Set<LinkSlowdown> = new Set();
   /** The latest arrival time of a packet that was sent while the path was slowed. */
   slowedUntilMs = 0;
-  readonly #world: PathEnvironment;
+  readonly #world: NetworkPathDependencies;
   readonly #latency: Latency;
   readonly #waiting: Set<PacketSource> = new Set();
   readonly #lost: Packet[] = [];
   /** The sender whose packet is being transmitted. It is requeued behind any senders that arrived in the meantime. */
   #served: PacketSource | undefined;
 
-  constructor(world: PathEnvironment, from: Host, to: Host) {
+  constructor(world: NetworkPathDependencies, from: Host, to: Host) {
     this.#world = world;
     this.from = from;
     this.to = to;

@@ -17,7 +17,7 @@ import type { Host } from './path.ts';
 import type { NetworkSettings } from './settings.ts';
 
 /** The services of the network that a transport uses. */
-export interface NetworkServices {
+export interface SimTransportDependencies {
   readonly settings: NetworkSettings;
   sentMessages: number;
   trace(text: () => string): void;
@@ -27,7 +27,7 @@ export interface NetworkServices {
 }
 
 export interface SimTransportOptions {
-  readonly network: NetworkServices;
+  readonly network: SimTransportDependencies;
   readonly clock: SimClock;
   readonly host: Host;
   readonly address: string;
@@ -41,7 +41,7 @@ export class SimTransport implements Transport, ConnectionOwner {
   readonly host: Host;
   readonly address: string;
   readonly identity: PeerIdentity;
-  readonly #network: NetworkServices;
+  readonly #network: SimTransportDependencies;
   readonly #connections: Set<SimConnection> = new Set();
   #accept: ((connection: Connection) => ConnectionHandler) | undefined;
   #state: 'open' | 'closing' | 'dead' = 'open';

@@ -7,8 +7,13 @@ import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
-import { type Changes, changesIn, type MergeSource, type RecordPage } from '@torc/cluster/replication/changes';
-import { composeParts } from '@torc/node/compose';
+import {
+  type Changes,
+  changesInByteRange,
+  type ReplicaMergeSource,
+  type RecordPage,
+} from '@torc/cluster/replication/changes';
+import { composeNodeParts } from '@torc/node/compose';
 import type { NodeParts } from '@torc/node/node-parts';
 import { ChangeReader, ChangeWriter } from '@torc/node/replication/replica-store/change-list';
 import { LegacyRecordHashes } from '@torc/node/replication/replica-store/legacy-record-hashes';
@@ -20,7 +25,7 @@ import { isAbsent } from '@torc/node/store/absent-record';
 import { RecordOverwriter } from '@torc/node/store/record-overwriter';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { SimClock } from '../clock.ts';
-import { topologyOf } from '../cluster/cluster-world.ts';
+import { buildInitialTopology } from '../cluster/cluster-world.ts';
 import { SimDisk } from '../disk/disk.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
 import type { SimProbe } from '../probe.ts';
@@ -38,7 +43,7 @@ const PARTITION_BITS = 2;
 const ACTOR = 1;
 
 const PARTITIONS = new Partitions(
-  topologyOf({
+  buildInitialTopology({
     members: [{ id: 'a', host: 'a', rack: 'r', dc: 'd', weight: 100 }],
     partitionBits: PARTITION_BITS,
     classes: [{ name: 'main', replicaCount: 1, replicaCountByDc: [] }],
@@ -90,7 +95,9 @@ export class EngineStore extends EngineReplicaStore implements SimReplicaStore {
         : old.restart(random.pick(LOSS_MODES), { label: String(incarnations), clock });
     const ports = createEnginePorts({ clock, disk, random, probe });
     const listener = { durable(): void {}, refused(): void {}, stopped(): void {} };
-    const parts = await scheduler.settle(composeParts(ports, listener, options, { actor: ACTOR, isStandalone: false }));
+    const parts = await scheduler.settle(
+      composeNodeParts(ports, listener, options, { actor: ACTOR, isStandalone: false }),
+    );
     return new EngineStore(machine, disk, clock, parts);
   }
 
@@ -139,7 +146,7 @@ export class EngineStore extends EngineReplicaStore implements SimReplicaStore {
     assert(written !== undefined, 'the write is in the log');
     // Copy the changes, because they point into the engine's log buffer. In this simulation, unlike on a real node, the
     // engine may reuse that buffer before the replication protocol has sent them.
-    return changesIn(written).slice();
+    return changesInByteRange(written).slice();
   }
 
   #putVersion(partition: number, key: string, version: StampedValue): void {
@@ -171,7 +178,7 @@ export class EngineStore extends EngineReplicaStore implements SimReplicaStore {
     return versionIn(changes.subarray(reader.keyEnd, reader.end))[1];
   }
 
-  override gather(source: MergeSource, page: RecordPage, changed: (changes: Changes) => number): boolean {
+  override gather(source: ReplicaMergeSource, page: RecordPage, changed: (changes: Changes) => number): boolean {
     return super.gather(source, page, (changes) => {
       const number = changed(changes);
       this.touched.set(`${source.partition}/${letterIn(changes)}`, number);

@@ -11,7 +11,7 @@ interface Announcement {
   readonly stamp: number;
 }
 
-export class HorizonGossip {
+export class SimTombstoneHorizonGossip {
   readonly #random: SimRandom;
   readonly #nodes: readonly ReplicationNode[];
   readonly #unansweredOf: (node: ReplicationNode) => number | undefined;

@@ -1,10 +1,10 @@
 /** An in-memory `SimReplicaStore`. A crash discards every batch that was not synced. */
 import type {
-  ChangeRange,
+  ChangesByteRange,
   Changes,
-  MergeSource,
+  ReplicaMergeSource,
   KeyPage,
-  KeyCopyTarget,
+  KeyOutputBuffer,
   EncodedKeys,
   KeySet,
   RecordPage,
@@ -12,13 +12,13 @@ import type {
 import { type Entries, unpackEntries } from '@torc/cluster/replication/codec/entries';
 import type { StoredPartition } from '@torc/cluster/leadership';
 import {
-  horizonOf,
+  tombstonePurgeHorizonOf,
   type PersistedPartitionState,
   type PersistedStreamState,
 } from '@torc/cluster/replication/persisted-state';
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import { comparePositions, type LogPosition } from '@torc/cluster/replication/position';
-import { copyViewBytes } from '@torc/base/bytes';
+import { copyBetweenDataViews } from '@torc/base/bytes';
 import { hash32 } from '@torc/base/hash';
 import { isPurgeableTombstone, KEYS, type SimReplicaStore, formatRecords, type StampedValue } from './replica-store.ts';
 
@@ -115,7 +115,11 @@ export class InMemoryStore implements SimReplicaStore {
     return false;
   }
 
-  gather({ partition }: MergeSource, { changes: page }: RecordPage, changed: (changes: Changes) => number): boolean {
+  gather(
+    { partition }: ReplicaMergeSource,
+    { changes: page }: RecordPage,
+    changed: (changes: Changes) => number,
+  ): boolean {
     for (const [key, version] of Object.entries(decode(page))) {
       if (version === null || (this.versionOf(partition, key)?.[1] ?? 0) >= version[1]) continue;
       this.touched.set(`${partition}/${key}`, changed(this.write(partition, key, version)));
@@ -137,12 +141,12 @@ export class InMemoryStore implements SimReplicaStore {
    * Copies the keys of an encoded list of changes into `into`, and returns the end offset. For simplicity this store
    * copies the whole list, and ignores the values when it reads the keys back.
    */
-  withoutPatches(changes: ChangeRange): ChangeRange {
+  withoutPatches(changes: ChangesByteRange): ChangesByteRange {
     return changes;
   }
 
-  copyKeys(changes: DataView, start: number, end: number, into: KeyCopyTarget, at: number): number {
-    if (at + end - start <= into.roomBytes) copyViewBytes(changes, start, end, into.words, at);
+  copyKeys(changes: DataView, start: number, end: number, into: KeyOutputBuffer, at: number): number {
+    if (at + end - start <= into.roomBytes) copyBetweenDataViews(changes, start, end, into.words, at);
     return at + end - start;
   }
 
@@ -190,7 +194,7 @@ export class InMemoryStore implements SimReplicaStore {
   }
 
   markPartition(partition: number, mark: PersistedPartitionState): void {
-    const horizon = horizonOf(mark.copy);
+    const horizon = tombstonePurgeHorizonOf(mark.copy);
     this.#apply((image) => {
       const stored = storedIn(image, partition);
       stored.mark = mark;

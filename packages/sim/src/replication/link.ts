@@ -13,7 +13,7 @@ export interface OneWayLink {
   isBroken: boolean;
 }
 
-export class Links {
+export class SimNetworkLinks {
   readonly #random: SimRandom;
   #pipes: OneWayLink[] = [];
   /** Messages that were already delivered, kept so that they can be delivered again as duplicates. */

@@ -2,11 +2,11 @@
  * A simulated node: the production replication protocol, a store, its own clock, and the commands that await replies.
  */
 import { decodeReplicationMessage, encodeReplicationMessage } from '@torc/cluster/replication/codec/codec';
-import { rangeOf } from '@torc/cluster/replication/changes';
-import { type RetryLookup, type StoredPartition, Leadership } from '@torc/cluster/leadership';
+import { byteRangeOfChanges } from '@torc/cluster/replication/changes';
+import { type RetriedRequestStatus, type StoredPartition, Leadership } from '@torc/cluster/leadership';
 import { LEADER_OPTIONS, type LeaderOptions } from '@torc/cluster/replication/protocol-context';
 import type { RequestId, Message } from '@torc/cluster/replication/messages';
-import type { ProtocolNotice, OutgoingMessage } from '@torc/cluster/replication/outbox';
+import type { ReplicationNotice, OutgoingMessage } from '@torc/cluster/replication/outbox';
 import { RESTORED_REPLICA_STATE, type Placement } from '@torc/cluster/replication/replica';
 import { NO_TERM } from '@torc/cluster/replication/term';
 import type { Probe } from '@torc/base/ports/probe';
@@ -151,7 +151,12 @@ export class ReplicationNode {
     const stamp = firstSent > replaced ? firstSent : this.stamp();
     const changes = store.write(partition, key, [value.written ?? null, stamp]);
     const reply = replyOf(request, before);
-    const number = leadership.wrote(partition, rangeOf(changes), name, isPlain(request) ? undefined : bytesOf(reply));
+    const number = leadership.wrote(
+      partition,
+      byteRangeOfChanges(changes),
+      name,
+      isPlain(request) ? undefined : bytesOf(reply),
+    );
     store.touched.set(`${partition}/${key}`, number);
     leadership.whenWritten(partition, number, this.#token({ operation, reply }));
   }
@@ -185,7 +190,10 @@ export class ReplicationNode {
    * Answers a retry of a request that has already run. An unconditional write simply gets a success reply. Other
    * commands get the reply that was saved when they first ran.
    */
-  #answerRetry({ operation, partition, request }: ForwardedCommand, { was, number, reply: kept }: RetryLookup): void {
+  #answerRetry(
+    { operation, partition, request }: ForwardedCommand,
+    { was, number, reply: kept }: RetriedRequestStatus,
+  ): void {
     const reply = isPlain(request) ? APPLIED : replyIn(kept);
     if (was !== 'done' || reply === undefined) this.#ended.push({ operation, reply: undefined });
     else this.leadership.whenWritten(partition, number, this.#token({ operation, reply }));
@@ -223,7 +231,7 @@ export class ReplicationNode {
    */
   flush(atMs: number): {
     readonly sent: OutgoingMessage[];
-    readonly notices: readonly ProtocolNotice[];
+    readonly notices: readonly ReplicationNotice[];
     readonly ended: CompletedCommand[];
   } {
     this.leadership.flush(this.ownMs(atMs));

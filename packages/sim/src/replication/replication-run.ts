@@ -8,18 +8,18 @@
  * 3. Each partition has a leader that answers requests.
  */
 import { assert, InvariantError } from '@torc/base/assert';
-import type { ProtocolNotice } from '@torc/cluster/replication/outbox';
+import type { ReplicationNotice } from '@torc/cluster/replication/outbox';
 import type { Placement } from '@torc/cluster/replication/replica';
 import { History, type Request } from '../checkers/history.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
-import { HorizonGossip } from './horizon-gossip.ts';
+import { SimTombstoneHorizonGossip } from './horizon-gossip.ts';
 import { ReplicationClients } from './replication-clients.ts';
 import type { ReplicationNode } from './replication-node.ts';
-import { makeNodes, seedLegacyData } from './ring-nodes.ts';
+import { makeNodes, seedDataFromLeaderlessRelease } from './ring-nodes.ts';
 import { DEFAULT_RUN_OPTIONS, type ReplicationRunOptions } from './run-options.ts';
 import { checkFinalState } from './final-state.ts';
-import { Links } from './link.ts';
+import { SimNetworkLinks } from './link.ts';
 import { KEYS } from './replica-store.ts';
 
 export interface ReplicationRunResult {
@@ -37,7 +37,7 @@ export class ReplicationRun {
   readonly #random: SimRandom;
   readonly #probe: SimProbe;
   readonly #history = new History();
-  readonly #links: Links;
+  readonly #links: SimNetworkLinks;
   readonly #nodes: ReplicationNode[];
   readonly #placements: Placement[];
   /** For each partition, the newest version of its replica set under which a leader has started to serve. */
@@ -45,7 +45,7 @@ export class ReplicationRun {
   readonly #trace: (line: string) => void;
   readonly #violations: string[] = [];
   readonly #clients: ReplicationClients;
-  readonly #gossip: HorizonGossip;
+  readonly #gossip: SimTombstoneHorizonGossip;
   #nowMs = 1000;
   /** Pending restarts of crashed nodes. */
   readonly #restarting: Promise<void>[] = [];
@@ -62,7 +62,7 @@ export class ReplicationRun {
     const { replicaCount, partitions, planted, seed } = this.#options;
     this.#random = new SimRandom(seed);
     this.#probe = new SimProbe({ random: this.#random.fork('probe'), cruelty: 0.3, planted });
-    this.#links = new Links(this.#random.fork('links'));
+    this.#links = new SimNetworkLinks(this.#random.fork('links'));
     this.#trace = options.trace ?? ((): void => {});
     const replicas = Array.from({ length: replicaCount }, (_, node) => ({ node, counts: true }));
     this.#placements = Array.from({ length: partitions }, (_, at) => ({
@@ -71,7 +71,9 @@ export class ReplicationRun {
     }));
     this.#served = this.#placements.map(() => 0);
     this.#nodes = makeNodes(this.#options, this.#random, this.#probe, this.#nowMs);
-    this.#gossip = new HorizonGossip(this.#random.fork('gossip'), this.#nodes, (node) => this.#clients.oldestOf(node));
+    this.#gossip = new SimTombstoneHorizonGossip(this.#random.fork('gossip'), this.#nodes, (node) =>
+      this.#clients.oldestOf(node),
+    );
     this.#clients = new ReplicationClients({
       random: this.#random,
       probe: this.#probe,
@@ -107,7 +109,8 @@ export class ReplicationRun {
   *#live(): Wait {
     const { isOld, powerCuts, steps } = this.#options;
     const random = this.#random;
-    if (isOld) seedLegacyData(this.#nodes, this.#placements, this.#history, random.fork('earlier'), this.#nowMs);
+    if (isOld)
+      seedDataFromLeaderlessRelease(this.#nodes, this.#placements, this.#history, random.fork('earlier'), this.#nowMs);
     for (const node of this.#nodes) {
       this.#sendPlacements(node, !isOld);
       node.sync(this.#nowMs);
@@ -347,7 +350,7 @@ export class ReplicationRun {
     for (const notice of notices) this.#note(node, notice);
   }
 
-  #note(node: ReplicationNode, notice: ProtocolNotice): void {
+  #note(node: ReplicationNode, notice: ReplicationNotice): void {
     if (notice.type === 'committed') this.#probe.reached('answered');
     if (notice.type === 'serves') {
       const { partition, term } = notice;

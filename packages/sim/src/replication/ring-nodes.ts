@@ -34,7 +34,7 @@ export function makeNodes(
  * Seeds the replicas with writes and deletes from before partitions had leaders, and records them in the history.
  * Acknowledged ones are stored on a majority of replicas. The others may or may not survive.
  */
-export function seedLegacyData(
+export function seedDataFromLeaderlessRelease(
   nodes: readonly ReplicationNode[],
   placements: readonly Placement[],
   history: History,

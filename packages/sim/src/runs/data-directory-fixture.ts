@@ -4,17 +4,17 @@
  */
 import { DamageError } from '@torc/base/errors';
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
-import { NextVersion, ReadView } from '@torc/node/store/views';
+import { VersionToWrite, ReadView } from '@torc/node/store/views';
 import type { EngineOptions } from '@torc/storage/options';
 import { SimClock } from '../clock.ts';
 import { SimDisk, type DiskImage } from '../disk/disk.ts';
 import { SimProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
-import { retryAfterLoad } from './retry-after-load.ts';
+import { retryAfterDiskRead } from './retry-after-disk-read.ts';
 import { createEnginePorts } from './engine-setup.ts';
 import { keyBytes } from './node-checker.ts';
 
@@ -88,7 +88,7 @@ export class DataDirectoryFixture {
       }
       const key = this.#random.below(KEYS);
       const value = `${n}:${'v'.repeat(this.#random.below(60))}`;
-      await retryAfterLoad(
+      await retryAfterDiskRead(
         node,
         [keyBytes(key)],
         (work) => scheduler.settle(work),
@@ -105,7 +105,7 @@ export class DataDirectoryFixture {
   #write(node: TorcNode, key: number, value: string): void {
     const bytes = keyBytes(key);
     const raw = Uint8Array.from(value, (c) => c.charCodeAt(0));
-    node.keyspace.write(0, bytes, 0, bytes.length, new NextVersion().value(raw, 0, raw.length, 0));
+    node.keyspace.write(0, bytes, 0, bytes.length, new VersionToWrite().value(raw, 0, raw.length, 0));
     const expected = this.#expected.get(key) ?? { values: [], mayMiss: 0 };
     expected.values.push(value);
     this.#expected.set(key, expected);
@@ -148,7 +148,7 @@ export class DataDirectoryFixture {
     const random = this.#random.fork('probe');
     const probe = new SimProbe({ random, cruelty: 0, planted: this.#planted, counts: this.reached });
     const ports = createEnginePorts({ clock, disk, probe, random: this.#random.fork('node') });
-    return compose(ports, SILENT, { ...DEFAULT_NODE_OPTIONS, engine: ENGINE });
+    return composeNode(ports, SILENT, { ...DEFAULT_NODE_OPTIONS, engine: ENGINE });
   }
 
   ports(scheduler: Scheduler = new Scheduler()): { clock: SimClock; random: SimRandom } {

@@ -30,7 +30,7 @@ import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
 import { randomEngineOptions, createEnginePorts } from './engine-setup.ts';
-import type { RunUntilSettled } from './retry-after-load.ts';
+import type { RunUntilPromiseSettles } from './retry-after-disk-read.ts';
 
 export interface EngineRunOptions {
   readonly seed: number;
@@ -111,7 +111,7 @@ export class EngineRun {
     const clock = this.#clock;
     const disk = this.#disk;
     disk.onCrash(() => clock.kill());
-    const settle: RunUntilSettled = (work) => this.#scheduler.settle(disk.alive(work));
+    const settle: RunUntilPromiseSettles = (work) => this.#scheduler.settle(disk.alive(work));
     let left = steps;
     try {
       const random = this.#random.fork(`life ${this.#incarnation}`);
@@ -140,7 +140,7 @@ export class EngineRun {
    * Runs one random step of the workload. Returns false if the chosen step is a restart of the engine, which the caller
    * performs.
    */
-  async #step(engine: Engine, random: SimRandom, settle: RunUntilSettled): Promise<boolean> {
+  async #step(engine: Engine, random: SimRandom, settle: RunUntilPromiseSettles): Promise<boolean> {
     const dice = random.below(100);
     if (dice < 45) for (let n = 1 + random.below(6); n > 0; n -= 1) await this.#put(engine, random, settle);
     else if (dice < 60) await this.#checkKey(engine, random.below(KEYS), settle);
@@ -154,7 +154,7 @@ export class EngineRun {
   }
 
   /** Applies a local write, a deletion, or the merge of a version that another replica wrote. */
-  async #put(engine: Engine, random: SimRandom, settle: RunUntilSettled): Promise<void> {
+  async #put(engine: Engine, random: SimRandom, settle: RunUntilPromiseSettles): Promise<void> {
     const number = random.below(random.chance(0.5) ? 8 : KEYS);
     const key = engineKey(number);
     const before = await this.#read(engine, key, settle, true);
@@ -188,7 +188,7 @@ export class EngineRun {
   async #read(
     engine: Engine,
     key: EngineKey,
-    settle: RunUntilSettled,
+    settle: RunUntilPromiseSettles,
     again = false,
   ): Promise<TorcRecord | undefined | 'damaged'> {
     const view = this.#view;
@@ -216,7 +216,7 @@ export class EngineRun {
   async #checkKey(
     engine: Engine,
     number: number,
-    settle: RunUntilSettled,
+    settle: RunUntilPromiseSettles,
   ): Promise<TorcRecord | undefined | 'damaged'> {
     const record = await this.#read(engine, engineKey(number), settle);
     if (record === 'damaged') return record;
@@ -226,7 +226,7 @@ export class EngineRun {
     return record;
   }
 
-  async #checkAll(engine: Engine, settle: RunUntilSettled, where: string): Promise<void> {
+  async #checkAll(engine: Engine, settle: RunUntilPromiseSettles, where: string): Promise<void> {
     let values = 0;
     let damaged = false;
     for (let number = 0; number < KEYS; number += 1) {
@@ -243,7 +243,7 @@ export class EngineRun {
   }
 
   /** Takes a snapshot if none is open, then advances its scan or finishes it. */
-  async #continueScan(engine: Engine, random: SimRandom, settle: RunUntilSettled): Promise<void> {
+  async #continueScan(engine: Engine, random: SimRandom, settle: RunUntilPromiseSettles): Promise<void> {
     if (this.#held === undefined) {
       const takenMs = this.#clock.wallMs();
       const snapshot = engine.snapshots.take();
@@ -256,7 +256,7 @@ export class EngineRun {
     else await this.#scan(engine, this.#held, random.below(12), settle);
   }
 
-  async #scan(engine: Engine, held: HeldSnapshot, entries: number, settle: RunUntilSettled): Promise<void> {
+  async #scan(engine: Engine, held: HeldSnapshot, entries: number, settle: RunUntilPromiseSettles): Promise<void> {
     const { cursor, shown } = held;
     const none = new Uint8Array(0);
     for (let left = entries; left > 0 && !held.ended; ) {
@@ -275,7 +275,7 @@ export class EngineRun {
     }
   }
 
-  async #finishScan(engine: Engine, settle: RunUntilSettled): Promise<void> {
+  async #finishScan(engine: Engine, settle: RunUntilPromiseSettles): Promise<void> {
     const held = this.#held;
     this.#held = undefined;
     if (held === undefined) return;

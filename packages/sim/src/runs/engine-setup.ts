@@ -10,7 +10,7 @@ import type { EngineOptions } from '@torc/storage/options';
 import type { SimClock } from '../clock.ts';
 import { SimCompressor } from '../compressor.ts';
 import type { SimDisk } from '../disk/disk.ts';
-import { type ActiveJob, JobTrackingDisk } from '../disk/job-disk.ts';
+import { type CurrentBackgroundJob, JobTrackingDisk } from '../disk/job-disk.ts';
 import { SimExecutor } from '../executor.ts';
 import type { SimProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
@@ -52,7 +52,7 @@ export interface EngineEnvironment {
    * An object shared with the caller. While a background job makes a disk call, the simulator stores that job's name in
    * it.
    */
-  readonly atWork?: ActiveJob;
+  readonly atWork?: CurrentBackgroundJob;
 }
 
 /**

@@ -14,7 +14,7 @@ import {
   type DurableWrite,
   type ObservedVersion,
 } from '../checkers/key-durability.ts';
-import { retryAfterLoad, type RunUntilSettled } from './retry-after-load.ts';
+import { retryAfterDiskRead, type RunUntilPromiseSettles } from './retry-after-disk-read.ts';
 
 interface KeyChecks {
   readonly durability: KeyDurabilityChecker;
@@ -90,10 +90,10 @@ export class NodeChecker {
    * Called after the node has started. Checks the record of every key against the writes made so far, and checks the
    * node's count of live keys.
    */
-  async settle(node: TorcNode, settle: RunUntilSettled): Promise<void> {
+  async settle(node: TorcNode, settle: RunUntilPromiseSettles): Promise<void> {
     const keys = [...this.#keys.keys()];
     // Read all keys and the node's key count in one event-loop turn, so that no record can be purged in between.
-    await retryAfterLoad(node, keys.map(keyBytes), settle, () => {
+    await retryAfterDiskRead(node, keys.map(keyBytes), settle, () => {
       const shown = keys.map((key) => this.#observe(node, key));
       const where = `after start ${node.identity.boot}`;
       for (const [at, key] of keys.entries()) {
@@ -105,17 +105,17 @@ export class NodeChecker {
   }
 
   /** Checks that a running node's count of live keys matches the records that it stores. */
-  async count(node: TorcNode, settle: RunUntilSettled): Promise<void> {
+  async count(node: TorcNode, settle: RunUntilPromiseSettles): Promise<void> {
     const keys = [...this.#keys.keys()];
-    await retryAfterLoad(node, keys.map(keyBytes), settle, () => {
+    await retryAfterDiskRead(node, keys.map(keyBytes), settle, () => {
       const shown = keys.map((key) => this.#observe(node, key));
       this.#checkCount(node, shown, 'while it runs');
     });
   }
 
-  async read(node: TorcNode, key: number, settle: RunUntilSettled): Promise<void> {
+  async read(node: TorcNode, key: number, settle: RunUntilPromiseSettles): Promise<void> {
     const checks = this.#checks(key);
-    await retryAfterLoad(node, [keyBytes(key)], settle, () => {
+    await retryAfterDiskRead(node, [keyBytes(key)], settle, () => {
       const shown = this.#observe(node, key);
       const durable = this.#view.pendingBatch === 0;
       const problem = checks.durability.checkRead(shown, node.wallMs(), durable);

@@ -11,7 +11,7 @@
 import { InvariantError } from '@torc/base/assert';
 import { CodecError, DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
@@ -20,7 +20,7 @@ import { Crash } from '../crash.ts';
 import { SimDisk } from '../disk/disk.ts';
 import { LOSS_MODES, type LossMode } from '../disk/loss.ts';
 import type { CrashPoint } from '../disk/operations.ts';
-import type { ActiveJob } from '../disk/job-disk.ts';
+import type { CurrentBackgroundJob } from '../disk/job-disk.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
@@ -93,7 +93,7 @@ export class NodeRun {
   #end: number;
   #incarnation = 0;
   #operations = 0;
-  #activeJob: ActiveJob = { job: undefined };
+  #activeJob: CurrentBackgroundJob = { job: undefined };
   #serving = false;
   #activityAtCrash: ActivityAtCrash | undefined;
 
@@ -180,7 +180,7 @@ export class NodeRun {
     };
     const random = this.#random.fork(`node ${this.#incarnation}`);
     const ports = createEnginePorts({ clock: this.#clock, disk, random, probe: this.#probe, atWork: this.#activeJob });
-    const node = await settle(compose(ports, listener, this.#settings));
+    const node = await settle(composeNode(ports, listener, this.#settings));
     this.#serving = true;
     await this.#checker.settle(node, settle);
     const steps = new StepRunner(

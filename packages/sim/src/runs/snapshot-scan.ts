@@ -8,7 +8,7 @@ import { bucketRange } from '@torc/node/store/ranges';
 import { RecordWalk } from '@torc/node/store/record-walk';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { DurableWrite } from '../checkers/key-durability.ts';
-import type { RunUntilSettled } from './retry-after-load.ts';
+import type { RunUntilPromiseSettles } from './retry-after-disk-read.ts';
 
 /** The versions that a snapshot must contain, by key. */
 export type ExpectedVersions = ReadonlyMap<string, DurableWrite>;
@@ -34,7 +34,7 @@ export class SnapshotScanChecker {
     this.#walk = new RecordWalk(node.engine, this.#snapshot, bucketRange(0));
   }
 
-  async advance(entries: number, settle: RunUntilSettled): Promise<void> {
+  async advance(entries: number, settle: RunUntilPromiseSettles): Promise<void> {
     for (let left = entries; left > 0 && !this.#ended; left -= 1) {
       const more = this.#begun
         ? (this.#walk.nextNow() ?? (await settle(this.#walk.next())))
@@ -46,7 +46,7 @@ export class SnapshotScanChecker {
   }
 
   /** Scans to the end, closes the snapshot, and returns the problems found. */
-  async finish(settle: RunUntilSettled): Promise<readonly string[]> {
+  async finish(settle: RunUntilPromiseSettles): Promise<readonly string[]> {
     await this.advance(Number.POSITIVE_INFINITY, settle);
     this.#snapshot.close();
     for (const [key, { attempt, mayBeForgotten }] of this.#expected) {

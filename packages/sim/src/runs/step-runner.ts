@@ -1,14 +1,14 @@
 /** Executes the steps of a script on a running node. */
 import { asciiBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
-import { KEEP_VALUE, WRITE_VALUE, type ConditionalWrite } from '@torc/node/store/keyspace';
+import { DECISION_KEEP_VALUE, DECISION_WRITE_VALUE, type ConditionalWrite } from '@torc/node/store/keyspace';
 import type { TorcNode } from '@torc/node/node';
-import { NextVersion, ReadView } from '@torc/node/store/views';
+import { VersionToWrite, ReadView } from '@torc/node/store/views';
 import { Crash } from '../crash.ts';
 import type { SimDisk } from '../disk/disk.ts';
 import type { SimRandom } from '../random.ts';
 import type { Scheduler } from '../scheduler.ts';
-import { retryAfterLoad, type RunUntilSettled } from './retry-after-load.ts';
+import { retryAfterDiskRead, type RunUntilPromiseSettles } from './retry-after-disk-read.ts';
 import { keyBytes, type NodeChecker } from './node-checker.ts';
 import { SnapshotScanChecker } from './snapshot-scan.ts';
 import { keysOfWriteBurst, type ScriptStep } from './script.ts';
@@ -32,7 +32,7 @@ export class StepRunner {
     this.#random = random;
   }
 
-  async run(step: ScriptStep, settle: RunUntilSettled): Promise<void> {
+  async run(step: ScriptStep, settle: RunUntilPromiseSettles): Promise<void> {
     try {
       await this.#perform(step, settle);
     } catch (error) {
@@ -42,7 +42,7 @@ export class StepRunner {
     if (this.#disk.crashed !== undefined) throw this.#disk.crashed;
   }
 
-  async #perform(step: ScriptStep, settle: RunUntilSettled): Promise<void> {
+  async #perform(step: ScriptStep, settle: RunUntilPromiseSettles): Promise<void> {
     switch (step.kind) {
       case 'write':
         return this.#write(step.key, this.#value(step.valueBytes), step.ttlMs, settle);
@@ -58,7 +58,7 @@ export class StepRunner {
       case 'read':
         return this.#checker.read(this.#node, step.key, settle);
       case 'ship':
-        return retryAfterLoad(this.#node, [keyBytes(step.key)], settle, () =>
+        return retryAfterDiskRead(this.#node, [keyBytes(step.key)], settle, () =>
           this.#checker.replicate(this.#node, step.key),
         );
       case 'pass':
@@ -93,19 +93,19 @@ export class StepRunner {
   }
 
   /** Waits for background flushes and completes any snapshot scan in progress, so that the node can be closed. */
-  async finish(settle: RunUntilSettled): Promise<void> {
+  async finish(settle: RunUntilPromiseSettles): Promise<void> {
     await settle(this.#flushes);
     await this.#finishScan(settle);
   }
 
-  async #finishScan(settle: RunUntilSettled): Promise<void> {
+  async #finishScan(settle: RunUntilPromiseSettles): Promise<void> {
     const walk = this.#scan;
     this.#scan = undefined;
     for (const problem of (await walk?.finish(settle)) ?? []) this.#checker.reportViolation(problem);
   }
 
   /** Starts a snapshot scan that stays open across steps, or finishes the open one. */
-  async #continueScan(entries: number, settle: RunUntilSettled): Promise<void> {
+  async #continueScan(entries: number, settle: RunUntilPromiseSettles): Promise<void> {
     if (this.#scan !== undefined) return this.#finishScan(settle);
     this.#scan = new SnapshotScanChecker(this.#node, (takenMs) => this.#checker.durableWrites(takenMs));
     await this.#scan.advance(entries, settle);
@@ -116,15 +116,15 @@ export class StepRunner {
     return `${this.#checker.writes}:${'x'.repeat(bytes)}`;
   }
 
-  #write(key: number, value: string | undefined, ttlMs: number, settle: RunUntilSettled): Promise<void> {
+  #write(key: number, value: string | undefined, ttlMs: number, settle: RunUntilPromiseSettles): Promise<void> {
     const keys = [keyBytes(key)];
-    return retryAfterLoad(this.#node, keys, settle, () => this.#writeNow(key, value, ttlMs));
+    return retryAfterDiskRead(this.#node, keys, settle, () => this.#writeNow(key, value, ttlMs));
   }
 
   #writeNow(key: number, value: string | undefined, ttlMs: number): void {
     const node = this.#node;
     const bytes = keyBytes(key);
-    const next = new NextVersion();
+    const next = new VersionToWrite();
     const expiresAtMs = ttlMs === 0 ? 0 : node.wallMs() + ttlMs;
     if (value === undefined) next.deletion();
     else next.value(asciiBytes(value), 0, value.length, expiresAtMs);
@@ -136,18 +136,18 @@ export class StepRunner {
     this.#maybeShipEarly(key);
   }
 
-  #update(key: number, wanted: 'absent' | 'present', value: string, settle: RunUntilSettled): Promise<void> {
-    return retryAfterLoad(this.#node, [keyBytes(key)], settle, () => this.#updateNow(key, wanted, value));
+  #update(key: number, wanted: 'absent' | 'present', value: string, settle: RunUntilPromiseSettles): Promise<void> {
+    return retryAfterDiskRead(this.#node, [keyBytes(key)], settle, () => this.#updateNow(key, wanted, value));
   }
 
   #updateNow(key: number, wanted: 'absent' | 'present', value: string): void {
     const node = this.#node;
     const bytes = keyBytes(key);
     const change: ConditionalWrite = {
-      decide(current, next): typeof KEEP_VALUE | typeof WRITE_VALUE {
-        if (current.live !== (wanted === 'present')) return KEEP_VALUE;
+      decide(current, next): typeof DECISION_KEEP_VALUE | typeof DECISION_WRITE_VALUE {
+        if (current.live !== (wanted === 'present')) return DECISION_KEEP_VALUE;
         next.value(asciiBytes(value), 0, value.length, 0);
-        return WRITE_VALUE;
+        return DECISION_WRITE_VALUE;
       },
     };
     node.keyspace.prepare();

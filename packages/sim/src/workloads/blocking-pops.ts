@@ -8,7 +8,7 @@
  * 3. a client that has waited through all faults is not woken by a push, or gets a reply before.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
 import { callMembershipApi } from '../cluster/operator.ts';
@@ -65,7 +65,7 @@ class BlockingPopWorkload {
     await world.start();
     await world.pass(HEAL_MS);
     const sleepers = Array.from({ length: SLEEPERS }, (_, n) => this.#connect(n));
-    for (const [n, sleeper] of sleepers.entries()) sleeper.send(commandBytes(['BRPOP', `idle${n}`, '0']));
+    for (const [n, sleeper] of sleepers.entries()) sleeper.send(encodeRespCommand(['BRPOP', `idle${n}`, '0']));
     for (const fault of faults) await this.#round(fault);
     await this.#wake(sleepers);
     const popped = this.#seen.size;
@@ -130,7 +130,7 @@ class BlockingPopWorkload {
     const pusher = this.#connect(0);
     for (const [n, { received }] of sleepers.entries()) {
       if (received.length > 0) violations.push(`the client that waits for idle${n} got a reply without a push`);
-      pusher.send(commandBytes(['LPUSH', `idle${n}`, 'element']));
+      pusher.send(encodeRespCommand(['LPUSH', `idle${n}`, 'element']));
     }
     await world.pass(WAKE_MS);
     for (const [n, { received }] of sleepers.entries()) {
@@ -162,7 +162,7 @@ class BlockingPopWorkload {
   async #ask(connection: RawConnection, command: readonly string[]): Promise<Reply | undefined> {
     const { violations, world } = this.#ring;
     const at = connection.received.length;
-    connection.send(commandBytes(command));
+    connection.send(encodeRespCommand(command));
     for (let waits = 0; waits < 500 && connection.received.length === at; waits += 1) await world.sleep(1 + waits / 4);
     if (connection.received.length === at) violations.push(`${command[0]} got no reply`);
     return connection.received[at];

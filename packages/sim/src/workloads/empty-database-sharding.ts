@@ -22,13 +22,13 @@ const ROUNDS = 6;
 const ROUND_MS = 1500;
 const WITHIN_MS = 60_000;
 
-export interface EmptyShardingOptions {
+export interface EmptyDbShardingOptions {
   readonly seed: number;
   readonly planted?: readonly PlantedBug[];
   readonly hasFaults: boolean;
 }
 
-export interface EmptyShardingResult {
+export interface EmptyDbShardingResult {
   readonly violations: readonly string[];
   /** The number of layout changes that succeeded. */
   readonly changes: number;
@@ -36,7 +36,7 @@ export interface EmptyShardingResult {
   readonly writes: number;
 }
 
-export function runEmptyShardingWorkload(options: EmptyShardingOptions): Promise<EmptyShardingResult> {
+export function runEmptyDbShardingWorkload(options: EmptyDbShardingOptions): Promise<EmptyDbShardingResult> {
   return new EmptyShardingWorkload(options).run(options.hasFaults);
 }
 
@@ -50,7 +50,7 @@ class EmptyShardingWorkload {
   #keys = 0;
   #isOver = false;
 
-  constructor({ planted = [], seed }: EmptyShardingOptions) {
+  constructor({ planted = [], seed }: EmptyDbShardingOptions) {
     const shape = { racks: ['r', 'r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] };
     const { random, world, violations } = createSmallRing(seed, 'changing layout', { ...shape, planted });
     this.#random = random;
@@ -58,7 +58,7 @@ class EmptyShardingWorkload {
     this.#violations = violations;
   }
 
-  async run(hasFaults: boolean): Promise<EmptyShardingResult> {
+  async run(hasFaults: boolean): Promise<EmptyDbShardingResult> {
     const world = this.#world;
     await world.start();
     await world.pass(2500);

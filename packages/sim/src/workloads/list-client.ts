@@ -2,7 +2,7 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { ReadView } from '@torc/node/store/views';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
@@ -14,7 +14,7 @@ const STEP_MS = 10;
 /** Sends a pipeline of commands, whose words are separated by spaces. Returns the replies that came, as text. */
 export async function sendPipeline(world: ClusterWorld, member: SimMember, ...lines: string[]): Promise<string[]> {
   const connection = member.connectRaw();
-  for (const line of lines) connection.send(commandBytes(line.split(' ')));
+  for (const line of lines) connection.send(encodeRespCommand(line.split(' ')));
   for (let ms = 0; ms < WITHIN_MS && connection.received.length < lines.length; ms += STEP_MS)
     await world.pass(STEP_MS);
   connection.close();

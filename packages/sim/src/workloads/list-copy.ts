@@ -6,7 +6,7 @@
  * 2. a push that was acknowledged is missing, or a push ran twice.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
@@ -113,7 +113,7 @@ class ListCopyWorkload {
     const { random, violations, world } = this.#ring;
     const member: SimMember = random.pick(world.members.filter((one) => one.member !== undefined));
     const connection = member.connectRaw();
-    connection.send(commandBytes(command));
+    connection.send(encodeRespCommand(command));
     for (let waits = 0; waits < 3000 && member.member !== undefined && connection.received.length === 0; waits += 1)
       await world.sleep(2);
     connection.close();

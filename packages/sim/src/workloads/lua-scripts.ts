@@ -9,7 +9,7 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { sha1Hex } from '@torc/base/sha1';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
 import type { RawConnection } from '../cluster/raw-connection.ts';
@@ -97,7 +97,7 @@ class LuaScriptWorkload {
     while (!load.isOver) {
       const key = `${number}:${client.keys.length}`;
       const script = client.keys.push(key) === 1 ? ['EVAL', COUNT] : ['EVALSHA', sha1Hex(COUNT)];
-      client.connection.send(commandBytes([...script, '1', key]));
+      client.connection.send(encodeRespCommand([...script, '1', key]));
       if (random.chance(0.5)) await world.sleep(1 + random.below(client.keys.length < 60 ? 8 : 100));
     }
   }
@@ -119,7 +119,7 @@ class LuaScriptWorkload {
 
   #send(commands: readonly string[][], member?: SimMember): RawConnection {
     const connection = (member ?? this.#ring.random.pick(this.#ring.world.members)).connectRaw();
-    for (const command of commands) connection.send(commandBytes(command));
+    for (const command of commands) connection.send(encodeRespCommand(command));
     return connection;
   }
 

@@ -7,10 +7,10 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { layoutOf } from '@torc/cluster/topology/database-layout';
-import { switchAttemptOf, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { pendingLayoutSwitchOf, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import type { Reply } from '@torc/wire/resp/reply';
-import { type BucketKey, readLocalRecord, bytesToText } from '../cluster/buckets.ts';
+import { type DbAndKey, readLocalRecord, bytesToText } from '../cluster/buckets.ts';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import { isFullyRecovered, convergenceProblems } from '../cluster/convergence.ts';
 import { callMembershipApi } from '../cluster/operator.ts';
@@ -59,7 +59,7 @@ class OnlineShardingWorkload {
   readonly #ring: ReturnType<typeof createSmallRing>;
   readonly #random: SimRandom;
   readonly #world: ClusterWorld;
-  readonly #written: BucketKey[] = [];
+  readonly #written: DbAndKey[] = [];
   /** For each counter, the increments that were acknowledged, and those that may have run as well. */
   readonly #counters = Array.from({ length: COUNTERS }, () => ({ acknowledged: 0, unknown: 0 }));
   #serial = 0;
@@ -128,7 +128,7 @@ class OnlineShardingWorkload {
         await world.settle(asked);
       }
       await world.pass(2);
-      const epoch = switchAttemptOf(world.topology)?.epoch ?? seenEpoch;
+      const epoch = pendingLayoutSwitchOf(world.topology)?.epoch ?? seenEpoch;
       if (epoch === seenEpoch) continue;
       seenEpoch = epoch;
       this.#busyUntilMs = world.scheduler.nowMs() + BUSY_MS;

@@ -12,7 +12,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { ringPositionOf } from '@torc/base/position';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import type { Member } from '@torc/node/member';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
@@ -25,7 +25,10 @@ const REST_MS = 1000;
 /** More than a trim removes at once. */
 const ELEMENTS = 1500;
 
-export function runPageCollectorWorkload(seed: number, planted: readonly PlantedBug[]): Promise<readonly string[]> {
+export function runPageGarbageCollectionWorkload(
+  seed: number,
+  planted: readonly PlantedBug[],
+): Promise<readonly string[]> {
   const ring = createSmallRing(seed, 'collector', { planted, racks: ['a1', 'a2', 'a3'], partitionBits: 1 });
   return new PageCollectorWorkload(ring).run();
 }
@@ -44,7 +47,7 @@ class PageCollectorWorkload {
     const stories = [
       () => this.#trim(),
       () => this.#expire(),
-      () => this.#hold(),
+      () => this.#lock(),
       () => this.#recreate(),
       () => this.#crash(),
     ];
@@ -70,14 +73,14 @@ class PageCollectorWorkload {
     await this.#checkWhenIdle('an expiry');
   }
 
-  async #hold(): Promise<void> {
+  async #lock(): Promise<void> {
     await this.#fill('old', ELEMENTS);
     await this.#ask(['LTRIM', KEY, '-200', '-1']);
-    const { holds } = this.#leader().running.node;
-    const hold = holds.open({ scope: { covers: () => true } });
+    const { keyLocks } = this.#leader().running.node;
+    const lock = keyLocks.open({ scope: { covers: () => true } });
     await this.#ring.world.pass(REST_MS);
-    if (hold.end !== undefined) this.#ring.violations.push('the collector ended a key lock without waiting for it');
-    hold.close('released');
+    if (lock.end !== undefined) this.#ring.violations.push('the collector ended a key lock without waiting for it');
+    lock.close('released');
     await this.#checkWhenIdle('a key lock');
   }
 
@@ -138,7 +141,7 @@ class PageCollectorWorkload {
   async #ask(...commands: readonly string[][]): Promise<readonly Reply[]> {
     const { random, world } = this.#ring;
     const connection = random.pick(world.members.filter(({ member }) => member !== undefined)).connectRaw();
-    for (const command of commands) connection.send(commandBytes(command));
+    for (const command of commands) connection.send(encodeRespCommand(command));
     for (let waits = 0; waits < 2000 && connection.received.length < commands.length; waits += 1) await world.pass(5);
     connection.close();
     return connection.received;

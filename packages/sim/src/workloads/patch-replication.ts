@@ -13,15 +13,15 @@ import { winnerIsTombstone, winnerStamp } from '@torc/base/record/encoded-record
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
 import { bucketRange } from '@torc/node/store/ranges';
 import { RecordOverwriter } from '@torc/node/store/record-overwriter';
-import { EngineKey, pageBucketOf } from '@torc/storage/key';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
 import { type SmallRing, createSmallRing } from './small-ring.ts';
 
-export const PATCH_SCENARIOS = [
+export const PATCH_REPLICATION_SCENARIOS = [
   'a follower flushes',
   'a follower differs',
   'a follower gets pieces',
@@ -29,7 +29,7 @@ export const PATCH_SCENARIOS = [
   'nodes crash',
 ] as const;
 
-type PatchScenario = (typeof PATCH_SCENARIOS)[number];
+type PatchScenario = (typeof PATCH_REPLICATION_SCENARIOS)[number];
 
 const HASH = '{p}hash';
 const LIST = '{p}list';
@@ -100,7 +100,7 @@ class PatchReplicationWorkload {
     const { world } = this.#ring;
     await world.pass(200);
     this.#expectsUnfitPatch = true;
-    const pages = recordsOf(this.#follower, pageBucketOf(0));
+    const pages = recordsOf(this.#follower, collectionPageBucketOf(0));
     await this.#setFields(0, FIELDS / 2);
     await world.pass(200);
     const putter = new RecordOverwriter(this.#follower.running.node.engine);
@@ -132,7 +132,7 @@ class PatchReplicationWorkload {
     const { world } = this.#ring;
     await world.pass(1500);
     world.network.isolate([this.#leader.host]);
-    this.#leader.connectRaw().send(commandBytes(['HSET', HASH, 'field 7', this.#nextValue()]));
+    this.#leader.connectRaw().send(encodeRespCommand(['HSET', HASH, 'field 7', this.#nextValue()]));
     await world.pass(100);
     this.#leader.crash('process');
     world.network.heal();
@@ -189,7 +189,7 @@ class PatchReplicationWorkload {
     const connection = member.connectRaw();
     const { received } = connection;
     const running = member.member;
-    for (const command of commands) connection.send(commandBytes(command));
+    for (const command of commands) connection.send(encodeRespCommand(command));
     const isWaiting = (): boolean => running !== undefined && member.member === running;
     for (let waits = 0; waits < 3000 && isWaiting() && received.length < commands.length; waits += 1)
       await world.sleep(2);
@@ -215,7 +215,7 @@ class PatchReplicationWorkload {
   #compareReplicas(): void {
     const { violations, world } = this.#ring;
     const replicas = world.members.map((member) =>
-      [...recordsOf(member, 0), ...recordsOf(member, pageBucketOf(0))].map(
+      [...recordsOf(member, 0), ...recordsOf(member, collectionPageBucketOf(0))].map(
         ({ key, record }) =>
           `${printableText(key, 0, key.length)} at stamp ${winnerStamp(record, 0)}, sum ${crc32c(record, 0, record.length)}`,
       ),

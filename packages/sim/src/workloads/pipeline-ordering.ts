@@ -11,7 +11,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { layoutOf } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import {
   checkPipeline,
   type CommandsAndReplies,
@@ -178,9 +178,9 @@ class PipelineOrderWorkload {
       ['EVAL', script, '2', 'a', 'b'],
       ['SELECT', String(db)],
     ];
-    for (const words of setup) connection.send(commandBytes(words));
+    for (const words of setup) connection.send(encodeRespCommand(words));
     for (const { words } of commands) {
-      connection.send(commandBytes(words));
+      connection.send(encodeRespCommand(words));
       if (random.chance(pauseChance)) await world.sleep(1);
     }
     const isPending = (): boolean =>

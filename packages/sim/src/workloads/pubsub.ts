@@ -9,7 +9,7 @@
  */
 import { latin1Text } from '@torc/base/bytes';
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
 import type { RawConnection } from '../cluster/raw-connection.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
@@ -76,7 +76,7 @@ class PubSubWorkload {
     const { world } = this.#ring;
     for (const subscriber of this.#subscribers) subscriber.close();
     const fresh = world.members.map((member) => member.connectRaw());
-    for (const subscriber of fresh) subscriber.send(commandBytes(['SUBSCRIBE', 'keys', 'plain', EVENTS]));
+    for (const subscriber of fresh) subscriber.send(encodeRespCommand(['SUBSCRIBE', 'keys', 'plain', EVENTS]));
     this.#subscribers.push(...fresh);
     await world.pass(500);
     return fresh;
@@ -89,7 +89,7 @@ class PubSubWorkload {
     for (let count = 1; !load.isOver; count += 1) {
       const name = `${publisher}:${count}`;
       const commands = random.chance(0.6) ? transaction(name) : [['PUBLISH', 'plain', name]];
-      for (const command of commands) connection.send(commandBytes(command));
+      for (const command of commands) connection.send(encodeRespCommand(command));
       if (random.chance(0.6)) await world.sleep(1 + random.below(60));
     }
   }
@@ -139,7 +139,7 @@ class PubSubWorkload {
   async #ask(commands: readonly string[][], member?: SimMember): Promise<readonly Reply[]> {
     const { random, world } = this.#ring;
     const connection = (member ?? random.pick(world.members)).connectRaw();
-    for (const command of commands) connection.send(commandBytes(command));
+    for (const command of commands) connection.send(encodeRespCommand(command));
     for (let waits = 0; waits < 100 && connection.received.length < commands.length; waits += 1) await world.pass(100);
     await world.pass(300);
     connection.close();

@@ -2,9 +2,9 @@
  * The ring used by the scripted checks for planted bugs: members `a1`, `a2`, … in one data centre, with three replicas
  * per partition.
  */
-import { withUnshardedClass } from '@torc/cluster/moves/unsharded-class';
+import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
 import { withLayout } from '@torc/cluster/topology/database-layout';
-import { ClusterWorld, topologyOf, type ClusterWorldOptions } from '../cluster/cluster-world.ts';
+import { ClusterWorld, buildInitialTopology, type ClusterWorldOptions } from '../cluster/cluster-world.ts';
 import { SimProbe, type SimProbeOptions } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 
@@ -31,14 +31,14 @@ export function createSmallRing(seed: number, name: string, options: Options): S
   const { racks, partitionBits, buckets = ['default'], unsharded } = options;
   const random = new SimRandom(seed).fork(name);
   const probe = new SimProbe({ cruelty: 0.1, ...options, random: random.fork('probe') });
-  const sharded = topologyOf({
+  const sharded = buildInitialTopology({
     members: racks.map((rack, n) => ({ id: `a${n + 1}`, host: `a${n + 1}`, rack, dc: 'a', weight: 100 })),
     partitionBits,
     predatesCollections: options.predatesCollections,
     classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
     buckets: buckets.map((bucket, db) => ({ name: bucket, db, conflict: 'latest', placementClass: 'main' })),
   });
-  const topology = unsharded ? withLayout(withUnshardedClass(sharded), unsharded, 'unsharded') : sharded;
+  const topology = unsharded ? withLayout(withUnshardedPlacementClass(sharded), unsharded, 'unsharded') : sharded;
   const violations: string[] = [];
   const reportViolation = (what: string): void => void violations.push(what);
   const world = new ClusterWorld({ roomyShare: 1, ...options, random, probe, topology, reportViolation });

@@ -3,12 +3,12 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AgreementRun } from '../../src/agreement/agreement-run.ts';
+import { TopologyConsensusSimulation } from '../../src/agreement/agreement-run.ts';
 
 test('under faults, each epoch has one topology, no agreed change is lost, and a majority makes progress', async () => {
   const reached = new Set<string>();
   for (let seed = 0; seed < 25; seed += 1) {
-    const run = new AgreementRun(seed);
+    const run = new TopologyConsensusSimulation(seed);
     assert.deepEqual(await run.run(), [], `seed ${seed}`);
     for (const branch of run.probe.counts.keys()) reached.add(branch);
   }

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { asciiBytes, printableText } from '@torc/base/bytes';
 import { encodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
-import type { FollowerVerdict } from '@torc/node/anti-entropy/anti-entropy';
+import type { FollowerComparisonVerdict } from '@torc/node/anti-entropy/anti-entropy';
 import { ringStatus } from '@torc/node/admin/ring-status';
 import { RecordOverwriter } from '@torc/node/store/record-overwriter';
 import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
@@ -47,7 +47,7 @@ async function check({ cluster, leader }: Ring, aim: 'verify' | 'repair'): Promi
   return Object.fromEntries((verdicts ?? []).map((one) => [node.nameOf(one.follower), textOf(one)]));
 }
 
-function textOf(one: FollowerVerdict): string {
+function textOf(one: FollowerComparisonVerdict): string {
   if (one.verdict !== 'differs') return one.verdict;
   return one.keys.map(({ key, lacking }) => `${printableText(key.subarray(KEY_PREFIX_BYTES))}: ${lacking}`).join();
 }

@@ -1,10 +1,10 @@
 /** Blocking commands without a connection, as the library runs them on an embedded node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { DecodedReply } from '@torc/commands/embedded/decoded-reply';
+import { DecodingReplyBuffer } from '@torc/commands/embedded/decoding-reply-buffer';
 import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
 import { startEmbeddedHost } from '@torc/commands/embedded/embedded-host';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { SimClock } from '../../src/clock.ts';
@@ -35,9 +35,9 @@ test('an embedded BLPOP waits until a push, its timeout, an abort or the shutdow
     refused: () => assert.fail('refused'),
     stopped: assert.fail,
   };
-  const node = await scheduler.settle(compose(ports, listener, { ...DEFAULT_NODE_OPTIONS, engine: ENGINE }));
+  const node = await scheduler.settle(composeNode(ports, listener, { ...DEFAULT_NODE_OPTIONS, engine: ENGINE }));
   const host = startEmbeddedHost(node, ports, new SimScriptWorkers(clock, random));
-  const commands = new EmbeddedCommands(host, new DecodedReply());
+  const commands = new EmbeddedCommands(host, new DecodingReplyBuffer());
   durable = (batch) => host.batches.durable(batch);
   const aborts: (() => void)[] = [];
   const ask = async (line: string): Promise<string> => {

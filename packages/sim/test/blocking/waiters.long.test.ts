@@ -1,7 +1,7 @@
 /** Waiters on a simulated ring: their order, and how they follow their keys. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../../src/cluster/buckets.ts';
 import type { RawConnection } from '../../src/cluster/raw-connection.ts';
@@ -28,7 +28,7 @@ async function startRing(seed: string): Promise<Cast> {
 
 async function send(cluster: TestCluster, id: string, command: string, forMs = 30): Promise<RawConnection> {
   const connection = cluster.sim(id).connectRaw();
-  connection.send(commandBytes(command.split(' ')));
+  connection.send(encodeRespCommand(command.split(' ')));
   await cluster.world.pass(forMs);
   return connection;
 }

@@ -1,5 +1,5 @@
 /** A brute-force linearizability check for tiny histories: it tries every order of every choice of operations. */
-import { compareMoments, type Operation, type RegisterValue } from '../../src/checkers/history.ts';
+import { compareHistoryMoments, type Operation, type RegisterValue } from '../../src/checkers/history.ts';
 
 export function isLinearizableByBruteForce(operations: readonly Operation[], initial?: RegisterValue): boolean {
   return canFinish(operations.filter(constrains), initial);
@@ -29,7 +29,7 @@ function canFinish(left: readonly Operation[], state: RegisterValue): boolean {
 }
 
 function endsBefore(a: Operation, b: Operation): boolean {
-  return a.reply.outcome !== 'unknown' && a.replied !== undefined && compareMoments(a.replied, b.invoked) < 0;
+  return a.reply.outcome !== 'unknown' && a.replied !== undefined && compareHistoryMoments(a.replied, b.invoked) < 0;
 }
 
 function apply({ request, reply }: Operation, state: RegisterValue): { readonly state: RegisterValue } | 'impossible' {

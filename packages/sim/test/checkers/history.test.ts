@@ -1,7 +1,7 @@
 /** Tests the history that records each client operation and its outcome. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compareMoments, describeOperation, History } from '../../src/checkers/history.ts';
+import { compareHistoryMoments, describeOperation, History } from '../../src/checkers/history.ts';
 
 test('an operation has the outcome unknown if it has no reply, or if its reply says unknown', () => {
   const history = new History();
@@ -23,8 +23,8 @@ test('events within one millisecond are ordered as they were recorded', () => {
   history.invoke('a', 'k', { kind: 'read' }, 5);
   const [first, second] = history.operations();
   assert.ok(first?.replied !== undefined && second !== undefined);
-  assert.ok(compareMoments(first.invoked, first.replied) < 0);
-  assert.ok(compareMoments(first.replied, second.invoked) < 0);
+  assert.ok(compareHistoryMoments(first.invoked, first.replied) < 0);
+  assert.ok(compareHistoryMoments(first.replied, second.invoked) < 0);
 });
 
 test('the history throws on a second reply, a reply without an invocation, and time going backwards', () => {

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { FEATURE_BUSY_NOTICES } from '@torc/base/ports/transport';
-import { MAX_BUSY_MS } from '@torc/cluster/failure/busy-nodes';
-import { ForwardedRunner } from '@torc/commands/routing/forwarded-runner';
+import { MAX_BUSY_NOTICE_MS } from '@torc/cluster/failure/busy-nodes';
+import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
 import { RecordStore } from '@torc/node/store/record-store';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../../src/cluster/buckets.ts';
 import { underLoad } from '../recovery/ring.ts';
@@ -56,7 +56,7 @@ async function startRing(lacks: readonly string[] = []): Promise<Ring> {
     elections: () => terms() - settledTerms,
     ask: async (id, commands) => {
       const connection = cluster.sim(id).connectRaw();
-      for (const command of commands) connection.send(commandBytes(command));
+      for (const command of commands) connection.send(encodeRespCommand(command));
       await cluster.until(() => connection.received.length === commands.length);
       return connection.received.at(-1);
     },
@@ -134,7 +134,7 @@ test('a leader that is isolated after its busy notice is replaced when the notic
   const beganMs = cluster.world.scheduler.nowMs();
   assert.equal(await ask(followers[0], [['INCR', 'k']]), 1);
   const tookMs = cluster.world.scheduler.nowMs() - beganMs;
-  assert.ok(tookMs > MAX_BUSY_MS - 100 && tookMs < MAX_BUSY_MS + 1000, `${tookMs} ms`);
+  assert.ok(tookMs > MAX_BUSY_NOTICE_MS - 100 && tookMs < MAX_BUSY_NOTICE_MS + 1000, `${tookMs} ms`);
 });
 
 for (const [title, fail] of [
@@ -167,25 +167,29 @@ test('a leader that is always busy still steps down without a majority', async (
   await cluster.until(() => {
     node.announceBusy(Number.POSITIVE_INFINITY);
     return cluster.leader('k') !== leader;
-  }, MAX_BUSY_MS + 2000);
+  }, MAX_BUSY_NOTICE_MS + 2000);
 });
 
 /** Makes every MSET lock keys for `ms` before it runs, as a very large one does. Returns how often that work began. */
 function runLong({ mock }: TestContext, { cluster, leader }: Ring, ms: number): { readonly starts: number } {
-  const run = Reflect.get(ForwardedRunner.prototype, 'run');
-  const { holds } = cluster.node(leader).node;
+  const run = Reflect.get(ForwardedCommandRunner.prototype, 'run');
+  const { keyLocks } = cluster.node(leader).node;
   const finished = new WeakSet<Uint8Array>();
   const counts = { starts: 0 };
-  mock.method(ForwardedRunner.prototype, 'run', function (this: ForwardedRunner, ...args: Parameters<typeof run>) {
-    const [body] = args;
-    if (finished.has(body) || !bytesToText(body).includes('MSET')) return run.apply(this, args);
-    counts.starts += 1;
-    const hold = holds.open({ partition: args[1] });
-    return cluster.world.sleep(ms).then(() => {
-      finished.add(body);
-      hold.close('released');
-    });
-  });
+  mock.method(
+    ForwardedCommandRunner.prototype,
+    'run',
+    function (this: ForwardedCommandRunner, ...args: Parameters<typeof run>) {
+      const [body] = args;
+      if (finished.has(body) || !bytesToText(body).includes('MSET')) return run.apply(this, args);
+      counts.starts += 1;
+      const lock = keyLocks.open({ partition: args[1] });
+      return cluster.world.sleep(ms).then(() => {
+        finished.add(body);
+        lock.close('released');
+      });
+    },
+  );
   return counts;
 }
 
@@ -232,10 +236,10 @@ for (const [kind, commands] of [
     const ring = await startRing();
     const { cluster, leader, followers } = ring;
     await addMembers(ring, '{k}a');
-    const { engine, holds, workBudget } = cluster.node(leader).node;
-    const opened = t.mock.method(holds, 'open');
+    const { engine, keyLocks, workBudget } = cluster.node(leader).node;
+    const opened = t.mock.method(keyLocks, 'open');
     t.mock.method(workBudget, 'spend', () => 'long');
-    t.mock.method(engine, 'pause', () => cluster.world.sleep(holds.any ? 10_000 : 0));
+    t.mock.method(engine, 'pause', () => cluster.world.sleep(keyLocks.any ? 10_000 : 0));
     const beganMs = cluster.world.scheduler.nowMs();
     const reply = await ring.ask(followers[0], commands);
     assert.deepEqual(Array.isArray(reply) ? reply.slice(-2) : reply, [MEMBERS, 1]);
@@ -269,6 +273,6 @@ test('a cross-slot LCS is answered while a long script is running on the node th
   const other = Array.from({ length: 20 }, (_, n) => `other${n}`).find((key) => cluster.leader(key) !== coordinator);
   assert(other !== undefined);
   await ask(coordinator, [['MSET', 'k', 'abcd', other, 'xbcx']]);
-  cluster.node(coordinator).node.holds.open({ scope: { covers: () => true } });
+  cluster.node(coordinator).node.keyLocks.open({ scope: { covers: () => true } });
   assert.equal(await ask(coordinator, [['LCS', 'k', other, 'LEN']]), 2);
 });

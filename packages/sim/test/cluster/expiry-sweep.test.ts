@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BufferPool } from '@torc/base/buffer-pool';
-import { FEATURE_TIME } from '@torc/base/ports/transport';
+import { FEATURE_WALL_TIME_REQUESTS } from '@torc/base/ports/transport';
 import { BatchReader } from '@torc/server/backup/batch-reader';
 import { LWW_DB, nodesInDc, SIBLINGS_DB, TestCluster, type TestClusterOptions, valuesOf } from './test-cluster.ts';
 
@@ -106,7 +106,7 @@ test('a sibling that a read finds expired is deleted from every replica', async 
 });
 
 test('background expiry deletes nothing while the peers run a release that does not report its clock', async () => {
-  const cluster = await filled(5000, { lacks: [FEATURE_TIME] });
+  const cluster = await filled(5000, { lacks: [FEATURE_WALL_TIME_REQUESTS] });
   await cluster.world.pass(10_000);
   assert.deepEqual(counts(cluster), [60, 60, 60]);
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import type { RoutedRequest } from '@torc/node/request';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
 import { bytesToText } from '../../src/cluster/buckets.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
@@ -29,7 +29,7 @@ async function readDuringWrite(t: TestContext, ring: Ring, member: SimMember, li
   const { engine } = leader.running.node;
   const connection = member.connectRaw();
   // A connection's first routed command runs alone.
-  connection.send(commandBytes(['TORC.GET', 'key', 'LEVEL', 'all']));
+  connection.send(encodeRespCommand(['TORC.GET', 'key', 'LEVEL', 'all']));
   await until(world, 'the first reply', () => connection.received.length === 1);
 
   let endLoad = (): void => {};
@@ -38,7 +38,7 @@ async function readDuringWrite(t: TestContext, ring: Ring, member: SimMember, li
   t.mock.method(engine, 'read').mock.mockImplementationOnce(() => {
     throw NEEDS_DISK_ERROR;
   });
-  for (const line of lines) connection.send(commandBytes(line.split(' ')));
+  for (const line of lines) connection.send(encodeRespCommand(line.split(' ')));
   await until(world, 'a read waits for the disk', () => load.mock.callCount() > 0, 10);
   await world.pass(50);
   assert.deepEqual(await sendPipeline(world, leader, 'SET key new'), ['OK']);

@@ -1,10 +1,10 @@
 /** A connection's commands for one leader travel together, and keep their order through pauses and failovers. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { FEATURE_PIPELINES } from '@torc/base/ports/transport';
+import { FEATURE_PIPELINED_FORWARDING } from '@torc/base/ports/transport';
 import { sha1Hex } from '@torc/base/sha1';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { sendPipeline, replyText } from '../../src/workloads/list-client.ts';
 import { SHARDED_AND_UNSHARDED_DBS, UNSHARDED_DB } from '../../src/workloads/pipeline-ordering.ts';
 import { createSmallRing } from '../../src/workloads/small-ring.ts';
@@ -57,7 +57,8 @@ class Ring {
 
   send(...lines: (string | string[])[]): void {
     this.#awaited += lines.length;
-    for (const line of lines) this.#connection.send(commandBytes(typeof line === 'string' ? line.split(' ') : line));
+    for (const line of lines)
+      this.#connection.send(encodeRespCommand(typeof line === 'string' ? line.split(' ') : line));
   }
 
   async replies(): Promise<string[]> {
@@ -155,7 +156,7 @@ test('reads and writes of different keys in an unsharded database share one comm
 
 for (const [what, lacks] of [
   ['', []],
-  [', also on a leader of an earlier release', [FEATURE_PIPELINES]],
+  [', also on a leader of an earlier release', [FEATURE_PIPELINED_FORWARDING]],
 ] as const) {
   test(`a pipelined write waits for an earlier command on another key that is reading the disk${what}`, async (t) => {
     const ring = await Ring.start(UNSHARDED_DB, lacks);
@@ -169,7 +170,7 @@ for (const [what, lacks] of [
 }
 
 test('pipelined commands are forwarded one at a time if the leader runs an earlier release', async (t) => {
-  const ring = await Ring.start(0, [FEATURE_PIPELINES]);
+  const ring = await Ring.start(0, [FEATURE_PIPELINED_FORWARDING]);
   const appends = countAppends(t, ring);
   assert.deepEqual(await ring.ask(...times(5, () => 'INCR key')), ['1', '2', '3', '4', '5']);
   assert.equal(appends(), 5);

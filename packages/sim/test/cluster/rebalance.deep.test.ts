@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { openChanges } from '@torc/cluster/moves/open-changes';
-import { partnerCounts } from '@torc/cluster/placement/copysets';
+import { replicaPartnerCountsByNode } from '@torc/cluster/placement/copysets';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { createSmallRing } from '../../src/workloads/small-ring.ts';
 import { convergenceProblems } from '../../src/cluster/convergence.ts';
@@ -57,7 +57,7 @@ test('a rebalance that moves most replicas loses no write, even if a member cras
     [],
   );
   const after = rowsOf(world.topology);
-  assert.ok(Math.max(...partnerCounts(after).values()) <= 8);
+  assert.ok(Math.max(...replicaPartnerCountsByNode(after).values()) <= 8);
   assert.ok(after.some((row, partition) => row.every((actor) => !before[partition]?.includes(actor))));
   assert.ok(acknowledged.length > 200);
   for (const key of acknowledged)

@@ -9,7 +9,7 @@ import { HintMaker } from '@torc/node/hints/hint-maker';
 import { RunningCommand } from '@torc/node/store/running-command';
 import { Routes } from '@torc/node/routing/routes';
 import { CallLog, type CompletedCall, type ClientRequest } from '../../src/cluster/call-log.ts';
-import { checkMixedConsistency } from '../../src/cluster/mixed-keys.ts';
+import { checkMixedConsistencyLevels } from '../../src/cluster/mixed-keys.ts';
 import { EXEC_ABORTED } from '../../src/cluster/requests.ts';
 import type { SimConnection } from '../../src/cluster/sim-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -87,10 +87,10 @@ test('a write that was both forwarded to the leader and stored for hinted handof
     assert.equal((await cluster.world.settle(call)).answer.isLeaderless, true);
     cut.heal();
   };
-  assert.deepEqual(checkMixedConsistency(await play(script), -1), []);
+  assert.deepEqual(checkMixedConsistencyLevels(await play(script), -1), []);
   forgetNames(t);
   assert.deepEqual(
-    checkMixedConsistency(await play(script), -1),
+    checkMixedConsistencyLevels(await play(script), -1),
     [],
     'its stamp is enough where its name is forgotten',
   );
@@ -98,7 +98,7 @@ test('a write that was both forwarded to the leader and stored for hinted handof
   t.mock.method(HintMaker.prototype, 'make', function (this: HintMaker, write: Parameters<typeof make>[0]) {
     return make.call(this, { ...write, sentStamp: 0 });
   });
-  assert.match(checkMixedConsistency(await play(script), -1).join(), /returns first again/);
+  assert.match(checkMixedConsistencyLevels(await play(script), -1).join(), /returns first again/);
 });
 
 test('a write at consistency level STRICT never uses hinted handoff, and so stays linearizable', async (t) => {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { ClusterRunResult } from '../../src/cluster/cluster-run.ts';
 import { generatePlan } from '../../src/cluster/plan-generator.ts';
 import { RunTotals, type RunTotalsJson } from '../../src/cluster/run-totals.ts';
-import { unmetActivityMinimums, runSeed } from '../../src/cluster/seed-run.ts';
+import { insufficientActivityWarnings, runSeed } from '../../src/cluster/seed-run.ts';
 
 const ENOUGH: ClusterRunResult = {
   violations: [],
@@ -25,7 +25,7 @@ const ENOUGH: ClusterRunResult = {
 };
 
 test('a simulation with too few nodes, operations, faults or compactions reports each shortfall', () => {
-  assert.deepEqual(unmetActivityMinimums(ENOUGH), []);
+  assert.deepEqual(insufficientActivityWarnings(ENOUGH), []);
   const lacking: readonly [Partial<ClusterRunResult>, RegExp][] = [
     [{ nodes: 2 }, /2 nodes/],
     [{ partitions: 4 }, /4 partitions/],
@@ -37,7 +37,7 @@ test('a simulation with too few nodes, operations, faults or compactions reports
     [{ reached: new Map([['compacted-a-tier', 1]]) }, /flushes/],
   ];
   for (const [change, what] of lacking) {
-    const lacks = unmetActivityMinimums({ ...ENOUGH, ...change });
+    const lacks = insufficientActivityWarnings({ ...ENOUGH, ...change });
     assert.equal(lacks.length, 1, lacks.join());
     assert.match(lacks[0] as string, what);
   }

@@ -8,7 +8,7 @@ import type { DcReplicaCount } from '@torc/cluster/topology/topology';
 import type { Level } from '@torc/base/consistency-level';
 import type { HintPolicy } from '@torc/node/hints/hint-policy';
 import type { Member } from '@torc/node/member';
-import { type ClusterShape, ClusterWorld, topologyOf } from '../../src/cluster/cluster-world.ts';
+import { type ClusterShape, ClusterWorld, buildInitialTopology } from '../../src/cluster/cluster-world.ts';
 import type { RequestResult, SimRequest } from '../../src/cluster/requests.ts';
 import { readLocalRecord, bytesToText } from '../../src/cluster/buckets.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -76,7 +76,7 @@ export class TestCluster {
       probe,
       hintPolicy,
       spareAfterMs,
-      topology: topologyOf({
+      topology: buildInitialTopology({
         members,
         partitionBits,
         voters,

@@ -1,10 +1,10 @@
 /** Tests the counters of messages and syncs, using a load whose cost is known. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { topologyOf } from '../../src/cluster/cluster-world.ts';
+import { buildInitialTopology } from '../../src/cluster/cluster-world.ts';
 import { measureWriteCost } from '../../src/cluster/write-cost.ts';
 
-const RING = topologyOf({
+const RING = buildInitialTopology({
   members: ['a', 'b', 'c'].map((id) => ({ id, host: id, rack: 'r', dc: 'd', weight: 100 })),
   partitionBits: 4,
   classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],

@@ -90,10 +90,10 @@ test('a long-running command is invalidated if a key that it has read expires an
   const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 0 });
   await sendPipeline(world, memberAt(world, 0), `SET key v PX ${TTL_MS}`);
   const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) ?? assert.fail();
-  const hold = leader.running.node.holds.open({ partition: 0 });
-  hold.run(() => assert.ok(hold.keyspace.read(0, asciiBytes('key'), 0, 3, new ReadView())));
+  const lock = leader.running.node.keyLocks.open({ partition: 0 });
+  lock.run(() => assert.ok(lock.keyspace.read(0, asciiBytes('key'), 0, 3, new ReadView())));
   await world.pass(2 * TTL_MS);
-  assert.equal(hold.end, undefined);
+  assert.equal(lock.end, undefined);
   await sendPipeline(world, leader, 'GET key');
-  assert.deepEqual([leader.running.node.engine.valueCount(0), hold.end], [0, 'outdated']);
+  assert.deepEqual([leader.running.node.engine.valueCount(0), lock.end], [0, 'outdated']);
 });

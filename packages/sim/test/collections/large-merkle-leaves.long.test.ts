@@ -7,7 +7,7 @@ import { RangeScan } from '@torc/node/replication/replica-store/record-scan';
 import { bucketRange } from '@torc/node/store/ranges';
 import { RecordOverwriter } from '@torc/node/store/record-overwriter';
 import { encodeRecord } from '@torc/base/record/codec';
-import { EngineKey, pageBucketOf } from '@torc/storage/key';
+import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
 import { createSmallRing } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
@@ -86,7 +86,7 @@ async function repair(t: TestContext, { leader, world }: Ring, during?: () => Pr
 
 test('repairing two pages of a large list does not transfer the whole list, even during writes to it', async (t) => {
   const ring = await filledRing((_, value) => `RPUSH ${KEY} ${value}`);
-  tamper(ring, pageBucketOf(0));
+  tamper(ring, collectionPageBucketOf(0));
   const sentBytes = await repair(t, ring, async () => {
     for (let n = 0; n < 10; n += 1) await sendPipeline(ring.world, ring.leader, `RPUSH ${KEY} more`);
   });

@@ -1,7 +1,7 @@
 /** A simulated ring with paged lists, and checks of its replicas. */
 import assert from 'node:assert/strict';
 import { checkCollections } from '@torc/node/collector/check-collections';
-import { pageBucketOf } from '@torc/storage/key';
+import { collectionPageBucketOf } from '@torc/storage/key';
 import { sendPipeline, listElements } from '../../src/workloads/list-client.ts';
 import { createSmallRing } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
@@ -29,7 +29,7 @@ export async function until(world: ClusterWorld, what: string, holds: () => bool
 }
 
 export function pageCount({ running }: SimMember, db = 0): number {
-  return running.node.engine.valueCount(pageBucketOf(db));
+  return running.node.engine.valueCount(collectionPageBucketOf(db));
 }
 
 /** Waits until the ring is at rest, and checks that every member has valid trees and no other pages. */

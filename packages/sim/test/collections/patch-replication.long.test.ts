@@ -1,16 +1,16 @@
 /** The replication of patches on a simulated ring. `npm run bugs` shows that these runs detect the planted bugs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PATCH_SCENARIOS, runPatchReplicationWorkload } from '../../src/workloads/patch-replication.ts';
+import { PATCH_REPLICATION_SCENARIOS, runPatchReplicationWorkload } from '../../src/workloads/patch-replication.ts';
 
-const BRANCHES: Partial<Record<(typeof PATCH_SCENARIOS)[number], string>> = {
+const BRANCHES: Partial<Record<(typeof PATCH_REPLICATION_SCENARIOS)[number], string>> = {
   'a follower flushes': 'follower: a patch is logged whole',
   'a follower differs': 'leader: a follower is compared',
   'a follower gets pieces': 'leader: a follower is copied',
   'nodes crash': 'follower: a patch is logged whole',
 };
 
-for (const scenario of PATCH_SCENARIOS) {
+for (const scenario of PATCH_REPLICATION_SCENARIOS) {
   test(`replicas of a hash and a list that are updated by patches end up equal when ${scenario}`, async () => {
     const { violations, reached } = await runPatchReplicationWorkload(
       scenario,

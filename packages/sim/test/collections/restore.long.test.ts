@@ -6,7 +6,7 @@ import { AtomicFile } from '@torc/node/membership/atomic-file';
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
 import { bucketRange } from '@torc/node/store/ranges';
 import { RecordOverwriter } from '@torc/node/store/record-overwriter';
-import { EngineKey, pageBucketOf } from '@torc/storage/key';
+import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
 import { sendPipeline, listElements } from '../../src/workloads/list-client.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -88,7 +88,7 @@ test('while restored backups are merged, no replica that could lead has a broken
       return true;
     };
     const isHalfWay = (member: SimMember): boolean =>
-      member.running.node.holds.building.size > 0 || (stateOf(member) === 'behind' && member !== pair[newest]);
+      member.running.node.keyLocks.building.size > 0 || (stateOf(member) === 'behind' && member !== pair[newest]);
     await until(world, 'a list is half copied', () => areValid() && pair.some(isHalfWay), 1);
     const victim = pair.find(isHalfWay) ?? assert.fail();
     interrupted.push(stateOf(victim) ?? '');
@@ -106,7 +106,7 @@ test('while restored backups are merged, no replica that could lead has a broken
 function losePage({ running }: SimMember): void {
   const { engine } = running.node;
   const keys: Uint8Array[] = [];
-  forEachRecordSync(engine, [bucketRange(pageBucketOf(0))], (at) =>
+  forEachRecordSync(engine, [bucketRange(collectionPageBucketOf(0))], (at) =>
     keys.push(at.keyBytes.slice(at.keyStart, at.keyEnd)),
   );
   const key = keys[3] ?? assert.fail('the list has too few pages');

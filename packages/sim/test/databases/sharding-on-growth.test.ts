@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { layoutOf } from '@torc/cluster/topology/database-layout';
-import { SHARD_ON_GROWTH } from '@torc/cluster/topology/shard-on-growth';
+import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/topology/shard-on-growth';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -14,7 +14,7 @@ test('a past cross-slot RENAME blocks automatic sharding of database 0, but not 
   const growth = new MembershipApi(a1.running, a1.clock);
   const databases = new DatabaseApi(a1.running, growth, a1.clock);
   await world.settle(databases.setLayout([0], 'unsharded'));
-  await world.settle(growth.setLabel(SHARD_ON_GROWTH.key, SHARD_ON_GROWTH.value));
+  await world.settle(growth.setLabel(SHARD_ON_GROWTH_LABEL.key, SHARD_ON_GROWTH_LABEL.value));
   assert.deepEqual(await runPipeline(world, a2, 0, 'SET a 1', 'RENAME a b'), ['OK', 'OK']);
 
   assert.equal(await world.settle(databases.changeLayout([0], 'sharded', 3000)), 'pending');

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shardingSafety } from '@torc/node/databases/sharding-safety';
-import type { DatabaseUsage } from '@torc/node/databases/usage-record';
+import type { DatabaseMultiSlotUsage } from '@torc/node/databases/multi-slot-usage-record';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { runPipeline, SHARDED, startRingWithBothLayouts, UNSHARDED, type CommandArgs } from './two-layouts.ts';
@@ -11,7 +11,7 @@ const setting = (...keys: string[]): string => keys.map((key) => `redis.call('SE
 
 const REJECTION = /CROSSSLOT .* torc db unshard 0|not allowed inside a transaction|a script cannot run/;
 
-const CASES: readonly (readonly [DatabaseUsage['verdict'], ...CommandArgs[]])[] = [
+const CASES: readonly (readonly [DatabaseMultiSlotUsage['verdict'], ...CommandArgs[]])[] = [
   ['safe', 'SET a 1', 'GET b', 'DEL a', 'MGET {a}1 {a}2', 'SINTER {a}1 {a}2', 'KEYS *', 'DBSIZE', 'FLUSHDB'],
   ['safe', 'WATCH {a}1', 'MULTI', 'INCR {a}1', 'INCR {a}2', 'PING', 'EXEC'],
   ['safe', 'WATCH a b', 'UNWATCH', 'MULTI', 'RENAME a b', 'DISCARD'],

@@ -1,9 +1,9 @@
 /** A simulated ring whose database 0 is sharded and whose database 1 is unsharded. */
 import assert from 'node:assert/strict';
-import { withUnshardedClass } from '@torc/cluster/moves/unsharded-class';
+import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
 import { withLayout } from '@torc/cluster/topology/database-layout';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { ClusterWorld, topologyOf } from '../../src/cluster/cluster-world.ts';
+import { ClusterWorld, buildInitialTopology } from '../../src/cluster/cluster-world.ts';
 import type { RawConnection } from '../../src/cluster/raw-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { SimProbe, type SimProbeOptions } from '../../src/probe.ts';
@@ -17,13 +17,13 @@ export type CommandArgs = string | readonly string[];
 export async function startRingWithBothLayouts(always: SimProbeOptions['always'] = []): Promise<ClusterWorld> {
   const random = new SimRandom(1).fork('two layouts');
   const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0, always });
-  const sharded = topologyOf({
+  const sharded = buildInitialTopology({
     members: ['a1', 'a2', 'a3'].map((id) => ({ id, host: id, rack: 'r', dc: 'a', weight: 100 })),
     partitionBits: 2,
     classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
     buckets: ['sharded', 'unsharded'].map((name, db) => ({ name, db, conflict: 'latest', placementClass: 'main' })),
   });
-  const topology = withLayout(withUnshardedClass(sharded), [UNSHARDED], 'unsharded');
+  const topology = withLayout(withUnshardedPlacementClass(sharded), [UNSHARDED], 'unsharded');
   const world = new ClusterWorld({
     random,
     probe,

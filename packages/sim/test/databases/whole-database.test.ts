@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RingApi } from '@torc/node/admin/ring-api';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { runPipeline, send, SHARDED, textOf, startRingWithBothLayouts, UNSHARDED } from './two-layouts.ts';
@@ -111,7 +111,7 @@ test('EXEC is aborted and writes nothing if a member stops supporting a FLUSHDB 
   const client = send(a1, UNSHARDED, ['MULTI', 'FLUSHDB', 'SET new 1']);
   assert.ok(await world.scheduler.runUntil(() => client.received.length === 4, 1000));
   const outdated = t.mock.method(RingApi.prototype, 'memberWithout', () => 'a2');
-  client.send(commandBytes(['EXEC']));
+  client.send(encodeRespCommand(['EXEC']));
   assert.ok(await world.scheduler.runUntil(() => client.received.length === 5, 10_000));
   outdated.mock.restore();
   assert.match(textOf(client.received[4] ?? null), /^EXECABORT/);

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runGossip } from '../../src/gossip/gossip-run.ts';
 import { GossipWorld } from '../../src/gossip/gossip-world.ts';
-import { measureCrashes, measureFalseAlarms, measureMassFailure } from '../../src/gossip/measurements.ts';
+import { measureCrashDetection, measureFalseAlarms, measureMassFailure } from '../../src/gossip/measurements.ts';
 
 function warmWorld(nodes: number): { readonly world: GossipWorld; readonly changes: string[] } {
   const world = new GossipWorld({ seed: 1, nodes });
@@ -20,7 +20,11 @@ test('under faults, gossip detects crashes, marks no reachable member down, and 
 });
 
 test('all nodes detect a crash within 5 s, and gossip traffic per node is equal at 10 and 100 nodes', () => {
-  const [tiny, small, large] = [measureCrashes(3, 1, 2), measureCrashes(10, 1, 2), measureCrashes(100, 1, 1)];
+  const [tiny, small, large] = [
+    measureCrashDetection(3, 1, 2),
+    measureCrashDetection(10, 1, 2),
+    measureCrashDetection(100, 1, 1),
+  ];
   for (const { allMs } of [tiny, small, large]) assert.ok(allMs < 5000, `${allMs} ms`);
   assert.ok(large.rounds < Math.log2(100));
   assert.ok(large.bytesPerSecond < 1.1 * small.bytesPerSecond);

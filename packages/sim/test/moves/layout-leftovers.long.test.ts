@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { closedDatabasesOf, type Layout, layoutOf } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
-import { rangesIn } from '@torc/node/replication/replica-store/change-list';
-import { bucketAt, pageBucketOf } from '@torc/storage/key';
+import { decodeKeyRanges } from '@torc/node/replication/replica-store/change-list';
+import { readKeyBucket, collectionPageBucketOf } from '@torc/storage/key';
 import { STATE_HAS_STRAY_KEYS } from '@torc/storage/state-variable-ids';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
 import { createSmallRing } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
@@ -39,7 +39,7 @@ async function changeLayout(world: ClusterWorld, layout: Layout): Promise<void> 
 
 async function ask(world: ClusterWorld, command: string[], at = world.members[0]): Promise<Reply | undefined> {
   const connection = (at as SimMember).connectRaw();
-  for (const words of [['SELECT', String(DB)], command]) connection.send(commandBytes(words));
+  for (const words of [['SELECT', String(DB)], command]) connection.send(encodeRespCommand(words));
   await world.pass(2000);
   return connection.received[1];
 }
@@ -76,12 +76,12 @@ test("a follower's catch-up stops copying a database once unsharding has moved i
   const covered = async (): Promise<number[]> => {
     for (; ; await world.pass(5)) {
       const page = leaders.store.page(0, undefined, ranges);
-      if (page !== undefined) return rangesIn(page.changes).map(({ from }) => bucketAt(from, 0));
+      if (page !== undefined) return decodeKeyRanges(page.changes).map(({ from }) => readKeyBucket(from, 0));
     }
   };
-  assert.deepEqual(await covered(), [0, DB, pageBucketOf(0), pageBucketOf(DB)]);
+  assert.deepEqual(await covered(), [0, DB, collectionPageBucketOf(0), collectionPageBucketOf(DB)]);
   await changeLayout(world, 'unsharded');
-  assert.deepEqual(await covered(), [0, pageBucketOf(0)]);
+  assert.deepEqual(await covered(), [0, collectionPageBucketOf(0)]);
 });
 
 test('a database that is being unsharded stays unavailable while a member is still receiving a partition', async () => {

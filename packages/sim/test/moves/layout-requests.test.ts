@@ -2,10 +2,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Layout, layoutOf } from '@torc/cluster/topology/database-layout';
-import { switchAttemptOf, hasStagingClass, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import {
+  pendingLayoutSwitchOf,
+  hasStagingPlacementClass,
+  layoutRequestsOf,
+} from '@torc/cluster/topology/layout-changes';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { requireDiskSpace } from '@torc/node/admin/layout-requests';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
 import { createSmallRing } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
@@ -60,8 +64,8 @@ test('blocked clients, watches, scans and expiries keep working through unshardi
   const [blocked, watching] = [memberAt(world, 1).connectRaw(), memberAt(world, 2).connectRaw()];
   const at = memberAt(world, 0);
   for (const layout of ['unsharded', 'sharded'] as const) {
-    blocked.send(commandBytes(['BLPOP', 'a', 'b', '0']));
-    watching.send(commandBytes(['WATCH', 'key0']));
+    blocked.send(encodeRespCommand(['BLPOP', 'a', 'b', '0']));
+    watching.send(encodeRespCommand(['WATCH', 'key0']));
     const [first = ''] = await sendPipeline(world, at, 'SCAN 0 COUNT 4 MATCH key*', 'SET brief v PX 1500');
     await change(world, layout);
 
@@ -73,7 +77,7 @@ test('blocked clients, watches, scans and expiries keep working through unshardi
     }
     assert.deepEqual([...scanned].sort(), KEYS.toSorted());
     await sendPipeline(world, at, 'RPUSH b job', 'SET key0 changed');
-    for (const words of [['MULTI'], ['SET', 'key0', 'stale'], ['EXEC']]) watching.send(commandBytes(words));
+    for (const words of [['MULTI'], ['SET', 'key0', 'stale'], ['EXEC']]) watching.send(encodeRespCommand(words));
     await until(world, 'the clients are answered', () => blocked.received.length > 0 && watching.received.length === 4);
     assert.ok(Array.isArray(blocked.received.pop()));
     assert.equal(watching.received.splice(0).at(-1), null);
@@ -87,7 +91,7 @@ test('an unsharding whose initiator crashes stays pending, and completes when th
   await until(
     world,
     'another member pauses',
-    () => switchAttemptOf(memberAt(world, 1).running.ring.topology) !== undefined,
+    () => pendingLayoutSwitchOf(memberAt(world, 1).running.ring.topology) !== undefined,
     1,
   );
   memberAt(world, 0).crash('process');
@@ -100,14 +104,14 @@ test('an unsharding whose initiator crashes stays pending, and completes when th
 test('a cancelled unsharding moves the data back, and a sharding that has taken effect cannot be cancelled', async () => {
   const world = await filledRing(5);
   const isStaged = (): boolean =>
-    hasStagingClass(world.topology) && world.topology.buckets[0]?.placementClass.includes('staging') === true;
+    hasStagingPlacementClass(world.topology) && world.topology.buckets[0]?.placementClass.includes('staging') === true;
   await ask(world, (api) => api.changeLayout([0], 'unsharded', 0));
   await until(world, 'replicas are copied', () => isStaged() && totalKeyCount(world) > 3 * KEYS.length);
   const writer = memberAt(world, 0).connectRaw();
-  writer.send(commandBytes(['SET', 'key0', 'staged']));
+  writer.send(encodeRespCommand(['SET', 'key0', 'staged']));
   assert.doesNotMatch(await ask(world, (api) => api.cancel([0])), /refused/);
   await until(world, 'the ring settles', () => convergenceProblems(world, []).length === 0);
-  writer.send(commandBytes(['WAIT', '2', '100']));
+  writer.send(encodeRespCommand(['WAIT', '2', '100']));
   await world.pass(200);
   assert.deepEqual(writer.received, ['OK', 2]);
   assert.deepEqual([world.topology.buckets[0]?.placementClass, totalKeyCount(world)], ['main', 3 * KEYS.length]);

@@ -2,12 +2,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
-import { runEmptyShardingWorkload } from '../../src/workloads/empty-database-sharding.ts';
+import { runEmptyDbShardingWorkload } from '../../src/workloads/empty-database-sharding.ts';
 import { createSmallRing } from '../../src/workloads/small-ring.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
 test('resharding a mostly empty database loses no write while members crash or lose their disks', async () => {
-  const { changes, violations, writes } = await runEmptyShardingWorkload({ seed: 1, hasFaults: true });
+  const { changes, violations, writes } = await runEmptyDbShardingWorkload({ seed: 1, hasFaults: true });
   assert.deepEqual(violations, []);
   assert.ok(changes >= 3 && writes >= 10, `only ${changes} changes and ${writes} writes succeeded`);
 });

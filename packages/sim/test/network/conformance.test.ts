@@ -6,7 +6,8 @@ import { createTransportFixture } from './fixtures.ts';
 const CRUEL_SEEDS = 8;
 
 for (const each of TRANSPORT_CASES) {
-  test(`the simulated transport meets the contract: ${each.name}`, () => each.run(async () => createTransportFixture(1)));
+  test(`the simulated transport meets the contract: ${each.name}`, () =>
+    each.run(async () => createTransportFixture(1)));
   test(`the simulated transport meets the contract on an unreliable network: ${each.name}`, async () => {
     for (let seed = 1; seed <= CRUEL_SEEDS; seed++) {
       try {

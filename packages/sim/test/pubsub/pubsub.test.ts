@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { inspect } from 'node:util';
 import { FEATURE_PUBSUB } from '@torc/base/ports/transport';
 import { LAZY_EXPIRY_CASES } from '@torc/testkit/clients/lazy-expiry-cases';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
 import { runPubSubWorkload } from '../../src/workloads/pubsub.ts';
 import { type SmallRing, createSmallRing } from '../../src/workloads/small-ring.ts';
@@ -23,7 +23,7 @@ function textOf(reply: Reply): string {
 /** Sends a command on a new connection, which stays open, and returns the first reply. */
 async function ask({ world }: SmallRing, member: SimMember, command: string): Promise<string> {
   const connection = member.connectRaw();
-  connection.send(commandBytes(command.split(' ')));
+  connection.send(encodeRespCommand(command.split(' ')));
   await world.pass(1200);
   return textOf(connection.received[0] ?? null);
 }
@@ -89,9 +89,9 @@ test('one subscriber receives exactly one event for each key that expires anywhe
   await ring.world.start();
   await ask(ring, first, 'CONFIG SET notify-keyspace-events Ex');
   const [subscriber, writer] = [second.connectRaw(), first.connectRaw()];
-  subscriber.send(commandBytes(['SUBSCRIBE', '__keyevent@0__:expired']));
+  subscriber.send(encodeRespCommand(['SUBSCRIBE', '__keyevent@0__:expired']));
   const keys = Array.from({ length: 20 }, (_, n) => `key${n}`);
-  for (const key of keys) writer.send(commandBytes(['SET', key, 'value', 'PX', '500']));
+  for (const key of keys) writer.send(encodeRespCommand(['SET', key, 'value', 'PX', '500']));
   await ring.world.pass(300);
   assert.equal(subscriber.received.length, 1);
   await ring.world.pass(3000);
@@ -106,12 +106,12 @@ test('every node emits the same keyspace events as Redis, however an expiry is d
   await ask(ring, first, 'CONFIG SET notify-keyspace-events AEnm');
   const subscriber = first.connectRaw();
   const { received } = subscriber;
-  subscriber.send(commandBytes(['PSUBSCRIBE', '__keyevent@0__:*']));
+  subscriber.send(encodeRespCommand(['PSUBSCRIBE', '__keyevent@0__:*']));
   for (const member of ring.nodes) {
     const connection = member.connectRaw();
     const eventsOf = async (commands: readonly string[], withinMs: number): Promise<string> => {
       const before = received.length;
-      for (const command of commands) connection.send(commandBytes(command.split(' ')));
+      for (const command of commands) connection.send(encodeRespCommand(command.split(' ')));
       await ring.world.pass(withinMs);
       return received
         .slice(before)
@@ -133,7 +133,7 @@ test('the queue for a stalled peer is bounded, and the other peer gets every mes
   await ring.world.start();
   await ask(ring, first, 'PUBLISH opens connections');
   const subscriber = second.connectRaw();
-  subscriber.send(commandBytes(['SUBSCRIBE', 'large']));
+  subscriber.send(encodeRespCommand(['SUBSCRIBE', 'large']));
   await ring.world.pass(100);
   ring.world.network.cut([first.host], [third.host]);
   const { broker } = first.running.node;

@@ -1,7 +1,7 @@
 /** A second process starts on a copy of a member's disk, at another address, while the first still runs. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import type { Member, Membership } from '@torc/node/member';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '../../src/clock.ts';
@@ -31,7 +31,7 @@ async function startTwin(cluster: TestCluster, host: string, image: DiskImage): 
   const errors: Error[] = [];
   const listener = { durable(): void {}, refused(): void {}, stopped: (error: Error) => void errors.push(error) };
   const ports = createEnginePorts({ clock, disk, random, probe });
-  const { member } = await world.settle(compose(ports, listener, DEFAULT_NODE_OPTIONS, membership));
+  const { member } = await world.settle(composeNode(ports, listener, DEFAULT_NODE_OPTIONS, membership));
   return { member: member ?? assert.fail('it has a membership'), errors };
 }
 

@@ -1,7 +1,7 @@
 /** Tests replicas that learn of a new placement at different times. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { rangeOf } from '@torc/cluster/replication/changes';
+import { byteRangeOfChanges } from '@torc/cluster/replication/changes';
 import type { Placement } from '@torc/cluster/replication/replica';
 import { Transcript } from './transcript.ts';
 
@@ -19,7 +19,7 @@ test('a leader that is removed from one partition does not block its election by
   ring.pass(5);
   leader.leadership.place(0, placement(2, 1, 2), undefined, 155);
   for (let count = 0; count < 30; count += 1) {
-    leader.leadership.wrote(1, rangeOf(leader.store.write(1, 'a', [String(count), leader.stamp()])));
+    leader.leadership.wrote(1, byteRangeOfChanges(leader.store.write(1, 'a', [String(count), leader.stamp()])));
     ring.pass(10);
   }
   assert.ok(followers.some(({ leadership }) => leadership.canRun(0)));

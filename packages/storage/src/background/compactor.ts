@@ -10,19 +10,19 @@ import type { Timer } from '@torc/base/ports/clock';
 import type { PendingCountChange } from '../compaction/key-count-changes.ts';
 import { LowGarbageTables } from '../compaction/table-shrink.ts';
 import type { PurgeRule } from '../compaction/purge-rule.ts';
-import { OverwrittenBytes } from '../compaction/overwritten-bytes.ts';
+import { OverwrittenBytesEstimator } from '../compaction/overwritten-bytes.ts';
 import { estimateLiveBytes } from '../compaction/range-size.ts';
 import { planCompaction, type CompactionPlan } from '../compaction/planner.ts';
 import { toInputTable, type CompactJob, type CompactResult } from '../jobs/job-codec.ts';
 import type { KeyRange } from '../key.ts';
 import type { ManifestTable, VersionEdit } from '../manifest/edit.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-import { isKnownDamage, withRange, coversKeys } from '../version/key-ranges.ts';
+import { isKnownDamage, unionWithRange, coversKeyInterval } from '../version/key-ranges.ts';
 import { tableNumbers } from '../sstable/names.ts';
 import type { LiveTable, SortedRun } from '../version/version.ts';
 import { compactionRate } from './job-rate-limits.ts';
 import { PendingFullCompaction, type FullCompactionOutcome } from './pending-full-compaction.ts';
-import { freeDiskBytes, minReclaimBytes, StepSpaceBudget, targetTableBytes } from './space-budget.ts';
+import { freeDiskBytes, minGarbageBytesToReclaim, CompactionSpaceBudget, targetTableBytes } from './space-budget.ts';
 import { tableSettingsOf, type BackgroundContext } from './background-context.ts';
 
 const RETRY_MS = 1000;
@@ -63,7 +63,7 @@ export class Compactor {
    */
   #dropTimer: Timer | undefined;
   #isDiskFull = false;
-  readonly #spaceBudget = new StepSpaceBudget();
+  readonly #spaceBudget = new CompactionSpaceBudget();
   /**
    * Numbers of the tables that were written by a compaction to remove expired entries. They are not compacted for that
    * reason again until the next restart.
@@ -73,7 +73,7 @@ export class Compactor {
   readonly #requested = new PendingFullCompaction();
   /** The kind of the last planned step, or undefined if there was nothing to do. */
   #lastPlanKind: CompactionPlan['why'] | undefined;
-  readonly replaced: OverwrittenBytes = new OverwrittenBytes();
+  readonly replaced: OverwrittenBytesEstimator = new OverwrittenBytesEstimator();
   bytesIn = 0;
   bytesOut = 0;
   steps = 0;
@@ -210,7 +210,7 @@ export class Compactor {
       ...rule,
       tried: this.#rewrittenForExpiry,
       requested: this.#requested.request,
-      minReclaimBytes: minReclaimBytes(options),
+      minReclaimBytes: minGarbageBytesToReclaim(options),
       // `lean` lists the tables that have too little garbage to be worth rewriting. The garbage threshold is lower when
       // the disk is full. It is also lower if the previous step rewrote a table to free space (plan kind `covered`), so
       // that other tables with as much garbage get rewritten too.
@@ -352,7 +352,7 @@ export class Compactor {
     const placed = manifest.contents.tables.get(number);
     if (placed === undefined) return false;
     if (isKnownDamage(placed, range)) return false;
-    const marked: ManifestTable = { ...placed, damaged: withRange(placed.damaged, range) };
+    const marked: ManifestTable = { ...placed, damaged: unionWithRange(placed.damaged, range) };
     await manifest.append({ put: [marked] });
     versionSet.install(manifest.contents.tables.values());
     probe.reached('damage-marked');
@@ -404,9 +404,9 @@ export function manifestEditOf(
   for (const { tables } of plan.inputs) {
     for (const { placed } of tables) {
       const now = current.get(placed.meta.number) ?? placed;
-      const holes = isAll(plan.range) ? undefined : withRange(now.holes, plan.range);
+      const holes = isAll(plan.range) ? undefined : unionWithRange(now.holes, plan.range);
       const { firstKey, lastKey, number } = now.meta;
-      if (holes === undefined || coversKeys(holes, firstKey, lastKey)) removed.push(number);
+      if (holes === undefined || coversKeyInterval(holes, firstKey, lastKey)) removed.push(number);
       else put.push({ ...now, holes });
     }
   }

@@ -5,7 +5,7 @@
  */
 import { DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import { withRetainedSegment } from '../maintenance/log-retention.ts';
+import { withFirstRetainedSegment } from '../maintenance/log-retention.ts';
 import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import type { FlushJob, FlushResult } from '../jobs/job-codec.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
@@ -127,7 +127,7 @@ export class Flusher {
       await manifest.append(() => ({
         put,
         logFloor,
-        state: withRetainedSegment(at.state, firstKept, logFloor),
+        state: withFirstRetainedSegment(at.state, firstKept, logFloor),
         counts: new Map(at.counts),
         nextTable: control.nextTable,
       }));

@@ -14,7 +14,7 @@ import {
   decodeJob,
   encodeJob,
   type OutputFile,
-  type RemoveJob,
+  type RemoveFilesJob,
 } from '../jobs/job-codec.ts';
 import { JobRateLimits, type RateLimitedJob } from './job-rate-limits.ts';
 
@@ -98,7 +98,7 @@ export class JobControl {
   }
 
   removeAndWait(paths: readonly string[]): Promise<unknown> {
-    const job: RemoveJob = { paths };
+    const job: RemoveFilesJob = { paths };
     return paths.length === 0 ? Promise.resolve() : this.#trackRunning(this.#executor.run('remove', encodeJob(job)));
   }
 

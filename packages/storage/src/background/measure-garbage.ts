@@ -1,11 +1,12 @@
 /**
- * Estimates how many bytes a flush and a full compaction would free, by sampling the tables (`jobs/sample-job.ts`).
+ * Estimates how many bytes a flush and a full compaction would free, by sampling the tables
+ * (`jobs/garbage-sampling-job.ts`).
  *
  * Counting the obsolete bytes at write time would not be enough. A follower applies a delete without reading the
  * deleted value, so it does not know the value's size. Such counts would also be lost in a restart.
  */
 import { winnerIsTombstone } from '@torc/base/record/encoded-record';
-import { toInputTable, type SampleJob, type SampleResult } from '../jobs/job-codec.ts';
+import { toInputTable, type GarbageSamplingJob, type GarbageSamplingResult } from '../jobs/job-codec.ts';
 import { EngineKey } from '../key.ts';
 import type { MemtableSet } from '../memtable/memtable-set.ts';
 import type { SortedRun } from '../version/version.ts';
@@ -42,10 +43,10 @@ export async function measureGarbage({
   const tableBytes = version.runs.reduce((sum, run) => sum + run.bytes, 0);
   const stride = tableBytes / SAMPLES;
   const { hashKey0, hashKey1 } = manifest.contents;
-  const job: SampleJob = { runs: withOffsets(version.runs, stride), secret: { hashKey0, hashKey1 } };
+  const job: GarbageSamplingJob = { runs: withOffsets(version.runs, stride), secret: { hashKey0, hashKey1 } };
   version.pin();
   try {
-    const { superseded, current, readBytes } = await control.runReadOnly<SampleResult>('sample', job);
+    const { superseded, current, readBytes } = await control.runReadOnly<GarbageSamplingResult>('sample', job);
     const freed = current.reduce((sum, { key, recordBytes }) => sum + freedShare(memtables, key, recordBytes), 0);
     return { tableBytes, flushedBytes: superseded * stride, unflushedBytes: freed * stride, readBytes };
   } finally {
@@ -57,7 +58,7 @@ export async function measureGarbage({
  * Chooses the file offsets to sample, one every `stride` bytes across all tables. Damaged tables are skipped, because
  * compaction skips them too.
  */
-function withOffsets(runs: readonly SortedRun[], stride: number): SampleJob['runs'] {
+function withOffsets(runs: readonly SortedRun[], stride: number): GarbageSamplingJob['runs'] {
   let next = stride / 2;
   return runs.map((run) => ({
     tables: run.tables.flatMap((live) => {

@@ -14,7 +14,7 @@ import { runInBackground } from '../background-errors.ts';
 /** Flush when there are more log segments than this, even if they are small. Every startup creates one. */
 const MAX_SEGMENTS = 64;
 
-export interface FreezerHooks {
+export interface MemtableFreezerHooks {
   /** Number of log segments when the engine opened. */
   readonly segments: number;
   /**
@@ -32,13 +32,19 @@ export class MemtableFreezer {
   readonly #options: EngineOptions;
   readonly #parts: EngineParts;
   readonly #log: CommitLog;
-  readonly #hooks: FreezerHooks;
+  readonly #hooks: MemtableFreezerHooks;
   readonly #dropsLog: boolean;
   #freezing = false;
   #frozenAtBytes: number;
   #segmentCount: number;
 
-  constructor(ports: EnginePorts, options: EngineOptions, parts: EngineParts, log: CommitLog, hooks: FreezerHooks) {
+  constructor(
+    ports: EnginePorts,
+    options: EngineOptions,
+    parts: EngineParts,
+    log: CommitLog,
+    hooks: MemtableFreezerHooks,
+  ) {
     this.#ports = ports;
     this.#options = options;
     this.#parts = parts;

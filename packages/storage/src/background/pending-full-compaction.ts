@@ -6,7 +6,7 @@ import type { PurgeRule } from '../compaction/purge-rule.ts';
 import type { CompactionPlan } from '../compaction/planner.ts';
 import {
   NO_COMPACTION_REQUEST,
-  remainingBytes,
+  bytesLeftToCompact,
   type FullCompactionRequest,
 } from '../compaction/full-compaction-request.ts';
 import type { SortedRun } from '../version/version.ts';
@@ -42,7 +42,7 @@ export class PendingFullCompaction {
    */
   onPlanned(plan: CompactionPlan | undefined, runs: readonly SortedRun[], rule: PurgeRule): void {
     if (!this.isPending) return;
-    const remaining = remainingBytes(runs, this.request, rule);
+    const remaining = bytesLeftToCompact(runs, this.request, rule);
     if (remaining === undefined) return this.end('done');
     this.remainingBytes = remaining;
     // Each sorted run has a rank, which is higher for newer runs. The requested full compaction covers the runs with

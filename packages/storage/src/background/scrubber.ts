@@ -23,7 +23,7 @@ export const SCRUB_START_DELAY_MS = 60_000;
 export const SCRUB_PAUSE_MS = 3_600_000;
 
 /** The part of the compactor that a scrub uses. */
-export interface DamageMarker {
+export interface DamageRecorder {
   exclusively<T>(work: () => Promise<T>): Promise<T>;
   markDamaged(number: number, range: KeyRange): Promise<boolean>;
 }
@@ -46,7 +46,7 @@ export interface ScrubReport {
 
 export class Scrubber {
   readonly #context: BackgroundContext;
-  readonly #marker: DamageMarker;
+  readonly #marker: DamageRecorder;
   /**
    * Records the order in which tables were last checked. Maps a table number to the value of the check counter
    * (`#steps`) at that time.
@@ -64,7 +64,7 @@ export class Scrubber {
   #bytes = 0;
   #failures = 0;
 
-  constructor(context: BackgroundContext, marker: DamageMarker) {
+  constructor(context: BackgroundContext, marker: DamageRecorder) {
     this.#context = context;
     this.#marker = marker;
     this.#scheduleRound(SCRUB_START_DELAY_MS);

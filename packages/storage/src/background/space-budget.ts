@@ -40,7 +40,7 @@ export function targetTableBytes(free: number, liveBytes: number, tableBytes: nu
 const FLUSH_OVERHEAD_BYTES = 2 * 4096;
 
 /** Returns the minimum amount of garbage that justifies an extra flush or compaction: 4 MiB by default. */
-export function minReclaimBytes({ memtableBytes }: { readonly memtableBytes: number }): number {
+export function minGarbageBytesToReclaim({ memtableBytes }: { readonly memtableBytes: number }): number {
   return Math.max(memtableBytes / 16, FLUSH_OVERHEAD_BYTES);
 }
 
@@ -54,7 +54,7 @@ const FREE_SPACE_GROWTH = 1.1;
  * Computes the disk space that a compaction step may use. After a step runs out of space, the next step may be at most
  * half as large as the failed one. This limit is lifted when a step succeeds or the free space grows.
  */
-export class StepSpaceBudget {
+export class CompactionSpaceBudget {
   #failed: { readonly bytes: number; readonly free: number } | undefined;
 
   /**

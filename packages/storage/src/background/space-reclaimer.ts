@@ -14,7 +14,7 @@ import type { Timer } from '@torc/base/ports/clock';
 import { logName, logNumbers } from '../commit-log/names.ts';
 import type { Compactor } from './compactor.ts';
 import { type GarbageEstimate, measureGarbage } from './measure-garbage.ts';
-import { minReclaimBytes } from './space-budget.ts';
+import { minGarbageBytesToReclaim } from './space-budget.ts';
 import { isStorageFailure, type BackgroundContext } from './background-context.ts';
 
 const CHECK_INTERVAL_MS = 5000;
@@ -135,7 +135,7 @@ export class SpaceReclaimer {
     const { clock, options, versionSet, probe, isClosed } = this.#context;
     const { records } = this.#compactor.replaced;
     if (records === this.#sampledRecords && (this.#wasSampledIdle || !isIdle)) return true;
-    if (versionSet.liveBytes < minReclaimBytes(options)) return true;
+    if (versionSet.liveBytes < minGarbageBytesToReclaim(options)) return true;
     // Do not sample during a full compaction: the sample would count garbage that is about to be removed.
     if (this.#compactor.isCompactingFully || clock.monotonicMs() < this.#nextSampleMs) return false;
     const garbage = await this.#measure();
@@ -145,7 +145,7 @@ export class SpaceReclaimer {
     this.#nextSampleMs = clock.monotonicMs() + (1000 * readBytes) / SAMPLE_BYTES_PER_SECOND;
     const garbageBytes = flushedBytes + unflushedBytes;
     const allowedBytes = options.upperShare * (isIdle ? 1 : BUSY_FACTOR) * (tableBytes - garbageBytes);
-    if (garbageBytes < Math.max(allowedBytes, minReclaimBytes(options)) || isClosed()) return true;
+    if (garbageBytes < Math.max(allowedBytes, minGarbageBytesToReclaim(options)) || isClosed()) return true;
     probe.reached('garbage-sampled');
     if (unflushedBytes > 0) await this.#log.flush();
     this.#context.inBackground(
@@ -180,7 +180,8 @@ export class SpaceReclaimer {
     const liveBytes = [memtables.active, ...memtables.frozen].reduce((sum, held) => sum + held.memtable.liveBytes, 0);
     // The total size of the log files above which the log is shrunk. It includes the space that the log preallocates
     // (`aheadBytes`). Freeing that space would be pointless, because the log would allocate it again.
-    const limitBytes = Math.max(LOG_EXCESS * liveBytes, liveBytes + minReclaimBytes(options)) + options.aheadBytes;
+    const limitBytes =
+      Math.max(LOG_EXCESS * liveBytes, liveBytes + minGarbageBytesToReclaim(options)) + options.aheadBytes;
     return !isClosed() && this.logFileBytes() > limitBytes;
   }
 }

@@ -37,7 +37,7 @@ const MAX_SPARE_SHARE = 1 / 3;
 const SPARE_TURNS = 256;
 
 /** Maximum number of blocks that `dropTable` removes per event-loop turn. */
-export const MAX_REMOVALS_PER_TURN = 512;
+export const MAX_BLOCKS_FREED_PER_TURN = 512;
 
 /**
  * The cache remembers the blocks that its admission policy (`admits`) recently rejected. That history has one entry per
@@ -61,7 +61,7 @@ export class BlockCache {
   readonly #dropped: number[] = [];
   /** Direct-mapped table of the hashes of blocks that `admits` recently rejected. */
   #refused = new Uint32Array(0);
-  #removalsLeft = MAX_REMOVALS_PER_TURN;
+  #removalsLeft = MAX_BLOCKS_FREED_PER_TURN;
   #limitBytes = 0;
   /** Maximum bytes of cached blocks. The rest of the cache's memory limit is reserved for spare buffers. */
   #blockLimit = 0;
@@ -179,7 +179,7 @@ export class BlockCache {
   /** Call at the end of an event-loop turn. Invalidates the blocks that `get` and `put` have returned. */
   turnEnded(): void {
     const leftBytes = this.#memory.turnEnded();
-    this.#removalsLeft = MAX_REMOVALS_PER_TURN;
+    this.#removalsLeft = MAX_BLOCKS_FREED_PER_TURN;
     this.#largestTurnBytes = Math.max(this.#largestTurnBytes, leftBytes);
     this.#turns += 1;
     if (leftBytes > this.#spareLimit) this.#splitLimit(leftBytes);

@@ -40,7 +40,7 @@ const IO_BUFFERS_SHARE = 1 / 16;
  * for the pooled buffers of background jobs. The other is an allowance for untracked memory: garbage collector
  * headroom, fragmentation and small worker buffers.
  */
-export function budgetedBytes(memoryBytes: number): number {
+export function usableMemoryBytes(memoryBytes: number): number {
   const bufferPool = Math.min(MAX_POOLED_BYTES, Math.floor(memoryBytes * IO_BUFFERS_SHARE));
   return memoryBytes - Math.min(RUNTIME_BYTES, Math.floor(memoryBytes * RUNTIME_SHARE)) - bufferPool;
 }

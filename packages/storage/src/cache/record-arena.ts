@@ -14,7 +14,7 @@
 import { copyBytes, equalBytes, readU32, dataViewOf, writeU32 } from '@torc/base/bytes';
 import { type EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
 
-export const ENTRY_HEAD_BYTES = 16;
+export const ENTRY_HEADER_BYTES = 16;
 export const MAX_CHUNK_BYTES: number = 1024 * 1024;
 
 const ALIGNMENT = 8;
@@ -121,9 +121,9 @@ export class RecordArena {
     writeU32(bytes, at + 4, end - start);
     writeU32(bytes, at + 8, hash);
     writeU32(bytes, at + REFERENCED_AT, 0);
-    writeKeyPrefix(bytes, at + ENTRY_HEAD_BYTES, key.bucket, key.position);
-    copyBytes(key.bytes, key.start, key.end, bytes, at + ENTRY_HEAD_BYTES + KEY_PREFIX_BYTES);
-    copyBytes(record, start, end, bytes, at + ENTRY_HEAD_BYTES + keyBytes);
+    writeKeyPrefix(bytes, at + ENTRY_HEADER_BYTES, key.bucket, key.position);
+    copyBytes(key.bytes, key.start, key.end, bytes, at + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES);
+    copyBytes(record, start, end, bytes, at + ENTRY_HEADER_BYTES + keyBytes);
     this.#filled[chunk] = at + entryBytes(keyBytes, end - start);
     return refOf(chunk, at);
   }
@@ -142,7 +142,7 @@ export class RecordArena {
 
   recordAt(ref: number): number {
     const at = offsetOf(ref);
-    return at + ENTRY_HEAD_BYTES + readU32(this.bytesOf(ref), at);
+    return at + ENTRY_HEADER_BYTES + readU32(this.bytesOf(ref), at);
   }
 
   recordEnd(ref: number): number {
@@ -171,7 +171,7 @@ export class RecordArena {
   holds(ref: number, key: EngineKey): boolean {
     const bytes = this.bytesOf(ref);
     const at = offsetOf(ref);
-    const keyAt = at + ENTRY_HEAD_BYTES;
+    const keyAt = at + ENTRY_HEADER_BYTES;
     // A stored key consists of a database number, a hash of the user key, and the user key. Skip the hash when
     // comparing, because equal user keys have equal hashes.
     if ((((bytes[keyAt] as number) << 8) | (bytes[keyAt + 1] as number)) !== key.bucket) return false;
@@ -182,11 +182,11 @@ export class RecordArena {
 
 /** The size of an entry, padding included. */
 export function entryBytes(keyBytes: number, recordBytes: number): number {
-  return (ENTRY_HEAD_BYTES + keyBytes + recordBytes + ALIGNMENT - 1) & -ALIGNMENT;
+  return (ENTRY_HEADER_BYTES + keyBytes + recordBytes + ALIGNMENT - 1) & -ALIGNMENT;
 }
 
 /** Returns the address (`ref`) that lies `bytes` after the given address, in the same chunk. */
-export function refAfter(ref: number, bytes: number): number {
+export function arenaRefAfter(ref: number, bytes: number): number {
   return ref + bytes / ALIGNMENT;
 }
 

@@ -10,12 +10,12 @@
  * name, and the record is a u64. An entry of kind `patch` holds a patch (`base/record/patch.ts`) in place of a record.
  * Its base is the result of the key's previous entry, which lies in a segment of the same memtable.
  */
-import { readU32, readU53, writeU32, writeU53, copyViewBytes } from '@torc/base/bytes';
+import { readU32, readU53, writeU32, writeU53, copyBetweenDataViews } from '@torc/base/bytes';
 
 export const ENTRY_HEADER_BYTES = 8;
 export const ENTRY_FULL_RECORD = 1;
 export const ENTRY_PATCH = 2;
-export const ENTRY_STATE = 3;
+export const ENTRY_STATE_VARIABLE = 3;
 
 /**
  * An entry's kind and its `change` field (its effect on the value count) share one byte. The kind is in the low four
@@ -58,7 +58,7 @@ export function writeEntryHeader(
  */
 export function encodeStateEntry(name: number, value: number): Uint8Array {
   const bytes = new Uint8Array(STATE_ENTRY_BYTES);
-  writeEntryHeader(bytes, 0, ENTRY_STATE, KEY_COUNT_UNCHANGED, 1, 8);
+  writeEntryHeader(bytes, 0, ENTRY_STATE_VARIABLE, KEY_COUNT_UNCHANGED, 1, 8);
   bytes[ENTRY_HEADER_BYTES] = name;
   writeU53(bytes, ENTRY_HEADER_BYTES + 1, value);
   return bytes;
@@ -90,7 +90,7 @@ export function readEntries(bytes: Uint8Array, start: number, end: number, count
     const recordStart = keyStart + (head & 0xffffff);
     const recordEnd = recordStart + readU32(bytes, at + 4);
     if (recordEnd > end) return false;
-    if (kind === ENTRY_STATE) {
+    if (kind === ENTRY_STATE_VARIABLE) {
       if (recordStart - keyStart !== 1 || recordEnd - recordStart !== 8) return false;
       sink.state(bytes[keyStart] as number, readU53(bytes, recordStart));
     } else if (kind === ENTRY_FULL_RECORD) {
@@ -116,7 +116,7 @@ export function copyEntryKeys(entries: DataView, start: number, end: number, int
   for (let from = start; from < end; ) {
     const length = ENTRY_HEADER_BYTES + (entries.getUint32(from, true) & 0xffffff);
     if (to + length <= into.roomBytes) {
-      copyViewBytes(entries, from, from + length, into.words, to);
+      copyBetweenDataViews(entries, from, from + length, into.words, to);
       into.words.setUint32(to + 4, 0);
     }
     to += length;

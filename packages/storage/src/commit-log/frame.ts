@@ -23,7 +23,7 @@ export const FRAME_ALIGNMENT = 8;
  * A log segment may reuse an old file. In such a file, this many zero bytes follow the last frame, to separate the new
  * frames from the stale contents.
  */
-export const END_MARK_BYTES = 32;
+export const END_OF_LOG_MARKER_BYTES = 32;
 
 /** Version 1 checksums frames with CRC-32C. Version 2 uses XXH32, which is faster for large batches. */
 export const FILE_FORMAT_VERSION = 2;

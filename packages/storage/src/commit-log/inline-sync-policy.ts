@@ -41,7 +41,7 @@ const DEFAULT_SYNC_LIMITS: InlineSyncLimits = {
  * higher than the defaults: while a sync blocks the main thread, commands and peer messages accumulate and form a
  * larger batch. The cost is that a read may wait a few ms for a sync.
  */
-export const REPLICATED_SYNC_LIMITS: InlineSyncLimits = {
+export const CLUSTER_INLINE_SYNC_LIMITS: InlineSyncLimits = {
   fastMs: { p90: 5, p99: 12 },
   maxInlineBytes: 768 * 1024,
   earlyBytes: 512 * 1024,

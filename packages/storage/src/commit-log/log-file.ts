@@ -11,7 +11,7 @@ import type { Probe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
 import {
   encodeFileHeader,
-  END_MARK_BYTES,
+  END_OF_LOG_MARKER_BYTES,
   FILE_FORMAT_VERSION,
   FILE_HEADER_BYTES,
   FRAME_HEADER_BYTES,
@@ -66,7 +66,7 @@ export class LogFile {
     this.#allocatedBytes = olderBytes;
     this.#olderBytes = olderBytes;
     this.#pool = ports.disk.open(path + TEMPORARY_SUFFIX);
-    const bytes = new Uint8Array(FILE_HEADER_BYTES + END_MARK_BYTES);
+    const bytes = new Uint8Array(FILE_HEADER_BYTES + END_OF_LOG_MARKER_BYTES);
     this.seed = encodeFileHeader({ ...header, olderBytes }, bytes);
     this.#endBytes = 0;
     try {
@@ -125,12 +125,12 @@ export class LogFile {
 
   /**
    * Appends `bytes` from `start` to `end` to the file. After a `DiskError`, part of the data may be in the file, and
-   * the caller must remove it with `truncatePartial`. In the array, `END_MARK_BYTES` zeros must follow `end`. In a
-   * reused file these zeros are written too, to separate the new data from the file's old contents.
+   * the caller must remove it with `truncatePartial`. In the array, `END_OF_LOG_MARKER_BYTES` zeros must follow `end`.
+   * In a reused file these zeros are written too, to separate the new data from the file's old contents.
    */
   append(bytes: Uint8Array, start: number, end: number, mode: AppendMode = 'cached'): void {
     const room = this.#olderBytes - (this.#endBytes + end - start);
-    const stop = end + Math.max(0, Math.min(END_MARK_BYTES, room));
+    const stop = end + Math.max(0, Math.min(END_OF_LOG_MARKER_BYTES, room));
     let at = start;
     while (at < stop) {
       const written = this.#file.writeNow(bytes, at, stop - at, this.#endBytes + at - start, mode);

@@ -10,7 +10,7 @@ import type { Probe } from '@torc/base/ports/probe';
 import { readEntries, type EntrySink } from './entry.ts';
 import {
   decodeFileHeader,
-  END_MARK_BYTES,
+  END_OF_LOG_MARKER_BYTES,
   FILE_HEADER_BYTES,
   FRAME_ALIGNMENT,
   FRAME_TYPE_CLOSED,
@@ -71,8 +71,8 @@ export class LogReader {
     while (at > start && bytes[at - 1] === 0) at -= 1;
     if (at > header.olderBytes) return at;
     // In a reused file, the remains of a torn frame look the same as the file's old contents. The writer puts
-    // `END_MARK_BYTES` zeros after the last frame, so check only whether those zeros are intact.
-    const markEnd = Math.min(start + END_MARK_BYTES, header.olderBytes, limit);
+    // `END_OF_LOG_MARKER_BYTES` zeros after the last frame, so check only whether those zeros are intact.
+    const markEnd = Math.min(start + END_OF_LOG_MARKER_BYTES, header.olderBytes, limit);
     for (let mark = start; mark < markEnd; mark += 1) if (bytes[mark] !== 0) return markEnd;
     return start;
   }
@@ -94,7 +94,7 @@ export class LogReader {
  * Returns the offset within a log frame of the first byte that the frame's checksum covers. To test the simulator, a
  * deliberate bug can be enabled that leaves the frame header out of the checksum.
  */
-export function checksumStartOf(probe: Probe): number {
+export function checksumStartOffset(probe: Probe): number {
   return probe.planted('checksum-over-body-only') ? FRAME_HEADER_BYTES : CHECKSUM_START_OFFSET;
 }
 

@@ -138,7 +138,7 @@ export class LogRollover {
     try {
       return LogFile.create(this.#ports, logName(this.number), header, this.#ports.olderSegments?.take());
     } catch (error) {
-      if (!freeSpaceForRetry(error, this.#ports)) throw error;
+      if (!releaseReserveIfDiskFull(error, this.#ports)) throw error;
       return LogFile.create(this.#ports, logName(this.number), header);
     }
   }
@@ -175,6 +175,6 @@ export class LogRollover {
 }
 
 /** If `error` is a full disk, releases the space reserve and returns whether a retry may succeed. */
-export function freeSpaceForRetry(error: unknown, ports: Pick<LogPorts, 'makeRoom'>): boolean {
+export function releaseReserveIfDiskFull(error: unknown, ports: Pick<LogPorts, 'makeRoom'>): boolean {
   return error instanceof DiskError && error.code === 'full' && ports.makeRoom?.() === true;
 }

@@ -22,7 +22,7 @@ import {
   type FrameHeader,
 } from './frame.ts';
 import { LogFile, type FilePorts } from './log-file.ts';
-import { checksumStartOf, LogReader, readFileHeader, walkFrames, type FrameScanResult } from './log-reader.ts';
+import { checksumStartOffset, LogReader, readFileHeader, walkFrames, type FrameScanResult } from './log-reader.ts';
 import { logName, logNumbers } from './names.ts';
 import type { DamagePolicy } from './salvage.ts';
 
@@ -89,7 +89,7 @@ export class LogRecovery {
     this.#sink = sink;
     this.#stopsSilently = ports.probe.planted('replay-stops-at-bad-frame');
     this.#forgetsEnd = ports.probe.planted('clean-end-forgotten');
-    this.#checksumStart = checksumStartOf(ports.probe);
+    this.#checksumStart = checksumStartOffset(ports.probe);
   }
 
   /**

@@ -10,7 +10,7 @@ import type { AppendMode } from '@torc/base/ports/disk';
 import type { BatchBuffer } from './batch-buffer.ts';
 import type { CleanShutdownMarker } from './clean-shutdown-marker.ts';
 import {
-  END_MARK_BYTES,
+  END_OF_LOG_MARKER_BYTES,
   FILE_HEADER_BYTES,
   FRAME_TYPE_CLOSED,
   FRAME_TYPE_ENTRIES,
@@ -20,11 +20,11 @@ import {
   sealFrame,
 } from './frame.ts';
 import type { LogFile } from './log-file.ts';
-import { checksumStartOf } from './log-reader.ts';
+import { checksumStartOffset } from './log-reader.ts';
 import type { LogPorts, CommitLogOptions } from './log-ports.ts';
-import { LogRollover, freeSpaceForRetry } from './log-rollover.ts';
+import { LogRollover, releaseReserveIfDiskFull } from './log-rollover.ts';
 
-export interface SegmentHooks {
+export interface SegmentWriterHooks {
   /** Called during a rollover to a new log segment, once all data in the old segment is durable. */
   oldSynced(): void;
   /** Called when a rollover to a new log segment has finished, and that segment accepts writes. */
@@ -38,7 +38,7 @@ export interface SegmentHooks {
 export class SegmentWriter {
   readonly #ports: LogPorts;
   readonly #sizes: CommitLogOptions;
-  readonly #hooks: SegmentHooks;
+  readonly #hooks: SegmentWriterHooks;
   readonly #checksumStart: number;
   #file: LogFile;
   /**
@@ -57,7 +57,7 @@ export class SegmentWriter {
   #abandoned = false;
   #settled: Promise<void> = Promise.resolve();
 
-  constructor(ports: LogPorts, sizes: CommitLogOptions, file: LogFile, nextFrame: number, hooks: SegmentHooks) {
+  constructor(ports: LogPorts, sizes: CommitLogOptions, file: LogFile, nextFrame: number, hooks: SegmentWriterHooks) {
     this.#ports = ports;
     this.#sizes = sizes;
     this.#file = file;
@@ -65,7 +65,7 @@ export class SegmentWriter {
     this.nextFrame = nextFrame;
     this.#syncedBytes = file.endBytes;
     this.#hooks = hooks;
-    this.#checksumStart = checksumStartOf(ports.probe);
+    this.#checksumStart = checksumStartOffset(ports.probe);
   }
 
   /** The number of the active segment, or of the old one during a rollover. */
@@ -132,7 +132,7 @@ export class SegmentWriter {
     try {
       this.#append(batch.bytes, fields, mode);
     } catch (error) {
-      if (!freeSpaceForRetry(error, this.#ports)) throw error;
+      if (!releaseReserveIfDiskFull(error, this.#ports)) throw error;
       this.#append(batch.bytes, fields, mode);
     }
     this.nextFrame += 1;
@@ -248,7 +248,7 @@ export class SegmentWriter {
         synced: this.#file.endBytes,
         batch: this.nextFrame,
       };
-      const bytes = new Uint8Array(FRAME_HEADER_BYTES + END_MARK_BYTES);
+      const bytes = new Uint8Array(FRAME_HEADER_BYTES + END_OF_LOG_MARKER_BYTES);
       this.#append(bytes, fields);
       const { number: segment, endBytes } = this.#file;
       end = { segment, endBytes, nextBatch: this.nextFrame, checksum: readU32(bytes, 0) };
@@ -269,7 +269,7 @@ export class SegmentWriter {
 
   #append(bytes: Uint8Array, fields: FrameHeader, mode?: AppendMode): void {
     const end = sealFrame(bytes, 0, fields, this.#file.seed, this.#checksumStart);
-    bytes.fill(0, end, end + END_MARK_BYTES);
+    bytes.fill(0, end, end + END_OF_LOG_MARKER_BYTES);
     this.#file.append(bytes, 0, end, mode);
     this.#writtenBytes += end;
   }

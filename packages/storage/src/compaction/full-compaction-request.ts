@@ -21,11 +21,14 @@ export interface FullCompactionRequest {
 
 export const NO_COMPACTION_REQUEST: FullCompactionRequest = { maxRank: 0, rewritesBelow: 0 };
 
-export function requestedRuns(runs: readonly SortedRun[], { maxRank }: FullCompactionRequest): readonly SortedRun[] {
+export function upperRunsToCompact(
+  runs: readonly SortedRun[],
+  { maxRank }: FullCompactionRequest,
+): readonly SortedRun[] {
   return runs.filter(({ rank }) => rank !== 0 && rank <= maxRank);
 }
 
-export function requestedBottomTables(
+export function bottomTablesToCompact(
   runs: readonly SortedRun[],
   { rewritesBelow }: FullCompactionRequest,
   { horizon, wallMs }: PurgeRule,
@@ -40,14 +43,14 @@ export function requestedBottomTables(
  * Estimates how many bytes of tables a requested full compaction still has to rewrite. Returns undefined if no table is
  * left.
  */
-export function remainingBytes(
+export function bytesLeftToCompact(
   runs: readonly SortedRun[],
   request: FullCompactionRequest,
   rule: PurgeRule,
 ): number | undefined {
   const tables = [
-    ...requestedRuns(runs, request).flatMap((run) => run.tables),
-    ...requestedBottomTables(runs, request, rule),
+    ...upperRunsToCompact(runs, request).flatMap((run) => run.tables),
+    ...bottomTablesToCompact(runs, request, rule),
   ];
   return tables.length === 0 ? undefined : Math.ceil(tables.reduce((sum, live) => sum + estimateLiveBytes(live), 0));
 }

@@ -3,7 +3,7 @@
  * Dropping a version therefore lowers the count only if no memtable or newer sorted run has the key.
  */
 import { EngineKey } from '../key.ts';
-import { storedKeyHash } from '../key-hash.ts';
+import { engineKeyHash } from '../key-hash.ts';
 import type { Manifest } from '../manifest/manifest.ts';
 import type { MemtableSet } from '../memtable/memtable-set.ts';
 import type { BlockStore } from '../read/block-store.ts';
@@ -97,7 +97,7 @@ export function adjustKeyCounts(
 
 function keyOf(bytes: Uint8Array, { manifest }: KeyCountParts): EngineKey {
   const key = new EngineKey().pointAtEncoded(bytes, 0, bytes.length);
-  key.hash = storedKeyHash(bytes, 0, bytes.length, manifest.contents);
+  key.hash = engineKeyHash(bytes, 0, bytes.length, manifest.contents);
   return key;
 }
 

@@ -7,7 +7,7 @@
  */
 import { DamageError } from '@torc/base/errors';
 import { winnerIsTombstone } from '@torc/base/record/encoded-record';
-import { AT_END, type Cursor, type CursorCode, NEEDS_DISK } from '../cursor.ts';
+import { AT_END, type Cursor, type CursorResultCode, NEEDS_DISK } from '../cursor.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { type PurgeRule, isPurgeable } from './purge-rule.ts';
@@ -27,7 +27,7 @@ export interface MergeOutput {
   ): void;
 }
 
-export interface MergeRule extends PurgeRule {
+export interface MergePurgeRule extends PurgeRule {
   /**
    * Whether the merge's input tables contain the oldest data in their key range, so that no other table has older
    * records of those keys.
@@ -36,7 +36,7 @@ export interface MergeRule extends PurgeRule {
 }
 
 /** Records in runs that are newer than the inputs and are not part of the compaction. */
-export interface NewerRecords {
+export interface NewerRecordLookup {
   /** Whether a newer record supersedes this key's record. */
   covers(keyBytes: Uint8Array, keyStart: number, keyEnd: number): boolean;
 }
@@ -68,12 +68,12 @@ export class TableMerge {
   readonly purgedKeys: Uint8Array[] = [];
   readonly #input: Cursor;
   readonly #output: MergeOutput;
-  readonly #rule: MergeRule;
-  readonly #newer: NewerRecords | undefined;
+  readonly #rule: MergePurgeRule;
+  readonly #newer: NewerRecordLookup | undefined;
   #hasBegun = false;
   #isDone = false;
 
-  constructor(input: Cursor, output: MergeOutput, rule: MergeRule, newer?: NewerRecords) {
+  constructor(input: Cursor, output: MergeOutput, rule: MergePurgeRule, newer?: NewerRecordLookup) {
     this.#input = input;
     this.#output = output;
     this.#rule = rule;
@@ -96,7 +96,7 @@ export class TableMerge {
     return 'done';
   }
 
-  #read(): CursorCode {
+  #read(): CursorResultCode {
     if (this.#hasBegun) return this.#input.next();
     const code = this.#input.seek(NO_BYTES, 0, 0);
     this.#hasBegun = code !== NEEDS_DISK;
@@ -137,7 +137,7 @@ export interface TableOutput extends MergeOutput {
 }
 
 /** Splits a stream of entries into tables. A table is created only when it has an entry, so none is empty. */
-export class SplitOutput implements MergeOutput {
+export class TableSplittingOutput implements MergeOutput {
   readonly #begin: () => TableOutput;
   readonly #targetBytes: number;
   readonly #finished: TableMeta[] = [];

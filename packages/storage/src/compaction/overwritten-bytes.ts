@@ -6,7 +6,7 @@
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { sumTableMeta, type SortedRun } from '../version/version.ts';
 
-export class OverwrittenBytes {
+export class OverwrittenBytesEstimator {
   /** Number of writes since startup that superseded a record in a memtable or a table. */
   records = 0;
   #bytes = 0;

@@ -20,13 +20,13 @@
 import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import type { KeyRange } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-import { coversKeys, overlapsKeys } from '../version/key-ranges.ts';
+import { coversKeyInterval, overlapsKeyInterval } from '../version/key-ranges.ts';
 import { sumTableMeta, type LiveTable, type SortedRun } from '../version/version.ts';
 import { uncompressedBytes } from './overwritten-bytes.ts';
-import { planTableShrink } from './table-shrink.ts';
+import { planSingleTableCompaction } from './table-shrink.ts';
 import { nextCompactionSlice } from './slice.ts';
 import { estimateLiveBytes, estimateRangeBytes } from './range-size.ts';
-import { requestedBottomTables, requestedRuns, type FullCompactionRequest } from './full-compaction-request.ts';
+import { bottomTablesToCompact, upperRunsToCompact, type FullCompactionRequest } from './full-compaction-request.ts';
 
 export interface PlanOptions {
   readonly tierRuns: number;
@@ -131,7 +131,7 @@ export function planCompaction(runs: readonly SortedRun[], options: PlanOptions)
   const isBlocked =
     fullRuns.length > 0 && !(fullRuns.every(isUndamaged) && (bottom === undefined || isUndamaged(bottom)));
   const lean = isBlocked ? lowGarbageUnlessRequested(runs, options) : options.lean;
-  const covered = isTight || isBlocked ? planTableShrink(runs, { ...options, lean }) : undefined;
+  const covered = isTight || isBlocked ? planSingleTableCompaction(runs, { ...options, lean }) : undefined;
   if (covered !== undefined) return covered;
   if (fullRuns.length > 0) {
     const step = isBlocked ? undefined : planStep(fullRuns, bottom, options);
@@ -166,7 +166,7 @@ function fullCompactionRuns(
   // On a full disk, start a full compaction only if there are tombstones or enough overwritten data for it to free
   // space.
   if (options.isDiskFull) return tombstones > 0 || options.liveShare < MOSTLY_LIVE ? upper : [];
-  const requested = requestedRuns(upper, options.requested);
+  const requested = upperRunsToCompact(upper, options.requested);
   // Detect a full compaction that has begun but not finished. Each step of a full compaction merges one key range, and
   // adds that range to the `holes` field of its input tables. So find the newest sorted run that has a table with
   // `holes`. That run and all older runs are being compacted.
@@ -276,7 +276,7 @@ function planSingleTable(bottom: SortedRun | undefined, options: PlanOptions): C
 }
 
 function planRequested(bottom: SortedRun | undefined, options: PlanOptions): CompactionPlan | undefined {
-  for (const live of requestedBottomTables(bottom === undefined ? [] : [bottom], options.requested, options)) {
+  for (const live of bottomTablesToCompact(bottom === undefined ? [] : [bottom], options.requested, options)) {
     const bytes = estimateLiveBytes(live);
     if (live.placed.damaged.length === 0 && bytes <= options.roomBytes) return rewriteOf(live, 'expired', bytes);
   }
@@ -323,7 +323,9 @@ function tierOf(run: SortedRun, { memtableBytes, tierRuns }: PlanOptions): numbe
 /** Returns the run reduced to the tables that overlap the range. */
 function within(run: SortedRun, range: KeyRange): SortedRun {
   const tables = run.tables.filter(({ placed: { meta, holes } }) => {
-    return overlapsKeys(range, meta.firstKey, meta.lastKey) && !coversKeys(holes, meta.firstKey, meta.lastKey);
+    return (
+      overlapsKeyInterval(range, meta.firstKey, meta.lastKey) && !coversKeyInterval(holes, meta.firstKey, meta.lastKey)
+    );
   });
   return { ...run, tables };
 }

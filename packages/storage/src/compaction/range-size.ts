@@ -5,15 +5,15 @@
  */
 import { compareKeys, type KeyRange } from '../key.ts';
 import {
-  handleBytes,
-  handleOffset,
+  readBlockHandleSize,
+  readBlockHandleOffset,
   indexCount,
   indexEntryAt,
   indexLowerBound,
   TOP_INDEX_ENTRY_BYTES,
   INDEX_HANDLE_OFFSET,
 } from '../sstable/index-block.ts';
-import { separatorAt } from '../sstable/separators.ts';
+import { indexSeparatorKeyAt } from '../sstable/separators.ts';
 import type { LiveTable, SortedRun } from '../version/version.ts';
 
 const NO_KEY = new Uint8Array(0);
@@ -58,10 +58,10 @@ function bytesBelow({ placed: { meta }, table }: LiveTable, key: Uint8Array): nu
 }
 
 /** Yields the keys at which a table can be split, in order from `from`. Each is the end of an index partition. */
-export function* splitKeysFrom({ table: { topIndex } }: LiveTable, from: Uint8Array): Generator<Uint8Array> {
+export function* tableSplitPoints({ table: { topIndex } }: LiveTable, from: Uint8Array): Generator<Uint8Array> {
   const count = indexCount(topIndex);
   for (let i = indexLowerBound(topIndex, TOP_INDEX_ENTRY_BYTES, from, 0, from.length); i < count; i += 1) {
-    yield separatorAt(topIndex, count, i, TOP_INDEX_ENTRY_BYTES);
+    yield indexSeparatorKeyAt(topIndex, count, i, TOP_INDEX_ENTRY_BYTES);
   }
 }
 
@@ -71,5 +71,5 @@ export function* splitKeysFrom({ table: { topIndex } }: LiveTable, from: Uint8Ar
  */
 function endOf(topIndex: Uint8Array, count: number, partition: number): number {
   const handle = indexEntryAt(topIndex, count, partition) + INDEX_HANDLE_OFFSET;
-  return handleOffset(topIndex, handle) + handleBytes(topIndex, handle);
+  return readBlockHandleOffset(topIndex, handle) + readBlockHandleSize(topIndex, handle);
 }

@@ -7,7 +7,7 @@ import { compareKeys, type KeyRange } from '../key.ts';
 import { firstKeyOutside, keyRangeOf } from '../version/key-ranges.ts';
 import { successorKey } from '../sstable/separators.ts';
 import { type LiveTable, type SortedRun, sumTableMeta } from '../version/version.ts';
-import { estimateRangeBytes, splitKeysFrom } from './range-size.ts';
+import { estimateRangeBytes, tableSplitPoints } from './range-size.ts';
 
 export interface CompactionSlice {
   readonly range: KeyRange;
@@ -87,7 +87,7 @@ function cutAt(
     }
   }
   let cut: Uint8Array | undefined;
-  for (const separator of largest === undefined ? [] : splitKeysFrom(largest, start)) {
+  for (const separator of largest === undefined ? [] : tableSplitPoints(largest, start)) {
     const to = successorKey(separator);
     if (range.to !== undefined && compareKeys(to, range.to) >= 0) break;
     if (cut !== undefined && estimateRangeBytes(upper, { from: range.from, to }) > maxBytes) break;

@@ -23,7 +23,10 @@ const HOLES_SHARE = 0.5;
  * Plans the rewrite of one table that is likely to shrink and whose output fits on the disk. `runs` is ordered newest
  * first. The oldest runs are tried first, because they have the most garbage.
  */
-export function planTableShrink(runs: readonly SortedRun[], options: PlanOptions): CompactionPlan | undefined {
+export function planSingleTableCompaction(
+  runs: readonly SortedRun[],
+  options: PlanOptions,
+): CompactionPlan | undefined {
   const roomBytes = options.roomBytes / options.liveShare;
   for (let at = runs.length - 1; at >= 0; at -= 1) {
     const { rank, tables } = runs[at] as SortedRun;

@@ -13,7 +13,7 @@
 import type { KeyRange } from '../key.ts';
 import { FIRST_ENTRY_OFFSET } from '../memtable/arena.ts';
 import {
-  ENTRY_HEAD_BYTES,
+  ENTRY_HEADER_BYTES,
   entryBytes,
   entryIsDead,
   entryKeyBytes,
@@ -24,8 +24,8 @@ import type { BlockStore } from '../read/block-store.ts';
 import type { Table } from '../sstable/table.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import type { LiveTable } from '../version/version.ts';
-import { ExpiredKeys, type ExpirySearch } from './expiry-search.ts';
-import { TableExpiries } from './table-expiries.ts';
+import { ExpiredKeys, type ExpiredKeyQuery } from './expiry-search.ts';
+import { TableExpiryTracker } from './table-expiry-tracker.ts';
 
 const EVERYTHING: readonly KeyRange[] = [{ from: new Uint8Array(0) }];
 
@@ -33,7 +33,7 @@ export class ExpiryIndex {
   readonly #memtables: MemtableSet;
   readonly #versionSet: VersionSet;
   readonly #blocks: BlockStore;
-  readonly #tables = new WeakMap<Table, TableExpiries>();
+  readonly #tables = new WeakMap<Table, TableExpiryTracker>();
 
   constructor(memtables: MemtableSet, versionSet: VersionSet, blocks: BlockStore) {
     this.#memtables = memtables;
@@ -58,7 +58,7 @@ export class ExpiryIndex {
    * Searches for keys whose values may have expired. It yields the keys found after each memtable chunk or table block
    * that it reads, so that the caller can pace the search.
    */
-  async *search(search: ExpirySearch): AsyncGenerator<Uint8Array[]> {
+  async *search(search: ExpiredKeyQuery): AsyncGenerator<Uint8Array[]> {
     for (const held of this.#allMemtables()) {
       // Skip a memtable that has been flushed in the meantime. Its entries are found by searching its table.
       if (this.#allMemtables().includes(held)) yield* searchMemtable(held, search);
@@ -76,7 +76,7 @@ export class ExpiryIndex {
     }
   }
 
-  async *#searchTable(live: LiveTable, search: ExpirySearch): AsyncGenerator<Uint8Array[]> {
+  async *#searchTable(live: LiveTable, search: ExpiredKeyQuery): AsyncGenerator<Uint8Array[]> {
     const { placed, table } = live;
     for (const partition of this.#duePartitions(table, search.cutoffMs)) {
       // Stop if a compaction has replaced the table. The compaction's output is covered by the next search.
@@ -95,9 +95,9 @@ export class ExpiryIndex {
     return expiring === 0 || lowExpiryMs > cutoffMs ? [] : this.#expiriesOf(table).duePartitions(cutoffMs);
   }
 
-  #expiriesOf(table: Table): TableExpiries {
+  #expiriesOf(table: Table): TableExpiryTracker {
     let expiries = this.#tables.get(table);
-    if (expiries === undefined) this.#tables.set(table, (expiries = new TableExpiries(table, this.#blocks)));
+    if (expiries === undefined) this.#tables.set(table, (expiries = new TableExpiryTracker(table, this.#blocks)));
     return expiries;
   }
 
@@ -110,7 +110,7 @@ export class ExpiryIndex {
   }
 }
 
-function* searchMemtable(held: RefCountedMemtable, search: ExpirySearch): Generator<Uint8Array[]> {
+function* searchMemtable(held: RefCountedMemtable, search: ExpiredKeyQuery): Generator<Uint8Array[]> {
   const { arena, expiries } = held.memtable;
   held.pin();
   try {
@@ -122,8 +122,8 @@ function* searchMemtable(held: RefCountedMemtable, search: ExpirySearch): Genera
       const found = new ExpiredKeys(search);
       for (let at = FIRST_ENTRY_OFFSET, end = arena.filledBytes(chunk); at < end; at += entryBytes(bytes, at)) {
         if (entryIsDead(bytes, at)) continue;
-        const recordAt = at + ENTRY_HEAD_BYTES + entryKeyBytes(bytes, at);
-        found.visit(bytes, at + ENTRY_HEAD_BYTES, recordAt, bytes, recordAt, recordAt + entryRecordBytes(bytes, at));
+        const recordAt = at + ENTRY_HEADER_BYTES + entryKeyBytes(bytes, at);
+        found.visit(bytes, at + ENTRY_HEADER_BYTES, recordAt, bytes, recordAt, recordAt + entryRecordBytes(bytes, at));
       }
       expiries.earliestMs[chunk] = found.nextExpiryMs;
       yield found.keys;

@@ -3,7 +3,7 @@ import { decodeRecord } from '@torc/base/record/codec';
 import { siblingCount, winnerExpiresAtMs, winnerIsTombstone } from '@torc/base/record/encoded-record';
 import { keyPrefixAsNumber } from '../key.ts';
 
-export interface ExpirySearch {
+export interface ExpiredKeyQuery {
   /** Values that expire at or before this time are reported. In ms since 1970. */
   readonly cutoffMs: number;
   /**
@@ -23,9 +23,9 @@ export class ExpiredKeys {
   /** Copies of the expired engine keys. */
   readonly keys: Uint8Array[] = [];
   nextExpiryMs: number = Number.POSITIVE_INFINITY;
-  readonly #search: ExpirySearch;
+  readonly #search: ExpiredKeyQuery;
 
-  constructor(search: ExpirySearch) {
+  constructor(search: ExpiredKeyQuery) {
     this.#search = search;
   }
 

@@ -3,9 +3,9 @@ import { readU32 } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import { isValidFilter, filterMayContain, FILTER_TRAILER_BYTES } from '../filter/bloom.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
-import { readBlockNow } from '../sstable/block-io.ts';
+import { readBlockSync } from '../sstable/block-io.ts';
 import type { TableBlock } from '../sstable/table-blocks.ts';
-import { type HashKeys, storedKeyHash } from '../key-hash.ts';
+import { type KeyHashSeed, engineKeyHash } from '../key-hash.ts';
 import type { Table } from '../sstable/table.ts';
 import type { InspectPorts } from './inspect-ports.ts';
 
@@ -31,7 +31,7 @@ export function reportFilters(
   ports: InspectPorts,
   table: Table,
   handles: readonly TableBlock[],
-  { probes: questions, hashKeys }: { readonly probes: number; readonly hashKeys: HashKeys },
+  { probes: questions, hashKeys }: { readonly probes: number; readonly hashKeys: KeyHashSeed },
 ): FilterReport | undefined {
   const filters = handles.map((handle) => readFilter(ports, table, handle)).filter((filter) => filter !== undefined);
   const [first] = filters;
@@ -57,7 +57,7 @@ export function reportFilters(
 
 function readFilter({ compressor }: InspectPorts, table: Table, handle: TableBlock): Uint8Array | undefined {
   try {
-    const filter = readBlockNow(table.file, table, handle, compressor);
+    const filter = readBlockSync(table.file, table, handle, compressor);
     return isValidFilter(filter, 0, filter.length) ? filter : undefined;
   } catch (error) {
     if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
@@ -70,14 +70,14 @@ function countPassed(
   { random }: InspectPorts,
   filters: readonly Uint8Array[],
   questions: number,
-  hashKeys: HashKeys,
+  hashKeys: KeyHashSeed,
 ): number {
   const key = new Uint8Array(KEY_PREFIX_BYTES + ABSENT_KEY_BYTES);
   let passed = 0;
   for (let i = 0; i < questions; i += 1) {
     for (let at = KEY_PREFIX_BYTES; at < key.length; at += 1) key[at] = random.below(256);
     const filter = filters[i % filters.length] as Uint8Array;
-    if (filterMayContain(filter, 0, filter.length, storedKeyHash(key, 0, key.length, hashKeys))) passed += 1;
+    if (filterMayContain(filter, 0, filter.length, engineKeyHash(key, 0, key.length, hashKeys))) passed += 1;
   }
   return passed;
 }

@@ -8,7 +8,7 @@ import type { ManifestContents, ManifestTable } from '../manifest/edit.ts';
 import { tableName } from '../sstable/names.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { Table } from '../sstable/table.ts';
-import { coversKeys, coversRange, overlapsKeys, subtractRanges } from '../version/key-ranges.ts';
+import { coversKeyInterval, coversRange, overlapsKeyInterval, subtractRanges } from '../version/key-ranges.ts';
 import { errorDetail } from './files.ts';
 import type { Findings } from './findings.ts';
 import { keyText, rangeText } from './key-text.ts';
@@ -128,10 +128,10 @@ export class TablesFsck {
   #checkRanges({ meta, holes, damaged }: ManifestTable): void {
     const path = tableName(meta.number);
     for (const range of [...holes, ...damaged]) {
-      if (overlapsKeys(range, meta.firstKey, meta.lastKey)) continue;
+      if (overlapsKeyInterval(range, meta.firstKey, meta.lastKey)) continue;
       this.#findings.add('uselessRange', { path }, `keys ${rangeText(range)} are outside this table's key range`);
     }
-    if (coversKeys(holes, meta.firstKey, meta.lastKey)) {
+    if (coversKeyInterval(holes, meta.firstKey, meta.lastKey)) {
       this.#findings.add('uselessRange', { path }, 'all keys of the table are obsolete, but it was not removed');
     }
     for (const range of damaged.flatMap((marked) => subtractRanges(holes, marked))) {

@@ -3,9 +3,9 @@
  * is omitted.
  */
 import { printableText, readU32BigEndian } from '@torc/base/bytes';
-import { hexText } from '@torc/base/hex';
+import { encodeHex } from '@torc/base/hex';
 import { ringPositionOf } from '@torc/base/position';
-import { databaseOf, isPageBucket, KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
+import { databaseOf, isCollectionPageBucket, KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
 
 const SHOWN_BYTES = 40;
 /** A page's key is a u32 actor, a u64 stamp and a u48 page number (`docs/internals/formats/collection.md`). */
@@ -18,10 +18,10 @@ export function rangeText({ from, to }: KeyRange): string {
 export function keyText(key: Uint8Array): string {
   if (key.length === 0) return 'the start';
   const bucket = ((key[0] as number) << 8) | (key[1] ?? 0);
-  if (isPageBucket(bucket)) return `${databaseOf(bucket)}:${pageText(key)}`;
+  if (isCollectionPageBucket(bucket)) return `${databaseOf(bucket)}:${pageText(key)}`;
   // A key this short is an index separator with no user key, only a full or partial ring position. Show that position
   // in hex.
-  if (key.length <= KEY_PREFIX_BYTES && !isEmptyKey(key)) return `${bucket}:@${hexText(key.subarray(2))}`;
+  if (key.length <= KEY_PREFIX_BYTES && !isEmptyKey(key)) return `${bucket}:@${encodeHex(key.subarray(2))}`;
   const end = Math.min(key.length, KEY_PREFIX_BYTES + SHOWN_BYTES);
   return `${bucket}:"${printableText(key, KEY_PREFIX_BYTES, end)}"${end < key.length ? '…' : ''}`;
 }
@@ -36,7 +36,7 @@ function isEmptyKey(key: Uint8Array): boolean {
 
 /** A key of another length is a bound of a range, and is shown in hex. */
 function pageText(key: Uint8Array): string {
-  if (key.length !== KEY_PREFIX_BYTES + PAGE_KEY_BYTES) return `pages@${hexText(key.subarray(2))}`;
+  if (key.length !== KEY_PREFIX_BYTES + PAGE_KEY_BYTES) return `pages@${encodeHex(key.subarray(2))}`;
   const numberIn = (from: number, to: number): number =>
     key.subarray(KEY_PREFIX_BYTES + from, KEY_PREFIX_BYTES + to).reduce((sum, byte) => sum * 256 + byte, 0);
   return `page ${numberIn(12, 18)} of collection ${numberIn(0, 4)}:${numberIn(4, 12)}`;

@@ -3,12 +3,12 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { manifestName } from '../commit-log/names.ts';
 import { compareKeys } from '../key.ts';
-import { applyEdit, emptyContents } from '../manifest/contents.ts';
+import { applyEdit, emptyManifestContents } from '../manifest/contents.ts';
 import type { ManifestContents, ManifestTable } from '../manifest/edit.ts';
 import { readManifest, type ManifestReadResult } from '../manifest/read-manifest.ts';
 import { MAX_LOG_FILE_BYTES, errorDetailWithOffset, fileSizeOf } from './files.ts';
 
-export interface RunReport {
+export interface SortedRunReport {
   readonly rank: number;
   /** The tables of this sorted run, in key order. */
   readonly tables: readonly ManifestTable[];
@@ -25,7 +25,7 @@ export interface ManifestReport {
   /** Set if one of the manifest's edits is inconsistent with the edits before it. Describes the inconsistency. */
   readonly misfit?: string;
   /** The manifest's tables, grouped into sorted runs, newest run first. */
-  readonly runs: readonly RunReport[];
+  readonly runs: readonly SortedRunReport[];
 }
 
 export function inspectManifest(disk: Disk, number: number): ManifestReport {
@@ -46,7 +46,7 @@ export function inspectManifest(disk: Disk, number: number): ManifestReport {
 function replay({ path, entries }: ManifestReadResult): Pick<ManifestReport, 'contents' | 'misfit'> {
   const [snapshot] = entries;
   if (snapshot?.hashKeys === undefined) return {};
-  let contents = emptyContents(snapshot.hashKeys);
+  let contents = emptyManifestContents(snapshot.hashKeys);
   for (const { edit, offset } of entries) {
     try {
       contents = applyEdit(contents, edit, (detail) => new DamageError(path, offset, detail));
@@ -59,7 +59,7 @@ function replay({ path, entries }: ManifestReadResult): Pick<ManifestReport, 'co
 }
 
 /** Groups the tables into runs by rank: newest run first, and each run in key order. */
-export function sortedRunsOf(contents: ManifestContents | undefined): RunReport[] {
+export function sortedRunsOf(contents: ManifestContents | undefined): SortedRunReport[] {
   const byRank = new Map<number, ManifestTable[]>();
   for (const placed of contents?.tables.values() ?? []) {
     const run = byRank.get(placed.rank);

@@ -4,15 +4,15 @@ import type { Cursor } from '../cursor.ts';
 import { MemtableCursor } from '../memtable/memtable-cursor.ts';
 import { DEFAULT_ENGINE_OPTIONS } from '../options.ts';
 import { MergeCursor } from '../read/merge-cursor.ts';
-import { runCursor } from '../read/snapshot.ts';
-import { readBlockNow } from '../sstable/block-io.ts';
-import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
+import { cursorOverSortedRun } from '../read/snapshot.ts';
+import { readBlockSync } from '../sstable/block-io.ts';
+import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import { type DryRunPorts, withDryRunRecovery } from './dry-run-recovery.ts';
 
 const KEPT_BLOCK_BYTES: number = 32 * 1024 * 1024;
 
-export interface OfflineRecords {
+export interface OfflineRecordReader {
   /** The format version of the commit log. */
   readonly logVersion: number;
   /** Returns a cursor over all records. It blocks on the disk, and never returns `NEEDS_DISK`. */
@@ -20,11 +20,11 @@ export interface OfflineRecords {
 }
 
 /** Throws the error that startup would throw. The records are valid until `work` returns. */
-export function withOfflineRecords<T>(ports: DryRunPorts, work: (records: OfflineRecords) => T): T {
+export function withOfflineRecordReader<T>(ports: DryRunPorts, work: (records: OfflineRecordReader) => T): T {
   return withDryRunRecovery(ports, DEFAULT_ENGINE_OPTIONS, ({ memtables, file }, versionSet) => {
     const { memtable } = memtables.active;
     const blocks = new RecentBlocks(versionSet, ports.compressor);
-    const runs = (): Cursor[] => versionSet.current.runs.map((run) => runCursor(run, blocks));
+    const runs = (): Cursor[] => versionSet.current.runs.map((run) => cursorOverSortedRun(run, blocks));
     return work({
       logVersion: file.version,
       open: () => new MergeCursor([new MemtableCursor(memtable), ...runs()]),
@@ -44,11 +44,11 @@ class RecentBlocks implements BlockSource {
     this.#compressor = compressor;
   }
 
-  peek(owner: BlockOwner, handle: BlockHandle): Uint8Array {
+  peek(owner: TableIdentity, handle: BlockHandle): Uint8Array {
     const name = `${owner.number} ${handle.offset}`;
     const kept = this.#kept.get(name);
     if (kept !== undefined) return kept;
-    const block = readBlockNow(this.#versionSet.prepare(owner.number).file, owner, handle, this.#compressor);
+    const block = readBlockSync(this.#versionSet.prepare(owner.number).file, owner, handle, this.#compressor);
     if (this.#keptBytes > KEPT_BLOCK_BYTES) {
       this.#kept.clear();
       this.#keptBytes = 0;

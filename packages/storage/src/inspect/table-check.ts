@@ -10,8 +10,8 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import { isValidFilter, filterMayContain } from '../filter/bloom.ts';
 import type { KeyRange } from '../key.ts';
-import { type HashKeys, storedKeyHash } from '../key-hash.ts';
-import { readBlockNow } from '../sstable/block-io.ts';
+import { type KeyHashSeed, engineKeyHash } from '../key-hash.ts';
+import { readBlockSync } from '../sstable/block-io.ts';
 import { rangeOfTable, tableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
 import { addEntryStats, emptyTableStats, type TableStats } from '../sstable/table-stats.ts';
 import { BLOCK_DATA, BLOCK_FILTER, TABLE_HEADER_BYTES } from '../sstable/table-format.ts';
@@ -36,7 +36,7 @@ export class TableCheck {
   bytes = 0;
   readonly #table: Table;
   readonly #compressor: Compressor;
-  readonly #hashKeys: HashKeys | undefined;
+  readonly #hashKeys: KeyHashSeed | undefined;
   readonly #block = new BlockValidator();
   readonly #stats: TableStats = emptyTableStats();
   #dataBlocks = 0;
@@ -50,7 +50,7 @@ export class TableCheck {
   #partition = -1;
 
   /** Without `hashKeys`, filters are not checked for false negatives. */
-  constructor(table: Table, compressor: Compressor, hashKeys: HashKeys | undefined) {
+  constructor(table: Table, compressor: Compressor, hashKeys: KeyHashSeed | undefined) {
     this.#table = table;
     this.#compressor = compressor;
     this.#hashKeys = hashKeys;
@@ -98,7 +98,7 @@ export class TableCheck {
   #check(block: TableBlock): void {
     try {
       if (block.damage !== undefined) throw block.damage;
-      const bytes = readBlockNow(this.#table.file, this.#table, block, this.#compressor);
+      const bytes = readBlockSync(this.#table.file, this.#table, block, this.#compressor);
       const problem = this.#problemOf(block, bytes);
       if (problem !== undefined) throw new DamageError(this.#table.path, block.offset, problem);
     } catch (error) {
@@ -130,7 +130,7 @@ export class TableCheck {
       if (typeof record === 'string') return record;
       addEntryStats(this.#stats, keyEnd, words, entry.recordStart, entry.recordEnd);
       this.#firstKey ??= keyBytes.slice(0, keyEnd);
-      if (this.#hashKeys !== undefined) this.#hashes.push(storedKeyHash(keyBytes, 0, keyEnd, this.#hashKeys));
+      if (this.#hashKeys !== undefined) this.#hashes.push(engineKeyHash(keyBytes, 0, keyEnd, this.#hashKeys));
       return undefined;
     });
     if (problem === undefined) this.#lastKey = keyBytes.slice(0, this.#block.keyEnd);

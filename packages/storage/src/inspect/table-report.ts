@@ -1,6 +1,6 @@
 /** Inspects one table offline. Reports its properties, its compression, and the quality of its Bloom filters. */
 import { DamageError, DiskError } from '@torc/base/errors';
-import { readBlockNow } from '../sstable/block-io.ts';
+import { readBlockSync } from '../sstable/block-io.ts';
 import { tableName } from '../sstable/names.ts';
 import { tableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
 import { BLOCK_DATA, BLOCK_FILTER, BLOCK_TRAILER_BYTES } from '../sstable/table-format.ts';
@@ -12,7 +12,7 @@ import type { InspectOptions, InspectPorts } from './inspect-ports.ts';
 import { toDisplayEntry, type DisplayEntry } from './display-entry.ts';
 import { BlockValidator } from './block-validator.ts';
 import { type DamagedBlock, describeDamage } from './table-check.ts';
-import type { HashKeys } from '../key-hash.ts';
+import type { KeyHashSeed } from '../key-hash.ts';
 
 export interface CodecTotals {
   readonly codec: number;
@@ -59,7 +59,7 @@ export function inspectTable(
   ports: InspectPorts,
   number: number,
   options: InspectOptions,
-  hashKeys: HashKeys = { hashKey0: 0, hashKey1: 0 },
+  hashKeys: KeyHashSeed = { hashKey0: 0, hashKey1: 0 },
 ): TableReport {
   const path = tableName(number);
   try {
@@ -91,7 +91,7 @@ class TableInspection {
     this.#options = options;
   }
 
-  report(hashKeys: HashKeys): TableReport {
+  report(hashKeys: KeyHashSeed): TableReport {
     this.#walk();
     const { path, number, meta, partitions, topIndex } = this.#table;
     const { probes } = this.#options;
@@ -124,7 +124,7 @@ class TableInspection {
   #read(block: TableBlock): void {
     const { offset } = block;
     try {
-      const bytes = readBlockNow(this.#table.file, this.#table, block, this.#ports.compressor);
+      const bytes = readBlockSync(this.#table.file, this.#table, block, this.#ports.compressor);
       this.#count(block, bytes);
       const problem = this.#block.walk(bytes, () => this.#visit(offset, bytes));
       if (problem !== undefined) throw new DamageError(this.#table.path, offset, problem);

@@ -1,7 +1,7 @@
 /** The compaction job, run in the worker. It merges a key range of the input tables into new tables. */
 import { assert } from '@torc/base/assert';
 import { DiskError } from '@torc/base/errors';
-import { SplitOutput, TableMerge } from '../compaction/merge-tables.ts';
+import { TableSplittingOutput, TableMerge } from '../compaction/merge-tables.ts';
 import type { Cursor } from '../cursor.ts';
 import { compareKeys } from '../key.ts';
 import { BoundedCursor } from '../read/bounded-cursor.ts';
@@ -21,8 +21,8 @@ import {
   type OutputFile,
 } from './job-codec.ts';
 import { JobThrottle } from './job-throttle.ts';
-import { type TableJobResources, withKeyFilter, type WorkerResources } from './job-resources.ts';
-import { NewerTables } from './newer-tables.ts';
+import { type TableJobResources, withGlobalKeyFilter, type WorkerResources } from './job-resources.ts';
+import { SupersededKeyChecker } from './superseded-key-checker.ts';
 import { publishTables, temporaryTableName } from './publish-table.ts';
 import { ReadAhead } from './read-ahead.ts';
 
@@ -37,9 +37,9 @@ export async function compactJob(
   const job = decodeJob<CompactJob>(input);
   const pace = new JobThrottle(ports.clock, shared[0] as SharedArrayBuffer, true);
   const runs = job.runs.map(({ tables }) => new InputRun(ports, tables, job.range.from));
-  const newer = new NewerTables(ports, job.newer, job.settings);
+  const newer = new SupersededKeyChecker(ports, job.newer, job.settings);
   try {
-    return encodeJob(await merge(withKeyFilter(ports, shared[1]), job, pace, runs, newer));
+    return encodeJob(await merge(withGlobalKeyFilter(ports, shared[1]), job, pace, runs, newer));
   } finally {
     newer.close();
     for (const run of runs) run.close();
@@ -86,11 +86,11 @@ async function merge(
   job: CompactJob,
   pace: JobThrottle,
   inputs: readonly InputRun[],
-  newer: NewerTables,
+  newer: SupersededKeyChecker,
 ): Promise<CompactResult> {
   const cursor = new BoundedCursor(new MergeCursor(inputs.map((input) => input.cursor)), job.range, []);
   const used: number[] = [];
-  const output = new SplitOutput(() => begin(ports, job, used), job.targetBytes);
+  const output = new TableSplittingOutput(() => begin(ports, job, used), job.targetBytes);
   const work = new TableMerge(cursor, output, job, job.newer.length === 0 ? undefined : newer);
   try {
     for (let progress = work.step(PIECE_BYTES); progress !== 'done'; progress = work.step(PIECE_BYTES)) {

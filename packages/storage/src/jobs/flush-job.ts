@@ -2,16 +2,16 @@
  * The flush job, run in the worker. It writes a frozen memtable in key order to one table, or to several if disk space
  * is short. The memtable's chunks are read-only by then, and are shared instead of copied.
  */
-import { chunkOf, offsetOf, prefetchEntries } from '../memtable/arena.ts';
-import { ENTRY_HEAD_BYTES, entryKeyBytes, entryRecordBytes } from '../memtable/entry-layout.ts';
-import { SplitOutput } from '../compaction/merge-tables.ts';
+import { chunkOfArenaRef, offsetOfArenaRef, prefetchEntries } from '../memtable/arena.ts';
+import { ENTRY_HEADER_BYTES, entryKeyBytes, entryRecordBytes } from '../memtable/entry-layout.ts';
+import { TableSplittingOutput } from '../compaction/merge-tables.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
-import { withKeyFilter, type TableJobResources, type WorkerResources } from './job-resources.ts';
+import { withGlobalKeyFilter, type TableJobResources, type WorkerResources } from './job-resources.ts';
 import { decodeJob, encodeJob, type FlushJob, type FlushResult, type OutputFile } from './job-codec.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import { JobThrottle } from './job-throttle.ts';
-import { sortedRefs } from './sorted-entries.ts';
+import { sortedEntryRefs } from './sorted-entries.ts';
 import { publishTables, temporaryTableName } from './publish-table.ts';
 
 /** The flush job checks whether it has been aborted each time it has written this many bytes. */
@@ -28,8 +28,8 @@ export async function flushJob(
   const [control, keyFilter, ...buffers] = shared;
   const chunks = buffers.map((buffer) => new Uint8Array(buffer));
   const pace = new JobThrottle(ports.clock, control as SharedArrayBuffer, false);
-  const refs = sortedRefs(chunks, job.filled, job.entries);
-  const result: FlushResult = { metas: await write(withKeyFilter(ports, keyFilter), job, pace, chunks, refs) };
+  const refs = sortedEntryRefs(chunks, job.filled, job.entries);
+  const result: FlushResult = { metas: await write(withGlobalKeyFilter(ports, keyFilter), job, pace, chunks, refs) };
   return encodeJob(result);
 }
 
@@ -41,7 +41,7 @@ async function write(
   refs: Int32Array,
 ): Promise<readonly TableMeta[]> {
   const used: number[] = [];
-  const output = new SplitOutput(() => {
+  const output = new TableSplittingOutput(() => {
     const file = job.outputs[used.length] as OutputFile;
     used.push(file.number);
     return new TableWriter(ports, { ...file, path: temporaryTableName(file.number) }, job.settings);
@@ -62,7 +62,7 @@ async function write(
 }
 
 /** Adds about `PIECE_BYTES` of entries, starting at index `from`. Returns the index of the next entry. */
-function addPiece(output: SplitOutput, chunks: readonly Uint8Array[], refs: Int32Array, from: number): number {
+function addPiece(output: TableSplittingOutput, chunks: readonly Uint8Array[], refs: Int32Array, from: number): number {
   let at = from;
   for (let bytes = 0; at < refs.length && bytes < PIECE_BYTES; at += 1) {
     if (at % PREFETCH_ENTRIES === 0) prefetchEntries(chunks, refs, at, Math.min(refs.length, at + PREFETCH_ENTRIES));
@@ -71,10 +71,10 @@ function addPiece(output: SplitOutput, chunks: readonly Uint8Array[], refs: Int3
   return at;
 }
 
-function addEntry(output: SplitOutput, chunks: readonly Uint8Array[], ref: number): number {
-  const bytes = chunks[chunkOf(ref)] as Uint8Array;
-  const at = offsetOf(ref);
-  const keyStart = at + ENTRY_HEAD_BYTES;
+function addEntry(output: TableSplittingOutput, chunks: readonly Uint8Array[], ref: number): number {
+  const bytes = chunks[chunkOfArenaRef(ref)] as Uint8Array;
+  const at = offsetOfArenaRef(ref);
+  const keyStart = at + ENTRY_HEADER_BYTES;
   const recordStart = keyStart + entryKeyBytes(bytes, at);
   const recordEnd = recordStart + entryRecordBytes(bytes, at);
   output.add(bytes, keyStart, recordStart, bytes, recordStart, recordEnd);

@@ -3,9 +3,9 @@
  * traces and fast enough for a few jobs a minute.
  */
 import { asciiBytes } from '@torc/base/bytes';
-import { hexBytes, hexText } from '@torc/base/hex';
+import { decodeHex, encodeHex } from '@torc/base/hex';
 import type { DamagedBlock } from '../inspect/table-check.ts';
-import type { HashKeys } from '../key-hash.ts';
+import type { KeyHashSeed } from '../key-hash.ts';
 import type { KeyRange } from '../key.ts';
 import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
 import type { LiveTable } from '../version/version.ts';
@@ -82,16 +82,16 @@ export function toInputTable({ placed: { meta, holes } }: LiveTable): InputTable
   return { number: meta.number, firstKey: meta.firstKey, lastKey: meta.lastKey, holes };
 }
 
-export interface SampleJob {
+export interface GarbageSamplingJob {
   /**
    * The sorted runs to sample, newest first. Each table's `offsets` are the file offsets, in ascending order, at which
    * an entry is sampled.
    */
   readonly runs: readonly { readonly tables: readonly (InputTable & { readonly offsets: readonly number[] })[] }[];
-  readonly secret: HashKeys;
+  readonly secret: KeyHashSeed;
 }
 
-export interface SampleResult {
+export interface GarbageSamplingResult {
   /** Number of samples whose key also has a record in a newer table. */
   readonly superseded: number;
   /**
@@ -115,7 +115,7 @@ export interface CompactResult {
 }
 
 /** The input of the job that deletes obsolete files. */
-export interface RemoveJob {
+export interface RemoveFilesJob {
   readonly paths: readonly string[];
 }
 
@@ -140,14 +140,14 @@ export interface ScrubResult {
 
 export function encodeJob(job: unknown): Uint8Array {
   return asciiBytes(
-    JSON.stringify(job, (_, value: unknown) => (value instanceof Uint8Array ? { hex: hexText(value) } : value)),
+    JSON.stringify(job, (_, value: unknown) => (value instanceof Uint8Array ? { hex: encodeHex(value) } : value)),
   );
 }
 
 export function decodeJob<T>(bytes: Uint8Array): T {
   let text = '';
   for (const byte of bytes) text += String.fromCharCode(byte);
-  return JSON.parse(text, (_, value: unknown) => (isHex(value) ? hexBytes(value.hex) : value)) as T;
+  return JSON.parse(text, (_, value: unknown) => (isHex(value) ? decodeHex(value.hex) : value)) as T;
 }
 
 function isHex(value: unknown): value is { readonly hex: string } {

@@ -5,8 +5,8 @@
 import { DamageError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Probe } from '@torc/base/ports/probe';
-import { checkBlock, readBlockNow, type TypedBlockHandle } from '../sstable/block-io.ts';
-import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
+import { checkBlock, readBlockSync, type TypedBlockHandle } from '../sstable/block-io.ts';
+import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
 import { IO_BUFFER_BYTES, type IoBufferPool } from '../sstable/io-buffer-pool.ts';
 import { BLOCK_DATA } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
@@ -33,7 +33,7 @@ export class ReadAhead implements BlockSource {
     this.#skipsChecks = probe.planted('block-checksum-skipped');
   }
 
-  peek(owner: BlockOwner, handle: BlockHandle): Uint8Array {
+  peek(owner: TableIdentity, handle: BlockHandle): Uint8Array {
     return this.#skipsChecks ? this.#unchecked(owner, handle) : this.#read(owner, handle);
   }
 
@@ -44,11 +44,11 @@ export class ReadAhead implements BlockSource {
     this.#window = NO_BYTES;
   }
 
-  #read(owner: BlockOwner, handle: TypedBlockHandle): Uint8Array {
+  #read(owner: TableIdentity, handle: TypedBlockHandle): Uint8Array {
     // Bypass the read-ahead buffer for index blocks and oversized blocks. An index is stored after its data blocks, so
     // moving the buffer to the index and back would read the table twice.
     if (handle.type !== BLOCK_DATA || handle.storedBytes > IO_BUFFER_BYTES) {
-      return readBlockNow(this.#table.file, owner, handle, this.#compressor);
+      return readBlockSync(this.#table.file, owner, handle, this.#compressor);
     }
     if (handle.offset < this.#windowAt || handle.offset + handle.storedBytes > this.#windowAt + this.#window.length) {
       this.#refill(handle.offset);
@@ -65,7 +65,7 @@ export class ReadAhead implements BlockSource {
   }
 
   /** Planted bug: returns a block even if its checksum is wrong. */
-  #unchecked(owner: BlockOwner, handle: BlockHandle): Uint8Array {
+  #unchecked(owner: TableIdentity, handle: BlockHandle): Uint8Array {
     try {
       return this.#read(owner, handle);
     } catch (error) {

@@ -5,12 +5,12 @@
  */
 import { compareBytes } from '@torc/base/bytes';
 import type { Compressor } from '@torc/base/ports/compressor';
-import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorCode, NEEDS_DISK } from '../cursor.ts';
+import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorResultCode, NEEDS_DISK } from '../cursor.ts';
 import { BlockCursor } from '../sstable/block-cursor.ts';
 import { checkBlock } from '../sstable/block-io.ts';
 import { BLOCK_DATA } from '../sstable/table-format.ts';
 import { keyRangeOf } from '../version/key-ranges.ts';
-import type { ExtentWithData } from './transfer-slice.ts';
+import type { BlockExtentWithData } from './transfer-slice.ts';
 
 /** Used in place of a path in errors, because the file is on another node. */
 export const RECEIVED_TABLE_LABEL = 'a table received from another node';
@@ -34,7 +34,7 @@ export class ReceivedRunCursor implements Cursor {
   readonly #owner = { number: 0, path: RECEIVED_TABLE_LABEL, seed: 0 };
   readonly #block = new BlockCursor(this.#owner);
   readonly #scratch = new Uint8Array(ROOM_BYTES);
-  readonly #extents: ExtentWithData[] = [];
+  readonly #extents: BlockExtentWithData[] = [];
   /** Index and offset of the next block in the first queued extent. */
   #index = 0;
   #at = 0;
@@ -50,7 +50,7 @@ export class ReceivedRunCursor implements Cursor {
    * Queues an extent (a group of received data blocks). Its blocks refer to the memory of the received message until
    * `copyOutOfSlice` is called.
    */
-  add(extent: ExtentWithData): void {
+  add(extent: BlockExtentWithData): void {
     const { from, to } = extent.range;
     this.#extents.push({ ...extent, range: keyRangeOf(from.slice(), to?.slice()) });
     this.heldBytes += extent.bytes.length;
@@ -68,11 +68,11 @@ export class ReceivedRunCursor implements Cursor {
    * Moves to the first entry. Unlike other cursors' `seek`, it needs no key, because the sending node transfers only
    * the requested key range.
    */
-  seek(): CursorCode {
+  seek(): CursorResultCode {
     return this.next();
   }
 
-  next(): CursorCode {
+  next(): CursorResultCode {
     if (this.#isInBlock && this.#block.next() && this.#show()) return AT_ENTRY;
     this.#isInBlock = false;
     for (let extent = this.#extents[0]; extent !== undefined; extent = this.#extents[0]) {
@@ -89,7 +89,7 @@ export class ReceivedRunCursor implements Cursor {
    * Loads the next block of an extent (a group of received data blocks), and moves to the block's first entry at or
    * above `range.from`. Returns false if the block has no such entry.
    */
-  #enter({ bytes, offset, range, seed, sizes }: ExtentWithData): boolean {
+  #enter({ bytes, offset, range, seed, sizes }: BlockExtentWithData): boolean {
     const [start, storedBytes] = [this.#at, sizes[this.#index] as number];
     const handle = { offset: offset + start, storedBytes, type: BLOCK_DATA };
     this.#owner.seed = seed;

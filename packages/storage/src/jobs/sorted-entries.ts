@@ -6,8 +6,8 @@
  */
 import { assert } from '@torc/base/assert';
 import { compareBytes, readU32BigEndian } from '@torc/base/bytes';
-import { chunkOf, FIRST_ENTRY_OFFSET, offsetOf, refOf } from '../memtable/arena.ts';
-import { ENTRY_HEAD_BYTES, entryBytes, entryIsDead, entryKeyBytes } from '../memtable/entry-layout.ts';
+import { chunkOfArenaRef, FIRST_ENTRY_OFFSET, offsetOfArenaRef, arenaRefOf } from '../memtable/arena.ts';
+import { ENTRY_HEADER_BYTES, entryBytes, entryIsDead, entryKeyBytes } from '../memtable/entry-layout.ts';
 
 /**
  * For sorting, each memtable entry is represented by three 32-bit words. These constants are the indexes of those
@@ -24,7 +24,7 @@ const DIGIT_MASK = (1 << DIGIT_BITS) - 1;
 /**
  * Returns the addresses (refs) of a memtable's live entries, in key order. `count` must be the number of live entries.
  */
-export function sortedRefs(chunks: readonly Uint8Array[], filled: readonly number[], count: number): Int32Array {
+export function sortedEntryRefs(chunks: readonly Uint8Array[], filled: readonly number[], count: number): Int32Array {
   let rows = new Int32Array(count * ROW_WORDS);
   let spare = new Int32Array(rows.length);
   const end = chunks.reduce((to, bytes, chunk) => noteEntries(bytes, chunk, filled[chunk] as number, rows, to), 0);
@@ -42,9 +42,9 @@ function noteEntries(bytes: Uint8Array, chunk: number, end: number, rows: Int32A
   let row = first;
   for (let at = FIRST_ENTRY_OFFSET; at < end; at += entryBytes(bytes, at)) {
     if (entryIsDead(bytes, at)) continue;
-    rows[row + POSITION] = readU32BigEndian(bytes, at + ENTRY_HEAD_BYTES + 2);
-    rows[row + BUCKET] = readU32BigEndian(bytes, at + ENTRY_HEAD_BYTES) >>> 16;
-    rows[row + REF] = refOf(chunk, at);
+    rows[row + POSITION] = readU32BigEndian(bytes, at + ENTRY_HEADER_BYTES + 2);
+    rows[row + BUCKET] = readU32BigEndian(bytes, at + ENTRY_HEADER_BYTES) >>> 16;
+    rows[row + REF] = arenaRefOf(chunk, at);
     row += ROW_WORDS;
   }
   return row;
@@ -85,10 +85,10 @@ function refsOf(rows: Int32Array, chunks: readonly Uint8Array[], refs: Int32Arra
 }
 
 function compareEntries(chunks: readonly Uint8Array[], a: number, b: number): number {
-  const aBytes = chunks[chunkOf(a)] as Uint8Array;
-  const bBytes = chunks[chunkOf(b)] as Uint8Array;
-  const aKey = offsetOf(a) + ENTRY_HEAD_BYTES;
-  const bKey = offsetOf(b) + ENTRY_HEAD_BYTES;
-  const aEnd = aKey + entryKeyBytes(aBytes, offsetOf(a));
-  return compareBytes(aBytes, aKey, aEnd, bBytes, bKey, bKey + entryKeyBytes(bBytes, offsetOf(b)));
+  const aBytes = chunks[chunkOfArenaRef(a)] as Uint8Array;
+  const bBytes = chunks[chunkOfArenaRef(b)] as Uint8Array;
+  const aKey = offsetOfArenaRef(a) + ENTRY_HEADER_BYTES;
+  const bKey = offsetOfArenaRef(b) + ENTRY_HEADER_BYTES;
+  const aEnd = aKey + entryKeyBytes(aBytes, offsetOfArenaRef(a));
+  return compareBytes(aBytes, aKey, aEnd, bBytes, bKey, bKey + entryKeyBytes(bBytes, offsetOfArenaRef(b)));
 }

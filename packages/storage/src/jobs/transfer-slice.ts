@@ -19,7 +19,7 @@ import { keyRangeOf } from '../version/key-ranges.ts';
 const MAX_SOURCES = 1024;
 
 /** Consecutive data blocks of one file. */
-export interface Extent {
+export interface BlockExtent {
   /**
    * `seed` is the seed of the source file's block checksums. `offset` is the position of the first block in that file.
    */
@@ -34,21 +34,21 @@ export interface Extent {
   readonly sizes: readonly number[];
 }
 
-export interface ExtentWithData extends Extent {
+export interface BlockExtentWithData extends BlockExtent {
   readonly source: number;
   readonly bytes: Uint8Array;
 }
 
 export interface TransferSlice {
   readonly sources: number;
-  readonly extents: readonly ExtentWithData[];
+  readonly extents: readonly BlockExtentWithData[];
 }
 
 const NO_KEY = new Uint8Array(0);
 
-export const END_OF_SOURCE: Extent = { seed: 0, offset: 0, range: { from: NO_KEY }, sizes: [] };
+export const END_OF_SOURCE_MARKER: BlockExtent = { seed: 0, offset: 0, range: { from: NO_KEY }, sizes: [] };
 
-export function extentBytes({ sizes }: Pick<Extent, 'sizes'>): number {
+export function extentBytes({ sizes }: Pick<BlockExtent, 'sizes'>): number {
   return sizes.reduce((sum, size) => sum + size, 0);
 }
 
@@ -56,22 +56,22 @@ export function extentBytes({ sizes }: Pick<Extent, 'sizes'>): number {
  * Whether the sender stored its table blocks uncompressed, judging by the blocks in one received message. Blocks built
  * from memtables are ignored. Returns false if the message has no table blocks.
  */
-export function areAllUncompressed(extents: readonly ExtentWithData[]): boolean {
+export function areAllBlocksUncompressed(extents: readonly BlockExtentWithData[]): boolean {
   const ofTables = extents.filter(({ offset }) => offset > 0);
-  const isStored = ({ bytes, sizes }: ExtentWithData): boolean => {
+  const isStored = ({ bytes, sizes }: BlockExtentWithData): boolean => {
     let end = 0;
     return sizes.every((size) => bytes[(end += size) - BLOCK_TRAILER_BYTES] === 0);
   };
   return ofTables.length > 0 && ofTables.every(isStored);
 }
 
-export function beginSlice(writer: ByteWriter, sources: number): void {
+export function writeTransferSliceHeader(writer: ByteWriter, sources: number): void {
   writer.end = 0;
   writer.varint(sources);
 }
 
 /** Writes the extent's header, reserves space for its blocks, and returns the offset of that space. */
-export function writeExtent(writer: ByteWriter, source: number, extent: Extent): number {
+export function writeExtent(writer: ByteWriter, source: number, extent: BlockExtent): number {
   const { offset, range, seed, sizes } = extent;
   for (const number of [source, seed, offset]) writer.varint(number);
   for (const key of [range.from, range.to ?? NO_KEY]) {
@@ -87,11 +87,11 @@ export function writeExtent(writer: ByteWriter, source: number, extent: Extent):
  * Decodes one message of a table transfer. Throws a `CodecError` if it is malformed. The keys and blocks in the result
  * are views of `bytes`.
  */
-export function decodeSlice(bytes: Uint8Array): TransferSlice {
+export function decodeTransferSlice(bytes: Uint8Array): TransferSlice {
   const reader: ByteReader = new ByteReader('table transfer slice', bytes);
   const sources = reader.varint();
   reader.require(sources <= MAX_SOURCES, 'too many sources');
-  const extents: ExtentWithData[] = [];
+  const extents: BlockExtentWithData[] = [];
   while (!reader.isDone) {
     const [source, seed, offset] = [reader.varint(), reader.varint(), reader.varint()];
     reader.require(source < sources, 'a transferred range of table blocks refers to an unknown source table');

@@ -13,7 +13,7 @@ import type { EntrySink } from '../commit-log/entry.ts';
 import { FRAME_TYPE_CLOSED } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import type { LogWritePosition } from '../commit-log/log-ports.ts';
-import { checksumStartOf, LogReader, walkFrames } from '../commit-log/log-reader.ts';
+import { checksumStartOffset, LogReader, walkFrames } from '../commit-log/log-reader.ts';
 import { logName } from '../commit-log/names.ts';
 import { EngineKey } from '../key.ts';
 import type { Memtable } from '../memtable/memtable.ts';
@@ -100,7 +100,7 @@ export class BatchRollback {
 
   /** Passes a segment's entries to `sink`, and returns the valid length of the previous segment. */
   #read(number: number, limit: number, sink: EntrySink): number {
-    const reader = LogReader.open(this.#ports.disk, logName(number), 'log', checksumStartOf(this.#ports.probe));
+    const reader = LogReader.open(this.#ports.disk, logName(number), 'log', checksumStartOffset(this.#ports.probe));
     const walk = walkFrames(reader, limit, (offset, frame) => {
       if (frame.type !== FRAME_TYPE_CLOSED) reader.deliver(offset, frame, sink);
     });

@@ -10,7 +10,7 @@ import type { DamageError } from '@torc/base/errors';
 import type { Engine } from '../engine.ts';
 import type { KeyRange } from '../key.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
-import { coversKeys, coversRange, subtractRanges, withRange } from '../version/key-ranges.ts';
+import { coversKeyInterval, coversRange, subtractRanges, unionWithRange } from '../version/key-ranges.ts';
 
 /**
  * Records in the manifest that the key range of a corrupt table block is damaged. Returns false if the range is unknown
@@ -54,9 +54,9 @@ function discard(engine: Engine, select: (placed: ManifestTable) => readonly Key
     for (const placed of manifest.contents.tables.values()) {
       const meant = select(placed);
       if (meant.length === 0) continue;
-      const holes = meant.reduce<readonly KeyRange[]>((ranges, range) => withRange(ranges, range), placed.holes);
+      const holes = meant.reduce<readonly KeyRange[]>((ranges, range) => unionWithRange(ranges, range), placed.holes);
       const { firstKey, lastKey, number } = placed.meta;
-      if (coversKeys(holes, firstKey, lastKey)) removed.push(number);
+      if (coversKeyInterval(holes, firstKey, lastKey)) removed.push(number);
       else put.push({ ...placed, holes, damaged: placed.damaged.filter((range) => !coversRange(holes, range)) });
     }
     if (put.length + removed.length === 0) return false;

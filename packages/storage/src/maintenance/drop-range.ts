@@ -10,14 +10,14 @@ import { readU32 } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import { winnerIsTombstone } from '@torc/base/record/encoded-record';
 import type { Engine } from '../engine.ts';
-import { bucketAt, type KeyRange } from '../key.ts';
+import { readKeyBucket, type KeyRange } from '../key.ts';
 import type { ManifestTable, VersionEdit } from '../manifest/edit.ts';
 import type { RefCountedMemtable } from '../memtable/memtable-set.ts';
 import { AT_END, AT_ENTRY, NEEDS_DISK, type Cursor } from '../cursor.ts';
 import { adjustKeyCounts, hasNewerVersion } from '../compaction/key-count-changes.ts';
 import { MemtableCursor } from '../memtable/memtable-cursor.ts';
 import { BoundedCursor } from '../read/bounded-cursor.ts';
-import { coversKeys, overlapsKeys, withRange } from '../version/key-ranges.ts';
+import { coversKeyInterval, overlapsKeyInterval, unionWithRange } from '../version/key-ranges.ts';
 
 /**
  * The scan of a key range yields to the event loop after this many bytes. Each entry counts as the size of its record
@@ -141,7 +141,7 @@ function withoutNewer({ keys }: LiveKeys, engine: Engine, rank: number): Readonl
   const changes = new Map<number, number>();
   for (let at = 0; at < keys.end; ) {
     const key = keys.bytes.subarray(at + 4, at + 4 + readU32(keys.bytes, at));
-    if (!hasNewerVersion(key, engine.parts, rank)) countDown(changes, bucketAt(key, 0));
+    if (!hasNewerVersion(key, engine.parts, rank)) countDown(changes, readKeyBucket(key, 0));
     at += 4 + key.length;
   }
   return changes;
@@ -156,9 +156,9 @@ function editFor(tables: Iterable<ManifestTable>, range: KeyRange, rank: number)
   const removed: number[] = [];
   for (const placed of tables) {
     const { firstKey, lastKey, number } = placed.meta;
-    if (placed.rank > rank || !overlapsKeys(range, firstKey, lastKey)) continue;
-    const holes = withRange(placed.holes, range);
-    if (coversKeys(holes, firstKey, lastKey)) removed.push(number);
+    if (placed.rank > rank || !overlapsKeyInterval(range, firstKey, lastKey)) continue;
+    const holes = unionWithRange(placed.holes, range);
+    if (coversKeyInterval(holes, firstKey, lastKey)) removed.push(number);
     else put.push({ ...placed, holes });
   }
   return { put, removed };
@@ -177,7 +177,7 @@ async function valuesOf(engine: Engine, cursor: Cursor, { from }: KeyRange): Pro
     const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = cursor;
     if (!winnerIsTombstone(recordBytes, recordStart)) {
       values.count += 1;
-      countDown(values.changes, bucketAt(keyBytes, keyStart));
+      countDown(values.changes, readKeyBucket(keyBytes, keyStart));
       values.keys.u32(keyEnd - keyStart);
       values.keys.raw(keyBytes.subarray(keyStart, keyEnd));
     }

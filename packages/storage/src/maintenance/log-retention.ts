@@ -11,7 +11,7 @@ import type { EntrySink } from '../commit-log/entry.ts';
 import { FRAME_TYPE_CLOSED, type DecodedFileHeader } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import type { LogWritePosition } from '../commit-log/log-ports.ts';
-import { checksumStartOf, LogReader, readFileHeader, walkFrames } from '../commit-log/log-reader.ts';
+import { checksumStartOffset, LogReader, readFileHeader, walkFrames } from '../commit-log/log-reader.ts';
 import { logName } from '../commit-log/names.ts';
 import { STATE_FIRST_RETAINED_SEGMENT } from '../state-variable-ids.ts';
 
@@ -113,7 +113,7 @@ export class LogRetention {
 
   #readPart({ number, endBytes }: Part, batch: number, sink: EntrySink): boolean {
     try {
-      const reader = LogReader.open(this.#ports.disk, logName(number), 'log', checksumStartOf(this.#ports.probe));
+      const reader = LogReader.open(this.#ports.disk, logName(number), 'log', checksumStartOffset(this.#ports.probe));
       const walk = walkFrames(reader, endBytes, (offset, frame) => {
         if (frame.type === FRAME_TYPE_CLOSED || frame.batch < batch) return;
         sink.batch?.(frame.batch);
@@ -155,7 +155,7 @@ export class LogRetention {
  * Returns a copy of the manifest's state variables that records `firstKept` as the oldest log segment to keep. Older
  * segments are deleted on startup.
  */
-export function withRetainedSegment(
+export function withFirstRetainedSegment(
   state: ReadonlyMap<number, number>,
   firstKept: number,
   floor: number,

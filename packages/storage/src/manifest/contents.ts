@@ -8,13 +8,13 @@
 import { InvariantError } from '@torc/base/assert';
 import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
 import { compareKeys, type KeyRange } from '../key.ts';
-import type { HashKeys } from '../key-hash.ts';
+import type { KeyHashSeed } from '../key-hash.ts';
 import type { ManifestContents, ManifestTable, VersionEdit } from './edit.ts';
 
 const NO_PAIRS: ReadonlyMap<number, number> = new Map();
 
 /** Returns the manifest contents of a new data directory, which has no tables. */
-export function emptyContents({ hashKey0, hashKey1 }: HashKeys): ManifestContents {
+export function emptyManifestContents({ hashKey0, hashKey1 }: KeyHashSeed): ManifestContents {
   return {
     hashKey0,
     hashKey1,
@@ -78,7 +78,7 @@ function endField(cleanEnd: CleanShutdownMarker | undefined): { readonly cleanEn
 }
 
 /** Returns the part of an edit that can still be applied after an earlier edit was lost. Used only by salvage. */
-export function applicablePartOf(contents: ManifestContents, edit: VersionEdit): VersionEdit {
+export function salvageablePartOfEdit(contents: ManifestContents, edit: VersionEdit): VersionEdit {
   const { removed = [], logFloor = 0, nextTable = 0 } = edit;
   return {
     ...edit,

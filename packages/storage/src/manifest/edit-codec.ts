@@ -6,7 +6,7 @@
  * later release could produce the wrong set of live tables.
  */
 import { ByteReader } from '@torc/base/byte-reader';
-import type { HashKeys } from '../key-hash.ts';
+import type { KeyHashSeed } from '../key-hash.ts';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
 import type { KeyRange } from '../key.ts';
@@ -19,14 +19,14 @@ import {
 } from '../state-variable-ids.ts';
 import type { ManifestTable, VersionEdit } from './edit.ts';
 
-export const TAG_HASH_KEYS = 1;
+export const TAG_KEY_HASH_SEED = 1;
 export const TAG_PUT_TABLE = 2;
 export const TAG_REMOVE_TABLE = 3;
-export const TAG_LOG_FLOOR = 4;
-export const TAG_STATE = 5;
+export const TAG_MIN_LOG_NUMBER = 4;
+export const TAG_STATE_VARIABLE = 5;
 export const TAG_KEY_COUNTS = 6;
 export const TAG_KEY_COUNT_CHANGES = 7;
-export const TAG_NEXT_TABLE = 8;
+export const TAG_NEXT_TABLE_NUMBER = 8;
 
 /**
  * The decoded contents of one manifest frame. Only the first frame of a file has `hashKeys`, the secret seed for
@@ -34,18 +34,18 @@ export const TAG_NEXT_TABLE = 8;
  */
 export interface DecodedEdit {
   readonly edit: VersionEdit;
-  readonly hashKeys?: HashKeys;
+  readonly hashKeys?: KeyHashSeed;
 }
 
 /** Writes the items of an edit and returns how many there are. */
-export function writeEdit(into: ByteWriter, edit: VersionEdit, hashKeys?: HashKeys): number {
+export function writeEdit(into: ByteWriter, edit: VersionEdit, hashKeys?: KeyHashSeed): number {
   let items = 0;
   const item = (tag: number): void => {
     into.u8(tag);
     items += 1;
   };
   if (hashKeys !== undefined) {
-    item(TAG_HASH_KEYS);
+    item(TAG_KEY_HASH_SEED);
     into.u32(hashKeys.hashKey0);
     into.u32(hashKeys.hashKey1);
   }
@@ -58,15 +58,15 @@ export function writeEdit(into: ByteWriter, edit: VersionEdit, hashKeys?: HashKe
     into.varint(number);
   }
   for (const [tag, value] of [
-    [TAG_LOG_FLOOR, edit.logFloor],
-    [TAG_NEXT_TABLE, edit.nextTable],
+    [TAG_MIN_LOG_NUMBER, edit.logFloor],
+    [TAG_NEXT_TABLE_NUMBER, edit.nextTable],
   ] as const) {
     if (value === undefined) continue;
     item(tag);
     into.varint(value);
   }
   for (const [tag, pairs] of [
-    [TAG_STATE, stateWithEnd(edit)],
+    [TAG_STATE_VARIABLE, stateWithEnd(edit)],
     [TAG_KEY_COUNTS, edit.counts],
     [TAG_KEY_COUNT_CHANGES, edit.countChanges],
   ] as const) {
@@ -126,23 +126,23 @@ export function readEdit(bytes: Uint8Array, start: number, end: number, items: n
 class SeenItems {
   readonly put: ManifestTable[] = [];
   readonly removed: number[] = [];
-  readonly #once = new Map<number, number | ReadonlyMap<number, number> | HashKeys>();
+  readonly #once = new Map<number, number | ReadonlyMap<number, number> | KeyHashSeed>();
 
-  once(tag: number, value: number | ReadonlyMap<number, number> | HashKeys): void {
+  once(tag: number, value: number | ReadonlyMap<number, number> | KeyHashSeed): void {
     if (this.#once.has(tag)) throw new CodecError(`duplicate item with tag ${tag} in a manifest edit`);
     this.#once.set(tag, value);
   }
 
   edit(): DecodedEdit {
-    const hashKeys = this.#once.get(TAG_HASH_KEYS) as HashKeys | undefined;
+    const hashKeys = this.#once.get(TAG_KEY_HASH_SEED) as KeyHashSeed | undefined;
     const edit = {
       ...(this.put.length === 0 ? {} : { put: this.put }),
       ...(this.removed.length === 0 ? {} : { removed: this.removed }),
-      ...this.#field('logFloor', TAG_LOG_FLOOR),
-      ...splitState(this.#once.get(TAG_STATE) as ReadonlyMap<number, number> | undefined),
+      ...this.#field('logFloor', TAG_MIN_LOG_NUMBER),
+      ...splitState(this.#once.get(TAG_STATE_VARIABLE) as ReadonlyMap<number, number> | undefined),
       ...this.#field('counts', TAG_KEY_COUNTS),
       ...this.#field('countChanges', TAG_KEY_COUNT_CHANGES),
-      ...this.#field('nextTable', TAG_NEXT_TABLE),
+      ...this.#field('nextTable', TAG_NEXT_TABLE_NUMBER),
     };
     return { edit, ...(hashKeys === undefined ? {} : { hashKeys }) };
   }
@@ -156,7 +156,7 @@ class SeenItems {
 function readItem(reader: ByteReader, seen: SeenItems): void {
   const tag = reader.u8();
   switch (tag) {
-    case TAG_HASH_KEYS:
+    case TAG_KEY_HASH_SEED:
       return seen.once(tag, { hashKey0: reader.u32() | 0, hashKey1: reader.u32() | 0 });
     case TAG_PUT_TABLE:
       seen.put.push(readTable(reader));
@@ -164,10 +164,10 @@ function readItem(reader: ByteReader, seen: SeenItems): void {
     case TAG_REMOVE_TABLE:
       seen.removed.push(reader.varint());
       return;
-    case TAG_LOG_FLOOR:
-    case TAG_NEXT_TABLE:
+    case TAG_MIN_LOG_NUMBER:
+    case TAG_NEXT_TABLE_NUMBER:
       return seen.once(tag, reader.varint());
-    case TAG_STATE:
+    case TAG_STATE_VARIABLE:
     case TAG_KEY_COUNTS:
     case TAG_KEY_COUNT_CHANGES:
       return seen.once(tag, readPairs(reader));

@@ -11,11 +11,11 @@ import { FILE_FORMAT_VERSION, FILE_HEADER_BYTES } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import { manifestName, manifestNumbers } from '../commit-log/names.ts';
 import type { DamagePolicy, SalvageGap } from '../commit-log/salvage.ts';
-import { applyEdit, emptyContents, applicablePartOf } from './contents.ts';
-import type { HashKeys } from '../key-hash.ts';
+import { applyEdit, emptyManifestContents, salvageablePartOfEdit } from './contents.ts';
+import type { KeyHashSeed } from '../key-hash.ts';
 import type { DecodedEdit } from './edit-codec.ts';
 import type { ManifestContents } from './edit.ts';
-import { ManifestScan, type LocatedFrame } from './manifest-scan.ts';
+import { ManifestScan, type FrameWithOffset } from './manifest-scan.ts';
 
 export interface RecoveredManifest {
   readonly contents: ManifestContents;
@@ -42,7 +42,7 @@ export function recoverManifest(ports: FilePorts, policy: DamagePolicy): Recover
   const numbers = manifestNumbers(ports.disk.list(''));
   if (numbers.length === 0) {
     const secrets = ports.random.fork('hash keys');
-    const contents = emptyContents({ hashKey0: secrets.uint32() | 0, hashKey1: secrets.uint32() | 0 });
+    const contents = emptyManifestContents({ hashKey0: secrets.uint32() | 0, hashKey1: secrets.uint32() | 0 });
     return {
       contents,
       version: FILE_FORMAT_VERSION,
@@ -94,9 +94,9 @@ class ManifestReplay {
     const cutDamage = ports.probe.planted('damage-cut-as-tail');
     this.#scan = new ManifestScan(ports.disk, manifestName(number), cutDamage);
     this.version = Math.max(this.#scan.version, FILE_FORMAT_VERSION);
-    const [snapshot, ...places] = this.#scan.places as [LocatedFrame, ...LocatedFrame[]];
+    const [snapshot, ...places] = this.#scan.places as [FrameWithOffset, ...FrameWithOffset[]];
     const decoded = this.#scan.decode(snapshot);
-    this.contents = this.#applied(emptyContents(decoded.hashKeys as HashKeys), decoded, snapshot);
+    this.contents = this.#applied(emptyManifestContents(decoded.hashKeys as KeyHashSeed), decoded, snapshot);
     this.durableLogFloor = this.contents.logFloor;
     for (const place of places) this.#replayEdit(place);
     if (this.#scan.damage === undefined) {
@@ -118,7 +118,7 @@ class ManifestReplay {
     for (const place of behind) this.#replayEdit(place);
   }
 
-  #replayEdit(place: LocatedFrame): void {
+  #replayEdit(place: FrameWithOffset): void {
     this.durableLogFloor = this.contents.logFloor;
     try {
       this.contents = this.#applied(this.contents, this.#scan.decode(place), place);
@@ -132,8 +132,8 @@ class ManifestReplay {
     }
   }
 
-  #applied(contents: ManifestContents, { edit }: DecodedEdit, { offset }: LocatedFrame): ManifestContents {
-    const fitting = this.#isLossy ? applicablePartOf(contents, edit) : edit;
+  #applied(contents: ManifestContents, { edit }: DecodedEdit, { offset }: FrameWithOffset): ManifestContents {
+    const fitting = this.#isLossy ? salvageablePartOfEdit(contents, edit) : edit;
     return applyEdit(contents, fitting, (detail) => new DamageError(this.#scan.path, offset, detail));
   }
 }

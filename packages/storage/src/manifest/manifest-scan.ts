@@ -20,7 +20,7 @@ import { manifestNumbers } from '../commit-log/names.ts';
 import { readEdit, type DecodedEdit } from './edit-codec.ts';
 import { SNAPSHOT_FRAME_NUMBER } from './manifest-file.ts';
 
-export interface LocatedFrame {
+export interface FrameWithOffset {
   readonly offset: number;
   readonly frame: FrameHeader;
 }
@@ -31,7 +31,7 @@ export class ManifestScan {
   readonly version: number;
   readonly fileBytes: number;
   /** The valid frames in order, starting with the snapshot and excluding the closing frame. */
-  readonly places: readonly LocatedFrame[];
+  readonly places: readonly FrameWithOffset[];
   /** End offset of the valid frames. */
   readonly endBytes: number;
   readonly isClosed: boolean;
@@ -60,7 +60,7 @@ export class ManifestScan {
     this.number = header.number;
     this.version = header.version;
     this.fileBytes = bytes.length;
-    const places: LocatedFrame[] = [];
+    const places: FrameWithOffset[] = [];
     const walk = walkFrames(this.#reader, bytes.length, (offset, frame) => void places.push({ offset, frame }));
     this.endBytes = walk.endBytes;
     this.isClosed = places.at(-1)?.frame.type === FRAME_TYPE_CLOSED;
@@ -79,7 +79,7 @@ export class ManifestScan {
    * Decodes the edit in a frame whose checksum is valid. If the edit cannot be parsed, it was written by faulty code or
    * by a later release. That is reported as a `DamageError`.
    */
-  decode({ offset, frame }: LocatedFrame): DecodedEdit {
+  decode({ offset, frame }: FrameWithOffset): DecodedEdit {
     const start = offset + FRAME_HEADER_BYTES;
     try {
       if (frame.type !== FRAME_TYPE_ENTRIES) throw new CodecError(`unexpected frame type ${frame.type}`);
@@ -96,8 +96,8 @@ export class ManifestScan {
    * Returns the valid frames that follow the damaged part of the manifest. Salvage mode uses them to recover the later
    * edits.
    */
-  framesAfterDamage(): LocatedFrame[] {
-    const places: LocatedFrame[] = [];
+  framesAfterDamage(): FrameWithOffset[] {
+    const places: FrameWithOffset[] = [];
     let at = this.endBytes - 8;
     let nextNumber = (this.places.at(-1)?.frame.batch ?? 0) + 1;
     for (;;) {

@@ -50,7 +50,7 @@ export class Arena {
     if (this.#cursor + padded > CHUNK_BYTES) this.#beginChunk();
     const offset = this.#cursor;
     this.#cursor += padded;
-    return refOf(this.#current, offset);
+    return arenaRefOf(this.#current, offset);
   }
 
   bytesOf(ref: number): Uint8Array {
@@ -85,7 +85,7 @@ export class Arena {
   #allocateOwnChunk(padded: number): number {
     const chunk = this.#addChunk(new Uint8Array(new SharedArrayBuffer(FIRST_ENTRY_OFFSET + padded)));
     this.#filled[chunk] = FIRST_ENTRY_OFFSET + padded;
-    return refOf(chunk, FIRST_ENTRY_OFFSET);
+    return arenaRefOf(chunk, FIRST_ENTRY_OFFSET);
   }
 
   #beginChunk(): void {
@@ -113,15 +113,15 @@ export class Arena {
  */
 export const FIRST_ENTRY_OFFSET = 48;
 
-export function refOf(chunk: number, offset: number): number {
+export function arenaRefOf(chunk: number, offset: number): number {
   return ((chunk << OFFSET_BITS) | (offset >>> ALIGNMENT_BITS)) >>> 0;
 }
 
-export function chunkOf(ref: number): number {
+export function chunkOfArenaRef(ref: number): number {
   return ref >>> OFFSET_BITS;
 }
 
-export function offsetOf(ref: number): number {
+export function offsetOfArenaRef(ref: number): number {
   return (ref & OFFSET_MASK) << ALIGNMENT_BITS;
 }
 
@@ -137,8 +137,8 @@ export function prefetchEntries(chunks: readonly Uint8Array[], refs: Int32Array,
   for (let i = from; i < end; i += 1) {
     const ref = refs[i] as number;
     if (ref === 0) continue;
-    const bytes = chunks[chunkOf(ref)] as Uint8Array;
-    const at = Math.min(offsetOf(ref), CHUNK_BYTES - 3 * LINE_BYTES);
+    const bytes = chunks[chunkOfArenaRef(ref)] as Uint8Array;
+    const at = Math.min(offsetOfArenaRef(ref), CHUNK_BYTES - 3 * LINE_BYTES);
     seen ^= (bytes[at] as number) ^ (bytes[at + LINE_BYTES] as number);
     seen ^= (bytes[at + 2 * LINE_BYTES] as number) ^ (bytes[at + 3 * LINE_BYTES - 1] as number);
   }

@@ -22,7 +22,7 @@ const SAVED = 1;
 const IN_LOG = 2;
 
 /** The memtable operations that are needed to roll back the writes of a rejected log batch. */
-export interface UndoTarget {
+export interface UndoableMemtable {
   unlink(ref: number): void;
   /**
    * Partly undoes an overwrite of the memtable entry at address `ref`. It resets the log batch number and the record
@@ -60,7 +60,7 @@ export class BatchUndo {
    * Undoes the batch's memtable writes, newest first. Returns the addresses of overwritten entries whose old records
    * were not saved. The caller must restore those from the commit log.
    */
-  undo(table: UndoTarget): number[] {
+  undo(table: UndoableMemtable): number[] {
     const inLog: number[] = [];
     const saved = this.#saved;
     for (let at = this.#end - STEP_WORDS; at >= 0; at -= STEP_WORDS) {

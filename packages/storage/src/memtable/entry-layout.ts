@@ -16,7 +16,7 @@
 import { readU32 } from '@torc/base/bytes';
 import { paddedBytes } from './arena.ts';
 
-export const ENTRY_HEAD_BYTES = 16;
+export const ENTRY_HEADER_BYTES = 16;
 export const KEY_LENGTH_MASK = 0x00ffffff;
 
 export const CAPACITY_UNIT_BYTES = 64;
@@ -35,7 +35,7 @@ export function entryRecordBytes(bytes: Uint8Array, at: number): number {
 
 export function entryBytes(bytes: Uint8Array, at: number): number {
   const recordBytes = entryCapacityBytes(bytes, at) || entryRecordBytes(bytes, at);
-  return paddedBytes(ENTRY_HEAD_BYTES + entryKeyBytes(bytes, at) + recordBytes);
+  return paddedBytes(ENTRY_HEADER_BYTES + entryKeyBytes(bytes, at) + recordBytes);
 }
 
 /** Returns the space reserved for the record, or 0 if it has no spare capacity. */
@@ -49,7 +49,7 @@ export function entryCapacityBytes(bytes: Uint8Array, at: number): number {
  */
 export function entryHasKey(words: DataView, at: number, key: DataView, keyStart: number, keyBytes: number): boolean {
   if ((words.getInt32(at + 8, true) & KEY_LENGTH_MASK) !== keyBytes) return false;
-  const start = at + ENTRY_HEAD_BYTES;
+  const start = at + ENTRY_HEADER_BYTES;
   const last = keyBytes - 4;
   let differs = words.getInt32(start + last, true) ^ key.getInt32(keyStart + last, true);
   for (let i = 0; i < last; i += 4) differs |= words.getInt32(start + i, true) ^ key.getInt32(keyStart + i, true);

@@ -6,14 +6,14 @@
  * A key is represented by the ref of any of its entries, because the key of an entry never changes.
  */
 import { readU32BigEndian } from '@torc/base/bytes';
-import { type Arena, offsetOf } from './arena.ts';
-import { ENTRY_HEAD_BYTES, KEY_LENGTH_MASK } from './entry-layout.ts';
+import { type Arena, offsetOfArenaRef } from './arena.ts';
+import { ENTRY_HEADER_BYTES, KEY_LENGTH_MASK } from './entry-layout.ts';
 
 const NO_REFS = new Uint32Array(0);
 const FIRST_CAPACITY = 16;
 
 /** The offset of the ring position in an entry. The bucket before it is the same for all keys of a part. */
-const POSITION_AT = ENTRY_HEAD_BYTES + 2;
+const POSITION_AT = ENTRY_HEADER_BYTES + 2;
 
 /** Up to this many refs, a loop is faster than creating a view to copy from. */
 const LOOP_COPY_REFS = 32;
@@ -82,7 +82,9 @@ export class LazilySortedKeys {
 
   /** The positions are copied first. They decide most comparisons, which then cannot miss the CPU cache. */
   #sortRun(refs: Uint32Array): Uint32Array {
-    const positions = refs.map((ref) => readU32BigEndian(this.#arena.bytesOf(ref), offsetOf(ref) + POSITION_AT));
+    const positions = refs.map((ref) =>
+      readU32BigEndian(this.#arena.bytesOf(ref), offsetOfArenaRef(ref) + POSITION_AT),
+    );
     const places = Array.from(refs, (_, at) => at).sort((a, b) => {
       const difference = (positions[a] as number) - (positions[b] as number);
       if (difference === 0) return this.#compare(refs[a] as number, refs[b] as number);
@@ -129,11 +131,11 @@ export class LazilySortedKeys {
     this.comparisons += 1;
     const left = this.#arena.wordsOf(a);
     const right = this.#arena.wordsOf(b);
-    const leftAt = offsetOf(a);
-    const rightAt = offsetOf(b);
+    const leftAt = offsetOfArenaRef(a);
+    const rightAt = offsetOfArenaRef(b);
     const leftBytes = left.getInt32(leftAt + 8, true) & KEY_LENGTH_MASK;
     const rightBytes = right.getInt32(rightAt + 8, true) & KEY_LENGTH_MASK;
-    const end = ENTRY_HEAD_BYTES + Math.min(leftBytes, rightBytes);
+    const end = ENTRY_HEADER_BYTES + Math.min(leftBytes, rightBytes);
     let at = POSITION_AT;
     while (at + 4 <= end && left.getInt32(leftAt + at) === right.getInt32(rightAt + at)) at += 4;
     for (; at < end; at += 1) {

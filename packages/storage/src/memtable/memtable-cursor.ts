@@ -9,7 +9,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorCode, NEEDS_DISK } from '../cursor.ts';
+import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorResultCode, NEEDS_DISK } from '../cursor.ts';
 import { KEY_RANGES_PER_BUCKET } from './ordered-key-index.ts';
 import type { Memtable } from './memtable.ts';
 import type { LazilySortedKeys } from './lazily-sorted-keys.ts';
@@ -57,11 +57,11 @@ export class MemtableCursor implements Cursor {
     this.#neededKeys = mayPause ? new Map() : undefined;
   }
 
-  seek(key: Uint8Array, start: number, end: number): CursorCode {
+  seek(key: Uint8Array, start: number, end: number): CursorResultCode {
     return this.#position(key, start, end) ? this.#advanceToVisible() : NEEDS_DISK;
   }
 
-  next(): CursorCode {
+  next(): CursorResultCode {
     if (!this.#isPositioned) return AT_END;
     this.#index += 1;
     return this.#advanceToVisible();
@@ -116,7 +116,7 @@ export class MemtableCursor implements Cursor {
     return keys.sortSome(needed.get(keys) as number);
   }
 
-  #advanceToVisible(): CursorCode {
+  #advanceToVisible(): CursorResultCode {
     for (;;) {
       for (; this.#index < this.#refs.length; this.#index += 1) if (this.#loadEntry()) return AT_ENTRY;
       if (this.#bucketIndex >= this.#buckets.length) {

@@ -17,21 +17,21 @@
  * 3. A frozen memtable never changes. Its newest entries may belong to a log batch that is not yet durable.
  */
 import { assert } from '@torc/base/assert';
-import { copyBytes, copyViewBytes, equalBytes } from '@torc/base/bytes';
-import { isTombstoneInView, siblingCountInView, winnerExpiryInView } from '@torc/base/record/in-place';
+import { copyBytes, copyBetweenDataViews, equalBytes } from '@torc/base/bytes';
+import { readIsTombstone, readSiblingCount, readWinnerExpiresAtMs } from '@torc/base/record/in-place';
 import { MAX_PATCHED_RECORD_BYTES, type Patch } from '@torc/base/record/patch';
 import { winnerType } from '@torc/base/record/encoded-record';
-import { PAGE } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE } from '@torc/base/record/value-type';
 import type { PendingBatches } from '../commit-log/pending-batches.ts';
 import { keyHash } from '../key-hash.ts';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
-import { Arena, chunkOf, offsetOf, paddedBytes, prefetchEntries } from './arena.ts';
-import { BatchUndo, type UndoTarget } from './batch-undo.ts';
+import { Arena, chunkOfArenaRef, offsetOfArenaRef, paddedBytes, prefetchEntries } from './arena.ts';
+import { BatchUndo, type UndoableMemtable } from './batch-undo.ts';
 import { OrderedKeyIndex } from './ordered-key-index.ts';
 import type { ChunkPool } from './chunk-pool.ts';
 import {
   DEAD_BIT,
-  ENTRY_HEAD_BYTES,
+  ENTRY_HEADER_BYTES,
   entryBytes,
   entryHasKey,
   entryIsDead,
@@ -63,7 +63,7 @@ const REFS = new Int32Array(MAX_PREFETCH_KEYS);
 /** The fields of a lookup result (`RecordView`) that are set when the key is found in a memtable. */
 type EntryView = { bytes: Uint8Array; start: number; end: number; ref: number; pendingBatch: number };
 
-export class Memtable implements UndoTarget {
+export class Memtable implements UndoableMemtable {
   /**
    * Whether a record is copied before it is overwritten in place, so that the write can be undone. If false, an undo
    * restores it from the commit log, which must then contain every write to this memtable.
@@ -127,7 +127,7 @@ export class Memtable implements UndoTarget {
 
   /** Returns the newest entry of the key that the entry at `ref` has, or 0 if all its writes were undone. */
   newestOf(ref: number): number {
-    return entryIsDead(this.bytesOf(ref), offsetOf(ref)) ? this.find(this.keyOf(ref, this.#scratch)) : ref;
+    return entryIsDead(this.bytesOf(ref), offsetOfArenaRef(ref)) ? this.find(this.keyOf(ref, this.#scratch)) : ref;
   }
 
   /** Returns the arena address (ref) of the key's newest entry, or 0 if there is none. */
@@ -140,7 +140,7 @@ export class Memtable implements UndoTarget {
   /** Whether the entry at `ref` is the newest one of a key. `key` holds exactly the encoded key, with its prefix. */
   isNewestOf(ref: number, key: DataView): boolean {
     const words = this.#arena.wordsOf(ref);
-    const at = offsetOf(ref);
+    const at = offsetOfArenaRef(ref);
     return (words.getUint8(at + 11) & DEAD_BIT) === 0 && entryHasKey(words, at, key, 0, key.byteLength);
   }
 
@@ -176,12 +176,12 @@ export class Memtable implements UndoTarget {
   /** Points `view` at the record of the memtable entry at address `ref`. */
   fillView(ref: number, view: EntryView, pending: PendingBatches): void {
     const words = this.#arena.wordsOf(ref);
-    const at = offsetOf(ref);
+    const at = offsetOfArenaRef(ref);
     const lengthAndFlags = words.getInt32(at + 8, true);
     view.ref = ref;
     view.pendingBatch = pending.of(words.getUint32(at + 4, true));
     view.bytes = this.#arena.bytesOf(ref);
-    view.start = at + ENTRY_HEAD_BYTES + (lengthAndFlags & KEY_LENGTH_MASK);
+    view.start = at + ENTRY_HEADER_BYTES + (lengthAndFlags & KEY_LENGTH_MASK);
     view.end = view.start + words.getInt32(at + 12, true);
   }
 
@@ -194,14 +194,14 @@ export class Memtable implements UndoTarget {
     const ref = this.#tableOf(key.position).firstWith(this.hashOf(key));
     if (ref === 0) return false;
     const words = this.#arena.wordsOf(ref);
-    const at = offsetOf(ref);
+    const at = offsetOfArenaRef(ref);
     const keyStart = key.start - KEY_PREFIX_BYTES;
     const keyBytes = key.end - keyStart;
     if (!entryHasKey(words, at, from, keyStart, keyBytes)) return false;
-    const recordAt = at + ENTRY_HEAD_BYTES + keyBytes;
-    if (isTombstoneInView(words, recordAt) || isTombstoneInView(from, key.end)) return false;
+    const recordAt = at + ENTRY_HEADER_BYTES + keyBytes;
+    if (readIsTombstone(words, recordAt) || readIsTombstone(from, key.end)) return false;
     if (!this.#claim(ref, words, at, end - key.end, batch >>> 0)) return false;
-    copyViewBytes(from, key.end, end, words, recordAt);
+    copyBetweenDataViews(from, key.end, end, words, recordAt);
     this.expiries.note(ref, words, recordAt);
     return true;
   }
@@ -236,18 +236,18 @@ export class Memtable implements UndoTarget {
    */
   stage(key: EngineKey, found: number, recordBytes: number, batch: number, sameShape: boolean): number {
     if (found !== 0 && sameShape) {
-      if (this.#claim(found, this.wordsOf(found), offsetOf(found), recordBytes, batch >>> 0)) return found;
+      if (this.#claim(found, this.wordsOf(found), offsetOfArenaRef(found), recordBytes, batch >>> 0)) return found;
     }
     const keyBytes = KEY_PREFIX_BYTES + key.end - key.start;
-    const ref = this.#arena.allocate(ENTRY_HEAD_BYTES + keyBytes + recordBytes);
+    const ref = this.#arena.allocate(ENTRY_HEADER_BYTES + keyBytes + recordBytes);
     const bytes = this.#arena.bytesOf(ref);
-    const at = offsetOf(ref);
+    const at = offsetOfArenaRef(ref);
     const words = this.#arena.wordsOf(ref);
     words.setUint32(at, found, true);
     words.setUint32(at + 8, keyBytes, true);
     words.setUint32(at + 12, recordBytes, true);
-    writeKeyPrefix(bytes, at + ENTRY_HEAD_BYTES, key.bucket, key.position);
-    copyBytes(key.bytes, key.start, key.end, bytes, at + ENTRY_HEAD_BYTES + KEY_PREFIX_BYTES);
+    writeKeyPrefix(bytes, at + ENTRY_HEADER_BYTES, key.bucket, key.position);
+    copyBytes(key.bytes, key.start, key.end, bytes, at + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES);
     return ref;
   }
 
@@ -257,8 +257,8 @@ export class Memtable implements UndoTarget {
    */
   publish(ref: number, key: EngineKey, found: number, batch: number): void {
     const words = this.#arena.wordsOf(ref);
-    const offset = offsetOf(ref);
-    this.expiries.note(ref, words, offset + ENTRY_HEAD_BYTES + KEY_PREFIX_BYTES + key.end - key.start);
+    const offset = offsetOfArenaRef(ref);
+    this.expiries.note(ref, words, offset + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES + key.end - key.start);
     // An entry that was overwritten in place is already in the index.
     if (ref === found) return;
     words.setUint32(offset + 4, batch, true);
@@ -283,7 +283,7 @@ export class Memtable implements UndoTarget {
   patch(found: number, patch: Patch, batch: number): number {
     const bytes = this.#arena.bytesOf(found);
     const words = this.#arena.wordsOf(found);
-    const at = offsetOf(found);
+    const at = offsetOfArenaRef(found);
     const oldBytes = words.getInt32(at + 12, true);
     const recordAt = this.recordAt(found);
     const { peakBytes, sizeBytes } = patch;
@@ -292,13 +292,13 @@ export class Memtable implements UndoTarget {
       patch.applyTo(bytes, words, recordAt);
       return found;
     }
-    const roomBytes = capacityFor(peakBytes, winnerType(bytes, recordAt) === PAGE);
+    const roomBytes = capacityFor(peakBytes, winnerType(bytes, recordAt) === COLLECTION_PAGE);
     const key = this.keyOf(found, this.#scratch);
     const ref = this.stage(key, found, roomBytes, batch, false);
     const into = this.#arena.wordsOf(ref);
-    into.setUint8(offsetOf(ref) + 11, roomBytes / CAPACITY_UNIT_BYTES);
-    into.setUint32(offsetOf(ref) + 12, sizeBytes, true);
-    copyViewBytes(words, recordAt, recordAt + oldBytes, into, this.recordAt(ref));
+    into.setUint8(offsetOfArenaRef(ref) + 11, roomBytes / CAPACITY_UNIT_BYTES);
+    into.setUint32(offsetOfArenaRef(ref) + 12, sizeBytes, true);
+    copyBetweenDataViews(words, recordAt, recordAt + oldBytes, into, this.recordAt(ref));
     patch.applyTo(this.#arena.bytesOf(ref), into, this.recordAt(ref));
     this.publish(ref, key, found, batch);
     return ref;
@@ -336,7 +336,7 @@ export class Memtable implements UndoTarget {
 
   resize(ref: number, batch: number, recordBytes: number): void {
     const words = this.#arena.wordsOf(ref);
-    const offset = offsetOf(ref);
+    const offset = offsetOfArenaRef(ref);
     words.setUint32(offset + 4, batch, true);
     words.setUint32(offset + 12, recordBytes, true);
   }
@@ -356,26 +356,26 @@ export class Memtable implements UndoTarget {
 
   /** Returns the offset of the entry's engine key. */
   keyAt(ref: number): number {
-    return offsetOf(ref) + ENTRY_HEAD_BYTES;
+    return offsetOfArenaRef(ref) + ENTRY_HEADER_BYTES;
   }
 
   recordAt(ref: number): number {
-    const at = offsetOf(ref);
-    return at + ENTRY_HEAD_BYTES + (this.#arena.wordsOf(ref).getUint32(at + 8, true) & KEY_LENGTH_MASK);
+    const at = offsetOfArenaRef(ref);
+    return at + ENTRY_HEADER_BYTES + (this.#arena.wordsOf(ref).getUint32(at + 8, true) & KEY_LENGTH_MASK);
   }
 
   recordBytes(ref: number): number {
-    return this.#arena.wordsOf(ref).getUint32(offsetOf(ref) + 12, true);
+    return this.#arena.wordsOf(ref).getUint32(offsetOfArenaRef(ref) + 12, true);
   }
 
   /** The low 32 bits of the batch that wrote the entry last. */
   batchOf(ref: number): number {
-    return this.#arena.wordsOf(ref).getUint32(offsetOf(ref) + 4, true);
+    return this.#arena.wordsOf(ref).getUint32(offsetOfArenaRef(ref) + 4, true);
   }
 
   /** Returns the address of the older entry that the entry at `ref` replaced, or 0 if there is none. */
   previousOf(ref: number): number {
-    return this.#arena.wordsOf(ref).getUint32(offsetOf(ref), true);
+    return this.#arena.wordsOf(ref).getUint32(offsetOfArenaRef(ref), true);
   }
 
   keyOf(ref: number, into: EngineKey): EngineKey {
@@ -394,7 +394,7 @@ export class Memtable implements UndoTarget {
    */
   #claim(ref: number, words: DataView, at: number, recordBytes: number, batch: number): boolean {
     const oldBytes = words.getInt32(at + 12, true);
-    const fixed = ENTRY_HEAD_BYTES + (words.getInt32(at + 8, true) & KEY_LENGTH_MASK);
+    const fixed = ENTRY_HEADER_BYTES + (words.getInt32(at + 8, true) & KEY_LENGTH_MASK);
     if (recordBytes !== oldBytes && paddedBytes(fixed + recordBytes) !== paddedBytes(fixed + oldBytes)) return false;
     return this.#beginRewrite(ref, words, at, recordBytes, batch);
   }
@@ -408,7 +408,7 @@ export class Memtable implements UndoTarget {
     if (before !== batch || this.#undoBatch !== batch) {
       this.#beginUndo(batch);
       const oldBytes = words.getInt32(at + 12, true);
-      const recordAt = at + ENTRY_HEAD_BYTES + (words.getInt32(at + 8, true) & KEY_LENGTH_MASK);
+      const recordAt = at + ENTRY_HEADER_BYTES + (words.getInt32(at + 8, true) & KEY_LENGTH_MASK);
       if (!this.savesReplaced) this.#undo.recordLoggedOverwrite(ref, before, oldBytes);
       else this.#undo.recordOverwrite(ref, before, this.bytesOf(ref).subarray(recordAt, recordAt + oldBytes));
     }
@@ -425,9 +425,9 @@ export class Memtable implements UndoTarget {
 
   #markDead(ref: number, dead: boolean): void {
     const bytes = this.#arena.bytesOf(ref);
-    const at = offsetOf(ref) + 11;
+    const at = offsetOfArenaRef(ref) + 11;
     bytes[at] = dead ? (bytes[at] as number) | DEAD_BIT : (bytes[at] as number) & ~DEAD_BIT;
-    const sizeBytes = entryBytes(bytes, offsetOf(ref));
+    const sizeBytes = entryBytes(bytes, offsetOfArenaRef(ref));
     this.#deadBytes += dead ? sizeBytes : -sizeBytes;
   }
 
@@ -455,13 +455,13 @@ export class Memtable implements UndoTarget {
 
   #holds(ref: number, key: EngineKey): boolean {
     const bytes = this.#arena.bytesOf(ref);
-    const offset = offsetOf(ref);
+    const offset = offsetOfArenaRef(ref);
     const words = this.#arena.wordsOf(ref);
-    const keyStart = offset + ENTRY_HEAD_BYTES + KEY_PREFIX_BYTES;
+    const keyStart = offset + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES;
     const keyBytes = (words.getUint32(offset + 8, true) & KEY_LENGTH_MASK) - KEY_PREFIX_BYTES;
     if (keyBytes !== key.end - key.start) return false;
     // A stored key starts with its database number (bucket), as a big-endian u16.
-    if (words.getUint16(offset + ENTRY_HEAD_BYTES) !== key.bucket) return false;
+    if (words.getUint16(offset + ENTRY_HEADER_BYTES) !== key.bucket) return false;
     return equalBytes(bytes, keyStart, keyStart + keyBytes, key.bytes, key.start, key.end);
   }
 }
@@ -502,8 +502,8 @@ class ChunkExpiries {
   note(ref: number, words: DataView, recordAt: number): void {
     // A record with several concurrent versions would have to be decoded to find its expiry time. To avoid that, treat
     // it as already expired (time 1), so that the next search for expired values examines its memory chunk.
-    const expiryMs = siblingCountInView(words, recordAt) > 1 ? 1 : winnerExpiryInView(words, recordAt);
-    if (expiryMs !== 0) this.#lower(chunkOf(ref), expiryMs);
+    const expiryMs = readSiblingCount(words, recordAt) > 1 ? 1 : readWinnerExpiresAtMs(words, recordAt);
+    if (expiryMs !== 0) this.#lower(chunkOfArenaRef(ref), expiryMs);
   }
 
   /**

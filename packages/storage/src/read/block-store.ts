@@ -18,11 +18,11 @@ import type { BlockCache } from '../cache/block-cache.ts';
 import {
   BlockBuffers,
   readBlockInto,
-  readBlockLater,
-  readBlockNow,
+  readBlockAsync,
+  readBlockSync,
   type TypedBlockHandle,
 } from '../sstable/block-io.ts';
-import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
+import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
 import { BLOCK_DATA } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
 import { InlineIoPolicy } from '../inline-io-policy.ts';
@@ -116,7 +116,7 @@ export class BlockStore implements BlockSource {
     return this.#diskBytes;
   }
 
-  peek(owner: BlockOwner, handle: BlockHandle): Uint8Array | undefined {
+  peek(owner: TableIdentity, handle: BlockHandle): Uint8Array | undefined {
     const block = this.#cache.get(owner.number, handle.offset);
     if (block !== undefined || this.#pinned.size === 0) return block;
     return this.#pinned.get(nameOf(owner, handle))?.block;
@@ -177,7 +177,7 @@ export class BlockStore implements BlockSource {
     return this.#keep(owner, handle, block) ?? block.slice();
   }
 
-  #readInto(owner: BlockOwner, handle: BlockHandle): Uint8Array {
+  #readInto(owner: TableIdentity, handle: BlockHandle): Uint8Array {
     const began = this.#ports.clock.monotonicMs();
     try {
       const block = readBlockInto(this.#buffers, fileOf(owner), owner, handle, this.#ports.compressor);
@@ -193,7 +193,7 @@ export class BlockStore implements BlockSource {
    * Reads a block synchronously for a point lookup. Filters and indexes are always cached, data blocks only if the
    * cache admits them. The result is valid until the next read.
    */
-  loadForLookup(owner: BlockOwner, handle: TypedBlockHandle): Uint8Array {
+  loadForLookup(owner: TableIdentity, handle: TypedBlockHandle): Uint8Array {
     (owner as Table).requireInside(handle);
     const block = this.#readInto(owner, handle);
     const isKept = handle.type !== BLOCK_DATA || this.#cache.admits(owner.number, handle.offset, block.length);
@@ -228,7 +228,7 @@ export class BlockStore implements BlockSource {
   loadOwned({ owner, handle }: BlockRequest): Uint8Array {
     const began = this.#ports.clock.monotonicMs();
     try {
-      const block = readBlockNow(fileOf(owner), owner, handle, this.#ports.compressor);
+      const block = readBlockSync(fileOf(owner), owner, handle, this.#ports.compressor);
       this.#measure(began);
       this.#keep(owner, handle, block);
       return block;
@@ -257,13 +257,13 @@ export class BlockStore implements BlockSource {
     return load;
   }
 
-  async #readOnThePool(owner: BlockOwner, handle: BlockHandle): Promise<Uint8Array> {
+  async #readOnThePool(owner: TableIdentity, handle: BlockHandle): Promise<Uint8Array> {
     // Limit the number of concurrent reads on the thread pool, as a semaphore would. `#poolReads` counts the slots in
     // use. If none is free, wait until a finishing read hands over its slot, which leaves the count unchanged.
     if (this.#poolReads < MAX_POOL_READS) this.#poolReads += 1;
     else await new Promise<void>((resolve) => this.#poolWaits.push(resolve));
     try {
-      const block = await readBlockLater(fileOf(owner), owner, handle, this.#ports.compressor);
+      const block = await readBlockAsync(fileOf(owner), owner, handle, this.#ports.compressor);
       this.#keep(owner, handle, block);
       return block;
     } catch (error) {
@@ -299,7 +299,7 @@ export class BlockStore implements BlockSource {
   }
 
   /** Caches a copy of the block and returns the copy, which is valid until the end of the event-loop turn. */
-  #keep(owner: BlockOwner, handle: BlockHandle, block: Uint8Array): Uint8Array | undefined {
+  #keep(owner: TableIdentity, handle: BlockHandle, block: Uint8Array): Uint8Array | undefined {
     this.#watchTurn();
     this.#count(handle);
     return this.#cache.put(owner.number, handle.offset, block);
@@ -334,11 +334,11 @@ function renewed<V>(map: Map<string, V>): Map<string, V> {
  * into it, 16 bits per character. They are not formatted as decimals, because V8 allocates such strings in the old
  * generation.
  */
-function nameOf({ number }: BlockOwner, { offset }: BlockHandle): string {
+function nameOf({ number }: TableIdentity, { offset }: BlockHandle): string {
   return String.fromCharCode(number, number >>> 16, offset, offset >>> 16, offset / 2 ** 32);
 }
 
-/** In an engine, every `BlockOwner` is an open `Table`. */
-function fileOf(owner: BlockOwner): Table['file'] {
+/** In an engine, every `TableIdentity` is an open `Table`. */
+function fileOf(owner: TableIdentity): Table['file'] {
   return (owner as Table).file;
 }

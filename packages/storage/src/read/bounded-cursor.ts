@@ -3,10 +3,10 @@
  * called windows. The cursor seeks from one window to the next instead of stepping through the entries in between.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockRequest, type Cursor, type CursorCode } from '../cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockRequest, type Cursor, type CursorResultCode } from '../cursor.ts';
 import type { KeyRange } from '../key.ts';
 import type { KeyBuffer } from './key-buffer.ts';
-import { NO_PENDING_CALL, InterruptedCall } from './interrupted-call.ts';
+import { NO_PENDING_CURSOR_CALL, InterruptedCursorCall } from './interrupted-cursor-call.ts';
 
 export class BoundedCursor implements Cursor {
   readonly #inner: Cursor;
@@ -19,7 +19,7 @@ export class BoundedCursor implements Cursor {
    * start of the visible range with index `#at`.
    */
   #jumps = false;
-  readonly #interrupted = new InterruptedCall();
+  readonly #interrupted = new InterruptedCursorCall();
 
   /**
    * The cursor shows the keys of `inner` that are in `range` but in none of the ranges in `holes`. `holes` must be
@@ -62,14 +62,14 @@ export class BoundedCursor implements Cursor {
     this.#inner.provide(block);
   }
 
-  seek(key: Uint8Array, start: number, end: number): CursorCode {
+  seek(key: Uint8Array, start: number, end: number): CursorResultCode {
     const { target } = this.#interrupted;
     if (this.#interrupted.beginsSeek(key, start, end)) this.#beginSeek(target);
     if (this.#window() === undefined) return this.#finish(AT_END);
     return this.#forward(this.#jumps ? this.#toFirst() : this.#inner.seek(target.bytes, 0, target.end));
   }
 
-  next(): CursorCode {
+  next(): CursorResultCode {
     if (this.#interrupted.beginsStep()) this.#jumps = false;
     if (this.#isAtEnd) return this.#finish(AT_END);
     return this.#forward(this.#jumps ? this.#toFirst() : this.#inner.next());
@@ -86,7 +86,7 @@ export class BoundedCursor implements Cursor {
    * Skips forward until the wrapped cursor is at an entry inside a visible key range. `answer` is the result of the
    * wrapped cursor's last move.
    */
-  #forward(answer: CursorCode): CursorCode {
+  #forward(answer: CursorResultCode): CursorResultCode {
     let code = answer;
     while (code === AT_ENTRY) {
       const { keyBytes, keyStart, keyEnd } = this.#inner;
@@ -102,9 +102,9 @@ export class BoundedCursor implements Cursor {
     return this.#finish(code);
   }
 
-  #finish(code: CursorCode): CursorCode {
+  #finish(code: CursorResultCode): CursorResultCode {
     if (code === NEEDS_DISK) return code;
-    this.#interrupted.call = NO_PENDING_CALL;
+    this.#interrupted.call = NO_PENDING_CURSOR_CALL;
     this.#isAtEnd = code === AT_END;
     return code;
   }
@@ -113,7 +113,7 @@ export class BoundedCursor implements Cursor {
     return this.#windows[this.#at];
   }
 
-  #toFirst(): CursorCode {
+  #toFirst(): CursorResultCode {
     const { from } = this.#window() as KeyRange;
     return this.#inner.seek(from, 0, from.length);
   }

@@ -17,7 +17,7 @@ import { keyHash } from '../key-hash.ts';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
 import type { RefCountedMemtable, MemtableSet } from '../memtable/memtable-set.ts';
 import type { Memtable } from '../memtable/memtable.ts';
-import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
+import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
 import { TableLookup } from '../sstable/table-lookup.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import { isInRanges, type LiveTable, type SortedRun, findTableForKey } from '../version/version.ts';
@@ -35,7 +35,7 @@ export const ABSENT = 0;
 export const FOUND = 1;
 export const NEEDS_DISK = 2;
 
-export type LookupCode = typeof ABSENT | typeof FOUND | typeof NEEDS_DISK;
+export type LookupResultCode = typeof ABSENT | typeof FOUND | typeof NEEDS_DISK;
 
 /** The components that a lookup searches. */
 export interface LookupParts {
@@ -73,7 +73,7 @@ export class Lookup {
     this.#tracing = new TracingSource(parts.blocks);
   }
 
-  peek(key: EngineKey, view: RecordView, trace?: ReadTrace, blocks?: BlockSource): LookupCode {
+  peek(key: EngineKey, view: RecordView, trace?: ReadTrace, blocks?: BlockSource): LookupResultCode {
     const { active } = this.#parts.memtables;
     const { memtable } = active;
     const expectsNew = this.#wasAbsent && trace === undefined;
@@ -125,7 +125,7 @@ export class Lookup {
   }
 
   /** Continues a lookup that missed the active memtable. Searches the frozen memtables, the caches and the tables. */
-  #searchOlder(key: EngineKey, view: RecordView, trace: ReadTrace | undefined, blocks: BlockSource): LookupCode {
+  #searchOlder(key: EngineKey, view: RecordView, trace: ReadTrace | undefined, blocks: BlockSource): LookupResultCode {
     const { memtables, versionSet, records } = this.#parts;
     view.pendingBatch = Math.max(view.pendingBatch, this.#parts.pending.forUnknownBatch);
     for (let at = 0; at < memtables.frozen.length; at += 1) {
@@ -160,7 +160,7 @@ export class Lookup {
     view.pendingBatch = Math.max(view.pendingBatch, this.#parts.pending.of(batchLow));
   }
 
-  #tables(key: EngineKey, view: RecordView, trace: ReadTrace | undefined, blocks: BlockSource): LookupCode {
+  #tables(key: EngineKey, view: RecordView, trace: ReadTrace | undefined, blocks: BlockSource): LookupResultCode {
     const version = this.#parts.versionSet.current;
     const lookup = this.#inTable;
     lookup.hash = this.#hash(key);
@@ -181,7 +181,7 @@ export class Lookup {
     return ABSENT;
   }
 
-  #inRun(run: SortedRun, trace: ReadTrace | undefined, blocks: BlockSource): LookupCode {
+  #inRun(run: SortedRun, trace: ReadTrace | undefined, blocks: BlockSource): LookupResultCode {
     const lookup = this.#inTable;
     const live = findTableForKey(run, lookup.keyBytes, lookup.keyStart, lookup.keyEnd);
     if (live === undefined) {
@@ -197,11 +197,11 @@ export class Lookup {
     return trace === undefined ? live.table.find(lookup, blocks) : this.#traced(live, trace);
   }
 
-  #traced(live: LiveTable, trace: ReadTrace): LookupCode {
+  #traced(live: LiveTable, trace: ReadTrace): LookupResultCode {
     const lookup = this.#inTable;
     const { number } = live.placed.meta;
     this.#tracing.trace = trace;
-    let code: LookupCode;
+    let code: LookupResultCode;
     try {
       code = live.table.find(lookup, this.#tracing);
     } catch (error) {
@@ -248,7 +248,7 @@ class TracingSource implements BlockSource {
     this.#blocks = blocks;
   }
 
-  peek(owner: BlockOwner, handle: BlockHandle): Uint8Array | undefined {
+  peek(owner: TableIdentity, handle: BlockHandle): Uint8Array | undefined {
     const block = this.#blocks.peek(owner, handle);
     if (block !== undefined) this.trace?.block(owner.number, handle.offset, block.length, 'memory', 0);
     return block;
@@ -265,12 +265,12 @@ function findInLastFlushed(kept: Memtable, key: EngineKey): number {
   return ref !== 0 && winnerIsLive(kept.bytesOf(ref), kept.recordAt(ref), Number.POSITIVE_INFINITY) ? ref : 0;
 }
 
-function showEntry(view: RecordView, memtable: Memtable, ref: number, from: number): LookupCode {
+function showEntry(view: RecordView, memtable: Memtable, ref: number, from: number): LookupResultCode {
   const start = memtable.recordAt(ref);
   return show(view, memtable.bytesOf(ref), start, start + memtable.recordBytes(ref), from);
 }
 
-function show(view: RecordView, bytes: Uint8Array, start: number, end: number, from: number): LookupCode {
+function show(view: RecordView, bytes: Uint8Array, start: number, end: number, from: number): LookupResultCode {
   view.bytes = bytes;
   view.start = start;
   view.end = end;

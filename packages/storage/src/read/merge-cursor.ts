@@ -16,10 +16,10 @@
  * 3. Where `#order` is sorted, `#ties[i]` says whether `#order[i]` and `#order[i + 1]` have the same key.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorCode, NEEDS_DISK } from '../cursor.ts';
+import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorResultCode, NEEDS_DISK } from '../cursor.ts';
 import { KEY_PREFIX_BYTES, keyPrefixAsNumber } from '../key.ts';
 import type { KeyBuffer } from './key-buffer.ts';
-import { NO_PENDING_CALL, InterruptedCall } from './interrupted-call.ts';
+import { NO_PENDING_CURSOR_CALL, InterruptedCursorCall } from './interrupted-cursor-call.ts';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -82,7 +82,7 @@ export class MergeCursor implements Cursor {
    */
   #sought: number;
   #waiting: Cursor | undefined;
-  readonly #interrupted = new InterruptedCall();
+  readonly #interrupted = new InterruptedCursorCall();
 
   /** `sources` must be ordered newest first. */
   constructor(sources: readonly Cursor[]) {
@@ -101,12 +101,12 @@ export class MergeCursor implements Cursor {
     this.#waiting?.provide(block);
   }
 
-  seek(key: Uint8Array, start: number, end: number): CursorCode {
+  seek(key: Uint8Array, start: number, end: number): CursorResultCode {
     if (this.#interrupted.beginsSeek(key, start, end)) this.#beginSeek();
     return this.#seekAll(this.#interrupted.target);
   }
 
-  next(): CursorCode {
+  next(): CursorResultCode {
     this.#interrupted.beginsStep();
     return this.#advance();
   }
@@ -121,7 +121,7 @@ export class MergeCursor implements Cursor {
    * Seeks every source cursor to the key, and then sorts the cursors by their current keys. After an interruption for a
    * disk read, it resumes with the cursor that was interrupted.
    */
-  #seekAll(key: KeyBuffer): CursorCode {
+  #seekAll(key: KeyBuffer): CursorResultCode {
     for (; this.#sought < this.#sources.length; this.#sought += 1) {
       const source = this.#sources[this.#sought] as Source;
       const { cursor } = source;
@@ -140,7 +140,7 @@ export class MergeCursor implements Cursor {
   }
 
   /** Advances the sources that are still at the current key. */
-  #advance(): CursorCode {
+  #advance(): CursorResultCode {
     while (this.#group > 0) {
       const at = this.#group - 1;
       const source = this.#sourceAt(at);
@@ -161,7 +161,7 @@ export class MergeCursor implements Cursor {
     return this.#sources[this.#order[place] as number] as Source;
   }
 
-  #waitFor(cursor: Cursor): CursorCode {
+  #waitFor(cursor: Cursor): CursorResultCode {
     this.#waiting = cursor;
     return NEEDS_DISK;
   }
@@ -213,8 +213,8 @@ export class MergeCursor implements Cursor {
    * Finishes a `seek` or `next`. Makes the entry with the lowest key the current entry, and counts how many source
    * cursors are at that same key.
    */
-  #settle(): CursorCode {
-    this.#interrupted.call = NO_PENDING_CALL;
+  #settle(): CursorResultCode {
+    this.#interrupted.call = NO_PENDING_CURSOR_CALL;
     this.#waiting = undefined;
     if (this.#active === 0) return AT_END;
     const front = this.#sourceAt(0);

@@ -9,7 +9,7 @@ import { copyToSlab } from '@torc/base/slab';
 import type { BlockRequest, Cursor } from '../cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
 import type { EngineKey } from '../key.ts';
-import type { BlockHandle, BlockOwner, BlockSource } from '../sstable/block-source.ts';
+import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
 import { ABSENT, FOUND, NEEDS_DISK } from './lookup.ts';
 import { NEEDS_DISK_ERROR } from './needs-disk.ts';
 import type { ReadTrace } from './read-trace.ts';
@@ -77,7 +77,7 @@ export class PointReader {
     return code === FOUND;
   }
 
-  #loadForLookup(owner: BlockOwner, handle: BlockHandle): Uint8Array | undefined {
+  #loadForLookup(owner: TableIdentity, handle: BlockHandle): Uint8Array | undefined {
     const { blocks } = this.#parts;
     if (!this.#blocking && !blocks.mayBlock) return undefined;
     this.#loaded = blocks.loadForLookup(owner, handle);

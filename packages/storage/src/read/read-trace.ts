@@ -15,12 +15,12 @@ export interface ReadTrace {
    * Reports that the read considered a table. `verdict` is the result of the search, or the reason for skipping the
    * table, such as its key range or its Bloom filter.
    */
-  table(number: number, rank: number, verdict: TableVerdict): void;
+  table(number: number, rank: number, verdict: TableLookupVerdict): void;
   /** A block was found in memory, or read from the disk in `tookMs`. */
   block(table: number, offset: number, bytes: number, source: 'memory' | 'disk', tookMs: number): void;
 }
 
-export type TableVerdict =
+export type TableLookupVerdict =
   | 'outside its bounds'
   | 'in a dropped range'
   | 'absent by its filter'

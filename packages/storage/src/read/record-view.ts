@@ -4,8 +4,8 @@
  */
 const NO_BYTES = new Uint8Array(0);
 
-/** The `FROM_` constants say where a lookup found the record. `FROM_NOWHERE` means that it found none. */
-export const FROM_NOWHERE = 0;
+/** The `FROM_` constants say where a lookup found the record. `RECORD_NOT_FOUND` means that it found none. */
+export const RECORD_NOT_FOUND = 0;
 export const FROM_ACTIVE_MEMTABLE = 1;
 export const FROM_FROZEN_MEMTABLE = 2;
 /**
@@ -21,7 +21,7 @@ export class RecordView {
   start = 0;
   /** End offset of the record. `start` and `end` are 0 if there is no record. */
   end = 0;
-  from: number = FROM_NOWHERE;
+  from: number = RECORD_NOT_FOUND;
   /**
    * The address of the key's entry in the active memtable, or 0 if it has none there. A write to the key replaces that
    * entry.
@@ -51,7 +51,7 @@ export class RecordView {
     this.bytes = NO_BYTES;
     this.start = 0;
     this.end = 0;
-    this.from = FROM_NOWHERE;
+    this.from = RECORD_NOT_FOUND;
     this.ref = 0;
     this.pendingBatch = 0;
   }

@@ -3,12 +3,12 @@
  * time, so its cost does not depend on the number of tables.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, NEEDS_DISK, type BlockRequest, type Cursor, type CursorCode } from '../cursor.ts';
+import { AT_END, NEEDS_DISK, type BlockRequest, type Cursor, type CursorResultCode } from '../cursor.ts';
 import type { KeyBuffer } from './key-buffer.ts';
-import { NO_PENDING_CALL, InterruptedCall } from './interrupted-call.ts';
+import { NO_PENDING_CURSOR_CALL, InterruptedCursorCall } from './interrupted-cursor-call.ts';
 import { MergeCursor } from './merge-cursor.ts';
 
-export interface RunTable {
+export interface SortedRunTable {
   /** The table's key range. Both bounds are inclusive. */
   readonly firstKey: Uint8Array;
   readonly lastKey: Uint8Array;
@@ -19,7 +19,7 @@ export interface RunTable {
 const NO_TABLE: Cursor = new MergeCursor([]);
 
 export class RunCursor implements Cursor {
-  readonly #tables: readonly RunTable[];
+  readonly #tables: readonly SortedRunTable[];
   #cursor: Cursor = NO_TABLE;
   /** Index of the table that `#cursor` reads, or -1 if no table has been opened yet. */
   #opened = -1;
@@ -28,13 +28,13 @@ export class RunCursor implements Cursor {
   #isAtEnd = true;
   /** Whether the cursor has advanced to another table, and has not yet reached that table's first entry. */
   #crosses = false;
-  readonly #interrupted = new InterruptedCall();
+  readonly #interrupted = new InterruptedCursorCall();
 
   /**
    * `tables` must be in key order. A table's cursor may return a narrower range of keys than the table's `firstKey` and
    * `lastKey` suggest.
    */
-  constructor(tables: readonly RunTable[]) {
+  constructor(tables: readonly SortedRunTable[]) {
     this.#tables = tables;
   }
 
@@ -70,7 +70,7 @@ export class RunCursor implements Cursor {
     this.#cursor.provide(block);
   }
 
-  seek(key: Uint8Array, start: number, end: number): CursorCode {
+  seek(key: Uint8Array, start: number, end: number): CursorResultCode {
     const { target } = this.#interrupted;
     if (this.#interrupted.beginsSeek(key, start, end)) {
       this.#crosses = false;
@@ -80,7 +80,7 @@ export class RunCursor implements Cursor {
     return this.#forward(this.#crosses ? this.#atFirst() : this.#open().seek(target.bytes, 0, target.end));
   }
 
-  next(): CursorCode {
+  next(): CursorResultCode {
     if (this.#interrupted.beginsStep()) this.#crosses = false;
     if (this.#isAtEnd) return this.#finish(AT_END);
     return this.#forward(this.#crosses ? this.#atFirst() : this.#cursor.next());
@@ -90,15 +90,15 @@ export class RunCursor implements Cursor {
    * If the current table has no more entries, moves to the first entry of the next table that has one. `answer` is the
    * result of the last move of the current table's cursor.
    */
-  #forward(answer: CursorCode): CursorCode {
+  #forward(answer: CursorResultCode): CursorResultCode {
     let code = answer;
     while (code === AT_END && this.#cross(this.#at + 1)) code = this.#atFirst();
     return this.#finish(code);
   }
 
-  #finish(code: CursorCode): CursorCode {
+  #finish(code: CursorResultCode): CursorResultCode {
     if (code === NEEDS_DISK) return code;
-    this.#interrupted.call = NO_PENDING_CALL;
+    this.#interrupted.call = NO_PENDING_CURSOR_CALL;
     this.#isAtEnd = code === AT_END;
     return code;
   }
@@ -113,14 +113,14 @@ export class RunCursor implements Cursor {
   /** Returns the current table's cursor, opening it if needed. */
   #open(): Cursor {
     if (this.#opened !== this.#at) {
-      this.#cursor = (this.#tables[this.#at] as RunTable).open();
+      this.#cursor = (this.#tables[this.#at] as SortedRunTable).open();
       this.#opened = this.#at;
     }
     return this.#cursor;
   }
 
-  #atFirst(): CursorCode {
-    const { firstKey } = this.#tables[this.#at] as RunTable;
+  #atFirst(): CursorResultCode {
+    const { firstKey } = this.#tables[this.#at] as SortedRunTable;
     return this.#open().seek(firstKey, 0, firstKey.length);
   }
 
@@ -130,7 +130,7 @@ export class RunCursor implements Cursor {
     let high = this.#tables.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      const bound = (this.#tables[middle] as RunTable).lastKey;
+      const bound = (this.#tables[middle] as SortedRunTable).lastKey;
       if (compareBytes(bound, 0, bound.length, key.bytes, 0, key.end) < 0) low = middle + 1;
       else high = middle;
     }

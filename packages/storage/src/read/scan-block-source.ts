@@ -7,7 +7,7 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { BlockRequest } from '../cursor.ts';
 import { checkBlock, type TypedBlockHandle } from '../sstable/block-io.ts';
-import type { BlockOwner, BlockSource } from '../sstable/block-source.ts';
+import type { TableIdentity, BlockSource } from '../sstable/block-source.ts';
 import { BLOCK_DATA } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
 import type { BlockStore } from './block-store.ts';
@@ -32,7 +32,7 @@ export class ScanBlockSource implements BlockSource {
   readonly #store: BlockStore;
   readonly #compressor: Compressor;
   /** The least recently filled comes first. */
-  readonly #windows = new Map<BlockOwner, Window>();
+  readonly #windows = new Map<TableIdentity, Window>();
   #scratch: Uint8Array | undefined;
 
   constructor(store: BlockStore, compressor: Compressor) {
@@ -40,7 +40,7 @@ export class ScanBlockSource implements BlockSource {
     this.#compressor = compressor;
   }
 
-  peek(owner: BlockOwner, handle: TypedBlockHandle): Uint8Array | undefined {
+  peek(owner: TableIdentity, handle: TypedBlockHandle): Uint8Array | undefined {
     if (!fitsWindow(handle)) return this.#store.uncached.peek(owner, handle);
     const window = this.#windowOf(owner);
     const { bytes, start, end, nextOffset } = window;
@@ -78,7 +78,7 @@ export class ScanBlockSource implements BlockSource {
     return window.end - window.start >= handle.storedBytes;
   }
 
-  #windowOf(owner: BlockOwner): Window {
+  #windowOf(owner: TableIdentity): Window {
     let window = this.#windows.get(owner);
     if (window !== undefined) return window;
     const [oldest] = this.#windows.size < MAX_WINDOWS ? [] : this.#windows;

@@ -86,7 +86,9 @@ export class Snapshot {
   /** Returns a cursor over the range, in engine key order. After `NEEDS_DISK`, call `Engine.provide`. */
   cursor(range: KeyRange = EVERYTHING, blocks: BlockSource = this.#parts.blocks): Cursor {
     assert(!this.#isClosed, 'a snapshot was read after it was closed');
-    const runs = this.#version.runs.map((run) => runCursor(run, blocks, this.#skipsMoved ? this.#parts : undefined));
+    const runs = this.#version.runs.map((run) =>
+      cursorOverSortedRun(run, blocks, this.#skipsMoved ? this.#parts : undefined),
+    );
     return new BoundedCursor(new MergeCursor([...this.#inMemory(true), ...runs]), range, []);
   }
 
@@ -119,10 +121,10 @@ export class Snapshot {
  * Returns a cursor over the current data, including writes that are not durable yet. The engine must not be written to
  * while the cursor is in use.
  */
-export function currentCursor(parts: EngineParts, range: KeyRange): Cursor {
+export function cursorOverCurrentData(parts: EngineParts, range: KeyRange): Cursor {
   const { memtables, versionSet } = parts;
   const sources = [memtables.active, ...memtables.frozen].map(({ memtable }) => new MemtableCursor(memtable));
-  const runs = versionSet.current.runs.map((run) => runCursor(run, parts.blocks));
+  const runs = versionSet.current.runs.map((run) => cursorOverSortedRun(run, parts.blocks));
   return new BoundedCursor(new MergeCursor([...sources, ...runs]), range, []);
 }
 
@@ -131,7 +133,7 @@ export function currentCursor(parts: EngineParts, range: KeyRange): Cursor {
  * detect. With it, the cursor wrongly skips keys that a compaction has moved to an older sorted run since the snapshot
  * was taken.
  */
-export function runCursor(run: SortedRun, blocks: BlockSource, skipsMovedIn?: EngineParts): Cursor {
+export function cursorOverSortedRun(run: SortedRun, blocks: BlockSource, skipsMovedIn?: EngineParts): Cursor {
   const tables = run.tables.map(({ placed: { meta, holes }, table }) => ({
     firstKey: meta.firstKey,
     lastKey: meta.lastKey,

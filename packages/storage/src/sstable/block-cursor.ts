@@ -4,9 +4,9 @@
  * If `next` returns `false`, the cursor stays at its entry. Every loop moves forward through the block, so even a
  * corrupt block cannot cause an endless loop.
  */
-import { compareBytes, copyBytes, copyViewBytes, readU32, dataViewOf } from '@torc/base/bytes';
+import { compareBytes, copyBytes, copyBetweenDataViews, readU32, dataViewOf } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
-import type { BlockOwner } from './block-source.ts';
+import type { TableIdentity } from './block-source.ts';
 import { restartArrayOffset, seekRestart } from './data-block.ts';
 import { DataEntry } from './data-entry.ts';
 import { MAX_KEY_BYTES } from './limits.ts';
@@ -23,7 +23,7 @@ export class BlockCursor {
   bytes: Uint8Array = NO_BYTES;
   /** The current entry. */
   readonly entry: DataEntry = new DataEntry();
-  readonly #owner: BlockOwner;
+  readonly #owner: TableIdentity;
   #block: Uint8Array = NO_BYTES;
   #words = dataViewOf(this.bytes);
   #keyWords = dataViewOf(this.keyBytes);
@@ -31,7 +31,7 @@ export class BlockCursor {
   #copy: Uint8Array = NO_BYTES;
   #entriesEnd = 0;
 
-  constructor(owner: BlockOwner) {
+  constructor(owner: TableIdentity) {
     this.#owner = owner;
   }
 
@@ -95,7 +95,7 @@ export class BlockCursor {
       this.keyBytes = larger;
       this.#keyWords = dataViewOf(larger);
     }
-    copyViewBytes(this.#words, entry.suffixStart, entry.suffixEnd, this.#keyWords, entry.shared);
+    copyBetweenDataViews(this.#words, entry.suffixStart, entry.suffixEnd, this.#keyWords, entry.shared);
     this.keyEnd = keyEnd;
   }
 

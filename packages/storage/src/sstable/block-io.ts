@@ -6,9 +6,9 @@
  * read.
  */
 import { CompressorError, DamageError } from '@torc/base/errors';
-import type { Codec, Compressor } from '@torc/base/ports/compressor';
+import type { CompressionCodec, Compressor } from '@torc/base/ports/compressor';
 import type { DiskFile } from '@torc/base/ports/disk';
-import type { BlockHandle, BlockOwner } from './block-source.ts';
+import type { BlockHandle, TableIdentity } from './block-source.ts';
 import { MAX_RAW_BLOCK_BYTES } from './limits.ts';
 import { BLOCK_TRAILER_BYTES, decodeTrailer, checksumSeedAt } from './table-format.ts';
 
@@ -20,9 +20,9 @@ export interface TypedBlockHandle extends BlockHandle {
   readonly type?: number;
 }
 
-export function readBlockNow(
+export function readBlockSync(
   file: DiskFile,
-  owner: BlockOwner,
+  owner: TableIdentity,
   handle: TypedBlockHandle,
   compressor: Compressor,
 ): Uint8Array {
@@ -40,22 +40,22 @@ export class BlockBuffers {
   readonly raw: Uint8Array = new Uint8Array(ROOM_BYTES);
 }
 
-/** Like `readBlockNow`, but uses `room` if the block fits. Copy any data that must outlive the next read. */
+/** Like `readBlockSync`, but uses `room` if the block fits. Copy any data that must outlive the next read. */
 export function readBlockInto(
   room: BlockBuffers,
   file: DiskFile,
-  owner: BlockOwner,
+  owner: TableIdentity,
   handle: TypedBlockHandle,
   compressor: Compressor,
 ): Uint8Array {
-  if (handle.storedBytes > ROOM_BYTES) return readBlockNow(file, owner, handle, compressor);
+  if (handle.storedBytes > ROOM_BYTES) return readBlockSync(file, owner, handle, compressor);
   const read = file.readNow(room.stored, 0, handle.storedBytes, handle.offset);
   return checkBlock(room.stored, 0, read, owner, handle, compressor, room.raw);
 }
 
-export async function readBlockLater(
+export async function readBlockAsync(
   file: DiskFile,
-  owner: BlockOwner,
+  owner: TableIdentity,
   handle: TypedBlockHandle,
   compressor: Compressor,
 ): Promise<Uint8Array> {
@@ -69,7 +69,7 @@ export function checkBlock(
   bytes: Uint8Array,
   start: number,
   end: number,
-  owner: BlockOwner,
+  owner: TableIdentity,
   handle: TypedBlockHandle,
   compressor: Compressor,
   room?: Uint8Array,
@@ -92,7 +92,7 @@ export function checkBlock(
 }
 
 function decompress(
-  owner: BlockOwner,
+  owner: TableIdentity,
   handle: BlockHandle,
   compressor: Compressor,
   trailer: { readonly codec: number; readonly rawBytes: number },
@@ -100,7 +100,7 @@ function decompress(
   room?: Uint8Array,
 ): Uint8Array {
   try {
-    return compressor.decompress(trailer.codec as Codec, payload, trailer.rawBytes, room);
+    return compressor.decompress(trailer.codec as CompressionCodec, payload, trailer.rawBytes, room);
   } catch (error) {
     if (!(error instanceof CompressorError)) throw error;
     throw damage(owner, handle, `cannot decompress a block: ${error.message}`);
@@ -111,7 +111,7 @@ function decompress(
  * Allocates a buffer large enough for a block as it is stored on disk. Throws if the block's size or offset is out of
  * range.
  */
-function allocateFor(owner: BlockOwner, handle: BlockHandle): Uint8Array {
+function allocateFor(owner: TableIdentity, handle: BlockHandle): Uint8Array {
   const { offset, storedBytes } = handle;
   if (storedBytes > MAX_RAW_BLOCK_BYTES + BLOCK_TRAILER_BYTES || !Number.isSafeInteger(offset + storedBytes)) {
     throw damage(owner, handle, `invalid block size ${storedBytes}`);
@@ -119,6 +119,6 @@ function allocateFor(owner: BlockOwner, handle: BlockHandle): Uint8Array {
   return new Uint8Array(storedBytes);
 }
 
-function damage(owner: BlockOwner, handle: BlockHandle, detail: string): DamageError {
+function damage(owner: TableIdentity, handle: BlockHandle, detail: string): DamageError {
   return new DamageError(owner.path, handle.offset, detail);
 }

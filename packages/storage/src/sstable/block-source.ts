@@ -11,7 +11,7 @@ export interface BlockHandle {
 }
 
 /** The table that a block belongs to. */
-export interface BlockOwner {
+export interface TableIdentity {
   /** The table's number: unique in a directory, never reused. */
   readonly number: number;
   readonly path: string;
@@ -24,5 +24,5 @@ export interface BlockSource {
    * Returns the verified, decompressed block if it is in memory. A cached block is valid until the end of the
    * event-loop turn. A block that the source loads itself may be overwritten by the next `peek`.
    */
-  peek(owner: BlockOwner, handle: BlockHandle): Uint8Array | undefined;
+  peek(owner: TableIdentity, handle: BlockHandle): Uint8Array | undefined;
 }

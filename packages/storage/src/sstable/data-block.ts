@@ -4,7 +4,7 @@
  *
  * This file has the builder and the point search. Iteration is in `block-cursor.ts`.
  */
-import { compareBytes, copyBytes, copyViewBytes, readU32, dataViewOf, writeU32 } from '@torc/base/bytes';
+import { compareBytes, copyBytes, copyBetweenDataViews, readU32, dataViewOf, writeU32 } from '@torc/base/bytes';
 import { type DataEntry, ENTRY_OVERHEAD_BYTES, writeVarint } from './data-entry.ts';
 import { RESTART_INTERVAL } from './limits.ts';
 
@@ -40,12 +40,12 @@ export class DataBlockBuilder {
     let at = writeVarint(this.#bytes, this.#end, shared);
     at = writeVarint(this.#bytes, at, keyBytes - shared);
     at = writeVarint(this.#bytes, at, recordBytes * 2);
-    copyViewBytes(words, shared, keyBytes, this.#words, at);
+    copyBetweenDataViews(words, shared, keyBytes, this.#words, at);
     this.#end = at + keyBytes - shared;
   }
 
   record(words: DataView, start: number, end: number): void {
-    copyViewBytes(words, start, end, this.#words, this.#end);
+    copyBetweenDataViews(words, start, end, this.#words, this.#end);
     this.#end += end - start;
     this.entries += 1;
   }

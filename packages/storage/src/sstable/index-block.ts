@@ -135,11 +135,11 @@ export function isValidIndex(block: Uint8Array, entryBytes: number): boolean {
 }
 
 /** Reads the file offset from the handle at `at` in an index block. */
-export function handleOffset(block: Uint8Array, at: number): number {
+export function readBlockHandleOffset(block: Uint8Array, at: number): number {
   return readU53(block, at);
 }
 
-export function handleBytes(block: Uint8Array, at: number): number {
+export function readBlockHandleSize(block: Uint8Array, at: number): number {
   return readU32(block, at + 8);
 }
 
@@ -151,6 +151,6 @@ export function handleBytes(block: Uint8Array, at: number): number {
  * it is shorter than both keys. A candidate as long as the next key would not sort below it. Otherwise returns 0, which
  * means that the last key itself is the separator.
  */
-export function separatorBytes(lastBytes: number, shared: number, nextBytes: number): number {
+export function shortSeparatorLength(lastBytes: number, shared: number, nextBytes: number): number {
   return shared + 1 < nextBytes && shared + 1 < lastBytes ? shared + 1 : 0;
 }

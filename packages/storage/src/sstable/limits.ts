@@ -13,7 +13,7 @@ export const MAX_RAW_BLOCK_BYTES: number = 64 * 1024 * 1024;
 export const RESTART_INTERVAL = 16;
 
 /** Size limits of a table's index partitions, each of which has its own filter and index block. */
-export interface PartitionLimits {
+export interface IndexPartitionLimits {
   readonly entries: number;
   /**
    * An index partition ends when its data blocks reach this uncompressed size, even if it has fewer than `entries`
@@ -22,7 +22,7 @@ export interface PartitionLimits {
   readonly dataBytes: number;
 }
 
-export const PARTITION_LIMITS: PartitionLimits = { entries: 4096, dataBytes: 2 * 1024 * 1024 };
+export const INDEX_PARTITION_LIMITS: IndexPartitionLimits = { entries: 4096, dataBytes: 2 * 1024 * 1024 };
 
 /** Minimum size of each write to a table file, except the last. */
 export const MIN_WRITE_BYTES: number = 256 * 1024;

@@ -5,7 +5,7 @@
  */
 import { compareKeys, type KeyRange } from '../key.ts';
 import { INDEX_ENTRY_BYTES, indexCount, TOP_INDEX_ENTRY_BYTES } from './index-block.ts';
-import { successorKey, separatorAt } from './separators.ts';
+import { successorKey, indexSeparatorKeyAt } from './separators.ts';
 import type { Table } from './table.ts';
 
 export class ObsoleteBlocks {
@@ -29,7 +29,10 @@ export class ObsoleteBlocks {
   hasPartition(partition: number): boolean {
     if (this.isEmpty) return false;
     const { topIndex, partitions } = this.#table;
-    return this.#covers(this.#startOf(partition), separatorAt(topIndex, partitions, partition, TOP_INDEX_ENTRY_BYTES));
+    return this.#covers(
+      this.#startOf(partition),
+      indexSeparatorKeyAt(topIndex, partitions, partition, TOP_INDEX_ENTRY_BYTES),
+    );
   }
 
   /**
@@ -40,15 +43,17 @@ export class ObsoleteBlocks {
     if (this.isEmpty) return false;
     const count = indexCount(index);
     const start =
-      block === 0 ? this.#startOf(partition) : successorKey(separatorAt(index, count, block - 1, INDEX_ENTRY_BYTES));
-    return this.#covers(start, separatorAt(index, count, block, INDEX_ENTRY_BYTES));
+      block === 0
+        ? this.#startOf(partition)
+        : successorKey(indexSeparatorKeyAt(index, count, block - 1, INDEX_ENTRY_BYTES));
+    return this.#covers(start, indexSeparatorKeyAt(index, count, block, INDEX_ENTRY_BYTES));
   }
 
   #startOf(partition: number): Uint8Array {
     const { topIndex, partitions, meta } = this.#table;
     return partition === 0
       ? meta.firstKey
-      : successorKey(separatorAt(topIndex, partitions, partition - 1, TOP_INDEX_ENTRY_BYTES));
+      : successorKey(indexSeparatorKeyAt(topIndex, partitions, partition - 1, TOP_INDEX_ENTRY_BYTES));
   }
 
   /**

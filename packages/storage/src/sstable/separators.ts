@@ -4,7 +4,7 @@
  */
 import { indexEntryAt, indexEntryEnd } from './index-block.ts';
 
-export function separatorAt(block: Uint8Array, count: number, i: number, entryBytes: number): Uint8Array {
+export function indexSeparatorKeyAt(block: Uint8Array, count: number, i: number, entryBytes: number): Uint8Array {
   return block.slice(indexEntryAt(block, count, i) + entryBytes, indexEntryEnd(block, count, i));
 }
 

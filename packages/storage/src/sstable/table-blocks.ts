@@ -10,10 +10,10 @@ import { compareBytes, equalBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { KeyRange } from '../key.ts';
-import { readBlockNow, type TypedBlockHandle } from './block-io.ts';
+import { readBlockSync, type TypedBlockHandle } from './block-io.ts';
 import {
-  handleBytes,
-  handleOffset,
+  readBlockHandleSize,
+  readBlockHandleOffset,
   INDEX_ENTRY_BYTES,
   indexCount,
   indexEntryAt,
@@ -21,7 +21,7 @@ import {
   TOP_INDEX_ENTRY_BYTES,
   INDEX_HANDLE_OFFSET,
 } from './index-block.ts';
-import { successorKey, separatorAt } from './separators.ts';
+import { successorKey, indexSeparatorKeyAt } from './separators.ts';
 import {
   BLOCK_DATA,
   BLOCK_FILTER,
@@ -123,9 +123,11 @@ interface Partition {
 function partitionAt(table: Table, i: number): Partition {
   const { topIndex, partitions } = table;
   const at = indexEntryAt(topIndex, partitions, i);
-  const separator = separatorAt(topIndex, partitions, i, TOP_INDEX_ENTRY_BYTES);
+  const separator = indexSeparatorKeyAt(topIndex, partitions, i, TOP_INDEX_ENTRY_BYTES);
   const from =
-    i === 0 ? table.meta.firstKey : successorKey(separatorAt(topIndex, partitions, i - 1, TOP_INDEX_ENTRY_BYTES));
+    i === 0
+      ? table.meta.firstKey
+      : successorKey(indexSeparatorKeyAt(topIndex, partitions, i - 1, TOP_INDEX_ENTRY_BYTES));
   return {
     number: i,
     filter: handleAt(topIndex, at, BLOCK_FILTER),
@@ -162,16 +164,16 @@ function dataBlocks(
 function* listedBlocks(partition: Partition, table: Table, compressor: Compressor): Generator<TableBlock> {
   const { index, range, separator, number } = partition;
   table.requireInside(index);
-  const bytes = readBlockNow(table.file, table, index, compressor);
+  const bytes = readBlockSync(table.file, table, index, compressor);
   if (!isValidIndex(bytes, INDEX_ENTRY_BYTES)) throw damaged(table, index, 'malformed index block');
   const count = indexCount(bytes);
-  const last = separatorAt(bytes, count, count - 1, INDEX_ENTRY_BYTES);
+  const last = indexSeparatorKeyAt(bytes, count, count - 1, INDEX_ENTRY_BYTES);
   if (!equalBytes(last, 0, last.length, separator, 0, separator.length)) {
     throw damaged(table, index, 'an index block does not match the top-level index of the table');
   }
   let { from } = range;
   for (let i = 0; i < count; i += 1) {
-    const to = successorKey(separatorAt(bytes, count, i, INDEX_ENTRY_BYTES));
+    const to = successorKey(indexSeparatorKeyAt(bytes, count, i, INDEX_ENTRY_BYTES));
     const handle = handleAt(bytes, indexEntryAt(bytes, count, i), BLOCK_DATA);
     requireListed(table, index, handle);
     if (compare(from, to) >= 0) throw damaged(table, index, 'an index block has keys below the start of its key range');
@@ -193,7 +195,7 @@ function damaged(table: Table, { offset }: TypedBlockHandle, detail: string): Da
 }
 
 function handleAt(block: Uint8Array, at: number, type: number): TypedBlockHandle {
-  return { offset: handleOffset(block, at), storedBytes: handleBytes(block, at), type };
+  return { offset: readBlockHandleOffset(block, at), storedBytes: readBlockHandleSize(block, at), type };
 }
 
 function compare(a: Uint8Array, b: Uint8Array): number {

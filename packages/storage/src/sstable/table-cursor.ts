@@ -11,14 +11,14 @@
  */
 import { assert } from '@torc/base/assert';
 import { DamageError } from '@torc/base/errors';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockRequest, type Cursor, type CursorCode } from '../cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockRequest, type Cursor, type CursorResultCode } from '../cursor.ts';
 import type { KeyRange } from '../key.ts';
 import { BlockCursor } from './block-cursor.ts';
 import { ObsoleteBlocks } from './obsolete-blocks.ts';
 import type { BlockSource } from './block-source.ts';
 import {
-  handleBytes,
-  handleOffset,
+  readBlockHandleSize,
+  readBlockHandleOffset,
   INDEX_ENTRY_BYTES,
   indexCount,
   indexEntryAt,
@@ -114,7 +114,7 @@ export class TableCursor implements Cursor {
     return this.#current.entry.recordEnd;
   }
 
-  seek(key: Uint8Array, start: number, end: number): CursorCode {
+  seek(key: Uint8Array, start: number, end: number): CursorResultCode {
     const partition = this.#table.partitionOf(key, start, end);
     if (partition === this.#table.partitions) return this.#end();
     if (this.#holes.hasPartition(partition)) return this.#following(partition, 0, 0);
@@ -123,7 +123,7 @@ export class TableCursor implements Cursor {
     return this.#following(partition, this.#toBlock, this.#toBlocks);
   }
 
-  next(): CursorCode {
+  next(): CursorResultCode {
     if (!this.#isAtEntry) return AT_END;
     if (this.#current.next()) return AT_ENTRY;
     return this.#following(this.#partition, this.#block, this.#blocks);
@@ -144,7 +144,7 @@ export class TableCursor implements Cursor {
    * Moves to the first entry of the next block. Skips blocks whose whole key range has been compacted or dropped from
    * the table.
    */
-  #following(from: number, fromBlock: number, fromBlocks: number): CursorCode {
+  #following(from: number, fromBlock: number, fromBlocks: number): CursorResultCode {
     let [partition, block, blocks] = [from, fromBlock, fromBlocks];
     for (;;) {
       if (block + 1 < blocks) {
@@ -216,9 +216,9 @@ export class TableCursor implements Cursor {
    * Returns the block whose handle is at `at` in `from`. If it is not in memory, sets `wants` and returns undefined.
    */
   #fetch(from: Uint8Array, at: number, type: number): Uint8Array | undefined {
-    const offset = handleOffset(from, at);
+    const offset = readBlockHandleOffset(from, at);
     this.#handle.offset = offset;
-    this.#handle.storedBytes = handleBytes(from, at);
+    this.#handle.storedBytes = readBlockHandleSize(from, at);
     this.#handle.type = type;
     this.#ownsBlock = true;
     if (offset === this.#indexOffset) return this.#index;
@@ -259,7 +259,10 @@ export class TableCursor implements Cursor {
     this.wants = undefined;
     if (this.#held.length === 0) return;
     const top = this.#table.topIndex;
-    const offset = handleOffset(top, indexEntryAt(top, this.#table.partitions, this.#partition) + INDEX_HANDLE_OFFSET);
+    const offset = readBlockHandleOffset(
+      top,
+      indexEntryAt(top, this.#table.partitions, this.#partition) + INDEX_HANDLE_OFFSET,
+    );
     const held = this.#heldOffsets.indexOf(offset);
     if (held >= 0) {
       this.#index = this.#held[held];

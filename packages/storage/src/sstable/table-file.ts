@@ -1,6 +1,6 @@
 /** The output file of a table writer. It buffers blocks and writes them in large pieces, synchronously, in a worker. */
 import { copyBytes } from '@torc/base/bytes';
-import type { Codec, Compressor } from '@torc/base/ports/compressor';
+import type { CompressionCodec, Compressor } from '@torc/base/ports/compressor';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import type { BlockHandle } from './block-source.ts';
 import { MIN_WRITE_BYTES } from './limits.ts';
@@ -10,7 +10,7 @@ import {
   encodeTableFooter,
   encodeTableHeader,
   checksumSeedAt,
-  sealBlock,
+  writeBlockTrailer,
   TABLE_FOOTER_BYTES,
   TABLE_HEADER_BYTES,
   type TableFileId,
@@ -52,9 +52,9 @@ export class TableFile {
   }
 
   /** Appends a block. It is stored uncompressed unless the codec shrinks it by at least an eighth. */
-  appendBlock(type: number, payload: Uint8Array, codec: Codec, compressor: Compressor): BlockHandle {
+  appendBlock(type: number, payload: Uint8Array, codec: CompressionCodec, compressor: Compressor): BlockHandle {
     let stored = payload;
-    let used: Codec = 0;
+    let used: CompressionCodec = 0;
     if (codec !== 0) {
       const packed = compressor.compress(codec, payload, ROOM);
       if (packed.length <= payload.length - payload.length / 8) {
@@ -66,7 +66,7 @@ export class TableFile {
     const at = this.#reserve(handle.storedBytes);
     copyBytes(stored, 0, stored.length, this.#buffer, at);
     const trailer = { codec: used, type, rawBytes: payload.length };
-    sealBlock(this.#buffer, at, at + stored.length, trailer, checksumSeedAt(this.#seed, handle.offset));
+    writeBlockTrailer(this.#buffer, at, at + stored.length, trailer, checksumSeedAt(this.#seed, handle.offset));
     this.#used += handle.storedBytes;
     if (this.#used >= MIN_WRITE_BYTES) this.#write();
     return handle;

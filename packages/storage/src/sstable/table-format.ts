@@ -106,7 +106,7 @@ export interface BlockTrailer {
  * Completes a block by appending its trailer after the payload, which is in `[start, payloadEnd)`. `placed` is the seed
  * for the trailer's checksum, which `checksumSeedAt` derives from the block's file offset.
  */
-export function sealBlock(
+export function writeBlockTrailer(
   bytes: Uint8Array,
   start: number,
   payloadEnd: number,

@@ -6,7 +6,7 @@ export const FOUND = 1;
 /** The same value as the cursors' `NEEDS_DISK`. */
 export { NEEDS_DISK } from '../cursor.ts';
 
-export type FindCode = 0 | 1 | 2;
+export type TableFindResultCode = 0 | 1 | 2;
 
 /** The Bloom filter's result. `none` means that there is no filter, or that the key is outside the table's range. */
 export type FilterVerdict = 'none' | 'absent' | 'maybe';

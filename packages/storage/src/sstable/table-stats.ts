@@ -2,7 +2,7 @@
  * Accumulates statistics about a table's entries while the table is written. They are stored in the table's properties
  * block.
  */
-import { isTombstoneInView, winnerExpiryInView, winnerStampInView } from '@torc/base/record/in-place';
+import { readIsTombstone, readWinnerExpiresAtMs, readWinnerStamp } from '@torc/base/record/in-place';
 import type { NumericTableMeta } from './table-meta.ts';
 
 type LayoutNumber = 'number' | 'fileBytes' | 'blocks' | 'filterBytes' | 'indexBytes';
@@ -32,11 +32,11 @@ export function addEntryStats(stats: TableStats, keyBytes: number, record: DataV
   stats.entries += 1;
   stats.keyBytes += keyBytes;
   stats.recordBytes += end - start;
-  if (isTombstoneInView(record, start)) stats.tombstones += 1;
-  const stamp = winnerStampInView(record, start);
+  if (readIsTombstone(record, start)) stats.tombstones += 1;
+  const stamp = readWinnerStamp(record, start);
   if (stamp < stats.lowStamp) stats.lowStamp = stamp;
   if (stamp > stats.highStamp) stats.highStamp = stamp;
-  const expiresAtMs = winnerExpiryInView(record, start);
+  const expiresAtMs = readWinnerExpiresAtMs(record, start);
   if (expiresAtMs === 0) return;
   stats.expiring += 1;
   if (stats.lowExpiryMs === 0 || expiresAtMs < stats.lowExpiryMs) stats.lowExpiryMs = expiresAtMs;

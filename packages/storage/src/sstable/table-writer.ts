@@ -15,19 +15,19 @@ import type { Probe } from '@torc/base/ports/probe';
 import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import { buildFilter } from '../filter/bloom.ts';
 import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
-import { storedKeyHash } from '../key-hash.ts';
+import { engineKeyHash } from '../key-hash.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import type { BlockHandle } from './block-source.ts';
 import { DataBlockBuilder } from './data-block.ts';
-import { IndexBlockBuilder, separatorBytes } from './index-block.ts';
+import { IndexBlockBuilder, shortSeparatorLength } from './index-block.ts';
 import {
   MAX_TARGET_BLOCK_BYTES,
   MAX_KEY_BYTES,
   MAX_RAW_BLOCK_BYTES,
   MAX_RECORD_BYTES,
-  PARTITION_LIMITS,
-  type PartitionLimits,
+  INDEX_PARTITION_LIMITS,
+  type IndexPartitionLimits,
 } from './limits.ts';
 import { IoBufferPool } from './io-buffer-pool.ts';
 import { encodeTableMeta, tableMetaBytes } from './properties.ts';
@@ -69,7 +69,7 @@ export class TableWriter {
   readonly #ports: TableWriterPorts;
   readonly #name: TableFileName;
   readonly #settings: TableSettings;
-  readonly #limits: PartitionLimits;
+  readonly #limits: IndexPartitionLimits;
   readonly #file: TableFile;
   readonly #data = new DataBlockBuilder();
   readonly #index = new IndexBlockBuilder();
@@ -101,7 +101,7 @@ export class TableWriter {
     ports: TableWriterPorts,
     file: TableFileName,
     settings: TableSettings,
-    limits: PartitionLimits = PARTITION_LIMITS,
+    limits: IndexPartitionLimits = INDEX_PARTITION_LIMITS,
   ) {
     assert(file.number >= 1 && file.number <= MAX_TABLE_NUMBER, 'a table number must be from 1 to 2^32 - 1');
     assert(settings.blockBytes <= MAX_TARGET_BLOCK_BYTES, 'the block size setting must not exceed 4 MiB');
@@ -211,7 +211,7 @@ export class TableWriter {
     for (let i = shared; i < length; i += 1) last[i] = bytes[(start + i) | 0] as number;
     this.#lastKeyBytes = length;
     if (this.#settings.filterBitsPerKey > 0) {
-      const hash = storedKeyHash(bytes, start, end, this.#settings);
+      const hash = engineKeyHash(bytes, start, end, this.#settings);
       this.#hashes[this.#partitionEntries] = this.#forgetsKeys && (hash & 63) === 0 ? ~hash : hash;
     }
     this.#partitionEntries += 1;
@@ -226,7 +226,7 @@ export class TableWriter {
   }
 
   #indexBlock(next: Uint8Array, nextStart: number, nextBytes: number, shared: number): void {
-    const taken = separatorBytes(this.#lastKeyBytes, shared, nextBytes);
+    const taken = shortSeparatorLength(this.#lastKeyBytes, shared, nextBytes);
     const due = this.#partitionEntries >= this.#limits.entries || this.#partitionBytes >= this.#limits.dataBytes;
     if (taken > 0) this.#addIndexEntry(next, nextStart, nextStart + taken, due);
     else this.#addIndexEntry(this.#lastKey, 0, this.#lastKeyBytes, due);

@@ -10,13 +10,13 @@ import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { isValidFilter, filterMayContain } from '../filter/bloom.ts';
 import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
-import { readBlockNow, type TypedBlockHandle } from './block-io.ts';
-import type { BlockOwner, BlockSource } from './block-source.ts';
+import { readBlockSync, type TypedBlockHandle } from './block-io.ts';
+import type { TableIdentity, BlockSource } from './block-source.ts';
 import { findInBlock } from './data-block.ts';
 import { DataEntry } from './data-entry.ts';
 import {
-  handleBytes,
-  handleOffset,
+  readBlockHandleSize,
+  readBlockHandleOffset,
   INDEX_ENTRY_BYTES,
   indexCount,
   indexEntryAt,
@@ -38,7 +38,7 @@ import {
   TABLE_FOOTER_BYTES,
   TABLE_HEADER_BYTES,
 } from './table-format.ts';
-import { FOUND, NEEDS_DISK, NOT_FOUND, type FindCode, type TableLookup } from './table-lookup.ts';
+import { FOUND, NEEDS_DISK, NOT_FOUND, type TableFindResultCode, type TableLookup } from './table-lookup.ts';
 import type { TableMeta } from './table-meta.ts';
 
 /**
@@ -51,7 +51,7 @@ interface MutableHandle {
   type: number;
 }
 
-export class Table implements BlockOwner {
+export class Table implements TableIdentity {
   readonly number: number;
   readonly path: string;
   readonly seed: number;
@@ -64,7 +64,7 @@ export class Table implements BlockOwner {
   readonly #handle: MutableHandle = { offset: 0, storedBytes: 0, type: 0 };
   readonly #entry = new DataEntry();
 
-  private constructor(file: DiskFile, owner: BlockOwner, meta: TableMeta, topIndex: Uint8Array) {
+  private constructor(file: DiskFile, owner: TableIdentity, meta: TableMeta, topIndex: Uint8Array) {
     this.number = owner.number;
     this.path = owner.path;
     this.seed = owner.seed;
@@ -105,7 +105,7 @@ export class Table implements BlockOwner {
     const read = (handle: TypedBlockHandle): Uint8Array => {
       if (!isInside(handle, footerAt))
         throw new DamageError(path, footerAt, 'a block is not inside the file: its recorded offset or size is invalid');
-      return readBlockNow(file, owner, handle, compressor);
+      return readBlockSync(file, owner, handle, compressor);
     };
     const meta = decodeTableMeta(read({ ...footer.properties, type: BLOCK_PROPERTIES }));
     if (meta === undefined || meta.number !== number || meta.fileBytes !== fileBytes) {
@@ -131,7 +131,7 @@ export class Table implements BlockOwner {
   }
 
   /** Looks up a key. After `NEEDS_DISK`, make the wanted block available to `source` and repeat the call. */
-  find(lookup: TableLookup, source: BlockSource): FindCode {
+  find(lookup: TableLookup, source: BlockSource): TableFindResultCode {
     const { keyBytes, keyStart, keyEnd } = lookup;
     lookup.wants = undefined;
     lookup.filterVerdict = 'none';
@@ -141,7 +141,7 @@ export class Table implements BlockOwner {
     const partition = this.partitionOf(keyBytes, keyStart, keyEnd);
     if (partition === this.#partitions) return NOT_FOUND;
     const entryAt = indexEntryAt(this.topIndex, this.#partitions, partition);
-    if (handleBytes(this.topIndex, entryAt) !== 0) {
+    if (readBlockHandleSize(this.topIndex, entryAt) !== 0) {
       const filter = this.#peek(source, this.topIndex, entryAt, BLOCK_FILTER);
       if (filter === undefined) return this.#requestBlock(lookup);
       if (!isValidFilter(filter, 0, filter.length)) throw this.#damaged('malformed Bloom filter');
@@ -174,8 +174,8 @@ export class Table implements BlockOwner {
   }
 
   #peek(source: BlockSource, from: Uint8Array, at: number, type: number): Uint8Array | undefined {
-    this.#handle.offset = handleOffset(from, at);
-    this.#handle.storedBytes = handleBytes(from, at);
+    this.#handle.offset = readBlockHandleOffset(from, at);
+    this.#handle.storedBytes = readBlockHandleSize(from, at);
     this.#handle.type = type;
     return source.peek(this, this.#handle);
   }

@@ -9,13 +9,13 @@ import type { KeyRange } from '../key.ts';
 import { DataBlockBuilder } from '../sstable/data-block.ts';
 import { MAX_KEY_BYTES } from '../sstable/limits.ts';
 import { dataBlocksWithin } from '../sstable/table-blocks.ts';
-import { BLOCK_DATA, BLOCK_TRAILER_BYTES, checksumSeedAt, sealBlock } from '../sstable/table-format.ts';
+import { BLOCK_DATA, BLOCK_TRAILER_BYTES, checksumSeedAt, writeBlockTrailer } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
-import { overlapsKeys, subtractRanges } from '../version/key-ranges.ts';
+import { overlapsKeyInterval, subtractRanges } from '../version/key-ranges.ts';
 import type { SortedRun } from '../version/version.ts';
-import type { Extent } from '../jobs/transfer-slice.ts';
+import type { BlockExtent } from '../jobs/transfer-slice.ts';
 
-export interface SourceExtent extends Extent {
+export interface SourceBlockExtent extends BlockExtent {
   /** A lower bound for the extent's keys. */
   readonly lowest: Uint8Array;
   /** Where the extent's blocks are: the table to read them from, or their bytes if they were built from a memtable. */
@@ -26,17 +26,17 @@ export interface SourceExtent extends Extent {
  * Yields the extents (sequences of consecutive data blocks) of a sorted run, in key order. An extent is ended once its
  * size has reached `maxBytes`, so its last block may take it over that size. Throws if a table's index is unreadable.
  */
-export function* extentsOfRun(
+export function* blockExtentsOfSortedRun(
   run: SortedRun,
   within: KeyRange,
   compressor: Compressor,
   maxBytes: number,
-): Generator<SourceExtent, void> {
+): Generator<SourceBlockExtent, void> {
   for (const { placed, table } of run.tables) {
     const { firstKey, lastKey } = placed.meta;
-    if (!overlapsKeys(within, firstKey, lastKey)) continue;
+    if (!overlapsKeyInterval(within, firstKey, lastKey)) continue;
     for (const range of subtractRanges(placed.holes, within)) {
-      if (overlapsKeys(range, firstKey, lastKey)) yield* extentsOfTable(table, range, compressor, maxBytes);
+      if (overlapsKeyInterval(range, firstKey, lastKey)) yield* extentsOfTable(table, range, compressor, maxBytes);
     }
   }
 }
@@ -46,8 +46,8 @@ function* extentsOfTable(
   range: KeyRange,
   compressor: Compressor,
   maxBytes: number,
-): Generator<SourceExtent, void> {
-  let open: (SourceExtent & { readonly sizes: number[] }) | undefined;
+): Generator<SourceBlockExtent, void> {
+  let open: (SourceBlockExtent & { readonly sizes: number[] }) | undefined;
   let end = 0;
   for (const { offset, storedBytes, range: keys } of dataBlocksWithin(table, range, compressor)) {
     // An extent is a contiguous sequence of data blocks. Start a new one if this one is full, or if the next data block
@@ -64,7 +64,11 @@ function* extentsOfTable(
 }
 
 /** Packs the entries of a memtable cursor, which must be limited to the range, into extents of one block each. */
-export function* extentsOfMemtables(cursor: Cursor, range: KeyRange, maxBytes: number): Generator<SourceExtent, void> {
+export function* blockExtentsOfMemtables(
+  cursor: Cursor,
+  range: KeyRange,
+  maxBytes: number,
+): Generator<SourceBlockExtent, void> {
   let code = cursor.seek(range.from, 0, range.from.length);
   if (code !== AT_ENTRY) return;
   const builder = new DataBlockBuilder();
@@ -87,6 +91,12 @@ export function* extentsOfMemtables(cursor: Cursor, range: KeyRange, maxBytes: n
 function sealed(payload: Uint8Array): Uint8Array {
   const block = new Uint8Array(payload.length + BLOCK_TRAILER_BYTES);
   block.set(payload);
-  sealBlock(block, 0, payload.length, { codec: 0, type: BLOCK_DATA, rawBytes: payload.length }, checksumSeedAt(0, 0));
+  writeBlockTrailer(
+    block,
+    0,
+    payload.length,
+    { codec: 0, type: BLOCK_DATA, rawBytes: payload.length },
+    checksumSeedAt(0, 0),
+  );
   return block;
 }

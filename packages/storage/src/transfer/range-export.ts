@@ -13,8 +13,8 @@ import type { Compressor } from '@torc/base/ports/compressor';
 import { compareKeys, type KeyRange } from '../key.ts';
 import type { Snapshot } from '../read/snapshot.ts';
 import type { Table } from '../sstable/table.ts';
-import { extentsOfMemtables, extentsOfRun, type SourceExtent } from './extents.ts';
-import { beginSlice, END_OF_SOURCE, extentBytes, writeExtent } from '../jobs/transfer-slice.ts';
+import { blockExtentsOfMemtables, blockExtentsOfSortedRun, type SourceBlockExtent } from './extents.ts';
+import { writeTransferSliceHeader, END_OF_SOURCE_MARKER, extentBytes, writeExtent } from '../jobs/transfer-slice.ts';
 
 const EXTENTS_PER_SLICE = 4;
 
@@ -23,20 +23,25 @@ const HEADS_BYTES = 16 * 1024;
 
 interface Source {
   readonly number: number;
-  readonly extents: Generator<SourceExtent, void>;
-  next: SourceExtent | undefined;
+  readonly extents: Generator<SourceBlockExtent, void>;
+  next: SourceBlockExtent | undefined;
 }
 
 interface Read {
   readonly table: Table;
-  readonly extent: SourceExtent;
+  readonly extent: SourceBlockExtent;
   readonly at: number;
 }
 
-export function hasMinTableBytes(snapshot: Snapshot, range: KeyRange, compressor: Compressor, least: number): boolean {
+export function rangeHasAtLeastBytes(
+  snapshot: Snapshot,
+  range: KeyRange,
+  compressor: Compressor,
+  least: number,
+): boolean {
   let bytes = 0;
   for (const run of snapshot.runs) {
-    for (const extent of extentsOfRun(run, range, compressor, least)) {
+    for (const extent of blockExtentsOfSortedRun(run, range, compressor, least)) {
       bytes += extentBytes(extent);
       if (bytes >= least) return true;
     }
@@ -59,8 +64,8 @@ export class RangeExport {
   constructor(snapshot: Snapshot, range: KeyRange, compressor: Compressor, sliceBytes: number) {
     const maxBytes = sliceBytes / (EXTENTS_PER_SLICE + 0.25);
     const sources = [
-      extentsOfMemtables(snapshot.memoryCursor(range), range, maxBytes),
-      ...snapshot.runs.map((run) => extentsOfRun(run, range, compressor, maxBytes)),
+      blockExtentsOfMemtables(snapshot.memoryCursor(range), range, maxBytes),
+      ...snapshot.runs.map((run) => blockExtentsOfSortedRun(run, range, compressor, maxBytes)),
     ];
     this.#sliceBytes = sliceBytes;
     this.#writer = new ByteWriter(sliceBytes + HEADS_BYTES);
@@ -84,7 +89,7 @@ export class RangeExport {
   #layOut(): Read[] {
     const writer = this.#writer;
     const reads: Read[] = [];
-    beginSlice(writer, this.#count);
+    writeTransferSliceHeader(writer, this.#count);
     for (let [source, bytes] = [this.#lowest(), 0]; source?.next !== undefined; source = this.#lowest()) {
       const extent = source.next;
       if (bytes > 0 && bytes + extentBytes(extent) > this.#sliceBytes) break;
@@ -94,7 +99,8 @@ export class RangeExport {
       else reads.push({ table: extent.from, extent, at });
       source.next = nextOf(source.extents);
     }
-    for (const { number, next } of this.#sources) if (next === undefined) writeExtent(writer, number, END_OF_SOURCE);
+    for (const { number, next } of this.#sources)
+      if (next === undefined) writeExtent(writer, number, END_OF_SOURCE_MARKER);
     this.#sources = this.#sources.filter(({ next }) => next !== undefined);
     return reads;
   }
@@ -115,7 +121,7 @@ export class RangeExport {
   }
 }
 
-function nextOf(extents: Generator<SourceExtent, void>): SourceExtent | undefined {
+function nextOf(extents: Generator<SourceBlockExtent, void>): SourceBlockExtent | undefined {
   const { done, value } = extents.next();
   return done === true ? undefined : value;
 }

@@ -17,13 +17,13 @@ import { AT_ENTRY, type BlockRequest, NEEDS_DISK } from '../cursor.ts';
 import type { Engine } from '../engine.ts';
 import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import type { OutputFile } from '../jobs/job-codec.ts';
-import { encodeReceiveJob, type ReceiveJob, type ReceiveResult } from '../jobs/receive-job.ts';
-import { bucketAt, type KeyRange } from '../key.ts';
+import { encodeReceiveRangeJob, type ReceiveRangeJob, type ReceiveRangeResult } from '../jobs/receive-range-job.ts';
+import { readKeyBucket, type KeyRange } from '../key.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
-import { currentCursor } from '../read/snapshot.ts';
+import { cursorOverCurrentData } from '../read/snapshot.ts';
 import { tableName } from '../sstable/names.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-import { overlapsKeys } from '../version/key-ranges.ts';
+import { overlapsKeyInterval } from '../version/key-ranges.ts';
 
 const NO_SLICE = new Uint8Array(0);
 
@@ -36,7 +36,7 @@ const clearedAtSteps = new WeakMap<Engine, number>();
 
 /** Whether a range has no entries, not even tombstones. Reads the disk synchronously. */
 export function isEmptyRange({ parts }: Engine, range: KeyRange): boolean {
-  const cursor = currentCursor(parts, range);
+  const cursor = cursorOverCurrentData(parts, range);
   for (;;) {
     const code = cursor.seek(range.from, 0, range.from.length);
     if (code !== NEEDS_DISK) return code !== AT_ENTRY;
@@ -54,7 +54,7 @@ export class RangeImport {
   readonly #keyFilter: GlobalKeyFilter;
   readonly #id: number;
   #output: OutputFile;
-  #step: ReceiveJob['step'] = 'first';
+  #step: ReceiveRangeJob['step'] = 'first';
   /** The finished tables that have not been added to the manifest yet. */
   #metas: readonly TableMeta[] | undefined;
 
@@ -125,7 +125,7 @@ export class RangeImport {
     try {
       for (const { number } of metas) versionSet.prepare(number, this.#keyFilter);
       await manifest.append(() => {
-        countChanges = new Map([[bucketAt(this.#range.from, 0), isCounted ? values : 0]]);
+        countChanges = new Map([[readKeyBucket(this.#range.from, 0), isCounted ? values : 0]]);
         adjustKeyCounts(countChanges, 1, parts);
         const rank = lowestFreeRank(manifest.contents.tables.values(), this.#range) ?? parts.flusher.takeRank();
         const put = metas.map((meta) => ({ rank, meta, holes: [], damaged: [] }));
@@ -159,11 +159,11 @@ export class RangeImport {
     clearedAtSteps.set(this.#engine, compactor.steps);
   }
 
-  #run(step: ReceiveJob['step'], slice: Uint8Array): Promise<ReceiveResult> {
+  #run(step: ReceiveRangeJob['step'], slice: Uint8Array): Promise<ReceiveRangeResult> {
     const { control, memtables, tables } = this.#engine.parts;
     const { segmentBytes, tableBytes } = tables.options;
     const room = slice.buffer instanceof SharedArrayBuffer ? slice.buffer : undefined;
-    const job: ReceiveJob = {
+    const job: ReceiveRangeJob = {
       id: this.#id,
       step,
       sharedBytes: room === undefined ? 0 : slice.length,
@@ -174,8 +174,8 @@ export class RangeImport {
       settings: tableSettingsOf(tables, true),
     };
     if (room === undefined)
-      return control.runEncoded('receive', encodeReceiveJob(job, slice), [this.#keyFilter.buffer]);
-    return control.runEncoded('receive', encodeReceiveJob(job, NO_SLICE), [this.#keyFilter.buffer, room]);
+      return control.runEncoded('receive', encodeReceiveRangeJob(job, slice), [this.#keyFilter.buffer]);
+    return control.runEncoded('receive', encodeReceiveRangeJob(job, NO_SLICE), [this.#keyFilter.buffer, room]);
   }
 
   #nextOutput(): OutputFile {
@@ -192,7 +192,7 @@ function lowestFreeRank(tables: Iterable<ManifestTable>, range: KeyRange): numbe
   const [ranks, taken] = [new Set([0]), new Set<number>()];
   for (const { meta, rank } of tables) {
     ranks.add(rank);
-    if (overlapsKeys(range, meta.firstKey, meta.lastKey)) taken.add(rank);
+    if (overlapsKeyInterval(range, meta.firstKey, meta.lastKey)) taken.add(rank);
   }
   return [...ranks].sort((a, b) => a - b).find((rank) => !taken.has(rank));
 }

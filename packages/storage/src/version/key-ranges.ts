@@ -3,7 +3,7 @@ import { compareKeys, type KeyRange } from '../key.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
 
 /** Returns a new list that includes `added`, merging ranges that overlap or are adjacent. */
-export function withRange(ranges: readonly KeyRange[], added: KeyRange): KeyRange[] {
+export function unionWithRange(ranges: readonly KeyRange[], added: KeyRange): KeyRange[] {
   const before: KeyRange[] = [];
   const after: KeyRange[] = [];
   let { from, to } = added;
@@ -49,13 +49,13 @@ export function subtractRanges(ranges: readonly KeyRange[], within: KeyRange): K
 }
 
 /** Whether the ranges cover every key from `first` to `last`, inclusive. */
-export function coversKeys(ranges: readonly KeyRange[], first: Uint8Array, last: Uint8Array): boolean {
+export function coversKeyInterval(ranges: readonly KeyRange[], first: Uint8Array, last: Uint8Array): boolean {
   const outside = firstKeyOutside(ranges, first);
   return outside === undefined || compareKeys(outside, last) > 0;
 }
 
 /** Whether the range overlaps the keys from `first` to `last`, inclusive. */
-export function overlapsKeys(range: KeyRange, first: Uint8Array, last: Uint8Array): boolean {
+export function overlapsKeyInterval(range: KeyRange, first: Uint8Array, last: Uint8Array): boolean {
   if (compareKeys(last, range.from) < 0) return false;
   return range.to === undefined || compareKeys(first, range.to) < 0;
 }

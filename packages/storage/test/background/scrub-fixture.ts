@@ -4,7 +4,7 @@ import { SimProbe } from '@torc/sim/probe';
 import type { SimRandom } from '@torc/sim/random';
 import type { Executor } from '@torc/base/ports/executor';
 import { JobControl } from '../../src/background/job-control.ts';
-import { Scrubber, type DamageMarker } from '../../src/background/scrubber.ts';
+import { Scrubber, type DamageRecorder } from '../../src/background/scrubber.ts';
 import type { BackgroundContext } from '../../src/background/background-context.ts';
 import { decodeJob, type ScrubJob } from '../../src/jobs/job-codec.ts';
 import { GlobalKeyFilter } from '../../src/filter/global-key-filter.ts';
@@ -12,7 +12,7 @@ import { storageJobs } from '../../src/jobs.ts';
 import type { KeyRange } from '../../src/key.ts';
 import { DEFAULT_ENGINE_OPTIONS } from '../../src/options.ts';
 import { VersionSet } from '../../src/version/version-set.ts';
-import { withRange } from '../../src/version/key-ranges.ts';
+import { unionWithRange } from '../../src/version/key-ranges.ts';
 import {
   compressor,
   TestDirectory,
@@ -40,7 +40,7 @@ class RecordingExecutor implements Executor {
   }
 }
 
-export class ScrubFixture implements DamageMarker {
+export class ScrubFixture implements DamageRecorder {
   readonly directory: TestDirectory = TestDirectory.make();
   readonly versionSet: VersionSet;
   readonly control: JobControl;
@@ -104,7 +104,7 @@ export class ScrubFixture implements DamageMarker {
     this.marks.push({ number, range });
     const now = manifest.contents.tables.get(number);
     if (now === undefined) return false;
-    await manifest.append({ put: [{ ...now, damaged: withRange(now.damaged, range) }] });
+    await manifest.append({ put: [{ ...now, damaged: unionWithRange(now.damaged, range) }] });
     return true;
   }
 }

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { BlockCache } from '../../src/cache/block-cache.ts';
-import { budgetedBytes, MemoryBudget } from '../../src/cache/memory-budget.ts';
+import { usableMemoryBytes, MemoryBudget } from '../../src/cache/memory-budget.ts';
 import { RecordCache } from '../../src/cache/record-cache.ts';
 
 const MIB = 1024 * 1024;
@@ -94,9 +94,9 @@ test('memtables, pinned memory and caches fit the memory budget, unless the cach
 });
 
 test('the budget excludes an allowance for the runtime and for the buffers of background jobs', () => {
-  assert.equal(budgetedBytes(64 * MIB), (64 - 16 - 4) * MIB);
-  assert.equal(budgetedBytes(4096 * MIB), (4096 - 128 - 4) * MIB);
-  assert.equal(budgetedBytes(16 * MIB), (16 - 4 - 1) * MIB);
+  assert.equal(usableMemoryBytes(64 * MIB), (64 - 16 - 4) * MIB);
+  assert.equal(usableMemoryBytes(4096 * MIB), (4096 - 128 - 4) * MIB);
+  assert.equal(usableMemoryBytes(16 * MIB), (16 - 4 - 1) * MIB);
 });
 
 test('the block cache evicts blocks when the memory budget lowers its limit', () => {

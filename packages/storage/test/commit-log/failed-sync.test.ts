@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import { SYNC_FAILURES } from '@torc/sim/disk/faults';
+import { SYNC_FAILURE_MODES } from '@torc/sim/disk/faults';
 import type { CommitLog } from '../../src/commit-log/commit-log.ts';
 import { logName } from '../../src/commit-log/names.ts';
 import { append, openLog } from '../support/log-fixture.ts';
@@ -42,7 +42,7 @@ async function assertStopped(world: World, log: CommitLog, events: RecordingList
 
 for (const cruelty of [0, 1]) {
   const where = cruelty === 0 ? 'inline' : 'on the thread pool';
-  for (const how of SYNC_FAILURES) {
+  for (const how of SYNC_FAILURE_MODES) {
     test(`a sync that fails ${where} (${how}) stops the log permanently`, async () => {
       const events = new RecordingListener();
       const world = new World({ cruelty });
@@ -89,7 +89,7 @@ test('entries appended while a failing sync runs on the thread pool are never wr
   await assertStopped(world, log, events);
 });
 
-for (const how of SYNC_FAILURES) {
+for (const how of SYNC_FAILURE_MODES) {
   test(`a failed sync (${how}) of a full segment disables the log, even with another sync in flight`, async () => {
     const events = new RecordingListener();
     const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
-import { END_MARK_BYTES } from '../../src/commit-log/frame.ts';
+import { END_OF_LOG_MARKER_BYTES } from '../../src/commit-log/frame.ts';
 import { LogReader, walkFrames } from '../../src/commit-log/log-reader.ts';
 import { logName, logNumbers } from '../../src/commit-log/names.ts';
 import type { Engine } from '../../src/engine.ts';
@@ -125,7 +125,7 @@ test('a flipped bit in the last frame of a recycled segment is not mistaken for 
     return (await copy.open(OPTIONS)).recovery.cutBytes;
   };
   assert.equal(await cut(), 0);
-  for (let at = begin; at < end + END_MARK_BYTES; at += 1)
+  for (let at = begin; at < end + END_OF_LOG_MARKER_BYTES; at += 1)
     assert.ok((await cut(at)) > 0, `byte ${at - begin} of the frame`);
 });
 

@@ -3,7 +3,12 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { isLive } from '@torc/base/record/visibility';
-import { type MergeOutput, SplitOutput, TableMerge, type TableOutput } from '../../src/compaction/merge-tables.ts';
+import {
+  type MergeOutput,
+  TableSplittingOutput,
+  TableMerge,
+  type TableOutput,
+} from '../../src/compaction/merge-tables.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import type { TableMeta } from '../../src/sstable/table-meta.ts';
 import type { ArrayEntry } from '../read/array-cursor.ts';
@@ -123,7 +128,7 @@ class Counted implements TableOutput {
 
 test('the output starts a new table at the target size, and never creates an empty one', () => {
   const tables: Counted[] = [];
-  const split = new SplitOutput(() => {
+  const split = new TableSplittingOutput(() => {
     tables.push(new Counted());
     return tables.at(-1) as Counted;
   }, 100);

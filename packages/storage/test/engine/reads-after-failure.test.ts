@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import { SYNC_FAILURES } from '@torc/sim/disk/faults';
+import { SYNC_FAILURE_MODES } from '@torc/sim/disk/faults';
 import type { Engine } from '../../src/engine.ts';
 import { RecordView } from '../../src/read/record-view.ts';
 import { RecordingListener, keyOf, put, recordOf, World } from '../support/world.ts';
@@ -20,7 +20,7 @@ function shownAsDurable(engine: Engine, key: string): string | undefined {
 }
 
 for (const cruelty of [0, 1]) {
-  for (const failure of SYNC_FAILURES) {
+  for (const failure of SYNC_FAILURE_MODES) {
     test(`a value whose ${cruelty === 0 ? 'inline' : 'thread-pool'} sync failed (${failure}) is not read as durable`, async () => {
       const world = new World({ cruelty });
       const events = new RecordingListener();

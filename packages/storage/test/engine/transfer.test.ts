@@ -7,15 +7,15 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import { HASH } from '@torc/base/record/value-type';
 import { SimCompressor } from '@torc/sim/compressor';
 import { SimRandom } from '@torc/sim/random';
-import { collectionRecord } from '@torc/testkit/patches';
+import { makeCollectionRecord } from '@torc/testkit/patches';
 import { readFileHeader } from '../../src/commit-log/log-reader.ts';
 import { manifestName } from '../../src/commit-log/names.ts';
 import type { Engine } from '../../src/engine.ts';
 import type { EngineKey, KeyRange } from '../../src/key.ts';
 import { tableNumbers } from '../../src/sstable/names.ts';
-import { hasMinTableBytes, RangeExport } from '../../src/transfer/range-export.ts';
+import { rangeHasAtLeastBytes, RangeExport } from '../../src/transfer/range-export.ts';
 import { isEmptyRange, RangeImport } from '../../src/transfer/range-import.ts';
-import { decodeSlice } from '../../src/jobs/transfer-slice.ts';
+import { decodeTransferSlice } from '../../src/jobs/transfer-slice.ts';
 import { SliceBufferPool } from '../../src/transfer/slice-buffer-pool.ts';
 import { keyOf, put, recordOf, readRecord, readValue, World } from '../support/world.ts';
 
@@ -153,7 +153,7 @@ test('a range import is discarded with its files if it is cancelled or a key in 
 test('a flipped bit, keys outside the range or a full disk fail the import, and leave no file', async () => {
   const slices = await slicesOf(await sender(4));
   const flipped = slices.map((slice) => slice.slice());
-  const block = decodeSlice(flipped.at(-2) as Uint8Array).extents[0]?.bytes as Uint8Array;
+  const block = decodeTransferSlice(flipped.at(-2) as Uint8Array).extents[0]?.bytes as Uint8Array;
   block[0] = (block[0] as number) ^ 1;
   const cases = [
     [flipped, RANGE, Infinity, DamageError],
@@ -171,12 +171,12 @@ test('a flipped bit, keys outside the range or a full disk fail the import, and 
 
 test('hasMinTableBytes reports whether the table blocks of a range reach a given size', async () => {
   const snapshot = (await sender(5)).engine.snapshots.take();
-  const has = (range: KeyRange): boolean => hasMinTableBytes(snapshot, range, new SimCompressor(), 3000);
+  const has = (range: KeyRange): boolean => rangeHasAtLeastBytes(snapshot, range, new SimCompressor(), 3000);
   assert.deepEqual([has(RANGE), has(rangeOf(0x70, 0x71))], [true, false]);
 });
 
 test('the example transfer message in the documentation decodes as a single end-of-source marker', () => {
-  const { extents, sources } = decodeSlice(Uint8Array.of(1, 0, 0, 0, 0, 0, 0));
+  const { extents, sources } = decodeTransferSlice(Uint8Array.of(1, 0, 0, 0, 0, 0, 0));
   assert.deepEqual([sources, extents.map(({ sizes }) => sizes)], [1, [[]]]);
 });
 
@@ -184,7 +184,7 @@ test('importing a collection raises the format version of the manifest, and impo
   const [from, to] = [new World(), new World()];
   const source = { world: from, engine: await from.open(TINY) };
   const engine = await to.open(TINY);
-  const records = [recordOf(10, 'string'), collectionRecord(HASH, 10, Uint8Array.of(1))];
+  const records = [recordOf(10, 'string'), makeCollectionRecord(HASH, 10, Uint8Array.of(1))];
   for (const [at, record] of records.entries()) {
     const key = KEYS.find(({ bucket, position }) => bucket === 1 && position >>> 30 === at) as EngineKey;
     const range = rangeOf(0x40 * at, 0x40 * (at + 1));

@@ -28,7 +28,7 @@ import { DamagePolicy } from '../../src/commit-log/salvage.ts';
 import { fsckDirectory, type FsckReport } from '../../src/inspect/fsck.ts';
 import type { ManifestTable, VersionEdit } from '../../src/manifest/edit.ts';
 import { Manifest } from '../../src/manifest/manifest.ts';
-import type { PartitionLimits } from '../../src/sstable/limits.ts';
+import type { IndexPartitionLimits } from '../../src/sstable/limits.ts';
 import { tableName } from '../../src/sstable/names.ts';
 import type { TableMeta, TableSettings } from '../../src/sstable/table-meta.ts';
 import { TableWriter } from '../../src/sstable/table-writer.ts';
@@ -38,7 +38,7 @@ export const compressor: SimCompressor = new SimCompressor();
 
 export interface TableLayout {
   readonly settings?: Partial<TableSettings>;
-  readonly limits?: PartitionLimits;
+  readonly limits?: IndexPartitionLimits;
 }
 
 export class TestDirectory {

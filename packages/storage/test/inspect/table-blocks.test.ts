@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { BlockValidator } from '../../src/inspect/block-validator.ts';
 import { TableCheck } from '../../src/inspect/table-check.ts';
-import { readBlockNow } from '../../src/sstable/block-io.ts';
+import { readBlockSync } from '../../src/sstable/block-io.ts';
 import { rangeOfBlock, rangeOfTable, tableBlocks, type TableBlock } from '../../src/sstable/table-blocks.ts';
 import { BLOCK_DATA, BLOCK_INDEX, TABLE_FOOTER_BYTES, TABLE_HEADER_BYTES } from '../../src/sstable/table-format.ts';
 import type { Table } from '../../src/sstable/table.ts';
@@ -40,7 +40,7 @@ function make(seed: number, count = 200): { world: World; table: Table; keys: Ui
 function keysIn(table: Table, block: TableBlock): Uint8Array[] {
   const strict = new BlockValidator();
   const keys: Uint8Array[] = [];
-  const problem = strict.walk(readBlockNow(table.file, table, block, compressor), () => {
+  const problem = strict.walk(readBlockSync(table.file, table, block, compressor), () => {
     keys.push(strict.keyBytes.slice(0, strict.keyEnd));
     return undefined;
   });

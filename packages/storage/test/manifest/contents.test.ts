@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvariantError } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
-import { applyEdit, emptyContents, applicablePartOf } from '../../src/manifest/contents.ts';
+import { applyEdit, emptyManifestContents, salvageablePartOfEdit } from '../../src/manifest/contents.ts';
 import type { ManifestContents, VersionEdit } from '../../src/manifest/edit.ts';
 import { SAMPLE_EDITS, range, table } from './manifest-fixture.ts';
 
-const EMPTY = emptyContents({ hashKey0: 1, hashKey1: -2 });
+const EMPTY = emptyManifestContents({ hashKey0: 1, hashKey1: -2 });
 const all = (edits: readonly VersionEdit[]): ManifestContents =>
   edits.reduce((sum, edit) => applyEdit(sum, edit), EMPTY);
 
@@ -73,7 +73,7 @@ for (const [what, edit] of REFUSED) {
 test('after a manifest edit is lost, the parts of a later edit that depend on it are skipped', () => {
   const contents = all(SAMPLE_EDITS);
   const edit = { put: [table(30)], removed: [5, 77], logFloor: 1, nextTable: 2 };
-  const after = applyEdit(contents, applicablePartOf(contents, edit));
+  const after = applyEdit(contents, salvageablePartOfEdit(contents, edit));
   assert.deepEqual([...after.tables.keys()], [9, 30]);
   assert.deepEqual([after.logFloor, after.nextTable], [4, 31]);
 });

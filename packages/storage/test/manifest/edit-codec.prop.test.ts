@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
-import { applyEdit, emptyContents, snapshotEdit } from '../../src/manifest/contents.ts';
+import { applyEdit, emptyManifestContents, snapshotEdit } from '../../src/manifest/contents.ts';
 import { readEdit, writeEdit } from '../../src/manifest/edit-codec.ts';
 import type { VersionEdit } from '../../src/manifest/edit.ts';
 import { SAMPLE_EDITS, edits, pairs, anyManifestTable } from './manifest-fixture.ts';
@@ -30,7 +30,7 @@ test('the manifest state and the hash seed round-trip through an encoded snapsho
   const tables = fc.uniqueArray(anyManifestTable(fc.nat(500)), { maxLength: 6, selector: ({ meta }) => meta.number });
   fc.assert(
     fc.property(secret, secret, tables, pairs, pairs, (hashKey0, hashKey1, put, state, counts) => {
-      const empty = emptyContents({ hashKey0, hashKey1 });
+      const empty = emptyManifestContents({ hashKey0, hashKey1 });
       const contents = applyEdit(empty, { put, state, counts, logFloor: 7, nextTable: 600 });
       const writer = new ByteWriter(512, 96);
       const items = writeEdit(writer, snapshotEdit(contents), contents);

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { DiskError, Refusal } from '@torc/base/errors';
-import { SYNC_FAILURES, type OperationKind } from '@torc/sim/disk/faults';
+import { SYNC_FAILURE_MODES, type OperationKind } from '@torc/sim/disk/faults';
 import type { ManifestContents } from '../../src/manifest/edit.ts';
 import { applyEdit } from '../../src/manifest/contents.ts';
 import type { Manifest } from '../../src/manifest/manifest.ts';
@@ -52,7 +52,7 @@ function assertFound(world: World, allowed: readonly ManifestContents[], what: s
   }
 }
 
-for (const how of SYNC_FAILURES) {
+for (const how of SYNC_FAILURE_MODES) {
   test(`after any failed sync (${how}), the manifest refuses all further edits`, async () => {
     for (let nth = 1; ; nth += 1) {
       const world = new World();

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { Arena, offsetOf, ENTRY_ALIGNMENT, FIRST_ENTRY_OFFSET } from '../../src/memtable/arena.ts';
+import { Arena, offsetOfArenaRef, ENTRY_ALIGNMENT, FIRST_ENTRY_OFFSET } from '../../src/memtable/arena.ts';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 
 const padded = (length: number): number => Math.ceil(length / ENTRY_ALIGNMENT) * ENTRY_ALIGNMENT;
@@ -20,10 +20,10 @@ test('allocations are aligned, lie inside their chunk, never overlap and never g
     if (length > 5000 && !random.chance(0.02)) continue;
     const ref = arena.allocate(length);
     assert.notEqual(ref, 0);
-    assert.ok(offsetOf(ref) + length <= arena.bytesOf(ref).length);
-    assert.equal(offsetOf(ref) % ENTRY_ALIGNMENT, 0);
+    assert.ok(offsetOfArenaRef(ref) + length <= arena.bytesOf(ref).length);
+    assert.equal(offsetOfArenaRef(ref) % ENTRY_ALIGNMENT, 0);
     const mark = 1 + (n % 255);
-    arena.bytesOf(ref).fill(mark, offsetOf(ref), offsetOf(ref) + length);
+    arena.bytesOf(ref).fill(mark, offsetOfArenaRef(ref), offsetOfArenaRef(ref) + length);
     marks.push({ ref, length, mark });
     used += padded(length);
   }
@@ -31,7 +31,7 @@ test('allocations are aligned, lie inside their chunk, never overlap and never g
   assert.ok(arena.heldBytes >= used);
   assert.equal(new Set(marks.map(({ ref }) => ref)).size, marks.length);
   for (const { ref, length, mark } of marks) {
-    const at = offsetOf(ref);
+    const at = offsetOfArenaRef(ref);
     assert.ok(
       arena
         .bytesOf(ref)
@@ -48,7 +48,7 @@ test('scanning the filled part of each chunk visits exactly the allocations', ()
   for (let n = 0; n < 800; n += 1) {
     const length = random.chance(0.01) ? CHUNK_BYTES / 2 + random.below(CHUNK_BYTES) : 1 + random.below(8000);
     const ref = arena.allocate(length);
-    new DataView(arena.bytesOf(ref).buffer).setUint32(offsetOf(ref), padded(length));
+    new DataView(arena.bytesOf(ref).buffer).setUint32(offsetOfArenaRef(ref), padded(length));
     lengths.push(padded(length));
   }
   const met: number[] = [];

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
-import { AT_ENTRY, type CursorCode, NEEDS_DISK } from '../../src/cursor.ts';
-import { bucketAt, EngineKey, KEY_PREFIX_BYTES } from '../../src/key.ts';
+import { AT_ENTRY, type CursorResultCode, NEEDS_DISK } from '../../src/cursor.ts';
+import { readKeyBucket, EngineKey, KEY_PREFIX_BYTES } from '../../src/key.ts';
 import { ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { MemtableCursor } from '../../src/memtable/memtable-cursor.ts';
 import { Memtable } from '../../src/memtable/memtable.ts';
@@ -27,7 +27,7 @@ function tagged(count: number): { memtable: Memtable; names: string[]; part: Laz
 
 /** Returns the keys from the start. `paused` is called whenever the cursor has paused. */
 function namesOf(cursor: MemtableCursor, paused: () => void = () => assert.fail('the cursor paused')): string[] {
-  const settle = (move: () => CursorCode): boolean => {
+  const settle = (move: () => CursorResultCode): boolean => {
     for (let code = move(); ; code = move()) {
       if (code !== NEEDS_DISK) return code === AT_ENTRY;
       paused();
@@ -46,7 +46,7 @@ test('a seek into an empty bucket does not sort the keys of a large bucket', () 
   write(memtable, 9, 'foo');
   const cursor = new MemtableCursor(memtable);
   assert.equal(cursor.seek(Uint8Array.of(0, 1), 0, 2), AT_ENTRY);
-  assert.equal(bucketAt(cursor.keyBytes, cursor.keyStart), 9);
+  assert.equal(readKeyBucket(cursor.keyBytes, cursor.keyStart), 9);
   assert.ok(parts.every(({ sorted }) => sorted.length === 0));
 });
 

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { asciiBytes, compareBytes, dataViewOf } from '@torc/base/bytes';
 import { FLAG_TOMBSTONE } from '@torc/base/record/codec';
 import { SimRandom } from '@torc/sim/random';
-import { AT_END, AT_ENTRY, type CursorCode } from '../../src/cursor.ts';
+import { AT_END, AT_ENTRY, type CursorResultCode } from '../../src/cursor.ts';
 import { EngineKey, writeKeyPrefix } from '../../src/key.ts';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { MemtableCursor } from '../../src/memtable/memtable-cursor.ts';
@@ -146,7 +146,7 @@ class Run {
     if (this.#snapshots.length === 0) return;
     const open = this.#random.pick(this.#snapshots);
     for (let n = 0; n < 10; n += 1) {
-      let code: CursorCode;
+      let code: CursorResultCode;
       if (open.at < 0 || open.at >= open.shown.length) {
         [code, open.at] = this.#seek(open.cursor, open.shown);
       } else {
@@ -170,7 +170,7 @@ class Run {
     assert.equal(cursor.next(), AT_END, 'past the end it stays there');
   }
 
-  #seek(cursor: MemtableCursor, shown: readonly Held[]): [CursorCode, number] {
+  #seek(cursor: MemtableCursor, shown: readonly Held[]): [CursorResultCode, number] {
     const target = this.#target();
     const padding = this.#random.below(3);
     const bytes = new Uint8Array(padding + target.length + 1).fill(7);
@@ -226,7 +226,7 @@ function compare(a: Uint8Array, b: Uint8Array): number {
   return compareBytes(a, 0, a.length, b, 0, b.length);
 }
 
-function expect(cursor: MemtableCursor, code: CursorCode, held: Held | undefined): void {
+function expect(cursor: MemtableCursor, code: CursorResultCode, held: Held | undefined): void {
   assert.equal(code, held === undefined ? AT_END : AT_ENTRY);
   if (held === undefined) return;
   const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = cursor;

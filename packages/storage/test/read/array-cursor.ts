@@ -1,6 +1,6 @@
 /** A cursor over a small, possibly empty array of entries. It never needs a disk read. */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorCode } from '../../src/cursor.ts';
+import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorResultCode } from '../../src/cursor.ts';
 
 export interface ArrayEntry {
   readonly key: Uint8Array;
@@ -51,11 +51,11 @@ export class ArrayCursor implements Cursor {
     return undefined;
   }
 
-  seek(key: Uint8Array, start: number, end: number): CursorCode {
+  seek(key: Uint8Array, start: number, end: number): CursorResultCode {
     return this.#goTo(this.#firstFrom(key, start, end));
   }
 
-  next(): CursorCode {
+  next(): CursorResultCode {
     return this.#isAtEntry() ? this.#goTo(this.#at + 1) : AT_END;
   }
 
@@ -65,7 +65,7 @@ export class ArrayCursor implements Cursor {
     return this.#at >= 0 && this.#at < this.#entries.length;
   }
 
-  #goTo(at: number): CursorCode {
+  #goTo(at: number): CursorResultCode {
     this.#at = at;
     return this.#isAtEntry() ? AT_ENTRY : AT_END;
   }

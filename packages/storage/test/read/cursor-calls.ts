@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { compareBytes } from '@torc/base/bytes';
 import { encodeRecord } from '@torc/base/record/codec';
-import { AT_END, AT_ENTRY, type Cursor, type CursorCode, NEEDS_DISK } from '../../src/cursor.ts';
+import { AT_END, AT_ENTRY, type Cursor, type CursorResultCode, NEEDS_DISK } from '../../src/cursor.ts';
 import { ArrayCursor, type ArrayEntry } from './array-cursor.ts';
 import { fakeBlockFor, entryAt, retryWithBlocks } from './flaky-cursor.ts';
 import { recordHistoryOf } from './history.ts';
@@ -106,14 +106,14 @@ export function checkCursorCalls(
   }
 }
 
-function make(cursor: Cursor, step: CursorCall): CursorCode {
+function make(cursor: Cursor, step: CursorCall): CursorResultCode {
   if (!('key' in step)) return cursor.next();
   // Pass a new buffer each time: a cursor must not rely on the caller's bytes between calls.
   const bytes = Uint8Array.of(7, ...step.key, 7);
   return cursor.seek(bytes, 1, bytes.length - 1);
 }
 
-function check(cursor: Cursor, code: CursorCode, model: ArrayCursor): void {
+function check(cursor: Cursor, code: CursorResultCode, model: ArrayCursor): void {
   const there = model.isAtEntry;
   assert.equal(code, there ? AT_ENTRY : AT_END);
   if (there) assert.deepEqual(entryAt(cursor), entryAt(model));

@@ -9,7 +9,7 @@
  */
 import assert from 'node:assert/strict';
 import { ArrayCursor, type ArrayEntry } from './array-cursor.ts';
-import { AT_ENTRY, NEEDS_DISK, type BlockRequest, type Cursor, type CursorCode } from '../../src/cursor.ts';
+import { AT_ENTRY, NEEDS_DISK, type BlockRequest, type Cursor, type CursorResultCode } from '../../src/cursor.ts';
 
 /** Returns how many times the next cursor call returns `NEEDS_DISK` before it proceeds. */
 export type DiskMissSchedule = () => number;
@@ -49,12 +49,12 @@ export class FlakyCursor implements Cursor {
     this.#delays = delays;
   }
 
-  seek(key: Uint8Array, start: number, end: number): CursorCode {
+  seek(key: Uint8Array, start: number, end: number): CursorResultCode {
     const own = key.slice(start, end);
     return this.#call(`seek ${own.join()}`, () => this.#inner.seek(own, 0, own.length));
   }
 
-  next(): CursorCode {
+  next(): CursorResultCode {
     return this.#call('next', () => this.#inner.next());
   }
 
@@ -63,7 +63,7 @@ export class FlakyCursor implements Cursor {
     this.#provided = true;
   }
 
-  #call(name: string, move: () => CursorCode): CursorCode {
+  #call(name: string, move: () => CursorResultCode): CursorResultCode {
     this.calls += 1;
     this.#scribble();
     const waited = this.wants !== undefined;
@@ -79,7 +79,7 @@ export class FlakyCursor implements Cursor {
     return code;
   }
 
-  #wait(): CursorCode {
+  #wait(): CursorResultCode {
     this.#left -= 1;
     this.#provided = false;
     wantCount += 1;
@@ -119,7 +119,7 @@ export function fakeBlockFor(want: BlockRequest | undefined): Uint8Array {
 const MAX_LOADS = 1000;
 
 /** Repeats a cursor call, supplying each requested block, until it no longer returns `NEEDS_DISK`. */
-export function retryWithBlocks(cursor: Cursor, call: () => CursorCode): CursorCode {
+export function retryWithBlocks(cursor: Cursor, call: () => CursorResultCode): CursorResultCode {
   for (let loads = 0; loads < MAX_LOADS; loads += 1) {
     const code = call();
     if (code !== NEEDS_DISK) return code;

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import type { ArrayEntry } from './array-cursor.ts';
 import { BoundedCursor } from '../../src/read/bounded-cursor.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
-import { RunCursor, type RunTable } from '../../src/read/run-cursor.ts';
+import { RunCursor, type SortedRunTable } from '../../src/read/run-cursor.ts';
 import { ALWAYS_NEEDS_DISK, cyclicDiskMisses, FlakyCursor, type DiskMissSchedule } from './flaky-cursor.ts';
 import {
   anyDiskMisses,
@@ -23,8 +23,11 @@ const FROM = KEYS[1] as Uint8Array;
 const TO = KEYS[11] as Uint8Array;
 
 /** Builds a sorted run of tables with up to three entries each. A dropped key range hides each table's second entry. */
-function runOf(entries: readonly ArrayEntry[], delays: DiskMissSchedule): { tables: RunTable[]; seen: ArrayEntry[] } {
-  const tables: RunTable[] = [];
+function runOf(
+  entries: readonly ArrayEntry[],
+  delays: DiskMissSchedule,
+): { tables: SortedRunTable[]; seen: ArrayEntry[] } {
+  const tables: SortedRunTable[] = [];
   const seen: ArrayEntry[] = [];
   for (let at = 0; at < entries.length; at += 3) {
     const [first, hidden, last] = entries.slice(at, at + 3);

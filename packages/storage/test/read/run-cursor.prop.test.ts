@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import type { ArrayEntry } from './array-cursor.ts';
 import { AT_END, AT_ENTRY } from '../../src/cursor.ts';
-import { RunCursor, type RunTable } from '../../src/read/run-cursor.ts';
+import { RunCursor, type SortedRunTable } from '../../src/read/run-cursor.ts';
 import {
   ALWAYS_NEEDS_DISK,
   cyclicDiskMisses,
@@ -25,8 +25,8 @@ const anyShape: fc.Arbitrary<Shape> = fc.record({
   hidden: fc.array(fc.nat({ max: 9 }), { maxLength: 5 }),
 });
 
-function tablesOf(entries: readonly ArrayEntry[], shape: Shape, delays: DiskMissSchedule): RunTable[] {
-  const tables: RunTable[] = [];
+function tablesOf(entries: readonly ArrayEntry[], shape: Shape, delays: DiskMissSchedule): SortedRunTable[] {
+  const tables: SortedRunTable[] = [];
   for (let at = 0, table = 0; at < entries.length; table += 1) {
     const of = entries.slice(at, at + (shape.lengths[table] as number));
     const shown = of.filter((entry) => !shape.hidden.includes(entries.indexOf(entry)));

@@ -8,7 +8,7 @@ import { SimRandom } from '@torc/sim/random';
 import { BoundedCursor } from '../../src/read/bounded-cursor.ts';
 import { AT_END, NEEDS_DISK } from '../../src/cursor.ts';
 import { checkBlock } from '../../src/sstable/block-io.ts';
-import type { BlockHandle, BlockOwner, BlockSource } from '../../src/sstable/block-source.ts';
+import type { BlockHandle, TableIdentity, BlockSource } from '../../src/sstable/block-source.ts';
 import { MAX_RAW_BLOCK_BYTES } from '../../src/sstable/limits.ts';
 import { tableBlocks } from '../../src/sstable/table-blocks.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
@@ -17,12 +17,12 @@ import {
   BLOCK_INDEX,
   BLOCK_TRAILER_BYTES,
   checksumSeedAt,
-  sealBlock,
+  writeBlockTrailer,
 } from '../../src/sstable/table-format.ts';
 import { TableLookup } from '../../src/sstable/table-lookup.ts';
 import type { TableSettings } from '../../src/sstable/table-meta.ts';
 import { Table } from '../../src/sstable/table.ts';
-import { overlapsKeys } from '../../src/version/key-ranges.ts';
+import { overlapsKeyInterval } from '../../src/version/key-ranges.ts';
 import {
   compressor,
   engineKey,
@@ -183,7 +183,7 @@ class CorruptSource implements BlockSource {
     this.#random = random;
   }
 
-  peek(_owner: BlockOwner, handle: BlockHandle): Uint8Array {
+  peek(_owner: TableIdentity, handle: BlockHandle): Uint8Array {
     const block = loadBlock(this.#table, { owner: this.#table, handle }).slice();
     for (let n = this.#random.below(3); n > 0; n -= 1) {
       // Half of the changes hit the last 12 bytes, which hold the fields needed to parse the rest of the block.
@@ -225,7 +225,7 @@ test('a block from another table or another offset fails its checksum', () => {
   const { handle } = lookup.wants as { handle: BlockHandle };
   const bytes = new Uint8Array(handle.storedBytes);
   table.file.readNow(bytes, 0, bytes.length, handle.offset);
-  const check = (owner: BlockOwner, at: BlockHandle): unknown =>
+  const check = (owner: TableIdentity, at: BlockHandle): unknown =>
     damagedOr(() => checkBlock(bytes, 0, bytes.length, owner, at, compressor).length > 0);
   assert.equal(check(table, handle), true);
   assert.equal(check({ number: 7, path: TABLE_PATH, seed: table.seed ^ 1 }, handle), 'damaged');
@@ -247,7 +247,7 @@ test('a block trailer with a valid checksum but invalid fields is reported as da
   const owner = { number: 7, path: TABLE_PATH, seed: 5 };
   const sealed = (codec: number, type: number, rawBytes: number, unpack: Compressor = compressor): unknown => {
     const bytes = new Uint8Array(20 + BLOCK_TRAILER_BYTES);
-    sealBlock(bytes, 0, 20, { codec, type, rawBytes }, checksumSeedAt(owner.seed, 64));
+    writeBlockTrailer(bytes, 0, 20, { codec, type, rawBytes }, checksumSeedAt(owner.seed, 64));
     const handle = { offset: 64, storedBytes: bytes.length, type: BLOCK_DATA };
     return damagedOr(() => checkBlock(bytes, 0, bytes.length, owner, handle, unpack).length);
   };
@@ -262,7 +262,7 @@ test('a block trailer with a valid checksum but invalid fields is reported as da
   assert.equal(sealed(0, 6, 20), 'damaged');
   assert.equal(sealed(0, 3, 20), 'damaged', 'an index where data belong');
   const reserved = new Uint8Array(20 + BLOCK_TRAILER_BYTES);
-  sealBlock(reserved, 0, 20, { codec: 0, type: BLOCK_DATA, rawBytes: 20 }, checksumSeedAt(owner.seed, 64));
+  writeBlockTrailer(reserved, 0, 20, { codec: 0, type: BLOCK_DATA, rawBytes: 20 }, checksumSeedAt(owner.seed, 64));
   writeU32(reserved, 20, 0x10000 | (BLOCK_DATA << 8));
   const handle = { offset: 64, storedBytes: reserved.length };
   assert.throws(() => checkBlock(reserved, 0, reserved.length, owner, handle, compressor), DamageError);
@@ -295,7 +295,9 @@ test('a cursor skips blocks in a dropped key range without reading them', () => 
           return loadBlock(table, { owner: table, handle });
         },
       };
-      const outside = entries.filter(({ key }) => !overlapsKeys(range, key, key)).map(({ record }) => hex(record));
+      const outside = entries
+        .filter(({ key }) => !overlapsKeyInterval(range, key, key))
+        .map(({ record }) => hex(record));
       const holes = [range];
       const cursor = new BoundedCursor(new TableCursor(table, source, holes), { from: new Uint8Array(0) }, holes);
       const edge = new Uint8Array(7);

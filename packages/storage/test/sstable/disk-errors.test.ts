@@ -8,7 +8,7 @@ import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import type { OperationKind } from '@torc/sim/disk/faults';
 import { SimRandom } from '@torc/sim/random';
-import { readBlockLater } from '../../src/sstable/block-io.ts';
+import { readBlockAsync } from '../../src/sstable/block-io.ts';
 import { MIN_WRITE_BYTES } from '../../src/sstable/limits.ts';
 import { tableName, tableNumbers } from '../../src/sstable/names.ts';
 import type { BlockRequest } from '../../src/cursor.ts';
@@ -92,8 +92,8 @@ test('an I/O error while reading a table throws a DiskError, not a DamageError',
   table.find(lookup, { peek: () => undefined });
   const { handle } = lookup.wants as BlockRequest;
   world.disk.faults.failNth('read');
-  await assert.rejects(world.scheduler.settle(readBlockLater(table.file, table, handle, compressor)), DiskError);
-  assert.ok((await world.scheduler.settle(readBlockLater(table.file, table, handle, compressor))).length > 0);
+  await assert.rejects(world.scheduler.settle(readBlockAsync(table.file, table, handle, compressor)), DiskError);
+  assert.ok((await world.scheduler.settle(readBlockAsync(table.file, table, handle, compressor))).length > 0);
 });
 
 test('the table writer writes at least 256 KiB at a time, except at the end', () => {

@@ -13,9 +13,9 @@ import { Scheduler } from '@torc/sim/scheduler';
 import { type BlockRequest, NEEDS_DISK } from '../../src/cursor.ts';
 import { keyHash } from '../../src/key-hash.ts';
 import { KEY_PREFIX_BYTES, writeKeyPrefix } from '../../src/key.ts';
-import { readBlockNow } from '../../src/sstable/block-io.ts';
-import type { BlockHandle, BlockOwner, BlockSource } from '../../src/sstable/block-source.ts';
-import type { PartitionLimits } from '../../src/sstable/limits.ts';
+import { readBlockSync } from '../../src/sstable/block-io.ts';
+import type { BlockHandle, TableIdentity, BlockSource } from '../../src/sstable/block-source.ts';
+import type { IndexPartitionLimits } from '../../src/sstable/limits.ts';
 import { TableLookup } from '../../src/sstable/table-lookup.ts';
 import type { TableMeta, TableSettings } from '../../src/sstable/table-meta.ts';
 import { TableWriter } from '../../src/sstable/table-writer.ts';
@@ -112,7 +112,7 @@ export function writeTable(
   disk: Disk,
   entries: readonly Entry[],
   settings: TableSettings = SETTINGS,
-  limits?: PartitionLimits,
+  limits?: IndexPartitionLimits,
 ): TableMeta {
   const writer = new TableWriter({ disk, compressor }, TABLE_FILE, settings, limits);
   for (const { key, record } of entries) writer.add(key, 0, key.length, record, 0, record.length);
@@ -124,7 +124,7 @@ export function openTable(disk: Disk): Table {
 }
 
 export function loadBlock(table: Table, want: BlockRequest | undefined): Uint8Array {
-  return readBlockNow(table.file, table, (want as BlockRequest).handle, compressor);
+  return readBlockSync(table.file, table, (want as BlockRequest).handle, compressor);
 }
 
 /** A block source that stores the blocks it is given, and randomly reports them as missing. */
@@ -139,7 +139,7 @@ export class EvictingBlockSource implements BlockSource {
     this.#chance = chance;
   }
 
-  peek(_owner: BlockOwner, handle: BlockHandle): Uint8Array | undefined {
+  peek(_owner: TableIdentity, handle: BlockHandle): Uint8Array | undefined {
     const block = this.blocks.get(handle.offset);
     if (block !== undefined && (this.#chance === 0 || !this.#random.chance(this.#chance))) return block;
     this.misses += 1;

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type CursorCode } from '../../src/cursor.ts';
-import { PARTITION_LIMITS } from '../../src/sstable/limits.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type CursorResultCode } from '../../src/cursor.ts';
+import { INDEX_PARTITION_LIMITS } from '../../src/sstable/limits.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
 import type { TableMeta, TableSettings } from '../../src/sstable/table-meta.ts';
 import type { Table } from '../../src/sstable/table.ts';
@@ -102,7 +102,7 @@ class Walk {
     for (let i = 1; i <= this.#entries.length; i += 1) this.#go(() => this.#cursor.next(), i);
   }
 
-  #go(call: () => CursorCode, to: number): void {
+  #go(call: () => CursorResultCode, to: number): void {
     let code = call();
     for (let loads = 0; code === NEEDS_DISK; loads += 1) {
       assert.ok(loads < 4, 'each block is wanted once');
@@ -172,7 +172,7 @@ test('a large table is split into index partitions of 4,096 entries, each with i
   const world = new World();
   const meta = writeTable(world.disk, entries);
   const table = openTable(world.disk);
-  assert.equal(table.partitions, Math.ceil(entries.length / PARTITION_LIMITS.entries));
+  assert.equal(table.partitions, Math.ceil(entries.length / INDEX_PARTITION_LIMITS.entries));
   assert.ok(table.partitions > 2);
   assert.ok(table.pinnedBytes < 1000, 'only the top index stays in memory');
   const perKey = (meta.filterBytes * 8) / entries.length;
@@ -188,7 +188,7 @@ test('a new index partition starts when the data blocks of the current one reach
   const world = new World();
   const meta = writeTable(world.disk, entries);
   const table = openTable(world.disk);
-  const wanted = meta.recordBytes / PARTITION_LIMITS.dataBytes;
+  const wanted = meta.recordBytes / INDEX_PARTITION_LIMITS.dataBytes;
   assert.ok(
     table.partitions > 1 && Math.abs(table.partitions - wanted) <= 1 + wanted / 20,
     `${table.partitions} of ${wanted}`,

@@ -9,7 +9,7 @@ import { LOSS_MODES } from '@torc/sim/disk/loss';
 import { SimRandom } from '@torc/sim/random';
 import type { Engine } from '../../src/engine.ts';
 import type { EngineOptions } from '../../src/options.ts';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type Cursor, type CursorCode } from '../../src/cursor.ts';
+import { AT_END, AT_ENTRY, NEEDS_DISK, type Cursor, type CursorResultCode } from '../../src/cursor.ts';
 import { NEEDS_DISK_ERROR } from '../../src/read/needs-disk.ts';
 import { RecordView } from '../../src/read/record-view.ts';
 import type { Snapshot } from '../../src/read/snapshot.ts';
@@ -224,7 +224,7 @@ export class EngineModelRun {
     await this.#expect(open, () => open.cursor.seek(target, 0, target.length), below);
   }
 
-  async #expect(open: OpenSnapshot, call: () => CursorCode, at: number): Promise<void> {
+  async #expect(open: OpenSnapshot, call: () => CursorResultCode, at: number): Promise<void> {
     const { cursor, shown } = open;
     let code = call();
     for (let loads = 0; code === NEEDS_DISK; loads += 1) {

@@ -10,7 +10,7 @@
 import assert from 'node:assert/strict';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { Crash } from '@torc/sim/crash';
-import { SYNC_FAILURES } from '@torc/sim/disk/faults';
+import { SYNC_FAILURE_MODES } from '@torc/sim/disk/faults';
 import { LOSS_MODES, type LossMode } from '@torc/sim/disk/loss';
 import { SimRandom } from '@torc/sim/random';
 import type { LogListener } from '../../src/commit-log/commit-log.ts';
@@ -145,7 +145,7 @@ export class EngineScenario {
     else if (what === 87) disk.capacityBytes = disk.usedBytes() + this.#random.below(4000);
     else if (what < 90) await this.#makeRoom();
     else if (what === 90 && this.#options.syncEveryMs === 0)
-      disk.faults.failSync(1 + this.#random.below(6), this.#random.pick(SYNC_FAILURES));
+      disk.faults.failSync(1 + this.#random.below(6), this.#random.pick(SYNC_FAILURE_MODES));
     else if (what === 91) await this.#crash(this.#anyStop());
     else if (what === 92) this.#follow(engine.checkpoint(`c${step}`));
     else if (what < 96) this.#follow(new Promise((resolve) => engine.setStatesLater([[9, step]], resolve)));

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { Patch } from '@torc/base/record/patch';
 import type { TorcRecord } from '@torc/base/record/record';
-import { LIST, PAGE } from '@torc/base/record/value-type';
+import { LIST, COLLECTION_PAGE } from '@torc/base/record/value-type';
 import { SimRandom } from '@torc/sim/random';
-import { randomBytesOf, randomPatch, collectionRecord } from '@torc/testkit/patches';
+import { randomBytesOf, randomRecordPatch, makeCollectionRecord } from '@torc/testkit/patches';
 import type { Engine } from '../../src/engine.ts';
 import type { EngineOptions } from '../../src/options.ts';
 import { RecordingListener, keyOf, put, readRecord, World } from './world.ts';
@@ -43,8 +43,8 @@ export class PatchScenario {
     const ref = engine.memtable.find(key);
     this.#stamp += 1;
     if (base === undefined || ref === 0 || this.#stamp % 29 === 0) {
-      const record = collectionRecord(
-        random.pick([LIST, PAGE] as const),
+      const record = makeCollectionRecord(
+        random.pick([LIST, COLLECTION_PAGE] as const),
         this.#stamp,
         randomBytesOf(random, random.below(200)),
       );
@@ -52,7 +52,7 @@ export class PatchScenario {
       this.model.set(name, record);
       return;
     }
-    const { patch, result } = randomPatch(random, base, this.#stamp);
+    const { patch, result } = randomRecordPatch(random, base, this.#stamp);
     assert.ok(engine.patch(ref, new Patch().pointAt(patch, 0, patch.length)));
     this.model.set(name, result);
     this.patches += 1;

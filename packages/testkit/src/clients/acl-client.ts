@@ -7,15 +7,15 @@ import { RawClient } from './raw-client.ts';
 import { ErrorReply, type Reply } from './reply-reader.ts';
 
 /** Formats a reply. Errors are prefixed with `-`, and list elements are separated by spaces. */
-export function textOf(reply: Reply): string {
+export function flatReplyText(reply: Reply): string {
   if (reply instanceof ErrorReply) return `-${reply.message}`;
-  if (reply instanceof Map) return [...reply].flat().map(textOf).join(' ');
-  return Array.isArray(reply) ? reply.map(textOf).join(' ') : String(reply);
+  if (reply instanceof Map) return [...reply].flat().map(flatReplyText).join(' ');
+  return Array.isArray(reply) ? reply.map(flatReplyText).join(' ') : String(reply);
 }
 
 /** Splits a line at spaces, and sends it as one command. */
 export async function sendCommandLine(client: RawClient, line: string): Promise<string> {
-  return textOf(await client.command(...line.split(' ')));
+  return flatReplyText(await client.command(...line.split(' ')));
 }
 
 /** Opens an authenticated connection. `login` holds the arguments of AUTH. */
@@ -30,7 +30,7 @@ export async function canLogIn(port: number, login: string): Promise<boolean> {
   return (await sendCommandLine(client, `AUTH ${login}`)) === 'OK';
 }
 
-export class SecretFiles implements Disposable {
+export class TempSecretFiles implements Disposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-users-'));
 
   /** Writes a file into the folder, and returns its path. */

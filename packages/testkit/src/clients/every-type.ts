@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import type { RawClient } from './raw-client.ts';
 import { ErrorReply, type Reply } from './reply-reader.ts';
 
-export interface GroupContents {
+export interface ConsumerGroupContents {
   readonly lastDeliveredId: string;
   readonly entriesRead: string | null;
   /** Each pending entry is its ID, its delivery time and its number of deliveries. */
@@ -18,7 +18,7 @@ export interface StreamContents {
   lastId: string;
   maxDeletedId: string;
   entriesAdded: string;
-  readonly groups: Map<string, GroupContents>;
+  readonly groups: Map<string, ConsumerGroupContents>;
 }
 
 export type HashContents = Map<string, readonly [value: string, expiresAtMs: number | undefined]>;
@@ -158,7 +158,7 @@ async function valueOf(client: RawClient, key: string, type: string): Promise<Ke
 /** Redis 6.2 lacks some fields. They get the values that are assumed for its files. */
 function streamOf(reply: readonly unknown[]): StreamContents {
   const stream = mapOf(reply);
-  const groups = (stream.get('groups') as unknown[][]).map(mapOf).map((group): [string, GroupContents] => {
+  const groups = (stream.get('groups') as unknown[][]).map(mapOf).map((group): [string, ConsumerGroupContents] => {
     const consumers = (group.get('consumers') as unknown[][]).map(mapOf).map((consumer) => {
       const state = { seenAtMs: consumer.get('seen-time') as string, pending: consumer.get('pending') as string[][] };
       return [consumer.get('name') as string, state] as const;

@@ -44,7 +44,7 @@ const mutations: readonly Mutation[] = [
 /**
  * Returns a frame with up to four mutations. One in eight is left intact, so that valid and invalid frames are mixed.
  */
-export function garbageFrame(draw: Random): Buffer {
+export function randomMutatedRespFrame(draw: Random): Buffer {
   let frame = pick(seeds, draw);
   for (let left = draw.below(8) === 0 ? 0 : 1 + draw.below(4); left > 0; left--)
     frame = pick(mutations, draw)(frame, draw);

@@ -1,8 +1,8 @@
 /** Reads the feed of a node's live page as a browser would, for tests and benchmarks. */
-import type { Snapshot, FeedUpdate } from '@torc/dashboard/model';
+import type { DashboardSnapshot, FeedUpdate } from '@torc/dashboard/model';
 import { until } from '../until.ts';
 
-export class LivePageFeed implements Disposable {
+export class LiveWebPageFeedClient implements Disposable {
   /** All updates so far. */
   readonly updates: FeedUpdate[] = [];
   /** Resolves when the stream has ended, for whatever reason. */
@@ -15,16 +15,16 @@ export class LivePageFeed implements Disposable {
   }
 
   /** `url` is the page's address, and `token` has the form `user:password`. */
-  static async open(url: string, token?: string): Promise<LivePageFeed> {
+  static async open(url: string, token?: string): Promise<LiveWebPageFeedClient> {
     const stop = new AbortController();
     const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
     const response = await fetch(`${url}page/feed`, { headers, signal: stop.signal });
     if (!response.ok || response.body === null) throw new Error(`${response.status} ${await response.text()}`);
-    return new LivePageFeed(response.body, stop);
+    return new LiveWebPageFeedClient(response.body, stop);
   }
 
   /** Waits for a new snapshot that satisfies `accept`. */
-  next(what: string, accept: (snapshot: Snapshot) => boolean = () => true): Promise<Snapshot> {
+  next(what: string, accept: (snapshot: DashboardSnapshot) => boolean = () => true): Promise<DashboardSnapshot> {
     const seen = this.updates.length;
     return until(what, 60_000, () =>
       this.updates
@@ -49,7 +49,7 @@ export class LivePageFeed implements Disposable {
 }
 
 /** Returns the address of the page that a node has printed. */
-export function livePageUrlOf({ output }: { readonly output: string }): string {
+export function liveWebPageUrlOf({ output }: { readonly output: string }): string {
   const url = /^torc http (\S+)/m.exec(output)?.[1];
   if (url === undefined) throw new Error(`the node printed no HTTP address:\n${output}`);
   return url;

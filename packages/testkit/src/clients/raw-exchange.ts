@@ -3,7 +3,7 @@ import { connect } from 'node:net';
 
 const limitMs = 15_000;
 
-export interface RawExchange {
+export interface RawExchangeResult {
   /** Everything that the server sent before it closed, as Latin-1. */
   readonly answer: string;
   /** How the connection ended: closed cleanly by the server, reset, or still open at the deadline. */
@@ -18,11 +18,11 @@ export function exchangeRawBytes(
   port: number,
   bytes: string | Uint8Array,
   options: { halfClose?: boolean; limitMs?: number } = {},
-): Promise<RawExchange> {
+): Promise<RawExchangeResult> {
   return new Promise((resolve) => {
     const socket = connect({ host: '127.0.0.1', port, allowHalfOpen: true });
     let answer = '';
-    let ended: RawExchange['ended'] = 'closed';
+    let ended: RawExchangeResult['ended'] = 'closed';
     const timer = setTimeout(() => {
       ended = 'open';
       socket.destroy();

@@ -6,7 +6,7 @@ import {
   type Closable,
   expect,
   expectEqual,
-  expectList,
+  expectListsEqual,
   expectThrows,
   defineCase,
 } from './suite.ts';
@@ -74,8 +74,8 @@ export const CLOCK_CASES: readonly ConformanceCase<ClockFixture>[] = [
       });
     });
     await advance(30);
-    expectList(early, [], 'delays of timers that ran early');
-    expectList(calls, [1, 1, 1, 1, 1], 'calls');
+    expectListsEqual(early, [], 'delays of timers that ran early');
+    expectListsEqual(calls, [1, 1, 1, 1, 1], 'calls');
   }),
   clockCase('a timer does not call back from within setTimer', async ({ clock, advance }) => {
     let called = false;
@@ -129,7 +129,7 @@ export const CLOCK_CASES: readonly ConformanceCase<ClockFixture>[] = [
         log.push('event');
       });
       await advance(10);
-      expectList(log, ['event', 'promise', 'end 1', 'end 2'], 'order');
+      expectListsEqual(log, ['event', 'promise', 'end 1', 'end 2'], 'order');
     },
   ),
   clockCase('an onTurnEnd callback runs without a further event, before later timers', async ({ clock, advance }) => {
@@ -137,7 +137,7 @@ export const CLOCK_CASES: readonly ConformanceCase<ClockFixture>[] = [
     clock.setTimer(5, () => log.push('timer'));
     clock.onTurnEnd(() => log.push('end'));
     await advance(20);
-    expectList(log, ['end', 'timer'], 'order');
+    expectListsEqual(log, ['end', 'timer'], 'order');
   }),
   clockCase('an onTurnEnd callback registered by another runs in the next turn', async ({ clock, advance }) => {
     const log: string[] = [];
@@ -148,7 +148,7 @@ export const CLOCK_CASES: readonly ConformanceCase<ClockFixture>[] = [
     };
     clock.onTurnEnd(again);
     await advance(5);
-    expectList(log, ['first', 'between', 'second'], 'order');
+    expectListsEqual(log, ['first', 'between', 'second'], 'order');
   }),
   clockCase('a chain of 1,000 onTurnEnd callbacks runs to completion', async ({ clock, advance }) => {
     let turns = 0;

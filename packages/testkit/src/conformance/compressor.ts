@@ -3,12 +3,12 @@
  * implementation supports.
  */
 import { CompressorError } from '@torc/base/errors';
-import type { Codec, Compressor } from '@torc/base/ports/compressor';
+import type { CompressionCodec, Compressor } from '@torc/base/ports/compressor';
 import {
   type ConformanceCase,
   type Closable,
   expect,
-  expectBytes,
+  expectBytesEqual,
   expectEqual,
   expectThrows,
   pseudoRandomBytes,
@@ -31,7 +31,7 @@ export const COMPRESSOR_CASES: readonly ConformanceCase<CompressorFixture>[] = [
     for (const codec of compressor.codecs) {
       for (const [name, input] of inputs()) {
         const output = compressor.decompress(codec, compressor.compress(codec, input), input.length);
-        expectBytes(output, input, `codec ${codec}, ${name}`);
+        expectBytesEqual(output, input, `codec ${codec}, ${name}`);
       }
     }
   }),
@@ -52,8 +52,8 @@ export const COMPRESSOR_CASES: readonly ConformanceCase<CompressorFixture>[] = [
       const output = compressor.decompress(codec, packed, 1000);
       packed.fill(0);
       compressor.decompress(codec, compressor.compress(codec, pseudoRandomBytes(1000)), 1000);
-      expectBytes(output, repeat('abcdefgh', 1000), `codec ${codec}: the output`);
-      expectBytes(compressor.decompress(codec, copy, 1000), output, `codec ${codec}: the packed bytes`);
+      expectBytesEqual(output, repeat('abcdefgh', 1000), `codec ${codec}: the output`);
+      expectBytesEqual(compressor.decompress(codec, copy, 1000), output, `codec ${codec}: the packed bytes`);
     }
   }),
   compressorCase('an input that is a view into a larger buffer is read at its offset', async ({ compressor }) => {
@@ -63,12 +63,12 @@ export const COMPRESSOR_CASES: readonly ConformanceCase<CompressorFixture>[] = [
       const moved = new Uint8Array(packed.length + 20);
       moved.set(packed, 7);
       const output = compressor.decompress(codec, moved.subarray(7, 7 + packed.length), 1001);
-      expectBytes(output, arena.subarray(1001, 2002), `codec ${codec}`);
+      expectBytesEqual(output, arena.subarray(1001, 2002), `codec ${codec}`);
     }
   }),
   compressorCase('an unknown codec is a CompressorError', async ({ compressor }) => {
     for (const number of [3, 255, -1]) {
-      const codec = number as Codec;
+      const codec = number as CompressionCodec;
       expectThrows(CompressorError, () => compressor.compress(codec, pseudoRandomBytes(10)), `compress with ${number}`);
       expectThrows(
         CompressorError,
@@ -130,7 +130,7 @@ export const COMPRESSOR_CASES: readonly ConformanceCase<CompressorFixture>[] = [
   }),
 ];
 
-function checkDamaged(compressor: Compressor, codec: Codec, damaged: Uint8Array, sizeBytes: number): void {
+function checkDamaged(compressor: Compressor, codec: CompressionCodec, damaged: Uint8Array, sizeBytes: number): void {
   let output: Uint8Array;
   try {
     output = compressor.decompress(codec, damaged, sizeBytes);

@@ -1,10 +1,10 @@
 /** Disk suite cases for blocking calls on a single file: positions, lengths and buffers. */
 import { InvariantError } from '@torc/base/assert';
-import { type DiskFixture, diskCase, readAll, writeAll } from './disk-fixture.ts';
-import { type ConformanceCase, expectBytes, expectEqual, expectThrows, pseudoRandomBytes } from './suite.ts';
+import { type DiskFixture, defineDiskTestCase, readAll, writeAll } from './disk-fixture.ts';
+import { type ConformanceCase, expectBytesEqual, expectEqual, expectThrows, pseudoRandomBytes } from './suite.ts';
 
 export const FILE_CASES: readonly ConformanceCase<DiskFixture>[] = [
-  diskCase('a new file is empty and knows its path', async ({ disk }) => {
+  defineDiskTestCase('a new file is empty and knows its path', async ({ disk }) => {
     disk.makeDirectory('d');
     const file = disk.create('d/a');
     expectEqual(file.path, 'd/a', 'path');
@@ -12,23 +12,23 @@ export const FILE_CASES: readonly ConformanceCase<DiskFixture>[] = [
     expectEqual(file.readNow(new Uint8Array(10), 0, 10, 0), 0, 'bytes read');
     expectEqual(disk.open('d/a').path, 'd/a', 'path of the opened file');
   }),
-  diskCase('written bytes can be read through the same handle and through another', async ({ disk }) => {
+  defineDiskTestCase('written bytes can be read through the same handle and through another', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, pseudoRandomBytes(1000), 0);
-    expectBytes(readAll(file), pseudoRandomBytes(1000), 'through the same');
-    expectBytes(readAll(disk.open('a')), pseudoRandomBytes(1000), 'through another');
+    expectBytesEqual(readAll(file), pseudoRandomBytes(1000), 'through the same');
+    expectBytesEqual(readAll(disk.open('a')), pseudoRandomBytes(1000), 'through another');
     writeAll(disk.open('a'), pseudoRandomBytes(10, 2), 500);
     const wanted = pseudoRandomBytes(1000);
     wanted.set(pseudoRandomBytes(10, 2), 500);
-    expectBytes(readAll(file), wanted, 'after a write through another');
+    expectBytesEqual(readAll(file), wanted, 'after a write through another');
   }),
-  diskCase('an empty file can be synced, closed and opened', async ({ disk }) => {
+  defineDiskTestCase('an empty file can be synced, closed and opened', async ({ disk }) => {
     const file = disk.create('a');
     file.syncNow();
     file.close();
     expectEqual(disk.open('a').sizeBytes(), 0, 'size');
   }),
-  diskCase('a read returns fewer bytes than requested only at the end of the file', async ({ disk }) => {
+  defineDiskTestCase('a read returns fewer bytes than requested only at the end of the file', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, pseudoRandomBytes(100), 0);
     const into = new Uint8Array(200);
@@ -38,63 +38,63 @@ export const FILE_CASES: readonly ConformanceCase<DiskFixture>[] = [
     expectEqual(file.readNow(into, 0, 10, 100), 0, 'behind the end');
     expectEqual(file.readNow(into, 0, 10, 5000), 0, 'far behind the end');
   }),
-  diskCase('a read fills only the given range of the buffer', async ({ disk }) => {
+  defineDiskTestCase('a read fills only the given range of the buffer', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, pseudoRandomBytes(100), 0);
     const into = new Uint8Array(50).fill(0xcc);
     expectEqual(file.readNow(into, 10, 20, 30), 20, 'bytes read');
-    expectBytes(into.subarray(10, 30), pseudoRandomBytes(100).subarray(30, 50), 'the range');
-    expectBytes(into.slice(0, 10), new Uint8Array(10).fill(0xcc), 'before it');
-    expectBytes(into.slice(30), new Uint8Array(20).fill(0xcc), 'behind it');
+    expectBytesEqual(into.subarray(10, 30), pseudoRandomBytes(100).subarray(30, 50), 'the range');
+    expectBytesEqual(into.slice(0, 10), new Uint8Array(10).fill(0xcc), 'before it');
+    expectBytesEqual(into.slice(30), new Uint8Array(20).fill(0xcc), 'behind it');
   }),
-  diskCase('a write uses only the given range of the buffer', async ({ disk }) => {
+  defineDiskTestCase('a write uses only the given range of the buffer', async ({ disk }) => {
     const file = disk.create('a');
     const arena = pseudoRandomBytes(300);
     const view = arena.subarray(100, 200);
     let done = 0;
     while (done < 50) done += file.writeNow(view, 25 + done, 50 - done, done);
-    expectBytes(readAll(file), pseudoRandomBytes(300).subarray(125, 175), 'the file');
+    expectBytesEqual(readAll(file), pseudoRandomBytes(300).subarray(125, 175), 'the file');
   }),
-  diskCase('overwriting part of a file leaves the rest unchanged', async ({ disk }) => {
+  defineDiskTestCase('overwriting part of a file leaves the rest unchanged', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, pseudoRandomBytes(5000), 0);
     writeAll(file, pseudoRandomBytes(1000, 2), 700);
     const wanted = pseudoRandomBytes(5000);
     wanted.set(pseudoRandomBytes(1000, 2), 700);
-    expectBytes(readAll(file), wanted, 'the file');
+    expectBytesEqual(readAll(file), wanted, 'the file');
   }),
-  diskCase('a write beyond the end of the file fills the gap with zeros', async ({ disk }) => {
+  defineDiskTestCase('a write beyond the end of the file fills the gap with zeros', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, pseudoRandomBytes(10), 0);
     writeAll(file, pseudoRandomBytes(10, 2), 10_000);
     const wanted = new Uint8Array(10_010);
     wanted.set(pseudoRandomBytes(10), 0);
     wanted.set(pseudoRandomBytes(10, 2), 10_000);
-    expectBytes(readAll(file), wanted, 'the file');
+    expectBytesEqual(readAll(file), wanted, 'the file');
   }),
-  diskCase('truncated bytes read as zeros when the file grows again', async ({ disk }) => {
+  defineDiskTestCase('truncated bytes read as zeros when the file grows again', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, pseudoRandomBytes(10_000), 0);
     file.truncate(700);
-    expectBytes(readAll(file), pseudoRandomBytes(10_000).subarray(0, 700), 'after cutting');
+    expectBytesEqual(readAll(file), pseudoRandomBytes(10_000).subarray(0, 700), 'after cutting');
     file.truncate(9000);
     const wanted = new Uint8Array(9000);
     wanted.set(pseudoRandomBytes(10_000).subarray(0, 700), 0);
-    expectBytes(readAll(file), wanted, 'after growing again');
+    expectBytesEqual(readAll(file), wanted, 'after growing again');
     file.truncate(0);
     expectEqual(file.sizeBytes(), 0, 'size after truncating to nothing');
     writeAll(file, pseudoRandomBytes(5), 600);
-    expectBytes(readAll(file).subarray(0, 600), new Uint8Array(600), 'zeros below a later write');
+    expectBytesEqual(readAll(file).subarray(0, 600), new Uint8Array(600), 'zeros below a later write');
   }),
-  diskCase('1 MiB written to a file is read back intact', async ({ disk }) => {
+  defineDiskTestCase('1 MiB written to a file is read back intact', async ({ disk }) => {
     const file = disk.create('a');
     writeAll(file, pseudoRandomBytes(1 << 20), 3);
     file.syncNow();
     const bytes = readAll(disk.open('a'));
     expectEqual(bytes.length, (1 << 20) + 3, 'size');
-    expectBytes(bytes.subarray(3), pseudoRandomBytes(1 << 20), 'the bytes');
+    expectBytesEqual(bytes.subarray(3), pseudoRandomBytes(1 << 20), 'the bytes');
   }),
-  diskCase('300 small consecutive writes are all read back', async ({ disk }) => {
+  defineDiskTestCase('300 small consecutive writes are all read back', async ({ disk }) => {
     const file = disk.create('a');
     for (let i = 0; i < 300; i++) {
       writeAll(file, pseudoRandomBytes(37, i + 1), i * 37);
@@ -102,27 +102,27 @@ export const FILE_CASES: readonly ConformanceCase<DiskFixture>[] = [
     }
     const bytes = readAll(file);
     for (let i = 0; i < 300; i++)
-      expectBytes(bytes.subarray(i * 37, i * 37 + 37), pseudoRandomBytes(37, i + 1), `write ${i}`);
+      expectBytesEqual(bytes.subarray(i * 37, i * 37 + 37), pseudoRandomBytes(37, i + 1), `write ${i}`);
   }),
-  diskCase('changing a buffer after a read or write does not change the file', async ({ disk }) => {
+  defineDiskTestCase('changing a buffer after a read or write does not change the file', async ({ disk }) => {
     const file = disk.create('a');
     const buffer = pseudoRandomBytes(5000);
     writeAll(file, buffer, 0);
     buffer.fill(0xee);
-    expectBytes(readAll(file), pseudoRandomBytes(5000), 'after changing the written buffer');
+    expectBytesEqual(readAll(file), pseudoRandomBytes(5000), 'after changing the written buffer');
     file.syncNow();
     const into = readAll(file);
     into.fill(0xdd);
-    expectBytes(readAll(file), pseudoRandomBytes(5000), 'after changing the read buffer');
+    expectBytesEqual(readAll(file), pseudoRandomBytes(5000), 'after changing the read buffer');
   }),
-  diskCase('an open handle still works after its file is renamed', async ({ disk }) => {
+  defineDiskTestCase('an open handle still works after its file is renamed', async ({ disk }) => {
     const file = disk.create('a');
     disk.rename('a', 'b');
     writeAll(file, pseudoRandomBytes(10), 0);
     file.syncNow();
-    expectBytes(readAll(disk.open('b')), pseudoRandomBytes(10), 'the file under its new name');
+    expectBytesEqual(readAll(disk.open('b')), pseudoRandomBytes(10), 'the file under its new name');
   }),
-  diskCase('an invalid range or a call after close throws InvariantError', async ({ disk }) => {
+  defineDiskTestCase('an invalid range or a call after close throws InvariantError', async ({ disk }) => {
     const file = disk.create('a');
     const buffer = new Uint8Array(10);
     for (const call of [

@@ -13,8 +13,10 @@ export interface DiskFixture extends Closable {
   settle<T>(work: Promise<T>): Promise<T>;
 }
 
-export const diskCase: (name: string, body: (fixture: DiskFixture) => Promise<void>) => ConformanceCase<DiskFixture> =
-  defineCase<DiskFixture>;
+export const defineDiskTestCase: (
+  name: string,
+  body: (fixture: DiskFixture) => Promise<void>,
+) => ConformanceCase<DiskFixture> = defineCase<DiskFixture>;
 
 export function writeAll(file: DiskFile, bytes: Uint8Array, position: number): void {
   let done = 0;
@@ -48,7 +50,7 @@ export function readAll(file: DiskFile): Uint8Array {
 }
 
 /** Asserts that the call throws a `DiskError` with this code and path. */
-export function expectDiskErrorAt(code: DiskErrorCode, path: string, call: () => unknown): void {
+export function expectDiskErrorWithPath(code: DiskErrorCode, path: string, call: () => unknown): void {
   const error = expectDiskError(code, call);
   expectEqual(error.path, path, 'path of the error');
 }

@@ -8,7 +8,7 @@ export interface ExecutorFixture extends Closable {
   settle<T>(work: Promise<T>): Promise<T>;
 }
 
-export const executorCase: (
+export const defineExecutorTestCase: (
   name: string,
   body: (fixture: ExecutorFixture) => Promise<void>,
 ) => ConformanceCase<ExecutorFixture> = defineCase<ExecutorFixture>;

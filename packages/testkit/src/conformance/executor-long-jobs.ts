@@ -2,8 +2,8 @@
  * Executor suite cases for long jobs that wait midway. Test and job synchronize through words of shared memory, so no
  * case depends on timing.
  */
-import { type ExecutorFixture, executorCase } from './executor-fixture.ts';
-import { type ConformanceCase, expect, expectBytes, expectEqual } from './suite.ts';
+import { type ExecutorFixture, defineExecutorTestCase } from './executor-fixture.ts';
+import { type ConformanceCase, expect, expectBytesEqual, expectEqual } from './suite.ts';
 
 /**
  * Indexes of four flags in a shared Int32Array. The test jobs (`relay` in `executor-jobs.ts`) set these flags and wait
@@ -11,31 +11,38 @@ import { type ConformanceCase, expect, expectBytes, expectEqual } from './suite.
  */
 const [BEGUN, GO, DONE, SPARE] = [0, 1, 2, 3] as const;
 
-export const LONG_JOB_CASES: readonly ConformanceCase<ExecutorFixture>[] = [
-  executorCase('several waiting jobs do not block other jobs', async ({ executor, settle }) => {
+export const LONG_RUNNING_JOB_CASES: readonly ConformanceCase<ExecutorFixture>[] = [
+  defineExecutorTestCase('several waiting jobs do not block other jobs', async ({ executor, settle }) => {
     const control = new SharedArrayBuffer(16);
     const waiting = Array.from({ length: 6 }, () => executor.run('relay', Uint8Array.of(BEGUN, GO, DONE), [control]));
     await settle(executor.run('relay', Uint8Array.of(SPARE, BEGUN, SPARE), [control]));
-    expectBytes(await settle(executor.run('reverse', Uint8Array.of(1, 2))), Uint8Array.of(2, 1), 'a job meanwhile');
+    expectBytesEqual(
+      await settle(executor.run('reverse', Uint8Array.of(1, 2))),
+      Uint8Array.of(2, 1),
+      'a job meanwhile',
+    );
     expectEqual(Atomics.load(new Int32Array(control), DONE), 0, 'jobs that went on without being told');
     await settle(executor.run('relay', Uint8Array.of(GO, GO, SPARE), [control]));
     for (const output of await settle(Promise.all(waiting))) {
-      expectBytes(output, Uint8Array.of(BEGUN, GO, DONE), 'the answer of one that waited');
+      expectBytesEqual(output, Uint8Array.of(BEGUN, GO, DONE), 'the answer of one that waited');
     }
   }),
-  executorCase('two long jobs can interleave, and both return the right result', async ({ executor, settle }) => {
-    const rounds = 12;
-    const [turn, page] = [new SharedArrayBuffer(4), new SharedArrayBuffer(rounds * 2)];
-    const works = [0, 1].map((me) => executor.run('takeTurns', Uint8Array.of(me, rounds), [turn, page]));
-    const outputs = await settle(Promise.all(works));
-    outputs.forEach((output, me) => {
-      const wanted = Uint8Array.from({ length: rounds }, (_, round) => round * 2 + me);
-      expectBytes(output, wanted, `the answer of job ${me}`);
-    });
-    const wanted = Uint8Array.from({ length: rounds * 2 }, (_, i) => (i % 2) + 1);
-    expectBytes(new Uint8Array(page).slice(), wanted, 'what both wrote');
-  }),
-  executorCase('close waits for a job that is suspended midway', async ({ executor, settle }) => {
+  defineExecutorTestCase(
+    'two long jobs can interleave, and both return the right result',
+    async ({ executor, settle }) => {
+      const rounds = 12;
+      const [turn, page] = [new SharedArrayBuffer(4), new SharedArrayBuffer(rounds * 2)];
+      const works = [0, 1].map((me) => executor.run('takeTurns', Uint8Array.of(me, rounds), [turn, page]));
+      const outputs = await settle(Promise.all(works));
+      outputs.forEach((output, me) => {
+        const wanted = Uint8Array.from({ length: rounds }, (_, round) => round * 2 + me);
+        expectBytesEqual(output, wanted, `the answer of job ${me}`);
+      });
+      const wanted = Uint8Array.from({ length: rounds * 2 }, (_, i) => (i % 2) + 1);
+      expectBytesEqual(new Uint8Array(page).slice(), wanted, 'what both wrote');
+    },
+  ),
+  defineExecutorTestCase('close waits for a job that is suspended midway', async ({ executor, settle }) => {
     const control = new SharedArrayBuffer(16);
     const words = new Int32Array(control);
     let answered = false;
@@ -54,13 +61,16 @@ export const LONG_JOB_CASES: readonly ConformanceCase<ExecutorFixture>[] = [
     await settle(work);
     expect(answered, 'the job was not answered');
   }),
-  executorCase('a job that fails does not affect another job that is waiting', async ({ executor, settle }) => {
-    const control = new SharedArrayBuffer(16);
-    const work = executor.run('relay', Uint8Array.of(BEGUN, GO, DONE), [control]);
-    await settle(executor.run('throwLater', new Uint8Array(0)).then(expectNothing, ignore));
-    await settle(executor.run('relay', Uint8Array.of(GO, GO, SPARE), [control]));
-    expectBytes(await settle(work), Uint8Array.of(BEGUN, GO, DONE), 'the answer of the other');
-  }),
+  defineExecutorTestCase(
+    'a job that fails does not affect another job that is waiting',
+    async ({ executor, settle }) => {
+      const control = new SharedArrayBuffer(16);
+      const work = executor.run('relay', Uint8Array.of(BEGUN, GO, DONE), [control]);
+      await settle(executor.run('throwLater', new Uint8Array(0)).then(expectNothing, ignore));
+      await settle(executor.run('relay', Uint8Array.of(GO, GO, SPARE), [control]));
+      expectBytesEqual(await settle(work), Uint8Array.of(BEGUN, GO, DONE), 'the answer of the other');
+    },
+  ),
 ];
 
 function expectNothing(): void {

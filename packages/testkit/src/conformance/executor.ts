@@ -3,61 +3,74 @@
  * `executor-jobs.ts`. The code that runs these tests must supply the `pause` function that those jobs use for waiting.
  */
 import { DamageError, DiskError, ExecutorError } from '@torc/base/errors';
-import { type ExecutorFixture, executorCase } from './executor-fixture.ts';
+import { type ExecutorFixture, defineExecutorTestCase } from './executor-fixture.ts';
 import { DISK_ERROR_CODES } from './executor-jobs.ts';
-import { LONG_JOB_CASES } from './executor-long-jobs.ts';
-import { type ConformanceCase, expect, expectBytes, expectEqual, expectRejects, pseudoRandomBytes } from './suite.ts';
+import { LONG_RUNNING_JOB_CASES } from './executor-long-jobs.ts';
+import {
+  type ConformanceCase,
+  expect,
+  expectBytesEqual,
+  expectEqual,
+  expectRejects,
+  pseudoRandomBytes,
+} from './suite.ts';
 
 const SHORT_JOB_CASES: readonly ConformanceCase<ExecutorFixture>[] = [
-  executorCase('run resolves to the output of the job', async ({ executor, settle }) => {
-    expectBytes(await settle(executor.run('reverse', Uint8Array.of(1, 2, 3))), Uint8Array.of(3, 2, 1), 'reverse');
-    expectBytes(await settle(executor.run('sum', Uint8Array.of(1, 2, 3))), Uint8Array.of(6), 'sum');
+  defineExecutorTestCase('run resolves to the output of the job', async ({ executor, settle }) => {
+    expectBytesEqual(await settle(executor.run('reverse', Uint8Array.of(1, 2, 3))), Uint8Array.of(3, 2, 1), 'reverse');
+    expectBytesEqual(await settle(executor.run('sum', Uint8Array.of(1, 2, 3))), Uint8Array.of(6), 'sum');
   }),
-  executorCase('empty and large inputs are echoed intact', async ({ executor, settle }) => {
+  defineExecutorTestCase('empty and large inputs are echoed intact', async ({ executor, settle }) => {
     for (const length of [0, 1, 65536, 1 << 20]) {
-      expectBytes(
+      expectBytesEqual(
         await settle(executor.run('echo', pseudoRandomBytes(length))),
         pseudoRandomBytes(length),
         `${length} bytes`,
       );
     }
   }),
-  executorCase('passing a view as input leaves the rest of its buffer intact', async ({ executor, settle }) => {
-    const arena = pseudoRandomBytes(4096);
-    expectBytes(
-      await settle(executor.run('echo', arena.subarray(100, 200))),
-      pseudoRandomBytes(4096).subarray(100, 200),
-      'part',
-    );
-    expectBytes(arena.subarray(0, 100), pseudoRandomBytes(4096).subarray(0, 100), 'bytes before');
-    expectBytes(arena.subarray(200), pseudoRandomBytes(4096).subarray(200), 'bytes behind');
-  }),
-  executorCase(
+  defineExecutorTestCase(
+    'passing a view as input leaves the rest of its buffer intact',
+    async ({ executor, settle }) => {
+      const arena = pseudoRandomBytes(4096);
+      expectBytesEqual(
+        await settle(executor.run('echo', arena.subarray(100, 200))),
+        pseudoRandomBytes(4096).subarray(100, 200),
+        'part',
+      );
+      expectBytesEqual(arena.subarray(0, 100), pseudoRandomBytes(4096).subarray(0, 100), 'bytes before');
+      expectBytesEqual(arena.subarray(200), pseudoRandomBytes(4096).subarray(200), 'bytes behind');
+    },
+  ),
+  defineExecutorTestCase(
     "a result does not change when a later job overwrites the worker's array",
     async ({ executor, settle }) => {
       const result = await settle(executor.run('keep', pseudoRandomBytes(100)));
       await settle(executor.run('scribbleOnKept', new Uint8Array(0)));
-      expectBytes(result, pseudoRandomBytes(100), 'the result after the job scribbled');
+      expectBytesEqual(result, pseudoRandomBytes(100), 'the result after the job scribbled');
       result.fill(1);
     },
   ),
-  executorCase('writes to shared buffers are visible to both the caller and the job', async ({ executor, settle }) => {
-    const shared = [64, 4096, 20, 1 << 20].map((sizeBytes) => new SharedArrayBuffer(sizeBytes));
-    const views = shared.map((buffer) => new Uint8Array(buffer));
-    views.forEach((view, place) => {
-      view[view.length - 1] = 9 + place;
-    });
-    const seen = await settle(executor.run('markShared', pseudoRandomBytes(10), shared));
-    expectBytes(seen, Uint8Array.of(9, 10, 11, 12), 'seen by the job, in order');
-    views.forEach((view, place) => {
-      expectBytes(
-        view.slice(0, 11),
-        Uint8Array.of(...pseudoRandomBytes(10), place),
-        `seen by the caller in buffer ${place}`,
-      );
-    });
-  }),
-  executorCase('a job may get no shared buffers, or the same buffer twice', async ({ executor, settle }) => {
+  defineExecutorTestCase(
+    'writes to shared buffers are visible to both the caller and the job',
+    async ({ executor, settle }) => {
+      const shared = [64, 4096, 20, 1 << 20].map((sizeBytes) => new SharedArrayBuffer(sizeBytes));
+      const views = shared.map((buffer) => new Uint8Array(buffer));
+      views.forEach((view, place) => {
+        view[view.length - 1] = 9 + place;
+      });
+      const seen = await settle(executor.run('markShared', pseudoRandomBytes(10), shared));
+      expectBytesEqual(seen, Uint8Array.of(9, 10, 11, 12), 'seen by the job, in order');
+      views.forEach((view, place) => {
+        expectBytesEqual(
+          view.slice(0, 11),
+          Uint8Array.of(...pseudoRandomBytes(10), place),
+          `seen by the caller in buffer ${place}`,
+        );
+      });
+    },
+  ),
+  defineExecutorTestCase('a job may get no shared buffers, or the same buffer twice', async ({ executor, settle }) => {
     expectEqual((await settle(executor.run('markShared', pseudoRandomBytes(1)))).length, 0, 'buffers, with no list');
     expectEqual(
       (await settle(executor.run('markShared', pseudoRandomBytes(1), []))).length,
@@ -67,9 +80,9 @@ const SHORT_JOB_CASES: readonly ConformanceCase<ExecutorFixture>[] = [
     const shared = new SharedArrayBuffer(8);
     new Uint8Array(shared)[7] = 5;
     const works = [1, 2].map(() => executor.run('markShared', pseudoRandomBytes(1), [shared, shared]));
-    for (const seen of await settle(Promise.all(works))) expectBytes(seen, Uint8Array.of(5, 5), 'seen by the job');
+    for (const seen of await settle(Promise.all(works))) expectBytesEqual(seen, Uint8Array.of(5, 5), 'seen by the job');
   }),
-  executorCase(
+  defineExecutorTestCase(
     'changing the list of shared buffers after run does not affect the job',
     async ({ executor, settle }) => {
       const list = [new SharedArrayBuffer(8)];
@@ -80,33 +93,39 @@ const SHORT_JOB_CASES: readonly ConformanceCase<ExecutorFixture>[] = [
       expectEqual((await settle(work)).length, 1, 'buffers that the job saw');
     },
   ),
-  executorCase('each of 50 concurrent jobs resolves to its own result', async ({ executor, settle }) => {
+  defineExecutorTestCase('each of 50 concurrent jobs resolves to its own result', async ({ executor, settle }) => {
     const works = Array.from({ length: 50 }, (_, i) => executor.run(i % 2 === 0 ? 'echo' : 'spin', Uint8Array.of(i)));
     const results = await settle(Promise.all(works));
     results.forEach((result, i) => {
       expectEqual(result[0], i, `answer ${i}`);
     });
   }),
-  executorCase('an unknown job kind rejects with an ExecutorError that names it', async ({ executor, settle }) => {
-    for (const kind of ['nothing', '', '__proto__', 'toString']) {
-      const error = await expectRejects(
-        ExecutorError,
-        () => settle(executor.run(kind, pseudoRandomBytes(1))),
-        `kind "${kind}"`,
-      );
-      expect(error.message.includes(kind), `message: ${error.message}`);
-    }
-  }),
-  executorCase('a job that throws rejects with its message, and other jobs still run', async ({ executor, settle }) => {
-    const good = executor.run('echo', pseudoRandomBytes(5));
-    for (const kind of ['throwNow', 'throwLater']) {
-      const error = await expectRejects(ExecutorError, () => settle(executor.run(kind, pseudoRandomBytes(1))), kind);
-      expect(error.message.includes('the job is unhappy'), `message: ${error.message}`);
-    }
-    expectBytes(await settle(good), pseudoRandomBytes(5), 'the job before');
-    expectBytes(await settle(executor.run('echo', pseudoRandomBytes(6))), pseudoRandomBytes(6), 'the job after');
-  }),
-  executorCase('a DiskError thrown by a job keeps its class and fields', async ({ executor, settle }) => {
+  defineExecutorTestCase(
+    'an unknown job kind rejects with an ExecutorError that names it',
+    async ({ executor, settle }) => {
+      for (const kind of ['nothing', '', '__proto__', 'toString']) {
+        const error = await expectRejects(
+          ExecutorError,
+          () => settle(executor.run(kind, pseudoRandomBytes(1))),
+          `kind "${kind}"`,
+        );
+        expect(error.message.includes(kind), `message: ${error.message}`);
+      }
+    },
+  ),
+  defineExecutorTestCase(
+    'a job that throws rejects with its message, and other jobs still run',
+    async ({ executor, settle }) => {
+      const good = executor.run('echo', pseudoRandomBytes(5));
+      for (const kind of ['throwNow', 'throwLater']) {
+        const error = await expectRejects(ExecutorError, () => settle(executor.run(kind, pseudoRandomBytes(1))), kind);
+        expect(error.message.includes('the job is unhappy'), `message: ${error.message}`);
+      }
+      expectBytesEqual(await settle(good), pseudoRandomBytes(5), 'the job before');
+      expectBytesEqual(await settle(executor.run('echo', pseudoRandomBytes(6))), pseudoRandomBytes(6), 'the job after');
+    },
+  ),
+  defineExecutorTestCase('a DiskError thrown by a job keeps its class and fields', async ({ executor, settle }) => {
     for (const [place, code] of DISK_ERROR_CODES.entries()) {
       const run = (): Promise<unknown> => settle(executor.run('throwDiskError', Uint8Array.of(place)));
       const error = await expectRejects(DiskError, run, code);
@@ -115,9 +134,9 @@ const SHORT_JOB_CASES: readonly ConformanceCase<ExecutorFixture>[] = [
       expectEqual(error.path, 'tables/7: new', 'path');
       expectEqual(error.message, 'tables/7: new: the disk: is unhappy', 'message');
     }
-    expectBytes(await settle(executor.run('echo', pseudoRandomBytes(6))), pseudoRandomBytes(6), 'the job after');
+    expectBytesEqual(await settle(executor.run('echo', pseudoRandomBytes(6))), pseudoRandomBytes(6), 'the job after');
   }),
-  executorCase('a DamageError thrown by a job keeps its class and fields', async ({ executor, settle }) => {
+  defineExecutorTestCase('a DamageError thrown by a job keeps its class and fields', async ({ executor, settle }) => {
     const run = (): Promise<unknown> => settle(executor.run('throwDamageError', pseudoRandomBytes(1)));
     const error = await expectRejects(DamageError, run, 'damage');
     expectEqual(error.name, 'DamageError', 'name');
@@ -125,7 +144,7 @@ const SHORT_JOB_CASES: readonly ConformanceCase<ExecutorFixture>[] = [
     expectEqual(error.offset, 2 ** 40 + 1, 'offset');
     expectEqual(error.message, new DamageError('tables/7', 2 ** 40 + 1, 'checksum of block 3').message, 'message');
   }),
-  executorCase('close waits for running jobs', async ({ executor, settle }) => {
+  defineExecutorTestCase('close waits for running jobs', async ({ executor, settle }) => {
     let finished = 0;
     const works = Array.from({ length: 8 }, (_, i) =>
       executor.run('spin', Uint8Array.of(i)).then(() => {
@@ -136,11 +155,14 @@ const SHORT_JOB_CASES: readonly ConformanceCase<ExecutorFixture>[] = [
     await settle(Promise.all(works));
     expectEqual(finished, 8, 'finished jobs');
   }),
-  executorCase('run after close rejects; closing twice is fine', async ({ executor, settle }) => {
+  defineExecutorTestCase('run after close rejects; closing twice is fine', async ({ executor, settle }) => {
     await settle(executor.close());
     await settle(executor.close());
     await expectRejects(ExecutorError, () => settle(executor.run('echo', pseudoRandomBytes(1))), 'run after close');
   }),
 ];
 
-export const EXECUTOR_CASES: readonly ConformanceCase<ExecutorFixture>[] = [...SHORT_JOB_CASES, ...LONG_JOB_CASES];
+export const EXECUTOR_CASES: readonly ConformanceCase<ExecutorFixture>[] = [
+  ...SHORT_JOB_CASES,
+  ...LONG_RUNNING_JOB_CASES,
+];

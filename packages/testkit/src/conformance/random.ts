@@ -6,7 +6,7 @@ import {
   type Closable,
   expect,
   expectEqual,
-  expectList,
+  expectListsEqual,
   expectThrows,
   defineCase,
 } from './suite.ts';
@@ -75,19 +75,19 @@ export const RANDOM_CASES: readonly ConformanceCase<RandomFixture>[] = [
   randomCase('a fork yields the same numbers however many the parent has drawn', async ({ random }) => {
     const early = draws(random.fork('x'), 20);
     draws(random, 100);
-    expectList(draws(random.fork('x'), 20), early, 'the later fork');
+    expectListsEqual(draws(random.fork('x'), 20), early, 'the later fork');
   }),
   randomCase('nested forks with the same labels yield the same numbers', async ({ random }) => {
     const parent = random.fork('x');
     const early = draws(parent.fork('y'), 20);
     draws(parent, 7);
-    expectList(draws(random.fork('x').fork('y'), 20), early, 'the same path of labels');
+    expectListsEqual(draws(random.fork('x').fork('y'), 20), early, 'the same path of labels');
   }),
   randomCase('forking does not change the numbers that the parent yields', async ({ random }) => {
     const plain = draws(random.fork('p'), 20);
     const parent = random.fork('p');
     draws(parent.fork('child'), 5);
-    expectList(draws(parent, 20), plain, 'draws of a parent that forked');
+    expectListsEqual(draws(parent, 20), plain, 'draws of a parent that forked');
   }),
   randomCase('forks with different labels yield different numbers', async ({ random }) => {
     const labels = ['', 'a', 'b', 'ab', 'ba', 'a b', '\0', 'label 1', 'label 2', 'ä', '鍵'];

@@ -49,7 +49,7 @@ export function expectEqual<T extends string | number | boolean | undefined>(act
   if (actual !== wanted) throw new SuiteFailure(`${what}: ${String(actual)} instead of ${String(wanted)}`);
 }
 
-export function expectList(
+export function expectListsEqual(
   actual: readonly (string | number)[],
   wanted: readonly (string | number)[],
   what: string,
@@ -57,7 +57,7 @@ export function expectList(
   expectEqual(actual.join(', '), wanted.join(', '), what);
 }
 
-export function expectBytes(actual: Uint8Array, wanted: Uint8Array, what: string): void {
+export function expectBytesEqual(actual: Uint8Array, wanted: Uint8Array, what: string): void {
   expectEqual(actual.length, wanted.length, `${what}: length`);
   for (let i = 0; i < wanted.length; i++) {
     if (actual[i] !== wanted[i]) throw new SuiteFailure(`${what}: byte ${i} is ${actual[i]} instead of ${wanted[i]}`);

@@ -6,7 +6,7 @@ import { type ConformanceCase, expect, expectEqual, pseudoRandomBytes } from './
 import {
   type RecordingEndpoint,
   type TransportFixture,
-  transportCase,
+  defineTransportTestCase,
   type TransportHarness,
 } from './transport-fixture.ts';
 
@@ -17,7 +17,7 @@ const MAX_MESSAGES = 200_000;
 const MAX_BYTES = 8 * 1024 * 1024;
 
 export const BACKPRESSURE_CASES: readonly ConformanceCase<TransportFixture>[] = [
-  transportCase("the transport's limits are positive and consistent with each other", async ({ fixture }) => {
+  defineTransportTestCase("the transport's limits are positive and consistent with each other", async ({ fixture }) => {
     const { limits } = fixture.open('a').transport;
     for (const [name, limit] of Object.entries(limits)) {
       expect(Number.isFinite(limit) && limit > 0, `${name} is ${String(limit)}`);
@@ -25,51 +25,60 @@ export const BACKPRESSURE_CASES: readonly ConformanceCase<TransportFixture>[] = 
     expect(limits.highWaterBytes < limits.queueBytes, 'the high-water mark lies below the bound');
     expect(limits.messageBytes + limits.highWaterBytes / 2 < limits.queueBytes, 'any message fits half a queue');
   }),
-  transportCase('a filling send queue returns `slow`, then `refused`, and stays within its limit', async (world) => {
-    const { a, near, far } = await world.pair();
-    const { limits } = a.transport;
-    world.fixture.hold();
-    const { taken, sawSlow } = fill(near, 1000);
-    expect(sawSlow, 'it was slow before it was full');
-    expect(near.connection.queuedBytes <= limits.queueBytes, `queued ${near.connection.queuedBytes}`);
-    expect(near.connection.queuedBytes >= limits.highWaterBytes, 'a full queue is above its high-water mark');
-    expectEqual(near.drains, 0, 'drained while it was filled');
-    world.fixture.release();
-    await world.expectDelivered(far, taken, 'what was taken');
-  }),
-  transportCase('`send` returns `sent` below the high-water mark, and `slow` at or above it', async (world) => {
-    const { a, near } = await world.pair();
-    const { highWaterBytes } = a.transport.limits;
-    world.fixture.hold();
-    const message = pseudoRandomBytes(500);
-    let result = near.send(message);
-    for (let count = 1; result !== 'refused'; count++) {
-      expect(count * message.length < MAX_BYTES, 'the queue has no bound');
-      const { queuedBytes } = near.connection;
-      expectEqual(result, queuedBytes < highWaterBytes ? 'sent' : 'slow', `answer at ${queuedBytes} queued bytes`);
-      result = near.send(message);
-    }
-  }),
-  transportCase('`drained` fires once each time that a full queue falls to half the high-water mark', async (world) => {
-    const { a, near, far } = await world.pair();
-    const { limits } = a.transport;
-    let queuedBytes = -1;
-    near.hooks = {
-      drained: () => {
-        queuedBytes = near.connection.queuedBytes;
-      },
-    };
-    const rounds: Uint8Array[] = [];
-    for (let round = 1; round <= 3 && near.isOpen; round++) {
-      rounds.push(...fill(near, 3000, round * 10_000).taken);
-      await world.expectSoon(() => near.drains >= round || near.isClosed, `drained came in round ${round}`);
-      if (near.isClosed) break;
-      expect(queuedBytes <= limits.highWaterBytes / 2, `drained at ${queuedBytes} queued bytes`);
-    }
-    await world.expectDelivered(far, rounds, 'what was taken');
-    if (world.fixture.isCalm) expectEqual(near.drains, 3, 'times that it was drained');
-  }),
-  transportCase('after `drained`, a message of the maximum size is accepted', async (world) => {
+  defineTransportTestCase(
+    'a filling send queue returns `slow`, then `refused`, and stays within its limit',
+    async (world) => {
+      const { a, near, far } = await world.pair();
+      const { limits } = a.transport;
+      world.fixture.hold();
+      const { taken, sawSlow } = fill(near, 1000);
+      expect(sawSlow, 'it was slow before it was full');
+      expect(near.connection.queuedBytes <= limits.queueBytes, `queued ${near.connection.queuedBytes}`);
+      expect(near.connection.queuedBytes >= limits.highWaterBytes, 'a full queue is above its high-water mark');
+      expectEqual(near.drains, 0, 'drained while it was filled');
+      world.fixture.release();
+      await world.expectDelivered(far, taken, 'what was taken');
+    },
+  ),
+  defineTransportTestCase(
+    '`send` returns `sent` below the high-water mark, and `slow` at or above it',
+    async (world) => {
+      const { a, near } = await world.pair();
+      const { highWaterBytes } = a.transport.limits;
+      world.fixture.hold();
+      const message = pseudoRandomBytes(500);
+      let result = near.send(message);
+      for (let count = 1; result !== 'refused'; count++) {
+        expect(count * message.length < MAX_BYTES, 'the queue has no bound');
+        const { queuedBytes } = near.connection;
+        expectEqual(result, queuedBytes < highWaterBytes ? 'sent' : 'slow', `answer at ${queuedBytes} queued bytes`);
+        result = near.send(message);
+      }
+    },
+  ),
+  defineTransportTestCase(
+    '`drained` fires once each time that a full queue falls to half the high-water mark',
+    async (world) => {
+      const { a, near, far } = await world.pair();
+      const { limits } = a.transport;
+      let queuedBytes = -1;
+      near.hooks = {
+        drained: () => {
+          queuedBytes = near.connection.queuedBytes;
+        },
+      };
+      const rounds: Uint8Array[] = [];
+      for (let round = 1; round <= 3 && near.isOpen; round++) {
+        rounds.push(...fill(near, 3000, round * 10_000).taken);
+        await world.expectSoon(() => near.drains >= round || near.isClosed, `drained came in round ${round}`);
+        if (near.isClosed) break;
+        expect(queuedBytes <= limits.highWaterBytes / 2, `drained at ${queuedBytes} queued bytes`);
+      }
+      await world.expectDelivered(far, rounds, 'what was taken');
+      if (world.fixture.isCalm) expectEqual(near.drains, 3, 'times that it was drained');
+    },
+  ),
+  defineTransportTestCase('after `drained`, a message of the maximum size is accepted', async (world) => {
     const { a, near, far } = await world.pair('bulk');
     const { messageBytes } = a.transport.limits;
     const longest = pseudoRandomBytes(messageBytes, 3);
@@ -85,7 +94,7 @@ export const BACKPRESSURE_CASES: readonly ConformanceCase<TransportFixture>[] = 
     expect(result === 'sent' || result === 'slow', `the longest message: ${String(result)}`);
     await world.expectDelivered(far, [...taken, longest], 'all that was taken');
   }),
-  transportCase('`drained` does not fire if `send` never returned `slow`', async (world) => {
+  defineTransportTestCase('`drained` does not fire if `send` never returned `slow`', async (world) => {
     const { near, far } = await world.pair();
     const sent = Array.from({ length: 20 }, (_, i) => pseudoRandomBytes(200, i + 1));
     for (const message of sent) near.send(message);
@@ -93,7 +102,7 @@ export const BACKPRESSURE_CASES: readonly ConformanceCase<TransportFixture>[] = 
     await world.fixture.rest();
     expectEqual(near.drains, 0, 'times that it was drained');
   }),
-  transportCase("empty messages count towards the send queue's limit", async (world) => {
+  defineTransportTestCase("empty messages count towards the send queue's limit", async (world) => {
     const { near } = await world.pair();
     world.fixture.hold();
     const nothing = new Uint8Array(0);
@@ -102,7 +111,7 @@ export const BACKPRESSURE_CASES: readonly ConformanceCase<TransportFixture>[] = 
     expect(count < MAX_MESSAGES, `took ${count} empty messages`);
     expect(near.connection.queuedBytes > 0, 'they count');
   }),
-  transportCase('the send queue is bounded before the connection opens, too', async (world) => {
+  defineTransportTestCase('the send queue is bounded before the connection opens, too', async (world) => {
     const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
     const taken = world.listen(b);
     const near = world.dial(a, b.address);
@@ -111,7 +120,7 @@ export const BACKPRESSURE_CASES: readonly ConformanceCase<TransportFixture>[] = 
     await world.expectSoon(() => taken.length === 1, 'the connection was taken');
     await world.expectDelivered(taken[0] as RecordingEndpoint, sent, 'what was taken');
   }),
-  transportCase('a full send queue does not block another connection to the same peer', async (world) => {
+  defineTransportTestCase('a full send queue does not block another connection to the same peer', async (world) => {
     const { a, b, near, taken } = await world.pair('bulk');
     fill(near, 4000);
     const other = world.dial(a, b.address, 'bulk');
@@ -121,7 +130,7 @@ export const BACKPRESSURE_CASES: readonly ConformanceCase<TransportFixture>[] = 
     await world.expectDelivered(taken[1] as RecordingEndpoint, sent, 'its message');
     await takenAll(world, near);
   }),
-  transportCase('queuedBytes is 0 once all messages are delivered, and after close', async (world) => {
+  defineTransportTestCase('queuedBytes is 0 once all messages are delivered, and after close', async (world) => {
     const { near, far } = await world.pair();
     const { taken } = fill(near, 1500);
     await world.expectDelivered(far, taken, 'what was taken');

@@ -5,14 +5,14 @@
 import { type ConformanceCase, expect, expectEqual, pseudoRandomBytes } from './suite.ts';
 import {
   type RecordingEndpoint,
-  expectReceivedPrefix,
+  expectReceivedIsPrefixOfSent,
   messages,
   type TransportFixture,
-  transportCase,
+  defineTransportTestCase,
 } from './transport-fixture.ts';
 
 export const CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
-  transportCase('close calls `closed` exactly once on each side', async (world) => {
+  defineTransportTestCase('close calls `closed` exactly once on each side', async (world) => {
     const { near, far } = await world.pair();
     near.close();
     expectEqual(near.reasons.length, 0, 'closed from within close');
@@ -23,7 +23,7 @@ export const CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     await world.fixture.rest();
     expectEqual(near.reasons.length + far.reasons.length, 2, 'ends heard');
   }),
-  transportCase('messages sent before close are delivered before `closed`', async (world) => {
+  defineTransportTestCase('messages sent before close are delivered before `closed`', async (world) => {
     const { near, far } = await world.pair('bulk');
     const sent = messages(80, 2000);
     for (const message of sent) near.send(message);
@@ -33,17 +33,20 @@ export const CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     await world.expectSoon(() => near.isClosed && far.isClosed, 'both sides ended');
     if (world.fixture.isCalm) expectEqual(far.reasons.join(), 'closed', 'the other side’s reason');
   }),
-  transportCase('when the accepting side closes, its messages arrive and it receives no more', async (world) => {
-    const { near, far } = await world.pair();
-    const [there, back] = [messages(60, 900, 1), messages(60, 900, 2)];
-    for (const message of there) near.send(message);
-    for (const message of back) far.send(message);
-    far.close();
-    await world.expectDelivered(near, back, 'what the closing side sent');
-    await world.expectSoon(() => near.isClosed && far.isClosed, 'both sides ended');
-    expectEqual(far.messages.length, 0, 'messages for the side that closed');
-  }),
-  transportCase('when both sides close at once, neither receives further messages', async (world) => {
+  defineTransportTestCase(
+    'when the accepting side closes, its messages arrive and it receives no more',
+    async (world) => {
+      const { near, far } = await world.pair();
+      const [there, back] = [messages(60, 900, 1), messages(60, 900, 2)];
+      for (const message of there) near.send(message);
+      for (const message of back) far.send(message);
+      far.close();
+      await world.expectDelivered(near, back, 'what the closing side sent');
+      await world.expectSoon(() => near.isClosed && far.isClosed, 'both sides ended');
+      expectEqual(far.messages.length, 0, 'messages for the side that closed');
+    },
+  ),
+  defineTransportTestCase('when both sides close at once, neither receives further messages', async (world) => {
     const { near, far } = await world.pair();
     for (const message of messages(20)) {
       near.send(message);
@@ -55,7 +58,7 @@ export const CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     expectEqual(`${near.reasons.join()} ${far.reasons.join()}`, 'closed closed', 'reasons');
     expectEqual(near.messages.length + far.messages.length, 0, 'messages after close');
   }),
-  transportCase('after a close inside `received`, no more messages are delivered', async (world) => {
+  defineTransportTestCase('after a close inside `received`, no more messages are delivered', async (world) => {
     const { near, far } = await world.pair();
     const sent = messages(50);
     far.hooks = {
@@ -65,11 +68,11 @@ export const CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     };
     for (const message of sent) near.send(message);
     await world.expectSoon(() => near.isClosed && far.isClosed, 'both sides ended');
-    expectReceivedPrefix(far, sent, 'what it heard');
+    expectReceivedIsPrefixOfSent(far, sent, 'what it heard');
     expect(far.messages.length <= 5, `heard ${far.messages.length} messages`);
     if (world.fixture.isCalm) expectEqual(far.messages.length, 5, 'messages');
   }),
-  transportCase('closing inside `opened` or the accept callback ends both sides', async (world) => {
+  defineTransportTestCase('closing inside `opened` or the accept callback ends both sides', async (world) => {
     const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
     const taken = world.listen(b, (end) => end.close());
     const hasty = world.dial(a, b.address, 'urgent', { opened: () => hasty.close() });
@@ -78,7 +81,7 @@ export const CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     await world.expectSoon(() => taken.length === 2 && taken.every((end) => end.isClosed), 'the taken sides ended');
     expectEqual(taken.map((end) => end.opens).join(), '0,0', '`opened` after a close in accept');
   }),
-  transportCase('closing a connection before it opens calls only `closed`', async (world) => {
+  defineTransportTestCase('closing a connection before it opens calls only `closed`', async (world) => {
     const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
     const taken = world.listen(b);
     const near = world.dial(a, b.address);
@@ -93,7 +96,7 @@ export const CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
       'messages of a connection given up',
     );
   }),
-  transportCase('inside `closed`, send is refused and close does nothing', async (world) => {
+  defineTransportTestCase('inside `closed`, send is refused and close does nothing', async (world) => {
     const { near, far } = await world.pair();
     const results: string[] = [];
     far.hooks = {
@@ -106,20 +109,23 @@ export const CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     await world.expectSoon(() => far.isClosed && near.isClosed, 'both sides ended');
     expectEqual(results.join(), 'refused', 'a message in `closed`');
   }),
-  transportCase('a reset closes both sides, and the received messages are a prefix of those sent', async (world) => {
-    const { near, far } = await world.pair('bulk');
-    const sent = messages(200, 2000);
-    for (const message of sent) near.send(message);
-    await world.fixture.until(() => far.messages.length >= 20 || far.isClosed);
-    world.fixture.reset();
-    await world.expectSoon(() => near.isClosed && far.isClosed, 'both sides ended');
-    expectReceivedPrefix(far, sent, 'what arrived');
-    for (const reason of [...near.reasons, ...far.reasons]) {
-      expect(reason === 'reset' || reason === 'timed-out', `the reason is ${reason}`);
-    }
-    expectEqual(near.send(pseudoRandomBytes(1)), 'refused', 'a message after the break');
-  }),
-  transportCase('a reset closes idle connections, and a new connection then works', async (world) => {
+  defineTransportTestCase(
+    'a reset closes both sides, and the received messages are a prefix of those sent',
+    async (world) => {
+      const { near, far } = await world.pair('bulk');
+      const sent = messages(200, 2000);
+      for (const message of sent) near.send(message);
+      await world.fixture.until(() => far.messages.length >= 20 || far.isClosed);
+      world.fixture.reset();
+      await world.expectSoon(() => near.isClosed && far.isClosed, 'both sides ended');
+      expectReceivedIsPrefixOfSent(far, sent, 'what arrived');
+      for (const reason of [...near.reasons, ...far.reasons]) {
+        expect(reason === 'reset' || reason === 'timed-out', `the reason is ${reason}`);
+      }
+      expectEqual(near.send(pseudoRandomBytes(1)), 'refused', 'a message after the break');
+    },
+  ),
+  defineTransportTestCase('a reset closes idle connections, and a new connection then works', async (world) => {
     const { a, b, near, far, taken } = await world.pair();
     world.fixture.reset();
     await world.expectSoon(() => near.isClosed && far.isClosed, 'both sides ended');
@@ -130,7 +136,7 @@ export const CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     await world.expectDelivered(taken[1] as RecordingEndpoint, sent, 'messages on the second');
     expectEqual(near.messages.length + far.messages.length, 0, 'messages on the first');
   }),
-  transportCase('connecting from inside `closed` opens a new connection', async (world) => {
+  defineTransportTestCase('connecting from inside `closed` opens a new connection', async (world) => {
     const { a, b, near, taken } = await world.pair();
     const sent = messages(5);
     let again: RecordingEndpoint | undefined;
@@ -144,7 +150,7 @@ export const CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     await world.expectSoon(() => again !== undefined && taken.length === 2, 'the second was taken');
     await world.expectDelivered(taken[1] as RecordingEndpoint, sent, 'messages on it');
   }),
-  transportCase('a network pause shorter than the silence timeout loses no messages', async (world) => {
+  defineTransportTestCase('a network pause shorter than the silence timeout loses no messages', async (world) => {
     const { a, near, far } = await world.pair();
     const sent = messages(100);
     for (const message of sent.slice(0, 50)) near.send(message);
@@ -155,20 +161,23 @@ export const CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     world.fixture.release();
     await world.expectDelivered(far, sent, 'what was sent before and during the pause');
   }),
-  transportCase('both sides time out when the network drops all traffic, whether busy or idle', async (world) => {
-    const { a, b, near, far, taken } = await world.pair();
-    const idle = world.dial(a, b.address, 'bulk');
-    await world.expectSoon(() => idle.opens > 0 && taken.length === 2, 'the second is open');
-    world.fixture.hold();
-    near.send(pseudoRandomBytes(100));
-    const ends = [near, far, idle, taken[1] as RecordingEndpoint];
-    await world.expectSoon(() => ends.every((end) => end.isClosed), 'all ends heard of the silence');
-    expectEqual(ends.map((end) => end.reasons.join()).join(), 'timed-out,timed-out,timed-out,timed-out', 'reasons');
-    world.fixture.release();
-    const again = world.dial(a, b.address);
-    await world.expectSoon(() => again.opens > 0, 'a new one opens when there is an answer again');
-  }),
-  transportCase('a connection attempt times out when the network drops all traffic', async (world) => {
+  defineTransportTestCase(
+    'both sides time out when the network drops all traffic, whether busy or idle',
+    async (world) => {
+      const { a, b, near, far, taken } = await world.pair();
+      const idle = world.dial(a, b.address, 'bulk');
+      await world.expectSoon(() => idle.opens > 0 && taken.length === 2, 'the second is open');
+      world.fixture.hold();
+      near.send(pseudoRandomBytes(100));
+      const ends = [near, far, idle, taken[1] as RecordingEndpoint];
+      await world.expectSoon(() => ends.every((end) => end.isClosed), 'all ends heard of the silence');
+      expectEqual(ends.map((end) => end.reasons.join()).join(), 'timed-out,timed-out,timed-out,timed-out', 'reasons');
+      world.fixture.release();
+      const again = world.dial(a, b.address);
+      await world.expectSoon(() => again.opens > 0, 'a new one opens when there is an answer again');
+    },
+  ),
+  defineTransportTestCase('a connection attempt times out when the network drops all traffic', async (world) => {
     const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
     const taken = world.listen(b);
     world.fixture.hold();

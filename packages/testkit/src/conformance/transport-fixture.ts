@@ -22,7 +22,7 @@ import {
   type ConformanceCase,
   type Closable,
   expect,
-  expectBytes,
+  expectBytesEqual,
   expectEqual,
   pseudoRandomBytes,
   defineCase,
@@ -200,7 +200,7 @@ export class TransportHarness {
    */
   async expectDelivered(end: RecordingEndpoint, sent: readonly Uint8Array[], what: string): Promise<void> {
     await this.expectSoon(() => end.messages.length >= sent.length || end.isClosed, `${what} arrived`);
-    expectReceivedPrefix(end, sent, what);
+    expectReceivedIsPrefixOfSent(end, sent, what);
     if (this.fixture.isCalm) expectEqual(end.messages.length, sent.length, `${what}: messages`);
   }
 
@@ -235,7 +235,7 @@ export class TransportHarness {
   }
 }
 
-export function transportCase(
+export function defineTransportTestCase(
   name: string,
   body: (world: TransportHarness) => Promise<void>,
 ): ConformanceCase<TransportFixture> {
@@ -247,9 +247,9 @@ export function transportCase(
 }
 
 /** Asserts that the received messages are a prefix of `sent`. */
-export function expectReceivedPrefix(end: RecordingEndpoint, sent: readonly Uint8Array[], what: string): void {
+export function expectReceivedIsPrefixOfSent(end: RecordingEndpoint, sent: readonly Uint8Array[], what: string): void {
   expect(end.messages.length <= sent.length, `${what}: ${end.messages.length} messages of ${sent.length}`);
-  end.messages.forEach((message, i) => expectBytes(message, sent[i] as Uint8Array, `${what}: message ${i}`));
+  end.messages.forEach((message, i) => expectBytesEqual(message, sent[i] as Uint8Array, `${what}: message ${i}`));
 }
 
 /** Generates distinct messages of varying lengths. */

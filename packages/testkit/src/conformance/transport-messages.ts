@@ -1,21 +1,33 @@
 /** Transport suite cases for messages: order, lengths, buffer ownership, and the independence of connections. */
 import { InvariantError } from '@torc/base/assert';
 import type { ConnectionKind } from '@torc/base/ports/transport';
-import { type ConformanceCase, expect, expectBytes, expectEqual, expectThrows, pseudoRandomBytes } from './suite.ts';
-import { type RecordingEndpoint, messages, type TransportFixture, transportCase } from './transport-fixture.ts';
+import {
+  type ConformanceCase,
+  expect,
+  expectBytesEqual,
+  expectEqual,
+  expectThrows,
+  pseudoRandomBytes,
+} from './suite.ts';
+import {
+  type RecordingEndpoint,
+  messages,
+  type TransportFixture,
+  defineTransportTestCase,
+} from './transport-fixture.ts';
 
 const KINDS: readonly ConnectionKind[] = ['urgent', 'bulk'];
 
 export const MESSAGE_CASES: readonly ConformanceCase<TransportFixture>[] = [
   ...KINDS.map((kind) =>
-    transportCase(`messages arrive in order, whole and once: ${kind}`, async (world) => {
+    defineTransportTestCase(`messages arrive in order, whole and once: ${kind}`, async (world) => {
       const { near, far } = await world.pair(kind);
       const sent = messages(300);
       for (const message of sent) near.send(message);
       await world.expectDelivered(far, sent, 'what was sent');
     }),
   ),
-  transportCase('messages sent in both directions over many turns all arrive in order', async (world) => {
+  defineTransportTestCase('messages sent in both directions over many turns all arrive in order', async (world) => {
     const { near, far } = await world.pair();
     const [there, back] = [messages(120, 2000, 1), messages(120, 2000, 2)];
     for (let i = 0; i < 120; i++) {
@@ -27,7 +39,7 @@ export const MESSAGE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     await world.expectDelivered(near, back, 'what came back');
   }),
   ...(['push', 'close', 'another message'] as const).map((release) =>
-    transportCase(`held messages are sent in order when released by ${release}`, async (world) => {
+    defineTransportTestCase(`held messages are sent in order when released by ${release}`, async (world) => {
       const { near, far } = await world.pair();
       const sent = messages(5);
       for (const message of sent) near.send(message, release !== 'another message' || message !== sent.at(-1));
@@ -35,13 +47,13 @@ export const MESSAGE_CASES: readonly ConformanceCase<TransportFixture>[] = [
       await world.expectDelivered(far, sent, 'what was held');
     }),
   ),
-  transportCase('empty messages are delivered', async (world) => {
+  defineTransportTestCase('empty messages are delivered', async (world) => {
     const { near, far } = await world.pair();
     const sent = [new Uint8Array(0), Uint8Array.of(1), new Uint8Array(0), new Uint8Array(0)];
     for (const message of sent) near.send(message);
     await world.expectDelivered(far, sent, 'empty messages');
   }),
-  transportCase('a message of the maximum size arrives in order between short ones', async (world) => {
+  defineTransportTestCase('a message of the maximum size arrives in order between short ones', async (world) => {
     const { a, near, far } = await world.pair('bulk');
     const sent = [pseudoRandomBytes(3), pseudoRandomBytes(a.transport.limits.messageBytes, 7), pseudoRandomBytes(5)];
     for (const message of sent) {
@@ -50,7 +62,7 @@ export const MESSAGE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     }
     await world.expectDelivered(far, sent, 'the longest message');
   }),
-  transportCase('an oversized message is refused, and the connection keeps working', async (world) => {
+  defineTransportTestCase('an oversized message is refused, and the connection keeps working', async (world) => {
     const { a, near, far } = await world.pair();
     const sent = messages(3);
     near.send(sent[0] as Uint8Array);
@@ -60,7 +72,7 @@ export const MESSAGE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     for (const message of sent.slice(1)) near.send(message);
     await world.expectDelivered(far, sent, 'the others');
   }),
-  transportCase('send copies the given range, so the caller may reuse the buffer at once', async (world) => {
+  defineTransportTestCase('send copies the given range, so the caller may reuse the buffer at once', async (world) => {
     const { near, far } = await world.pair();
     const buffer = pseudoRandomBytes(500);
     const wanted = [buffer.slice(100, 200), buffer.slice(0, 1), buffer.slice(500, 500), buffer.slice(499, 500)];
@@ -71,7 +83,7 @@ export const MESSAGE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     buffer.fill(0xee);
     await world.expectDelivered(far, wanted, 'ranges');
   }),
-  transportCase('sending a range outside the buffer throws InvariantError', async (world) => {
+  defineTransportTestCase('sending a range outside the buffer throws InvariantError', async (world) => {
     const { near, far } = await world.pair();
     const buffer = new Uint8Array(10);
     for (const [start, end] of [
@@ -87,25 +99,28 @@ export const MESSAGE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     near.send(sent[0] as Uint8Array);
     await world.expectDelivered(far, sent, 'the message after them');
   }),
-  transportCase('every byte value arrives intact at the start and the end of a message', async (world) => {
+  defineTransportTestCase('every byte value arrives intact at the start and the end of a message', async (world) => {
     const { near, far } = await world.pair();
     const sent = Array.from({ length: 256 }, (_, i) => Uint8Array.of(i, 0, 0xff, 13, 10, 255 - i));
     for (const message of sent) near.send(message);
     await world.expectDelivered(far, sent, 'all values');
   }),
-  transportCase('messages sent before the connection opens are queued and keep their order', async (world) => {
-    const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
-    const taken = world.listen(b);
-    const sent = messages(20);
-    const late = sent.slice(10);
-    const near: RecordingEndpoint = world.dial(a, b.address, 'urgent', {
-      opened: () => late.forEach((each) => near.send(each)),
-    });
-    for (const message of sent.slice(0, 10)) near.send(message);
-    await world.expectSoon(() => taken.length === 1, 'the connection was taken');
-    await world.expectDelivered(taken[0] as RecordingEndpoint, sent, 'early messages');
-  }),
-  transportCase(
+  defineTransportTestCase(
+    'messages sent before the connection opens are queued and keep their order',
+    async (world) => {
+      const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
+      const taken = world.listen(b);
+      const sent = messages(20);
+      const late = sent.slice(10);
+      const near: RecordingEndpoint = world.dial(a, b.address, 'urgent', {
+        opened: () => late.forEach((each) => near.send(each)),
+      });
+      for (const message of sent.slice(0, 10)) near.send(message);
+      await world.expectSoon(() => taken.length === 1, 'the connection was taken');
+      await world.expectDelivered(taken[0] as RecordingEndpoint, sent, 'early messages');
+    },
+  ),
+  defineTransportTestCase(
     "messages that the accepting side sends in `opened` arrive after the peer's `opened`",
     async (world) => {
       const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
@@ -118,7 +133,7 @@ export const MESSAGE_CASES: readonly ConformanceCase<TransportFixture>[] = [
       await world.expectDelivered(near, sent, 'a greeting');
     },
   ),
-  transportCase('both sides can send replies from inside `received`', async (world) => {
+  defineTransportTestCase('both sides can send replies from inside `received`', async (world) => {
     const { near, far } = await world.pair();
     const sent = messages(40);
     far.hooks = { received: (bytes, start, end) => void far.send(bytes.slice(start, end)) };
@@ -131,9 +146,9 @@ export const MESSAGE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     near.send(sent[0] as Uint8Array);
     await world.expectSoon(() => near.messages.length === sent.length || near.isClosed, 'all answers came');
     await world.expectDelivered(near, sent.slice(0, near.isClosed ? near.messages.length : sent.length), 'answers');
-    near.messages.forEach((message, i) => expectBytes(message, sent[i] as Uint8Array, `answer ${i}`));
+    near.messages.forEach((message, i) => expectBytesEqual(message, sent[i] as Uint8Array, `answer ${i}`));
   }),
-  transportCase('each of many connections delivers only its own messages, in order', async (world) => {
+  defineTransportTestCase('each of many connections delivers only its own messages, in order', async (world) => {
     const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
     const taken = world.listen(b);
     const dialed = Array.from({ length: 24 }, (_, i) => world.dial(a, b.address, KINDS[i % 2] as ConnectionKind));
@@ -154,7 +169,7 @@ export const MESSAGE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     }
     if (world.fixture.isCalm) expectEqual(seen.size, dialed.length, 'connections that carried something');
   }),
-  transportCase(
+  defineTransportTestCase(
     'both sides see the connection kind, and a bulk backlog does not block urgent messages',
     async (world) => {
       const { a, b, far, near, taken } = await world.pair('bulk');

@@ -4,61 +4,72 @@
  * connections at random.
  */
 import { InvariantError } from '@torc/base/assert';
-import { FEATURES } from '@torc/base/ports/transport';
-import { type ConformanceCase, expectEqual, expectList, expectThrows, pseudoRandomBytes } from './suite.ts';
-import { type RecordingEndpoint, messages, type TransportFixture, transportCase } from './transport-fixture.ts';
+import { COMMON_PEER_FEATURES } from '@torc/base/ports/transport';
+import { type ConformanceCase, expectEqual, expectListsEqual, expectThrows, pseudoRandomBytes } from './suite.ts';
+import {
+  type RecordingEndpoint,
+  messages,
+  type TransportFixture,
+  defineTransportTestCase,
+} from './transport-fixture.ts';
 import { BACKPRESSURE_CASES } from './transport-backpressure.ts';
 import { CLOSE_CASES } from './transport-close.ts';
 import { MESSAGE_CASES } from './transport-messages.ts';
 
 const PEER_CASES: readonly ConformanceCase<TransportFixture>[] = [
-  transportCase("both sides learn the peer's identity when the connection opens, and not before", async (world) => {
-    const [a, b] = [world.fixture.open('a', { boot: 3 }), world.fixture.open('b', { boot: 2 ** 40 + 1 })];
-    const taken = world.listen(b);
-    const near = world.dial(a, b.address);
-    expectEqual(near.connection.peer?.node, undefined, 'a peer before it is open');
-    await world.expectSoon(() => near.opens > 0 && taken[0]?.opens === 1, 'both sides are open');
-    const [there, here] = [near.connection.peer, taken[0]?.connection.peer];
-    expectList([there?.node ?? '', there?.boot ?? -1], ['b', 2 ** 40 + 1], 'the peer of the dialing side');
-    expectList([here?.node ?? '', here?.boot ?? -1], ['a', 3], 'the peer of the side that was taken');
-    expectEqual(there?.clusterId, here?.clusterId, 'the cluster');
-    expectEqual(there?.formatNumber, here?.formatNumber, 'the format number');
-    expectEqual(there?.features.join(), here?.features.join(), 'the features');
-  }),
-  transportCase('a peer of another cluster is refused, and hears nothing', async (world) => {
+  defineTransportTestCase(
+    "both sides learn the peer's identity when the connection opens, and not before",
+    async (world) => {
+      const [a, b] = [world.fixture.open('a', { boot: 3 }), world.fixture.open('b', { boot: 2 ** 40 + 1 })];
+      const taken = world.listen(b);
+      const near = world.dial(a, b.address);
+      expectEqual(near.connection.peer?.node, undefined, 'a peer before it is open');
+      await world.expectSoon(() => near.opens > 0 && taken[0]?.opens === 1, 'both sides are open');
+      const [there, here] = [near.connection.peer, taken[0]?.connection.peer];
+      expectListsEqual([there?.node ?? '', there?.boot ?? -1], ['b', 2 ** 40 + 1], 'the peer of the dialing side');
+      expectListsEqual([here?.node ?? '', here?.boot ?? -1], ['a', 3], 'the peer of the side that was taken');
+      expectEqual(there?.clusterId, here?.clusterId, 'the cluster');
+      expectEqual(there?.formatNumber, here?.formatNumber, 'the format number');
+      expectEqual(there?.features.join(), here?.features.join(), 'the features');
+    },
+  ),
+  defineTransportTestCase('a peer of another cluster is refused, and hears nothing', async (world) => {
     const [a, b] = [world.fixture.open('a'), world.fixture.open('b', { clusterId: 'another' })];
     const [takenA, takenB] = [world.listen(a), world.listen(b)];
     const [there, back] = [world.dial(a, b.address), world.dial(b, a.address, 'bulk')];
     there.send(pseudoRandomBytes(10));
     back.send(pseudoRandomBytes(10));
     await world.expectSoon(() => there.isClosed && back.isClosed, 'both were refused');
-    expectList([...there.reasons, ...back.reasons], ['wrong-peer', 'wrong-peer'], 'reasons');
+    expectListsEqual([...there.reasons, ...back.reasons], ['wrong-peer', 'wrong-peer'], 'reasons');
     await world.fixture.rest();
     expectEqual(there.opens + back.opens + takenA.length + takenB.length, 0, 'connections that were opened');
     expectEqual(there.connection.peer?.node, undefined, 'the peer of a connection that never was');
   }),
-  transportCase('peers refuse each other if only one supports leader-based replication', async (world) => {
-    const [a, b] = [world.fixture.open('a', { features: FEATURES }), world.fixture.open('b', { features: ['more'] })];
+  defineTransportTestCase('peers refuse each other if only one supports leader-based replication', async (world) => {
+    const [a, b] = [
+      world.fixture.open('a', { features: COMMON_PEER_FEATURES }),
+      world.fixture.open('b', { features: ['more'] }),
+    ];
     const [takenA, takenB] = [world.listen(a), world.listen(b)];
     const [there, back] = [world.dial(a, b.address), world.dial(b, a.address, 'bulk')];
     await world.expectSoon(() => there.isClosed && back.isClosed, 'both were refused');
-    expectList([...there.reasons, ...back.reasons], ['leaders-differ', 'leaders-differ'], 'reasons');
+    expectListsEqual([...there.reasons, ...back.reasons], ['leaders-differ', 'leaders-differ'], 'reasons');
     expectEqual(there.opens + back.opens + takenA.length + takenB.length, 0, 'connections that were opened');
   }),
-  transportCase('a peer that claims the same name is refused', async (world) => {
+  defineTransportTestCase('a peer that claims the same name is refused', async (world) => {
     const [a, twin] = [world.fixture.open('a'), world.fixture.open('a', { address: 'elsewhere', boot: 9 })];
     const taken = world.listen(twin);
     const near = world.dial(a, twin.address);
     await world.expectSoon(() => near.isClosed, 'it was refused');
     expectEqual(`${near.opens} ${near.reasons.join()} ${taken.length}`, '0 wrong-peer 0', 'what was heard');
   }),
-  transportCase('a connection to an address without a listener is refused', async (world) => {
+  defineTransportTestCase('a connection to an address without a listener is refused', async (world) => {
     const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
     const dialed = [world.dial(a, b.address), world.dial(a, world.fixture.nowhere)];
     dialed[0]?.send(pseudoRandomBytes(10));
     expectEqual(dialed.filter((end) => end.isClosed).length, 0, 'ends within connect');
     await world.expectSoon(() => dialed.every((end) => end.isClosed), 'both were refused');
-    expectList(
+    expectListsEqual(
       dialed.map((end) => `${end.opens} ${end.reasons.join()}`),
       ['0 refused', '0 refused'],
       'what was heard',
@@ -67,7 +78,7 @@ const PEER_CASES: readonly ConformanceCase<TransportFixture>[] = [
     const later = world.dial(a, b.address);
     await world.expectSoon(() => later.opens > 0 && taken.length === 1, 'once somebody listens, it opens');
   }),
-  transportCase('two nodes that connect to each other at once get two working connections', async (world) => {
+  defineTransportTestCase('two nodes that connect to each other at once get two working connections', async (world) => {
     const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
     const [takenA, takenB] = [world.listen(a), world.listen(b)];
     const [there, back] = [world.dial(a, b.address), world.dial(b, a.address)];
@@ -81,19 +92,19 @@ const PEER_CASES: readonly ConformanceCase<TransportFixture>[] = [
 ];
 
 const LIFECYCLE_CASES: readonly ConformanceCase<TransportFixture>[] = [
-  transportCase("connecting to the transport's own address throws InvariantError", async (world) => {
+  defineTransportTestCase("connecting to the transport's own address throws InvariantError", async (world) => {
     const a = world.fixture.open('a');
     const taken = world.listen(a);
     expectThrows(InvariantError, () => world.dial(a, a.address), 'a dial to itself');
     await world.fixture.rest();
     expectEqual(taken.length, 0, 'connections');
   }),
-  transportCase('a second call of listen throws InvariantError', async (world) => {
+  defineTransportTestCase('a second call of listen throws InvariantError', async (world) => {
     const a = world.fixture.open('a');
     world.listen(a);
     expectThrows(InvariantError, () => world.listen(a), 'a second listen');
   }),
-  transportCase('closing a transport resolves only after all its connections have closed', async (world) => {
+  defineTransportTestCase('closing a transport resolves only after all its connections have closed', async (world) => {
     const { a, b, near, far, taken } = await world.pair();
     const second = world.dial(a, b.address, 'bulk');
     const dialing = world.dial(a, world.fixture.nowhere);
@@ -108,14 +119,14 @@ const LIFECYCLE_CASES: readonly ConformanceCase<TransportFixture>[] = [
       });
     await world.expectSoon(() => settled, 'close settled');
     await closing;
-    expectList(heard.map(String), ['true', 'true', 'true'], 'who had heard of it by then');
+    expectListsEqual(heard.map(String), ['true', 'true', 'true'], 'who had heard of it by then');
     await world.expectSoon(
       () => far.isClosed && (taken[1] as RecordingEndpoint).isClosed,
       'the other sides heard of it',
     );
     expectEqual(far.reasons.join(), 'closed', 'the other side’s reason');
   }),
-  transportCase('closing a transport still delivers the messages already sent', async (world) => {
+  defineTransportTestCase('closing a transport still delivers the messages already sent', async (world) => {
     const { a, near, far } = await world.pair('bulk');
     const sent = messages(60, 3000);
     for (const message of sent) near.send(message);
@@ -129,7 +140,7 @@ const LIFECYCLE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     await world.expectSoon(() => settled, 'close settled');
     await closing;
   }),
-  transportCase('a closed transport refuses connections, and can be closed again', async (world) => {
+  defineTransportTestCase('a closed transport refuses connections, and can be closed again', async (world) => {
     const [a, b] = [world.fixture.open('a'), world.fixture.open('b')];
     const taken = world.listen(b);
     let settled = 0;
@@ -142,25 +153,28 @@ const LIFECYCLE_CASES: readonly ConformanceCase<TransportFixture>[] = [
     expectThrows(InvariantError, () => world.dial(b, a.address), 'connect after close');
     expectThrows(InvariantError, () => world.listen(b), 'listen after close');
   }),
-  transportCase('a node that restarts at the same address is reachable, with its new boot number', async (world) => {
-    const { a, b, near, far } = await world.pair();
-    let settled = false;
-    const closing = b.transport.close().then(() => {
-      settled = true;
-    });
-    await world.expectSoon(() => settled && near.isClosed && far.isClosed, 'the first life is over');
-    await closing;
-    const next = world.fixture.open('b', { boot: 2 });
-    expectEqual(next.address, b.address, 'the address');
-    const taken = world.listen(next);
-    const again = world.dial(a, next.address);
-    const sent = messages(10);
-    for (const message of sent) again.send(message);
-    await world.expectSoon(() => again.opens > 0 && taken.length === 1, 'the second life is found');
-    expectEqual(again.connection.peer?.boot, 2, 'its boot number');
-    await world.expectDelivered(taken[0] as RecordingEndpoint, sent, 'messages to the second life');
-    expectEqual(far.messages.length, 0, 'messages to the first');
-  }),
+  defineTransportTestCase(
+    'a node that restarts at the same address is reachable, with its new boot number',
+    async (world) => {
+      const { a, b, near, far } = await world.pair();
+      let settled = false;
+      const closing = b.transport.close().then(() => {
+        settled = true;
+      });
+      await world.expectSoon(() => settled && near.isClosed && far.isClosed, 'the first life is over');
+      await closing;
+      const next = world.fixture.open('b', { boot: 2 });
+      expectEqual(next.address, b.address, 'the address');
+      const taken = world.listen(next);
+      const again = world.dial(a, next.address);
+      const sent = messages(10);
+      for (const message of sent) again.send(message);
+      await world.expectSoon(() => again.opens > 0 && taken.length === 1, 'the second life is found');
+      expectEqual(again.connection.peer?.boot, 2, 'its boot number');
+      await world.expectDelivered(taken[0] as RecordingEndpoint, sent, 'messages to the second life');
+      expectEqual(far.messages.length, 0, 'messages to the first');
+    },
+  ),
 ];
 
 export const TRANSPORT_CASES: readonly ConformanceCase<TransportFixture>[] = [

@@ -5,7 +5,7 @@
 import type { Random } from '@torc/base/ports/random';
 import { encode, RawClient } from '../clients/raw-client.ts';
 import { ErrorReply, textOf, type Reply } from '../clients/reply-reader.ts';
-import type { Caller, Outcome } from './slot-history.ts';
+import type { TransactionClient, TransactionOutcome } from './slot-history.ts';
 import type { Transaction } from './string-model.ts';
 
 /** Reply timeout. It exceeds the server's request deadline, so that a live node reports the outcome itself. */
@@ -29,7 +29,7 @@ export type CallResult =
   /** The server sent a reply that no injected fault can justify. */
   | { readonly kind: 'wrong'; readonly text: string };
 
-export class NemesisClient implements Caller, Disposable {
+export class NemesisClient implements TransactionClient, Disposable {
   via = '';
   /** The number of the database in which this client's subsequent commands run. */
   db = 0;
@@ -57,7 +57,7 @@ export class NemesisClient implements Caller, Disposable {
   }
 
   /** Runs a command, or several as one MULTI transaction. */
-  async call(commands: Transaction): Promise<Outcome> {
+  async call(commands: Transaction): Promise<TransactionOutcome> {
     // Reconnect occasionally. Otherwise all clients would end up on the nodes that never failed.
     if (this.#random.below(100) === 0) this.close();
     const answer = await this.askAll(commands);

@@ -23,14 +23,14 @@ function isCounter(lane: number): boolean {
  * commands are linearizable only at consistency level `strict`. At level `quorum`, they may be served by a sloppy
  * quorum.
  */
-export const getSetDelMix: CommandMix = ([a], value) =>
+export const getSetDelCommandMix: CommandMix = ([a], value) =>
   [`GET ${a}`, `GET ${a}`, `SET ${a} ${value}`, `SET ${a} ${value}`, `DEL ${a}`].map(parseTransaction);
 
 /**
  * A mix of commands that are always executed by the partition's leader. This makes them linearizable at consistency
  * level `quorum` as well as `strict`.
  */
-export const leaderOnlyMix: CommandMix = ([a, b], value, lane) => {
+export const leaderExecutedCommandMix: CommandMix = ([a, b], value, lane) => {
   const writes = isCounter(lane)
     ? [`INCR ${a}`, `INCR ${b}`, `INCR ${a}; INCR ${b}`]
     : [
@@ -44,8 +44,8 @@ export const leaderOnlyMix: CommandMix = ([a, b], value, lane) => {
   return [`GET ${a}; GET ${b}`, ...writes].map(parseTransaction);
 };
 
-export const strictLevelMix: CommandMix = (keys, value, lane) => [
-  ...leaderOnlyMix(keys, value, lane),
+export const strictConsistencyCommandMix: CommandMix = (keys, value, lane) => [
+  ...leaderExecutedCommandMix(keys, value, lane),
   parseTransaction(`GET ${keys[1]}`),
-  ...(isCounter(lane) ? [parseTransaction(`GET ${keys[0]}`)] : getSetDelMix(keys, value, lane)),
+  ...(isCounter(lane) ? [parseTransaction(`GET ${keys[0]}`)] : getSetDelCommandMix(keys, value, lane)),
 ];

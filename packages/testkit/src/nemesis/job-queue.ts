@@ -7,7 +7,7 @@ import type { CallResult, NemesisClient } from './client.ts';
 type Words = readonly string[];
 
 /** The commands of one way to build a queue. */
-export interface QueueStyle {
+export interface JobQueueCommandSet {
   readonly name: string;
   push(tag: string, job: string, random: Random): Words;
   /** The reply is a job, an array that ends with one, or a null. */
@@ -32,7 +32,7 @@ return job`;
 
 const wholeList = (key: string): Words => ['LRANGE', key, '0', '-1'];
 
-export const QUEUE_STYLES: readonly QueueStyle[] = [
+export const JOB_QUEUE_COMMAND_SETS: readonly JobQueueCommandSet[] = [
   {
     name: 'BLPOP over two slots',
     push: (tag, job, random) => ['RPUSH', `${tag}:${random.below(2)}`, job],
@@ -71,7 +71,7 @@ export const QUEUE_STYLES: readonly QueueStyle[] = [
 const PADDING = ` ${'.'.repeat(100)}`;
 
 export class JobQueue {
-  readonly style: QueueStyle;
+  readonly style: JobQueueCommandSet;
   /** The number of calls of `push` and `take`. */
   calls = 0;
   /** The number of jobs whose push was acknowledged, and the number that clients received. */
@@ -82,7 +82,7 @@ export class JobQueue {
   readonly #ledger = new JobQueueChecker();
   readonly #complaints: string[] = [];
 
-  constructor(style: QueueStyle, tag: string) {
+  constructor(style: JobQueueCommandSet, tag: string) {
     this.style = style;
     this.#tag = tag;
   }

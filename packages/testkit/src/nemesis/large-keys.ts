@@ -9,7 +9,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { ErrorReply, type Reply, textOf } from '../clients/reply-reader.ts';
 import { until } from '../until.ts';
 import type { CallResult, NemesisClient } from './client.ts';
-import { readBurst } from './read-burst.ts';
+import { sendConcurrentReads } from './concurrent-reads.ts';
 
 type Words = readonly string[];
 type Plain = string | number | null | readonly Plain[];
@@ -30,7 +30,7 @@ redis.call('LPUSH', KEYS[1], '${MARKER}')
 return {removed, redis.call('RPUSH', KEYS[1], '${MARKER}'), redis.call('HINCRBY', KEYS[2], ARGV[1], 1)}`;
 const COUNT_MEMBERS = `return {#redis.call('SMEMBERS', KEYS[1]), redis.call('HINCRBY', KEYS[2], ARGV[1], 1)}`;
 
-export const LARGE_CALLS = [
+export const LARGE_COLLECTION_OPERATIONS = [
   'ZUNIONSTORE in MULTI',
   'LREM in a script',
   'SMEMBERS in a script',
@@ -38,7 +38,7 @@ export const LARGE_CALLS = [
   'LRANGE',
 ] as const;
 
-export type LargeCall = (typeof LARGE_CALLS)[number];
+export type LargeCollectionOperation = (typeof LARGE_COLLECTION_OPERATIONS)[number];
 
 /** The numbers of counted runs that an outcome allows. */
 const ALLOWED_RUNS: Readonly<Record<CallResult['kind'], readonly number[]>> = {
@@ -49,7 +49,7 @@ const ALLOWED_RUNS: Readonly<Record<CallResult['kind'], readonly number[]>> = {
   wrong: [0, 1],
 };
 
-export class LargeKeys {
+export class LargeCollectionChecker {
   readonly violations: string[] = [];
   readonly #tag: string;
   readonly #size: number;
@@ -93,7 +93,7 @@ export class LargeKeys {
   }
 
   /** Makes one call and checks its reply. Returns its outcome, or one for each client of a burst. */
-  async call(name: LargeCall, client: Client, ports: readonly number[]): Promise<CallResult['kind'][]> {
+  async call(name: LargeCollectionOperation, client: Client, ports: readonly number[]): Promise<CallResult['kind'][]> {
     const size = this.#size;
     const id = String((this.#lastId += 1));
     const script = (source: string, key: string): Words[] => [['EVAL', source, '2', key, this.#key('runs'), id]];
@@ -196,7 +196,7 @@ export class LargeKeys {
   async #readBurst(ports: readonly number[]): Promise<CallResult['kind'][]> {
     const count = 0.4 * this.#size;
     const command = ['LRANGE', this.#key('list'), '1', String(count)];
-    const answers = await readBurst(ports, this.#size / 400, command, names(0, count));
+    const answers = await sendConcurrentReads(ports, this.#size / 400, command, names(0, count));
     return answers.map((answer) => this.#check('LRANGE', answer, null));
   }
 

@@ -2,19 +2,19 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
 import { NemesisClient } from './client.ts';
-import { LARGE_CALLS, type LargeCall, LargeKeys } from './large-keys.ts';
+import { LARGE_COLLECTION_OPERATIONS, type LargeCollectionOperation, LargeCollectionChecker } from './large-keys.ts';
 
 /** The mean pause between the calls of a client, and between the reads that observe them. */
 const THINK_MS = 2000;
 const OBSERVE_MS = 200;
 
-export interface LargeLoadOptions {
+export interface LargeCollectionLoadOptions {
   readonly clients: number;
   /** The number of members in each of the two sorted sets; a multiple of 400. The other sizes follow from it. */
   readonly size: number;
 }
 
-export interface LargeCallStats {
+export interface LargeCollectionCallStats {
   answered: number;
   /** Calls that were rejected, or whose outcome is unknown. */
   failed: number;
@@ -22,18 +22,18 @@ export interface LargeCallStats {
 }
 
 export class LargeCollectionLoad {
-  readonly counts: ReadonlyMap<LargeCall, LargeCallStats>;
+  readonly counts: ReadonlyMap<LargeCollectionOperation, LargeCollectionCallStats>;
   readonly #ports: readonly number[];
   readonly #random: Random;
-  readonly #keys: readonly LargeKeys[];
+  readonly #keys: readonly LargeCollectionChecker[];
   #loops: Promise<void>[] = [];
   #isRunning = true;
 
-  constructor(ports: readonly number[], random: Random, { clients, size }: LargeLoadOptions) {
+  constructor(ports: readonly number[], random: Random, { clients, size }: LargeCollectionLoadOptions) {
     this.#ports = ports;
     this.#random = random;
-    this.#keys = Array.from({ length: clients }, (_, n) => new LargeKeys(`large${n}`, size));
-    this.counts = new Map(LARGE_CALLS.map((name) => [name, { answered: 0, failed: 0, slowestMs: 0 }]));
+    this.#keys = Array.from({ length: clients }, (_, n) => new LargeCollectionChecker(`large${n}`, size));
+    this.counts = new Map(LARGE_COLLECTION_OPERATIONS.map((name) => [name, { answered: 0, failed: 0, slowestMs: 0 }]));
   }
 
   get violations(): string[] {
@@ -65,13 +65,15 @@ export class LargeCollectionLoad {
     for (const keys of this.#keys) await keys.judge(client);
   }
 
-  async #call(keys: LargeKeys, index: number): Promise<void> {
+  async #call(keys: LargeCollectionChecker, index: number): Promise<void> {
     const random = this.#random.fork(`pauses ${index}`);
     for (let turn = 0; this.#isRunning; turn += 1) {
       // Each call has a new connection, and so a random coordinator.
       using client = this.#client(`caller ${index} ${turn}`, turn % 2 === 0);
-      const name = LARGE_CALLS[(2 * index + turn) % LARGE_CALLS.length] as LargeCall;
-      const count = this.counts.get(name) as LargeCallStats;
+      const name = LARGE_COLLECTION_OPERATIONS[
+        (2 * index + turn) % LARGE_COLLECTION_OPERATIONS.length
+      ] as LargeCollectionOperation;
+      const count = this.counts.get(name) as LargeCollectionCallStats;
       const beganMs = performance.now();
       const outcomes = await keys.call(name, client, this.#ports);
       for (const outcome of outcomes) count[outcome === 'answered' ? 'answered' : 'failed'] += 1;
@@ -82,7 +84,7 @@ export class LargeCollectionLoad {
     }
   }
 
-  async #observe(keys: LargeKeys, index: number): Promise<void> {
+  async #observe(keys: LargeCollectionChecker, index: number): Promise<void> {
     const random = this.#random.fork(`reads ${index}`);
     using client = this.#client(`observer ${index}`, true);
     while (this.#isRunning) {

@@ -18,7 +18,7 @@ import type { Random } from '@torc/base/ports/random';
 import { textOf, type Reply } from '../clients/reply-reader.ts';
 import { NemesisClient, type CallResult } from './client.ts';
 import { CounterHistory } from './counter-history.ts';
-import { KeyHistory, type ContextValues, type Violation, type Write } from './key-history.ts';
+import { KeyHistory, type CausalContextValues, type Violation, type Write } from './key-history.ts';
 
 const LIVE_KEYS = 48;
 const MAX_OPERATIONS = 400;
@@ -36,10 +36,10 @@ export const SIBLINGS_DB = 1;
 export const EXPIRING_DB = 2;
 export const MAX_LIFETIME_MS = 3000;
 
-export type KeyKind = (typeof KINDS)[number];
+export type KeyAccessPattern = (typeof KINDS)[number];
 
 export interface NemesisKey {
-  readonly kind: KeyKind;
+  readonly kind: KeyAccessPattern;
   readonly db: number;
   readonly history: KeyHistory;
 }
@@ -241,7 +241,7 @@ export class NemesisLoad {
     history: KeyHistory,
     args: readonly string[],
     value: string | null,
-    basis?: ContextValues,
+    basis?: CausalContextValues,
   ): Promise<boolean> {
     let write: Write | undefined;
     const answer = await client.ask(args, () => {
@@ -290,7 +290,7 @@ export class NemesisLoad {
   }
 
   #newSlot(slot: number): Slot {
-    const kind = KINDS[slot % KINDS.length] as KeyKind;
+    const kind = KINDS[slot % KINDS.length] as KeyAccessPattern;
     if (kind === 'once' || kind === 'expiring' || kind === 'renewed') return { key: kind, operationsLeft: Infinity };
     if (kind !== 'counter') return { key: this.#newKey(kind), operationsLeft: MAX_OPERATIONS };
     const counter = new CounterHistory(`counter:${this.counters.length}`);
@@ -298,7 +298,7 @@ export class NemesisLoad {
     return { key: counter, operationsLeft: MAX_OPERATIONS };
   }
 
-  #newKey(kind: KeyKind): NemesisKey {
+  #newKey(kind: KeyAccessPattern): NemesisKey {
     const history = new KeyHistory(`${kind}:${this.keys.length}`, this.#options.reordersHints);
     const key = { kind, db: kind === 'siblings' ? SIBLINGS_DB : 0, history };
     this.keys.push(key);

@@ -4,7 +4,7 @@ import type { Random } from '@torc/base/ports/random';
 import type { Reply } from '../clients/reply-reader.ts';
 import { until } from '../until.ts';
 import type { NemesisClient } from './client.ts';
-import { JobQueue, QUEUE_STYLES, type QueueStyle } from './job-queue.ts';
+import { JobQueue, JOB_QUEUE_COMMAND_SETS, type JobQueueCommandSet } from './job-queue.ts';
 
 /**
  * Clients move on to a new queue after this many calls. A pop of unknown outcome then excuses a loss only among a few
@@ -16,7 +16,7 @@ const HEAL_MS = 60_000;
 
 export class QueueLoad {
   readonly #queues: JobQueue[] = [];
-  readonly #live: JobQueue[] = QUEUE_STYLES.map((style) => this.#newQueue(style));
+  readonly #live: JobQueue[] = JOB_QUEUE_COMMAND_SETS.map((style) => this.#newQueue(style));
   readonly #loops: Promise<void>[] = [];
   #isRunning = true;
 
@@ -65,7 +65,7 @@ export class QueueLoad {
     client.close();
   }
 
-  #newQueue(style: QueueStyle): JobQueue {
+  #newQueue(style: JobQueueCommandSet): JobQueue {
     const queue = new JobQueue(style, `queue${this.#queues.length}`);
     this.#queues.push(queue);
     return queue;

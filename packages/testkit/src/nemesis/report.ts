@@ -1,11 +1,11 @@
 /** The result of a nemesis run, as data and as human-readable lines. */
 import { writeLogLinesOf } from './write-log.ts';
-import { pauseText } from './faults/election-monitor.ts';
+import { formatEventLoopPause } from './faults/election-monitor.ts';
 import type { CommandResult, NemesisRing } from './faults/ring.ts';
 import type { FaultCount, FaultScheduler } from './faults/fault-scheduler.ts';
 import type { FinalCheckCounts } from './final-check.ts';
 import { type AnomalyKind, isViolation, type Violation } from './key-history.ts';
-import type { LargeCallStats, LargeCollectionLoad } from './large-load.ts';
+import type { LargeCollectionCallStats, LargeCollectionLoad } from './large-load.ts';
 import type { NemesisLoad } from './load.ts';
 import type { LinearizabilityLoad } from './linearizability-load.ts';
 import type { QueueLoad } from './queue-load.ts';
@@ -64,7 +64,10 @@ export interface NemesisReport {
   /** Results of the job queues. `violations` describes the jobs that were lost or delivered twice. */
   readonly jobs: QueueLoad['totals'] & { readonly violations: readonly string[] };
   /** Results of the large transactions, scripts and commands. */
-  readonly large: { readonly calls: Readonly<Record<string, LargeCallStats>>; readonly violations: readonly string[] };
+  readonly large: {
+    readonly calls: Readonly<Record<string, LargeCollectionCallStats>>;
+    readonly violations: readonly string[];
+  };
   /** The total length of the calm periods, and the elections in them. */
   readonly elections: { readonly calmSeconds: number; readonly unprovoked: readonly string[] };
   /** Describes the pause of a node's event loop that used the most CPU time. */
@@ -167,7 +170,9 @@ export function nemesisReport(outcome: NemesisRunState): NemesisReport {
 function busiestPause({ machines }: NemesisRing): string {
   const pauses = machines.flatMap((machine) => machine.pauses().map((pause) => ({ ...pause, name: machine.name })));
   const [pause] = pauses.sort((a, b) => b.cpuMs - a.cpuMs);
-  return pause === undefined ? 'none' : `${new Date(pause.endMs).toISOString()} ${pause.name} ${pauseText(pause)}`;
+  return pause === undefined
+    ? 'none'
+    : `${new Date(pause.endMs).toISOString()} ${pause.name} ${formatEventLoopPause(pause)}`;
 }
 
 /** Formats a summary table, followed by any problems. */

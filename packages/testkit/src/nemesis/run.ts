@@ -11,13 +11,13 @@ import { saveWriteLog } from './write-log.ts';
 import { NemesisClient } from './client.ts';
 import { FAULTS, type FaultName } from './faults/faults.ts';
 import { NemesisRing } from './faults/ring.ts';
-import { whyTmpfsIsUnavailable } from './faults/small-disk.ts';
+import { whyTmpfsIsUnavailable } from './faults/fillable-tmpfs.ts';
 import { FaultScheduler } from './faults/fault-scheduler.ts';
 import { countUndeletedExpiredKeys, FINAL_READ_CONNECTIONS, checkAllKeys } from './final-check.ts';
 import { isViolation } from './key-history.ts';
-import { LargeCollectionLoad, type LargeLoadOptions } from './large-load.ts';
+import { LargeCollectionLoad, type LargeCollectionLoadOptions } from './large-load.ts';
 import { NemesisLoad, SIBLINGS_DB } from './load.ts';
-import { leaderOnlyMix, strictLevelMix } from './command-mixes.ts';
+import { leaderExecutedCommandMix, strictConsistencyCommandMix } from './command-mixes.ts';
 import { checkLinearizability, LinearizabilityLoad } from './linearizability-load.ts';
 import { QueueLoad } from './queue-load.ts';
 import { type FinalCheckResults, nemesisReport, type NemesisReport } from './report.ts';
@@ -37,7 +37,7 @@ export interface NemesisOptions {
   readonly faults: readonly FaultName[];
   /** Maximum duration of a stall, cut or other fault. */
   readonly longestMs: number;
-  readonly large: LargeLoadOptions;
+  readonly large: LargeCollectionLoadOptions;
   /** The length of the periods without faults, in which any election fails the run. Use 0 on a busy machine. */
   readonly calmMs: number;
   /** Keep the data and logs even if the run passes. */
@@ -116,7 +116,12 @@ async function runLoadWithFaults(cast: RunParts, options: NemesisOptions): Promi
   const beganMs = performance.now();
   const callers = Array.from({ length: clients }, (_, n) => {
     const caller = new NemesisClient(ring.ports, random.fork(`ports ${n}`), n % 2 === 0);
-    ordered.add(caller, caller.isStrict ? strictLevelMix : leaderOnlyMix, random.fork(`calls ${n}`), thinkMs);
+    ordered.add(
+      caller,
+      caller.isStrict ? strictConsistencyCommandMix : leaderExecutedCommandMix,
+      random.fork(`calls ${n}`),
+      thinkMs,
+    );
     return caller;
   });
   for (let n = 0; n < clients / 2; n += 1) {

@@ -1,9 +1,9 @@
 /** Records the calls on two keys in the same hash slot, and checks them for linearizability. */
-import { findOrder, type Call } from '@torc/sim/checkers/find-order';
-import { isReadOnly, STRING_MODEL, type Result, type Transaction } from './string-model.ts';
+import { findLinearizableOrder, type RecordedCall } from '@torc/sim/checkers/find-order';
+import { isReadOnly, STRING_MODEL, type ModelReplyValue, type Transaction } from './string-model.ts';
 
-export type Outcome =
-  | { readonly kind: 'answered'; readonly results: readonly Result[] }
+export type TransactionOutcome =
+  | { readonly kind: 'answered'; readonly results: readonly ModelReplyValue[] }
   /**
    * The call has no result. `rejected` guarantees that nothing was written, and `unknown` means that it may have been.
    */
@@ -13,10 +13,10 @@ export type Outcome =
   | { readonly kind: 'wrong'; readonly text: string };
 
 /** A client that runs commands, over either a raw connection or Torc's client library. */
-export interface Caller {
+export interface TransactionClient {
   /** The node and consistency level of the latest call, for failure reports. */
   readonly via: string;
-  call(commands: Transaction): Promise<Outcome>;
+  call(commands: Transaction): Promise<TransactionOutcome>;
 }
 
 interface Entry {
@@ -24,7 +24,7 @@ interface Entry {
   readonly via: string;
   readonly sent: number;
   readonly ended: number;
-  readonly outcome: Outcome;
+  readonly outcome: TransactionOutcome;
 }
 
 export interface LinearizabilityViolation {
@@ -33,7 +33,7 @@ export interface LinearizabilityViolation {
   readonly evidence: readonly string[];
 }
 
-export class SlotHistory {
+export class HashSlotCallHistory {
   readonly keys: readonly [string, string];
   /** The number of calls in flight, plus writes whose outcome is unknown. */
   open = 0;
@@ -55,7 +55,7 @@ export class SlotHistory {
     return this.#entries.map(lineOf);
   }
 
-  async call(caller: Caller, commands: Transaction): Promise<Outcome> {
+  async call(caller: TransactionClient, commands: Transaction): Promise<TransactionOutcome> {
     const sent = ++this.#events;
     this.open += 1;
     const outcome = await caller.call(commands);
@@ -79,14 +79,14 @@ export class SlotHistory {
   #problem(): string | undefined {
     const wrong = this.#entries.find(({ outcome }) => outcome.kind === 'wrong');
     if (wrong !== undefined) return `no fault explains ${lineOf(wrong)}`;
-    const order = findOrder(STRING_MODEL, this.#entries.flatMap(callsOf));
+    const order = findLinearizableOrder(STRING_MODEL, this.#entries.flatMap(callsOf));
     if (order.verdict === 'legal') return undefined;
     if (order.verdict === 'undecided') return 'the linearizability search exceeded its limit';
     return `no order explains ${lineOf(this.#entries.find(({ sent }) => sent === order.stuck.sent) as Entry)}`;
   }
 }
 
-function callsOf({ commands: input, sent, ended, outcome }: Entry): Call<Transaction>[] {
+function callsOf({ commands: input, sent, ended, outcome }: Entry): RecordedCall<Transaction>[] {
   if (outcome.kind === 'answered')
     return [{ input, sent, answer: { at: ended, output: JSON.stringify(outcome.results) } }];
   return outcome.kind === 'unknown' && !isReadOnly(input) ? [{ input, sent }] : [];

@@ -1,17 +1,17 @@
 /**
- * A sequential model of Redis's string commands on a few keys. The linearizability checker (`findOrder`) uses it to
- * compute the expected replies. It shares no code with Torc.
+ * A sequential model of Redis's string commands on a few keys. The linearizability checker (`findLinearizableOrder`)
+ * uses it to compute the expected replies. It shares no code with Torc.
  */
-import type { Model } from '@torc/sim/checkers/find-order';
+import type { SequentialModel } from '@torc/sim/checkers/find-order';
 
-export type CommandWords = readonly string[];
+export type ModelCommandArgs = readonly string[];
 
 /** One command, or the commands of one MULTI. */
-export type Transaction = readonly CommandWords[];
+export type Transaction = readonly ModelCommandArgs[];
 
-export type Result = string | number | null;
+export type ModelReplyValue = string | number | null;
 
-export const STRING_MODEL: Model<string, Transaction> = {
+export const STRING_MODEL: SequentialModel<string, Transaction> = {
   initial: '[]',
   step(state, commands) {
     const values = new Map(JSON.parse(state) as [string, string][]);
@@ -25,7 +25,7 @@ export function isReadOnly(commands: Transaction): boolean {
   return commands.every(([name]) => name === 'GET');
 }
 
-function run(values: Map<string, string>, [name, key = '', value = '', option]: CommandWords): Result {
+function run(values: Map<string, string>, [name, key = '', value = '', option]: ModelCommandArgs): ModelReplyValue {
   const old = values.get(key) ?? null;
   const store = (next: string): string => {
     values.set(key, next);

@@ -6,7 +6,7 @@ import { type CertificateRequest, issueCertificate, type KeyPair, createAuthorit
 
 export const DAY_MS = 86_400_000;
 
-export interface IssuedFiles {
+export interface IssuedCertificateFiles {
   readonly certFile: string;
   readonly keyFile: string;
   readonly caFile: string;
@@ -16,7 +16,7 @@ export interface IssuedFiles {
   readonly pem: KeyPair & { readonly ca: string };
 }
 
-export class TestAuthority implements Disposable {
+export class TestCertificateAuthority implements Disposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-certs-'));
   readonly caFile: string = join(this.folder, 'ca.crt');
   readonly #pair: KeyPair;
@@ -26,8 +26,8 @@ export class TestAuthority implements Disposable {
     writeFileSync(this.caFile, pair.cert);
   }
 
-  static async make(): Promise<TestAuthority> {
-    return new TestAuthority(await createAuthority(Date.now() + 1000.5 * DAY_MS));
+  static async make(): Promise<TestCertificateAuthority> {
+    return new TestCertificateAuthority(await createAuthority(Date.now() + 1000.5 * DAY_MS));
   }
 
   get cert(): string {
@@ -35,11 +35,11 @@ export class TestAuthority implements Disposable {
   }
 
   /** Issues a node certificate. By default it covers the loopback addresses and is valid for 100 full days. */
-  node(name: string, more: Partial<CertificateRequest> = {}): Promise<IssuedFiles> {
+  node(name: string, more: Partial<CertificateRequest> = {}): Promise<IssuedCertificateFiles> {
     return this.#issue({ role: 'node', name, hosts: ['localhost', '127.0.0.1', '::1'], ...more });
   }
 
-  client(name: string, more: Partial<CertificateRequest> = {}): Promise<IssuedFiles> {
+  client(name: string, more: Partial<CertificateRequest> = {}): Promise<IssuedCertificateFiles> {
     return this.#issue({ role: 'client', name, hosts: [], ...more });
   }
 
@@ -47,7 +47,7 @@ export class TestAuthority implements Disposable {
     rmSync(this.folder, { recursive: true, force: true });
   }
 
-  async #issue(request: Omit<CertificateRequest, 'endsMs'>): Promise<IssuedFiles> {
+  async #issue(request: Omit<CertificateRequest, 'endsMs'>): Promise<IssuedCertificateFiles> {
     const { caFile, folder } = this;
     const pair = await issueCertificate(this.#pair, { endsMs: Date.now() + 100.5 * DAY_MS, ...request });
     const [certFile, keyFile] = [join(folder, `${request.name}.crt`), join(folder, `${request.name}.key`)];

@@ -3,14 +3,14 @@
  * the node's replication log positions unchanged.
  */
 import { asciiBytes } from '@torc/base/bytes';
-import { composeParts } from '@torc/node/compose';
+import { composeNodeParts } from '@torc/node/compose';
 import { RecordOverwriter } from '@torc/node/store/record-overwriter';
 import { EngineKey } from '@torc/storage/key';
 import { NodeRuntime } from '@torc/server/runtime';
 
 export async function eraseKeyFromDisk(dataDirectory: string, key: string): Promise<void> {
   const runtime = await NodeRuntime.acquireSilently({ dataDirectory });
-  const { engine } = await composeParts(runtime.ports, runtime.listener, runtime.options, {
+  const { engine } = await composeNodeParts(runtime.ports, runtime.listener, runtime.options, {
     actor: 0,
     isStandalone: false,
   });

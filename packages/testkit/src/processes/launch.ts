@@ -20,7 +20,7 @@ export interface LaunchCommand {
   readonly port?: number;
 }
 
-export const THIS_CHECKOUT: string = fileURLToPath(new URL('../../../../', import.meta.url));
+export const REPOSITORY_ROOT: string = fileURLToPath(new URL('../../../../', import.meta.url));
 
 export const isTestingRedis: boolean = process.env['TORC_TEST_SERVER'] === 'redis-server';
 
@@ -38,7 +38,7 @@ const led: boolean = process.env['TORC_TEST_SERVER'] === 'led';
 export async function launchCommandFor(
   folder: string,
   flags: readonly string[] = [],
-  checkout: string = THIS_CHECKOUT,
+  checkout: string = REPOSITORY_ROOT,
 ): Promise<LaunchCommand> {
   if (isTestingRedis) return launchRedis(folder);
   const args = [

@@ -7,7 +7,7 @@ import { mkdirSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { installOnce } from '../install-once.ts';
-import { THIS_CHECKOUT } from './launch.ts';
+import { REPOSITORY_ROOT } from './launch.ts';
 
 const TIMEOUT_MS = 300_000;
 
@@ -23,7 +23,7 @@ export function installRelease(commit: string): Release {
     mkdirSync(checkout);
     const archive = join(checkout, 'sources.tar');
     return (
-      failureOf(THIS_CHECKOUT, 'git', 'archive', '--output', archive, commit) ||
+      failureOf(REPOSITORY_ROOT, 'git', 'archive', '--output', archive, commit) ||
       failureOf(checkout, 'tar', '-xf', archive) ||
       failureOf(checkout, 'npm', 'ci', '--omit=dev', '--ignore-scripts', '--no-audit', '--loglevel=error')
     );

@@ -30,7 +30,7 @@ export interface ShellResult {
 /** A temporary folder in which shells have `torc` on their PATH. */
 export class ShellSandbox {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-cli-'));
-  readonly #running: RunningTorc[] = [];
+  readonly #running: TorcCliProcess[] = [];
 
   constructor() {
     const script = `#!/bin/sh\nexec '${process.execPath}' --conditions=torc-src '${main}' "$@"\n`;
@@ -65,8 +65,8 @@ export class ShellSandbox {
   }
 
   /** Starts `torc ARGS`, and waits until its output matches `wanted`. */
-  async start(wanted: RegExp, ...args: readonly string[]): Promise<RunningTorc> {
-    const running = new RunningTorc(this.folder, args);
+  async start(wanted: RegExp, ...args: readonly string[]): Promise<TorcCliProcess> {
+    const running = new TorcCliProcess(this.folder, args);
     this.#running.push(running);
     await running.waitForOutput(wanted);
     return running;
@@ -95,7 +95,7 @@ export class ShellSandbox {
   }
 }
 
-export class RunningTorc {
+export class TorcCliProcess {
   readonly child: ChildProcess;
   /** Resolves to the exit code once the process has exited and all its output has been read. */
   readonly ended: Promise<number | null>;

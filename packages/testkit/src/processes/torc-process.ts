@@ -11,7 +11,7 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { awaitOutput } from './await-output.ts';
-import { launchCommandFor, THIS_CHECKOUT, type LaunchCommand } from './launch.ts';
+import { launchCommandFor, REPOSITORY_ROOT, type LaunchCommand } from './launch.ts';
 
 const exitLimitMs = 60_000;
 const keptOutputChars = 64 * 1024;
@@ -24,7 +24,7 @@ process.on('exit', () => {
 export class TorcProcess implements AsyncDisposable {
   readonly folder: string;
   #flags: readonly string[];
-  #checkout = THIS_CHECKOUT;
+  #checkout = REPOSITORY_ROOT;
   #run: Run;
 
   private constructor(folder: string, flags: readonly string[], run: Run) {
@@ -37,7 +37,7 @@ export class TorcProcess implements AsyncDisposable {
    * Starts a node on an empty folder and waits until it is ready. `flags` are passed to `torc start`, on restarts too.
    */
   static start(...flags: readonly string[]): Promise<TorcProcess> {
-    return TorcProcess.startRelease(THIS_CHECKOUT, ...flags);
+    return TorcProcess.startRelease(REPOSITORY_ROOT, ...flags);
   }
 
   /** Like `start`, but runs the release in another checkout. Restarts use that release until `upgrade`. */
@@ -147,7 +147,7 @@ export class TorcProcess implements AsyncDisposable {
 
   /** Like `restart`, but switches to the code of this checkout. */
   async upgrade(): Promise<void> {
-    await this.restartRelease(THIS_CHECKOUT);
+    await this.restartRelease(REPOSITORY_ROOT);
   }
 
   /** Like `restart`, with the release in another checkout. */

@@ -3,7 +3,7 @@ import type { Status } from '@torc/server/status';
 import { freePorts } from './free-ports.ts';
 import { RawClient } from '../clients/raw-client.ts';
 import { textOf } from '../clients/reply-reader.ts';
-import { THIS_CHECKOUT } from './launch.ts';
+import { REPOSITORY_ROOT } from './launch.ts';
 import { defaultShardingFlags } from './layout-flags.ts';
 import { TorcProcess } from './torc-process.ts';
 import { until } from '../until.ts';
@@ -31,7 +31,7 @@ export class TorcRing implements AsyncDisposable {
     attributes: (number: number) => string = () => '',
     ...more: readonly string[]
   ): Promise<TorcRing> {
-    return TorcRing.#bootstrap(THIS_CHECKOUT, count, attributes, [...defaultShardingFlags(more), ...more]);
+    return TorcRing.#bootstrap(REPOSITORY_ROOT, count, attributes, [...defaultShardingFlags(more), ...more]);
   }
 
   /** Like `start`, but runs the release in another checkout. */

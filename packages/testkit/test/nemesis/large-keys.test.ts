@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Reply } from '../../src/clients/reply-reader.ts';
 import type { CallResult, NemesisClient } from '../../src/nemesis/client.ts';
-import { LargeKeys } from '../../src/nemesis/large-keys.ts';
+import { LargeCollectionChecker } from '../../src/nemesis/large-keys.ts';
 
 const SIZE = 400;
 const LIST = [3202, 'marker', 'marker'];
@@ -28,7 +28,7 @@ for (const [title, reply, violations] of [
   ['a read that sees a list half-modified by a script is a violation', [...UNION, 3201, 'marker', 'm3199'], 1],
 ] satisfies [string, Reply, number][]) {
   test(title, async () => {
-    const keys = new LargeKeys('t', SIZE);
+    const keys = new LargeCollectionChecker('t', SIZE);
     await keys.observe(clientWith(answered(reply)));
     assert.equal(keys.violations.length, violations);
   });
@@ -42,7 +42,7 @@ for (const [answer, allowed] of [
   test(`the checker accepts that a script ran ${allowed.join(' or ')} times if its outcome is ${answer.kind}`, async () => {
     const accepted: number[] = [];
     for (const runs of [0, 1, 2]) {
-      const keys = new LargeKeys('t', SIZE);
+      const keys = new LargeCollectionChecker('t', SIZE);
       const client = clientWith(answer, answered([...UNION, ...LIST]), answered(runs === 0 ? null : String(runs)));
       await keys.call('SMEMBERS in a script', client, []);
       await keys.judge(client);
@@ -53,7 +53,7 @@ for (const [answer, allowed] of [
 }
 
 test('an SADD with an unknown outcome that added only some of its members is a violation', async () => {
-  const keys = new LargeKeys('t', SIZE);
+  const keys = new LargeCollectionChecker('t', SIZE);
   await keys.call('SADD', clientWith({ kind: 'unknown', code: 'UNKNOWN' }, answered([499, 1])), []);
   assert.match(keys.violations.join(), /was unknown, and left 499 members/);
 });

@@ -2,18 +2,23 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { findOrder, type Call } from '@torc/sim/checkers/find-order';
-import { strictLevelMix, parseTransaction } from '../../src/nemesis/command-mixes.ts';
-import { SlotHistory, type Outcome } from '../../src/nemesis/slot-history.ts';
-import { STRING_MODEL, type Result, type Transaction } from '../../src/nemesis/string-model.ts';
+import { findLinearizableOrder, type RecordedCall } from '@torc/sim/checkers/find-order';
+import { strictConsistencyCommandMix, parseTransaction } from '../../src/nemesis/command-mixes.ts';
+import { HashSlotCallHistory, type TransactionOutcome } from '../../src/nemesis/slot-history.ts';
+import { STRING_MODEL, type ModelReplyValue, type Transaction } from '../../src/nemesis/string-model.ts';
 
-type History = readonly Call<Transaction>[];
+type History = readonly RecordedCall<Transaction>[];
 
-function done(sent: number, at: number, text: string, ...results: readonly Result[]): Call<Transaction> {
+function done(
+  sent: number,
+  at: number,
+  text: string,
+  ...results: readonly ModelReplyValue[]
+): RecordedCall<Transaction> {
   return { input: parseTransaction(text), sent, answer: { at, output: JSON.stringify(results) } };
 }
 
-function open(sent: number, text: string): Call<Transaction> {
+function open(sent: number, text: string): RecordedCall<Transaction> {
   return { input: parseTransaction(text), sent };
 }
 
@@ -42,22 +47,25 @@ const ILLEGAL: Readonly<Record<string, History>> = {
 
 for (const [name, history] of Object.entries(ILLEGAL)) {
   test(`a history with ${name} is not linearizable`, () => {
-    const order = findOrder(STRING_MODEL, history);
+    const order = findLinearizableOrder(STRING_MODEL, history);
     assert.equal(order.verdict, 'illegal');
     assert.equal(order.stuck, history.at(-1));
-    assert.equal(findOrder(STRING_MODEL, history.slice(0, -1)).verdict, 'legal');
+    assert.equal(findLinearizableOrder(STRING_MODEL, history.slice(0, -1)).verdict, 'legal');
   });
 }
 
 test('a linearizability search that reaches its state limit returns `undecided`', () => {
   const appends = [1, 2, 3, 4, 5].map((n) => open(n, `APPEND a ${n}`));
-  assert.equal(findOrder(STRING_MODEL, [...appends, done(6, 7, 'GET a', '54321')], 10).verdict, 'undecided');
+  assert.equal(
+    findLinearizableOrder(STRING_MODEL, [...appends, done(6, 7, 'GET a', '54321')], 10).verdict,
+    'undecided',
+  );
 });
 
 test('a later read may see a write whose outcome was unknown, but never a rejected one', async () => {
   for (const kind of ['unknown', 'rejected'] as const) {
-    const history = new SlotHistory('s');
-    const play = (text: string, outcome: Outcome): Promise<Outcome> =>
+    const history = new HashSlotCallHistory('s');
+    const play = (text: string, outcome: TransactionOutcome): Promise<TransactionOutcome> =>
       history.call({ via: 'n1', call: () => Promise.resolve(outcome) }, parseTransaction(text));
     await play('SET a x', { kind, code: '' });
     await play('GET a', { kind: 'answered', results: [null] });
@@ -91,8 +99,8 @@ test('the linearizability search agrees with a brute-force check of every permut
   for (let round = 0; round < 400; round += 1) {
     let state = STRING_MODEL.initial;
     // The replies come from a sequential run, but the times may contradict that order.
-    const history = Array.from({ length: 5 }, (_, n): Call<Transaction> => {
-      const choices = strictLevelMix(['a', 'b'], `v${n}`, round);
+    const history = Array.from({ length: 5 }, (_, n): RecordedCall<Transaction> => {
+      const choices = strictConsistencyCommandMix(['a', 'b'], `v${n}`, round);
       const input = choices[random.below(choices.length)] as Transaction;
       const next = STRING_MODEL.step(state, input);
       state = next.state;
@@ -100,7 +108,7 @@ test('the linearizability search agrees with a brute-force check of every permut
       if (random.below(5) === 0) return { input, sent };
       return { input, sent, answer: { at: sent + random.fraction() / 2, output: next.output } };
     });
-    const { verdict } = findOrder(STRING_MODEL, history);
+    const { verdict } = findLinearizableOrder(STRING_MODEL, history);
     assert.equal(verdict, permutations(history).some(isLinearization) ? 'legal' : 'illegal', JSON.stringify(history));
     verdicts[verdict] += 1;
   }

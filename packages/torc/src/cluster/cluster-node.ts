@@ -9,7 +9,7 @@ import { TorcError } from '@torc/client/api/errors';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import { enrol, type EnrolOptions } from '@torc/node/membership/enrol';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import { isInSyncWith } from '@torc/node/admin/readiness';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
@@ -116,7 +116,7 @@ export class ClusterNode {
     let embedded: EmbeddedNode | undefined;
     try {
       const { identity, topology } = await enrol(runtime.ports.disk, { ...expected, node: name });
-      const node = await compose(
+      const node = await composeNode(
         runtime.ports,
         {
           durable: (batch) => embedded?.durable(batch),

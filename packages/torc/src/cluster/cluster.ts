@@ -10,7 +10,7 @@ import { TorcError } from '@torc/client/api/errors';
 import type { Store } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import type { EnrolOptions } from '@torc/node/membership/enrol';
-import { firstLayouts, layoutPinConflict } from '@torc/node/membership/first-layouts';
+import { initialDatabaseLayouts, pinnedLayoutConflict } from '@torc/node/membership/initial-database-layouts';
 import { firstTopology } from '@torc/node/membership/first-topology';
 import { readTopology } from '@torc/node/membership/topology-file';
 import { sleep } from '@torc/node/time/sleep';
@@ -19,7 +19,7 @@ import { DirectoryLock } from '@torc/server/directory/directory-lock';
 import { FsDisk } from '@torc/server/ports/disk-fs';
 import { MemoryDisk } from '@torc/server/ports/disk-memory';
 import { MemoryNetwork } from '@torc/server/ports/transport-memory';
-import { bucketsOf, type BucketOptions } from '../embedded/buckets.ts';
+import { resolveBucketOptions, type BucketOptions } from '../embedded/buckets.ts';
 import type { Listening } from '../embedded/listening.ts';
 import { ClusterNode, type ClusterNodeParts } from './cluster-node.ts';
 
@@ -91,7 +91,7 @@ export class Cluster {
     if (!(Number.isInteger(count) && count >= 1 && count <= CLUSTER_LIMITS.nodes)) {
       throw new TorcError('invalid', `the option nodes must be an integer from 1 to ${CLUSTER_LIMITS.nodes}`);
     }
-    const buckets = bucketsOf(options.buckets ?? []);
+    const buckets = resolveBucketOptions(options.buckets ?? []);
     const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
     const network = new MemoryNetwork();
     const ports = new Map<string, number>();
@@ -216,7 +216,7 @@ function expectedOf(
     if (options[option]?.some((db) => !buckets.some((bucket) => bucket.db === db)) === true)
       throw new TorcError('invalid', `the option ${option} must list database numbers from 0 to 15`);
   }
-  const conflict = layoutPinConflict(options);
+  const conflict = pinnedLayoutConflict(options);
   if (conflict !== undefined) throw new TorcError('invalid', conflict);
   const members = names.map((id, at) => {
     const dc = dcs[at % dcs.length] as string;
@@ -224,7 +224,7 @@ function expectedOf(
   });
   // A cluster that stores its data on disk needs a fixed cluster id, so that the same directory can be reopened later.
   const clusterId = directory === undefined ? randomUUID() : 'embedded';
-  const layouts = firstLayouts(options, names.length, buckets);
+  const layouts = initialDatabaseLayouts(options, names.length, buckets);
   const first =
     (directory === undefined ? undefined : storedTopologyIn(directory, names)) ??
     firstTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, ...layouts, isOneRelease: true });

@@ -15,7 +15,7 @@ export interface BucketOptions {
  * Returns the default buckets (`default` and `db1` to `db15`). An entry of `given` replaces the default bucket with the
  * same database number.
  */
-export function bucketsOf(given: readonly BucketOptions[]): readonly Bucket[] {
+export function resolveBucketOptions(given: readonly BucketOptions[]): readonly Bucket[] {
   const buckets = bucketsWithDefaults(given);
   if (typeof buckets === 'string') throw new TorcError('invalid', buckets);
   return buckets;

@@ -1,12 +1,12 @@
 /** Runs library calls on an in-process node (standalone or a ring member), and tracks the pending ones. */
-import type { Call } from '@torc/client/api/call';
+import type { PendingCall } from '@torc/client/api/call';
 import type { MessageSink, SubscriptionTopics } from '@torc/client/api/driver';
 import { TorcError } from '@torc/client/api/errors';
 import { errorOfReply, toUnknownOutcome } from '@torc/client/driver/reply-parsers';
 import type { CommandChannel, Request } from '@torc/client/driver/channel';
-import { DecodedReply } from '@torc/commands/embedded/decoded-reply';
+import { DecodingReplyBuffer } from '@torc/commands/embedded/decoding-reply-buffer';
 import { type EmbeddedHost, startEmbeddedHost } from '@torc/commands/embedded/embedded-host';
-import { ReplyValues } from '@torc/commands/embedded/reply-values';
+import { JsValueReplyBuffer } from '@torc/commands/embedded/js-value-reply-buffer';
 import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
 import { subscribeEmbedded } from '@torc/commands/embedded/embedded-subscriptions';
 import type { NodePorts } from '@torc/node/compose';
@@ -41,11 +41,15 @@ export class EmbeddedNode implements NodeListener {
   constructor(node: TorcNode, ports: NodePorts) {
     this.node = node;
     this.#host = startEmbeddedHost(node, ports, this.#workers);
-    this.#commands = new EmbeddedCommands(this.#host, new ReplyValues());
-    this.#rawCommands = new EmbeddedCommands(this.#host, new DecodedReply());
+    this.#commands = new EmbeddedCommands(this.#host, new JsValueReplyBuffer());
+    this.#rawCommands = new EmbeddedCommands(this.#host, new DecodingReplyBuffer());
   }
 
-  ask({ args, connectionLevel = 'quorum', wantsMet, isRaw }: Request, db: number, call: Call): Reply | Promise<Reply> {
+  ask(
+    { args, connectionLevel = 'quorum', wantsMet, isRaw }: Request,
+    db: number,
+    call: PendingCall,
+  ): Reply | Promise<Reply> {
     if (this.#stopReason !== undefined) throw this.#stopReason;
     try {
       const commands = isRaw === true ? this.#rawCommands : this.#commands;
@@ -125,7 +129,7 @@ export class EmbeddedNode implements NodeListener {
     this.#stopReason ??= why;
     this.#server?.stopped();
     void this.#server?.close();
-    this.node.holds.stop();
+    this.node.keyLocks.stop();
     for (const sink of this.#sinks) sink.failed(why);
     for (const abort of this.#pendingCalls) {
       abort(why);
@@ -151,7 +155,7 @@ export class EmbeddedNode implements NodeListener {
     this.#workers.close();
   }
 
-  #wait(coming: Promise<Reply>, call: Call): Promise<Reply> {
+  #wait(coming: Promise<Reply>, call: PendingCall): Promise<Reply> {
     return new Promise((resolve, reject) => {
       const abort = (why: TorcError): void => reject(call.isWrite ? toUnknownOutcome(why, call) : why);
       // Register the call as pending, so that it is rejected if the node stops. If the node has already stopped, reject
@@ -183,7 +187,7 @@ function copyOf(bytes: Uint8Array): Uint8Array {
 }
 
 /** Converts an error reply to a `TorcError`, and strips the RESP error code from its message. */
-function refusalOf(reply: Reply, call: Call): TorcError | undefined {
+function refusalOf(reply: Reply, call: PendingCall): TorcError | undefined {
   const error = errorOfReply(reply, call);
   if (error === undefined || error.code === 'unknown' || error.code === 'script') return error;
   const { code, message } = error;

@@ -1,6 +1,6 @@
 /** Wraps an in-process node's `Refusal` and disk errors in `TorcError`, with the original as the `cause`. */
 import { DamageError, DiskError, Refusal, type RefusalCode } from '@torc/base/errors';
-import type { Call } from '@torc/client/api/call';
+import type { PendingCall } from '@torc/client/api/call';
 import { TorcError, UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
 
 const CODES: Readonly<Record<RefusalCode, TorcErrorCode>> = {
@@ -16,7 +16,7 @@ const CODES: Readonly<Record<RefusalCode, TorcErrorCode>> = {
 };
 
 /** Converts a `Refusal` or a disk error to a `TorcError`. Errors of other types are returned unchanged. */
-export function toTorcError(error: unknown, call?: Call): unknown {
+export function toTorcError(error: unknown, call?: PendingCall): unknown {
   const options = { cause: error };
   if (error instanceof DamageError) return new TorcError('damaged', error.message, options);
   if (error instanceof DiskError) return new TorcError(error.code === 'full' ? 'full' : 'io', error.message, options);

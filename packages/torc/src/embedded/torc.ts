@@ -4,7 +4,7 @@ import { Store, type StoreOptions } from '@torc/client/api/store';
 import { TorcError } from '@torc/client/api/errors';
 import { Refusal } from '@torc/base/errors';
 import { CommandDriver } from '@torc/client/driver/command-driver';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import type { Bucket } from '@torc/node/bucket';
 import { MembershipError } from '@torc/node/membership/enrol';
 import { requireStandalone } from '@torc/server/directory/directory-check';
@@ -12,7 +12,7 @@ import { NodeRuntime } from '@torc/server/runtime';
 import { createEmbeddedChannel, EmbeddedNode } from './embedded-node.ts';
 import { toTorcError } from './failures.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, portOf } from './listening.ts';
-import { bucketNamed, bucketsOf, type BucketOptions } from './buckets.ts';
+import { bucketNamed, resolveBucketOptions, type BucketOptions } from './buckets.ts';
 
 export interface OpenOptions {
   /**
@@ -61,13 +61,13 @@ export class Torc extends Store {
 
   /** @internal */
   static async open(directory: string, options: OpenOptions): Promise<Torc> {
-    const buckets = bucketsOf(options.buckets ?? []);
+    const buckets = resolveBucketOptions(options.buckets ?? []);
     const bucket = bucketNamed(buckets, options.bucket ?? 'default');
     try {
       const runtime = await NodeRuntime.acquireSilently({ dataDirectory: directory, ...settingOf(options) });
       try {
         requireStandalone(runtime.ports.disk);
-        const node = await compose(runtime.ports, runtime.listener, { ...runtime.options, buckets });
+        const node = await composeNode(runtime.ports, runtime.listener, { ...runtime.options, buckets });
         const embedded = new EmbeddedNode(node, runtime.ports);
         runtime.server = embedded;
         return new Torc(

@@ -19,7 +19,7 @@ import {
   hasValidPayloadChecksum,
   frameKindByte,
   payloadLength,
-  PROBE,
+  LIVENESS_PROBE,
   type FrameKind,
 } from './frame.ts';
 import { FRAME_LIMITS } from './limits.ts';
@@ -124,7 +124,7 @@ export class FrameReader {
     if (kind === BYE) return 1;
     if (this.#number === 0) return kind === HELLO ? FRAME_LIMITS.helloBytes : undefined;
     if (this.#messageBytes === 0 || kind === HELLO || kind > BYE || kind === 0) return undefined;
-    return kind === PROBE ? 0 : this.#messageBytes;
+    return kind === LIVENESS_PROBE ? 0 : this.#messageBytes;
   }
 
   #deliver(bytes: Uint8Array, at: number, frameBytes: number): FrameReadResult {

@@ -16,10 +16,10 @@ export const HEADER_BYTES = 12;
 
 export const HELLO = 1;
 export const MESSAGE = 2;
-export const PROBE = 3;
+export const LIVENESS_PROBE = 3;
 export const BYE = 4;
 
-export type FrameKind = typeof HELLO | typeof MESSAGE | typeof PROBE | typeof BYE;
+export type FrameKind = typeof HELLO | typeof MESSAGE | typeof LIVENESS_PROBE | typeof BYE;
 
 /** Offsets of the header's fields. */
 const KIND_AT = 4;

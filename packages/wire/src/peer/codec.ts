@@ -10,7 +10,7 @@ import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
 import type { Field } from './fields.ts';
-import { opaqueBodyField, LAYOUTS } from './layouts.ts';
+import { opaqueBodyField, MESSAGE_LAYOUTS } from './layouts.ts';
 import { requireWithinLimit } from './limits.ts';
 import type { PeerMessage } from './messages.ts';
 
@@ -23,15 +23,15 @@ export const REPLICATION_BODY_OFFSET: number = HEAD_BYTES + 4;
 
 /** Maps the number of a message kind to its name and layout. */
 const KINDS = new Map(
-  Object.entries(LAYOUTS).map(([kind, [number, body]]) => [number, { kind, body: body as Field<object> }]),
+  Object.entries(MESSAGE_LAYOUTS).map(([kind, [number, body]]) => [number, { kind, body: body as Field<object> }]),
 );
 
 function bodyOf(kind: PeerMessage['kind']): Field<object> {
-  return LAYOUTS[kind][1] as Field<object>;
+  return MESSAGE_LAYOUTS[kind][1] as Field<object>;
 }
 
 /** The exact size of the encoded message. Limits are not checked. */
-export function messageBytes(message: PeerMessage): number {
+export function encodedMessageBytes(message: PeerMessage): number {
   if (message.kind === 'lead' || message.kind === 'run') return REPLICATION_BODY_OFFSET + message.body.length;
   return HEAD_BYTES + bodyOf(message.kind).bytes(message);
 }
@@ -42,12 +42,12 @@ export function messageBytes(message: PeerMessage): number {
  */
 export function encodeMessageInto(message: PeerMessage, into: Uint8Array, at: number): number {
   const { kind, stamp } = message;
-  const length = requireWithinLimit('messageBytes', messageBytes(message));
+  const length = requireWithinLimit('messageBytes', encodedMessageBytes(message));
   assert(at >= 0 && length <= into.length - at, 'the buffer is too small for the message');
   assert(Number.isSafeInteger(stamp) && stamp >= 0, 'the stamp of a message is out of range');
   const writer = new ByteWriter(into, at);
   writer.u8(VERSION);
-  writer.u8(LAYOUTS[kind][0]);
+  writer.u8(MESSAGE_LAYOUTS[kind][0]);
   writer.u53(stamp);
   bodyOf(kind).write(writer, message);
   assert(writer.end === at + length, 'the encoded message size differs from the computed size');

@@ -31,13 +31,13 @@ export interface DatabaseStatsReply extends Reply {
 }
 
 /** Sends the sender's record of database uses for the receiver to merge. It needs the protocol feature `uses`. */
-export interface MergeUsageRequest extends Request {
+export interface MergeDatabaseUsageRequest extends Request {
   readonly kind: 'merge-uses';
   readonly document: Uint8Array;
 }
 
 /** Confirms that the record was merged and is durable. */
-export interface MergeUsageReply extends Reply {
+export interface MergeDatabaseUsageReply extends Reply {
   readonly kind: 'uses-merged';
   /** The record after the merge. Present only if it differs from the one in the request. */
   readonly document?: Uint8Array;

@@ -110,7 +110,7 @@ export const text: Field<string> = printable(u16, 'textBytes');
  * The codec of a short ASCII identifier for programs to interpret. An invalid one is an error, whereas the `text` codec
  * would truncate or alter it.
  */
-export const code: Field<string> = validatedField(
+export const asciiIdentifier: Field<string> = validatedField(
   printable(u8, 'codeBytes'),
   (value) => value.length <= PEER_LIMITS.codeBytes && /^[ -~]+$/.test(value),
   'in a peer message, a code is empty, too long or not printable ASCII',

@@ -3,7 +3,7 @@ import { type StoredDatabase, LAYOUT_SWITCH_STEPS } from './database-messages.ts
 import {
   blob,
   validatedField,
-  code,
+  asciiIdentifier,
   type Field,
   flag,
   limitedCount,
@@ -16,7 +16,7 @@ import {
   u32,
   u53,
 } from './fields.ts';
-import type { LoadReply, AssignLeadersMessage } from './load-messages.ts';
+import type { LoadMetricsReply, AssignLeadersMessage } from './load-messages.ts';
 import {
   PEER_REFUSAL_CODES,
   type PeerMessage,
@@ -24,10 +24,10 @@ import {
   type ReplicaReference,
   type BootIdentity,
 } from './messages.ts';
-import { type ReplicaPlacementVersion, DISK_SPACE_LEVELS, type ServedPartition } from './move-messages.ts';
+import { type ReplicaPlacementVersion, DISK_SPACE_LEVELS, type PartitionReplicaStatus } from './move-messages.ts';
 import { TOPIC_KINDS } from './pubsub-messages.ts';
 import { SCRIPT_ACTIONS } from './script-messages.ts';
-import type { RefusedWait, WaitRequest } from './wait-messages.ts';
+import type { RefusedBlockingWait, BlockingWaitRequest } from './wait-messages.ts';
 import type { KeyDigestsReply, RangeDigestsReply, MerkleNodesReply, MerkleTreeScope } from './merkle-messages.ts';
 
 type Kind = PeerMessage['kind'];
@@ -40,7 +40,10 @@ const document = blob('documentBytes');
 const start = { boot: u53, bootId: u32 };
 const otherStart = optional(struct<BootIdentity>(start));
 const change = oneOf(['rebuilding', 'filled'] as const, 'replica change');
-const replicas = list(struct<ReplicaReference>({ placementClass: code, partition: u16, placement: u32 }), 'replicas');
+const replicas = list(
+  struct<ReplicaReference>({ placementClass: asciiIdentifier, partition: u16, placement: u32 }),
+  'replicas',
+);
 const limit = limitedCount(u16, 'pageEntries');
 const ranges = validatedField(
   list(struct<PositionRange>({ from: u32, to: u32 }), 'pageEntries'),
@@ -67,12 +70,12 @@ const digests = list(
 const bounds = list(blob('engineKeyBytes'), 'pageEntries');
 const rangeDigests = list(struct<RangeDigestsReply['digests'][0]>({ low: u32, high: u32 }), 'pageEntries');
 const served = list(
-  struct<ServedPartition>({ partition: u32, placement: u32, caughtUp: list(u32, 'replicas') }),
+  struct<PartitionReplicaStatus>({ partition: u32, placement: u32, caughtUp: list(u32, 'replicas') }),
   'replicas',
 );
 const waitIds = list(u53, 'pageEntries');
-const waits = list(struct<WaitRequest>({ wait: u53, since: u53, body: document }), 'pageEntries');
-const refusedWaits = list(struct<RefusedWait>({ wait: u53, leader: u53 }), 'pageEntries');
+const waits = list(struct<BlockingWaitRequest>({ wait: u53, since: u53, body: document }), 'pageEntries');
+const refusedWaits = list(struct<RefusedBlockingWait>({ wait: u53, leader: u53 }), 'pageEntries');
 const load = {
   epoch: u53,
   commandsPerSecond: u32,
@@ -84,7 +87,7 @@ const load = {
   lagging: u32,
   refusesSteering: flag,
   canAutoscale: flag,
-  partitions: list(struct<LoadReply['partitions'][0]>({ partition: u32, heat: u32 }), 'replicas'),
+  partitions: list(struct<LoadMetricsReply['partitions'][0]>({ partition: u32, heat: u32 }), 'replicas'),
 };
 const steered = list(struct<AssignLeadersMessage['leaders'][0]>({ partition: u32, node: u32 }), 'replicas');
 const reached = list(struct<ReplicaPlacementVersion>({ partition: u32, placement: u32 }), 'replicas');
@@ -127,7 +130,7 @@ export const opaqueBodyField: Field<Body<'lead'>> = {
  * Maps each message kind to its numeric code on the wire and its field layout. The codes 1 to 4, 6, 7 and 11 to 13 were
  * used by earlier releases and must not be reused.
  */
-export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Field<Body<K>>] } = {
+export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Field<Body<K>>] } = {
   refused: [5, refusal()],
   'want-topology': [8, struct({ epoch: u53 })],
   topology: [9, struct({ document })],
@@ -192,7 +195,7 @@ export const LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Fi
   databases: [75, struct({ ...reply, epoch: u53, hints: u53, hasStagedCopy: flag, storeId: u53, stored })],
   'prepare-switch': [
     76,
-    struct({ ...request, step: oneOf(LAYOUT_SWITCH_STEPS, 'step'), epoch: u53, db: u16, to: code }),
+    struct({ ...request, step: oneOf(LAYOUT_SWITCH_STEPS, 'step'), epoch: u53, db: u16, to: asciiIdentifier }),
   ],
   'switch-prepared': [77, struct({ ...reply, obstacle: text, led: list(u32, 'switchedPartitions') })],
 };

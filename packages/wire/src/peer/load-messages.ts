@@ -4,7 +4,7 @@
  */
 import type { Reply, Request, MessageHeader } from './envelope.ts';
 
-export interface LoadRequest extends Request {
+export interface LoadMetricsRequest extends Request {
   readonly kind: 'ask-load';
 }
 
@@ -12,7 +12,7 @@ export interface LoadRequest extends Request {
  * A reply that reports a ring member's recent load. Its command statistics cover the commands of the clients connected
  * to that member. Numbers are u32 unless noted.
  */
-export interface LoadReply extends Reply {
+export interface LoadMetricsReply extends Reply {
   readonly kind: 'load';
   /** The epoch of the sender's topology: u53. */
   readonly epoch: number;
@@ -53,4 +53,4 @@ export interface AssignLeadersMessage extends MessageHeader {
   readonly leaders: readonly { readonly partition: number; readonly node: number }[];
 }
 
-export type LoadMessage = LoadRequest | LoadReply | AssignLeadersMessage;
+export type LoadBalancingMessage = LoadMetricsRequest | LoadMetricsReply | AssignLeadersMessage;

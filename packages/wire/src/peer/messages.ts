@@ -12,13 +12,13 @@
 import type {
   DatabaseStatsRequest,
   DatabaseStatsReply,
-  MergeUsageRequest,
+  MergeDatabaseUsageRequest,
   LayoutSwitchRequest,
   LayoutSwitchReply,
-  MergeUsageReply,
+  MergeDatabaseUsageReply,
 } from './database-messages.ts';
 import type { Reply, Request, MessageHeader } from './envelope.ts';
-import type { LoadMessage } from './load-messages.ts';
+import type { LoadBalancingMessage } from './load-messages.ts';
 import type {
   DrainStatusReply,
   ReplicaStatusRequest,
@@ -26,20 +26,20 @@ import type {
   DrainStatusRequest,
 } from './move-messages.ts';
 import type { PubSubMessage } from './pubsub-messages.ts';
-import type { ReportRequest, ReportReply } from './report-messages.ts';
+import type { DashboardReportRequest, DashboardReportReply } from './report-messages.ts';
 import type { ScriptMessage } from './script-messages.ts';
 import type { TableSliceRequest, TableSliceReply } from './transfer-messages.ts';
 import type { MerkleMessage } from './merkle-messages.ts';
-import type { WaitMessage } from './wait-messages.ts';
+import type { BlockingWaitMessage } from './wait-messages.ts';
 
 /** Requests the record that the receiver's replica stores for a key. */
-export interface FetchRequest extends Request {
+export interface FetchRecordRequest extends Request {
   readonly kind: 'fetch';
   readonly bucket: number;
   readonly key: Uint8Array;
 }
 
-export interface FetchReply extends Reply {
+export interface FetchRecordReply extends Reply {
   readonly kind: 'fetched';
   readonly record?: Uint8Array;
 }
@@ -75,7 +75,7 @@ export interface ListKeysRequest extends Request {
 }
 
 /** Like `list-keys`, for the keys of one type. It is sent only to nodes with the feature `collections`. */
-export interface ListTypedKeysRequest extends Omit<ListKeysRequest, 'kind'> {
+export interface ListKeysByTypeRequest extends Omit<ListKeysRequest, 'kind'> {
   readonly kind: 'list-typed-keys';
   /** The type's number in a record (u16). */
   readonly type: number;
@@ -304,8 +304,8 @@ export interface WallTimeReply extends Reply {
 }
 
 export type PeerMessage =
-  | FetchRequest
-  | FetchReply
+  | FetchRecordRequest
+  | FetchRecordReply
   | RefusalReply
   | TopologyRequest
   | TopologyMessage
@@ -313,7 +313,7 @@ export type PeerMessage =
   | BusyNoticeMessage
   | GossipEnvelope
   | ListKeysRequest
-  | ListTypedKeysRequest
+  | ListKeysByTypeRequest
   | ListKeysReply
   | AnnounceBootRequest
   | AnnounceBootReply
@@ -328,21 +328,21 @@ export type PeerMessage =
   | TableSliceReply
   | ReplicaStatusRequest
   | ReplicaStatusReply
-  | LoadMessage
+  | LoadBalancingMessage
   | PubSubMessage
   | ScriptMessage
-  | WaitMessage
+  | BlockingWaitMessage
   | WallTimeRequest
   | WallTimeReply
   | DrainStatusRequest
   | DrainStatusReply
-  | MergeUsageRequest
-  | MergeUsageReply
+  | MergeDatabaseUsageRequest
+  | MergeDatabaseUsageReply
   | DatabaseStatsRequest
   | DatabaseStatsReply
   | LayoutSwitchRequest
   | LayoutSwitchReply
-  | ReportRequest
-  | ReportReply
+  | DashboardReportRequest
+  | DashboardReportReply
   | ReplicationEnvelope
   | ForwardedCommandsEnvelope;

@@ -17,7 +17,7 @@ export interface ReplicaStatusRequest extends Request {
   readonly partitions: readonly number[];
 }
 
-export interface ServedPartition {
+export interface PartitionReplicaStatus {
   readonly partition: number;
   /** The version number (u32) that the partition's replica set had when the current leader was elected. */
   readonly placement: number;
@@ -38,7 +38,7 @@ export interface ReplicaStatusReply extends Reply {
    */
   readonly hasOldCopies: boolean;
   /** The requested partitions that the sender currently leads and serves. */
-  readonly served: readonly ServedPartition[];
+  readonly served: readonly PartitionReplicaStatus[];
 }
 
 /**

@@ -4,13 +4,13 @@
  */
 import type { Reply, Request } from './envelope.ts';
 
-export interface ReportRequest extends Request {
+export interface DashboardReportRequest extends Request {
   readonly kind: 'ask-report';
   /** Whether to add the details that only an open page needs, such as the status and the hot keys. */
   readonly isDetailed: boolean;
 }
 
-export interface ReportReply extends Reply {
+export interface DashboardReportReply extends Reply {
   readonly kind: 'report';
   /** JSON, as defined in `packages/server/src/health/member-report.ts`. */
   readonly document: Uint8Array;

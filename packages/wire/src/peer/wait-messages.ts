@@ -4,7 +4,7 @@
  */
 import type { MessageHeader } from './envelope.ts';
 
-export interface WaitRequest {
+export interface BlockingWaitRequest {
   /** Identifies the wait within one start of its node: u53. */
   readonly wait: number;
   /** The timestamp at which the client began to wait, which orders the waiters of a key: u53. */
@@ -14,15 +14,15 @@ export interface WaitRequest {
 }
 
 /** Registers or renews waits at the leader of their keys, and then ends others. */
-export interface RegisterWaitsMessage extends MessageHeader {
+export interface RegisterBlockingWaitsMessage extends MessageHeader {
   readonly kind: 'wait';
   /** Chosen at random each time the sender starts: u32. */
   readonly bootId: number;
-  readonly waits: readonly WaitRequest[];
+  readonly waits: readonly BlockingWaitRequest[];
   readonly ended: readonly number[];
 }
 
-export interface RefusedWait {
+export interface RefusedBlockingWait {
   readonly wait: number;
   /** The node that the sender believes to lead the wait's keys, or 0: u53. */
   readonly leader: number;
@@ -32,7 +32,7 @@ export interface RefusedWait {
 export interface WakeWaitersMessage extends MessageHeader {
   readonly kind: 'wake';
   readonly woken: readonly number[];
-  readonly refused: readonly RefusedWait[];
+  readonly refused: readonly RefusedBlockingWait[];
 }
 
-export type WaitMessage = RegisterWaitsMessage | WakeWaitersMessage;
+export type BlockingWaitMessage = RegisterBlockingWaitsMessage | WakeWaitersMessage;

@@ -6,7 +6,7 @@
  * statuses and errors, are exempt from the limit.
  */
 import type { ByteRange } from '@torc/base/byte-range';
-import { asciiBytes, copyBytes, copyViewBytes, releaseBytes, dataViewOf } from '@torc/base/bytes';
+import { asciiBytes, copyBytes, copyBetweenDataViews, freeBufferNow, dataViewOf } from '@torc/base/bytes';
 import { allocateSlabRange } from '@torc/base/slab';
 
 /** Initial size. It is small because ten thousand mostly idle connections each have a buffer. */
@@ -121,7 +121,7 @@ export class ReplyBuffer {
     if (this.end + length + 24 > this.bytes.length) this.reserveValues(length + 24);
     this.#prefixed(0x24, length);
     if (words === undefined) copyBytes(bytes, start, end, this.bytes, this.end);
-    else copyViewBytes(words, start, end, this.#dataView(), this.end);
+    else copyBetweenDataViews(words, start, end, this.#dataView(), this.end);
     this.end += length;
     this.#crlf();
   }
@@ -244,7 +244,7 @@ export class ReplyBuffer {
       needed <= MAX_REPLY_BYTES ? Math.min(2 * this.bytes.length, MAX_REPLY_BYTES) : 2 * this.bytes.length;
     const larger = new Uint8Array(Math.max(needed, doubled));
     copyBytes(this.bytes, 0, this.end, larger, 0);
-    if (this.bytes.length > KEEP_BYTES) releaseBytes(this.bytes);
+    if (this.bytes.length > KEEP_BYTES) freeBufferNow(this.bytes);
     this.bytes = larger;
     this.#words = undefined;
   }
@@ -254,7 +254,7 @@ export class ReplyBuffer {
    * socket has finished those writes.
    */
   releaseLentBuffers(): void {
-    for (const array of this.#lent) releaseBytes(array);
+    for (const array of this.#lent) freeBufferNow(array);
     this.#lent.length = 0;
   }
 
@@ -269,7 +269,7 @@ export class ReplyBuffer {
       copyBytes(this.bytes, count, this.end, fresh, 0);
       if (this.bytes.length > KEEP_BYTES) {
         if (lent) this.#lent.push(this.bytes);
-        else releaseBytes(this.bytes);
+        else freeBufferNow(this.bytes);
       }
       this.bytes = fresh;
       this.#words = undefined;
@@ -299,14 +299,14 @@ export class ReplyBuffer {
 
   range({ words, start, end }: ByteRange): void {
     this.reserve(end - start);
-    copyViewBytes(words, start, end, this.#dataView(), this.end);
+    copyBetweenDataViews(words, start, end, this.#dataView(), this.end);
     this.end += end - start;
   }
 
   /** Appends all bytes of another buffer. */
   append(other: ReplyBuffer): void {
     this.reserve(other.end);
-    copyViewBytes(other.#dataView(), 0, other.end, this.#dataView(), this.end);
+    copyBetweenDataViews(other.#dataView(), 0, other.end, this.#dataView(), this.end);
     this.end += other.end;
   }
 
@@ -316,7 +316,7 @@ export class ReplyBuffer {
    */
   copyFrom(start: number, extraBytes = 0): ByteRange {
     const copy = allocateSlabRange(this.end - start + extraBytes);
-    copyViewBytes(this.#dataView(), start, this.end, copy.words, copy.start);
+    copyBetweenDataViews(this.#dataView(), start, this.end, copy.words, copy.start);
     return copy;
   }
 

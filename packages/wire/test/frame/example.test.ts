@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { decodeBye, encodeBye } from '@torc/wire/frame/bye';
-import { BYE, HELLO, MESSAGE, PROBE } from '@torc/wire/frame/frame';
+import { BYE, HELLO, MESSAGE, LIVENESS_PROBE } from '@torc/wire/frame/frame';
 import { FRAME_READY, FrameReader, NEED_MORE } from '@torc/wire/frame/frame-reader';
 import { decodeHello, encodeHello, type Hello } from '@torc/wire/frame/hello';
 import { decodeMessage } from '@torc/wire/peer/codec';
@@ -24,7 +24,7 @@ test('the encoder produces the example frames in peer-wire.md', () => {
   const wanted = new Map([
     ['hello', frameOf(HELLO, 0, encodeHello(HELLO_SAID))],
     ['message', frameOf(MESSAGE, 1, encodeMessage(MESSAGE_SAID))],
-    ['probe', frameOf(PROBE, 2, new Uint8Array(0))],
+    ['probe', frameOf(LIVENESS_PROBE, 2, new Uint8Array(0))],
     ['bye', frameOf(BYE, 3, encodeBye('closed'))],
   ]);
   assert.deepEqual(documentedBytes(PAGE), wanted);
@@ -39,7 +39,7 @@ test('the reader decodes the example frames in peer-wire.md', () => {
     const { kind, bytes: payload, start, end } = reader;
     if (kind === HELLO) read.push(decodeHello(payload, start, end));
     if (kind === MESSAGE) read.push(decodeMessage(payload, start, end));
-    if (kind === PROBE) read.push(end - start);
+    if (kind === LIVENESS_PROBE) read.push(end - start);
     if (kind === BYE) read.push(decodeBye(payload, start, end));
     if (kind === HELLO) reader.allowMessages(1000);
     assert.equal(reader.next(), NEED_MORE);

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { writeU32 } from '@torc/base/bytes';
 import { pseudoRandomBytes } from '@torc/testkit/conformance/suite';
 import { SimRandom } from '@torc/sim/random';
-import { BYE, HEADER_BYTES, HELLO, MESSAGE, PROBE, type FrameKind, writeFrame } from '@torc/wire/frame/frame';
+import { BYE, HEADER_BYTES, HELLO, MESSAGE, LIVENESS_PROBE, type FrameKind, writeFrame } from '@torc/wire/frame/frame';
 import { FRAME_ERROR, FRAME_READY, FrameReader, NEED_MORE } from '@torc/wire/frame/frame-reader';
 import { frameOf } from './frame-of.ts';
 
@@ -39,10 +39,10 @@ const SAID: readonly Read[] = [
   { kind: HELLO, payload: pseudoRandomBytes(100, 1) },
   { kind: MESSAGE, payload: pseudoRandomBytes(1, 2) },
   { kind: MESSAGE, payload: new Uint8Array(0) },
-  { kind: PROBE, payload: new Uint8Array(0) },
+  { kind: LIVENESS_PROBE, payload: new Uint8Array(0) },
   { kind: MESSAGE, payload: pseudoRandomBytes(5000, 3) },
   { kind: MESSAGE, payload: pseudoRandomBytes(40_000, 4) },
-  { kind: PROBE, payload: new Uint8Array(0) },
+  { kind: LIVENESS_PROBE, payload: new Uint8Array(0) },
   { kind: MESSAGE, payload: pseudoRandomBytes(12, 5) },
   { kind: BYE, payload: Uint8Array.of(1) },
 ];
@@ -91,10 +91,10 @@ test('an unexpected, oversized, missing or duplicate frame puts the reader in a 
   const hello = frameOf(HELLO, 0, pseudoRandomBytes(20));
   const cases: readonly (readonly [string, readonly Uint8Array[]])[] = [
     ['a message first', [frameOf(MESSAGE, 0, pseudoRandomBytes(5))]],
-    ['a probe first', [frameOf(PROBE, 0, pseudoRandomBytes(0))]],
+    ['a probe first', [frameOf(LIVENESS_PROBE, 0, pseudoRandomBytes(0))]],
     ['a long hello', [frameOf(HELLO, 0, pseudoRandomBytes(2049))]],
     ['a second hello', [hello, frameOf(HELLO, 1, pseudoRandomBytes(20))]],
-    ['a probe with a payload', [hello, frameOf(PROBE, 1, pseudoRandomBytes(1))]],
+    ['a probe with a payload', [hello, frameOf(LIVENESS_PROBE, 1, pseudoRandomBytes(1))]],
     ['a message that is too long', [hello, frameOf(MESSAGE, 1, pseudoRandomBytes(MAX_BYTES + 1))]],
     ['a long farewell', [hello, frameOf(BYE, 1, pseudoRandomBytes(2))]],
     ['an unknown kind', [hello, frameOf(5 as FrameKind, 1, pseudoRandomBytes(1))]],

@@ -9,7 +9,15 @@ import { equalBytes, writeU32 } from '@torc/base/bytes';
 import { pseudoRandomBytes } from '@torc/testkit/conformance/suite';
 import { CodecError } from '@torc/base/errors';
 import { SimRandom } from '@torc/sim/random';
-import { BYE, HEADER_BYTES, HELLO, MESSAGE, PROBE, payloadLength, type FrameKind } from '@torc/wire/frame/frame';
+import {
+  BYE,
+  HEADER_BYTES,
+  HELLO,
+  MESSAGE,
+  LIVENESS_PROBE,
+  payloadLength,
+  type FrameKind,
+} from '@torc/wire/frame/frame';
 import { FRAME_READY, FrameReader } from '@torc/wire/frame/frame-reader';
 import { decodeHello, encodeHello } from '@torc/wire/frame/hello';
 import { frameOf } from './frame-of.ts';
@@ -25,7 +33,7 @@ const GREETING = encodeHello({
 const SAID: readonly (readonly [FrameKind, Uint8Array])[] = [
   [HELLO, GREETING],
   [MESSAGE, pseudoRandomBytes(40, 1)],
-  [PROBE, new Uint8Array(0)],
+  [LIVENESS_PROBE, new Uint8Array(0)],
   [MESSAGE, pseudoRandomBytes(300, 2)],
   [BYE, Uint8Array.of(1)],
 ];

@@ -1,7 +1,7 @@
 /** Tests that peer messages round-trip at any buffer offset, and that each message has exactly one encoding. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeMessage, encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
+import { decodeMessage, encodeMessageInto, encodedMessageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import fc from 'fast-check';
 import { anyMessage, MESSAGES } from './arbitrary.ts';
@@ -13,7 +13,7 @@ for (const [kind, messages] of Object.entries(MESSAGES)) {
     fc.assert(
       fc.property(messages, (message) => {
         const bytes = encodeMessage(message);
-        assert.equal(bytes.length, messageBytes(message));
+        assert.equal(bytes.length, encodedMessageBytes(message));
         const back = decodeMessage(bytes, 0, bytes.length);
         assert.equal(back.kind, kind);
         assert.deepEqual(back, message);
@@ -27,7 +27,7 @@ for (const [kind, messages] of Object.entries(MESSAGES)) {
 test('encoding a message leaves the rest of the buffer untouched, and decoding copies no bytes', () => {
   fc.assert(
     fc.property(anyMessage, fc.nat(9), fc.nat(9), (message, before, after) => {
-      const length = messageBytes(message);
+      const length = encodedMessageBytes(message);
       const bytes = new Uint8Array(before + length + after).fill(0xee);
       assert.equal(encodeMessageInto(message, bytes, before), before + length);
       assert.deepEqual(bytes.subarray(before, before + length), encodeMessage(message));
@@ -57,7 +57,7 @@ test('a text field is truncated to 512 bytes, and non-printable characters becom
   const sent = (text: string): string => {
     const message: PeerMessage = { kind: 'refused', stamp: 1, id: 2, code: 'damaged', text };
     const bytes = encodeMessage(message);
-    assert.equal(bytes.length, messageBytes(message));
+    assert.equal(bytes.length, encodedMessageBytes(message));
     const back = decodeMessage(bytes, 0, bytes.length);
     return back.kind === 'refused' ? back.text : assert.fail(back.kind);
   };

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvariantError } from '@torc/base/assert';
 import { CodecError } from '@torc/base/errors';
-import { decodeMessage, encodeMessageInto, messageBytes } from '@torc/wire/peer/codec';
+import { decodeMessage, encodeMessageInto, encodedMessageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage, PeerRefusalCode } from '@torc/wire/peer/messages';
 import { encodeMessage } from './encode.ts';
 import { EXAMPLES } from './examples.ts';
@@ -75,7 +75,7 @@ test('encoding a message with an invalid field value throws an InvariantError', 
 });
 
 test('encoding a message outside the bounds of its buffer throws an InvariantError', () => {
-  const length = messageBytes(EXAMPLES.beat);
+  const length = encodedMessageBytes(EXAMPLES.beat);
   assert.throws(() => encodeMessageInto(EXAMPLES.beat, new Uint8Array(length), 1), InvariantError);
   assert.throws(() => encodeMessageInto(EXAMPLES.beat, new Uint8Array(length), -1), InvariantError);
 });

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { CodecError } from '@torc/base/errors';
-import { commandBytes } from '../../src/resp/command-bytes.ts';
+import { encodeRespCommand } from '../../src/resp/encode-command.ts';
 import { ErrorReply, MapReply, PushReply, type Reply } from '../../src/resp/reply.ts';
 import { DEFAULT_REPLY_LIMITS, ReplyDecoder, type ReplyLimits } from '../../src/resp/reply-decoder.ts';
 import { feedAll } from './feed.ts';
@@ -151,7 +151,7 @@ describe('ReplyDecoder', () => {
 
 it('commandBytes encodes binary arguments that RespDecoder decodes unchanged', () => {
   const value = Uint8Array.from([0, 13, 10, 255]);
-  const bytes = commandBytes(['TORC.PUT', value, new Uint8Array(0)]);
+  const bytes = encodeRespCommand(['TORC.PUT', value, new Uint8Array(0)]);
   assert.equal(Buffer.from(bytes).toString('latin1'), '*3\r\n$8\r\nTORC.PUT\r\n$4\r\n\0\r\n\u00ff\r\n$0\r\n\r\n');
   assert.deepEqual(feedAll(bytes, []).commands, [['TORC.PUT', '\0\r\n\u00ff', '']]);
 });

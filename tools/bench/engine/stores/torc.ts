@@ -8,11 +8,11 @@
  * Reads are synchronous, even from disk. Their values are verified without being copied.
  */
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
-import { compose } from '@torc/node/compose';
+import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
 import type { ScanResumePoint } from '@torc/node/store/record-walk';
-import { NextVersion, ReadView } from '@torc/node/store/views';
+import { VersionToWrite, ReadView } from '@torc/node/store/views';
 import { SystemClock } from '@torc/server/ports/clock-system';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { DirectoryLock } from '@torc/server/directory/directory-lock';
@@ -21,7 +21,7 @@ import { WorkerExecutor } from '@torc/server/ports/executor-worker';
 import { SystemRandom } from '@torc/server/ports/random-system';
 import { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
-import { scanValues } from '@torc/testkit/scan-values';
+import { scanLiveKeyValues } from '@torc/testkit/scan-values';
 import { MAX_LOOK_AHEAD_COMMANDS } from '@torc/wire/resp/look-ahead-parser';
 import { DataSet, keyBytes } from '../data.ts';
 import type { BenchStore, BatchWriteMethod, GetMethod, OpenOptions, PutMethod, ScanMethod } from '../store.ts';
@@ -53,7 +53,7 @@ export async function openTorc(options: OpenOptions): Promise<BenchStore> {
   if (options.holdsAll === true) executor.warm();
   const files = { disk, compressor: new NativeCompressor(), executor };
   const ports = { clock, random: new SystemRandom(), probe: NO_OP_PROBE, ...files };
-  const node = await compose(
+  const node = await composeNode(
     ports,
     durability,
     torcOptions(
@@ -119,7 +119,7 @@ class TorcStore implements BenchStore {
   readonly #release: () => Promise<void>;
   readonly #key = new Uint8Array(keyBytes);
   readonly #value: Uint8Array;
-  readonly #next = new NextVersion();
+  readonly #next = new VersionToWrite();
   readonly #view = new ReadView();
   /**
    * The index of the key that the callbacks `#getOne` and `#writeOne` operate on. Passing it in a field avoids
@@ -233,7 +233,7 @@ class TorcStore implements BenchStore {
     let place: ScanResumePoint | undefined;
     do {
       const maxKeys = Math.min(pageKeys, limit - count);
-      place = await scanValues(this.#node, db, place, maxKeys, (key, start, end, value, from, to) => {
+      place = await scanLiveKeyValues(this.#node, db, place, maxKeys, (key, start, end, value, from, to) => {
         data.checkPair(key, start, end, value, from, to);
         count += 1;
       });

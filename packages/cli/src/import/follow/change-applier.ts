@@ -19,7 +19,7 @@ import type { TargetDatabases } from '../target/target-databases.ts';
 import type { ImportTarget } from '../target/target.ts';
 import { type PlannedChange, planChanges, type SourceKey, upperCaseArgument } from './change-plan.ts';
 import { KeyDumpReader } from './key-dumps.ts';
-import type { ControlConnection } from './control-connection.ts';
+import type { SourceControlConnection } from './source-control-connection.ts';
 
 /** The parts of the import that loaded the snapshot. */
 export interface ImportDestination {
@@ -55,7 +55,7 @@ export class ChangeApplier {
   changeCount = 0;
   writeCount = 0;
   readonly #to: ImportDestination;
-  readonly #source: ControlConnection;
+  readonly #source: SourceControlConnection;
   readonly #rdbHeader: string;
   readonly #pipeline: RequestPipeline<Outcome>;
   #db: number;
@@ -69,7 +69,7 @@ export class ChangeApplier {
   /** Problems that would otherwise be reported for each command. */
   readonly #reported = new Set<string>();
 
-  constructor(to: ImportDestination, source: ControlConnection, rdbHeader: string, db: number) {
+  constructor(to: ImportDestination, source: SourceControlConnection, rdbHeader: string, db: number) {
     this.#to = to;
     this.#source = source;
     this.#rdbHeader = rdbHeader;

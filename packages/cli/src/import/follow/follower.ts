@@ -10,11 +10,11 @@ import { LiveStatusLine } from '../../work-progress.ts';
 import type { DatabaseMap } from '../database-map.ts';
 import { ImportError } from '../import-error.ts';
 import { onInterrupt } from '../on-interrupt.ts';
-import type { ReplicaLink } from '../source/replica-link.ts';
-import { infoField, type SourceServer, SourceLost } from '../source/server-connection.ts';
+import type { ReplicationLink } from '../source/replication-link.ts';
+import { infoField, type SourceServer, SourceConnectionError } from '../source/server-connection.ts';
 import { ChangeApplier, type ImportDestination } from './change-applier.ts';
 import { sweepExpired } from './expiry-sweep.ts';
-import { ControlConnection, retryUntilConnected } from './control-connection.ts';
+import { SourceControlConnection, retryUntilConnected } from './source-control-connection.ts';
 
 const POLL_MS = 200;
 const CATCH_UP_CHECK_MS = 20;
@@ -24,11 +24,11 @@ const STREAM_LIMITS = { ...DEFAULT_REPLY_LIMITS, bulkBytes: 32 * 1024 * 1024 };
 
 export class SourceFollower {
   readonly line: LiveStatusLine = new LiveStatusLine(() => this.#statusText());
-  readonly #link: ReplicaLink;
+  readonly #link: ReplicationLink;
   readonly #map: DatabaseMap;
   readonly #applier: ChangeApplier;
-  readonly #dumpConnection: ControlConnection;
-  readonly #pollConnection: ControlConnection;
+  readonly #dumpConnection: SourceControlConnection;
+  readonly #pollConnection: SourceControlConnection;
   /** The target has all commands up to this offset. */
   #appliedOffset: number;
   /** The result of the latest poll, or `undefined` if that failed. */
@@ -39,11 +39,11 @@ export class SourceFollower {
   #isOver = false;
 
   /** The link has delivered its snapshot. */
-  constructor(server: SourceServer, link: ReplicaLink, to: ImportDestination) {
+  constructor(server: SourceServer, link: ReplicationLink, to: ImportDestination) {
     this.#link = link;
     this.#map = to.map;
-    this.#dumpConnection = new ControlConnection(server);
-    this.#pollConnection = new ControlConnection(server);
+    this.#dumpConnection = new SourceControlConnection(server);
+    this.#pollConnection = new SourceControlConnection(server);
     this.#applier = new ChangeApplier(to, this.#dumpConnection, link.rdbHeader, link.db);
     this.#appliedOffset = link.offset;
     this.#sourceOffset = link.offset;
@@ -89,7 +89,7 @@ export class SourceFollower {
     try {
       return await this.#link.chunk();
     } catch (error) {
-      if (!(error instanceof SourceLost)) throw error;
+      if (!(error instanceof SourceConnectionError)) throw error;
       if (!this.#isOver) this.line.note(`${error.message}; reconnecting`);
       return new Uint8Array(0);
     }
@@ -110,7 +110,7 @@ export class SourceFollower {
   async #watch(): Promise<void> {
     while (!this.#isOver && !this.#isStopping) {
       await this.#poll().catch((error: unknown) => {
-        if (!(error instanceof SourceLost)) throw error;
+        if (!(error instanceof SourceConnectionError)) throw error;
       });
       await sleep(POLL_MS);
       this.#noteSafety(this.#lagBytes() === 0 && performance.now() - this.#wroteMs >= QUIET_MS);
@@ -121,7 +121,7 @@ export class SourceFollower {
       await this.#pollConnection.runOnce((connection) => sweepExpired(connection, (db) => this.#map.includes(db)));
       await this.#catchUp();
     } catch (error) {
-      if (!(error instanceof SourceLost)) throw error;
+      if (!(error instanceof SourceConnectionError)) throw error;
       throw new ImportError('the source cannot be reached, so the target may lack its last changes');
     }
   }

@@ -7,7 +7,7 @@ import type { RdbEvent, RdbKey } from '@torc/rdb/events';
 import type { Reply } from '@torc/wire/resp/reply';
 import { ImportError, stripControlCharacters } from '../import-error.ts';
 import { infoField, type ServerConnection, textOfReply } from '../source/server-connection.ts';
-import { type RdbEventBatches, eventsOf } from '../source/source.ts';
+import { type RdbEventBatches, parseRdbChunk } from '../source/source.ts';
 import { CommandBuffer } from '../target/command-buffer.ts';
 import type { SourceKey } from './change-plan.ts';
 
@@ -73,9 +73,9 @@ export class KeyDumpReader {
     const reader = new RdbReader();
     reader.push(Buffer.concat([Buffer.from(this.#rdbHeader), await this.#connection.bytes(1), EMPTY_NAME]));
     for await (const chunk of this.#connection.chunks(sizeBytes - 1 - FOOTER_BYTES)) {
-      yield named(eventsOf(reader, chunk), key);
+      yield named(parseRdbChunk(reader, chunk), key);
     }
-    yield named(eventsOf(reader, FILE_END), key);
+    yield named(parseRdbChunk(reader, FILE_END), key);
     reader.finish();
     await this.#connection.bytes(FOOTER_BYTES + '\r\n'.length);
   }

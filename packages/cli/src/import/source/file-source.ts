@@ -9,7 +9,7 @@ import { RdbReader, hasRdbMagic } from '@torc/rdb/read/rdb-reader';
 import { InvalidArgumentError } from 'commander';
 import { JsonLinesDecoder } from '../../json-lines/decoder.ts';
 import { ImportError, stripControlCharacters } from '../import-error.ts';
-import { type RdbEventBatches, eventsOf, type ReadProgress, type ImportSource } from './source.ts';
+import { type RdbEventBatches, parseRdbChunk, type ReadProgress, type ImportSource } from './source.ts';
 
 const STANDARD_INPUT = '-';
 const CHUNK_BYTES = 256 * 1024;
@@ -76,7 +76,7 @@ async function* rdbRuns(chunks: Chunks): RdbEventBatches {
   let rest = '';
   for await (const chunk of chunks) {
     receivedBytes += chunk.length;
-    yield watched(eventsOf(reader, chunk));
+    yield watched(parseRdbChunk(reader, chunk));
     if (!reader.isDone) continue;
     const restAt = Math.max(0, chunk.length - (receivedBytes - reader.offset));
     rest += Buffer.from(chunk.subarray(restAt)).toString('latin1');

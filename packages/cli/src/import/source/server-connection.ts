@@ -4,11 +4,11 @@
  */
 import { connect, type Socket } from 'node:net';
 import { addAbortSignal } from 'node:stream';
-import { addressOf } from '@torc/client/connection/redis-url';
+import { formatHostPort } from '@torc/client/connection/redis-url';
 import { type Credentials, isAuthError, connectionSetupOf } from '@torc/client/connection/setup';
 import { socketErrorText, openTlsSocket } from '@torc/client/socket';
 import { lookupHost } from '@torc/server/net/host-resolver';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ImportError, stripControlCharacters } from '../import-error.ts';
 import type { CommandArgument } from '../target/command-buffer.ts';
@@ -20,10 +20,10 @@ export interface SourceServer {
 }
 
 /** The connection could not be made, or has ended. */
-export class SourceLost extends ImportError {}
+export class SourceConnectionError extends ImportError {}
 
 /** The source is running a long script, or loading its data. Like a lost connection, this is worth a retry. */
-class SourceBusy extends SourceLost {}
+class SourceBusy extends SourceConnectionError {}
 
 const CONNECT_MS = 10_000;
 /** A master pings its replicas every ten seconds by default. */
@@ -42,7 +42,7 @@ export class ServerConnection {
 
   private constructor({ host, port, credentials: { tls } }: SourceServer) {
     const options = { host, port, lookup: lookupHost };
-    this.address = addressOf(host, port);
+    this.address = formatHostPort(host, port);
     this.#socket = (tls === undefined ? connect(options) : openTlsSocket(options, tls)).setNoDelay(true);
     // The next read reports the error.
     this.#socket.on('error', () => {});
@@ -53,14 +53,14 @@ export class ServerConnection {
   static async open(server: SourceServer): Promise<ServerConnection> {
     const connection = new ServerConnection(server);
     try {
-      for (const request of [...connectionSetupOf(server.credentials, 0).requests, commandBytes(['PING'])]) {
+      for (const request of [...connectionSetupOf(server.credentials, 0).requests, encodeRespCommand(['PING'])]) {
         connection.write(request);
         connection.require('the login', await connection.reply());
       }
     } catch (error) {
       connection.close();
-      if (!(error instanceof SourceLost) || error instanceof SourceBusy) throw error;
-      throw new SourceLost(`${error.message}: ${adviceOn(error, server)}`);
+      if (!(error instanceof SourceConnectionError) || error instanceof SourceBusy) throw error;
+      throw new SourceConnectionError(`${error.message}: ${adviceOn(error, server)}`);
     }
     connection.#silenceMs = SILENCE_MS;
     return connection;
@@ -71,7 +71,7 @@ export class ServerConnection {
   }
 
   send(...words: readonly CommandArgument[]): void {
-    this.write(commandBytes(words));
+    this.write(encodeRespCommand(words));
   }
 
   /** An error reply is returned. */
@@ -83,7 +83,7 @@ export class ServerConnection {
   /** Returns the keys of a command, or `undefined` if the source cannot name them. */
   async keysOf(command: readonly Uint8Array[]): Promise<readonly Uint8Array[] | undefined> {
     // A command may have more arguments than a function call can take.
-    this.write(commandBytes(['COMMAND', 'GETKEYS', ...command]));
+    this.write(encodeRespCommand(['COMMAND', 'GETKEYS', ...command]));
     const reply = await this.reply();
     if (isBusy(reply)) this.require('COMMAND', reply);
     return Array.isArray(reply) ? (reply as Uint8Array[]) : undefined;
@@ -166,7 +166,9 @@ export class ServerConnection {
     } finally {
       clearTimeout(timer);
     }
-    throw new SourceLost(`the connection to the source ${this.address} failed: ${stripControlCharacters(why)}`);
+    throw new SourceConnectionError(
+      `the connection to the source ${this.address} failed: ${stripControlCharacters(why)}`,
+    );
   }
 
   /** Puts back the end of the latest chunk. */
@@ -188,7 +190,7 @@ function isBusy(reply: Reply): boolean {
 }
 
 /** Guesses why a new connection has failed. */
-function adviceOn({ message }: SourceLost, { credentials: { tls } }: SourceServer): string {
+function adviceOn({ message }: SourceConnectionError, { credentials: { tls } }: SourceServer): string {
   if (/ECONNREFUSED|ENOTFOUND|EAI_|UNREACH/.test(message)) return 'check the host and the port in its URL';
   if (tls === undefined) return 'check the port, and use rediss:// if it has TLS';
   if (/self.signed|unable to (verify|get)/.test(message)) return 'pass its CA certificate with --source-tls-ca';

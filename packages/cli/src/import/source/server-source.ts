@@ -3,7 +3,7 @@ import { SLOT_COUNT } from '@torc/base/position';
 import type { Reply } from '@torc/wire/resp/reply';
 import { ImportError } from '../import-error.ts';
 import { type DatabaseSize, databaseSizes } from './database-sizes.ts';
-import { ReplicaLink } from './replica-link.ts';
+import { ReplicationLink } from './replication-link.ts';
 import { infoField, type SourceServer, ServerConnection, textOfReply } from './server-connection.ts';
 import type { RdbEventBatches, ReadProgress, ImportSource } from './source.ts';
 
@@ -69,7 +69,7 @@ export class ServerSource implements ImportSource {
 }
 
 async function* snapshotOf(server: SourceServer, progress: ReadProgress, stop: AbortSignal): RdbEventBatches {
-  const link = new ReplicaLink(server);
+  const link = new ReplicationLink(server);
   try {
     yield* link.snapshot(progress, false, stop);
   } finally {

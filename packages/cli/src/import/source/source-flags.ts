@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { TorcError } from '@torc/client/api/errors';
 import { parseRedisUrl } from '@torc/client/connection/redis-url';
-import { requireSecureContext } from '@torc/client/socket';
+import { tlsContextOf } from '@torc/client/socket';
 import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { readPemFile } from '../../flags/node-flags.ts';
@@ -45,7 +45,7 @@ export function parseSourceServer(
     const password = flags.sourcePasswordFile === undefined ? variable : readPasswordFile(flags.sourcePasswordFile);
     const [ca, cert, key] = [flags.sourceTlsCa, flags.sourceTlsCert, flags.sourceTlsKey].map(readPemFile);
     const tls = isTls || (ca ?? cert ?? key) !== undefined ? { ca, cert, key } : undefined;
-    if (tls !== undefined) requireSecureContext(tls);
+    if (tls !== undefined) tlsContextOf(tls);
     return { host, port, db: bucket, credentials: { user, password, tls } };
   } catch (error) {
     if (!(error instanceof TorcError || error instanceof TextFileError)) throw error;

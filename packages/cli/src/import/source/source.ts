@@ -20,7 +20,7 @@ export interface ImportSource {
 }
 
 /** Pushes a chunk into the reader, and yields the events that it completes. */
-export function* eventsOf(reader: RdbReader, chunk: Uint8Array): Generator<RdbEvent> {
+export function* parseRdbChunk(reader: RdbReader, chunk: Uint8Array): Generator<RdbEvent> {
   reader.push(chunk);
   for (let event = reader.next(); event !== undefined; event = reader.next()) yield event;
 }

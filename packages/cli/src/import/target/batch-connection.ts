@@ -7,7 +7,7 @@ import type { ClientSocket } from '@torc/client/connection/platform';
 import type { ConnectionSetup } from '@torc/client/connection/setup';
 import { ErrorReply, PushReply, type Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
-import { CLIENT_PLATFORM } from '../../client-platform.ts';
+import { NODEJS_CLIENT_PLATFORM } from '../../client-platform.ts';
 
 /** Longer than any command may take; FLUSHDB on a ring has 60 s. */
 const SILENCE_MS = 65_000;
@@ -41,7 +41,7 @@ export class BatchConnection {
       data: (bytes: Uint8Array) => this.#receive(bytes),
       closed: (why: string) => this.close(why),
     };
-    this.#link = CLIENT_PLATFORM.dial(address, events, tls);
+    this.#link = NODEJS_CLIENT_PLATFORM.dial(address, events, tls);
   }
 
   /** Never rejects. If the connection ends, the batch resolves to the replies that have arrived. */

@@ -12,7 +12,7 @@ import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { OptionalPromise } from '../key-sink.ts';
 import type { BatchConnection } from './batch-connection.ts';
 import { CommandBuffer } from './command-buffer.ts';
-import { errorsIn, type RetryableFailure, retryableFailureOf } from './target-failures.ts';
+import { errorRepliesIn, type RetryableFailure, retryableFailureOf } from './target-failures.ts';
 import { connectionFailureOf, type ImportTarget } from './target.ts';
 
 export interface RequestHandler<Subject> {
@@ -188,7 +188,7 @@ export class RequestPipeline<Subject> {
       to += request.commandCount;
       const reply = replies[to - 1];
       const isPlain = request.commandCount === 1 && !(reply instanceof ErrorReply);
-      const errors = isPlain ? NO_ERRORS : errorsIn(replies, from, to);
+      const errors = isPlain ? NO_ERRORS : errorRepliesIn(replies, from, to);
       const retryable =
         reply === undefined
           ? connectionFailureOf(connection)

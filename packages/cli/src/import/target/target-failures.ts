@@ -23,7 +23,7 @@ const FENCE_MS = 3500;
 const NOTE_AFTER_MS = 5000;
 
 /** Returns the errors among `replies[from, to)`, including those within the reply of EXEC. */
-export function errorsIn(replies: readonly Reply[], from: number, to: number): ErrorReply[] {
+export function errorRepliesIn(replies: readonly Reply[], from: number, to: number): ErrorReply[] {
   const last = replies[to - 1];
   const all = [...replies.slice(from, to), ...(to - from > 1 && Array.isArray(last) ? (last as Reply[]) : [])];
   return all.filter((reply) => reply instanceof ErrorReply);

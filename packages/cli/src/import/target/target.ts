@@ -3,19 +3,19 @@
  * command, so an outdated or unreachable leader only costs speed.
  */
 import { SLOT_COUNT } from '@torc/base/position';
-import { addressOf } from '@torc/client/connection/redis-url';
+import { formatHostPort } from '@torc/client/connection/redis-url';
 import { type Credentials, connectionSetupOf } from '@torc/client/connection/setup';
 import { isClusterDisabled, SlotTable } from '@torc/client/ring/slot-table';
-import { commandBytes } from '@torc/wire/resp/command-bytes';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { NodeEndpoint } from '../../ask-node.ts';
 import { ImportError, stripControlCharacters } from '../import-error.ts';
 import { BatchConnection } from './batch-connection.ts';
 import type { CommandArgument } from './command-buffer.ts';
-import { errorsIn, type RetryableFailure, retryableFailureOf, TargetBackoff } from './target-failures.ts';
+import { errorRepliesIn, type RetryableFailure, retryableFailureOf, TargetBackoff } from './target-failures.ts';
 
 /** At a weaker level a write could become a hint, which may be delivered after a later write to its key. */
-const STRICT = commandBytes(['TORC.LEVEL', 'READ', 'strict', 'WRITE', 'strict']);
+const STRICT = encodeRespCommand(['TORC.LEVEL', 'READ', 'strict', 'WRITE', 'strict']);
 /** How long a node is avoided after a connection to it has failed. */
 const AVOID_MS = 60_000;
 
@@ -30,7 +30,7 @@ export class ImportTarget {
   readonly #routes = new Map<number, readonly BatchConnection[]>();
 
   constructor({ host, port, credentials }: NodeEndpoint, note: (line: string) => void) {
-    this.#seed = addressOf(host, port);
+    this.#seed = formatHostPort(host, port);
     this.#credentials = credentials;
     this.#note = note;
     this.#addresses = new Set([this.#seed]);
@@ -59,9 +59,9 @@ export class ImportTarget {
   async attempt(db: number, ...words: readonly CommandArgument[]): Promise<Reply> {
     for (const backoff = this.newBackoff(); ; ) {
       const connection = this.#connection(undefined, db);
-      const replies = await connection.send(commandBytes(words), 1);
+      const replies = await connection.send(encodeRespCommand(words), 1);
       const retryable =
-        replies.length === 0 ? connectionFailureOf(connection) : retryableFailureOf(errorsIn(replies, 0, 1));
+        replies.length === 0 ? connectionFailureOf(connection) : retryableFailureOf(errorRepliesIn(replies, 0, 1));
       if (retryable === undefined) return replies[0] as Reply;
       await backoff.wait(retryable);
     }

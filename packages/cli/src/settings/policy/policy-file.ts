@@ -6,8 +6,8 @@ import {
   DEFAULT_POLICY,
   type ScalingRule,
   type Policy,
-  type Signal,
-  SIGNALS,
+  type LoadSignal,
+  LOAD_SIGNALS,
 } from '@torc/server/autoscale/autoscale-settings';
 import { MAX_MEMBERS } from '@torc/server/settings/peer-list';
 import { InvalidArgumentError } from 'commander';
@@ -21,7 +21,7 @@ import { parseProviderSettings } from './provider-table.ts';
 const JOIN_TIMEOUT_MS = 600_000;
 const EVERY_MS = { min: 100, max: 3_600_000 };
 
-const THRESHOLDS: Readonly<Record<Signal, readonly [name: string, parse: (text: string) => number]>> = {
+const THRESHOLDS: Readonly<Record<LoadSignal, readonly [name: string, parse: (text: string) => number]>> = {
   disk: ['disk', parsePercent],
   eventLoop: ['event-loop', parsePercent],
   p99Ms: ['p99', parseTime],
@@ -76,7 +76,7 @@ function policyOf(top: PolicyTableReader): Policy {
 }
 
 function directionOf(table: PolicyTableReader, usual: ScalingRule): ScalingRule {
-  const thresholds = SIGNALS.flatMap((signal) => {
+  const thresholds = LOAD_SIGNALS.flatMap((signal) => {
     const [name, read] = THRESHOLDS[signal];
     const value = table.value(name, orOff(read)) ?? usual.thresholds[signal] ?? Infinity;
     return value === Infinity ? [] : [[signal, value] as const];
@@ -91,7 +91,7 @@ function directionOf(table: PolicyTableReader, usual: ScalingRule): ScalingRule 
 function requireConsistent({ everyMs, grow, maxNodes, minNodes, shrink }: Policy, top: PolicyTableReader): void {
   if (maxNodes < minNodes) top.problem('max-nodes', `must be at least min-nodes, which is ${minNodes}.`);
   if (everyMs < EVERY_MS.min || everyMs > EVERY_MS.max) top.problem('every', 'expected a duration from 100ms to 1h.');
-  for (const signal of SIGNALS) {
+  for (const signal of LOAD_SIGNALS) {
     const [name] = THRESHOLDS[signal];
     if ((shrink.thresholds[signal] ?? 0) < (grow.thresholds[signal] ?? Infinity)) continue;
     top.problem(`shrink.${name}`, `must be below grow.${name}, or the ring would keep growing and shrinking.`);

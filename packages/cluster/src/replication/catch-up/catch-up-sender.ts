@@ -23,7 +23,7 @@
  *    the leader's, as for a restored replica (`restored-replica-merger.ts`).
  * 7. Catch-up is rate-limited, unless writes are waiting for this follower or it lags only because its vote came late.
  * 8. A replica that is empty or in state `behind` is sent SSTables first, if the node supports that
- *    (`transfer-tracker.ts`).
+ *    (`snapshot-transfer-tracker.ts`).
  * 9. No comparison is needed if the follower's replica is complete and the leader knows every key changed since that
  *    replica's last known commit. Both replicas were equal at that commit, so they differ at most in those keys and in
  *    the follower's tail. The pieces then carry just these keys.
@@ -32,19 +32,19 @@
  *     last piece is acknowledged.
  */
 import { assert } from '@torc/base/assert';
-import { type Changes, type KeyPage, type EncodedKeys, rangeOf } from '../changes.ts';
+import { type Changes, type KeyPage, type EncodedKeys, byteRangeOfChanges } from '../changes.ts';
 import { REPLICATION_LIMITS } from '../codec/limits.ts';
 import { isCommitted } from '../leader/commits.ts';
 import { ALL_RANGES_DIFFER, type ProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { CatchUpDriver, Leader } from '../leader/leader.ts';
-import type { ReplicaInventory, MergePage } from '../messages.ts';
+import type { ReplicaInventory, ReplicaMergePage } from '../messages.ts';
 import { RestoredReplicaMerger } from './restored-replica-merger.ts';
 import { commitPositionOf } from '../persisted-state.ts';
-import type { ProgressInPhase, OutgoingStream, FollowerProgress } from '../leader/outgoing-stream.ts';
+import type { FollowerProgressInPhase, OutgoingStream, FollowerProgress } from '../leader/outgoing-stream.ts';
 import type { LogPosition } from '../position.ts';
 import { compareTerms } from '../term.ts';
-import { TransferTracker } from './transfer-tracker.ts';
+import { SnapshotTransferTracker } from './snapshot-transfer-tracker.ts';
 
 const NOTHING = new Uint8Array(0);
 const NO_KEYS: KeyPage = { changes: NOTHING, rest: undefined };
@@ -107,7 +107,7 @@ export class CatchUpSender implements CatchUpDriver {
     stream.setProgress(partition, { phase: 'needs-probe', fromMs: 0 });
   }
 
-  onOffer(stream: OutgoingStream, state: LeaderState, offer: MergePage): void {
+  onOffer(stream: OutgoingStream, state: LeaderState, offer: ReplicaMergePage): void {
     this.#restoredReplicas.onOffer(stream, state, offer);
   }
 
@@ -186,7 +186,7 @@ export class CatchUpSender implements CatchUpDriver {
     }
   }
 
-  #chooseMethod(stream: OutgoingStream, state: LeaderState, progress: ProgressInPhase<'catching-up'>): void {
+  #chooseMethod(stream: OutgoingStream, state: LeaderState, progress: FollowerProgressInPhase<'catching-up'>): void {
     const { flaws, nowMs, options, probe } = this.#context;
     const { copy, inventory, isGathered = false } = progress;
     const { backlog } = state.replica;
@@ -265,7 +265,7 @@ export class CatchUpSender implements CatchUpDriver {
     });
   }
 
-  #sendTables(stream: OutgoingStream, state: LeaderState, progress: ProgressInPhase<'sending-tables'>): void {
+  #sendTables(stream: OutgoingStream, state: LeaderState, progress: FollowerProgressInPhase<'sending-tables'>): void {
     const { partition, term } = state;
     const { inPlace, number } = progress;
     // Reset the progress timeout while waiting for the SSTable transfer, which has its own deadline.
@@ -274,7 +274,10 @@ export class CatchUpSender implements CatchUpDriver {
     if (progress.tracker === undefined) {
       const isWanted = (): boolean => !stream.isOver && stream.progressOf(partition) === begun;
       const transfer = this.#context.tables.send({ partition, follower: stream.to, term, append: number, isWanted });
-      const begun: FollowerProgress = { ...progress, tracker: new TransferTracker(this.#context, state, transfer) };
+      const begun: FollowerProgress = {
+        ...progress,
+        tracker: new SnapshotTransferTracker(this.#context, state, transfer),
+      };
       return stream.setProgress(partition, begun);
     }
     const remainder = progress.tracker.poll();
@@ -289,7 +292,7 @@ export class CatchUpSender implements CatchUpDriver {
     stream.setProgress(partition, { phase: 'sending-pieces', ...remainder, ...pieces });
   }
 
-  #sendPieces(stream: OutgoingStream, state: LeaderState, progress: ProgressInPhase<'sending-pieces'>): void {
+  #sendPieces(stream: OutgoingStream, state: LeaderState, progress: FollowerProgressInPhase<'sending-pieces'>): void {
     const { store, options } = this.#context;
     const { partition, replica, term } = state;
     const { inPlace, isOld, tail } = progress;
@@ -315,7 +318,7 @@ export class CatchUpSender implements CatchUpDriver {
           break;
         tail.pop();
         if (changes.length === 0) continue;
-        stream.addEntry(partition, rangeOf(changes));
+        stream.addEntry(partition, byteRangeOfChanges(changes));
         stream.setProgress(partition, { ...progress, number: this.#leader.openAppend() });
       }
       return;
@@ -362,7 +365,7 @@ export class CatchUpSender implements CatchUpDriver {
   #sendChanged(
     stream: OutgoingStream,
     { partition, term }: LeaderState,
-    progress: ProgressInPhase<'sending-pieces'>,
+    progress: FollowerProgressInPhase<'sending-pieces'>,
     changed: EncodedKeys[],
   ): void {
     const keys = changed.at(-1);

@@ -12,16 +12,16 @@
 import type { EncodedKeys, KeySet } from '../changes.ts';
 import { comparePositions, type LogPosition } from '../position.ts';
 
-export interface KeyBudget {
+export interface MissedKeysMemoryBudget {
   freeBytes: number;
 }
 
 export class MissedKeys {
   readonly since: LogPosition;
-  readonly #budget: KeyBudget;
+  readonly #budget: MissedKeysMemoryBudget;
   #keys: KeySet | undefined;
 
-  constructor(since: LogPosition, keys: KeySet, budget: KeyBudget) {
+  constructor(since: LogPosition, keys: KeySet, budget: MissedKeysMemoryBudget) {
     this.since = since;
     this.#keys = keys;
     this.#budget = budget;

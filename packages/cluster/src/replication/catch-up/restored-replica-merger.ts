@@ -14,12 +14,12 @@
  * 5. An old replica that is half overwritten may have a collection's head without its pages. So if there are pages, it
  *    becomes `behind` first, and cannot be elected. The leader waits until the merged records are on its own disk.
  */
-import { type MergeSource, rangeOf } from '../changes.ts';
+import { type ReplicaMergeSource, byteRangeOfChanges } from '../changes.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { Leader } from '../leader/leader.ts';
-import type { ReplicaInventory, MergePage } from '../messages.ts';
-import type { ProgressInPhase, OutgoingStream } from '../leader/outgoing-stream.ts';
+import type { ReplicaInventory, ReplicaMergePage } from '../messages.ts';
+import type { FollowerProgressInPhase, OutgoingStream } from '../leader/outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
 import { compareTerms } from '../term.ts';
 
@@ -52,7 +52,7 @@ export class RestoredReplicaMerger {
       const progress = stream.progressOf(partition);
       return !stream.isOver && progress?.phase === 'gathering' && progress.source === source;
     };
-    const source: MergeSource = { partition, isAncestor: inventory.state === 'whole', isWanted };
+    const source: ReplicaMergeSource = { partition, isAncestor: inventory.state === 'whole', isWanted };
     stream.setProgress(partition, {
       phase: 'gathering',
       source,
@@ -63,7 +63,7 @@ export class RestoredReplicaMerger {
     });
   }
 
-  requestPage(stream: OutgoingStream, state: LeaderState, progress: ProgressInPhase<'gathering'>): void {
+  requestPage(stream: OutgoingStream, state: LeaderState, progress: FollowerProgressInPhase<'gathering'>): void {
     const { nowMs, options } = this.#context;
     const { partition, term } = state;
     const isAsked = progress.number > 0;
@@ -82,14 +82,14 @@ export class RestoredReplicaMerger {
     if (stream.ackedSentMs > nowMs - options.stuckMs) state.progressMs = nowMs;
   }
 
-  onOffer(stream: OutgoingStream, state: LeaderState, { term, changes, next }: MergePage): void {
+  onOffer(stream: OutgoingStream, state: LeaderState, { term, changes, next }: ReplicaMergePage): void {
     const { store, nowMs, probe } = this.#context;
     const { partition } = state;
     const progress = stream.progressOf(partition);
     if (progress?.phase !== 'gathering' || compareTerms(state.term, term) !== 0) return;
     const isAll = store.gather(progress.source, { changes, next }, (change) => {
       probe.reached('leader: an old copy had more');
-      return this.#leader.append(state, rangeOf(change));
+      return this.#leader.append(state, byteRangeOfChanges(change));
     });
     // Stop if the leader ran out of space before it had merged all the records in this page. The follower will be asked
     // for the same page again.

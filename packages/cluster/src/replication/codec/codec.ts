@@ -118,7 +118,7 @@ function writeAck(writer: ItemWriter, ack: Ack): void {
   writeReceipt(writer, ack);
   writer.list(ack.rejected, items.writePartitionTerm);
   writer.list(ack.inventories, items.writeProbeReply);
-  writer.list(ack.offers, items.writeMergePage);
+  writer.list(ack.offers, items.writeReplicaMergePage);
   writer.number(ack.condition);
 }
 
@@ -131,7 +131,7 @@ function readAck(reader: ItemReader): Ack {
     echoMs,
     rejected: reader.list(items.readPartitionTerm),
     inventories: reader.list(items.readProbeReply),
-    offers: reader.list(items.readMergePage),
+    offers: reader.list(items.readReplicaMergePage),
     condition: reader.number(),
   };
 }

@@ -4,7 +4,7 @@
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { readU32, writeU32 } from '@torc/base/bytes';
-import { type ChangeRange, type Changes, changesIn, rangeOf } from '../changes.ts';
+import { type ChangesByteRange, type Changes, changesInByteRange, byteRangeOfChanges } from '../changes.ts';
 
 export interface Entries {
   /** Two u32 per entry: its partition, and the end offset of its changes. */
@@ -19,10 +19,10 @@ export interface Entry {
   readonly changes: Changes;
 }
 
-export const INDEX_BYTES = 8;
+export const INDEX_BYTES_PER_ENTRY = 8;
 export const NO_ENTRIES: Entries = { index: new Uint8Array(0), changes: new Uint8Array(0) };
 
-const NO_RANGE = rangeOf(NO_ENTRIES.changes);
+const NO_RANGE = byteRangeOfChanges(NO_ENTRIES.changes);
 
 /** A buffer that has grown beyond this size is not reused. */
 const KEEP_BYTES = 2 * 1024 * 1024;
@@ -48,15 +48,15 @@ export class EntriesWriter {
   }
 
   /** The caller must leave the bytes unchanged until the entries have been taken and sent. */
-  add(partition: number, { words, start, end }: ChangeRange): void {
+  add(partition: number, { words, start, end }: ChangesByteRange): void {
     const run = this.#run;
     if (words !== run.words || start !== run.end) {
-      if (run.end > run.start) this.#changes.raw(changesIn(run));
+      if (run.end > run.start) this.#changes.raw(changesInByteRange(run));
       run.words = words;
       run.start = start;
     }
     run.end = end;
-    const at = this.#index.grow(INDEX_BYTES);
+    const at = this.#index.grow(INDEX_BYTES_PER_ENTRY);
     writeU32(this.#index.bytes, at, partition);
     writeU32(this.#index.bytes, at + 4, this.#changes.end - this.#changesAt + end - run.start);
   }
@@ -65,7 +65,7 @@ export class EntriesWriter {
   take(): Entries {
     if (this.isEmpty) return NO_ENTRIES;
     const index = this.#index.bytes.subarray(this.#indexAt, this.#index.end);
-    let changes = changesIn(this.#run);
+    let changes = changesInByteRange(this.#run);
     if (this.#changes.end > this.#changesAt) {
       this.#changes.raw(changes);
       changes = this.#changes.bytes.subarray(this.#changesAt, this.#changes.end);
@@ -84,7 +84,7 @@ export class EntriesWriter {
     this.#goBack(indexAt, changesAt);
     // Copy the remaining entries before adding them again, because `add` overwrites the buffer that they point into.
     const cloned = kept.map((entry) => ({ ...entry, changes: entry.changes.slice() }));
-    for (const entry of cloned) this.add(entry.partition, rangeOf(entry.changes));
+    for (const entry of cloned) this.add(entry.partition, byteRangeOfChanges(entry.changes));
   }
 
   /** Call when all entries have been sent. The next `add` overwrites them. */
@@ -104,7 +104,7 @@ export class EntriesWriter {
 /** Decodes the entries into one object each. Too slow for the hot path. */
 export function unpackEntries({ index, changes }: Entries): Entry[] {
   const entries: Entry[] = [];
-  for (let at = 0, start = 0; at < index.length; at += INDEX_BYTES) {
+  for (let at = 0, start = 0; at < index.length; at += INDEX_BYTES_PER_ENTRY) {
     const end = readU32(index, at + 4);
     entries.push({ partition: readU32(index, at), changes: changes.subarray(start, end) });
     start = end;
@@ -113,14 +113,14 @@ export function unpackEntries({ index, changes }: Entries): Entry[] {
 }
 
 /** Returns the partition of the entry that contains this offset of `changes`. */
-export function partitionAt({ index }: Entries, offset: number): number {
+export function partitionOfEntryAt({ index }: Entries, offset: number): number {
   let at = 0;
-  while (readU32(index, at + 4) <= offset) at += INDEX_BYTES;
+  while (readU32(index, at + 4) <= offset) at += INDEX_BYTES_PER_ENTRY;
   return readU32(index, at);
 }
 
 export function packEntries(entries: readonly Entry[]): Entries {
   const writer = new EntriesWriter();
-  for (const { partition, changes } of entries) writer.add(partition, rangeOf(changes));
+  for (const { partition, changes } of entries) writer.add(partition, byteRangeOfChanges(changes));
   return writer.take();
 }

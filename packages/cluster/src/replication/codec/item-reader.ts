@@ -1,7 +1,7 @@
 /** Reads the format of `ItemWriter`. It rejects a field that could have been omitted, so each item has one encoding. */
 import { ByteReader } from '@torc/base/byte-reader';
 import { readU32 } from '@torc/base/bytes';
-import { type Entries, INDEX_BYTES, NO_ENTRIES } from './entries.ts';
+import { type Entries, INDEX_BYTES_PER_ENTRY, NO_ENTRIES } from './entries.ts';
 import { REPLICATION_LIMITS as LIMITS } from './limits.ts';
 import { ZERO_POSITION, type LogPosition } from '../position.ts';
 import { compareTerms, NO_TERM, type Term } from '../term.ts';
@@ -108,9 +108,9 @@ export class ItemReader extends ByteReader {
   /** Reads an append's entries. The result points into the message's bytes. */
   entries(): Entries {
     if (!this.flag()) return NO_ENTRIES;
-    const index = this.raw(this.#count() * INDEX_BYTES);
+    const index = this.raw(this.#count() * INDEX_BYTES_PER_ENTRY);
     let end = 0;
-    for (let at = 0; at < index.length; at += INDEX_BYTES) {
+    for (let at = 0; at < index.length; at += INDEX_BYTES_PER_ENTRY) {
       const start = end;
       end = readU32(index, at + 4);
       this.require(start <= end, 'the end offset of an entry is before its start offset');

@@ -5,7 +5,7 @@
  */
 import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { type Entries, INDEX_BYTES } from './entries.ts';
+import { type Entries, INDEX_BYTES_PER_ENTRY } from './entries.ts';
 import { REPLICATION_LIMITS as LIMITS } from './limits.ts';
 import { ZERO_POSITION, type LogPosition } from '../position.ts';
 import { compareTerms, NO_TERM, type Term } from '../term.ts';
@@ -43,7 +43,7 @@ export class ItemWriter extends ByteWriter {
 
   entries({ index, changes }: Entries): void {
     if (!this.flag(index.length > 0)) return;
-    this.#count(index.length / INDEX_BYTES);
+    this.#count(index.length / INDEX_BYTES_PER_ENTRY);
     this.raw(index);
     this.raw(changes);
   }

@@ -18,7 +18,7 @@ import type {
   CatchUp,
   SavedReply,
   LoggedRequest,
-  MergePage,
+  ReplicaMergePage,
   FullCopyChunk,
   PartitionTerm,
   RefusalReason,
@@ -118,13 +118,17 @@ export function readProbe(reader: ItemReader, before: ProbeRequest | undefined):
   return { ...probe, from: reader.flag() ? reader.blob() : undefined };
 }
 
-export function writeMergePage(writer: ItemWriter, offer: MergePage, before: MergePage | undefined): void {
+export function writeReplicaMergePage(
+  writer: ItemWriter,
+  offer: ReplicaMergePage,
+  before: ReplicaMergePage | undefined,
+): void {
   writePartitionTerm(writer, offer, before);
   writer.blob(offer.changes);
   if (writer.flag(offer.next !== undefined)) writer.blob(offer.next as Uint8Array);
 }
 
-export function readMergePage(reader: ItemReader, before: MergePage | undefined): MergePage {
+export function readReplicaMergePage(reader: ItemReader, before: ReplicaMergePage | undefined): ReplicaMergePage {
   const probe = readPartitionTerm(reader, before);
   return { ...probe, changes: reader.blob(), next: reader.flag() ? reader.blob() : undefined };
 }

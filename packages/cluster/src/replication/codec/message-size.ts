@@ -6,7 +6,7 @@ import type { Changes, EncodedKeys } from '../changes.ts';
 import type { SavedReply, LoggedRequest } from '../messages.ts';
 
 /** Estimated size of a decoded item, without its payload. */
-export const ITEM_BYTES = 100;
+export const ITEM_OVERHEAD_BYTES = 100;
 
 interface Item {
   readonly changes?: Changes;
@@ -16,8 +16,8 @@ interface Item {
 }
 
 export function sizeOf({ changes, requests, inventory, reply }: Item): number {
-  let bytes = ITEM_BYTES + (changes?.length ?? 0) + (reply?.length ?? 0);
-  if (requests !== undefined) for (const request of requests) bytes += ITEM_BYTES + request.reply.length;
+  let bytes = ITEM_OVERHEAD_BYTES + (changes?.length ?? 0) + (reply?.length ?? 0);
+  if (requests !== undefined) for (const request of requests) bytes += ITEM_OVERHEAD_BYTES + request.reply.length;
   return bytes + (inventory?.tail.length ?? 0);
 }
 

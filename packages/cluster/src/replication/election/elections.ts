@@ -26,7 +26,7 @@ import {
   type VoteRequest,
   type RefusalReason,
   type VoteRefusal,
-  STOPPING,
+  NODE_STOPPING_FLAG,
   type Vote,
 } from '../messages.ts';
 import { comparePositions } from '../position.ts';
@@ -273,7 +273,7 @@ export class Elections {
 
   #isEligible({ copy, placement }: Replica): boolean {
     const { conditions, node } = this.#context;
-    if (((conditions.get(node) ?? 0) & STOPPING) !== 0) return false;
+    if (((conditions.get(node) ?? 0) & NODE_STOPPING_FLAG) !== 0) return false;
     const isWhole = copy.state === 'whole' || copy.state === 'old';
     return isWhole && placement.replicas.some((replica) => replica.node === node && replica.counts);
   }

@@ -18,14 +18,14 @@ import { readU32, dataViewOf } from '@torc/base/bytes';
 import { Backlog } from '../backlog.ts';
 import type { Changes } from '../changes.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
-import { type Entry, INDEX_BYTES, packEntries, unpackEntries } from '../codec/entries.ts';
-import { IncomingStream, NO_BATCH } from './incoming-stream.ts';
+import { type Entry, INDEX_BYTES_PER_ENTRY, packEntries, unpackEntries } from '../codec/entries.ts';
+import { IncomingStream, NO_LOG_BATCH } from './incoming-stream.ts';
 import type { Leader } from '../leader/leader.ts';
 import {
   commitPositionOf,
   compareStreams,
-  horizonOf,
-  detachedFromStream,
+  tombstonePurgeHorizonOf,
+  stateAfterLeavingStream,
   type ReplicationStreamId,
 } from '../persisted-state.ts';
 import type { Append, ProbeRequest, ReplicaInventory, CatchUp, FullCopyChunk } from '../messages.ts';
@@ -68,8 +68,8 @@ export class Follower {
       if (!incoming.owesAck) this.#pendingAcks.push(incoming);
       incoming.scheduleAck(store.batch, append.number, append.sentMs);
     } else {
-      incoming.scheduleAck(NO_BATCH, append.number, append.sentMs);
-      this.#acknowledge(incoming, NO_BATCH);
+      incoming.scheduleAck(NO_LOG_BATCH, append.number, append.sentMs);
+      this.#acknowledge(incoming, NO_LOG_BATCH);
     }
     for (const { partition, term } of append.handOvers) this.#onHandOver(incoming, partition, term);
   }
@@ -204,7 +204,7 @@ export class Follower {
     const { changes, index } = entries;
     const words = dataViewOf(changes);
     let areAll = true;
-    for (let at = 0, start = 0; at < index.length; at += INDEX_BYTES) {
+    for (let at = 0, start = 0; at < index.length; at += INDEX_BYTES_PER_ENTRY) {
       const partition = readU32(index, at);
       const end = readU32(index, at + 4);
       const backlog = incoming.replicating.get(partition);
@@ -287,7 +287,7 @@ export class Follower {
    */
   #markBehind(replica: Replica, { mark }: IncomingStream, at: LogPosition): void {
     assert(replica.role.kind === 'follower', 'I3: only its leader replaces a copy');
-    const { commit, horizon } = detachedFromStream(replica.copy);
+    const { commit, horizon } = stateAfterLeavingStream(replica.copy);
     replica.copy = { state: 'behind', at, commit, horizon, stream: mark };
     this.#context.store.markPartition(replica.partition, replica.mark);
   }
@@ -369,7 +369,7 @@ export class Follower {
     const trusted = copying === undefined || flaws.requestsOutliveCopy ? since : ZERO_POSITION;
     replica.requests.replaceAfter(flaws.undoneRepliesKept ? at : trusted, at, requests, known);
     const state = isOld && !settled.includes(partition) ? 'old' : 'whole';
-    replica.copy = { state, at, commit: since, horizon: horizonOf(replica.copy), stream: incoming.mark };
+    replica.copy = { state, at, commit: since, horizon: tombstonePurgeHorizonOf(replica.copy), stream: incoming.mark };
     this.#becomeFollower(replica, incoming, term, undefined);
     store.markPartition(partition, replica.mark);
     this.#context.onCatchUp?.(copying === undefined && changes.length === 0 ? 'equal' : 'complete');

@@ -5,7 +5,7 @@
 import { PartitionMap } from '../../ring/partition-map.ts';
 import type { Backlog } from '../backlog.ts';
 import type { PersistedStreamState, ReplicationStreamId } from '../persisted-state.ts';
-import type { Ack, Append, ReplicaInventory, MergePage, PartitionTerm } from '../messages.ts';
+import type { Ack, Append, ReplicaInventory, ReplicaMergePage, PartitionTerm } from '../messages.ts';
 import { splitMessage } from '../codec/message-size.ts';
 import type { Term } from '../term.ts';
 
@@ -13,7 +13,7 @@ import type { Term } from '../term.ts';
  * Used in place of a storage batch number when an append writes nothing to disk. It is lower than every real batch
  * number, so the append's acknowledgement waits only for earlier acknowledgements, not for a disk sync.
  */
-export const NO_BATCH = -1;
+export const NO_LOG_BATCH = -1;
 
 interface Due {
   readonly batch: number;
@@ -43,7 +43,7 @@ export class IncomingStream {
    */
   #lastChange: number | undefined;
   readonly #due: Due[] = [];
-  readonly #offers: { readonly batch: number; readonly offer: MergePage }[] = [];
+  readonly #offers: { readonly batch: number; readonly offer: ReplicaMergePage }[] = [];
   readonly #inventories: { batch: number; partition: number; term: Term; inventory: ReplicaInventory }[] = [];
 
   constructor(from: number, name: ReplicationStreamId) {
@@ -90,7 +90,7 @@ export class IncomingStream {
     this.#inventories.push({ batch, partition, term, inventory });
   }
 
-  reportOffer(batch: number, offer: MergePage): void {
+  reportOffer(batch: number, offer: ReplicaMergePage): void {
     this.#offers.push({ batch, offer });
   }
 

@@ -11,7 +11,7 @@
  * 4. Nothing is delayed while commands are waiting for more replicas than a majority.
  */
 import type { ProtocolContext } from '../protocol-context.ts';
-import type { CommitGroup } from './commits.ts';
+import type { ReplicaSetCommitState } from './commits.ts';
 import type { OutgoingStream } from './outgoing-stream.ts';
 
 /**
@@ -58,7 +58,7 @@ export class AppendBatcher {
   }
 
   /** Sets `isUrgent` on each `pending` stream whose next append must be sent now instead of being deferred. */
-  plan(pending: readonly OutgoingStream[], groups: readonly CommitGroup[]): void {
+  plan(pending: readonly OutgoingStream[], groups: readonly ReplicaSetCommitState[]): void {
     const { nowMs, outbox, ownStream, probe } = this.#context;
     const mayDefer = this.#isSteady(nowMs) || probe.cruel('append-deferred');
     for (const stream of pending) {
@@ -108,7 +108,7 @@ export class AppendBatcher {
  * picks enough of the fastest followers to form a majority with the leader, preferring those on which `isUrgent` is
  * already set.
  */
-function chooseMajority({ followers, majority }: CommitGroup, nowMs: number): void {
+function chooseMajority({ followers, majority }: ReplicaSetCommitState, nowMs: number): void {
   const needed = majority - 1;
   let chosen = 0;
   for (const stream of followers) {

@@ -10,7 +10,7 @@ import type { PlantedReplicationBugs } from '../planted-bugs.ts';
 import type { LeaderState } from './leader-state.ts';
 import type { OutgoingStream } from './outgoing-stream.ts';
 
-export class CommitGroup {
+export class ReplicaSetCommitState {
   readonly key: string;
   readonly followers: readonly OutgoingStream[];
   readonly majority: number;
@@ -85,8 +85,8 @@ export class CommitGroup {
 }
 
 export class CommitTracker {
-  readonly active: CommitGroup[] = [];
-  readonly #groups = new Map<string, CommitGroup>();
+  readonly active: ReplicaSetCommitState[] = [];
+  readonly #groups = new Map<string, ReplicaSetCommitState>();
   readonly #flaws: Partial<PlantedReplicationBugs>;
   #upTo = 0;
 
@@ -114,7 +114,7 @@ export class CommitTracker {
     this.remove(state);
     let group = this.#groups.get(key);
     if (group === undefined) {
-      group = new CommitGroup(key, caughtUp, replica.majority);
+      group = new ReplicaSetCommitState(key, caughtUp, replica.majority);
       this.#groups.set(key, group);
     }
     this.activate(group, ownSynced);
@@ -146,7 +146,7 @@ export class CommitTracker {
    * Adds a group of partitions to those whose commit number is recomputed. Call it when one of the partitions is
    * written to, or has other work that waits for a commit.
    */
-  activate(group: CommitGroup, ownSynced: number): void {
+  activate(group: ReplicaSetCommitState, ownSynced: number): void {
     if (group.activity !== 'idle') return;
     group.activity = 'activated';
     group.committed = Math.max(group.committed, group.count(ownSynced));
@@ -158,10 +158,10 @@ export class CommitTracker {
    * acknowledgements have arrived or the local disk has synced. `onAdvance` is called for each group whose commit index
    * increased.
    */
-  advance(ownSynced: number, nowMs: number, onAdvance: (group: CommitGroup) => void): void {
+  advance(ownSynced: number, nowMs: number, onAdvance: (group: ReplicaSetCommitState) => void): void {
     const { active } = this;
     for (let at = 0; at < active.length; ) {
-      const group = active[at] as CommitGroup;
+      const group = active[at] as ReplicaSetCommitState;
       const committed = group.count(ownSynced);
       group.startClock(nowMs);
       if (committed > group.committed) {
@@ -176,8 +176,8 @@ export class CommitTracker {
 
   #deactivate(at: number): void {
     const { active } = this;
-    (active[at] as CommitGroup).activity = 'idle';
-    const last = active.pop() as CommitGroup;
+    (active[at] as ReplicaSetCommitState).activity = 'idle';
+    const last = active.pop() as ReplicaSetCommitState;
     if (at < active.length) active[at] = last;
   }
 

@@ -1,17 +1,17 @@
 /** The ids and replies of forwarded requests that are replicated together with one entry. */
 import { REPLICATION_LIMITS } from '../codec/limits.ts';
 import { sizeOf } from '../codec/message-size.ts';
-import type { ReplicatedRequest, IdentifiedReply, SavedReply, RequestId } from '../messages.ts';
+import type { ReplicatedRequest, ReplyWithRequestId, SavedReply, RequestId } from '../messages.ts';
 import { NO_REPLY } from '../request-log.ts';
 
 const NO_REQUESTS: readonly ReplicatedRequest[] = [];
 
 /** Lists the request that made the entry, if it has an id, and then `others`. A reply that is too long is left out. */
-export function requestsForEntry(
+export function requestsToReplicateWithEntry(
   partition: number,
   id: RequestId | undefined,
   reply: SavedReply = NO_REPLY,
-  others?: readonly IdentifiedReply[],
+  others?: readonly ReplyWithRequestId[],
 ): readonly ReplicatedRequest[] {
   if (id === undefined) return NO_REQUESTS;
   const requests = [{ partition, id, reply: reply.length > REPLICATION_LIMITS.replyBytes ? NO_REPLY : reply }];

@@ -1,6 +1,6 @@
 /** The volatile state of one partition's leader, for one term. */
 import type { Backlog } from '../backlog.ts';
-import type { CommitGroup } from './commits.ts';
+import type { ReplicaSetCommitState } from './commits.ts';
 import type { OutgoingStream } from './outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
 import type { Term } from '../term.ts';
@@ -30,7 +30,7 @@ export class LeaderState {
   gathered = 0;
   /** The number of the last append (replication message) that changed the partition. */
   touched: number;
-  group: CommitGroup | undefined;
+  group: ReplicaSetCommitState | undefined;
   /** The streams to the partition's other replicas. */
   streams: readonly OutgoingStream[] = [];
   /** The number of log entries written in this term. */

@@ -13,14 +13,14 @@
  */
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
-import type { ChangeRange } from '../changes.ts';
-import { CommitTracker, type CommitGroup, isCommitted } from './commits.ts';
+import type { ChangesByteRange } from '../changes.ts';
+import { CommitTracker, type ReplicaSetCommitState, isCommitted } from './commits.ts';
 import { AppendBatcher } from './append-batcher.ts';
 import { sizeOfRequests } from './entry-requests.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
 import { LeaderState, type CommitWaiter } from './leader-state.ts';
-import { compareStreams, detachedFromStream } from '../persisted-state.ts';
-import type { Ack, ReplicatedRequest, ReplicaInventory, MergePage, PartitionTerm } from '../messages.ts';
+import { compareStreams, stateAfterLeavingStream } from '../persisted-state.ts';
+import type { Ack, ReplicatedRequest, ReplicaInventory, ReplicaMergePage, PartitionTerm } from '../messages.ts';
 import type { OutgoingStream, RepairMode } from './outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
 import { OutgoingStreams } from './streams.ts';
@@ -42,7 +42,7 @@ export interface CatchUpDriver {
   /** Handles a follower's report of its replica's state, sent in reply to a probe of the current term. */
   onInventory(stream: OutgoingStream, partition: number, inventory: ReplicaInventory): void;
   /** Merges a page of records from a follower's `old` copy (restored or pre-upgrade data) into the leader's copy. */
-  onOffer(stream: OutgoingStream, state: LeaderState, offer: MergePage): void;
+  onOffer(stream: OutgoingStream, state: LeaderState, offer: ReplicaMergePage): void;
   /** Called once per term, when the leader of a partition starts to accept commands. */
   onServing(state: LeaderState, streams: Iterable<OutgoingStream>): void;
 }
@@ -93,7 +93,7 @@ export class Leader {
   #turnHasAppend = false;
   /** Whether the leader has written to the local disk during the current event-loop turn. */
   #isDirty = false;
-  readonly #onAdvance = (group: CommitGroup): void => {
+  readonly #onAdvance = (group: ReplicaSetCommitState): void => {
     this.#context.timeouts.observe(group.advancedMs - group.confirmedMs);
     if (group.busy.size > 0) for (const state of group.busy) this.#runCommitWaiters(state);
   };
@@ -157,7 +157,7 @@ export class Leader {
     assert(compareTerms(replica.copy.at.term, term) < 0, 'I6: a new term lies after the position of the copy');
     const first = this.openAppend();
     this.#isDirty = true;
-    const copy = detachedFromStream(replica.copy);
+    const copy = stateAfterLeavingStream(replica.copy);
     // `horizon` is the timestamp below which tombstones may be purged. This replica may already have purged such
     // tombstones, so they may be missing from any full copy that it sends. Followers need to know that, so the
     // announced `horizon` must be at least as high as this replica's.
@@ -182,7 +182,7 @@ export class Leader {
   }
 
   /** Adds a command's changes to the append being assembled, and returns that append's number. */
-  append(state: LeaderState, changes: ChangeRange, requests: readonly ReplicatedRequest[] = []): number {
+  append(state: LeaderState, changes: ChangesByteRange, requests: readonly ReplicatedRequest[] = []): number {
     const { backlog, partition, replica, term, group } = state;
     const { words, start, end } = changes;
     const { store, flaws, options } = this.#context;
@@ -434,7 +434,7 @@ export class Leader {
     if (nowMs >= this.#announceMs && this.#isHeartbeatDue()) this.#sendHeartbeats();
   }
 
-  #review(group: CommitGroup, stalledMs: number): void {
+  #review(group: ReplicaSetCommitState, stalledMs: number): void {
     const { nowMs, options } = this.#context;
     group.startClock(nowMs);
     // If this process was paused for long, restart the timer that measures the wait for a commit. Otherwise the next

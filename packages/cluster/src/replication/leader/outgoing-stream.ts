@@ -11,7 +11,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
-import type { ChangeRange, ReplicaComparison, MergeSource, EncodedKeys } from '../changes.ts';
+import type { ChangesByteRange, ReplicaComparison, ReplicaMergeSource, EncodedKeys } from '../changes.ts';
 import { EntriesWriter } from '../codec/entries.ts';
 import type { ReplicationStreamId } from '../persisted-state.ts';
 import type {
@@ -23,11 +23,11 @@ import type {
   FullCopyChunk,
   PartitionTerm,
 } from '../messages.ts';
-import { ITEM_BYTES, sizeOf } from '../codec/message-size.ts';
+import { ITEM_OVERHEAD_BYTES, sizeOf } from '../codec/message-size.ts';
 import type { Term } from '../term.ts';
 
 /** The records that remain to be sent after the table files have been transferred. */
-export interface RecordsAfterTransfer {
+export interface RecordsToSendAfterSnapshot {
   readonly tail: EncodedKeys[];
   readonly comparison: ReplicaComparison | undefined;
 }
@@ -41,7 +41,7 @@ export type FollowerProgress =
    */
   | {
       readonly phase: 'gathering';
-      readonly source: MergeSource;
+      readonly source: ReplicaMergeSource;
       readonly inventory: ReplicaInventory;
       /** The first key of the next page of records to request from the follower. */
       readonly from: Uint8Array;
@@ -77,7 +77,7 @@ export type FollowerProgress =
        * Tracks the transfer of the SSTables. Undefined until the follower has acknowledged the first message of the
        * full copy.
        */
-      readonly tracker: { poll(): RecordsAfterTransfer | 'failed' | undefined } | undefined;
+      readonly tracker: { poll(): RecordsToSendAfterSnapshot | 'failed' | undefined } | undefined;
     }
   | {
       readonly phase: 'sending-pieces';
@@ -115,7 +115,7 @@ export type FollowerProgress =
     }
   | { readonly phase: 'replicating'; readonly number: number };
 
-export type ProgressInPhase<P> = Extract<FollowerProgress, { phase: P }>;
+export type FollowerProgressInPhase<P> = Extract<FollowerProgress, { phase: P }>;
 
 /**
  * How a diverged follower is repaired. With `merge`, the leader first fetches the records that only the follower has.
@@ -343,13 +343,13 @@ export class OutgoingStream {
     this.#index.pending.push(this);
   }
 
-  addEntry(partition: number, changes: ChangeRange, requests: readonly ReplicatedRequest[] = []): void {
+  addEntry(partition: number, changes: ChangesByteRange, requests: readonly ReplicatedRequest[] = []): void {
     this.#markPending();
-    this.#sizeBytes += ITEM_BYTES + changes.end - changes.start;
+    this.#sizeBytes += ITEM_OVERHEAD_BYTES + changes.end - changes.start;
     this.#entries.add(partition, changes);
     for (const request of requests) {
       if (request.id.node === this.to) this.isUrgent = true;
-      this.#sizeBytes += ITEM_BYTES + request.reply.length;
+      this.#sizeBytes += ITEM_OVERHEAD_BYTES + request.reply.length;
       this.#requests.push(request);
     }
   }

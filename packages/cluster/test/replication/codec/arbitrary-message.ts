@@ -15,7 +15,7 @@ import type {
   ReplicaInventory,
   CatchUp,
   Message,
-  MergePage,
+  ReplicaMergePage,
   FullCopyChunk,
   PartitionTerm,
   VoteRefusal,
@@ -76,7 +76,7 @@ const refusal: fc.Arbitrary<VoteRefusal> = record({
 const partitionTerm: fc.Arbitrary<PartitionTerm> = record({ partition, term });
 const someBytes: fc.Arbitrary<Uint8Array | undefined> = fc.option(bytes, { nil: undefined });
 const probe: fc.Arbitrary<ProbeRequest> = record({ partition, term, from: someBytes });
-const offer: fc.Arbitrary<MergePage> = record({ partition, term, changes: bytes, next: someBytes });
+const offer: fc.Arbitrary<ReplicaMergePage> = record({ partition, term, changes: bytes, next: someBytes });
 const id: fc.Arbitrary<RequestId> = record({ node: number, boot: number, count: number });
 const entries = fc.array(record({ partition: fc.nat(), changes: bytes })).map(packEntries);
 const catchUp: fc.Arbitrary<CatchUp> = record({

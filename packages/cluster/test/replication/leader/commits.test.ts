@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Backlog } from '../../../src/replication/backlog.ts';
-import { CommitTracker, type CommitGroup, isCommitted } from '../../../src/replication/leader/commits.ts';
+import { CommitTracker, type ReplicaSetCommitState, isCommitted } from '../../../src/replication/leader/commits.ts';
 import { LeaderState } from '../../../src/replication/leader/leader-state.ts';
 import type { OutgoingStream } from '../../../src/replication/leader/outgoing-stream.ts';
 import { OutgoingStreams } from '../../../src/replication/leader/streams.ts';
@@ -41,7 +41,7 @@ test('an entry commits on two of three replicas, counting only followers that ha
   commits.regroup(state, [second, third], 4);
   assert.equal(isCommitted(state, 4), true);
   assert.equal(isCommitted(state, 5), false, "this node's own disk is one of the two");
-  const advanced: CommitGroup[] = [];
+  const advanced: ReplicaSetCommitState[] = [];
   commits.advance(5, 0, (group) => advanced.push(group));
   assert.deepEqual(advanced, [state.group]);
   assert.equal(isCommitted(state, 5), true);

@@ -1,15 +1,15 @@
 /** CLIENT: inspects and controls connections. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../args.ts';
-import { badSubcommand } from '../../errors.ts';
+import { subcommandSyntaxError } from '../../errors.ts';
 import { clampToSafe, type Int64 } from '../../values/int64.ts';
-import type { AdminCall, AdminContainer, AdminSubcommand } from '../admin-server.ts';
+import type { AdminCall, AdminContainerCommand, AdminSubcommand } from '../admin-server.ts';
 import { clientListLine, parseClientType, clientTypeOf } from './client-info.ts';
 import { clientKill } from './client-kill.ts';
 import { INVALID_NAME_ERROR, isClientName, MAX_NAME_BYTES } from './client-name.ts';
 
 const UNBLOCKED = 'UNBLOCKED client unblocked via CLIENT UNBLOCK';
 
-export const client: AdminContainer = {
+export const client: AdminContainerCommand = {
   name: 'client',
   since: '2.4.0',
   summary: 'Inspects and controls connections.',
@@ -154,7 +154,7 @@ export const client: AdminContainer = {
       syntax: 'client-id:integer [TIMEOUT | ERROR]',
       run(call): void {
         const { args, reply } = call;
-        if (args.count > 4) return reply.error(badSubcommand(call.args, 'CLIENT'));
+        if (args.count > 4) return reply.error(subcommandSyntaxError(call.args, 'CLIENT'));
         if (args.count === 4 && !call.isWord(3, 'timeout') && !call.isWord(3, 'error')) {
           return reply.error('ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR');
         }

@@ -2,7 +2,7 @@
 import { DEFAULT_USER } from '../../acl/user.ts';
 import { argText, SYNTAX_ERROR } from '../../args.ts';
 import { REDIS_VERSION } from '../../scripting/lua/redis-library.ts';
-import type { AdminCall, AdminRow } from '../admin-server.ts';
+import type { AdminCall, AdminCommandRow } from '../admin-server.ts';
 import { serverMode } from '../server-mode.ts';
 import { INVALID_NAME_ERROR, isClientName, MAX_NAME_BYTES } from './client-name.ts';
 
@@ -20,7 +20,7 @@ interface HelloOptions {
   login: Login | undefined;
 }
 
-const hello: AdminRow = {
+const hello: AdminCommandRow = {
   name: 'hello',
   needsConnection: true,
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
@@ -90,7 +90,7 @@ function describe(call: AdminCall): void {
   });
 }
 
-const auth: AdminRow = {
+const auth: AdminCommandRow = {
   name: 'auth',
   needsConnection: true,
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
@@ -134,7 +134,7 @@ function hasNoUsers({ server }: AdminCall): boolean {
   return server.access.users.isUnused;
 }
 
-const reset: AdminRow = {
+const reset: AdminCommandRow = {
   name: 'reset',
   needsConnection: true,
   flags: ['noscript', 'loading', 'stale', 'fast', 'no_auth', 'allow_busy'],
@@ -159,4 +159,4 @@ const reset: AdminRow = {
   },
 };
 
-export const HELLO_ROWS: readonly AdminRow[] = [hello, auth, reset];
+export const HELLO_COMMANDS: readonly AdminCommandRow[] = [hello, auth, reset];

@@ -4,7 +4,7 @@
  */
 import { latin1Bytes } from '@torc/base/bytes';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
-import type { AdminCall, AdminRow } from '../admin-server.ts';
+import type { AdminCall, AdminCommandRow } from '../admin-server.ts';
 import { argText } from '../../args.ts';
 
 const FAMILIES = [
@@ -13,36 +13,38 @@ const FAMILIES = [
   { kind: 'shard', prefix: 's', since: '7.0.0', argument: 'shardchannel', topics: 'shard channels' },
 ] as const;
 
-export const SUBSCRIBE_ROWS: readonly AdminRow[] = FAMILIES.flatMap(({ kind, prefix, since, argument, topics }) => {
-  const shared = {
-    flags: ['pubsub', 'noscript', 'loading', 'stale'],
-    since,
-    // Messages may overtake replies that are pending at other nodes, but they must not overtake a confirmation.
-    comesAfterAll: true,
-    runsWhileSubscribed: true,
-    needsConnection: true,
-  } as const;
-  return [
-    {
-      ...shared,
-      name: `${prefix}subscribe`,
-      summary: `Subscribes the connection to ${topics}.`,
-      complexity: 'O(N)',
-      syntax: `${argument} ...`,
-      channels: { kind, last: -1 },
-      run: (call) => subscribe(call, kind, `${prefix}subscribe`),
-    },
-    {
-      ...shared,
-      name: `${prefix}unsubscribe`,
-      summary: `Unsubscribes the connection from the given ${topics}, or from all.`,
-      complexity: kind === 'pattern' ? 'O(N+M)' : 'O(N)',
-      syntax: `[${argument} ...]`,
-      channels: { kind, last: -1, isExempt: true },
-      run: (call) => unsubscribe(call, kind, `${prefix}unsubscribe`),
-    },
-  ];
-});
+export const SUBSCRIBE_COMMANDS: readonly AdminCommandRow[] = FAMILIES.flatMap(
+  ({ kind, prefix, since, argument, topics }) => {
+    const shared = {
+      flags: ['pubsub', 'noscript', 'loading', 'stale'],
+      since,
+      // Messages may overtake replies that are pending at other nodes, but they must not overtake a confirmation.
+      comesAfterAll: true,
+      runsWhileSubscribed: true,
+      needsConnection: true,
+    } as const;
+    return [
+      {
+        ...shared,
+        name: `${prefix}subscribe`,
+        summary: `Subscribes the connection to ${topics}.`,
+        complexity: 'O(N)',
+        syntax: `${argument} ...`,
+        channels: { kind, last: -1 },
+        run: (call) => subscribe(call, kind, `${prefix}subscribe`),
+      },
+      {
+        ...shared,
+        name: `${prefix}unsubscribe`,
+        summary: `Unsubscribes the connection from the given ${topics}, or from all.`,
+        complexity: kind === 'pattern' ? 'O(N+M)' : 'O(N)',
+        syntax: `[${argument} ...]`,
+        channels: { kind, last: -1, isExempt: true },
+        run: (call) => unsubscribe(call, kind, `${prefix}unsubscribe`),
+      },
+    ];
+  },
+);
 
 function subscribe(call: AdminCall, kind: TopicKind, word: string): void {
   const { node, reply, server, session } = call;

@@ -7,7 +7,7 @@ import type { AdminCall, AdminServer } from '../admin-server.ts';
 type Client = Pick<AdminCall, 'server' | 'session'>;
 
 /** Returns the ring with TLS ports in place of plain ports, if the client uses TLS. */
-export function ringHostForClient(client: Client, host: AdminRing): AdminRing {
+export function ringWithClientPorts(client: Client, host: AdminRing): AdminRing {
   if (!client.server.localEndpointOf(client.session.id).isTls) return host;
   const placeOf = (node: string): MemberAddress | undefined => {
     const place = host.placeOf(node);

@@ -6,7 +6,7 @@ import { isIpAddress } from '@torc/base/address';
 import type { SlotRange } from '@torc/node/admin/ring-api';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import type { ReplyRenderer } from '../../render.ts';
-import { servedSlots, slotsOf } from '../../routing/slot-map.ts';
+import { servedSlots, slotRangesOf } from '../../routing/slot-map.ts';
 import type { Session } from '../../session.ts';
 import { redisNodeId, type AdminRing } from '../admin-ring.ts';
 import { isNodeRedis } from './client-addresses.ts';
@@ -21,7 +21,7 @@ const SLOTS = 16384;
  * would never finish connecting.
  */
 export function slotsReply(host: AdminRing, db: number, session: Session): ReplyRenderer {
-  const live = slotsOf(host, db).map((range) => ({
+  const live = slotRangesOf(host, db).map((range) => ({
     ...range,
     replicas: range.replicas.filter((actor, at) => at === 0 || !host.ring.isDown(actor)),
   }));
@@ -53,7 +53,7 @@ function withMastersFirst(ranges: readonly SlotRange[]): readonly SlotRange[] {
  */
 export function shardsReply(host: AdminRing, db: number): ReplyRenderer {
   const byReplicas = new Map<string, SlotRange[]>();
-  for (const range of slotsOf(host, db)) {
+  for (const range of slotRangesOf(host, db)) {
     const key = range.replicas.join();
     byReplicas.set(key, [...(byReplicas.get(key) ?? []), range]);
   }
@@ -94,7 +94,7 @@ export function shardNodeReply([ip, port, id]: Address, role: string, health: st
  */
 export function clusterNodesText(host: AdminRing, db: number): string {
   const { ring } = host;
-  const ranges = slotsOf(host, db);
+  const ranges = slotRangesOf(host, db);
   const lines = ring.members.map(({ actor, id }) => {
     const place = host.placeOf(id);
     const master = masterOf(ranges, actor);

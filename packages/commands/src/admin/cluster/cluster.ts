@@ -2,8 +2,8 @@
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import { renderError } from '../../render.ts';
 import { redisNodeId } from '../admin-ring.ts';
-import type { AdminContainer, AdminRow, AdminSubcommand } from '../admin-server.ts';
-import { standaloneAddressFor, standaloneTlsPort, ringHostForClient } from './client-addresses.ts';
+import type { AdminContainerCommand, AdminCommandRow, AdminSubcommand } from '../admin-server.ts';
+import { standaloneAddressFor, standaloneTlsPort, ringWithClientPorts } from './client-addresses.ts';
 import { clusterInfoText, clusterNodesText, shardNodeReply, shardsReply, slotsReply } from './cluster-view.ts';
 import { clusterCountkeysinslot, clusterGetkeysinslot } from './slot-keys.ts';
 
@@ -18,11 +18,11 @@ const slots: AdminSubcommand = {
     call.reply.value([[0, 16383, [host, port, call.server.runId, {}]]]);
   },
   onRing(call, _ring, host) {
-    return Promise.resolve(slotsReply(ringHostForClient(call, host), call.db, call.session));
+    return Promise.resolve(slotsReply(ringWithClientPorts(call, host), call.db, call.session));
   },
 };
 
-export const cluster: AdminContainer = {
+export const cluster: AdminContainerCommand = {
   name: 'cluster',
   since: '3.0.0',
   summary: 'Describes the ring in the format that Redis Cluster clients expect.',
@@ -75,7 +75,7 @@ export const cluster: AdminContainer = {
         call.reply.verbatim(`${runId} ${host}:${port}@${port} myself,master - 0 0 1 connected 0-16383\n`);
       },
       onRing(call, _ring, host) {
-        const lines = clusterNodesText(ringHostForClient(call, host), call.db);
+        const lines = clusterNodesText(ringWithClientPorts(call, host), call.db);
         return Promise.resolve((reply) => reply.verbatim(lines));
       },
     },
@@ -95,7 +95,7 @@ export const cluster: AdminContainer = {
         call.reply.value([{ slots: [0, 16383], nodes: [node] }]);
       },
       onRing(call, _ring, host) {
-        return Promise.resolve(shardsReply(ringHostForClient(call, host), call.db));
+        return Promise.resolve(shardsReply(ringWithClientPorts(call, host), call.db));
       },
     },
     slots,
@@ -103,7 +103,7 @@ export const cluster: AdminContainer = {
 };
 
 /** Torc's own client and `torc import` use this command to find the leaders if CLUSTER is disabled. */
-export const torcSlots: AdminRow = {
+export const torcSlots: AdminCommandRow = {
   ...slots,
   name: 'torc.slots',
   flags: ['stale', 'no_multi'],

@@ -6,7 +6,7 @@ import { SLOT_COUNT } from '@torc/base/position';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { NOT_AN_INTEGER } from '../../args.ts';
 import type { Call } from '../../call.ts';
-import { asyncCommand, eachKey } from '../../keys/walk.ts';
+import { asyncReplyHandlers, forEachReadableKey } from '../../keys/walk.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
 import { POSITIONS_PER_SLOT } from '../../routing/slot-map.ts';
 import type { Subcommand } from '../../table/row.ts';
@@ -16,7 +16,7 @@ export const clusterCountkeysinslot: Subcommand = {
   summary: 'Counts the keys of a slot.',
   syntax: 'slot:integer',
   databases: (_args, db) => [db],
-  ...asyncCommand((call) => keysOfSlot(call, MAX_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
+  ...asyncReplyHandlers((call) => keysOfSlot(call, MAX_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
 };
 
 export const clusterGetkeysinslot: Subcommand = {
@@ -25,7 +25,9 @@ export const clusterGetkeysinslot: Subcommand = {
   complexity: 'O(log(N))',
   syntax: 'slot:integer count:integer',
   databases: (_args, db) => [db],
-  ...asyncCommand((call) => keysOfSlot(call, call.int64(3), 'ERR Invalid slot or number of keys', (keys) => keys)),
+  ...asyncReplyHandlers((call) =>
+    keysOfSlot(call, call.int64(3), 'ERR Invalid slot or number of keys', (keys) => keys),
+  ),
 };
 
 /** Limits on the number and total size of the keys collected for one reply. */
@@ -46,7 +48,7 @@ async function keysOfSlot(
   const wanted = Math.min(MAX_KEYS, clampToSafe(maxKeys));
   const found: Uint8Array[] = [];
   let foundBytes = 0;
-  const failed = await eachKey(call, { from, to: from + POSITIONS_PER_SLOT - 1 }, (bytes, start, end) => {
+  const failed = await forEachReadableKey(call, { from, to: from + POSITIONS_PER_SLOT - 1 }, (bytes, start, end) => {
     if (wanted > 0) found.push(bytes.slice(start, end));
     foundBytes += end - start;
     return found.length >= wanted || foundBytes >= MAX_BYTES;

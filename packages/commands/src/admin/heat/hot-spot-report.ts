@@ -1,5 +1,5 @@
 /** The reply of TORC.HOT. Field names are public API. */
-import { hexText } from '@torc/base/hex';
+import { encodeHex } from '@torc/base/hex';
 import { ringPositionOf } from '@torc/base/position';
 import { partitionHeat } from '@torc/node/balancing/heat-meter';
 import type { AdminCall } from '../admin-server.ts';
@@ -49,7 +49,7 @@ export function hotSpotReport(call: AdminCall): HotSpotReport {
       if (shown === undefined) return [];
       const { db, key } = shown;
       const partition = host?.leaders.partitionAt(db, ringPositionOf(key, 0, key.length));
-      return [{ db, hex: hexText(key), partition, accesses: tenths(perSecond) }];
+      return [{ db, hex: encodeHex(key), partition, accesses: tenths(perSecond) }];
     }),
   };
 }

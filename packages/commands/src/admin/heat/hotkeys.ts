@@ -1,7 +1,7 @@
 /** HOTKEYS, as documented for Redis 8.6: tracks the keys that use the most CPU time or network traffic on this node. */
 import { SLOT_COUNT } from '@torc/base/position';
 import { SYNTAX_ERROR } from '../../args.ts';
-import type { AdminCall, AdminContainer } from '../admin-server.ts';
+import type { AdminCall, AdminContainerCommand } from '../admin-server.ts';
 import { HotKeyTracker, type TrackingOptions } from './hot-key-tracker.ts';
 
 /** The numeric options of HOTKEYS START and their limits, which are published in `docs/reference/limits.md`. */
@@ -16,7 +16,7 @@ const DEFAULTS = { count: 10, durationSeconds: 0, sampleRatio: 1, slots: undefin
 const ALREADY_TRACKING = 'ERR hot keys are being tracked: send HOTKEYS STOP first';
 const METRICS = 'ERR the first option must be METRICS 1 CPU, METRICS 1 NET or METRICS 2 CPU NET';
 
-export const hotkeys: AdminContainer = {
+export const hotkeys: AdminContainerCommand = {
   name: 'hotkeys',
   since: '8.6.0',
   summary: 'Tracks the keys that use the most CPU time or network traffic.',

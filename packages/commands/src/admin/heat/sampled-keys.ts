@@ -5,7 +5,7 @@ import type { SampledKey } from '@torc/node/balancing/heat-meter';
 import { argText } from '../../args.ts';
 import type { Call } from '../../call.ts';
 import type { Command } from '../../command.ts';
-import { explicitLevelOf, readLevelAt } from '../../routing/levels.ts';
+import { explicitConsistencyLevelOf, readConsistencyLevelFor } from '../../routing/levels.ts';
 import { keyArguments, type QueuedCall, queuedCalls } from '../../table/keys.ts';
 
 const MAX_KEY_BYTES = 1024;
@@ -61,7 +61,7 @@ function sampledKey({ call, command }: QueuedCall, arg: number): SampledKey {
   const name = end - start > MAX_KEY_BYTES ? undefined : `${db}:${argText(args, arg)}`;
   const position = ringPositionOf(args.bytes, start, end);
   const readsLocalReplica = REPLICA_READ_LEVELS.includes(
-    String(explicitLevelOf(call, command) ?? readLevelAt(call, position)),
+    String(explicitConsistencyLevelOf(call, command) ?? readConsistencyLevelFor(call, position)),
   );
   return { db, slot: slotOf(position), name, access: command.writes ? 'write' : readsLocalReplica ? 'copy' : 'read' };
 }

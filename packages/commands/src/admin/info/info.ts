@@ -1,8 +1,8 @@
 /** INFO [section …]: server information and statistics, with Redis's field names. */
-import type { AdminCall, AdminRow } from '../admin-server.ts';
+import type { AdminCall, AdminCommandRow } from '../admin-server.ts';
 import { type InfoSection, infoSections } from './info-sections.ts';
 
-export const info: AdminRow = {
+export const info: AdminCommandRow = {
   name: 'info',
   flags: ['loading', 'stale'],
   categories: ['dangerous'],

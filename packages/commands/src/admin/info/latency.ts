@@ -1,7 +1,7 @@
 /** LATENCY: latency spikes and histograms. */
-import type { AdminContainer } from '../admin-server.ts';
+import type { AdminContainerCommand } from '../admin-server.ts';
 
-export const latency: AdminContainer = {
+export const latency: AdminContainerCommand = {
   name: 'latency',
   since: '2.8.13',
   summary: 'Inspects latency.',

@@ -2,8 +2,8 @@
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../args.ts';
 import { openAnyCollection } from '../../collection-access.ts';
 import { readKey } from '../../key-access.ts';
-import { estimatePageBytes } from '../../keys/page-bytes.ts';
-import type { AdminContainer } from '../admin-server.ts';
+import { estimateCollectionPageBytes } from '../../keys/page-bytes.ts';
+import type { AdminContainerCommand } from '../admin-server.ts';
 import { dataInMemoryBytes } from './info-sections.ts';
 
 /**
@@ -12,7 +12,7 @@ import { dataInMemoryBytes } from './info-sections.ts';
  */
 const RECORD_BYTES = 80;
 
-export const memory: AdminContainer = {
+export const memory: AdminContainerCommand = {
   name: 'memory',
   since: '4.0.0',
   summary: 'Inspects memory use.',
@@ -77,7 +77,7 @@ export const memory: AdminContainer = {
         const recordBytes = keyBytes + view.valueEnd - view.valueStart + RECORD_BYTES;
         // Without a leader, only the head of a collection is available.
         const collection = call.keyspace.mayBeStale ? undefined : openAnyCollection(call, 2);
-        reply.integer(recordBytes + (collection === undefined ? 0 : estimatePageBytes(collection)));
+        reply.integer(recordBytes + (collection === undefined ? 0 : estimateCollectionPageBytes(collection)));
       },
     },
   },

@@ -1,11 +1,11 @@
 /** SLOWLOG: reads and clears the slow log. */
 import { wrongArity } from '../../errors.ts';
 import { clampToSafe } from '../../values/int64.ts';
-import type { AdminContainer } from '../admin-server.ts';
+import type { AdminContainerCommand } from '../admin-server.ts';
 
 const DEFAULT_COUNT = 10;
 
-export const slowlog: AdminContainer = {
+export const slowlog: AdminContainerCommand = {
   name: 'slowlog',
   since: '2.2.12',
   summary: 'Inspects the slow log.',

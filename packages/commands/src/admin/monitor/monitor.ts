@@ -1,8 +1,8 @@
 /** MONITOR: streams one line for each command that this node's clients send. */
 import { READ } from '../../acl/user.ts';
-import type { AdminRow } from '../admin-server.ts';
+import type { AdminCommandRow } from '../admin-server.ts';
 
-export const monitor: AdminRow = {
+export const monitor: AdminCommandRow = {
   name: 'monitor',
   needsConnection: true,
   flags: ['admin', 'noscript', 'loading', 'stale'],

@@ -5,9 +5,9 @@ import type { AutoscaleStatus } from '@torc/node/autoscale/autoscaler';
 import { SYNTAX_ERROR } from '../../args.ts';
 import { RING_ONLY_ERROR } from '../../errors.ts';
 import { renderError } from '../../render.ts';
-import type { AdminRow } from '../admin-server.ts';
+import type { AdminCommandRow } from '../admin-server.ts';
 
-export const torcAutoscale: AdminRow = {
+export const torcAutoscale: AdminCommandRow = {
   name: 'torc.autoscale',
   flags: ['admin', 'stale', 'no_multi'],
   since: '0.1.0',

@@ -1,8 +1,8 @@
 /** TORC.COMPACT: the server side of `torc compact`. */
 import { SYNTAX_ERROR } from '../../args.ts';
-import type { AdminRow } from '../admin-server.ts';
+import type { AdminCommandRow } from '../admin-server.ts';
 
-export const torcCompact: AdminRow = {
+export const torcCompact: AdminCommandRow = {
   name: 'torc.compact',
   flags: ['admin', 'noscript', 'no_multi'],
   since: '0.1.0',

@@ -4,7 +4,7 @@
 import type { RingApi } from '@torc/node/admin/ring-api';
 import { RING_ONLY_ERROR } from '../../errors.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
-import type { AdminCall, AdminRow } from '../admin-server.ts';
+import type { AdminCall, AdminCommandRow } from '../admin-server.ts';
 
 /**
  * Maximum length of an argument. It is long enough for the name of any placement class (a group of databases with the
@@ -12,7 +12,7 @@ import type { AdminCall, AdminRow } from '../admin-server.ts';
  */
 const MAX_CHARS = 100;
 
-export const torcVerify: AdminRow = {
+export const torcVerify: AdminCommandRow = {
   name: 'torc.verify',
   flags: ['admin', 'no_multi'],
   since: '0.1.0',
@@ -24,7 +24,7 @@ export const torcVerify: AdminRow = {
   onRing: (call, ring) => compare(call, ring, 'verify'),
 };
 
-export const torcRepair: AdminRow = {
+export const torcRepair: AdminCommandRow = {
   name: 'torc.repair',
   flags: ['admin', 'no_multi'],
   since: '0.1.0',

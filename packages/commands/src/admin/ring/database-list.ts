@@ -4,7 +4,7 @@ import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 const RANGE = /^\s*(\d{1,2})\s*(?:-\s*(\d{1,2})\s*)?$/;
 
 /** Returns the numbers in ascending order without duplicates, or an error message. `none` is the empty list. */
-export function databasesIn(list: string): number[] | string {
+export function parseDatabaseNumbers(list: string): number[] | string {
   if (list.trim().toLowerCase() === 'none') return [];
   const ranges: (readonly [number, number])[] = [];
   for (const text of list.split(',')) {

@@ -1,16 +1,16 @@
 /** TORC.DB: the server side of `torc db`. */
-import { LAYOUTS, standaloneDatabases } from '@torc/node/admin/database-api';
+import { DATABASE_LAYOUTS, standaloneDatabases } from '@torc/node/admin/database-api';
 import { SYNTAX_ERROR } from '../../args.ts';
 import { RING_ONLY_ERROR } from '../../errors.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
-import type { AdminCall, AdminContainer } from '../admin-server.ts';
-import { databasesIn } from './database-list.ts';
+import type { AdminCall, AdminContainerCommand } from '../admin-server.ts';
+import { parseDatabaseNumbers } from './database-list.ts';
 import { jsonOrRefusalReply } from './json-reply.ts';
 
 /** Maximum length of a list of databases. */
 const MAX_CHARS = 100;
 
-export const torcDb: AdminContainer = {
+export const torcDb: AdminContainerCommand = {
   name: 'torc.db',
   since: '0.2.0',
   helpSince: '0.2.0',
@@ -39,7 +39,7 @@ export const torcDb: AdminContainer = {
       syntax: 'databases <SHARDED | UNSHARDED>',
       run: ({ reply }) => reply.error(RING_ONLY_ERROR),
       async onRing(call, ring) {
-        const layout = LAYOUTS.find((word) => call.isWord(3, word));
+        const layout = DATABASE_LAYOUTS.find((word) => call.isWord(3, word));
         if (layout === undefined) return renderError(SYNTAX_ERROR);
         return withDatabases(call, async (databases) =>
           jsonOrRefusalReply(await ring.databases.setLayout(databases, layout)),
@@ -62,7 +62,7 @@ async function withDatabases(
   call: AdminCall,
   work: (databases: readonly number[]) => Promise<ReplyRenderer>,
 ): Promise<ReplyRenderer> {
-  const databases = databasesIn(call.text(2, MAX_CHARS));
+  const databases = parseDatabaseNumbers(call.text(2, MAX_CHARS));
   return typeof databases === 'string' ? renderError(`ERR ${databases}`) : work(databases);
 }
 

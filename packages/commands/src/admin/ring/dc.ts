@@ -4,14 +4,14 @@ import { MAX_QUIESCE_MS } from '@torc/node/admin/quiesce-api';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../args.ts';
 import { RING_ONLY_ERROR } from '../../errors.ts';
 import { renderError } from '../../render.ts';
-import type { AdminContainer, AdminRow, AdminSubcommand } from '../admin-server.ts';
+import type { AdminContainerCommand, AdminCommandRow, AdminSubcommand } from '../admin-server.ts';
 import { withDurationEstimate } from './duration-estimate.ts';
 import { jsonOrRefusalReply } from './json-reply.ts';
 
 /** Maximum length of an argument. It is long enough for any node or data centre name. */
 const MAX_CHARS = 300;
 
-export const torcDc: AdminContainer = {
+export const torcDc: AdminContainerCommand = {
   name: 'torc.dc',
   since: '0.1.0',
   helpSince: '0.1.0',
@@ -31,7 +31,7 @@ export const torcDc: AdminContainer = {
   },
 };
 
-export const torcQuiesce: AdminRow = {
+export const torcQuiesce: AdminCommandRow = {
   name: 'torc.quiesce',
   flags: ['admin', 'stale', 'no_multi'],
   since: '0.1.0',

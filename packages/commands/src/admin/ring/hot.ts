@@ -1,8 +1,8 @@
 /** TORC.HOT: the server side of `torc hot`. */
-import type { AdminRow } from '../admin-server.ts';
+import type { AdminCommandRow } from '../admin-server.ts';
 import { hotSpotReport } from '../heat/hot-spot-report.ts';
 
-export const torcHot: AdminRow = {
+export const torcHot: AdminCommandRow = {
   name: 'torc.hot',
   flags: ['admin', 'stale'],
   since: '0.1.0',

@@ -1,7 +1,7 @@
 /** TORC.MOVES: the server side of `torc moves`. */
-import type { AdminRow } from '../admin-server.ts';
+import type { AdminCommandRow } from '../admin-server.ts';
 
-export const torcMoves: AdminRow = {
+export const torcMoves: AdminCommandRow = {
   name: 'torc.moves',
   flags: ['stale'],
   since: '0.1.0',

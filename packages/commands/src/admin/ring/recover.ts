@@ -1,7 +1,7 @@
 /** TORC.RECOVER: the server side of `torc recover`. */
 import { parseRecoveryStep } from '@torc/node/replication/recovery/stuck-partitions';
 import { RING_ONLY_ERROR } from '../../errors.ts';
-import type { AdminRow } from '../admin-server.ts';
+import type { AdminCommandRow } from '../admin-server.ts';
 
 /**
  * Maximum length of an argument of TORC.RECOVER. It is long enough for a list of all partitions of the largest possible
@@ -9,7 +9,7 @@ import type { AdminRow } from '../admin-server.ts';
  */
 const MAX_CHARS = 100_000;
 
-export const torcRecover: AdminRow = {
+export const torcRecover: AdminCommandRow = {
   name: 'torc.recover',
   flags: ['admin', 'stale'],
   since: '0.1.0',

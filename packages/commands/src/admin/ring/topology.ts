@@ -1,12 +1,12 @@
 /** TORC.TOPOLOGY and TORC.VOTERS: the server side of `torc topology`. */
 import { RING_ONLY_ERROR } from '../../errors.ts';
 import { renderError } from '../../render.ts';
-import type { AdminRow } from '../admin-server.ts';
+import type { AdminCommandRow } from '../admin-server.ts';
 
 /** Maximum length of an argument. It is long enough for the names of all members of the largest possible ring. */
 const MAX_CHARS = 300_000;
 
-export const torcTopology: AdminRow = {
+export const torcTopology: AdminCommandRow = {
   name: 'torc.topology',
   flags: ['stale', 'no_multi'],
   since: '0.1.0',
@@ -16,7 +16,7 @@ export const torcTopology: AdminRow = {
   onRing: (_, ring) => Promise.resolve((reply) => reply.verbatim(JSON.stringify(ring.topology.history()))),
 };
 
-export const torcVoters: AdminRow = {
+export const torcVoters: AdminCommandRow = {
   name: 'torc.voters',
   flags: ['admin', 'stale', 'no_multi'],
   since: '0.1.0',

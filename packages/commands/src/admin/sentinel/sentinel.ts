@@ -3,7 +3,7 @@
  * for itself. Failover is automatic, so the subcommands that configure a Sentinel do not exist.
  */
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { AdminCall, AdminContainer, AdminSubcommand } from '../admin-server.ts';
+import type { AdminCall, AdminContainerCommand, AdminSubcommand } from '../admin-server.ts';
 import { masterFields, replicaFields, sentinelFields, type SentinelView, sentinelView } from './sentinel-view.ts';
 
 const replicas: AdminSubcommand = {
@@ -13,7 +13,7 @@ const replicas: AdminSubcommand = {
   ...aboutMaster((view, reply) => reply.value(view.replicas.map((replica) => replicaFields(replica, view)))),
 };
 
-export const sentinel: AdminContainer = {
+export const sentinel: AdminContainerCommand = {
   name: 'sentinel',
   since: '2.8.4',
   summary: 'Describes the ring in the format that Redis Sentinel clients expect.',

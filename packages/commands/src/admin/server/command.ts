@@ -4,11 +4,11 @@ import { Glob } from '@torc/base/glob';
 import { SYNTAX_ERROR } from '../../args.ts';
 import type { Command } from '../../command.ts';
 import { arityFits } from '../../dispatch.ts';
-import { categoriesOf, describeCommand, documentCommand, statusSet } from '../../table/description.ts';
+import { categoriesOf, describeCommand, documentCommand, simpleStringSetReply } from '../../table/description.ts';
 import { keyIndexesOfSpec } from '../../table/keys.ts';
-import type { AdminCall, AdminContainer } from '../admin-server.ts';
+import type { AdminCall, AdminContainerCommand } from '../admin-server.ts';
 
-export const command: AdminContainer = {
+export const command: AdminContainerCommand = {
   name: 'command',
   arity: -1,
   flags: ['loading', 'stale'],
@@ -62,7 +62,7 @@ export const command: AdminContainer = {
       run(call): void {
         const found = askedKeys(call);
         if (typeof found === 'string') return call.reply.error(found);
-        call.reply.value(found.map(({ arg, flags }) => [call.copy(arg), statusSet(flags)]));
+        call.reply.value(found.map(({ arg, flags }) => [call.copy(arg), simpleStringSetReply(flags)]));
       },
     },
     info: {

@@ -9,12 +9,12 @@ import { wrongArity } from '../../errors.ts';
 import type { ReplyRenderer } from '../../render.ts';
 import { isError } from '../../routing/reply-parsing.ts';
 import { clampToSafe } from '../../values/int64.ts';
-import type { AdminCall, AdminContainer } from '../admin-server.ts';
+import type { AdminCall, AdminContainerCommand } from '../admin-server.ts';
 import { resettableTotals } from '../info/info-sections.ts';
 import { changeUsers } from '../users/change-users.ts';
 import { type Setting, SETTINGS } from './settings.ts';
 
-export const config: AdminContainer = {
+export const config: AdminContainerCommand = {
   name: 'config',
   since: '2.0.0',
   summary: 'Reads and changes settings.',

@@ -1,7 +1,7 @@
 /** DEBUG SLEEP, ERROR and HELP, for tests. Disabled unless the node was started with `--enable-debug-command`. */
-import { badSubcommand } from '../../errors.ts';
+import { subcommandSyntaxError } from '../../errors.ts';
 import { helpLines } from '../../table/syntax.ts';
-import type { AdminRow } from '../admin-server.ts';
+import type { AdminCommandRow } from '../admin-server.ts';
 
 const NOT_ALLOWED =
   'ERR DEBUG command not allowed. If the enable-debug-command option is set to "local", you can run it from a local connection, otherwise you need to set this option in the configuration file, and then restart the server.';
@@ -15,7 +15,7 @@ const HELP = helpLines('debug', [
 /** Maximum duration of DEBUG SLEEP: one hour. */
 const MAX_SLEEP_MS = 3_600_000;
 
-export const debug: AdminRow = {
+export const debug: AdminCommandRow = {
   name: 'debug',
   flags: ['admin', 'noscript', 'loading', 'stale'],
   since: '1.0.0',
@@ -34,6 +34,6 @@ export const debug: AdminRow = {
     if (call.isWord(1, 'sleep') && args.count === 3) return reply.ok();
     if (call.isWord(1, 'error') && args.count === 3) return reply.error(call.text(2));
     if (call.isWord(1, 'help') && args.count === 2) return reply.value(HELP);
-    reply.error(badSubcommand(call.args, 'DEBUG'));
+    reply.error(subcommandSyntaxError(call.args, 'DEBUG'));
   },
 };

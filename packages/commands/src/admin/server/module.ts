@@ -1,7 +1,7 @@
 /** MODULE: supports only LIST, which tools use to detect server features. */
-import type { AdminContainer } from '../admin-server.ts';
+import type { AdminContainerCommand } from '../admin-server.ts';
 
-export const moduleCommand: AdminContainer = {
+export const moduleCommand: AdminContainerCommand = {
   name: 'module',
   since: '4.0.0',
   summary: 'Lists server modules. Only the LIST subcommand is supported.',

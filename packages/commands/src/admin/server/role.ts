@@ -2,9 +2,9 @@
  * ROLE: `master`, as in INFO, because every node accepts writes and has no replicas in Redis's sense. Sentinel clients
  * check this after they connect, so it must also hold on a node that another node has named as the master.
  */
-import type { AdminRow } from '../admin-server.ts';
+import type { AdminCommandRow } from '../admin-server.ts';
 
-export const role: AdminRow = {
+export const role: AdminCommandRow = {
   name: 'role',
   flags: ['noscript', 'loading', 'stale', 'fast'],
   categories: ['admin', 'dangerous'],

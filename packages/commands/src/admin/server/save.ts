@@ -1,10 +1,10 @@
 /** SAVE, BGSAVE and LASTSAVE: a checkpoint in the data directory. */
 import { SYNTAX_ERROR } from '../../args.ts';
-import type { AdminRow } from '../admin-server.ts';
+import type { AdminCommandRow } from '../admin-server.ts';
 
 const RUNNING = 'ERR Background save already in progress';
 
-const save: AdminRow = {
+const save: AdminCommandRow = {
   name: 'save',
   flags: ['admin', 'noscript', 'no_async_loading', 'no_multi'],
   since: '1.0.0',
@@ -18,7 +18,7 @@ const save: AdminRow = {
   },
 };
 
-const bgsave: AdminRow = {
+const bgsave: AdminCommandRow = {
   name: 'bgsave',
   flags: ['admin', 'noscript', 'no_async_loading'],
   since: '1.0.0',
@@ -34,7 +34,7 @@ const bgsave: AdminRow = {
   },
 };
 
-const lastsave: AdminRow = {
+const lastsave: AdminCommandRow = {
   name: 'lastsave',
   flags: ['loading', 'stale', 'fast'],
   categories: ['admin', 'dangerous'],
@@ -46,4 +46,4 @@ const lastsave: AdminRow = {
   },
 };
 
-export const SAVE_ROWS: readonly AdminRow[] = [save, bgsave, lastsave];
+export const SAVE_COMMANDS: readonly AdminCommandRow[] = [save, bgsave, lastsave];

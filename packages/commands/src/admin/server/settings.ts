@@ -22,8 +22,8 @@ export interface Setting {
 const { hardBytes, softBytes, softMs } = SUBSCRIBER_LIMITS;
 
 const BUSY_THRESHOLD: Omit<Setting, 'name'> = {
-  value: (info) => info.node.holds.busyMs,
-  change: { min: 0, max: Number.MAX_SAFE_INTEGER, set: (info, value) => (info.node.holds.busyMs = value) },
+  value: (info) => info.node.keyLocks.busyMs,
+  change: { min: 0, max: Number.MAX_SAFE_INTEGER, set: (info, value) => (info.node.keyLocks.busyMs = value) },
 };
 
 /**

@@ -1,8 +1,8 @@
 /** SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: stops the node cleanly. */
 import { SYNTAX_ERROR } from '../../args.ts';
-import type { AdminRow } from '../admin-server.ts';
+import type { AdminCommandRow } from '../admin-server.ts';
 
-export const shutdown: AdminRow = {
+export const shutdown: AdminCommandRow = {
   name: 'shutdown',
   flags: ['admin', 'noscript', 'loading', 'stale', 'no_multi', 'allow_busy'],
   since: '1.0.0',

@@ -1,18 +1,18 @@
 /** ACL: users and permissions. The reply to a change is sent once it is durable and the reachable peers have it. */
 import { asciiBytes, latin1Bytes } from '@torc/base/bytes';
-import { hexText } from '@torc/base/hex';
+import { encodeHex } from '@torc/base/hex';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { describeDenial } from '../../acl/access-check.ts';
-import { CATEGORIES, lowerCase } from '../../acl/catalog.ts';
+import { CATEGORIES, asciiLowerCase } from '../../acl/command-catalog.ts';
 import { CommandPermissions } from '../../acl/command-permissions.ts';
 import { channelRules, databaseRules, keyRules, type Selector, userFlags, isUserName } from '../../acl/user.ts';
 import { argText, type CommandArgs, NOT_AN_INTEGER } from '../../args.ts';
 import { arityFits } from '../../dispatch.ts';
-import { badSubcommand, wrongArity } from '../../errors.ts';
-import { asyncCommand } from '../../keys/walk.ts';
+import { subcommandSyntaxError, wrongArity } from '../../errors.ts';
+import { asyncReplyHandlers } from '../../keys/walk.ts';
 import { renderError } from '../../render.ts';
 import { clampToSafe } from '../../values/int64.ts';
-import type { AdminCall, AdminContainer, AdminServer } from '../admin-server.ts';
+import type { AdminCall, AdminContainerCommand, AdminServer } from '../admin-server.ts';
 import { changeUsers } from './change-users.ts';
 
 const FOR_ALL = ['noscript', 'loading', 'stale'] as const;
@@ -20,7 +20,7 @@ const DEFAULT_BITS = 256;
 const MAX_BITS = 4096;
 const DEFAULT_ENTRIES = 10;
 
-export const acl: AdminContainer = {
+export const acl: AdminContainerCommand = {
   name: 'acl',
   since: '6.0.0',
   summary: 'Manages users and their permissions.',
@@ -34,7 +34,7 @@ export const acl: AdminContainer = {
       syntax: '[categoryname]',
       run(call): void {
         const { args, server, reply } = call;
-        if (args.count > 3) return reply.error(badSubcommand(call.args, 'ACL'));
+        if (args.count > 3) return reply.error(subcommandSyntaxError(call.args, 'ACL'));
         if (args.count === 2) return reply.value([...CATEGORIES]);
         const category = call.text(2).toLowerCase();
         if (!CATEGORIES.includes(category)) return reply.error(`ERR Unknown category '${call.text(2)}'`);
@@ -45,7 +45,7 @@ export const acl: AdminContainer = {
     deluser: {
       summary: 'Deletes users and closes their connections, on every node.',
       syntax: 'username ...',
-      ...asyncCommand<AdminServer>((call) => {
+      ...asyncReplyHandlers<AdminServer>((call) => {
         const names = wordsFrom(call.args, 2);
         return changeUsers(call, 'acl|deluser', (users) => users.deleteUsers(names));
       }),
@@ -63,7 +63,7 @@ export const acl: AdminContainer = {
       syntax: '[bits:integer]',
       run(call): void {
         const { args, reply } = call;
-        if (args.count > 3) return reply.error(badSubcommand(call.args, 'ACL'));
+        if (args.count > 3) return reply.error(subcommandSyntaxError(call.args, 'ACL'));
         const bits = args.count === 3 ? call.int64(2) : DEFAULT_BITS;
         if (bits === undefined) return reply.error(NOT_AN_INTEGER);
         if (bits <= 0 || bits > MAX_BITS) {
@@ -72,7 +72,7 @@ export const acl: AdminContainer = {
           );
         }
         const digits = Math.ceil(Number(bits) / 4);
-        reply.text(hexText(call.server.secureRandomBytes(digits)).slice(0, digits));
+        reply.text(encodeHex(call.server.secureRandomBytes(digits)).slice(0, digits));
       },
     },
     getuser: {
@@ -94,7 +94,7 @@ export const acl: AdminContainer = {
     load: {
       summary: "Replaces the users on all nodes with those in this node's ACL file.",
       complexity: 'O(N)',
-      ...asyncCommand<AdminServer>((call) => changeUsers(call, 'acl|load', (users) => users.load())),
+      ...asyncReplyHandlers<AdminServer>((call) => changeUsers(call, 'acl|load', (users) => users.load())),
     },
     log: {
       summary: 'Returns the failed logins and denied commands on this node, newest first.',
@@ -105,14 +105,16 @@ export const acl: AdminContainer = {
     save: {
       summary: 'Writes the users into the ACL file of this node.',
       complexity: 'O(N)',
-      ...asyncCommand<AdminServer>((call) => changeUsers(call, 'acl|save', (users) => users.save().then(() => []))),
+      ...asyncReplyHandlers<AdminServer>((call) =>
+        changeUsers(call, 'acl|save', (users) => users.save().then(() => [])),
+      ),
     },
     setuser: {
       summary: 'Creates or changes a user, on every node.',
       complexity: 'O(N)',
       syntax: 'username [rule ...]',
       isSecret: (_args, arg) => arg >= 2,
-      ...asyncCommand<AdminServer>((call) => {
+      ...asyncReplyHandlers<AdminServer>((call) => {
         const [name = '', ...rules] = wordsFrom(call.args, 2);
         if (isUserName(name)) return changeUsers(call, 'acl|setuser', (users) => users.setUser(name, rules));
         const problem = name === '' ? 'be empty' : 'contain spaces or null characters';
@@ -151,7 +153,7 @@ function dryRun(call: AdminCall): void {
   if (account === undefined) return reply.error(`ERR User '${call.text(2)}' not found`);
   const base = server.table.findByName(call.text(3));
   const isSubcommand = base?.subcommands !== undefined && args.count > 4;
-  const name = `${base?.name}|${isSubcommand ? lowerCase(call.text(4)) : ''}`;
+  const name = `${base?.name}|${isSubcommand ? asciiLowerCase(call.text(4)) : ''}`;
   const command = isSubcommand ? base.subcommands?.find((row) => row.name === name) : base;
   if (command === undefined) return reply.error(`ERR Command '${call.text(3)}' not found`);
   const asked = {
@@ -170,7 +172,7 @@ function dryRun(call: AdminCall): void {
 function aclLog(call: AdminCall): void {
   const { args, server, reply } = call;
   const { access } = server;
-  if (args.count > 3) return reply.error(badSubcommand(call.args, 'ACL'));
+  if (args.count > 3) return reply.error(subcommandSyntaxError(call.args, 'ACL'));
   if (args.count === 3 && call.isWord(2, 'reset')) {
     access.log.reset();
     return reply.ok();

@@ -6,13 +6,13 @@
  */
 import { Machine, type Script } from '@torc/lua/machine';
 import { LimitError, LuaError } from '@torc/lua/runtime/errors';
-import type { Budget } from '@torc/lua/runtime/meter';
+import type { ResourceBudget } from '@torc/lua/runtime/meter';
 import { toText } from '@torc/lua/runtime/operators';
 import { LuaTable } from '@torc/lua/runtime/table';
-import { firstResultOf, NO_VALUES, type Results, typeName, type Value } from '@torc/lua/runtime/values';
+import { firstResultOf, NO_VALUES, type CallResults, typeName, type Value } from '@torc/lua/runtime/values';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Invocation, Program, ScriptOutcome, ScriptHost } from './bridge.ts';
-import { redisLuaError, redisLibrary, type RunState } from './redis-library.ts';
+import { redisLuaError, redisLibrary, type RunningScriptState } from './redis-library.ts';
 import { type FunctionInfo, registerFunction, type Registration } from './registration.ts';
 import { ResultWriter } from './result-writer.ts';
 import { libraryName, ProgramError, scriptFlags, withoutShebang } from './shebang.ts';
@@ -22,8 +22,8 @@ import { libraryName, ProgramError, scriptFlags, withoutShebang } from './sheban
  * main thread, which they must not block for long. Published in `docs/reference/limits.md`.
  */
 export const MAX_SOURCE_BYTES: number = 256 * 1024;
-const COMPILE_BUDGET: Budget = { maxMemoryBytes: 8 * 1024 * 1024 };
-export const LIBRARY_BUDGET: Budget = { maxSteps: 1_000_000, maxMemoryBytes: 4 * 1024 * 1024 };
+const COMPILE_BUDGET: ResourceBudget = { maxMemoryBytes: 8 * 1024 * 1024 };
+export const LIBRARY_BUDGET: ResourceBudget = { maxSteps: 1_000_000, maxMemoryBytes: 4 * 1024 * 1024 };
 
 /** The estimated memory of all compiled programs. Beyond it, the oldest are dropped, and compiled again when needed. */
 const MAX_COMPILED_BYTES = 64 * 1024 * 1024;
@@ -48,15 +48,15 @@ export class Interpreter {
   /** The steps of all compilations and runs so far. */
   work = 0;
   readonly #machine = new Machine();
-  readonly #state: RunState = { host: undefined, protocol: 2 };
+  readonly #state: RunningScriptState = { host: undefined, protocol: 2 };
   readonly #compiled = new Map<string, Compiled>();
   #compiledBytes = 0;
   /** Collects the functions of a library while its body runs. */
   #registered: Map<string, Registration> | undefined;
-  readonly #budget: Budget;
+  readonly #budget: ResourceBudget;
 
   /** A thread that runs nothing but scripts can allow them more, through `maxDepth` and `measureHeap`. */
-  constructor({ measureHeap, ...rest }: Pick<Budget, 'maxDepth' | 'measureHeap' | 'readClockMs'> = {}) {
+  constructor({ measureHeap, ...rest }: Pick<ResourceBudget, 'maxDepth' | 'measureHeap' | 'readClockMs'> = {}) {
     this.#budget = {
       ...rest,
       ...(measureHeap && { measureHeap: () => this.#withoutCache(measureHeap) }),
@@ -132,7 +132,7 @@ export class Interpreter {
     }
   }
 
-  #invoke(invocation: Invocation, host: ScriptHost): Results {
+  #invoke(invocation: Invocation, host: ScriptHost): CallResults {
     const { program, functionName, keys, args } = invocation;
     const { script } = this.#compile(program, functionName !== undefined);
     this.#machine.setRandomState(invocation.randomState);

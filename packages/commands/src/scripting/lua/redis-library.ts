@@ -6,10 +6,10 @@ import type { Arguments, LibraryMembers } from '@torc/lua/runtime/host-function'
 import { toNumber, toText } from '@torc/lua/runtime/operators';
 import type { Runtime } from '@torc/lua/runtime/runtime';
 import type { LuaTable } from '@torc/lua/runtime/table';
-import { NO_VALUES, type Results, type Value } from '@torc/lua/runtime/values';
+import { NO_VALUES, type CallResults, type Value } from '@torc/lua/runtime/values';
 import type { RespProtocol } from '@torc/wire/resp/reply-buffer';
 import type { CommandRequest, ScriptHost } from './bridge.ts';
-import { isErrorReply, ReplyReader, taggedTable } from './reply-reader.ts';
+import { isErrorReply, ReplyReader, singleFieldLuaTable } from './reply-reader.ts';
 import { trimLineBreaks } from './result-writer.ts';
 
 /** The version that INFO, HELLO and `redis.REDIS_VERSION` report. Clients use it to enable features. */
@@ -33,13 +33,13 @@ const CONSTANTS = {
 };
 
 /** The state of the running script that the library uses. */
-export interface RunState {
+export interface RunningScriptState {
   /** Undefined while the body of a function library runs, which may not run commands. */
   host: ScriptHost | undefined;
   protocol: RespProtocol;
 }
 
-export function redisLibrary(state: RunState): LibraryMembers {
+export function redisLibrary(state: RunningScriptState): LibraryMembers {
   return {
     ...CONSTANTS,
     call: (args, runtime) => request(state, 'run', args, runtime, true),
@@ -64,11 +64,11 @@ export function redisLuaError(runtime: Runtime, message: string): LuaError {
 }
 
 function errorTable(runtime: Runtime, message: string): LuaTable {
-  return taggedTable(runtime, 'err', `ERR ${message}`);
+  return singleFieldLuaTable(runtime, 'err', `ERR ${message}`);
 }
 
 function request(
-  { host, protocol }: RunState,
+  { host, protocol }: RunningScriptState,
   kind: CommandRequest['kind'],
   args: Arguments,
   runtime: Runtime,
@@ -110,13 +110,13 @@ function errorReply({ values }: Arguments, runtime: Runtime): Value {
   const line = runtime.counted(text.startsWith('-') ? text.slice(1) : text);
   const space = line.indexOf(' ');
   const code = space < 0 ? 'ERR' : line.slice(0, space);
-  return taggedTable(runtime, 'err', `${code} ${trimLineBreaks(line.slice(space + 1))}`);
+  return singleFieldLuaTable(runtime, 'err', `${code} ${trimLineBreaks(line.slice(space + 1))}`);
 }
 
 function statusReply({ values }: Arguments, runtime: Runtime): Value {
   const [text] = values;
   if (values.length !== 1 || typeof text !== 'string') return errorTable(runtime, 'wrong number or type of arguments');
-  return taggedTable(runtime, 'ok', text);
+  return singleFieldLuaTable(runtime, 'ok', text);
 }
 
 function sha1hex({ values }: Arguments, runtime: Runtime): string {
@@ -127,7 +127,7 @@ function sha1hex({ values }: Arguments, runtime: Runtime): string {
 }
 
 /** Checks the arguments and discards the message, because the node's log never contains clients' data. */
-function log({ values }: Arguments, runtime: Runtime): Results {
+function log({ values }: Arguments, runtime: Runtime): CallResults {
   if (values.length < 2) throw redisLuaError(runtime, 'redis.log() requires two arguments or more.');
   const level = toNumber(runtime, values[0]);
   if (level === undefined) throw redisLuaError(runtime, 'First argument must be a number (log level).');
@@ -135,7 +135,7 @@ function log({ values }: Arguments, runtime: Runtime): Results {
   return NO_VALUES;
 }
 
-function setProtocol(state: RunState, { values }: Arguments, runtime: Runtime): Results {
+function setProtocol(state: RunningScriptState, { values }: Arguments, runtime: Runtime): CallResults {
   if (values.length !== 1) throw redisLuaError(runtime, 'redis.setresp() requires one argument.');
   const version = Math.trunc(toNumber(runtime, values[0]) ?? 0);
   if (version !== 2 && version !== 3) throw redisLuaError(runtime, 'RESP version must be 2 or 3.');
@@ -144,7 +144,7 @@ function setProtocol(state: RunState, { values }: Arguments, runtime: Runtime): 
 }
 
 /** Checks the argument and ignores it, because all replicas must have the same data. */
-function setReplication({ values }: Arguments, runtime: Runtime): Results {
+function setReplication({ values }: Arguments, runtime: Runtime): CallResults {
   if (values.length !== 1) throw redisLuaError(runtime, 'redis.set_repl() requires two arguments.');
   if (((toNumber(runtime, values[0]) ?? 0) & ~CONSTANTS.REPL_ALL) === 0) return NO_VALUES;
   throw redisLuaError(runtime, 'Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.');

@@ -16,7 +16,7 @@ export function isErrorReply(reply: Uint8Array): boolean {
 }
 
 /** Creates a table with one field, such as `{ok = 'OK'}`. Scripts use such tables for the types that Lua lacks. */
-export function taggedTable(runtime: Runtime, tag: string, value: Value): LuaTable {
+export function singleFieldLuaTable(runtime: Runtime, tag: string, value: Value): LuaTable {
   const table = runtime.newTable();
   runtime.store(table, tag, value);
   return table;
@@ -42,19 +42,19 @@ export class ReplyReader {
       case '$':
         return this.#string();
       case '+':
-        return taggedTable(runtime, 'ok', runtime.counted(this.#line()));
+        return singleFieldLuaTable(runtime, 'ok', runtime.counted(this.#line()));
       case '-':
-        return taggedTable(runtime, 'err', runtime.counted(this.#line()));
+        return singleFieldLuaTable(runtime, 'err', runtime.counted(this.#line()));
       case '*':
         return this.#array();
       case '%':
-        return taggedTable(runtime, 'map', this.#entries(true));
+        return singleFieldLuaTable(runtime, 'map', this.#entries(true));
       case '~':
-        return taggedTable(runtime, 'set', this.#entries(false));
+        return singleFieldLuaTable(runtime, 'set', this.#entries(false));
       case ',':
-        return taggedTable(runtime, 'double', Number(this.#line().replace('inf', 'Infinity')));
+        return singleFieldLuaTable(runtime, 'double', Number(this.#line().replace('inf', 'Infinity')));
       case '=':
-        return taggedTable(runtime, 'verbatim_string', this.#verbatim());
+        return singleFieldLuaTable(runtime, 'verbatim_string', this.#verbatim());
       default:
         // The only other type that Torc's commands write is the null of RESP3.
         this.#line();
@@ -84,7 +84,7 @@ export class ReplyReader {
 
   #verbatim(): LuaTable {
     const text = this.#string() as string;
-    const table = taggedTable(this.#runtime, 'string', text.slice('txt:'.length));
+    const table = singleFieldLuaTable(this.#runtime, 'string', text.slice('txt:'.length));
     this.#runtime.store(table, 'format', text.slice(0, 'txt'.length));
     return table;
   }

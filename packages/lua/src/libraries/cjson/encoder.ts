@@ -4,7 +4,7 @@ import type { LuaError } from '../../runtime/errors.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { LuaTable } from '../../runtime/table.ts';
 import { isTruthy, typeName, type Value } from '../../runtime/values.ts';
-import { arrayShape, nextPosition } from '../raw-access.ts';
+import { arrayCountAndMaxIndex, nextOccupiedTableSlot } from '../raw-access.ts';
 import { StringBuilder } from '../string-builder.ts';
 import { ARRAY_MARKER_FIELD, JSON_NULL, type Settings } from './settings.ts';
 
@@ -55,7 +55,7 @@ class Encoder {
 
   /** Returns 0 if the table must be encoded as an object. */
   #arrayLength(table: LuaTable): number {
-    const shape = arrayShape(this.#runtime, table);
+    const shape = arrayCountAndMaxIndex(this.#runtime, table);
     if (shape === undefined) return 0;
     const { sparseRatio, sparseSafeLength, convertsSparseArrays } = this.#settings;
     const { count, maxIndex } = shape;
@@ -74,9 +74,9 @@ class Encoder {
   }
 
   #object(table: LuaTable, depth: number): void {
-    const first = nextPosition(this.#runtime, table, 0);
+    const first = nextOccupiedTableSlot(this.#runtime, table, 0);
     this.#output.add('{');
-    for (let at = first; at >= 0; at = nextPosition(this.#runtime, table, at + 1)) {
+    for (let at = first; at >= 0; at = nextOccupiedTableSlot(this.#runtime, table, at + 1)) {
       const key = table.keyAt(at);
       if (at > first) this.#output.add(',');
       if (typeof key === 'string') this.#string(key);

@@ -1,5 +1,5 @@
 /** Implements `string.format`, which follows C's `printf` with 64-bit integers, and adds `%q`. */
-import { formatMagnitude, isNegative } from '../../numbers/format.ts';
+import { formatAbsoluteValue, isNegative } from '../../numbers/format.ts';
 import type { Arguments } from '../../runtime/host-function.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { toInt64, toUint64 } from '../binary.ts';
@@ -100,7 +100,7 @@ function formatInteger(directive: Directive, value: bigint, isSigned: boolean): 
 function formatFloat(directive: Directive, value: number): string {
   const { flags, precision = 6, conversion } = directive;
   const style = conversion.toLowerCase() as 'e' | 'f' | 'g';
-  const digits = formatMagnitude(Math.abs(value), style, precision, flags.includes('#'));
+  const digits = formatAbsoluteValue(Math.abs(value), style, precision, flags.includes('#'));
   const text = pad(directive, signOf(flags, isNegative(value)), digits, Number.isFinite(value));
   return conversion === style ? text : text.toUpperCase();
 }

@@ -2,7 +2,7 @@
  * Compiles a Lua pattern (Lua 5.1 manual, section 5.4.1) to a list of items. A malformed part becomes an `error` item,
  * because Lua reports it only if a match gets that far.
  */
-import type { Meter } from '../../runtime/meter.ts';
+import type { ResourceMeter } from '../../runtime/meter.ts';
 
 /** Has one element for each byte value: 1 if the byte belongs to the set, and otherwise 0. */
 export type ByteSet = Uint8Array;
@@ -48,7 +48,7 @@ const CLASSES: ReadonlyMap<string, ByteSet> = new Map(
 export class PatternCache {
   readonly #patterns = new Map<string, readonly PatternItem[]>();
 
-  get(pattern: string, meter: Meter): readonly PatternItem[] {
+  get(pattern: string, meter: ResourceMeter): readonly PatternItem[] {
     if (pattern.length > MAX_CACHED_LENGTH) return compilePattern(pattern, meter);
     meter.spend(pattern.length);
     let items = this.#patterns.get(pattern);
@@ -65,7 +65,7 @@ export class PatternCache {
   }
 }
 
-function compilePattern(text: string, meter: Meter | undefined): PatternItem[] {
+function compilePattern(text: string, meter: ResourceMeter | undefined): PatternItem[] {
   meter?.allocate(text.length * ITEM_BYTES);
   // A pattern ends at its first zero byte, as a C string does.
   const [pattern = ''] = text.split('\0', 1);
@@ -82,7 +82,7 @@ function compilePattern(text: string, meter: Meter | undefined): PatternItem[] {
 function readSpecialItem(
   pattern: string,
   at: number,
-  meter: Meter | undefined,
+  meter: ResourceMeter | undefined,
 ): [PatternItem, end: number] | undefined {
   const [char, next] = [pattern.charAt(at), pattern.charAt(at + 1)];
   if (char === '(') return next === ')' ? [{ kind: 'position' }, at + 2] : [{ kind: 'open' }, at + 1];
@@ -101,7 +101,7 @@ function readSpecialItem(
   return set === undefined ? malformed("malformed pattern (missing ']')") : [{ kind: 'frontier', set }, end];
 }
 
-function readRepeatedSet(pattern: string, at: number, meter: Meter | undefined): [PatternItem, end: number] {
+function readRepeatedSet(pattern: string, at: number, meter: ResourceMeter | undefined): [PatternItem, end: number] {
   const char = pattern.charAt(at);
   let [set, end] = [char === '.' ? ANY_BYTE : SINGLE_BYTES[pattern.charCodeAt(at)], at + 1];
   if (char === '%') [set, end] = [escapedSet(pattern.charAt(at + 1)), at + 2];
@@ -116,7 +116,7 @@ function readRepeatedSet(pattern: string, at: number, meter: Meter | undefined):
 function readBracketedSet(
   pattern: string,
   start: number,
-  meter: Meter | undefined,
+  meter: ResourceMeter | undefined,
 ): [ByteSet | undefined, end: number] {
   const isComplement = pattern.charAt(start + 1) === '^';
   const first = start + (isComplement ? 2 : 1);

@@ -9,7 +9,7 @@ import {
   LuaFunction,
   NO_VALUES,
   typeName,
-  type Results,
+  type CallResults,
   type Value,
 } from '../../runtime/values.ts';
 import { StringBuilder } from '../string-builder.ts';
@@ -23,7 +23,7 @@ const MAX_SEARCHED_PREFIX = 16;
 const ITERATOR_BYTES = 256;
 const ITERATOR_BYTES_PER_PATTERN_BYTE = 192;
 
-export function find(args: Arguments, runtime: Runtime, patterns: PatternCache): Results {
+export function find(args: Arguments, runtime: Runtime, patterns: PatternCache): CallResults {
   const subject = args.string(0);
   const pattern = args.string(1);
   const from = startOffset(args, subject);
@@ -37,7 +37,7 @@ export function find(args: Arguments, runtime: Runtime, patterns: PatternCache):
   );
 }
 
-export function match(args: Arguments, runtime: Runtime, patterns: PatternCache): Results {
+export function match(args: Arguments, runtime: Runtime, patterns: PatternCache): CallResults {
   const subject = args.string(0);
   return search(runtime, patterns, subject, args.string(1), startOffset(args, subject), (matcher, start, end) =>
     matcher.captures(start, end),
@@ -62,7 +62,7 @@ export function gmatch(args: Arguments, runtime: Runtime, patterns: PatternCache
   });
 }
 
-export function gsub(args: Arguments, runtime: Runtime, patterns: PatternCache): Results {
+export function gsub(args: Arguments, runtime: Runtime, patterns: PatternCache): CallResults {
   const subject = args.string(0);
   const pattern = args.string(1);
   const maxCount = args.int32(3, subject.length + 1);
@@ -132,8 +132,8 @@ function search(
   subject: string,
   pattern: string,
   from: number,
-  toResults: (matcher: Matcher, start: number, end: number) => Results,
-): Results {
+  toResults: (matcher: Matcher, start: number, end: number) => CallResults,
+): CallResults {
   const isAnchored = pattern.startsWith('^');
   const matcher = new Matcher(runtime, subject, patterns.get(isAnchored ? pattern.slice(1) : pattern, runtime));
   for (let start = from; start <= (isAnchored ? from : subject.length); start += 1) {

@@ -7,7 +7,7 @@ import type { ReplicaMaintenance } from '@torc/cluster/replication/replica-maint
 import { runInBackground } from '@torc/storage/background-errors';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { ChangeReplicasRequest, ReplicaReference } from '@torc/wire/peer/messages';
-import type { PlacementRequests } from '../../membership/placement-requests.ts';
+import type { ReplicaStateChangeRequester } from '../../membership/replica-state-change-requester.ts';
 import type { Dependencies } from '../../shared-parts.ts';
 import type { Partitions } from '../partitions.ts';
 
@@ -18,7 +18,7 @@ import type { Partitions } from '../partitions.ts';
 const LOOK_MS = 500;
 
 export interface RebuildFlagsParts extends Dependencies<'clock' | 'probe' | 'ring'> {
-  readonly requests: PlacementRequests;
+  readonly requests: ReplicaStateChangeRequester;
 }
 
 export class RebuildFlags {

@@ -1,12 +1,18 @@
 /** Protects this node's replicas when its disk is lost, damaged or full, and hands leadership over before it stops. */
 import { Refusal } from '@torc/base/errors';
-import { DISK_FULL, type Hint, type HintMessage, type Message, STOPPING } from '@torc/cluster/replication/messages';
+import {
+  DISK_FULL_FLAG,
+  type Hint,
+  type HintMessage,
+  type Message,
+  NODE_STOPPING_FLAG,
+} from '@torc/cluster/replication/messages';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { RecoveryStep, ReplicaReport } from '@torc/cluster/replication/recovery-plan';
 import { MAX_CLOCK_SKEW_MS } from '../../peers/receive-message.ts';
 import type { Dependencies } from '../../shared-parts.ts';
 import { sleep } from '../../time/sleep.ts';
-import { withLocalPartition } from '../replica-store/hint-records.ts';
+import { withLocalPartitionNumber } from '../replica-store/hint-records.ts';
 import type { EngineReplicaStore } from '../engine-replica-store.ts';
 import type { Partitions } from '../partitions.ts';
 import type { PlacementApplier } from '../placement-applier.ts';
@@ -44,7 +50,7 @@ export class Recovery {
   }
 
   #condition(): number {
-    return (this.#parts.node.engine.isFull ? DISK_FULL : 0) | (this.#isStopping ? STOPPING : 0);
+    return (this.#parts.node.engine.isFull ? DISK_FULL_FLAG : 0) | (this.#isStopping ? NODE_STOPPING_FLAG : 0);
   }
 
   tick(nowMs: number): void {
@@ -145,7 +151,7 @@ export class Recovery {
   }
 
   #placed(message: HintMessage): HintMessage {
-    const place = (hint: Hint): Hint => withLocalPartition(hint, this.#parts.placing.partitions);
+    const place = (hint: Hint): Hint => withLocalPartitionNumber(hint, this.#parts.placing.partitions);
     const keep = this.#parts.ring.keepsHints ? message.keep.map(place) : [];
     return { ...message, keep, give: message.give.map(place) };
   }

@@ -15,7 +15,7 @@ import type { ReplicaDataStatus } from '@torc/cluster/replication/persisted-stat
 import type { LogPosition } from '@torc/cluster/replication/position';
 import type { NodeParts } from '../../node-parts.ts';
 import type { Partitions } from '../partitions.ts';
-import { type StreamRef, writeBookmark } from './state-codec.ts';
+import { type ReplicationStreamRef, writePositionBookmark } from './state-codec.ts';
 import type { ReplicationStateRecords } from './state-records.ts';
 
 /**
@@ -46,11 +46,15 @@ const MIN_INTERVAL_MS = 100;
  *   does not log a key whose local record already equals the leader's. That key may still have changed on other
  *   replicas in the meantime.
  */
-export function invalidatesLogHistory(state: ReplicaDataStatus, stream: StreamRef | undefined, node: number): boolean {
+export function invalidatesLogHistory(
+  state: ReplicaDataStatus,
+  stream: ReplicationStreamRef | undefined,
+  node: number,
+): boolean {
   return state !== 'whole' || (stream !== undefined && stream.from !== node);
 }
 
-export class LogBookmarks {
+export class LogPositionBookmarks {
   readonly #parts: NodeParts;
   readonly #records: ReplicationStateRecords;
   readonly #isFrequent: boolean;
@@ -78,7 +82,7 @@ export class LogBookmarks {
     this.#isFrequent = parts.ports.probe.cruel('frequent-bookmarks');
   }
 
-  onMark(partition: number, state: ReplicaDataStatus, stream: StreamRef | undefined): void {
+  onMark(partition: number, state: ReplicaDataStatus, stream: ReplicationStreamRef | undefined): void {
     if (invalidatesLogHistory(state, stream, this.#parts.identity.actor)) this.#covered.delete(partition);
     if (state === 'whole' && !this.#covered.has(partition)) this.#isIncomplete = true;
   }
@@ -113,7 +117,7 @@ export class LogBookmarks {
       lastChange,
     }));
     const value = new ByteWriter();
-    writeBookmark(value, entries);
+    writePositionBookmark(value, entries);
     this.#records.put(this.#records.bookmarkKey(), (writer) => writer.raw(value.written));
     this.#covered = new Set(lastChanges.keys());
     this.#isIncomplete = false;

@@ -113,7 +113,7 @@ export class ChangeWriter {
 
 const NO_BYTES = new Uint8Array(0);
 
-export function keyList(keys: readonly Uint8Array[]): Uint8Array {
+export function encodeKeyList(keys: readonly Uint8Array[]): Uint8Array {
   if (keys.length === 0) return NO_BYTES;
   const writer = new ChangeWriter();
   for (const key of keys) writer.absent(key);
@@ -121,13 +121,13 @@ export function keyList(keys: readonly Uint8Array[]): Uint8Array {
 }
 
 /** Converts a key's bytes to a string, so that it can be used in a `Map` or `Set`. */
-export function keyText(bytes: Uint8Array, start: number, end: number): string {
+export function keyBytesToString(bytes: Uint8Array, start: number, end: number): string {
   let text = '';
   for (let at = start; at < end; at += 1) text += String.fromCharCode(bytes[at] as number);
   return text;
 }
 
-export function rangesIn(list: Uint8Array): KeyRange[] {
+export function decodeKeyRanges(list: Uint8Array): KeyRange[] {
   const ranges: KeyRange[] = [];
   for (const reader = new ChangeReader(list); reader.next(); ) {
     const { keyStart, keyEnd, end, isRange } = reader;
@@ -137,13 +137,13 @@ export function rangesIn(list: Uint8Array): KeyRange[] {
 }
 
 /** The distinct keys of several lists. */
-export function keysIn(lists: readonly Uint8Array[]): Uint8Array[] {
+export function decodeDistinctKeys(lists: readonly Uint8Array[]): Uint8Array[] {
   const seen = new Set<string>();
   const keys: Uint8Array[] = [];
   for (const list of lists) {
     for (const reader = new ChangeReader(list); reader.next(); ) {
       const { bytes, keyStart, keyEnd, isRange } = reader;
-      const text = keyText(bytes, keyStart, keyEnd);
+      const text = keyBytesToString(bytes, keyStart, keyEnd);
       if (isRange || seen.has(text)) continue;
       seen.add(text);
       keys.push(bytes.subarray(keyStart, keyEnd));

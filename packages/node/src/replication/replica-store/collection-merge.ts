@@ -23,10 +23,10 @@ import { databaseOf, EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../../node-parts.ts';
 import { isAbsent } from '../../store/absent-record.ts';
-import { idOfPage, numberOfPage, PageKey } from '../../store/collections/page-key.ts';
+import { collectionIdOfPage, numberOfPage, PageKey } from '../../store/collections/page-key.ts';
 import type { RecordOverwriter } from '../../store/record-overwriter.ts';
 
-type MergeParts = Pick<NodeParts, 'engine' | 'holds' | 'recordStore'>;
+type MergeParts = Pick<NodeParts, 'engine' | 'keyLocks' | 'recordStore'>;
 
 /** Says what happens to the other replica's pages of one collection. */
 interface Plan {
@@ -52,7 +52,7 @@ export class CollectionMerge {
   /** The new ids, by their timestamps. The collector must leave their pages alone until this merge ends. */
   readonly building: Map<number, { readonly db: number; readonly id: CollectionId }> = new Map();
 
-  /** See `MergeSource.isAncestor`. */
+  /** See `ReplicaMergeSource.isAncestor`. */
   constructor(node: MergeParts, putter: RecordOverwriter, isAncestor: boolean) {
     this.#node = node;
     this.#putter = putter;
@@ -86,7 +86,7 @@ export class CollectionMerge {
     }
     const id = { position: theirId.position, ...theirs.dot };
     this.building.set(id.stamp, { db: key.bucket, id });
-    this.#node.holds.building.add(id.stamp);
+    this.#node.keyLocks.building.add(id.stamp);
     plan(id, withWinner(incoming, { ...theirs, value: headWithCollectionId(theirs.value, id) }));
     return undefined;
   }
@@ -95,7 +95,7 @@ export class CollectionMerge {
   takePage(theirKey: EngineKey, bytes: Uint8Array, start: number, end: number): void {
     const { engine, recordStore } = this.#node;
     const db = databaseOf(theirKey.bucket);
-    const name = nameOf(db, idOfPage(theirKey));
+    const name = nameOf(db, collectionIdOfPage(theirKey));
     const plan = this.#plans.get(name);
     if (plan === undefined) return;
     // Clients and other merges may have written the key since its head arrived.

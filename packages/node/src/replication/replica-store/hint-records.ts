@@ -10,7 +10,7 @@ import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import { ENTRY_HEADER_BYTES } from '@torc/storage/commit-log/entry';
 import { EngineKey } from '@torc/storage/key';
 import type { Partitions } from '../partitions.ts';
-import { ChangeReader, keyText } from './change-list.ts';
+import { ChangeReader, keyBytesToString } from './change-list.ts';
 import { readHint, type StoredHint, writeHint } from './state-codec.ts';
 import type { LoadedStateRecord, ReplicationStateRecords } from './state-records.ts';
 
@@ -58,7 +58,7 @@ export class HintRecords {
   }
 
   recordOf(key: EngineKey): TorcRecord | undefined {
-    return this.#byKey.get(textOfKey(key))?.record;
+    return this.#byKey.get(engineKeyToString(key))?.record;
   }
 
   /** Stores a hint. A duplicate is written again, so that it is durable once the current log batch is synced. */
@@ -72,9 +72,9 @@ export class HintRecords {
     if (kept === undefined) return;
     this.#byId.delete(requestIdText(id));
     this.#memoryBytes -= OVERHEAD_BYTES + kept.hint.changes.length;
-    const ofKey = this.#byKey.get(textOfKey(kept.key));
+    const ofKey = this.#byKey.get(engineKeyToString(kept.key));
     if (ofKey !== undefined && ofKey.hints > 1) ofKey.hints -= 1;
-    else this.#byKey.delete(textOfKey(kept.key));
+    else this.#byKey.delete(engineKeyToString(kept.key));
     this.#records.remove(kept.place, 'hint');
   }
 
@@ -84,7 +84,7 @@ export class HintRecords {
     reader.next();
     const kept = { hint, place, key: new EngineKey().pointAtEncoded(changes, reader.keyStart, reader.keyEnd) };
     const record = decodeRecord(changes, reader.keyEnd, reader.end);
-    const text = textOfKey(kept.key);
+    const text = engineKeyToString(kept.key);
     const before = this.#byKey.get(text) ?? { record, hints: 0 };
     this.#byKey.set(text, { record: mergeRecords(before.record, record), hints: before.hints + 1 });
     this.#byId.set(requestIdText(hint.id), kept);
@@ -97,11 +97,11 @@ export class HintRecords {
  * Returns the hint with its partition number recomputed by this node. During a split the sender may number partitions
  * differently.
  */
-export function withLocalPartition(hint: Hint, partitions: Partitions): Hint {
+export function withLocalPartitionNumber(hint: Hint, partitions: Partitions): Hint {
   const partition = partitions.ofKey(hint.changes, ENTRY_HEADER_BYTES) ?? hint.partition;
   return partition === hint.partition ? hint : { ...hint, partition };
 }
 
-export function textOfKey({ bucket, bytes, start, end }: EngineKey): string {
-  return `${bucket} ${keyText(bytes, start, end)}`;
+export function engineKeyToString({ bucket, bytes, start, end }: EngineKey): string {
+  return `${bucket} ${keyBytesToString(bytes, start, end)}`;
 }

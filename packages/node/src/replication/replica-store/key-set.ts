@@ -10,7 +10,7 @@ import {
   KEY_COUNT_UNCHANGED,
   writeEntryHeader,
 } from '@torc/storage/commit-log/entry';
-import { type HashKeys, storedKeyHash } from '@torc/storage/key-hash';
+import { type KeyHashSeed, engineKeyHash } from '@torc/storage/key-hash';
 import { ChangeReader } from './change-list.ts';
 
 const OFFSET_BITS = 13;
@@ -24,7 +24,7 @@ interface List {
 }
 
 export class EngineKeySet implements KeySet {
-  readonly #secret: HashKeys;
+  readonly #secret: KeyHashSeed;
   readonly #lists: List[] = [];
   #listBytes = 0;
   /**
@@ -34,7 +34,7 @@ export class EngineKeySet implements KeySet {
   #slots = new Int32Array(0);
   #count = 0;
 
-  constructor(secret: HashKeys) {
+  constructor(secret: KeyHashSeed) {
     this.#secret = secret;
   }
 
@@ -56,7 +56,7 @@ export class EngineKeySet implements KeySet {
     // At most three quarters of the slots are used.
     if (8 * this.#count >= 3 * this.#slots.length) this.#grow();
     const slots = this.#slots;
-    const hash = storedKeyHash(bytes, start, end, this.#secret) | 0;
+    const hash = engineKeyHash(bytes, start, end, this.#secret) | 0;
     let at = firstSlot(slots, hash);
     for (; slots[at + 1] !== 0; at = nextSlot(slots, at)) {
       if (slots[at] === hash && this.#isAt((slots[at + 1] as number) - 1, bytes, start, end)) return;

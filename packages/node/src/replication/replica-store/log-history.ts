@@ -25,11 +25,11 @@ import {
   KEY_COUNT_UNCHANGED,
   writeEntryHeader,
 } from '@torc/storage/commit-log/entry';
-import { bucketAt, FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
+import { readKeyBucket, FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
 import type { NodeParts } from '../../node-parts.ts';
-import type { PartitionName, Partitions } from '../partitions.ts';
+import type { PersistentPartitionId, Partitions } from '../partitions.ts';
 import { invalidatesLogHistory } from './bookmarks.ts';
-import { readBookmark, readPartition } from './state-codec.ts';
+import { readPositionBookmark, readPartition } from './state-codec.ts';
 import { decodeLoggedState } from './state-records.ts';
 
 /**
@@ -79,7 +79,7 @@ class HistoryReader implements EntrySink {
   }
 
   record(_change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void {
-    if (bucketAt(bytes, keyStart) < FIRST_SYSTEM_BUCKET) {
+    if (readKeyBucket(bytes, keyStart) < FIRST_SYSTEM_BUCKET) {
       const partition = this.#partitions.ofKey(bytes, keyStart);
       if (partition !== undefined) this.histories.get(partition)?.add(bytes, keyStart, recordStart, recordEnd);
       return;
@@ -97,7 +97,7 @@ class HistoryReader implements EntrySink {
   state(): void {}
 
   #onBookmark(value: Uint8Array): void {
-    for (const { name, lastChange } of readBookmark(value)) {
+    for (const { name, lastChange } of readPositionBookmark(value)) {
       const partition = this.#partitions.numberOf(name);
       if (partition === undefined) continue;
       const history = this.histories.get(partition);
@@ -109,7 +109,7 @@ class HistoryReader implements EntrySink {
   /**
    * Handles a log entry with a partition's replication state (its mark). `value` is empty if the partition was dropped.
    */
-  #onPartitionMark(name: PartitionName, value: Uint8Array): void {
+  #onPartitionMark(name: PersistentPartitionId, value: Uint8Array): void {
     const partition = this.#partitions.numberOf(name);
     if (partition === undefined) return;
     const stored = value.length === 0 ? undefined : readPartition(value);
@@ -119,7 +119,7 @@ class HistoryReader implements EntrySink {
 }
 
 /** Reads each partition's history from the commit log, with blocking I/O. */
-export function readHistories(
+export function readChangeHistoriesFromLog(
   { engine, identity, ports }: NodeParts,
   partitions: Partitions,
 ): ReadonlyMap<number, BacklogHistory> {

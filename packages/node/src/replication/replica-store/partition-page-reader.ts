@@ -9,7 +9,7 @@ import type { RecordPage } from '@torc/cluster/replication/changes';
 import type { Engine } from '@torc/storage/engine';
 import { AT_END, NEEDS_DISK } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
-import { isBelow } from '../../store/ranges.ts';
+import { isCursorBelowBound } from '../../store/ranges.ts';
 import { isAbsent } from '../../store/absent-record.ts';
 import { ChangeWriter } from './change-list.ts';
 import { RangeScan } from './record-scan.ts';
@@ -65,7 +65,7 @@ export class PartitionPageReader {
             await this.#engine.provide(cursor);
             continue;
           }
-          if (!isBelow(cursor, range.to)) break;
+          if (!isCursorBelowBound(cursor, range.to)) break;
           isFirst = false;
           sizeBytes += cursor.keyEnd - cursor.keyStart + cursor.recordEnd - cursor.recordStart;
         }

@@ -5,7 +5,7 @@ import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { sameDot, type TorcRecord } from '@torc/base/record/record';
 import {
   type Changes,
-  changesIn,
+  changesInByteRange,
   type KeyPage,
   type EncodedKeys,
   type RecordPage,
@@ -18,11 +18,18 @@ import { RecordView } from '@torc/storage/read/record-view';
 import { isAbsent } from '../../store/absent-record.ts';
 import type { RecordOverwriter } from '../../store/record-overwriter.ts';
 import type { RecordStore } from '../../store/record-store.ts';
-import { ChangeReader, ChangeWriter, keyList, keysIn, keyText, rangesIn } from './change-list.ts';
-import type { BackgroundLoads } from './background-loads.ts';
-import { unlessDamaged } from './state-records.ts';
+import {
+  ChangeReader,
+  ChangeWriter,
+  encodeKeyList,
+  decodeDistinctKeys,
+  keyBytesToString,
+  decodeKeyRanges,
+} from './change-list.ts';
+import type { BackgroundDiskReads } from './background-disk-reads.ts';
+import { readUnlessDamaged } from './state-records.ts';
 import { PAGE_BYTES, PartitionPageReader } from './partition-page-reader.ts';
-import type { ReceivedPatches } from './received-patches.ts';
+import type { FollowerPatchApplier } from './follower-patch-applier.ts';
 import { forEachRecordSync } from './record-scan.ts';
 
 /** Number of keys loaded at once when a page needs the disk. It is small because records may be large. */
@@ -32,12 +39,12 @@ export class PartitionRecords {
   readonly #ahead = Array.from({ length: MAX_PREFETCH_KEYS }, () => new EngineKey());
   readonly #engine: Engine;
   readonly #putter: RecordOverwriter;
-  readonly #patches: ReceivedPatches;
-  readonly #loads: BackgroundLoads;
+  readonly #patches: FollowerPatchApplier;
+  readonly #loads: BackgroundDiskReads;
   readonly #key = new EngineKey();
   readonly #view = new RecordView();
 
-  constructor(engine: Engine, putter: RecordOverwriter, patches: ReceivedPatches, loads: BackgroundLoads) {
+  constructor(engine: Engine, putter: RecordOverwriter, patches: FollowerPatchApplier, loads: BackgroundDiskReads) {
     this.#patches = patches;
     this.#engine = engine;
     this.#putter = putter;
@@ -46,7 +53,7 @@ export class PartitionRecords {
 
   /**
    * Applies a list of changes. Returns false if a damaged block stopped it part-way. A patch that does not apply is
-   * skipped, and noted in `ReceivedPatches.unfit`.
+   * skipped, and noted in `FollowerPatchApplier.unfit`.
    *
    * Set `isCaughtUp` if the changes come from the log of an identical replica. Each change then states its effect on
    * the count of stored values, so the old record need not be read to update that count.
@@ -95,7 +102,7 @@ export class PartitionRecords {
    * sort order.
    */
   #clear(changes: Changes): void {
-    const ranges = rangesIn(changes);
+    const ranges = decodeKeyRanges(changes);
     if (ranges.length === 0) return;
     const surplus: Uint8Array[] = [];
     // The received records and the local records are both sorted by key, so compare them in one pass (a merge join).
@@ -113,7 +120,7 @@ export class PartitionRecords {
   }
 
   valuesOf(partition: number, keys: readonly Uint8Array[]): Changes | undefined {
-    if (keys.length === 0) return keyList(keys);
+    if (keys.length === 0) return encodeKeyList(keys);
     return this.#loads.answer(
       `values of ${partition}`,
       (mayWait) => (mayWait ? this.#engine.withLoaded(() => this.#valuesOf(keys)) : this.#valuesOf(keys)),
@@ -145,7 +152,7 @@ export class PartitionRecords {
   valuesNow(keys: EncodedKeys): Changes {
     // If a block is damaged, return the keys without values. That is safe because a damaged replica sends nothing to
     // followers, and a later catch-up reads the values again.
-    return unlessDamaged(() => this.#engine.withLoaded(() => this.#valuesOf(keysIn([keys])))) ?? keys;
+    return readUnlessDamaged(() => this.#engine.withLoaded(() => this.#valuesOf(decodeDistinctKeys([keys])))) ?? keys;
   }
 
   #valuesOf(keys: readonly Uint8Array[]): Changes {
@@ -211,7 +218,7 @@ export class PartitionRecords {
     recordStore.running.begin(0);
     try {
       const merged = this.#loads.answer(
-        `hint for ${keyText(bytes, keyStart, keyEnd)}`,
+        `hint for ${keyBytesToString(bytes, keyStart, keyEnd)}`,
         (mayWait) => {
           if (mayWait) this.#engine.withLoaded(merge);
           else merge();
@@ -220,7 +227,7 @@ export class PartitionRecords {
         () => this.#engine.load([key], new RecordView()),
       );
       const written = recordStore.running.end();
-      return merged === undefined ? 'loading' : ((written && changesIn(written)) ?? 'had');
+      return merged === undefined ? 'loading' : ((written && changesInByteRange(written)) ?? 'had');
     } catch (error) {
       recordStore.running.end();
       // A refusal means that the disk or the memtable is full. Return `loading`, so that the caller retries the merge

@@ -1,10 +1,10 @@
 /** Synchronous scans of the current records, including those that are not durable yet. */
 import type { Engine } from '@torc/storage/engine';
-import { AT_ENTRY, type BlockRequest, type Cursor, type CursorCode, NEEDS_DISK } from '@torc/storage/cursor';
+import { AT_ENTRY, type BlockRequest, type Cursor, type CursorResultCode, NEEDS_DISK } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
-import { currentCursor } from '@torc/storage/read/snapshot';
-import { enclosingRangeOf, isBelow } from '../../store/ranges.ts';
+import { cursorOverCurrentData } from '@torc/storage/read/snapshot';
+import { enclosingRangeOf, isCursorBelowBound } from '../../store/ranges.ts';
 
 /**
  * Scans several ascending ranges with one cursor, because creating a cursor is expensive. Do not write to the engine
@@ -15,14 +15,14 @@ export class RangeScan {
   readonly #engine: Engine;
   readonly #mayWait: boolean;
   #range: KeyRange | undefined;
-  #code: CursorCode | undefined;
+  #code: CursorResultCode | undefined;
 
   /**
    * If `mayWait` is true, the scan blocks on the disk as often as necessary. Otherwise its methods throw
    * `NEEDS_DISK_ERROR` once this event-loop turn's budget for blocking disk reads is spent.
    */
   constructor(engine: Engine, ranges: readonly KeyRange[], mayWait: boolean) {
-    this.cursor = currentCursor(engine.parts, enclosingRangeOf(ranges));
+    this.cursor = cursorOverCurrentData(engine.parts, enclosingRangeOf(ranges));
     this.#engine = engine;
     this.#mayWait = mayWait;
   }
@@ -32,7 +32,7 @@ export class RangeScan {
     const { from } = range;
     this.#range = range;
     // Seek only if necessary: the previous range often leaves the cursor in this range, or beyond it.
-    if (this.#code === undefined || (this.#code === AT_ENTRY && isBelow(this.cursor, from))) {
+    if (this.#code === undefined || (this.#code === AT_ENTRY && isCursorBelowBound(this.cursor, from))) {
       do this.#code = this.cursor.seek(from, 0, from.length);
       while (this.#provided());
     }
@@ -54,7 +54,7 @@ export class RangeScan {
   }
 
   #isInRange(): boolean {
-    return this.#code === AT_ENTRY && isBelow(this.cursor, this.#range?.to);
+    return this.#code === AT_ENTRY && isCursorBelowBound(this.cursor, this.#range?.to);
   }
 }
 

@@ -3,8 +3,13 @@ import { DamageError, Refusal } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import { winnerType } from '@torc/base/record/encoded-record';
 import { STRING } from '@torc/base/record/value-type';
-import { type Changes, changesIn, type MergeSource, type RecordPage } from '@torc/cluster/replication/changes';
-import { EngineKey, isPageBucket } from '@torc/storage/key';
+import {
+  type Changes,
+  changesInByteRange,
+  type ReplicaMergeSource,
+  type RecordPage,
+} from '@torc/cluster/replication/changes';
+import { EngineKey, isCollectionPageBucket } from '@torc/storage/key';
 import type { NodeParts } from '../../node-parts.ts';
 import type { RecordOverwriter } from '../../store/record-overwriter.ts';
 import { ChangeReader } from './change-list.ts';
@@ -15,7 +20,7 @@ export class ReplicaMerger {
   readonly #node: NodeParts;
   readonly #putter: RecordOverwriter;
   readonly #records: PartitionRecords;
-  readonly #merges = new Map<MergeSource, CollectionMerge>();
+  readonly #merges = new Map<ReplicaMergeSource, CollectionMerge>();
 
   constructor(node: NodeParts, putter: RecordOverwriter, records: PartitionRecords) {
     this.#node = node;
@@ -27,7 +32,7 @@ export class ReplicaMerger {
    * Merges a page, blocking on the disk, and passes each resulting change to `changed`. Returns false if it stopped
    * part-way. The same page may then be merged again.
    */
-  gather(source: MergeSource, { changes, next }: RecordPage, changed: (changes: Changes) => void): boolean {
+  gather(source: ReplicaMergeSource, { changes, next }: RecordPage, changed: (changes: Changes) => void): boolean {
     const merge = this.#merges.get(source) ?? new CollectionMerge(this.#node, this.#putter, source.isAncestor);
     this.#merges.set(source, merge);
     for (const reader = new ChangeReader(changes); reader.next(); ) {
@@ -50,7 +55,7 @@ export class ReplicaMerger {
   #take(merge: CollectionMerge, { bytes, keyStart, keyEnd, end }: ChangeReader): void {
     const { recordStore } = this.#node;
     const key = new EngineKey().pointAtEncoded(bytes, keyStart, keyEnd);
-    if (isPageBucket(key.bucket)) return merge.takePage(key, bytes, keyEnd, end);
+    if (isCollectionPageBucket(key.bucket)) return merge.takePage(key, bytes, keyEnd, end);
     if (winnerType(bytes, keyEnd) === STRING) return this.#records.mergeBytes(key, bytes, keyEnd, end, recordStore);
     const record = merge.takeHead(key, decodeRecord(bytes, keyEnd, end));
     if (record !== undefined) this.#records.mergeRecord(key, record, recordStore);
@@ -68,17 +73,17 @@ export class ReplicaMerger {
       throw error;
     } finally {
       const written = recordStore.running.end();
-      if (written !== undefined) changed(changesIn(written));
+      if (written !== undefined) changed(changesInByteRange(written));
     }
   }
 
   /** Hands the copied pages to the collector, which frees them unless their head has won. */
-  #end(source: MergeSource, { building }: CollectionMerge): void {
+  #end(source: ReplicaMergeSource, { building }: CollectionMerge): void {
     this.#merges.delete(source);
     const others = [...this.#merges.values()];
     for (const [stamp, { db, id }] of building) {
       if (others.some((other) => other.building.has(stamp))) continue;
-      this.#node.holds.building.delete(stamp);
+      this.#node.keyLocks.building.delete(stamp);
       this.#node.recordStore.garbage.add(db, id);
     }
   }

@@ -15,21 +15,21 @@ import {
   commitPositionOf,
   compareStreams,
   positionOf,
-  detachedFromStream,
+  stateAfterLeavingStream,
 } from '@torc/cluster/replication/persisted-state';
 import { comparePositions, type LogPosition } from '@torc/cluster/replication/position';
 import { childPartitionsOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
-import type { PartitionName, Partitions } from '../partitions.ts';
-import { readPartition, readStream, type StreamRef, writePartition, writeStream } from './state-codec.ts';
+import type { PersistentPartitionId, Partitions } from '../partitions.ts';
+import { readPartition, readStream, type ReplicationStreamRef, writePartition, writeStream } from './state-codec.ts';
 import type { LoadedStateRecord, ReplicationStateRecords } from './state-records.ts';
 
 /** The sentinel for "first log batch with uncommitted changes" when a partition has no uncommitted changes. */
 const NO_TAIL: number = Number.POSITIVE_INFINITY;
 
 interface PartitionState {
-  readonly name: PartitionName;
+  readonly name: PersistentPartitionId;
   readonly key: EngineKey;
   mark: PersistedPartitionState;
   stream: Stream | undefined;
@@ -63,7 +63,7 @@ export class ReplicationState {
   readonly #partitions: () => Partitions;
   readonly #held = new Map<string, PartitionState>();
   readonly #streams = new Map<string, Stream>();
-  readonly #dropped = new Map<string, PartitionName>();
+  readonly #dropped = new Map<string, PersistentPartitionId>();
   /** The newest replication stream from each leader node. */
   readonly #newest = new Map<number, Stream>();
   readonly #node: number;
@@ -99,7 +99,7 @@ export class ReplicationState {
   }
 
   /** Dropped partitions whose records may not have been deleted yet. */
-  get dropped(): Iterable<PartitionName> {
+  get dropped(): Iterable<PersistentPartitionId> {
     return this.#dropped.values();
   }
 
@@ -114,7 +114,7 @@ export class ReplicationState {
   split(): void {
     const partitions = this.#partitions();
     const { bits } = partitions;
-    const isOutdated = (name: PartitionName): boolean => partitions.numberOf(name) === undefined;
+    const isOutdated = (name: PersistentPartitionId): boolean => partitions.numberOf(name) === undefined;
     for (const held of [...this.#held.values()].filter(({ name }) => isOutdated(name))) {
       const { mark, sinceBatch, stream } = held;
       for (const name of this.#unmarkedParts(held.name, bits)) {
@@ -140,7 +140,7 @@ export class ReplicationState {
    */
   found(partition: number): PersistedPartitionState | undefined {
     const held = this.#held.get(this.#textOf(partition));
-    return held === undefined ? undefined : { ...held.mark, copy: detachedFromStream(held.mark.copy) };
+    return held === undefined ? undefined : { ...held.mark, copy: stateAfterLeavingStream(held.mark.copy) };
   }
 
   /** Maps each partition that has uncommitted changes to the first log batch that may hold them. */
@@ -301,7 +301,7 @@ export class ReplicationState {
     return this.#needed;
   }
 
-  #markDropped(name: PartitionName): void {
+  #markDropped(name: PersistentPartitionId): void {
     this.#dropped.set(nameText(name), name);
     this.#records.put(this.#records.partitionKey(name), () => {});
   }
@@ -311,7 +311,7 @@ export class ReplicationState {
    * from the parent's state. The parent's state is older than a child's own, and it can reappear after the split if a
    * damaged block is dropped.
    */
-  #unmarkedParts(whole: PartitionName, bits: number): PartitionName[] {
+  #unmarkedParts(whole: PersistentPartitionId, bits: number): PersistentPartitionId[] {
     const exists = this.#partitions().numberAt(whole.placementClass, 0) !== undefined;
     const indexes = exists && bits > whole.bits ? childPartitionsOf(whole.index, bits - whole.bits) : [];
     const parts = indexes.map((index) => ({ ...whole, bits, index }));
@@ -386,7 +386,7 @@ export class ReplicationState {
     if (newest === undefined || compareStreams(newest.live.name, mark.name) < 0) this.#newest.set(mark.from, stream);
   }
 
-  #restorePartition(name: PartitionName, key: EngineKey, value: Uint8Array): void {
+  #restorePartition(name: PersistentPartitionId, key: EngineKey, value: Uint8Array): void {
     if (value.length === 0) {
       this.#dropped.set(nameText(name), name);
       return;
@@ -423,10 +423,10 @@ function tailOf({ mark, stream, sinceBatch }: PartitionState): number {
   return isOpen ? sinceBatch : NO_TAIL;
 }
 
-function nameText({ placementClass, bits, index }: PartitionName): string {
+function nameText({ placementClass, bits, index }: PersistentPartitionId): string {
   return `${placementClass}/${bits}/${index}`;
 }
 
-function streamText({ from, name }: StreamRef): string {
+function streamText({ from, name }: ReplicationStreamRef): string {
   return `${from}.${name.boot}.${name.count}`;
 }

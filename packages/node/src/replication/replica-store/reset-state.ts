@@ -8,7 +8,7 @@ import { stateAfterRestore } from '@torc/cluster/replication/restored-state';
 import type { Engine } from '@torc/storage/engine';
 import { RecordOverwriter } from '../../store/record-overwriter.ts';
 import { readPartition, readStream, writePartition } from './state-codec.ts';
-import { ReplicationStateRecords, commitOpenBatch, unlessDamaged } from './state-records.ts';
+import { ReplicationStateRecords, syncPendingLogBatch, readUnlessDamaged } from './state-records.ts';
 
 /**
  * Resets the persisted replication state, but keeps hints. It is durable on return, and safe to repeat. Throws a
@@ -18,7 +18,7 @@ export function resetReplicationState(engine: Engine): void {
   const records = new ReplicationStateRecords(engine, new RecordOverwriter(engine));
   // Damaged replication state needs no reset: the node ignores all of it and is rebuilt
   // (`EngineReplicaStore.isStateLost`).
-  const found = unlessDamaged(() => records.load()) ?? [];
+  const found = readUnlessDamaged(() => records.load()) ?? [];
   const streams = found.filter(({ kind }) => kind === 'stream');
   const streamMarks = streams.map(({ value }) => readStream(value).mark);
   for (const { kind, key, value } of found) {
@@ -32,6 +32,6 @@ export function resetReplicationState(engine: Engine): void {
   // Remove the saved state of all replication streams. The leaders were restored from backups too, so they may reuse
   // old stream ids for new streams.
   for (const { key } of streams) records.remove(key, 'stream');
-  if (!commitOpenBatch(engine))
+  if (!syncPendingLogBatch(engine))
     throw new DiskError('full', '', 'cannot complete the restore because the disk is full: free some disk space');
 }

@@ -17,11 +17,11 @@ import type {
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { LogPosition } from '@torc/cluster/replication/position';
 import type { Term } from '@torc/cluster/replication/term';
-import type { PartitionName } from '../partitions.ts';
+import type { PersistentPartitionId } from '../partitions.ts';
 
 const STATES: readonly ReplicaDataStatus[] = ['whole', 'behind', 'empty', 'old', 'damaged'];
 
-export interface StreamRef {
+export interface ReplicationStreamRef {
   readonly from: number;
   readonly name: ReplicationStreamId;
 }
@@ -34,7 +34,7 @@ export interface StoredPartition {
   readonly mark: Omit<PersistedPartitionState, 'copy'> & {
     readonly copy: Omit<PersistedPartitionState['copy'], 'stream'>;
   };
-  readonly stream: StreamRef | undefined;
+  readonly stream: ReplicationStreamRef | undefined;
   readonly sinceBatch: number;
 }
 
@@ -43,8 +43,8 @@ export interface StoredStream {
   readonly sinceBatch: number;
 }
 
-export interface BookmarkEntry {
-  readonly name: PartitionName;
+export interface PositionBookmarkEntry {
+  readonly name: PersistentPartitionId;
   readonly lastChange: LogPosition;
 }
 
@@ -87,12 +87,12 @@ export function readStream(bytes: Uint8Array): StoredStream {
   return ended(reader, { mark: { ...id, ...numbers }, sinceBatch: reader.varint() });
 }
 
-export function writeUnchangedRange(writer: ByteWriter, { from, upTo }: UnchangedLogRange): void {
+export function writeUnchangedLogRange(writer: ByteWriter, { from, upTo }: UnchangedLogRange): void {
   writePosition(writer, from);
   writePosition(writer, upTo);
 }
 
-export function readUnchangedRange(bytes: Uint8Array): UnchangedLogRange {
+export function readUnchangedLogRange(bytes: Uint8Array): UnchangedLogRange {
   const reader: ByteReader = new ByteReader(
     "the stored start and end log positions of a partition's idle period",
     bytes,
@@ -106,7 +106,7 @@ export function readUnchangedRange(bytes: Uint8Array): UnchangedLogRange {
  * Each partition belongs to a placement class, which is a group of databases with the same replication settings. The
  * list is grouped by placement class, so that each one's name and partition count are written only once.
  */
-export function writeBookmark(writer: ByteWriter, entries: readonly BookmarkEntry[]): void {
+export function writePositionBookmark(writer: ByteWriter, entries: readonly PositionBookmarkEntry[]): void {
   for (const [placementClass, ofClass] of groupBy(entries, ({ name }) => name.placementClass)) {
     writer.varint(placementClass.length);
     writer.raw(asciiBytes(placementClass));
@@ -119,8 +119,8 @@ export function writeBookmark(writer: ByteWriter, entries: readonly BookmarkEntr
   }
 }
 
-export function readBookmark(bytes: Uint8Array): BookmarkEntry[] {
-  const entries: BookmarkEntry[] = [];
+export function readPositionBookmark(bytes: Uint8Array): PositionBookmarkEntry[] {
+  const entries: PositionBookmarkEntry[] = [];
   for (const reader = new ByteReader('a bookmark', bytes); !reader.isDone; ) {
     const placementClass = latin1Text(reader.raw(reader.varint()));
     const bits = reader.varint();
@@ -163,13 +163,13 @@ function readPosition(reader: ByteReader): LogPosition {
   return { term: readTerm(reader), number: reader.varint() };
 }
 
-function writeStreamId(writer: ByteWriter, { from, name }: StreamRef): void {
+function writeStreamId(writer: ByteWriter, { from, name }: ReplicationStreamRef): void {
   writer.varint(from);
   writer.varint(name.boot);
   writer.varint(name.count);
 }
 
-function readStreamId(reader: ByteReader): StreamRef {
+function readStreamId(reader: ByteReader): ReplicationStreamRef {
   return { from: reader.varint(), name: { boot: reader.varint(), count: reader.varint() } };
 }
 

@@ -12,13 +12,13 @@ import { encodeRecord } from '@torc/base/record/codec';
 import { winnerIsTombstone, winnerValueOffset } from '@torc/base/record/encoded-record';
 import { ByteWriter } from '@torc/base/byte-writer';
 import type { Engine } from '@torc/storage/engine';
-import { bucketAt, EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import { readKeyBucket, EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import { bucketRange } from '../../store/ranges.ts';
-import { ABSENT_DOT } from '../../store/absent-record.ts';
+import { ABSENT_RECORD_DOT } from '../../store/absent-record.ts';
 import { RecordOverwriter } from '../../store/record-overwriter.ts';
-import type { PartitionName } from '../partitions.ts';
-import { keyText } from './change-list.ts';
+import type { PersistentPartitionId } from '../partitions.ts';
+import { keyBytesToString } from './change-list.ts';
 import { forEachRecordSync } from './record-scan.ts';
 
 export const REPLICATION_STATE_BUCKET: number = FIRST_SYSTEM_BUCKET;
@@ -30,13 +30,13 @@ const TAIL_SPAN = 0x61;
 const BOOKMARK = 0x62;
 const PLACES = { stream: 0x73, hint: 0x68, tail: 0x74 } as const;
 
-export type NumberedKeyKind = keyof typeof PLACES;
+export type NumberedStateRecordKind = keyof typeof PLACES;
 
 /**
  * A replication state record that was read at startup. Its key and value are copied out of the storage engine's memory.
  */
 export interface LoadedStateRecord {
-  readonly kind: NumberedKeyKind | 'tail-span' | PartitionName;
+  readonly kind: NumberedStateRecordKind | 'tail-span' | PersistentPartitionId;
   readonly key: EngineKey;
   readonly value: Uint8Array;
 }
@@ -46,8 +46,8 @@ export interface LoadedStateRecord {
  * except for the value's length.
  */
 const HEAD: Uint8Array = encodeRecord({
-  vector: [{ actor: ABSENT_DOT.actor, since: ABSENT_DOT.stamp, upto: ABSENT_DOT.stamp }],
-  siblings: [{ dot: ABSENT_DOT, value: new Uint8Array(0) }],
+  vector: [{ actor: ABSENT_RECORD_DOT.actor, since: ABSENT_RECORD_DOT.stamp, upto: ABSENT_RECORD_DOT.stamp }],
+  siblings: [{ dot: ABSENT_RECORD_DOT, value: new Uint8Array(0) }],
 }).slice();
 
 /** The byte offset, within an encoded record, of the field that holds the value's length. */
@@ -57,7 +57,7 @@ export class ReplicationStateRecords {
   readonly #engine: Engine;
   readonly #putter: RecordOverwriter;
   readonly #writer = new ByteWriter();
-  readonly #keyNumbers: Readonly<Record<NumberedKeyKind, KeyNumbers>> = {
+  readonly #keyNumbers: Readonly<Record<NumberedStateRecordKind, KeyNumbers>> = {
     stream: new KeyNumbers(),
     hint: new KeyNumbers(),
     tail: new KeyNumbers(),
@@ -89,16 +89,16 @@ export class ReplicationStateRecords {
   #kindOf(bytes: Uint8Array): LoadedStateRecord['kind'] | undefined {
     if (bytes[0] === TAIL_SPAN) return 'tail-span';
     if (bytes[0] === PARTITION) return nameIn(bytes);
-    const kind = (Object.keys(PLACES) as NumberedKeyKind[]).find((one) => PLACES[one] === bytes[0]);
+    const kind = (Object.keys(PLACES) as NumberedStateRecordKind[]).find((one) => PLACES[one] === bytes[0]);
     if (kind !== undefined) this.#keyNumbers[kind].found(readU32BigEndian(bytes, 1));
     return kind;
   }
 
-  partitionKey(name: PartitionName): EngineKey {
+  partitionKey(name: PersistentPartitionId): EngineKey {
     return namedKey(PARTITION, name);
   }
 
-  unchangedRangeKey(name: PartitionName): EngineKey {
+  unchangedRangeKey(name: PersistentPartitionId): EngineKey {
     return namedKey(QUIET, name);
   }
 
@@ -111,7 +111,7 @@ export class ReplicationStateRecords {
   }
 
   /** Allocates an unused numbered key for a stream or hint record. */
-  place(kind: NumberedKeyKind): EngineKey {
+  place(kind: NumberedStateRecordKind): EngineKey {
     const bytes = new Uint8Array(5);
     bytes[0] = PLACES[kind];
     writeU32BigEndian(bytes, 1, this.#keyNumbers[kind].take());
@@ -140,7 +140,7 @@ export class ReplicationStateRecords {
     return winnerIsTombstone(bytes, start) ? undefined : bytes.subarray(winnerValueOffset(bytes, start), end);
   }
 
-  remove(key: EngineKey, kind?: NumberedKeyKind): void {
+  remove(key: EngineKey, kind?: NumberedStateRecordKind): void {
     this.#engine.withLoaded(() => this.#putter.putAbsent(key));
     if (kind !== undefined) this.#keyNumbers[kind].free(readU32BigEndian(key.bytes, 1));
   }
@@ -169,7 +169,7 @@ class KeyNumbers {
   }
 }
 
-function namedKey(kind: number, { placementClass, bits, index }: PartitionName): EngineKey {
+function namedKey(kind: number, { placementClass, bits, index }: PersistentPartitionId): EngineKey {
   const bytes = new Uint8Array(6 + placementClass.length);
   bytes[0] = kind;
   writeU32BigEndian(bytes, 1, index);
@@ -178,8 +178,12 @@ function namedKey(kind: number, { placementClass, bits, index }: PartitionName):
   return keyAt(bytes);
 }
 
-function nameIn(key: Uint8Array): PartitionName {
-  return { index: readU32BigEndian(key, 1), bits: key[5] as number, placementClass: keyText(key, 6, key.length) };
+function nameIn(key: Uint8Array): PersistentPartitionId {
+  return {
+    index: readU32BigEndian(key, 1),
+    bits: key[5] as number,
+    placementClass: keyBytesToString(key, 6, key.length),
+  };
 }
 
 function keyAt(bytes: Uint8Array): EngineKey {
@@ -195,10 +199,10 @@ export function decodeLoggedState(
   keyStart: number,
   recordStart: number,
   recordEnd: number,
-): { readonly kind: 'bookmark' | PartitionName; readonly value: Uint8Array } | undefined {
+): { readonly kind: 'bookmark' | PersistentPartitionId; readonly value: Uint8Array } | undefined {
   const nameStart = keyStart + KEY_PREFIX_BYTES;
   const first = bytes[nameStart];
-  if (bucketAt(bytes, keyStart) !== REPLICATION_STATE_BUCKET || (first !== BOOKMARK && first !== PARTITION))
+  if (readKeyBucket(bytes, keyStart) !== REPLICATION_STATE_BUCKET || (first !== BOOKMARK && first !== PARTITION))
     return undefined;
   const valueStart = winnerIsTombstone(bytes, recordStart) ? recordEnd : winnerValueOffset(bytes, recordStart);
   const kind = first === BOOKMARK ? 'bookmark' : nameIn(bytes.subarray(nameStart, recordStart));
@@ -214,14 +218,14 @@ export function hasReplicationState(engine: Engine): boolean {
 }
 
 /** Writes and syncs the open log batch before returning. Returns false if the disk refused it. */
-export function commitOpenBatch(engine: Engine): boolean {
+export function syncPendingLogBatch(engine: Engine): boolean {
   const batch = engine.openBytes > 0 ? engine.openBatch : 0;
   engine.commitOrThrow();
   return engine.durableBatch >= batch;
 }
 
 /** Returns the result of `read`, or `undefined` if it hit a damaged block. */
-export function unlessDamaged<T>(read: () => T): T | undefined {
+export function readUnlessDamaged<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch (error) {

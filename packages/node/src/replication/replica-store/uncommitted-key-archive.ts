@@ -20,7 +20,7 @@ import type { LogPosition } from '@torc/cluster/replication/position';
 import type { RetainedSegment } from '@torc/storage/maintenance/log-retention';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
-import { keyList } from './change-list.ts';
+import { encodeKeyList } from './change-list.ts';
 import type { LoadedStateRecord, ReplicationStateRecords } from './state-records.ts';
 import { type UncommittedKey, UncommittedKeys, type UncommittedBatches } from './uncommitted-keys.ts';
 
@@ -172,6 +172,8 @@ export class UncommittedChanges {
     if (!this.#tails.has(partition)) return [];
     if (this.#keys === undefined) return undefined;
     const keys = this.#keys.get(partition)?.map(({ key }) => key);
-    return keys === undefined ? [] : [{ at: { term, number: number + 1 }, changes: this.#valuesOf(keyList(keys)) }];
+    return keys === undefined
+      ? []
+      : [{ at: { term, number: number + 1 }, changes: this.#valuesOf(encodeKeyList(keys)) }];
   }
 }

@@ -1,8 +1,8 @@
 /** Collects the keys that each partition changed after its last known commit. These changes are called its *tail*. */
 import type { EntrySink } from '@torc/storage/commit-log/entry';
-import { bucketAt, FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
+import { readKeyBucket, FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
 import type { Partitions } from '../partitions.ts';
-import { keyText } from './change-list.ts';
+import { keyBytesToString } from './change-list.ts';
 
 /**
  * For each partition, the first commit log batch that may hold changes made after the partition's last known commit.
@@ -29,7 +29,7 @@ export class UncommittedBatches {
    * committed.
    */
   partitionOf(bytes: Uint8Array, start: number, batch: number): number | undefined {
-    if (bucketAt(bytes, start) >= FIRST_SYSTEM_BUCKET) return undefined;
+    if (readKeyBucket(bytes, start) >= FIRST_SYSTEM_BUCKET) return undefined;
     const partition = this.#partitions.ofKey(bytes, start);
     const firstBatch = partition === undefined ? undefined : this.#firstBatches.get(partition);
     return firstBatch !== undefined && batch >= firstBatch ? partition : undefined;
@@ -62,7 +62,7 @@ export class UncommittedKeys implements EntrySink {
   add(bytes: Uint8Array, batch: number, start = 0, end: number = bytes.length): void {
     const partition = this.#tails.partitionOf(bytes, start, batch);
     if (partition === undefined) return;
-    const text = keyText(bytes, start, end);
+    const text = keyBytesToString(bytes, start, end);
     const known = this.#keys.get(text);
     if (known === undefined) this.#keys.set(text, { partition, key: bytes.slice(start, end), batch });
     else known.batch = Math.max(known.batch, batch);

@@ -9,7 +9,7 @@
  */
 import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import { bucketAt } from '@torc/storage/key';
+import { readKeyBucket } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import { isEmptyRange, RangeImport } from '@torc/storage/transfer/range-import';
 import { SliceBufferPool } from '@torc/storage/transfer/slice-buffer-pool';
@@ -79,7 +79,7 @@ export class SstableReceiver {
     const { engine } = this.#parts.node;
     if (!this.#waitsFor(request) || this.#open.size >= MAX_OPEN) return undefined;
     const ranges = this.#parts.partitions().rangesOf(request.partition);
-    const range = ranges.find(({ from }) => bucketAt(from, 0) === request.bucket);
+    const range = ranges.find(({ from }) => readKeyBucket(from, 0) === request.bucket);
     try {
       if (range === undefined || !isEmptyRange(engine, range)) return undefined;
     } catch (error) {

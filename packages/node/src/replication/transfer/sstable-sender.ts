@@ -5,11 +5,11 @@
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { TableTransfer, TableTransferRequest } from '@torc/cluster/replication/changes';
-import { bucketAt, type KeyRange } from '@torc/storage/key';
+import { readKeyBucket, type KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
-import { hasMinTableBytes, RangeExport } from '@torc/storage/transfer/range-export';
-import { FollowerQueues } from '../../pacing/follower-queues.ts';
-import { SLICE_MS } from '../../pacing/pacer.ts';
+import { rangeHasAtLeastBytes, RangeExport } from '@torc/storage/transfer/range-export';
+import { PerFollowerJobQueues } from '../../pacing/per-follower-job-queues.ts';
+import { BACKGROUND_SLICE_MS } from '../../pacing/pacer.ts';
 import type { Dependencies } from '../../shared-parts.ts';
 import type { Partitions } from '../partitions.ts';
 
@@ -52,12 +52,12 @@ export class SstableSender {
   sentBytes = 0;
   readonly #parts: SstableSenderParts;
   readonly #sizes: typeof SIZES;
-  readonly #queues: FollowerQueues;
+  readonly #queues: PerFollowerJobQueues;
   #isClosed = false;
 
   constructor(parts: SstableSenderParts) {
     this.#parts = parts;
-    this.#queues = new FollowerQueues(parts.node.ports.clock, MAX_AT_ONCE);
+    this.#queues = new PerFollowerJobQueues(parts.node.ports.clock, MAX_AT_ONCE);
     this.#sizes = parts.node.ports.probe.cruel('small-ranges-go-as-tables') ? CRUEL_SIZES : SIZES;
   }
 
@@ -112,11 +112,11 @@ export class SstableSender {
   /** This reads an index block of every sorted run, so a range of an empty bucket is not looked at. */
   async #isLarge(snapshot: Snapshot, range: KeyRange): Promise<boolean> {
     const { engine, pacer, ports } = this.#parts.node;
-    if (engine.valueCount(bucketAt(range.from, 0)) === 0) return false;
+    if (engine.valueCount(readKeyBucket(range.from, 0)) === 0) return false;
     const beganMs = ports.clock.monotonicMs();
-    const isLarge = hasMinTableBytes(snapshot, range, engine.parts.compressor, this.#sizes.minBytes);
+    const isLarge = rangeHasAtLeastBytes(snapshot, range, engine.parts.compressor, this.#sizes.minBytes);
     pacer.worked('catch-up', beganMs);
-    if (ports.clock.monotonicMs() - beganMs >= SLICE_MS) await pacer.slice('catch-up');
+    if (ports.clock.monotonicMs() - beganMs >= BACKGROUND_SLICE_MS) await pacer.slice('catch-up');
     return isLarge;
   }
 
@@ -149,7 +149,7 @@ export class SstableSender {
   async #put(order: TableTransferRequest, { from }: KeyRange, index: number, slice: Uint8Array): Promise<boolean> {
     const { node, peers } = this.#parts;
     const { follower, append, partition, term } = order;
-    const ask = { kind: 'put-slice', partition, term, append, bucket: bucketAt(from, 0), index, slice } as const;
+    const ask = { kind: 'put-slice', partition, term, append, bucket: readKeyBucket(from, 0), index, slice } as const;
     const reply = await peers.ask(follower, ask, node.ports.clock.monotonicMs() + TAKE_MS);
     if (typeof reply === 'string' || reply.kind !== 'slice-taken') return false;
     this.sentBytes += slice.length;

@@ -3,20 +3,20 @@ import { assert } from '@torc/base/assert';
 import type { ByteRange } from '@torc/base/byte-range';
 import { copyBytes } from '@torc/base/bytes';
 import type { ValueType } from '@torc/base/record/value-type';
-import type { Draft } from '@torc/collections/pages/draft';
+import type { PageDraft } from '@torc/collections/pages/draft';
 import {
   type CollectionId,
-  type CollectionIdentity,
-  OWNER_PAGE_KIND,
-  OWNER_PAGE_NUMBER,
+  type CollectionIdAndHashSeed,
+  OWNER_KEY_PAGE_KIND,
+  OWNER_KEY_PAGE_NUMBER,
   type PageStore,
   type ReleaseCounter,
 } from '@torc/collections/pages/page-store';
-import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
+import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import { EngineKey } from '@torc/storage/key';
 
 /** The record of a collection's key, as it was when the collection was opened. */
-export interface OpenedHead {
+export interface OpenedCollectionRecord {
   readonly key: EngineKey;
   readonly type: ValueType;
   readonly expiresAtMs: number;
@@ -25,22 +25,22 @@ export interface OpenedHead {
 
 /** The methods of `PageStore` for all collections of a node. */
 export interface PageReader {
-  readonly treeSizes: TreeSizes;
+  readonly treeSizes: TreeSizeLimits;
   readonly releases: ReleaseCounter;
   readPage(db: number, id: CollectionId, number: number): ByteRange | undefined;
 }
 
 export interface PageEditor {
-  editPage(db: number, id: CollectionId, number: number, content: ByteRange): Draft;
+  editPage(db: number, id: CollectionId, number: number, content: ByteRange): PageDraft;
   createPage(db: number, id: CollectionId, number: number, sizeBytes: number): ByteRange;
   freePage(db: number, id: CollectionId, number: number, sizeBytes: number): void;
-  editHead(head: OpenedHead, content: ByteRange): Draft;
-  newIdentity(db: number, position: number): CollectionIdentity;
+  editHead(head: OpenedCollectionRecord, content: ByteRange): PageDraft;
+  newIdentity(db: number, position: number): CollectionIdAndHashSeed;
   detached(db: number, id: CollectionId): void;
 }
 
-export class CollectionStore implements PageStore, OpenedHead {
-  readonly sizes: TreeSizes;
+export class CollectionStore implements PageStore, OpenedCollectionRecord {
+  readonly sizes: TreeSizeLimits;
   readonly releases: ReleaseCounter;
   readonly key: EngineKey = new EngineKey();
   readonly type: ValueType;
@@ -50,7 +50,11 @@ export class CollectionStore implements PageStore, OpenedHead {
   readonly #editor: PageEditor | undefined;
 
   /** The bytes of the key must not change while the collection is open. */
-  constructor(reader: PageReader, editor: PageEditor | undefined, { key, type, expiresAtMs, isNew }: OpenedHead) {
+  constructor(
+    reader: PageReader,
+    editor: PageEditor | undefined,
+    { key, type, expiresAtMs, isNew }: OpenedCollectionRecord,
+  ) {
     this.sizes = reader.treeSizes;
     this.releases = reader.releases;
     this.key.copyFrom(key);
@@ -65,7 +69,7 @@ export class CollectionStore implements PageStore, OpenedHead {
     return this.#reader.readPage(this.key.bucket, id, number);
   }
 
-  edit(id: CollectionId, number: number, content: ByteRange): Draft {
+  edit(id: CollectionId, number: number, content: ByteRange): PageDraft {
     return this.#writes().editPage(this.key.bucket, id, number, content);
   }
 
@@ -77,16 +81,16 @@ export class CollectionStore implements PageStore, OpenedHead {
     this.#writes().freePage(this.key.bucket, id, number, sizeBytes);
   }
 
-  editHead(content: ByteRange): Draft {
+  editHead(content: ByteRange): PageDraft {
     return this.#writes().editHead(this, content);
   }
 
   /** The owner page is its kind, followed by the collection's key. */
-  identify(): CollectionIdentity {
+  identify(): CollectionIdAndHashSeed {
     const { key } = this;
     const identity = this.#writes().newIdentity(key.bucket, key.position);
-    const { bytes, start } = this.create(identity, OWNER_PAGE_NUMBER, 1 + key.end - key.start);
-    bytes[start] = OWNER_PAGE_KIND;
+    const { bytes, start } = this.create(identity, OWNER_KEY_PAGE_NUMBER, 1 + key.end - key.start);
+    bytes[start] = OWNER_KEY_PAGE_KIND;
     copyBytes(key.bytes, key.start, key.end, bytes, start + 1);
     return identity;
   }

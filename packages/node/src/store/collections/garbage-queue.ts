@@ -3,11 +3,11 @@
  * suggestion: the write that added it may be dropped or rolled back, and RENAME adds a collection that lives on.
  */
 import { winnerType, winnerValueOffset } from '@torc/base/record/encoded-record';
-import { PAGE, STRING, type ValueType } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE, STRING, type ValueType } from '@torc/base/record/value-type';
 import { readCollectionId, readCollectionIdStamp } from '@torc/collections/pages/head';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { RecordView } from '@torc/storage/read/record-view';
-import type { NextVersion } from '../views.ts';
+import type { VersionToWrite } from '../views.ts';
 
 export interface GarbageEntry {
   readonly db: number;
@@ -45,7 +45,7 @@ export class GarbageQueue {
   }
 
   /** Call before the record `old` is replaced. `next` is the new version, if the caller knows it. */
-  replaces(db: number, { bytes, start }: RecordView, next?: NextVersion): void {
+  replaces(db: number, { bytes, start }: RecordView, next?: VersionToWrite): void {
     if (!isCollectionHead(winnerType(bytes, start))) return;
     const headAt = winnerValueOffset(bytes, start);
     const keepsId =
@@ -83,7 +83,7 @@ export class GarbageQueue {
 }
 
 export function isCollectionHead(type: ValueType): boolean {
-  return type !== STRING && type !== PAGE;
+  return type !== STRING && type !== COLLECTION_PAGE;
 }
 
 function nameOf(db: number, { actor, stamp }: CollectionId): string {

@@ -7,7 +7,7 @@
  */
 import { readU32BigEndian, dataViewOf } from '@torc/base/bytes';
 import type { CollectionId } from '@torc/collections/pages/page-store';
-import { EngineKey, KEY_PREFIX_BYTES, type KeyRange, pageBucketOf, writeKeyPrefix } from '@torc/storage/key';
+import { EngineKey, KEY_PREFIX_BYTES, type KeyRange, collectionPageBucketOf, writeKeyPrefix } from '@torc/storage/key';
 
 const PAGE_KEY_BYTES = 18;
 const NUMBER_AT = 12;
@@ -31,7 +31,7 @@ export class PageKey {
   /** The result is valid until the next call. */
   aim(db: number, { position, actor, stamp }: CollectionId, number: number): EngineKey {
     const { current: key, encoded } = this;
-    key.bucket = pageBucketOf(db);
+    key.bucket = collectionPageBucketOf(db);
     key.position = position;
     key.hash = -1;
     encoded.setUint16(0, key.bucket);
@@ -53,7 +53,7 @@ export class PageKey {
   }
 }
 
-export function idOfPage({ position, bytes, start }: EngineKey): CollectionId {
+export function collectionIdOfPage({ position, bytes, start }: EngineKey): CollectionId {
   const stamp = readU32BigEndian(bytes, start + 4) * TWO_32 + readU32BigEndian(bytes, start + 8);
   return { position, actor: readU32BigEndian(bytes, start), stamp };
 }
@@ -72,12 +72,12 @@ export function encodedPageKey({ bucket, position, bytes, start }: EngineKey, ex
 }
 
 /** Returns an encoded key above all pages of this page's collection, and below those of the next collection. */
-export function keyAfterPages(page: EngineKey): Uint8Array {
+export function keyAfterCollectionPages(page: EngineKey): Uint8Array {
   return encodedPageKey(page, 1).fill(0xff, KEY_PREFIX_BYTES + NUMBER_AT);
 }
 
 /** Returns the key range of all pages of a collection. */
-export function rangeOfPages(db: number, id: CollectionId): KeyRange {
+export function keyRangeOfCollectionPages(db: number, id: CollectionId): KeyRange {
   const first = new PageKey().aim(db, id, 0);
-  return { from: encodedPageKey(first), to: keyAfterPages(first) };
+  return { from: encodedPageKey(first), to: keyAfterCollectionPages(first) };
 }

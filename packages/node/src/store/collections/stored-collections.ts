@@ -3,20 +3,20 @@ import { ByteRange } from '@torc/base/byte-range';
 import { Refusal } from '@torc/base/errors';
 import type { Random } from '@torc/base/ports/random';
 import { Collection } from '@torc/collections/collection';
-import type { CollectionId, CollectionIdentity, ReleaseCounter } from '@torc/collections/pages/page-store';
-import type { TreeSizes } from '@torc/collections/pages/tree-sizes';
+import type { CollectionId, CollectionIdAndHashSeed, ReleaseCounter } from '@torc/collections/pages/page-store';
+import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import type { EngineKey } from '@torc/storage/key';
 import type { Bucket } from '../../bucket.ts';
 import type { StampSource } from '../../time/stamp-source.ts';
 import type { ReadView } from '../views.ts';
-import type { CollectionGate } from './collection-gate.ts';
+import type { CollectionFeatureGate } from './collection-feature-gate.ts';
 import { CollectionStore, type PageReader } from './collection-store.ts';
 import type { StoredPages } from './stored-pages.ts';
 
 export interface StoredCollectionsParts {
   readonly stamps: StampSource;
   readonly buckets: readonly Bucket[];
-  readonly treeSizes: TreeSizes;
+  readonly treeSizes: TreeSizeLimits;
   /** The source of the collections' hash seeds. */
   readonly random: Random;
   /** Injects a bug: all collections that a node creates at one position have the same id. */
@@ -24,14 +24,14 @@ export interface StoredCollectionsParts {
 }
 
 export class StoredCollections implements PageReader {
-  readonly treeSizes: TreeSizes;
+  readonly treeSizes: TreeSizeLimits;
   readonly releases: ReleaseCounter;
   readonly #parts: StoredCollectionsParts;
   readonly #pages: StoredPages;
-  readonly #gate: CollectionGate;
+  readonly #gate: CollectionFeatureGate;
   readonly #actor: number;
 
-  constructor(parts: StoredCollectionsParts, pages: StoredPages, gate: CollectionGate, actor: number) {
+  constructor(parts: StoredCollectionsParts, pages: StoredPages, gate: CollectionFeatureGate, actor: number) {
     this.treeSizes = parts.treeSizes;
     this.releases = pages.releases;
     this.#parts = parts;
@@ -62,7 +62,7 @@ export class StoredCollections implements PageReader {
   }
 
   /** Returns an identity that no collection has had. Reserving its timestamp may sync the commit log. */
-  newIdentity(position: number): CollectionIdentity {
+  newIdentity(position: number): CollectionIdAndHashSeed {
     const { random, reusesIds, stamps } = this.#parts;
     const seen = { highest: 0 };
     stamps.prepare(seen);

@@ -1,16 +1,16 @@
 /** Reads and writes the pages of collections in the storage engine. A page is a record with a single version. */
 import { ByteRange } from '@torc/base/byte-range';
-import { copyBytes, copyViewBytes } from '@torc/base/bytes';
+import { copyBytes, copyBetweenDataViews } from '@torc/base/bytes';
 import { writeInitialRecord } from '@torc/base/record/in-place';
 import {
   blindWriteRecordBytes,
   type BlindWriteMetadata,
   winnerType,
   winnerValueOffset,
-  winnerValueBytes,
+  winnerValueLength,
 } from '@torc/base/record/encoded-record';
-import { PAGE } from '@torc/base/record/value-type';
-import type { Draft } from '@torc/collections/pages/draft';
+import { COLLECTION_PAGE } from '@torc/base/record/value-type';
+import type { PageDraft } from '@torc/collections/pages/draft';
 import type { CollectionId, ReleaseCounter } from '@torc/collections/pages/page-store';
 import { KEY_COUNT_INCREMENT, KEY_COUNT_DECREMENT, KEY_COUNT_UNCHANGED } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
@@ -20,7 +20,7 @@ import { ABSENT_RECORD } from '../absent-record.ts';
 import type { RunningCommand } from '../running-command.ts';
 import { PageLookupCache } from './page-lookup-cache.ts';
 import { PageKey } from './page-key.ts';
-import type { Patcher } from './patcher.ts';
+import type { InPlaceRecordPatcher } from './in-place-record-patcher.ts';
 
 /** A buffered change of one page. */
 export interface PageWrite {
@@ -28,7 +28,7 @@ export interface PageWrite {
   readonly id: CollectionId;
   readonly number: number;
   /** Undefined if the page is freed. */
-  readonly draft: Draft | undefined;
+  readonly draft: PageDraft | undefined;
   /** The size of the stored page, which may be an estimate, or -1 if the page is new. */
   readonly storedBytes: number;
 }
@@ -43,7 +43,7 @@ export class StoredPages {
   readonly releases: ReleaseCounter;
   readonly #engine: Engine;
   readonly #running: RunningCommand;
-  readonly #patcher: Patcher;
+  readonly #patcher: InPlaceRecordPatcher;
   readonly #key = new PageKey();
   readonly #entries = new PageLookupCache();
   readonly #view = new RecordView();
@@ -53,7 +53,7 @@ export class StoredPages {
   /** Whether the lookup of the page in `#key` has thrown. */
   #hasMissed = false;
 
-  constructor(engine: Engine, running: RunningCommand, patcher: Patcher, actor: number) {
+  constructor(engine: Engine, running: RunningCommand, patcher: InPlaceRecordPatcher, actor: number) {
     this.#patcher = patcher;
     this.#engine = engine;
     this.releases = engine.parts.memtables.releases;
@@ -67,7 +67,7 @@ export class StoredPages {
       id: undefined,
       valueBytes: 0,
       firstStamp: 0,
-      type: PAGE,
+      type: COLLECTION_PAGE,
     };
   }
 
@@ -84,9 +84,9 @@ export class StoredPages {
     if (ref === 0) return this.#readBelow(key, mustCopy);
     const bytes = memtable.bytesOf(ref);
     const start = memtable.recordAt(ref);
-    if (winnerType(bytes, start) !== PAGE) return undefined;
+    if (winnerType(bytes, start) !== COLLECTION_PAGE) return undefined;
     const valueAt = winnerValueOffset(bytes, start);
-    return new ByteRange(bytes, memtable.wordsOf(ref), valueAt, valueAt + winnerValueBytes(bytes, start));
+    return new ByteRange(bytes, memtable.wordsOf(ref), valueAt, valueAt + winnerValueLength(bytes, start));
   }
 
   #readBelow(key: EngineKey, mustCopy: boolean): ByteRange | undefined {
@@ -95,9 +95,9 @@ export class StoredPages {
     const isFound = this.#engine.read(key, view);
     this.#hasMissed = false;
     const { bytes, start } = view;
-    if (!isFound || winnerType(bytes, start) !== PAGE) return undefined;
+    if (!isFound || winnerType(bytes, start) !== COLLECTION_PAGE) return undefined;
     const valueAt = winnerValueOffset(bytes, start);
-    const valueEnd = valueAt + winnerValueBytes(bytes, start);
+    const valueEnd = valueAt + winnerValueLength(bytes, start);
     const words = mustCopy ? undefined : this.#engine.lend(view);
     return words === undefined ? this.copy(bytes, valueAt, valueEnd) : new ByteRange(bytes, words, valueAt, valueEnd);
   }
@@ -151,7 +151,7 @@ export class StoredPages {
     const ref = engine.stage(key, view, blindWriteRecordBytes(1, version), true);
     const words = memtable.wordsOf(ref);
     const valueAt = writeInitialRecord(words, memtable.recordAt(ref), version);
-    copyViewBytes(content.words, content.start, content.end, words, valueAt);
+    copyBetweenDataViews(content.words, content.start, content.end, words, valueAt);
     this.#publish(ref, key, storedBytes < 0 ? KEY_COUNT_INCREMENT : KEY_COUNT_UNCHANGED);
   }
 

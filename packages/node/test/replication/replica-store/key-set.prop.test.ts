@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import fc from 'fast-check';
-import { ChangeReader, keyList } from '../../../src/replication/replica-store/change-list.ts';
+import { ChangeReader, encodeKeyList } from '../../../src/replication/replica-store/change-list.ts';
 import { EngineKeySet } from '../../../src/replication/replica-store/key-set.ts';
 
 const SECRET = { hashKey0: 1, hashKey1: 2 };
@@ -28,7 +28,7 @@ test('a key set lists each key once, and adding keys does not change lists retur
       const [set, model] = [new EngineKeySet(SECRET), new Set<string>()];
       for (const keys of additions) {
         const [before, expected] = [set.lists(), [...model]];
-        set.add(keyList(keys.map(latin1Bytes)));
+        set.add(encodeKeyList(keys.map(latin1Bytes)));
         for (const added of keys) model.add(added);
         assert.deepEqual(keysOf(before), expected);
         assert.deepEqual(keysOf(set.lists()), [...model]);
@@ -40,7 +40,7 @@ test('a key set lists each key once, and adding keys does not change lists retur
 
 test('keys with the same hash are kept separately, and duplicate keys use no more memory', () => {
   // These keys differ only in their ring position, which the hash ignores.
-  const keys = keyList(['\0\0aaaakey', '\0\0bbbbkey'].map(latin1Bytes));
+  const keys = encodeKeyList(['\0\0aaaakey', '\0\0bbbbkey'].map(latin1Bytes));
   const set = new EngineKeySet(SECRET);
   set.add(keys);
   const { sizeBytes } = set;

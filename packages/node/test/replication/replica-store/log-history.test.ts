@@ -6,7 +6,7 @@ import type { PersistedPartitionState } from '@torc/cluster/replication/persiste
 import { logName } from '@torc/storage/commit-log/names';
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
 import type { NodeOptions } from '../../../src/options.ts';
-import { keysIn } from '../../../src/replication/replica-store/change-list.ts';
+import { decodeDistinctKeys } from '../../../src/replication/replica-store/change-list.ts';
 import { resetReplicationState } from '../../../src/replication/replica-store/reset-state.ts';
 import {
   logPositionAt,
@@ -52,7 +52,7 @@ async function bookmarked(options?: NodeOptions): Promise<ReplicaStoreWorld> {
 function historyOf({ store }: ReplicaStoreWorld): unknown[] | undefined {
   const history = store.found(PARTITION)?.history;
   const numbersOf = (keys: Uint8Array): number[] =>
-    keysIn([keys]).map((key) => KEYS.indexOf(latin1Text(key, KEY_PREFIX_BYTES)));
+    decodeDistinctKeys([keys]).map((key) => KEYS.indexOf(latin1Text(key, KEY_PREFIX_BYTES)));
   return history && [history.since.number, ...history.entries.map(({ upTo, keys }) => [upTo?.number, numbersOf(keys)])];
 }
 

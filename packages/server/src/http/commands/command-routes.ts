@@ -7,10 +7,10 @@
 import { z } from '@hono/zod-openapi';
 import type { CommandTable } from '@torc/commands/table/command-table';
 import type { Reply } from '@torc/wire/resp/reply';
-import type { Caller, CommandScope } from '../caller.ts';
+import type { RequestCommandRunner, DbAndConsistencyOptions } from '../request-command-runner.ts';
 import { lookUpCommand } from '../command-lookup.ts';
 import type { HttpApp } from '../context.ts';
-import type { Exchange } from '../exchange.ts';
+import type { HttpExchange } from '../http-exchange.ts';
 import { HttpError } from '../http-error.ts';
 import { MAX_COMMANDS } from '../limits.ts';
 import { DB_PARAMETER, LEVEL_PARAMETER, parseQuery, validateParameters } from '../parameters.ts';
@@ -28,7 +28,12 @@ interface Form {
   readonly response: z.ZodType;
   readonly responseText: string;
   parse(body: Buffer): string[][];
-  run(caller: Caller, commands: string[][], scope: CommandScope, encoding: TextEncoding): Promise<string>;
+  run(
+    caller: RequestCommandRunner,
+    commands: string[][],
+    scope: DbAndConsistencyOptions,
+    encoding: TextEncoding,
+  ): Promise<string>;
 }
 
 const PARAMS = z.object({ db: DB_PARAMETER });
@@ -112,7 +117,7 @@ function routeOf({ path, operationId, summary, body, example, response, response
   };
 }
 
-async function run(exchange: Exchange, form: Form, table: CommandTable): Promise<Response> {
+async function run(exchange: HttpExchange, form: Form, table: CommandTable): Promise<Response> {
   const caller = await exchange.authenticate();
   const [, first, db = ''] = exchange.path.split('/');
   const scope = { ...(first === 'db' && validateParameters(PARAMS, { db })), ...parseQuery(QUERY, exchange.query) };

@@ -3,8 +3,8 @@
  * objects would add half to the cost of that request. All checks are shared with the route.
  */
 import type { IncomingMessage } from 'node:http';
-import type { Exchange } from '../exchange.ts';
-import { valueHeaders } from '../responses.ts';
+import type { HttpExchange } from '../http-exchange.ts';
+import { valueResponseHeaders } from '../responses.ts';
 import { readKey } from './key-routes.ts';
 import { entityTagOf } from './preconditions.ts';
 
@@ -20,10 +20,10 @@ export function isFastPathGet({ method, url = '', headers }: IncomingMessage): b
 }
 
 /** Rejects with an `HttpError`, before anything is written. */
-export async function serveFastPathGet(exchange: Exchange): Promise<void> {
+export async function serveFastPathGet(exchange: HttpExchange): Promise<void> {
   const value = await readKey(exchange);
   const { outgoing } = exchange;
-  outgoing.writeHead(200, valueHeaders(value, entityTagOf(value)));
+  outgoing.writeHead(200, valueResponseHeaders(value, entityTagOf(value)));
   if (value.length > JOINED_BYTES) outgoing.end(value);
   else outgoing.end(Buffer.from(value.buffer, value.byteOffset, value.length).toString('latin1'), 'latin1');
 }

@@ -1,10 +1,10 @@
 /** The resource `/v1/keys/{key}`: a string value as raw bytes, and its siblings. */
 import { z } from '@hono/zod-openapi';
 import type { HttpApp } from '../context.ts';
-import type { Exchange } from '../exchange.ts';
+import type { HttpExchange } from '../http-exchange.ts';
 import { HttpError } from '../http-error.ts';
 import { DB_PARAMETER, LEVEL_PARAMETER, numericParameter, parseQuery } from '../parameters.ts';
-import { emptyResponse, jsonResponse, valueHeaders } from '../responses.ts';
+import { emptyResponse, jsonResponse, valueResponseHeaders } from '../responses.ts';
 import { addRoute, type Route } from '../route.ts';
 import { keyOfPath, KEYS_PATH } from './key-path.ts';
 import {
@@ -127,7 +127,7 @@ export function addKeyRoutes(app: HttpApp): void {
   addRoute(app, DELETE, deleteKey);
 }
 
-async function putKey(exchange: Exchange): Promise<Response> {
+async function putKey(exchange: HttpExchange): Promise<Response> {
   const caller = await exchange.authenticate();
   const { encoding, ttl, context, ...scope } = parseQuery(PUT_QUERY, exchange.query);
   const key = keyOfPath(exchange.path, encoding);
@@ -143,15 +143,15 @@ async function putKey(exchange: Exchange): Promise<Response> {
   return emptyResponse(204, { etag: entityTagOf(value) });
 }
 
-async function getKey(exchange: Exchange): Promise<Response> {
+async function getKey(exchange: HttpExchange): Promise<Response> {
   const value = await readKey(exchange);
   const etag = entityTagOf(value);
   if (isNotModified(exchange.incoming.headers, etag)) return emptyResponse(304, { etag });
-  return new Response(value, { headers: valueHeaders(value, etag) });
+  return new Response(value, { headers: valueResponseHeaders(value, etag) });
 }
 
 /** Resolves with the value that a request addresses. Rejects with an `HttpError`, also if the key does not exist. */
-export async function readKey(exchange: Exchange): Promise<Uint8Array> {
+export async function readKey(exchange: HttpExchange): Promise<Uint8Array> {
   const caller = await exchange.authenticate();
   const query = exchange.query === '' ? undefined : parseQuery(KEY_QUERY, exchange.query);
   const value = await caller.run(['GET', keyOfPath(exchange.path, query?.encoding)], query);
@@ -159,7 +159,7 @@ export async function readKey(exchange: Exchange): Promise<Uint8Array> {
   throw NO_SUCH_KEY;
 }
 
-async function getSiblings(exchange: Exchange): Promise<Response> {
+async function getSiblings(exchange: HttpExchange): Promise<Response> {
   const caller = await exchange.authenticate();
   const { encoding, ...scope } = parseQuery(KEY_QUERY, exchange.query);
   const reply = await caller.run(['TORC.GET', keyOfPath(exchange.path, encoding)], scope);
@@ -169,7 +169,7 @@ async function getSiblings(exchange: Exchange): Promise<Response> {
   );
 }
 
-async function deleteKey(exchange: Exchange): Promise<Response> {
+async function deleteKey(exchange: HttpExchange): Promise<Response> {
   const caller = await exchange.authenticate();
   const { encoding, ...scope } = parseQuery(KEY_QUERY, exchange.query);
   const key = keyOfPath(exchange.path, encoding);

@@ -2,7 +2,7 @@
 import { z } from '@hono/zod-openapi';
 import { MAX_COUNT } from '@torc/commands/keys/scan';
 import type { HttpApp } from '../context.ts';
-import type { Exchange } from '../exchange.ts';
+import type { HttpExchange } from '../http-exchange.ts';
 import { DB_PARAMETER, LEVEL_PARAMETER, numericParameter, parseQuery } from '../parameters.ts';
 import { jsonResponse } from '../responses.ts';
 import { addRoute, type Route } from '../route.ts';
@@ -58,7 +58,7 @@ export function addScanRoute(app: HttpApp): void {
   addRoute(app, SCAN, scanKeys);
 }
 
-async function scanKeys(exchange: Exchange): Promise<Response> {
+async function scanKeys(exchange: HttpExchange): Promise<Response> {
   const caller = await exchange.authenticate();
   const { cursor = '0', match = '*', type, count = DEFAULT_COUNT, db = 0, level } = parseQuery(QUERY, exchange.query);
   const filter = ['MATCH', Buffer.from(match, 'latin1'), ...(type === undefined ? [] : ['TYPE', type])];

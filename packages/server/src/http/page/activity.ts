@@ -1,21 +1,21 @@
 /** Merges the members' hot keys, slow commands and scaling decisions, and removes what a user may not see. */
 import { groupBy } from '@torc/base/group-by';
 import type { Rights } from '@torc/commands/acl/rights';
-import type { Autoscaler, HotKey, SlowCommand, Snapshot } from '@torc/dashboard/model';
+import type { AutoscalerStatus, HotKey, SlowCommand, DashboardSnapshot } from '@torc/dashboard/model';
 import { parseSketchKey } from '@torc/commands/admin/heat/sampled-keys';
-import type { ReportDetails } from '../../health/member-report.ts';
+import type { MemberReportDetails } from '../../health/member-report.ts';
 import { formatCell, quoteBytes } from '../../bytes-text.ts';
 
 const ROWS = 6;
 
 /** The nodes' details, by node name. */
-export type DetailsByNode = ReadonlyMap<string, ReportDetails>;
+export type ReportDetailsByNode = ReadonlyMap<string, MemberReportDetails>;
 
-export function visibleActivity(
+export function activityVisibleToUser(
   rights: Rights,
-  details: DetailsByNode,
+  details: ReportDetailsByNode,
   databases: readonly number[],
-): Pick<Snapshot, 'hotKeys' | 'slowCommands' | 'autoscaler'> {
+): Pick<DashboardSnapshot, 'hotKeys' | 'slowCommands' | 'autoscaler'> {
   // The slow log truncates arguments and omits the database, so its entries cannot be checked key by key.
   const readsAllKeys = databases.every((db) => rights.readable(db) === undefined);
   return {
@@ -25,7 +25,7 @@ export function visibleActivity(
   };
 }
 
-function hotKeys(details: DetailsByNode, rights: Rights): HotKey[] {
+function hotKeys(details: ReportDetailsByNode, rights: Rights): HotKey[] {
   const reported = [...details.values()].flatMap((one) => one.hotKeys);
   return [...groupBy(reported, ({ name }) => name)]
     .map(([name, same]) => ({ ...parseSketchKey(name), perSecond: same.reduce((sum, one) => sum + one.perSecond, 0) }))
@@ -35,7 +35,7 @@ function hotKeys(details: DetailsByNode, rights: Rights): HotKey[] {
     .map(({ db, key, perSecond }) => ({ db, key: formatCell(key), perSecond }));
 }
 
-function slowCommands(details: DetailsByNode, showsArguments: boolean): SlowCommand[] {
+function slowCommands(details: ReportDetailsByNode, showsArguments: boolean): SlowCommand[] {
   const entries = [...details].flatMap(([node, one]) => one.slowCommands.map((entry) => ({ node, ...entry })));
   return newest(entries).map(({ node, timeMs, tookUs, args, hasMoreArgs }) => {
     const shown = showsArguments ? args : args.slice(0, 1);
@@ -49,7 +49,7 @@ function argumentText(arg: string): string {
   return arg.includes(' ') ? quoteBytes(bytes) : formatCell(bytes);
 }
 
-function autoscaler(details: DetailsByNode): Autoscaler {
+function autoscaler(details: ReportDetailsByNode): AutoscalerStatus {
   const all = [...details.values()];
   return {
     isConfigured: all.some(({ decisions }) => decisions !== undefined),

@@ -1,6 +1,6 @@
 /** Collects the reports of all members, or that of a standalone node. */
 import { estimateClockOffset } from '@torc/base/clock-offset';
-import type { NoReportReason } from '@torc/node/peers/peer-reports';
+import type { NoReportReason } from '@torc/node/peers/peer-dashboard-reports';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import type { MemberReport, MemberReporter } from '../../health/member-report.ts';
 

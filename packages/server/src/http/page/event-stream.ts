@@ -3,12 +3,12 @@ import type { ServerResponse } from 'node:http';
 import type { Rights } from '@torc/commands/acl/rights';
 import type { FeedUpdate } from '@torc/dashboard/model';
 import type { ServerInfo } from '../../admin/server-info.ts';
-import type { Caller } from '../caller.ts';
+import type { RequestCommandRunner } from '../request-command-runner.ts';
 import { HttpError } from '../http-error.ts';
 import { SECURITY_HEADERS } from '../responses.ts';
-import { visibleActivity } from './activity.ts';
+import { activityVisibleToUser } from './activity.ts';
 import type { StatusFeed, FeedListener } from './status-feed.ts';
-import { shardingFindingsFor } from './sharding-findings.ts';
+import { shardingFindingsVisibleTo } from './sharding-findings.ts';
 
 /** Published in `docs/reference/limits.md`. */
 export const MAX_VIEWERS = 64;
@@ -16,14 +16,19 @@ export const MAX_VIEWERS = 64;
 /** `x-accel-buffering` keeps nginx from holding events back. */
 const HEADERS = { ...SECURITY_HEADERS, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
 
-export function streamFeed(feed: StatusFeed, info: ServerInfo, caller: Caller, outgoing: ServerResponse): void {
+export function streamFeed(
+  feed: StatusFeed,
+  info: ServerInfo,
+  caller: RequestCommandRunner,
+  outgoing: ServerResponse,
+): void {
   if (feed.viewers >= MAX_VIEWERS) {
     throw new HttpError('OVERLOADED', `${MAX_VIEWERS} pages are open on this node: close one, or use another node`);
   }
   const user = Buffer.from(caller.user, 'latin1').toString();
   let sentUntilMs = 0;
   const viewer: FeedListener = ({ overview, details }) => {
-    const rights = rightsOf(info, caller);
+    const rights = currentUserRightsOf(info, caller);
     if (rights === undefined) return end();
     // A slow reader misses events instead of making the node queue them. Each event contains the whole state.
     if (outgoing.writableNeedDrain) return;
@@ -31,8 +36,8 @@ export function streamFeed(feed: StatusFeed, info: ServerInfo, caller: Caller, o
     const snapshot = rights.allows('torc.status')
       ? {
           ...overview,
-          ...visibleActivity(rights, details, databases),
-          shardingFindings: shardingFindingsFor(rights, info.node),
+          ...activityVisibleToUser(rights, details, databases),
+          shardingFindings: shardingFindingsVisibleTo(rights, info.node),
         }
       : null;
     const samples = snapshot === null ? [] : feed.history.since(sentUntilMs);
@@ -51,6 +56,6 @@ export function streamFeed(feed: StatusFeed, info: ServerInfo, caller: Caller, o
 }
 
 /** Returns `undefined` if the user has been deleted or disabled, or no longer has the request's password. */
-export function rightsOf({ access }: ServerInfo, caller: Caller): Rights | undefined {
+export function currentUserRightsOf({ access }: ServerInfo, caller: RequestCommandRunner): Rights | undefined {
   return caller.isAuthenticated ? access.users.find(caller.user)?.rights : undefined;
 }

@@ -1,6 +1,6 @@
 /** Chooses the sentence at the top of the page: the most urgent fact, and what to do about it. */
 import { countText, durationText } from '@torc/base/quantity-text';
-import type { StatusHeadline, NodeView, Task } from '@torc/dashboard/model';
+import type { StatusHeadline, NodeView, BackgroundTask } from '@torc/dashboard/model';
 
 const MAX_NAMES = 3;
 const MAX_PROBLEMS = 8;
@@ -21,12 +21,12 @@ export interface HealthSummary {
   /** For how long there have been replicas without a leader. */
   readonly leaderlessMs?: number;
   /** The membership changes in progress. */
-  readonly changes?: readonly Pick<Task, 'title' | 'done' | 'total' | 'waitsFor'>[];
+  readonly changes?: readonly Pick<BackgroundTask, 'title' | 'done' | 'total' | 'waitsFor'>[];
   /** The members that are up, but cannot report their problems. */
   readonly unchecked?: readonly string[];
 }
 
-export function headlineOf(condition: HealthSummary): StatusHeadline {
+export function healthHeadlineOf(condition: HealthSummary): StatusHeadline {
   const headline = mostUrgent(condition);
   const { unchecked = [] } = condition;
   const note = `This page cannot check ${namesOf(unchecked)}, whose release is older: run torc status`;

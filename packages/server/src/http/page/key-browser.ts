@@ -3,7 +3,7 @@ import type { Rights } from '@torc/commands/acl/rights';
 import type { KeyMetadata, KeyPage, KeyQuery, ValuePage, ValueQuery } from '@torc/dashboard/model';
 import type { Reply } from '@torc/wire/resp/reply';
 import { parseCell, formatCell, printableValue, decodeUtf8 } from '../../bytes-text.ts';
-import type { Caller } from '../caller.ts';
+import type { RequestCommandRunner } from '../request-command-runner.ts';
 
 const PAGE_KEYS = 25;
 const PAGE_ELEMENTS = 50;
@@ -34,7 +34,7 @@ const READERS: Readonly<Record<string, TypeReader>> = {
 };
 
 export async function readKeyPage(
-  caller: Caller,
+  caller: RequestCommandRunner,
   rights: Rights,
   { db, pattern, type, cursor }: KeyQuery,
 ): Promise<KeyPage> {
@@ -60,7 +60,7 @@ export async function readKeyPage(
 }
 
 export async function readValuePage(
-  caller: Caller,
+  caller: RequestCommandRunner,
   rights: Rights,
   { db, key: name, cursor }: ValueQuery,
 ): Promise<ValuePage> {
@@ -75,7 +75,7 @@ export async function readValuePage(
 }
 
 async function factsOf(
-  caller: Caller,
+  caller: RequestCommandRunner,
   rights: Rights,
   db: number,
   keys: readonly Uint8Array[],

@@ -1,6 +1,6 @@
 /** Reads the replicas of a key from the reply of TORC.EXPLAIN, whose lines are a stable interface. */
 import type { KeyReplicas, Replica } from '@torc/dashboard/model';
-import { UNSHARDED_CLASS } from '../../status.ts';
+import { UNSHARDED_PLACEMENT_CLASS } from '../../status.ts';
 
 export function parseKeyReplicas(lines: readonly string[]): KeyReplicas {
   const find = (pattern: RegExp): string[] => lines.flatMap((line) => pattern.exec(line)?.slice(1) ?? []);
@@ -9,7 +9,7 @@ export function parseKeyReplicas(lines: readonly string[]): KeyReplicas {
   return {
     slot: Number(slot),
     position: Number(position) / 2 ** 32,
-    partition: partition === undefined || placementClass === UNSHARDED_CLASS ? null : Number(partition),
+    partition: partition === undefined || placementClass === UNSHARDED_PLACEMENT_CLASS ? null : Number(partition),
     replicas: partition === undefined ? [onlyReplica(find(/^(?:winner|sibling|damaged): (.*)$/))] : ringReplicas(lines),
   };
 }

@@ -1,15 +1,15 @@
 /** The last hour of the ring's load, in one sample for every five seconds. */
-import { HISTORY_MS, type Load, type Sample } from '@torc/dashboard/model';
+import { CHART_HISTORY_MS, type LoadMetrics, type ChartSample } from '@torc/dashboard/model';
 
 export const SAMPLE_INTERVAL_MS = 5000;
 
 export class LoadHistory {
-  #samples: Sample[] = [];
+  #samples: ChartSample[] = [];
   /** The number of measurements that the newest sample combines. */
   #measurements = 0;
 
   /** Records one measurement of the nodes' loads. */
-  add(nowMs: number, loads: readonly Load[]): void {
+  add(nowMs: number, loads: readonly LoadMetrics[]): void {
     const sample = sampleOf(nowMs - (nowMs % SAMPLE_INTERVAL_MS), loads);
     const last = this.#samples.at(-1);
     if (last?.timeMs === sample.timeMs) {
@@ -18,20 +18,22 @@ export class LoadHistory {
       return;
     }
     // Samples from the future exist after the clock was set back. Dropping them keeps the times in order.
-    const kept = this.#samples.filter(({ timeMs }) => timeMs > sample.timeMs - HISTORY_MS && timeMs < sample.timeMs);
+    const kept = this.#samples.filter(
+      ({ timeMs }) => timeMs > sample.timeMs - CHART_HISTORY_MS && timeMs < sample.timeMs,
+    );
     this.#samples = [...kept, sample];
     this.#measurements = 1;
   }
 
   /** Returns the samples from `timeMs` on, and always the newest one. */
-  since(timeMs: number): readonly Sample[] {
+  since(timeMs: number): readonly ChartSample[] {
     return this.#samples.slice(this.#samples.findIndex((sample) => sample.timeMs >= timeMs));
   }
 }
 
-function sampleOf(timeMs: number, loads: readonly Load[]): Sample {
-  const sum = (figure: (load: Load) => number): number => loads.reduce((total, load) => total + figure(load), 0);
-  const highest = (figure: (load: Load) => number): number => Math.max(0, ...loads.map(figure));
+function sampleOf(timeMs: number, loads: readonly LoadMetrics[]): ChartSample {
+  const sum = (figure: (load: LoadMetrics) => number): number => loads.reduce((total, load) => total + figure(load), 0);
+  const highest = (figure: (load: LoadMetrics) => number): number => Math.max(0, ...loads.map(figure));
   return {
     timeMs,
     commandsPerSecond: sum((load) => load.commandsPerSecond),
@@ -43,7 +45,7 @@ function sampleOf(timeMs: number, loads: readonly Load[]): Sample {
 }
 
 /** Adds the `count`th measurement to a sample. Rates are averaged, and the latency keeps its peak. */
-function combined(before: Sample, next: Sample, count: number): Sample {
+function combined(before: ChartSample, next: ChartSample, count: number): ChartSample {
   const mean = (old: number, added: number): number => old + (added - old) / count;
   return {
     ...next,

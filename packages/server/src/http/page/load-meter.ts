@@ -1,11 +1,11 @@
 /** Turns the counters in the nodes' consecutive reports into rates. */
-import type { Load } from '@torc/dashboard/model';
+import type { LoadMetrics } from '@torc/dashboard/model';
 import type { MemberReport } from '../../health/member-report.ts';
 
 /** A rate over a shorter time would be mostly noise, so the previous one is repeated. */
 const MIN_SPAN_MS = 500;
 
-type Rates = Pick<Load, 'commandsPerSecond' | 'errorsPerSecond' | 'cores'>;
+type Rates = Pick<LoadMetrics, 'commandsPerSecond' | 'errorsPerSecond' | 'cores'>;
 
 interface Reading {
   readonly report: MemberReport;
@@ -16,9 +16,9 @@ export class LoadMeter {
   #readings: ReadonlyMap<string, Reading> = new Map();
 
   /** Returns each node's load. The rates are 0 for a node that has restarted or was absent from the previous call. */
-  measure(reports: ReadonlyMap<string, MemberReport>): Map<string, Load> {
+  measure(reports: ReadonlyMap<string, MemberReport>): Map<string, LoadMetrics> {
     const readings = new Map<string, Reading>();
-    const loads = new Map<string, Load>();
+    const loads = new Map<string, LoadMetrics>();
     for (const [node, report] of reports) {
       const reading = nextReading(this.#readings.get(node), report);
       const { p99Ms, diskBytes, residentBytes } = report;

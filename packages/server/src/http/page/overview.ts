@@ -1,20 +1,20 @@
 /** Derives the state of the ring from its members' reports, with the same rules as `torc status`. */
 import { groupBy } from '@torc/base/group-by';
-import type { Load, NodeState, NodeView, Overview } from '@torc/dashboard/model';
-import type { NoReportReason } from '@torc/node/peers/peer-reports';
+import type { LoadMetrics, NodeState, NodeView, Overview } from '@torc/dashboard/model';
+import type { NoReportReason } from '@torc/node/peers/peer-dashboard-reports';
 import {
   type PolledStatus,
   type ClusterView,
-  type ReportedRing,
+  type ReportedRingStatus,
   mergeReportedLeaders,
 } from '../../health/cluster-view.ts';
 import { replicationLagOf, replicationBacklogOf } from '../../health/replication-backlog.ts';
 import { standaloneProblems, ringProblems } from '../../health/problems.ts';
 import { membershipChangeText } from '../../health/change-text.ts';
 import { AskError } from '../../net/ask-server.ts';
-import { headlineOf } from './headline.ts';
+import { healthHeadlineOf } from './headline.ts';
 import type { CollectedReports } from './collect-reports.ts';
-import { type Backlog, TaskTracker } from './task-tracker.ts';
+import { type Backlog, TaskProgressEstimator } from './task-progress-estimator.ts';
 
 /** A larger ring is drawn from a sample of its partitions. */
 const MAX_DRAWN_PARTITIONS = 512;
@@ -27,15 +27,15 @@ const STATES: Readonly<Record<NoReportReason, NodeState>> = {
   unsupported: 'up',
 };
 
-type Member = ReportedRing['members'][number];
+type Member = ReportedRingStatus['members'][number];
 
 export class OverviewBuilder {
-  readonly #tasks = new TaskTracker();
+  readonly #tasks = new TaskProgressEstimator();
   /** Since when some replica has been without a leader in every survey. */
   #leaderlessSinceMs: number | undefined;
 
   /** `survey` must have details, and `own` is the status in this node's report. */
-  build(survey: CollectedReports, own: PolledStatus, loads: ReadonlyMap<string, Load>): Overview {
+  build(survey: CollectedReports, own: PolledStatus, loads: ReadonlyMap<string, LoadMetrics>): Overview {
     const { self, missing } = survey;
     const { timeMs = 0, version, ring, changes = [] } = own;
     if (ring === undefined) return { timeMs, self, version, ...standalone(self, own, loads) };
@@ -51,7 +51,7 @@ export class OverviewBuilder {
       replicationBacklogOf(view).leaderless > 0 ? (this.#leaderlessSinceMs ?? timeMs) : undefined;
     // The headline has its own words for the members that are down or starting.
     const members = ring.members.filter(({ node }) => view.answers.has(node));
-    const headline = headlineOf({
+    const headline = healthHeadlineOf({
       nodes,
       withoutMajority: countWithoutMajority(ring, down),
       leaderlessMs: timeMs - (this.#leaderlessSinceMs ?? timeMs),
@@ -70,12 +70,12 @@ export class OverviewBuilder {
 function standalone(
   name: string,
   own: PolledStatus,
-  loads: ReadonlyMap<string, Load>,
+  loads: ReadonlyMap<string, LoadMetrics>,
 ): Omit<Overview, 'timeMs' | 'self' | 'version'> {
   const counts = { replicas: 1, leads: 1, silentMs: 0, missedWrites: 0 };
   const nodes: NodeView[] = [{ name, location: '', state: 'up', ...counts, load: loads.get(name) ?? null }];
   return {
-    headline: headlineOf({ nodes, problems: standaloneProblems(own) }),
+    headline: healthHeadlineOf({ nodes, problems: standaloneProblems(own) }),
     nodes,
     partitions: 0,
     leaders: [0],
@@ -88,7 +88,7 @@ function nodeViews(
   { missing }: CollectedReports,
   view: ClusterView,
   led: readonly number[],
-  loads: ReadonlyMap<string, Load>,
+  loads: ReadonlyMap<string, LoadMetrics>,
 ): NodeView[] {
   const { members } = view.ring;
   const hasLocations = new Set(members.map(({ dc, rack }) => `${dc}/${rack}`)).size > 1;
@@ -111,7 +111,7 @@ function nodeViews(
   });
 }
 
-function viewOf({ reports, missing }: CollectedReports, ring: ReportedRing): ClusterView {
+function viewOf({ reports, missing }: CollectedReports, ring: ReportedRingStatus): ClusterView {
   const answers = new Map<string, PolledStatus | AskError>();
   for (const [node, { details }] of reports) if (details !== undefined) answers.set(node, details.status);
   for (const [node, why] of missing) if (why === 'timed-out') answers.set(node, new AskError('a request timed out'));
@@ -161,7 +161,7 @@ function backlogsOf({ reports }: CollectedReports, { changes = [] }: PolledStatu
   ];
 }
 
-function countWithoutMajority({ classes }: ReportedRing, down: ReadonlySet<number>): number {
+function countWithoutMajority({ classes }: ReportedRingStatus, down: ReadonlySet<number>): number {
   if (down.size === 0) return 0;
   // A negative id marks a replica that is being rebuilt, which cannot vote. It counts towards the total unless it is
   // an additional one, which a move is creating.

@@ -7,11 +7,11 @@ import type { Rights } from '@torc/commands/acl/rights';
 import { type SignInPolicy, KEY_TYPES } from '@torc/dashboard/model';
 import { z } from 'zod';
 import { parseCell } from '../../bytes-text.ts';
-import type { Caller } from '../caller.ts';
+import type { RequestCommandRunner } from '../request-command-runner.ts';
 import type { HttpApp, HttpContext } from '../context.ts';
 import { HttpError } from '../http-error.ts';
 import { jsonResponse } from '../responses.ts';
-import { rightsOf, streamFeed } from './event-stream.ts';
+import { currentUserRightsOf, streamFeed } from './event-stream.ts';
 import { StatusFeed } from './status-feed.ts';
 import { readKeyPage, readValuePage } from './key-browser.ts';
 import { parseKeyReplicas } from './key-replicas.ts';
@@ -48,12 +48,12 @@ export function addLivePageRoutes(app: HttpApp, { info, closing }: HttpContext):
   const query = <T>(
     path: string,
     schema: z.ZodType<T>,
-    answer: (caller: Caller, rights: Rights, body: T) => Promise<unknown>,
+    answer: (caller: RequestCommandRunner, rights: Rights, body: T) => Promise<unknown>,
   ): void => {
     app.post(path, async ({ env }) => {
       const caller = await env.authenticate();
       const body = parsed(schema, await env.jsonBody());
-      const rights = rightsOf(info, caller);
+      const rights = currentUserRightsOf(info, caller);
       if (rights === undefined) throw new HttpError('NOAUTH', 'the credentials are no longer valid: sign in again');
       return jsonResponse(JSON.stringify(await answer(caller, rights, body)));
     });

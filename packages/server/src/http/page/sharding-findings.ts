@@ -2,12 +2,16 @@
 import type { Rights } from '@torc/commands/acl/rights';
 import type { ShardingFinding } from '@torc/dashboard/model';
 import { unshardedDatabaseUsage } from '@torc/node/admin/database-api';
-import type { UsageExample } from '@torc/node/databases/usage-record';
+import type { MultiSlotCommandExample } from '@torc/node/databases/multi-slot-usage-record';
 import type { TorcNode } from '@torc/node/node';
 
-export function shardingFindingsFor(rights: Rights, node: TorcNode): ShardingFinding[] | null {
+export function shardingFindingsVisibleTo(rights: Rights, node: TorcNode): ShardingFinding[] | null {
   if (!rights.allows('torc.db|list')) return null;
-  const finding = (db: number, effect: ShardingFinding['effect'], use: UsageExample | null): ShardingFinding[] => {
+  const finding = (
+    db: number,
+    effect: ShardingFinding['effect'],
+    use: MultiSlotCommandExample | null,
+  ): ShardingFinding[] => {
     if (use === null) return [];
     return [{ databases: [db], effect, timeMs: use.atMs, example: rights.readable(db) ? '' : use.example }];
   };

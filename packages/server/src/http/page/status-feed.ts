@@ -6,7 +6,7 @@ import type { Timer } from '@torc/base/ports/clock';
 import type { Overview } from '@torc/dashboard/model';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import { MemberReporter } from '../../health/member-report.ts';
-import type { DetailsByNode } from './activity.ts';
+import type { ReportDetailsByNode } from './activity.ts';
 import { LoadHistory, SAMPLE_INTERVAL_MS } from './load-history.ts';
 import { LoadMeter } from './load-meter.ts';
 import { OverviewBuilder } from './overview.ts';
@@ -19,7 +19,7 @@ const POLL_MS_PER_MEMBER = 50;
 
 export interface FeedEvent {
   readonly overview: Overview;
-  readonly details: DetailsByNode;
+  readonly details: ReportDetailsByNode;
 }
 
 export type FeedListener = (frame: FeedEvent) => void;

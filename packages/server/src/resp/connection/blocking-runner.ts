@@ -2,7 +2,7 @@
 import type { BlockingCommand } from '@torc/commands/blocking-specs/wait-condition';
 import type { Redirect } from '@torc/commands/routing/forward';
 import { BlockedCall } from '@torc/commands/blocked-clients/blocked-call';
-import type { AttemptResult } from '@torc/commands/blocked-clients/attempt';
+import type { BlockingAttemptResult } from '@torc/commands/blocked-clients/attempt';
 import type { ServerCall } from '../../admin/server-info.ts';
 
 export interface BlockingListener {
@@ -67,7 +67,7 @@ export class BlockingRunner {
     this.#blocked?.stop();
   }
 
-  #settle({ command, args }: BlockedCall, { reply, waitBatch, tookUs }: AttemptResult): void {
+  #settle({ command, args }: BlockedCall, { reply, waitBatch, tookUs }: BlockingAttemptResult): void {
     const call = this.#call;
     const { server, session } = call;
     const hasWaited = this.isWaiting;

@@ -3,7 +3,7 @@
  * case `Session.closing` stops further commands, and the socket is closed once no reply is outstanding.
  */
 import { COMMAND_READY } from '@torc/wire/resp/decoder';
-import { MAX_BYTES_BEFORE_LOGIN } from '@torc/commands/admin/clients/client-access';
+import { MAX_BYTES_BEFORE_LOGIN } from '@torc/commands/admin/clients/client-authenticator';
 import * as errors from './connection-errors.ts';
 import type { ConnectionParts } from './connection-parts.ts';
 import type { FlowControl } from './flow-control.ts';

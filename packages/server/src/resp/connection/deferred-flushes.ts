@@ -7,7 +7,7 @@ import type { Clock } from '@torc/base/ports/clock';
 
 const MAX_DELAY_MS = 5;
 
-export interface Deferrable {
+export interface DeferrableConnection {
   isDeferred: boolean;
   /** Called when the delay has expired. The connection sends its ready replies at the end of this event-loop turn. */
   endDeferral(): void;
@@ -15,13 +15,13 @@ export interface Deferrable {
 
 export class DeferredFlushes {
   readonly #clock: Clock;
-  #connections: Deferrable[] = [];
+  #connections: DeferrableConnection[] = [];
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  add(connection: Deferrable): void {
+  add(connection: DeferrableConnection): void {
     if (connection.isDeferred) return;
     connection.isDeferred = true;
     if (this.#connections.length === 0) this.#clock.setTimer(MAX_DELAY_MS, this.#flush);

@@ -8,14 +8,14 @@
  * 3. A rejection inside MULTI aborts the transaction, so a transaction runs completely or not at all.
  * 4. Nothing is rejected under `CLIENT REPLY OFF` or `SKIP`, because the client would not see the error.
  * 5. A paused connection normally keeps reading its socket, to record when each command arrives. All connections
- *    stop doing so while rejections use too much of the node's time (`@torc/node/pacing/rejection-time-limit`).
+ *    stop doing so while rejections use too much of the node's time (`@torc/node/pacing/load-shedding-time-limit`).
  */
 import { asciiBytes } from '@torc/base/bytes';
 import type { Command } from '@torc/commands/command';
 import { arityFits } from '@torc/commands/dispatch';
 import { EXEC_ABORT } from '@torc/commands/errors';
 import { AdmissionControl } from '@torc/node/pacing/admission-control';
-import { RejectionTimeLimit } from '@torc/node/pacing/rejection-time-limit';
+import { LoadSheddingTimeLimit } from '@torc/node/pacing/load-shedding-time-limit';
 import { COMMAND_READY, NEED_MORE } from '@torc/wire/resp/decoder';
 import type { ServerCall } from '../../admin/server-info.ts';
 import type { CommandInput } from './command-input.ts';
@@ -38,12 +38,12 @@ export type OverloadScope = 'node' | 'ring';
  */
 export class LatencyBudget {
   readonly ms: number;
-  readonly refusals: RejectionTimeLimit;
+  readonly refusals: LoadSheddingTimeLimit;
   readonly #replies: Readonly<Record<OverloadScope, Uint8Array>>;
 
   constructor(ms: number) {
     this.ms = ms;
-    this.refusals = new RejectionTimeLimit(ms);
+    this.refusals = new LoadSheddingTimeLimit(ms);
     this.#replies = { node: asciiBytes(`-${this.text('node')}\r\n`), ring: asciiBytes(`-${this.text('ring')}\r\n`) };
   }
 

@@ -9,11 +9,11 @@ export function newSession(reply: ReplyBuffer, id: number, socket: ClientSocket,
   const session = new Session(reply, id, () => remoteAddressOf(socket));
   session.openedMs = info.clock.monotonicMs();
   session.lastInputMs = session.openedMs;
-  useDefaultLevels(session, info);
+  useDefaultConsistencyLevels(session, info);
   return session;
 }
 
-export function useDefaultLevels(session: Session, { ringHost }: ServerInfo): void {
+export function useDefaultConsistencyLevels(session: Session, { ringHost }: ServerInfo): void {
   session.readLevel = ringHost?.ring.options.readLevel ?? 'quorum';
   session.writeLevel = ringHost?.ring.options.writeLevel ?? 'quorum';
   session.isReadLevelExplicit = false;

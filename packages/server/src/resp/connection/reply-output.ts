@@ -4,11 +4,11 @@
  * their replies. The messages that it receives as a subscriber come from its inbox.
  */
 import type { Call } from '@torc/commands/call';
-import { CommitQueue } from '@torc/node/pubsub/commit-queue';
+import { PublishAfterCommitQueue } from '@torc/node/pubsub/publish-after-commit-queue';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { ClientSocket } from '../../net/client-socket.ts';
-import { writeNow } from '../../net/write-now.ts';
+import { writeToSocketSync } from '../../net/write-to-socket-sync.ts';
 import { leadershipLostError } from '@torc/commands/errors';
 import type { SubscriberInbox, InboxOutput } from '../pubsub/inbox.ts';
 import type { RingPipeline } from '../ring/ring-pipeline.ts';
@@ -48,7 +48,7 @@ export class ReplyOutput implements InboxOutput {
   readonly #input: CommandInput;
   readonly #ring: RingPipeline;
   readonly #unsent: BufferUsage<BufferOwner>;
-  #published: CommitQueue | undefined;
+  #published: PublishAfterCommitQueue | undefined;
   /** The part of the socket's queue that the inbox accounts for. */
   #sharedBytes = 0;
 
@@ -96,7 +96,7 @@ export class ReplyOutput implements InboxOutput {
   /** Takes the messages from the session's outbox, and publishes them when the replies so far are released. */
   holdMessages(): void {
     const { broker } = this.#host.node;
-    this.#published ??= new CommitQueue((message) => broker.publish(message));
+    this.#published ??= new PublishAfterCommitQueue((message) => broker.publish(message));
     for (const message of this.#connection.session.outbox.take()) this.#published.add(this.held.lastBatch, message);
   }
 
@@ -131,7 +131,7 @@ export class ReplyOutput implements InboxOutput {
     const bytes = this.held.sendableBytes(this.reply.end);
     if (bytes === 0) return;
     const socket = this.#socket;
-    const sentBytes = writeNow(socket, this.reply.bytes, bytes);
+    const sentBytes = writeToSocketSync(socket, this.reply.bytes, bytes);
     if (sentBytes < bytes) socket.write(this.reply.bytes.subarray(sentBytes, bytes));
     this.#host.info.traffic.outputBytes += bytes;
     const isLent = sentBytes < bytes && socket.writableLength > 0;

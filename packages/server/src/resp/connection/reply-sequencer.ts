@@ -3,13 +3,13 @@
  * output (`reply-output.ts`), unless earlier commands are pending at other nodes. It is then queued behind them.
  */
 import type { ConnectionParts } from './connection-parts.ts';
-import type { Deferrable } from './deferred-flushes.ts';
+import type { DeferrableConnection } from './deferred-flushes.ts';
 import { REPLY_BYTES } from './reply-output.ts';
 
 /** While later replies are still pending at other nodes, the ready ones are buffered up to this size and then sent. */
 const DEFERRED_BYTES = 16 * 1024;
 
-export class ReplySequencer implements Deferrable {
+export class ReplySequencer implements DeferrableConnection {
   isDeferred = false;
   /** Whether replies from other nodes are ready, but the buffer is full of earlier replies that wait for a commit. */
   needsRoom = false;

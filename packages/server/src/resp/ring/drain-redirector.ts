@@ -18,9 +18,9 @@ import { isIPv6 } from 'node:net';
 import { asciiBytes } from '@torc/base/bytes';
 import type { AdminRing } from '@torc/commands/admin/admin-ring';
 import type { ReplyRenderer } from '@torc/commands/render';
-import { slotsOf } from '@torc/commands/routing/slot-map';
+import { slotRangesOf } from '@torc/commands/routing/slot-map';
 import type { LocalKeyFilter } from '@torc/node/admin/ring-api';
-import { isNodeRedis, ringHostForClient } from '@torc/commands/admin/cluster/client-addresses';
+import { isNodeRedis, ringWithClientPorts } from '@torc/commands/admin/cluster/client-addresses';
 import type { RingHost } from '../../admin/ring-host.ts';
 import type { ServerCall } from '../../admin/server-info.ts';
 
@@ -79,7 +79,7 @@ export class DrainRedirector {
     // redirect with `MOVED`. A client that got both would close the connection while still handling the push message.
     if (host === undefined || !isNodeRedis(call.session) || !isUnderstood || host.redirect === 'moved')
       return undefined;
-    const moves = slotMoves(ringHostForClient(call, host), call.session.db);
+    const moves = slotMoves(ringWithClientPorts(call, host), call.session.db);
     if (moves === undefined) return undefined;
     this.#redirectsUntilMs = 0;
     return (reply) => {
@@ -91,7 +91,7 @@ export class DrainRedirector {
 }
 
 /** Notifies all open connections whenever this node, about to be removed, has handed over its last replica. */
-export function announceWhenDraining(
+export function notifyClientsWhenDrained(
   { ring: { growth } }: RingHost,
   connections: ReadonlyMap<number, { readonly replies: { announceDeparture(): void } }>,
 ): void {
@@ -115,7 +115,7 @@ function slotMoves(host: AdminRing, db: number): string[][] | undefined {
   };
   const source = addressOf(host.ring.actor);
   const rangesByMaster = new Map<string, string[]>();
-  for (const { from, to, replicas } of slotsOf(host, db)) {
+  for (const { from, to, replicas } of slotRangesOf(host, db)) {
     const master = addressOf(replicas[0]);
     if (master === undefined) return undefined;
     rangesByMaster.set(master, [...(rangesByMaster.get(master) ?? []), `${from}-${to}`]);

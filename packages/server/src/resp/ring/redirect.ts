@@ -11,7 +11,7 @@
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import type { Command } from '@torc/commands/command';
 import { keyArguments } from '@torc/commands/table/keys';
-import { isNodeRedis, ringHostForClient } from '@torc/commands/admin/cluster/client-addresses';
+import { isNodeRedis, ringWithClientPorts } from '@torc/commands/admin/cluster/client-addresses';
 import type { ServerCall } from '../../admin/server-info.ts';
 import type { DrainRedirector } from './drain-redirector.ts';
 
@@ -30,6 +30,6 @@ export function movedReply(call: ServerCall, command: Command, departure: DrainR
   const able = replicas.filter(({ actor, counted }) => counted && !ring.isDown(actor)).map(({ actor }) => actor);
   const leader = leaders.leaderOf(leaders.partitionAt(db, position) ?? 0);
   const to = able.find((actor) => actor === leader) ?? able[0];
-  const place = to === undefined ? undefined : ringHostForClient(call, host).placeOf(ring.nameOf(to));
+  const place = to === undefined ? undefined : ringWithClientPorts(call, host).placeOf(ring.nameOf(to));
   return place && `MOVED ${slotOf(position)} ${place.host}:${place.respPort}`;
 }

@@ -12,7 +12,7 @@
  *    still puts load on the ring even if it arrives after its timeout.
  */
 import { type ByteRange, EMPTY_RANGE } from '@torc/base/byte-range';
-import { type ReplyRenderer, MIN_ACCOUNTED_BYTES } from '@torc/commands/render';
+import { type ReplyRenderer, MIN_TRACKED_REPLY_BYTES } from '@torc/commands/render';
 import { type KeyHashes, overlap } from '@torc/node/key-hashes';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 
@@ -182,7 +182,7 @@ export class ReplyQueue {
 
   #fill(slot: ReplySlot, reply: ByteRange | ReplyRenderer): void {
     const bytes = typeof reply === 'function' ? (reply.heldBytes ?? 0) : reply.length;
-    const heldBytes = bytes > MIN_ACCOUNTED_BYTES ? bytes : 0;
+    const heldBytes = bytes > MIN_TRACKED_REPLY_BYTES ? bytes : 0;
     this.#heldBytes += heldBytes - slot.heldBytes;
     slot.heldBytes = heldBytes;
     slot.reply = reply;

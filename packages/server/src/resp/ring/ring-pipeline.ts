@@ -8,20 +8,20 @@ import type { CallerSnapshot, Command, ReplySink } from '@torc/commands/command'
 import { leadershipLostError } from '@torc/commands/errors';
 import {
   renderError,
-  asRenderer,
-  withHeldBytes,
-  withMessages,
+  toReplyRenderer,
+  withHeldByteCount,
+  withPubSubMessages,
   type ReplyRenderer,
   renderException,
 } from '@torc/commands/render';
-import { isForwarded, isUnshardedDatabase } from '@torc/commands/routing/shared-hash-range';
-import { singleRangeIdOf, forward, type Redirect } from '@torc/commands/routing/forward';
+import { isForwarded, isUnshardedDatabase } from '@torc/commands/routing/common-hash-range-finder';
+import { targetHashRangeIdOf, forward, type Redirect } from '@torc/commands/routing/forward';
 import { hasSeveralKeys, keyHashes } from '@torc/commands/table/keys';
 import { includesAll, type KeyHashes } from '@torc/node/key-hashes';
 import type { RoutedRequest } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { FinishSample } from '@torc/commands/admin/heat/command-sampler';
+import type { SampleEndCallback } from '@torc/commands/admin/heat/command-sampler';
 import type { RingHost } from '../../admin/ring-host.ts';
 import type { ServerCall } from '../../admin/server-info.ts';
 import { DrainRedirector } from './drain-redirector.ts';
@@ -49,7 +49,7 @@ export interface RingPipelineListener {
 class PendingSlot extends ReplySlot implements ReplySink {
   readonly command: Command;
   /** Set if the command was sampled for hot key statistics. */
-  endSample: FinishSample | undefined = undefined;
+  endSample: SampleEndCallback | undefined = undefined;
   /** The request that the command must follow, until it has its own. */
   previous: RoutedRequest | undefined = undefined;
   /** The request that carries the whole command, if there is one. */
@@ -161,7 +161,7 @@ export class RingPipeline {
     if (request === undefined || call.ringHost?.leaders.mayFollow(request) !== true) return false;
     if (!earlier.isUnsharded && !includesAll(earlier.keys, keys)) return false;
     // The hash ranges also differ if the database's layout has changed since the earlier command.
-    return isForwarded(call, command) && singleRangeIdOf(call, call.ringHost, command) === request.rangeId;
+    return isForwarded(call, command) && targetHashRangeIdOf(call, call.ringHost, command) === request.rangeId;
   }
 
   /** Whether the command involves other nodes, so that its reply is asynchronous. */
@@ -218,7 +218,7 @@ export class RingPipeline {
    * on every call of `onForwarded`.
    */
   #settleLater(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallerSnapshot): void {
-    this.#settleRender(slot, asRenderer(reply), ({ bytes, end }, begin) =>
+    this.#settleRender(slot, toReplyRenderer(reply), ({ bytes, end }, begin) =>
       this.#count(slot, tookUs, caller, bytes, begin, end),
     );
   }
@@ -258,7 +258,7 @@ export class RingPipeline {
       if (slot.replies === 0) reply.end = begin;
     };
     if (render.hasFailed === true) write.hasFailed = true;
-    this.#settle(slot, withHeldBytes(render.heldBytes ?? 0, write));
+    this.#settle(slot, withHeldByteCount(render.heldBytes ?? 0, write));
   }
 
   #settle(slot: ReplySlot, reply: ByteRange | ReplyRenderer): void {
@@ -277,7 +277,7 @@ export class RingPipeline {
     const { outbox } = session;
     if (!this.#replies.any || (reply.end === began && outbox.size === 0)) return;
     const bytes = reply.copyFrom(began);
-    const queued = outbox.size === 0 ? bytes : withMessages(bytes, outbox, outbox.take());
+    const queued = outbox.size === 0 ? bytes : withPubSubMessages(bytes, outbox, outbox.take());
     this.#replies.add(queued, batch, isRead, bytes.length === 0 ? 0 : replies);
     reply.end = began;
   }

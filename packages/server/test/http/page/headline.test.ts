@@ -1,15 +1,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type HealthSummary, headlineOf } from '../../../src/http/page/headline.ts';
+import { type HealthSummary, healthHeadlineOf } from '../../../src/http/page/headline.ts';
 
 type Node = HealthSummary['nodes'][number];
 
 /** Returns the headline of a ring of n1, n2 and so on. Each argument after the first describes one node. */
-function headline(more: Partial<HealthSummary>, ...changes: Partial<Node>[]): ReturnType<typeof headlineOf> {
+function headline(more: Partial<HealthSummary>, ...changes: Partial<Node>[]): ReturnType<typeof healthHeadlineOf> {
   const nodes = changes.map(
     (change, at): Node => ({ name: `n${at + 1}`, state: 'up', silentMs: 0, missedWrites: 0, ...change }),
   );
-  return headlineOf({ nodes, problems: [], ...more });
+  return healthHeadlineOf({ nodes, problems: [], ...more });
 }
 
 const DOWN = { state: 'down', silentMs: 40_900 } as const;

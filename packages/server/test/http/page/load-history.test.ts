@@ -1,13 +1,13 @@
 /** The figures over time: rates from counters, the history of the last hour, and the end times of background work. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { HISTORY_MS, type Load } from '@torc/dashboard/model';
+import { CHART_HISTORY_MS, type LoadMetrics } from '@torc/dashboard/model';
 import type { MemberReport } from '../../../src/health/member-report.ts';
 import { LoadHistory, SAMPLE_INTERVAL_MS } from '../../../src/http/page/load-history.ts';
 import { LoadMeter } from '../../../src/http/page/load-meter.ts';
-import { TaskTracker } from '../../../src/http/page/task-tracker.ts';
+import { TaskProgressEstimator } from '../../../src/http/page/task-progress-estimator.ts';
 
-function load(change: Partial<Load> = {}): Load {
+function load(change: Partial<LoadMetrics> = {}): LoadMetrics {
   return { commandsPerSecond: 0, errorsPerSecond: 0, cores: 0, p99Ms: null, diskBytes: 0, memoryBytes: 0, ...change };
 }
 
@@ -41,11 +41,11 @@ test('measurements within five seconds are averaged, and the latency keeps its p
 
 test('samples older than one hour are dropped, also after a gap in sampling', () => {
   const history = new LoadHistory();
-  for (let nowMs = 0; nowMs <= 1.1 * HISTORY_MS; nowMs += SAMPLE_INTERVAL_MS) history.add(nowMs, [load()]);
+  for (let nowMs = 0; nowMs <= 1.1 * CHART_HISTORY_MS; nowMs += SAMPLE_INTERVAL_MS) history.add(nowMs, [load()]);
   assert.equal(timesOf(history).length, 720);
-  assert.equal(timesOf(history)[0], 0.1 * HISTORY_MS + SAMPLE_INTERVAL_MS);
-  history.add(3 * HISTORY_MS, [load()]);
-  assert.deepEqual(timesOf(history), [3 * HISTORY_MS]);
+  assert.equal(timesOf(history)[0], 0.1 * CHART_HISTORY_MS + SAMPLE_INTERVAL_MS);
+  history.add(3 * CHART_HISTORY_MS, [load()]);
+  assert.deepEqual(timesOf(history), [3 * CHART_HISTORY_MS]);
 });
 
 test('after the clock is set back, samples stay in time order, and the newest is still delivered', () => {
@@ -81,7 +81,7 @@ test('the command rate restarts at 0 after a counter reset or a node restart', (
 });
 
 test("a backlog's completion time is estimated from how fast it has shrunk since its peak", () => {
-  const tracker = new TaskTracker();
+  const tracker = new TaskProgressEstimator();
   const at = (nowMs: number, left: number, waitsFor: string | null = null): unknown[] =>
     tracker
       .track(nowMs, [{ title: 'Hints', unit: 'writes', left, waitsFor }])

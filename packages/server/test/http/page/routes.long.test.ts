@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { KeyPage, ValuePage } from '@torc/dashboard/model';
-import { LivePageFeed, livePageUrlOf } from '@torc/testkit/clients/live-page-feed';
+import { LiveWebPageFeedClient, liveWebPageUrlOf } from '@torc/testkit/clients/live-page-feed';
 import { RawClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
@@ -18,7 +18,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   before(async () => {
     node = await TorcProcess.start('--http-port', '0');
     client = await RawClient.connect(node.port);
-    url = livePageUrlOf(node);
+    url = liveWebPageUrlOf(node);
     await client.command('PING');
     readyMs = Date.now();
   });
@@ -121,7 +121,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
 
   test('history is recorded before the page is first opened', async () => {
     await until('the second sample is due', 60_000, () => Date.now() > readyMs + SAMPLE_INTERVAL_MS || undefined);
-    using feed = await LivePageFeed.open(url);
+    using feed = await LiveWebPageFeedClient.open(url);
     const { samples } = await until('an update', 60_000, () => feed.updates[0]);
     assert.ok(samples.length > 1 && samples.every(({ memoryBytes }) => memoryBytes > 0));
   });
@@ -129,8 +129,8 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   test('a restricted user sees only permitted keys, and its event stream ends when access is revoked', async () => {
     await client.command('ACL', 'SETUSER', 'ann', 'on', '>pw', '~ann:*', '+@all');
     await client.command('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
-    using all = await LivePageFeed.open(url);
-    using ann = await LivePageFeed.open(url, 'ann:pw');
+    using all = await LiveWebPageFeedClient.open(url);
+    using ann = await LiveWebPageFeedClient.open(url, 'ann:pw');
     await Promise.all(
       Array.from({ length: 600 }, (_, at) => client.command('INCR', at % 2 === 0 ? 'ann:n' : 'secret')),
     );
@@ -174,12 +174,12 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   for (const [change, rules] of Object.entries({ 'is disabled': ['off'], 'gets another password': ['<pw', '>new'] })) {
     test(`the feed ends when its user ${change}`, { timeout: 60_000 }, async () => {
       await client.command('ACL', 'SETUSER', 'bob', 'reset', 'on', '>pw', '+@all');
-      using feed = await LivePageFeed.open(url, 'bob:pw');
+      using feed = await LiveWebPageFeedClient.open(url, 'bob:pw');
       await client.command('ACL', 'SETUSER', 'bob', '>second');
       await feed.next('a snapshot while the password is still valid');
       await client.command('ACL', 'SETUSER', 'bob', ...rules);
       await feed.ended;
-      await assert.rejects(LivePageFeed.open(url, 'bob:pw'), /^Error: 401 /);
+      await assert.rejects(LiveWebPageFeedClient.open(url, 'bob:pw'), /^Error: 401 /);
     });
   }
 
@@ -187,18 +187,18 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     timeout: 60_000,
   }, async (context) => {
     context.after(() => client.command('ACL', 'SETUSER', 'default', 'nopass'));
-    using feed = await LivePageFeed.open(url);
+    using feed = await LiveWebPageFeedClient.open(url);
     await client.command('ACL', 'SETUSER', 'default', '>pw');
     await feed.ended;
-    await assert.rejects(LivePageFeed.open(url), /^Error: 401 /);
+    await assert.rejects(LiveWebPageFeedClient.open(url), /^Error: 401 /);
   });
 
   test('event streams share one status poll, are limited in number, and do not delay shutdown', async () => {
-    const open = (): Promise<LivePageFeed> =>
-      until('a free place', 60_000, () => LivePageFeed.open(url).catch(() => undefined));
+    const open = (): Promise<LiveWebPageFeedClient> =>
+      until('a free place', 60_000, () => LiveWebPageFeedClient.open(url).catch(() => undefined));
     const feeds = await Promise.all(Array.from({ length: MAX_VIEWERS }, open));
-    await assert.rejects(LivePageFeed.open(url), /^Error: 503 .*pages are open/);
-    const [first, second] = feeds as [LivePageFeed, LivePageFeed];
+    await assert.rejects(LiveWebPageFeedClient.open(url), /^Error: 503 .*pages are open/);
+    const [first, second] = feeds as [LiveWebPageFeedClient, LiveWebPageFeedClient];
     const { timeMs } = await first.next('a snapshot');
     await until('the same snapshot', 60_000, () => second.updates.find(({ snapshot }) => snapshot?.timeMs === timeMs));
     first[Symbol.dispose]();

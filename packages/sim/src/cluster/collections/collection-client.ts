@@ -5,7 +5,7 @@ import type { SimConnection } from '../sim-connection.ts';
 import type { SimMember } from '../sim-member.ts';
 import type { SimRandom } from '../../random.ts';
 import type { CollectionWorkload, SameSlotKeyPair } from './collection-workload.ts';
-import { CommandGenerator, randomTimeout, fullReadCommands } from './command-generator.ts';
+import { CommandGenerator, randomBlockingTimeout, commandsToReadWholeKey } from './command-generator.ts';
 import type { CommandArgs } from './model/keyspace.ts';
 import { BLMOVE_SOURCE_KEY, BLPOP_QUEUE_KEYS, BLMOVE_DESTINATION_KEY } from './key-names.ts';
 import type { CommandBatch, CommandBatchResult } from './send.ts';
@@ -79,7 +79,7 @@ export class CollectionClient {
     }
     if (kind < 12) {
       // This read may be stale, so it is not in the history. It must still find a valid tree.
-      const commands = fullReadCommands(type, key);
+      const commands = commandsToReadWholeKey(type, key);
       return this.#load.send(this.#name, connection, { db, keys, level: 'one', form: 'alone', commands });
     }
     if (kind < 20) return this.#watchAndWrite(connection, pair);
@@ -98,7 +98,7 @@ export class CollectionClient {
     const [load, name] = [this.#load, this.#name];
     const sending = { db, keys, level: 'strict', form: 'alone' } as const;
     const watch = await load.send(name, connection, { ...sending, commands: [['WATCH', keys[0]]] });
-    const commands = fullReadCommands(type, keys[0]).slice(0, 1);
+    const commands = commandsToReadWholeKey(type, keys[0]).slice(0, 1);
     const read =
       watch.outcome === 'applied' ? await load.transact(name, connection, pair, { ...sending, commands }) : watch;
     if (read.outcome === 'applied') {
@@ -123,7 +123,14 @@ export class CollectionClient {
       const { outcome } = await ask('RPUSH', isMoved ? BLMOVE_SOURCE_KEY : random.pick(BLPOP_QUEUE_KEYS), ...jobs);
       for (const job of jobs) (isMoved ? moved : popped).pushed(job, outcome);
     } else if (isMoved) {
-      const move = ask('BLMOVE', BLMOVE_SOURCE_KEY, BLMOVE_DESTINATION_KEY, 'LEFT', 'RIGHT', randomTimeout(random));
+      const move = ask(
+        'BLMOVE',
+        BLMOVE_SOURCE_KEY,
+        BLMOVE_DESTINATION_KEY,
+        'LEFT',
+        'RIGHT',
+        randomBlockingTimeout(random),
+      );
       if (random.chance(0.1)) await this.#load.world.sleep(random.below(MAX_THINK_MS)).then(() => connection.close());
       const { outcome, results } = await move;
       const job = (results[0] ?? undefined) as string | undefined;
@@ -131,7 +138,7 @@ export class CollectionClient {
       if (job === undefined || !connection.isOpen || random.chance(0.3)) return;
       moved.removed(job, (await ask('LREM', BLMOVE_DESTINATION_KEY, '1', job)).outcome);
     } else {
-      const { outcome, results } = await ask('BLPOP', ...BLPOP_QUEUE_KEYS, randomTimeout(random));
+      const { outcome, results } = await ask('BLPOP', ...BLPOP_QUEUE_KEYS, randomBlockingTimeout(random));
       popped.popped((results[0] as CommandArgs | null | undefined)?.[1], outcome);
     }
   }

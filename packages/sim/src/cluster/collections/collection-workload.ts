@@ -14,7 +14,7 @@ import type { ClusterPlan, CollectionsPlan, RequestTimingPlan } from '../plan.ts
 import type { SimConnection } from '../sim-connection.ts';
 import type { SimRandom } from '../../random.ts';
 import { CollectionClient } from './collection-client.ts';
-import { type CollectionType, fullReadCommands } from './command-generator.ts';
+import { type CollectionType, commandsToReadWholeKey } from './command-generator.ts';
 import { describeTransaction, findLinearization, type Transaction } from './transaction-history.ts';
 import type { CommandArgs } from './model/keyspace.ts';
 import { BLMOVE_SOURCE_KEY, sameSlotKeyNames, BLPOP_QUEUE_KEYS, BLMOVE_DESTINATION_KEY } from './key-names.ts';
@@ -142,7 +142,7 @@ export class CollectionWorkload {
       return (results[0] ?? []) as CommandArgs;
     };
     for (const pair of this.#pairs) {
-      for (const command of pair.keys.flatMap((key) => fullReadCommands(pair.type, key)))
+      for (const command of pair.keys.flatMap((key) => commandsToReadWholeKey(pair.type, key)))
         await read(pair.db, command, pair);
     }
     const list = (key: string): Promise<CommandArgs> => read(LWW_DB, ['LRANGE', key, '0', '-1']);

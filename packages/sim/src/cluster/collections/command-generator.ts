@@ -9,7 +9,7 @@ export type CollectionType = (typeof COLLECTION_TYPES)[number];
 const MEMBERS = 48;
 
 /** The commands that read all of a key's data. */
-export function fullReadCommands(type: CollectionType, key: string): CommandArgs[] {
+export function commandsToReadWholeKey(type: CollectionType, key: string): CommandArgs[] {
   if (type === 'list') return [['LRANGE', key, '0', '-1']];
   if (type === 'zset') return [['ZRANGE', key, '0', '-1', 'WITHSCORES']];
   if (type !== 'stream') return [[type === 'hash' ? 'HGETALL' : 'SMEMBERS', key]];
@@ -20,7 +20,7 @@ export function fullReadCommands(type: CollectionType, key: string): CommandArgs
 }
 
 /** A timeout in seconds. It is short, because a ring with a waiting client is expensive to simulate. */
-export function randomTimeout(random: SimRandom): string {
+export function randomBlockingTimeout(random: SimRandom): string {
   return random.pick(['0.005', '0.02', '0.05', '0.2']);
 }
 
@@ -49,7 +49,7 @@ export class CommandGenerator {
 
   /** A command that may wait, or undefined if the type has none. */
   blocking(type: CollectionType, key: string, other: string): CommandArgs | undefined {
-    const timeout = randomTimeout(this.#random);
+    const timeout = randomBlockingTimeout(this.#random);
     if (type === 'zset') return ['BZPOPMIN', other, key, timeout];
     if (type === 'stream') return this.#readGroup(key, 'BLOCK', String(1000 * Number(timeout)));
     if (type !== 'list') return undefined;
@@ -63,7 +63,7 @@ export class CommandGenerator {
   /** One command, or several that belong into one transaction. */
   commands(type: CollectionType, key: string, other: string): CommandArgs[] {
     const random = this.#random;
-    if (random.chance(0.1)) return fullReadCommands(type, key).slice(0, 1);
+    if (random.chance(0.1)) return commandsToReadWholeKey(type, key).slice(0, 1);
     if (type === 'stream') return this.#onStream(key);
     if (type === 'zset') return this.#onSortedSet(key, other);
     if (type === 'list') return [this.#onList(key, other)];
@@ -129,7 +129,7 @@ export class CommandGenerator {
       [this.#readGroup(key)],
       [['XACK', key, 'g', ...this.#several(8, () => `0-${this.#number(1, 20)}`)]],
       [['XTRIM', key, 'MAXLEN', this.#number(0, 30)]],
-      fullReadCommands('stream', key).slice(1),
+      commandsToReadWholeKey('stream', key).slice(1),
     ]);
   }
 

@@ -5,7 +5,7 @@
  * The search is cheap because the workload keeps histories short, with few clients and few unknown outcomes, and
  * because most replies fix the order. It gives up after `MAX_STATES`.
  */
-import { type Call, findOrder, type Model } from '../../checkers/find-order.ts';
+import { type RecordedCall, findLinearizableOrder, type SequentialModel } from '../../checkers/find-order.ts';
 import type { CallInterval } from '../call-log.ts';
 import { runModelCommand } from './model/commands.ts';
 import { ModelKeyspace, type ModelReply, type CommandArgs } from './model/keyspace.ts';
@@ -24,7 +24,7 @@ export type LinearizationVerdict =
 
 const MAX_STATES = 20_000;
 
-const MODEL: Model<ModelKeyspace, Transaction> = {
+const MODEL: SequentialModel<ModelKeyspace, Transaction> = {
   initial: new ModelKeyspace(),
   step(keys, { commands }) {
     const state = new ModelKeyspace(keys);
@@ -44,7 +44,7 @@ export function findLinearization(
   history: readonly Transaction[],
   maxStates: number = MAX_STATES,
 ): LinearizationVerdict {
-  const order = findOrder(MODEL, history.map(toCall), maxStates);
+  const order = findLinearizableOrder(MODEL, history.map(toCall), maxStates);
   if (order.verdict !== 'illegal') return order;
   const lines = order.candidates.map(
     ({ input }) => `${describeTransaction(input)}, but the model gives ${MODEL.step(order.state, input).output}`,
@@ -53,7 +53,7 @@ export function findLinearization(
   return { verdict: 'illegal', explanation: abridged([heading, ...lines].join('\n')) };
 }
 
-function toCall(input: Transaction): Call<Transaction> {
+function toCall(input: Transaction): RecordedCall<Transaction> {
   const { invoked, replied, results } = input;
   if (results === undefined) return { input, sent: invoked.sequence };
   return { input, sent: invoked.sequence, answer: { at: replied.sequence, output: JSON.stringify(results) } };

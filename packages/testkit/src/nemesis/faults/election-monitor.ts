@@ -7,7 +7,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Status } from '@torc/server/status';
-import type { Machine, Pause } from './machine.ts';
+import type { FaultInjectableMachine, EventLoopPause } from './fault-injectable-machine.ts';
 
 const POLL_MS = 500;
 
@@ -17,7 +17,7 @@ const MAX_SETTLE_MS = 90_000;
 /** An election is reported with each node's longest pause in this time before it. */
 const CAUSE_MS = 3000;
 
-type Watched = Pick<Machine, 'name' | 'status' | 'pauses'>;
+type Watched = Pick<FaultInjectableMachine, 'name' | 'status' | 'pauses'>;
 
 export class ElectionMonitor {
   /** One line for each poll that found new terms in a calm period. */
@@ -62,14 +62,14 @@ export class ElectionMonitor {
     const pauses = this.#machines.flatMap((machine) => {
       const recent = machine.pauses().filter(({ endMs }) => endMs >= sinceMs - CAUSE_MS);
       const [longest] = recent.sort((a, b) => b.ms - a.ms);
-      return longest === undefined ? [] : [`${machine.name} ${pauseText(longest)}`];
+      return longest === undefined ? [] : [`${machine.name} ${formatEventLoopPause(longest)}`];
     });
     const cause = pauses.length === 0 ? 'no node paused' : pauses.join(', ');
     this.unprovoked.push(`${new Date().toISOString()} without a fault, ${gains.join(', ')}; ${cause}`);
   }
 }
 
-export function pauseText({ ms, cpuMs }: Pause): string {
+export function formatEventLoopPause({ ms, cpuMs }: EventLoopPause): string {
   return `paused for ${ms} ms (${cpuMs} ms of CPU time)`;
 }
 

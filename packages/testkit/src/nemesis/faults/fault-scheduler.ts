@@ -12,7 +12,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
 import { ElectionMonitor } from './election-monitor.ts';
 import { FAULTS, type FaultName } from './faults.ts';
-import type { Machine } from './machine.ts';
+import type { FaultInjectableMachine } from './fault-injectable-machine.ts';
 import type { NemesisRing } from './ring.ts';
 
 const ROUNDS_PER_CALM = 8;
@@ -105,7 +105,7 @@ export class FaultScheduler {
    */
   async #injectSecondaryFaults(
     first: FaultName,
-    machines: readonly Machine[],
+    machines: readonly FaultInjectableMachine[],
     draw: Random,
     ended: AbortSignal,
   ): Promise<void> {
@@ -119,8 +119,13 @@ export class FaultScheduler {
     }
   }
 
-  async #inject(name: FaultName, machines: readonly Machine[], draw: Random, ended: AbortSignal): Promise<void> {
-    const [victim, ...others] = machines as [Machine, ...Machine[]];
+  async #inject(
+    name: FaultName,
+    machines: readonly FaultInjectableMachine[],
+    draw: Random,
+    ended: AbortSignal,
+  ): Promise<void> {
+    const [victim, ...others] = machines as [FaultInjectableMachine, ...FaultInjectableMachine[]];
     const note = (text: string): void => {
       this.log.push(`${new Date().toISOString()} ${name} ${victim.name}: ${text}`);
     };

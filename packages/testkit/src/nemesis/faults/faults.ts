@@ -9,7 +9,7 @@ import type { Random } from '@torc/base/ports/random';
 import type { Status } from '@torc/server/status';
 import { until } from '../../until.ts';
 import { NemesisClient } from '../client.ts';
-import type { Machine } from './machine.ts';
+import type { FaultInjectableMachine } from './fault-injectable-machine.ts';
 import type { NemesisRing } from './ring.ts';
 
 const LOOK_MS = 100;
@@ -21,9 +21,9 @@ const HOUR_MS = 3_600_000;
 
 export interface FaultContext {
   readonly ring: NemesisRing;
-  readonly victim: Machine;
+  readonly victim: FaultInjectableMachine;
   /** The nodes that no other fault is affecting, in random order. */
-  readonly others: readonly Machine[];
+  readonly others: readonly FaultInjectableMachine[];
   readonly draw: Random;
   readonly longestMs: number;
   /** Waits for `ms`, or until the fault must end. Resolves to whether the fault may continue. */
@@ -253,6 +253,6 @@ function logUniform(draw: Random, min: number, max: number): number {
   return Math.round(min * (max / min) ** draw.fraction());
 }
 
-function namesOf(machines: readonly Machine[]): string {
+function namesOf(machines: readonly FaultInjectableMachine[]): string {
   return machines.map(({ name }) => name).join(',');
 }

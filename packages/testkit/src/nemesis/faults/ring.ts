@@ -7,7 +7,7 @@ import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../processes/free-ports.ts';
 import { defaultShardingFlags } from '../../processes/layout-flags.ts';
-import { Machine } from './machine.ts';
+import { FaultInjectableMachine } from './fault-injectable-machine.ts';
 import { Network } from './network.ts';
 
 const CONVERGE_SECONDS = 120;
@@ -30,7 +30,7 @@ export interface CommandResult {
 
 export class NemesisRing {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-nemesis-'));
-  readonly machines: Machine[] = [];
+  readonly machines: FaultInjectableMachine[] = [];
   network: Network = new Network();
   /** Cleans up after a run that ends early, for example on Ctrl-C. */
   readonly #abandon = (): void => {
@@ -62,7 +62,7 @@ export class NemesisRing {
         ...flags,
       ];
       const options = { index, name, port, folder: join(this.folder, name), flags: own, hasSmallDisk: hasSmallDisks };
-      this.machines.push(new Machine(this.network, options));
+      this.machines.push(new FaultInjectableMachine(this.network, options));
     }
     await Promise.all(this.machines.map((machine) => machine.start()));
     await this.settle();

@@ -1,0 +1,161 @@
+/** Copies one share from one snapshot into a backup: whole, or as a layer on top of the previous backup's. */
+import { ByteReader } from '@torc/base/byte-reader';
+import type { PlannedPartition } from '@torc/server/admin/backup-plan';
+import type { BatchSummary } from '@torc/server/backup/batch';
+import { type CompressedBlock, unpackBlocks } from '@torc/server/backup/block';
+import { readDigestLists } from '@torc/server/backup/digest-list';
+import { readEntry } from '@torc/server/backup/entry';
+import { backupPartitionName } from '@torc/server/backup/backup-partition';
+import type { BackupArchive } from './archive.ts';
+import { PartitionChangedError } from './backup-error.ts';
+import type { BackupFolder } from './backup-folder.ts';
+import { PreviousBackupIndex, ENTRY_NOT_FOUND } from './previous-backup-index.ts';
+import { LAYER_EDIT_ADD, LAYER_EDIT_KEEP, LAYER_EDIT_SKIP, writeLayerEdit } from './layer.ts';
+import type { StoredPartition } from './manifest.ts';
+import type { NodeConnections } from './node-connections.ts';
+import { PartWriter } from './part-writer.ts';
+
+const DATA_PART_BYTES: number = 4 * 1024 * 1024;
+const INDEX_PART_BYTES: number = 1024 * 1024;
+
+export interface PartitionCopierDependencies {
+  readonly link: NodeConnections;
+  readonly archive: BackupArchive;
+  readonly folder: BackupFolder;
+}
+
+/** The arguments that name a batch of a snapshot. */
+type BatchName = readonly (string | Uint8Array)[];
+
+export class PartitionCopier {
+  /** The size of the entries so far, and the number of keys in each database. */
+  readonly progress: { dataBytes: number; readonly keys: Record<string, number> } = { dataBytes: 0, keys: {} };
+  readonly #link: NodeConnections;
+  readonly #share: PlannedPartition;
+  readonly #base: StoredPartition | undefined;
+  readonly #baseIndex: PreviousBackupIndex | undefined;
+  readonly #data: PartWriter;
+  readonly #index: PartWriter;
+  #entryCount = 0;
+  #keptCount = 0;
+  /** The number of the base's entries that the edits so far have kept or skipped. */
+  #passedCount = 0;
+
+  constructor(
+    { link, archive, folder }: PartitionCopierDependencies,
+    share: PlannedPartition,
+    base: StoredPartition | undefined,
+  ) {
+    this.#link = link;
+    this.#share = share;
+    this.#base = base;
+    this.#baseIndex = base && new PreviousBackupIndex(archive, base.index);
+    this.#data = new PartWriter(archive, () => folder.nextPartName('data'), DATA_PART_BYTES);
+    this.#index = new PartWriter(archive, () => folder.nextPartName('index'), INDEX_PART_BYTES);
+  }
+
+  /** Resolves to `undefined` if the share has no keys. After a failure, a new object must start from the beginning. */
+  async run(): Promise<StoredPartition | undefined> {
+    const share = this.#share;
+    const place = [String(share.databases[0]), String(share.first)];
+    const [snapshot, name] = (await this.#link.ask(['TORC.BACKUP', 'OPEN', ...place])) as [Uint8Array, Uint8Array];
+    try {
+      if (Buffer.from(name).toString() !== backupPartitionName(share)) {
+        throw new PartitionChangedError("the members disagree about the ring's partitions: run the backup again");
+      }
+      let batch = 0;
+      while (await this.#copyBatch([...place, snapshot, String(batch)])) batch += 1;
+    } finally {
+      const closed = this.#link.releaseSnapshot(share, ['TORC.BACKUP', 'CLOSE', ...place, snapshot]);
+      await Promise.all([closed, this.#data.settle(), this.#index.settle()]);
+    }
+    return this.#finish();
+  }
+
+  /** Returns whether another batch follows. */
+  async #copyBatch(batch: BatchName): Promise<boolean> {
+    const base = this.#baseIndex;
+    const summary = await (base === undefined ? this.#copyAll(batch) : this.#copyChanges(batch, base));
+    const [digests, entryCount, sizeBytes, isLast, keys] = summary;
+    if (entryCount > 0) this.#index.buffer.raw(digests);
+    this.#entryCount += entryCount;
+    this.progress.dataBytes += sizeBytes;
+    for (const [db, count] of keys) this.progress.keys[db] = (this.progress.keys[db] ?? 0) + count;
+    await this.#data.endPartIfFull();
+    await this.#index.endPartIfFull();
+    return isLast === 0;
+  }
+
+  async #copyAll(batch: BatchName): Promise<BatchSummary> {
+    const [summary, blocks] = await Promise.all([this.#summaryOf(batch), this.#entriesOf(batch)]);
+    this.#addAll(summary, blocks);
+    return summary;
+  }
+
+  async #copyChanges(batch: BatchName, base: PreviousBackupIndex): Promise<BatchSummary> {
+    const summary = await this.#summaryOf(batch);
+    const numbers = await base.find(readDigestLists(summary[0]));
+    if (!numbers.includes(ENTRY_NOT_FOUND)) this.#writeEdits(numbers, new Uint8Array(0));
+    else if (numbers.every((number) => number === ENTRY_NOT_FOUND)) this.#addAll(summary, await this.#entriesOf(batch));
+    else this.#writeEdits(numbers, unpackBlocks(await this.#entriesOf([...batch, maskOf(numbers)])));
+    return summary;
+  }
+
+  async #summaryOf(batch: BatchName): Promise<BatchSummary> {
+    return (await this.#link.read(this.#share, ['TORC.BACKUP', 'DIGESTS', ...batch])) as BatchSummary;
+  }
+
+  async #entriesOf(batch: BatchName): Promise<CompressedBlock[]> {
+    return (await this.#link.read(this.#share, ['TORC.BACKUP', 'ENTRIES', ...batch])) as CompressedBlock[];
+  }
+
+  #addAll([, entryCount]: BatchSummary, blocks: readonly CompressedBlock[]): void {
+    writeLayerEdit(this.#data.buffer, LAYER_EDIT_ADD, entryCount);
+    this.#data.addBlocks(blocks);
+  }
+
+  /** `added` has the entries that were not found in the base. */
+  #writeEdits(numbers: readonly number[], added: Uint8Array): void {
+    const { buffer } = this.#data;
+    const reader = new ByteReader('the entries of a batch', added);
+    let keptCount = 0;
+    for (const number of numbers) {
+      if (number !== this.#passedCount) {
+        writeLayerEdit(buffer, LAYER_EDIT_KEEP, keptCount);
+        keptCount = 0;
+      }
+      if (number === ENTRY_NOT_FOUND) {
+        const start = reader.at;
+        readEntry(reader);
+        writeLayerEdit(buffer, LAYER_EDIT_ADD, 1);
+        buffer.raw(added.subarray(start, reader.at));
+      } else {
+        writeLayerEdit(buffer, LAYER_EDIT_SKIP, number - this.#passedCount);
+        this.#passedCount = number + 1;
+        this.#keptCount += 1;
+        keptCount += 1;
+      }
+    }
+    writeLayerEdit(buffer, LAYER_EDIT_KEEP, keptCount);
+    reader.finish();
+  }
+
+  async #finish(): Promise<StoredPartition | undefined> {
+    const [base, entryCount] = [this.#base, this.#entryCount];
+    if (entryCount === 0) return undefined;
+    if (entryCount === this.#keptCount && entryCount === base?.entryCount) return base;
+    const layers = [...(base !== undefined && this.#keptCount > 0 ? base.layers : []), await this.#data.finish()];
+    const index = await this.#index.finish();
+    const { databases, first, last } = this.#share;
+    return { databases, first, last, layers, index, entryCount, ...this.progress };
+  }
+}
+
+/** Sets a bit for each entry that was not found. */
+function maskOf(numbers: readonly number[]): Uint8Array {
+  const mask = new Uint8Array(Math.ceil(numbers.length / 8));
+  for (const [index, number] of numbers.entries()) {
+    if (number === ENTRY_NOT_FOUND) mask[index >> 3] = (mask[index >> 3] as number) | (1 << (index & 7));
+  }
+  return mask;
+}

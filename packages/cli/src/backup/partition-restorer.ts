@@ -1,0 +1,118 @@
+/**
+ * Writes the keys of one stored share into the target, in batches that each belong to one of the target's partitions.
+ * Writing a key twice is harmless, so after an interruption it continues after the last key that was acknowledged.
+ */
+import { ByteWriter } from '@torc/base/byte-writer';
+import { ringPositionOf } from '@torc/base/position';
+import { COLLECTION_PAGE } from '@torc/base/record/value-type';
+import { isLastEntryOfKey, COLLECTION_OWNER_ENTRY, writeEntry } from '@torc/server/backup/entry';
+import type { BackupPlan } from '@torc/server/admin/backup-plan';
+import type { BackupArchive } from './archive.ts';
+import { IncrementalLayerReader, type StoredEntry } from './layer.ts';
+import type { StoredPartition } from './manifest.ts';
+import { type NodeConnections, withRetries } from './node-connections.ts';
+
+/** A node runs a batch without serving other clients, so batches are small. */
+const BATCH_BYTES: number = 256 * 1024;
+const BATCH_ENTRIES = 1024;
+const ARGUMENT_BYTES: number = 512 * 1024;
+
+export interface RestoreJob {
+  readonly link: NodeConnections;
+  readonly archive: BackupArchive;
+  readonly databases: readonly number[];
+  readonly keepsExisting: boolean;
+  /** Receives the sizes of the entries that have been dealt with. After an interruption it may be negative. */
+  onDone(sizeBytes: number): void;
+}
+
+/** The partition of the target to which a batch goes. */
+interface Place {
+  readonly db: number;
+  readonly first: number;
+}
+
+export class PartitionRestorer {
+  readonly #job: RestoreJob;
+  readonly #share: StoredPartition;
+  /** The number of entries up to the end of the last acknowledged key. */
+  #safeCount = 0;
+  #reportedBytes = 0;
+  #batch = new ByteWriter();
+  #batchEntries = 0;
+  #place: Place = { db: 0, first: 0 };
+  /** The entry that began the collection whose pages are being sent. */
+  #owner: StoredEntry | undefined;
+
+  constructor(job: RestoreJob, share: StoredPartition) {
+    this.#job = job;
+    this.#share = share;
+  }
+
+  run(plan: BackupPlan): Promise<void> {
+    // The interruption may have been a split of the target's partitions.
+    const attempt = async (isRetry: boolean): Promise<void> => this.#send(isRetry ? await this.#job.link.plan() : plan);
+    return withRetries(attempt, () => this.#safeCount);
+  }
+
+  async #send({ shares }: BackupPlan): Promise<void> {
+    const { archive, databases } = this.#job;
+    const widths = new Map(shares.flatMap((one) => one.databases.map((db) => [db, one.last - one.first + 1])));
+    const reader = new IncrementalLayerReader(archive, this.#share.layers);
+    let [count, wholeCount, readBytes] = [0, this.#safeCount, 0];
+    const flush = async (): Promise<void> => {
+      await this.#flush();
+      this.#safeCount = wholeCount;
+      this.#report(readBytes);
+    };
+    [this.#batch, this.#batchEntries, this.#owner] = [new ByteWriter(), 0, undefined];
+    for (let entries = await reader.take(); entries.length > 0; entries = await reader.take()) {
+      for (const entry of entries) {
+        count += 1;
+        readBytes += entry.bytes.length;
+        if (count <= this.#safeCount || !databases.includes(entry.db)) continue;
+        const place = entry.kind === COLLECTION_PAGE ? this.#place : placeOf(entry, widths.get(entry.db) ?? 1);
+        const isFull = this.#batch.end >= BATCH_BYTES || this.#batchEntries >= BATCH_ENTRIES;
+        if (isFull || place.db !== this.#place.db || place.first !== this.#place.first) await flush();
+        this.#add(entry, place);
+        if (isLastEntryOfKey(entry.kind)) wholeCount = count;
+      }
+    }
+    await flush();
+  }
+
+  #add(entry: StoredEntry, place: Place): void {
+    this.#place = place;
+    this.#batch.raw(entry.bytes);
+    this.#batchEntries += 1;
+    if (entry.kind !== COLLECTION_PAGE) this.#owner = entry.kind === COLLECTION_OWNER_ENTRY ? entry : undefined;
+  }
+
+  async #flush(): Promise<void> {
+    if (this.#batchEntries === 0) return;
+    const { keepsExisting, link } = this.#job;
+    const { written } = this.#batch;
+    const words: (string | Uint8Array)[] = [
+      'TORC.BACKUP',
+      'RESTORE',
+      String(this.#place.db),
+      String(this.#place.first),
+    ];
+    words.push(keepsExisting ? 'KEEP' : 'REPLACE');
+    for (let at = 0; at < written.length; at += ARGUMENT_BYTES) words.push(written.subarray(at, at + ARGUMENT_BYTES));
+    const token = Number(await link.ask(words));
+    [this.#batch, this.#batchEntries] = [new ByteWriter(), 0];
+    if (this.#owner !== undefined) writeEntry(this.#batch, { ...this.#owner, number: token });
+  }
+
+  #report(readBytes: number): void {
+    this.#job.onDone(readBytes - this.#reportedBytes);
+    this.#reportedBytes = readBytes;
+  }
+}
+
+/** `width` is the number of ring positions in each partition of the entry's database. */
+function placeOf({ db, key }: StoredEntry, width: number): Place {
+  const position = ringPositionOf(key, 0, key.length);
+  return { db, first: position - (position % width) };
+}

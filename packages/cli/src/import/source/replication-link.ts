@@ -1,0 +1,129 @@
+/**
+ * The replica's side of Redis's replication protocol. After PSYNC the server sends a snapshot in RDB format, and then
+ * its write commands. An *offset* counts the bytes of those commands. A replica that reconnects names its offset, and
+ * the server continues from there if its backlog still has it.
+ */
+import type { RdbEvent } from '@torc/rdb/events';
+import { RdbReader } from '@torc/rdb/read/rdb-reader';
+import { ErrorReply } from '@torc/wire/resp/reply';
+import { ImportError, stripControlCharacters } from '../import-error.ts';
+import { type SourceServer, ServerConnection, SourceConnectionError, textOfReply } from './server-connection.ts';
+import { type RdbEventBatches, parseRdbChunk, type ReadProgress } from './source.ts';
+
+/** A snapshot that is sent without a length is followed by a mark of this size. */
+const END_MARK_BYTES = 40;
+/** The newest release whose snapshots the reader knows. */
+const VALKEY_RELEASE = '9.1.0';
+const KEEPALIVE_MS = 1000;
+const NEWLINE = Uint8Array.of(0x0a);
+
+export class ReplicationLink {
+  /** The offset of the snapshot. */
+  offset = 0;
+  /** The database that the commands after the snapshot start in. */
+  db = 0;
+  /** The first bytes of the snapshot, which name its format. */
+  rdbHeader = '';
+  readonly #server: SourceServer;
+  #connection: ServerConnection | undefined;
+  #replicationId = '?';
+  /** Whether the handshake and the snapshot are over. Acknowledgements must not be mixed into them. */
+  #isStreaming = false;
+
+  constructor(server: SourceServer) {
+    this.#server = server;
+  }
+
+  /** Connects, and reads a snapshot. With `wantsCommands`, the link can be read on afterwards. */
+  async *snapshot(progress: ReadProgress, wantsCommands: boolean, stop: AbortSignal): RdbEventBatches {
+    const connection = await this.#connect();
+    connection.closeOn(stop);
+    // A server before Redis 6.2 rejects this, and buffers commands until the link closes.
+    const isSnapshotOnly = !wantsCommands && (await connection.attempt('REPLCONF', 'rdb-only', '1')) === 'OK';
+    const reply = await connection.attempt('PSYNC', '?', '-1');
+    const [, id, offset] = /^FULLRESYNC (\w+) (\d+)/.exec(textOfReply(reply)) ?? [];
+    if (id === undefined) {
+      throw new ImportError(
+        `the source ${connection.address} refused to replicate (${stripControlCharacters(reply instanceof ErrorReply ? reply.text : '')}): ` +
+          'allow PSYNC and REPLCONF for this user, or save an RDB file there and import that',
+      );
+    }
+    [this.#replicationId, this.offset] = [id, Number(offset)];
+    // The server closes a snapshot-only link as soon as it has sent everything. A write would then reset the
+    // connection, and discard the bytes that have not been read yet.
+    const keepalive = isSnapshotOnly ? undefined : setInterval(() => connection.write(NEWLINE), KEEPALIVE_MS);
+    try {
+      yield* this.#payload(connection, progress);
+    } finally {
+      clearInterval(keepalive);
+    }
+    this.#isStreaming = true;
+  }
+
+  /** Reads the next bytes of the commands. */
+  chunk(): Promise<Uint8Array> {
+    return (this.#connection as ServerConnection).chunk();
+  }
+
+  /** The server starts to send commands only after the first acknowledgement, and drops a replica that sends none. */
+  acknowledge(offset: number): void {
+    if (this.#isStreaming) this.#connection?.send('REPLCONF', 'ACK', String(offset));
+  }
+
+  /** Reconnects, and asks for the commands after `offset`. */
+  async resume(offset: number): Promise<void> {
+    const connection = await this.#connect();
+    const reply = await connection.attempt('PSYNC', this.#replicationId, String(offset + 1));
+    if (reply instanceof ErrorReply)
+      throw new SourceConnectionError(`the source answered ${stripControlCharacters(reply.text)}`);
+    const [word, newId] = textOfReply(reply).split(' ');
+    if (word !== 'CONTINUE') {
+      throw new ImportError(
+        'the source no longer has the changes that were missed: it has restarted, or its repl-backlog-size or ' +
+          'client-output-buffer-limit is too small. Correct that, empty the target with FLUSHDB, and start again',
+      );
+    }
+    this.#replicationId = newId ?? this.#replicationId;
+    this.#isStreaming = true;
+  }
+
+  close(): void {
+    this.#isStreaming = false;
+    this.#connection?.close();
+  }
+
+  async #connect(): Promise<ServerConnection> {
+    this.close();
+    this.#connection = await ServerConnection.open(this.#server);
+    await this.#connection.attempt('REPLCONF', 'capa', 'eof', 'capa', 'psync2');
+    // Valkey otherwise sends an older format, and drops the link at the first field expiry. Redis rejects this.
+    await this.#connection.attempt('REPLCONF', 'version', VALKEY_RELEASE);
+    return this.#connection;
+  }
+
+  async *#payload(connection: ServerConnection, progress: ReadProgress): RdbEventBatches {
+    const line = await connection.line();
+    if (!/^\$(EOF:\w+|\d+)$/.test(line)) {
+      throw new ImportError(`the source could not make a snapshot (${stripControlCharacters(line)}): check its log`);
+    }
+    const hasMark = line.startsWith('$EOF:');
+    if (!hasMark) progress.totalBytes = progress.doneBytes + Number(line.slice(1));
+    const reader = new RdbReader();
+    for (let receivedBytes = 0; !reader.isDone; ) {
+      const chunk = await connection.chunk();
+      receivedBytes += chunk.length;
+      progress.doneBytes += chunk.length;
+      if (this.rdbHeader.length < 9) this.rdbHeader = (this.rdbHeader + textOfReply(chunk.subarray(0, 9))).slice(0, 9);
+      yield this.#watch(parseRdbChunk(reader, chunk));
+      if (reader.isDone) connection.unread(chunk.subarray(chunk.length - (receivedBytes - reader.offset)));
+    }
+    if (hasMark) await connection.bytes(END_MARK_BYTES);
+  }
+
+  *#watch(events: Iterable<RdbEvent>): Generator<RdbEvent> {
+    for (const event of events) {
+      if (event.kind === 'aux' && event.name === 'repl-stream-db') this.db = Math.max(0, Number(event.value));
+      yield event;
+    }
+  }
+}

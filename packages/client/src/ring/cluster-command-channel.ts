@@ -1,0 +1,168 @@
+/**
+ * Sends each command over a socket to the leader of its key's partition, and retries failed attempts where that is
+ * safe.
+ *
+ * 1. A read is retried whenever a node was unreachable or unavailable.
+ * 2. A write is retried if it was never sent, or if a node replied that nothing was written.
+ * 3. A write that may have reached a node is retried if it has an operation id and a causal context, because the retry
+ *    cannot then overwrite another client's intervening write. Without a context, such a write fails with `unknown`,
+ *    unless `retryBlindWrites` is set.
+ * 4. All retries share one token bucket. When it is empty, failures are reported to the caller without a retry.
+ */
+import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import type { PendingCall } from '../api/call.ts';
+import type { MessageSink, SubscriptionTopics } from '../api/driver.ts';
+import { TorcError } from '../api/errors.ts';
+import { ConnectionLost, PipelineFull } from '../connection/pipeline.ts';
+import type { Platform } from '../connection/platform.ts';
+import { formatHostPort } from '../connection/redis-url.ts';
+import { isAuthError } from '../connection/setup.ts';
+import { errorOfReply, toUnknownOutcome } from '../driver/reply-parsers.ts';
+import type { CommandChannel, Request } from '../driver/channel.ts';
+import type { Endpoint } from './endpoint.ts';
+import type { Endpoints } from './endpoints.ts';
+import type { RetryBudget } from './retry-budget.ts';
+import { SubscriberLink } from './subscriber-link.ts';
+
+/** The delay before the first retry. Published in `docs/reference/limits.md`. */
+const FIRST_BACKOFF_MS = 10;
+const MAX_BACKOFF_MS = 500;
+/** Maximum number of retries after the first attempt. */
+const MAX_ATTEMPTS = 5;
+/**
+ * Maximum number of MOVED redirects to follow in one attempt. Servers send them when started with `--redirect moved`. A
+ * redirected command has not been executed, so following a redirect does not count as a retry.
+ */
+const MAX_REDIRECTS = 16;
+
+const MOVED = /^MOVED \d+ (\S+):(\d+)$/;
+
+export class ClusterCommandChannel implements CommandChannel {
+  readonly #platform: Platform;
+  readonly #endpoints: Endpoints;
+  readonly #budget: RetryBudget;
+  /**
+   * Whether the servers support the `MET` command option, which makes a reply say whether the operation was
+   * linearizable. Becomes `false` when a server rejects the option, as Torc 0.0 does.
+   */
+  #knowsMet = true;
+
+  constructor(platform: Platform, endpoints: Endpoints, budget: RetryBudget) {
+    this.#platform = platform;
+    this.#endpoints = endpoints;
+    this.#budget = budget;
+  }
+
+  get isRedisOnly(): boolean {
+    return this.#endpoints.isRedisOnly;
+  }
+
+  close(): Promise<void> {
+    return this.#endpoints.close();
+  }
+
+  subscribe(topics: SubscriptionTopics, sink: MessageSink, call: PendingCall): Promise<void> {
+    const addresses = (): string[] => this.#endpoints.inOrder(undefined).map(({ address }) => address);
+    return new SubscriberLink(this.#platform, { setup: this.#endpoints.setup, topics, sink, call, addresses }).ready;
+  }
+
+  /** Sends a request, and retries it on other nodes where that is safe. */
+  async ask(request: Request, call: PendingCall): Promise<Reply> {
+    const { levelDenial } = this.#endpoints;
+    // Fail without sending if the request needs a non-default consistency level and the user lacks permission for
+    // TORC.LEVEL, which sets that level. The command would be pipelined behind the rejected TORC.LEVEL, and would run
+    // at the wrong level.
+    if (levelDenial !== undefined && (request.connectionLevel ?? 'quorum') !== 'quorum') {
+      throw new TorcError('denied', levelDenial);
+    }
+    const tried = new Set<string>();
+    // True once a write has been sent without a reply arriving. From then on the write may have been applied, so the
+    // call must not fail with an error code that means "nothing was written".
+    let isOpen = false;
+    // The last error reply from a node. It is more informative than a later connection failure, so it is preferred.
+    let refusal: TorcError | undefined;
+    for (let attempt = 0; ; attempt += 1) {
+      call.check();
+      const endpoint = this.#next(request, call, tried);
+      const outcome = await this.#attempt(endpoint, request, call);
+      if ('reply' in outcome) {
+        this.#budget.succeeded();
+        return outcome.reply;
+      }
+      const { mayTryAgain, isLost } = outcome;
+      const isUnreached = outcome.error.cause instanceof ConnectionLost;
+      if (!isUnreached) refusal = outcome.error;
+      const error = isUnreached && !isLost ? (refusal ?? outcome.error) : outcome.error;
+      isOpen ||= isLost && call.isWrite;
+      call.mayHaveTakenEffect = isOpen;
+      if (!mayTryAgain || attempt >= MAX_ATTEMPTS || !this.#budget.take())
+        throw isOpen ? toUnknownOutcome(error, call) : error;
+      if (isLost) this.#endpoints.refreshInBackground();
+      await call.sleep(this.#backoffMs(attempt));
+    }
+  }
+
+  /** Picks the next node to try, preferring one that this call has not tried yet. */
+  #next({ key, readsAnyReplica }: Request, { isWrite }: PendingCall, tried: Set<string>): Endpoint {
+    const read = readsAnyReplica === true ? 'reads-any-copy' : undefined;
+    const endpoints = this.#endpoints.inOrder(key, isWrite ? 'writes' : read);
+    if (endpoints.every(({ address }) => tried.has(address))) tried.clear();
+    const endpoint = endpoints.find(({ address }) => !tried.has(address));
+    if (endpoint === undefined) throw new TorcError('unavailable', 'the client has no node address to try');
+    tried.add(endpoint.address);
+    return endpoint;
+  }
+
+  async #attempt(endpoint: Endpoint, request: Request, call: PendingCall, redirects = 0): Promise<Attempt> {
+    const { args, mayRepeat } = request;
+    // If the command specifies no consistency level, reset the connection's level to `quorum`. Otherwise the command
+    // would run at the level that an earlier call set on this connection.
+    const connectionLevel = request.connectionLevel ?? (args.includes('LEVEL') ? undefined : 'quorum');
+    const asksMet = request.wantsMet === true && this.#knowsMet;
+    try {
+      const reply = await (request.mayBlock === true
+        ? endpoint.askOnOwnConnection(args, call, connectionLevel)
+        : endpoint.ask(asksMet ? [...args, 'MET'] : args, call, connectionLevel));
+      const [, host, port] = reply instanceof ErrorReply ? (MOVED.exec(reply.text) ?? []) : [];
+      if (host !== undefined && redirects < MAX_REDIRECTS) {
+        call.check();
+        return await this.#attempt(
+          this.#endpoints.redirected(formatHostPort(host, Number(port))),
+          request,
+          call,
+          redirects + 1,
+        );
+      }
+      const error = errorOfReply(reply, call);
+      if (error === undefined) return { reply };
+      if (asksMet && error.message === 'ERR syntax error') {
+        this.#knowsMet = false;
+        return await this.#attempt(endpoint, request, call);
+      }
+      const mayTryAgain = error.code === 'unavailable' || (error.code === 'timed-out' && !call.isWrite);
+      return { error, mayTryAgain, isLost: false };
+    } catch (error) {
+      if (error instanceof PipelineFull) {
+        return { error: new TorcError('busy', error.message, { cause: error }), mayTryAgain: false, isLost: false };
+      }
+      if (error instanceof TorcError) return { error, mayTryAgain: false, isLost: false };
+      if (!(error instanceof ConnectionLost)) throw error;
+      const { wasSent, message } = error;
+      if (error.isRefusal && isAuthError(message)) {
+        return { error: new TorcError('denied', message), mayTryAgain: false, isLost: false };
+      }
+      const lost = new TorcError('unavailable', `no node can be reached: ${message}`, { cause: error });
+      return { error: lost, mayTryAgain: !wasSent || !call.isWrite || mayRepeat, isLost: wasSent };
+    }
+  }
+
+  #backoffMs(attempt: number): number {
+    const maxMs = Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** Math.min(attempt, 10));
+    return maxMs * (0.5 + this.#platform.fraction() / 2);
+  }
+}
+
+/** The result of one attempt. `isLost` means that the request may have arrived but no reply was received. */
+type Attempt =
+  | { readonly reply: Reply }
+  | { readonly error: TorcError; readonly mayTryAgain: boolean; readonly isLost: boolean };

@@ -1,0 +1,96 @@
+/**
+ * Sends Sentinel's events to this node's subscribers. The ring is polled only while there are any.
+ *
+ * Events bypass the broker: each node reports its own view, and the ports in an event depend on whether the subscriber
+ * uses TLS.
+ */
+import { endpointText } from '@torc/base/address';
+import { latin1Bytes } from '@torc/base/bytes';
+import { Glob } from '@torc/base/glob';
+import type { Timer } from '@torc/base/ports/clock';
+import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
+import type { Session } from '../../session.ts';
+import type { AdminRing } from '../admin-ring.ts';
+import type { AdminServer } from '../admin-server.ts';
+import { memberEndpointFor } from '../cluster/client-addresses.ts';
+import { EVENT_CHANNELS, MasterTracker, type SentinelEvent } from './master-tracker.ts';
+import { bestMaster, type RingSnapshot, ringSnapshot, type NodeSnapshot } from './ring-snapshot.ts';
+
+const POLL_MS = 100;
+
+export class SentinelEventPublisher {
+  readonly #server: () => AdminServer;
+  /** The connections that have subscribed to an event. Those without any subscription are removed at each poll. */
+  readonly #listeners = new Set<Session>();
+  #tracker: MasterTracker | undefined;
+  #timer: Timer | undefined;
+
+  constructor(server: () => AdminServer) {
+    this.#server = server;
+  }
+
+  /** The node that clients should use. It agrees with the events that subscribers have received. */
+  masterIn(snapshot: RingSnapshot): NodeSnapshot | undefined {
+    return this.#tracker === undefined ? bestMaster(snapshot) : this.#tracker.masterIn(snapshot);
+  }
+
+  /** Called for each new subscription. */
+  subscribed(session: Session, kind: TopicKind, name: string): void {
+    if (!EVENT_CHANNELS.some((channel) => receives(session, kind, name, channel))) return;
+    this.#listeners.add(session);
+    if (this.#timer === undefined) this.#poll();
+  }
+
+  /** Stops the events, so that a node that is shutting down does not report its peers as lost. */
+  stop(): void {
+    this.#timer?.cancel();
+    this.#timer = undefined;
+    this.#tracker = undefined;
+    this.#listeners.clear();
+  }
+
+  #poll(): void {
+    for (const session of this.#listeners) {
+      if (session.subscriber?.isSubscribed !== true) this.#listeners.delete(session);
+    }
+    if (this.#listeners.size === 0) return this.stop();
+    const { clock, ringHost } = this.#server();
+    this.#timer = clock.setTimer(POLL_MS, () => this.#poll());
+    if (ringHost === undefined) return;
+    const snapshot = ringSnapshot(ringHost);
+    this.#tracker ??= new MasterTracker(snapshot);
+    for (const event of this.#tracker.update(snapshot, clock.monotonicMs())) {
+      for (const session of this.#listeners) this.#send(event, session, ringHost);
+    }
+  }
+
+  #send(event: SentinelEvent, session: Session, host: AdminRing): void {
+    const { subscriber } = session;
+    const payload = latin1Bytes(payloadOf(event, this.#server(), session, host));
+    const message = { kind: 'channel', channel: latin1Bytes(event.channel), payload } as const;
+    if (subscriber?.topics.channel.has(event.channel) === true) subscriber.deliver(message, undefined);
+    for (const pattern of subscriber?.topics.pattern ?? []) {
+      if (receives(session, 'pattern', pattern, event.channel)) subscriber?.deliver(message, latin1Bytes(pattern));
+    }
+  }
+}
+
+/**
+ * Whether a subscription receives an event. On the client port, a pattern such as `*` usually belongs to an application
+ * that expects only its own messages, so it gets no events. Some versions of Lettuce follow Sentinel with `*`, though.
+ */
+function receives(session: Session, kind: TopicKind, name: string, channel: string): boolean {
+  if (kind !== 'pattern') return kind === 'channel' && name === channel;
+  if (name.startsWith('*') && !session.isOnSentinelPort && !session.libraryName.startsWith('Lettuce')) return false;
+  return new Glob(latin1Bytes(name)).matches(latin1Bytes(channel), 0, channel.length);
+}
+
+function payloadOf(event: SentinelEvent, server: AdminServer, session: Session, host: AdminRing): string {
+  const node = memberEndpointFor({ server, session }, host, event.node.address);
+  const master = memberEndpointFor({ server, session }, host, event.master.address);
+  const words =
+    event.channel === '+switch-master'
+      ? [server.sentinelName, node.host, node.port]
+      : ['slave', endpointText(node), node.host, node.port, '@', server.sentinelName];
+  return [...words, master.host, master.port].join(' ');
+}

@@ -1,0 +1,102 @@
+/** Decides whether a command is forwarded, and whether all of its keys have the same leader. */
+import { FEATURE_DATABASE_WIDE_COMMANDS } from '@torc/base/ports/transport';
+import { slotOf } from '@torc/base/position';
+import { isUnsharded, type RouterApi } from '@torc/node/request';
+import type { Call } from '../call.ts';
+import type { Command } from '../command.ts';
+import { keyArguments, onlyKeyArgument } from '../table/keys.ts';
+
+/** Clients receive this text through `routingErrorReply`. */
+export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot: give them the same hash tag";
+
+export const CROSS_DATABASE =
+  'CROSSSLOT an unsharded database is stored apart from all others, so one command or transaction cannot use both: keep its keys in one database';
+
+/** Adds the second remedy to an error about keys in different slots. */
+export function withUnshardedDatabaseAdvice(error: string, db: number): string {
+  return `${error}, or make this an unsharded database with torc db unshard ${db}`;
+}
+
+/** The error reply for a `CommonHashRangeFinder.problem` of a command in this database. */
+export function routingErrorReply(problem: string, db: number): string {
+  return problem === CROSS_SLOT ? withUnshardedDatabaseAdvice(problem, db) : problem;
+}
+
+/** The error reply for a database that does not exist, or whose layout is changing. */
+export function unroutableError(leaders: RouterApi, db: number): string {
+  return leaders.partitionAt(db, 0) === undefined
+    ? `ERR there is no database ${db}`
+    : `UNAVAILABLE the layout of database ${db} is changing: try again, and run torc db if this persists`;
+}
+
+/** Whether one node runs all commands of the database. */
+export function isUnshardedDatabase({ ringHost }: Call, db: number): boolean {
+  if (ringHost === undefined) return true;
+  const partition = ringHost.leaders.partitionAt(db, 0);
+  return partition !== undefined && isUnsharded(partition);
+}
+
+/** Like `isUnshardedDatabase`, but false while a member cannot run the commands that cover a whole database. */
+export function canRunWholeDatabaseAtLeader(call: Call, db: number): boolean {
+  return (
+    isUnshardedDatabase(call, db) && call.ringHost?.ring.memberWithout(FEATURE_DATABASE_WIDE_COMMANDS) === undefined
+  );
+}
+
+/** Whether this call must run on the leaders of its keys. */
+export function isForwarded(call: Call, command: Command): boolean {
+  if (call.ringHost === undefined || command.onRing !== undefined) return false;
+  return command.isForwarded?.(call) ?? (command.keys[0] > 0 || keyArguments(command, call.args).length > 0);
+}
+
+/**
+ * Finds the hash range of the one partition that contains all given keys. In a sharded database the keys must
+ * also share a slot, because keys in different slots may be separated when partitions split.
+ */
+export class CommonHashRangeFinder {
+  rangeId: number | undefined;
+  /** The error reply if the keys are not all in one slot and partition. */
+  problem: string | undefined;
+  /** The ring position of the first key. */
+  position = 0;
+  readonly #leaders: RouterApi;
+
+  constructor(leaders: RouterApi) {
+    this.#leaders = leaders;
+  }
+
+  addPosition(bucket: number, position: number): void {
+    const rangeId = this.#leaders.rangeIdAt(bucket, position);
+    if (rangeId === undefined) {
+      this.problem ??= unroutableError(this.#leaders, bucket);
+    } else if (this.rangeId === undefined) {
+      this.rangeId = rangeId;
+      this.position = position;
+    } else if (isUnsharded(rangeId) || isUnsharded(this.rangeId)) {
+      if (this.rangeId !== rangeId) this.problem ??= CROSS_DATABASE;
+    } else if (slotOf(this.position) !== slotOf(position)) {
+      this.problem ??= CROSS_SLOT;
+    } else if (this.rangeId !== rangeId) {
+      this.problem ??= CROSS_DATABASE;
+    }
+  }
+
+  addKeys(call: Call, command: Command): void {
+    const { args } = call;
+    if (command.places !== undefined) {
+      for (const { bucket, position } of command.places(call)) this.addPosition(bucket, position);
+      return;
+    }
+    const only = onlyKeyArgument(command, args);
+    if (only > 0) return this.#addArgument(call, only);
+    for (const arg of keyArguments(command, args)) {
+      this.#addArgument(call, arg);
+      // Only the first error is reported.
+      if (this.problem !== undefined) return;
+    }
+  }
+
+  #addArgument({ args, db, keyspace }: Call, arg: number): void {
+    this.addPosition(db, keyspace.positionOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number));
+  }
+}

@@ -1,0 +1,251 @@
+/**
+ * Runs the commands that other nodes forward: as the leader, or on local replicas and hints if there is no leader. They
+ * go through `dispatch` and `execute` like a client's commands, in a session without a connection.
+ */
+import { asciiBytes } from '@torc/base/bytes';
+import { CodecError } from '@torc/base/errors';
+import type { WaitCondition } from '@torc/node/blocking/waiters';
+import type { CommandResult, CommandRunner, RouterApi } from '@torc/node/request';
+import type { Keyspace } from '@torc/node/store/keyspace';
+import type { EngineKey } from '@torc/storage/key';
+import { runInBackground } from '@torc/storage/background-errors';
+import type { ScriptAction } from '@torc/wire/peer/script-messages';
+import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { waitConditionOf, isBlocking } from '../blocking-specs/wait-condition.ts';
+import { Call, type CommandServer } from '../call.ts';
+import type { Command, CommandPreparation } from '../command.ts';
+import { arityFits, dispatch } from '../dispatch.ts';
+import { execute } from '../execute.ts';
+import { loadKeys } from '../load-keys.ts';
+import { Session } from '../session.ts';
+import type { CommandTable } from '../table/command-table.ts';
+import { commandKeys, commandKeysUpToLimit } from '../table/keys.ts';
+import { Transaction } from '../transaction.ts';
+import { MAX_FORWARDED_REPLY_BYTES, REPLY_TOO_LONG } from './forwarded-reply.ts';
+import {
+  DecodedArgs,
+  ForwardedCommandReader,
+  BLOCKING_FIRST_TRY_KIND,
+  encodeResult,
+  encodeResultWithMessages,
+  TRANSACTION_KIND,
+  BLOCKING_RETRY_KIND,
+} from './wire-format.ts';
+import { appendBlockingRetryArgs } from './empty-attempt.ts';
+import { ScriptResendRequest } from './script-context.ts';
+import { unroutableError } from './common-hash-range-finder.ts';
+
+/** A reply buffer that has grown beyond this size is released. */
+const KEEP_BYTES: number = 256 * 1024;
+
+/** Maximum number of a command's keys that are loaded in advance. */
+const MAX_PRELOADED_KEYS = 16;
+
+export class ForwardedCommandRunner implements CommandRunner {
+  readonly #server: CommandServer;
+  readonly #table: CommandTable;
+  readonly #args = new DecodedArgs();
+  /**
+   * The results of finished disk loads, keyed by the encoded command that needed them. A command that must load keys
+   * from disk is run a second time when the load finishes, and finds the result here.
+   */
+  readonly #prepared = new WeakMap<Uint8Array, CommandPreparation>();
+  readonly #skipsLayoutCheck: boolean;
+  readonly #dropsLongReplies: boolean;
+  /** The session in which the conditions of waiters are evaluated. It never gets a reply. */
+  readonly #waitersSession = new Session(new ReplyBuffer());
+  #call: Call;
+  /** The kind of the body that was decoded last. */
+  #kind = 0;
+  /** Whether that body has a command that opens collections. */
+  #opensCollections = false;
+
+  constructor(server: CommandServer, table: CommandTable) {
+    this.#server = server;
+    this.#table = table;
+    this.#skipsLayoutCheck = server.node.probe.planted('leader-ignores-database-layout');
+    this.#dropsLongReplies = server.node.probe.planted('long-reply-not-kept');
+    this.#call = this.#newCall();
+  }
+
+  preload(body: Uint8Array): void {
+    const command = this.#decode(body);
+    if (command === undefined) return;
+    const keys = commandKeysUpToLimit(command, this.#call, MAX_PRELOADED_KEYS);
+    void runInBackground(
+      this.#server.clock,
+      loadKeys(this.#call, [], () => keys).then(() => {}),
+    );
+  }
+
+  hintableKeys(body: Uint8Array): readonly EngineKey[] | undefined {
+    const command = this.#decode(body);
+    return command?.isHintable(this.#args) === true ? commandKeys(command, this.#call) : undefined;
+  }
+
+  isHintable(body: Uint8Array): boolean {
+    return this.#decode(body)?.isHintable(this.#args) === true;
+  }
+
+  interestOf(body: Uint8Array): WaitCondition {
+    // The arguments are kept, and `body` is a part of a larger message.
+    const reader = new ForwardedCommandReader(body.slice());
+    const args = new DecodedArgs();
+    const call = new Call(this.#server, this.#waitersSession, args);
+    call.db = reader.varint();
+    reader.args(args);
+    const command = this.#table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
+    if (command === undefined || !isBlocking(command) || !arityFits(command, args.count)) {
+      throw new CodecError('a waiter must have a blocking command');
+    }
+    return waitConditionOf(call, command);
+  }
+
+  manageScripts(action: ScriptAction, source: Uint8Array): boolean {
+    return this.#server.scripts.manage(action, source);
+  }
+
+  run(
+    body: Uint8Array,
+    partition: number,
+    beganMs: number,
+    keyspace: Keyspace = this.#server.node.keyspace,
+  ): CommandResult | Promise<void> {
+    const { clock, node } = this.#server;
+    const call = this.#call;
+    const { reply } = call;
+    call.keyspace = keyspace;
+    call.heldBy = undefined;
+    call.failure = undefined;
+    call.origin.partition = partition;
+    const command = this.#decode(body);
+    const isAdmitted = command !== undefined && this.#admits(partition, command);
+    // What this node has prepared as the leader is not valid for a run on copies of the records.
+    const prepared = keyspace === node.keyspace ? this.#prepared.get(body) : undefined;
+    // A result is used once. A retry may have the same body, and the first attempt's writes may have been rolled back.
+    if (prepared !== undefined) this.#prepared.delete(body);
+    const waiting = isAdmitted ? execute(call, command, prepared) : undefined;
+    if (waiting !== undefined) return this.#remember(body, waiting);
+    if (isAdmitted && this.#kind === BLOCKING_FIRST_TRY_KIND) appendBlockingRetryArgs(call, command);
+    const { outbox } = call.session;
+    const ranScript = call.origin.scriptContext !== undefined;
+    const wantsResend = ranScript && writeResend(call, command);
+    if (reply.end + outbox.messageBytes > MAX_FORWARDED_REPLY_BYTES) {
+      reply.end = 0;
+      // Replace the oversized reply with an error. A single command that writes has checked its reply already, so a
+      // plain error is correct. A transaction or script may have written, so its error must say that it ran.
+      const ran = command?.runsQueue === true ? 'transaction' : ranScript && 'script';
+      reply.error(ran === false ? `ERR ${REPLY_TOO_LONG}` : `UNKNOWN the ${ran} ran, but ${REPLY_TOO_LONG}`);
+    }
+    const published = outbox.size > 0;
+    const endedMs = clock.monotonicMs();
+    const tookUs = Math.max(0, Math.round((endedMs - beganMs) * 1000));
+    if (reply.bytes.length > KEEP_BYTES) this.#call = this.#newCall();
+    return {
+      reply: published ? encodeResultWithMessages(reply, tookUs, outbox.take()) : encodeResult(reply, tookUs),
+      endedMs,
+      pendingBatch: call.waitBatch > node.agreedBatch ? call.waitBatch : 0,
+      isReplyDerivable: !published && command?.writes === true && command.replyIfChanged(this.#args) !== undefined,
+      ranScript,
+      wantsResend,
+      keepsLongReply: ranScript || (this.#opensCollections && !this.#dropsLongReplies),
+      heldBy: call.heldBy && laterReply(call.heldBy, reply.protocol, tookUs),
+    };
+  }
+
+  /**
+   * Checks that the command was routed by the current layout of each database that it uses. Otherwise writes an error
+   * reply. The sender's topology may be outdated, or the layout may have changed while the command was in transit.
+   */
+  #admits(partition: number, command: Command): boolean {
+    const call = this.#call;
+    const leaders = this.#server.ringHost?.leaders;
+    if (leaders === undefined || this.#skipsLayoutCheck) return true;
+    const db = misroutedDatabase(call, command, leaders, partition);
+    if (db !== undefined) call.reply.error(unroutableError(leaders, db));
+    return db === undefined;
+  }
+
+  async #remember(body: Uint8Array, waiting: Promise<CommandPreparation>): Promise<void> {
+    this.#prepared.set(body, await waiting);
+  }
+
+  /** Decodes and dispatches a forwarded command. Returns `undefined` if an error reply was written instead. */
+  #decode(body: Uint8Array): Command | undefined {
+    const call = this.#call;
+    call.reply.end = 0;
+    call.session.transaction = undefined;
+    call.origin.scriptContext = undefined;
+    call.begin();
+    this.#opensCollections = false;
+    try {
+      const reader = new ForwardedCommandReader(body);
+      call.reply.protocol = reader.protocol;
+      call.origin.scriptContext = reader.context;
+      call.origin.isWoken = reader.kind === BLOCKING_RETRY_KIND;
+      this.#kind = reader.kind;
+      if (reader.kind === TRANSACTION_KIND) return this.#decodeTransaction(reader);
+      if (reader.kind > BLOCKING_RETRY_KIND) throw new CodecError('unknown kind of command');
+      call.db = reader.varint();
+      reader.args(this.#args);
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+      call.reply.error(`ERR malformed forwarded command: ${error.message}`);
+      return undefined;
+    }
+    return this.#dispatch();
+  }
+
+  #dispatch(): Command | undefined {
+    const command = dispatch(this.#call, this.#table);
+    if (command?.opensCollections === true) this.#opensCollections = true;
+    return command;
+  }
+
+  /** Rebuilds the client's transaction, and returns EXEC. */
+  #decodeTransaction(reader: ForwardedCommandReader): Command | undefined {
+    const transaction = new Transaction<Command>();
+    transaction.isOpen = true;
+    for (let left = reader.varint(); left > 0; left -= 1) transaction.watch(reader.watched());
+    for (let left = reader.varint(); left > 0; left -= 1) {
+      const db = reader.varint();
+      reader.args(this.#args);
+      const command = this.#dispatch();
+      if (command === undefined) return undefined;
+      transaction.enqueue(command, this.#args, db);
+    }
+    this.#call.session.transaction = transaction;
+    return this.#table.findByName('exec');
+  }
+
+  #newCall(): Call {
+    const call = new Call(this.#server, new Session(new ReplyBuffer()), this.#args);
+    call.origin.isForwarded = true;
+    return call;
+  }
+}
+
+/** If a script asks to be sent again, replaces its error reply with that request, and returns true. */
+function writeResend({ failure, reply }: Call, command: Command | undefined): boolean {
+  if (!(failure instanceof ScriptResendRequest) || command?.script === undefined) return false;
+  reply.end = 0;
+  reply.raw(asciiBytes(failure.message));
+  return true;
+}
+
+/** Returns a database of the command's keys that the partition does not admit, if there is one. */
+function misroutedDatabase(call: Call, { places }: Command, leaders: RouterApi, partition: number): number | undefined {
+  if (places === undefined) return leaders.admits(partition, call.db) ? undefined : call.db;
+  for (const { bucket } of places(call)) if (!leaders.admits(partition, bucket)) return bucket;
+  return undefined;
+}
+
+function laterReply(heldBy: NonNullable<Call['heldBy']>, protocol: 2 | 3, tookUs: number): CommandResult['heldBy'] {
+  const later = new ReplyBuffer();
+  later.protocol = protocol;
+  return (actors) => {
+    later.end = 0;
+    heldBy(later, actors);
+    return encodeResult(later, tookUs);
+  };
+}

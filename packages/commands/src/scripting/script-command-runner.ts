@@ -1,0 +1,188 @@
+/**
+ * Runs the commands that one script calls. They run in a session of their own, so that the script cannot change its
+ * caller's connection, and on the caller's write set.
+ *
+ * An error that a command gives because of its arguments or its data goes to the script. If instead the node cannot
+ * serve the command, or the script has written too much, the script is aborted and all its writes are dropped.
+ */
+import { DamageError, DiskError } from '@torc/base/errors';
+import { MAX_CHANGE_BYTES, TooManyChanges } from '@torc/node/store/running-command';
+import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { checkAndLogDenial } from '../acl/access-check.ts';
+import { CommandPermissions } from '../acl/command-permissions.ts';
+import type { Account, Denial } from '../acl/rights.ts';
+import { Call } from '../call.ts';
+import type { Command } from '../command.ts';
+import { arityFits, subcommandOf } from '../dispatch.ts';
+import { CommandAborted, failureText, isNodeRejectingWrites, upgradeNeededError } from '../errors.ts';
+import { conflictingCommandLock, conflictingFlushLock } from '../locked-keys.ts';
+import { RESTART_KEY_LOCKED } from '../restart.ts';
+import { ScriptSlotTracker } from '../routing/multi-slot-use.ts';
+import { isUnshardedDatabase } from '../routing/common-hash-range-finder.ts';
+import { Session } from '../session.ts';
+import type { ResolvedScript } from './invocation.ts';
+import type { CommandRequest } from './lua/bridge.ts';
+import { ScriptArgs } from './script-args.ts';
+import { type ScriptKeyScope, scriptKeyScopeOf } from './script-key-scope.ts';
+
+const DENIALS: Readonly<Record<Denial['reason'], string>> = {
+  command: "can't run this command or subcommand",
+  key: "can't access at least one of the keys mentioned in the command arguments",
+  channel: "can't publish to the channel mentioned in the command",
+  database: "can't access this database",
+};
+
+const NO_WORDS: readonly string[] = [];
+
+/** The error reply for a script that has exceeded a limit. */
+export function scriptLimitError(problem: string): CommandAborted {
+  return new CommandAborted(`ERR ${problem}; the script was stopped, and nothing was written`);
+}
+
+/** Whether a command is synchronous, and changes nothing but keys. A transaction of such commands can be repeated. */
+export function isSafeToRerun(call: Call, command: Command): boolean {
+  if (command.script !== undefined || command.blocking !== undefined || command.coversDatabase === true) return true;
+  // A long run has its own session, of which only the selected database is kept.
+  if (command.needsConnection === true && command.selects === undefined) return false;
+  return command.runsInScripts && !needsAllKeys(call, command, true);
+}
+
+export class ScriptCommandRunner {
+  /** The context in which the commands run. */
+  readonly call: Call;
+  /** Holds the reply of the last command. */
+  readonly reply: ReplyBuffer;
+  readonly #outer: Call;
+  readonly #scope: ScriptKeyScope | undefined;
+  readonly #use: ScriptSlotTracker | undefined;
+  readonly #isReadOnly: boolean;
+  /** The size of the writes that earlier commands of the script's transaction have buffered. */
+  readonly #earlierBytes: number;
+
+  /** `outer` is the call of the script itself. */
+  constructor(outer: Call, script: ResolvedScript) {
+    const call = (outer.scriptCall ??= newScriptCall(outer));
+    const { session } = call;
+    call.inherit(outer);
+    session.db = outer.db;
+    session.account = scriptAclAccountOf(outer);
+    this.reply = call.reply;
+    this.#outer = outer;
+    this.call = call;
+    this.#scope = scriptKeyScopeOf(outer);
+    this.#use = ScriptSlotTracker.of(outer, script);
+    this.#isReadOnly = script.isReadOnly;
+    this.#earlierBytes = outer.keyspace.pendingBytes;
+  }
+
+  /**
+   * Returns the command of a request. The caller must run it on `call`, and then call `end`. Returns `undefined` if the
+   * reply is in `reply` already. Throws a `CommandAborted` or a `CommandRestartSignal`.
+   */
+  begin({ kind, words, protocol }: CommandRequest): Command | undefined {
+    const { call } = this;
+    const { reply, server } = call;
+    reply.end = 0;
+    reply.protocol = protocol;
+    const args = call.args as ScriptArgs;
+    args.set(words);
+    call.begin();
+    const base = server.table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
+    const command = base?.subcommands === undefined || args.count < 2 ? base : subcommandOf(call, base);
+    if (kind === 'check') {
+      this.#check(command);
+      return undefined;
+    }
+    const refusal = command === undefined ? 'Unknown Redis command called from script' : this.#refusal(command);
+    if (command === undefined || refusal !== undefined) {
+      reply.error(`ERR ${refusal}`);
+      return undefined;
+    }
+    this.#admit(command);
+    call.failure = undefined;
+    return command;
+  }
+
+  /** Throws a `CommandAborted` if the outcome of the command ends the script. */
+  end(command: Command): void {
+    const { call } = this;
+    const { failure, keyspace } = call;
+    const writtenBytes = command.writes ? keyspace.pendingBytes - this.#earlierBytes : 0;
+    if ((command.writes && failure instanceof TooManyChanges) || writtenBytes > MAX_CHANGE_BYTES) {
+      throw scriptLimitError(`the script wrote more than ${MAX_CHANGE_BYTES} bytes`);
+    }
+    if (failure !== undefined && isNodeFailure(failure)) throw new CommandAborted(failureText(failure));
+    if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;
+    call.server.onScriptCommand(command, call);
+  }
+
+  /** Passes the script's messages and keyspace events to its caller. */
+  keepMessages(): void {
+    const { outbox } = this.call.session;
+    if (outbox.size > 0) outbox.copyTo(this.#outer.session.outbox);
+  }
+
+  /** Releases what the script has left in the reused session. */
+  close(): void {
+    this.call.session.outbox.truncate(0);
+    (this.call.args as ScriptArgs).set(NO_WORDS);
+    this.reply.discard(this.reply.end, false);
+  }
+
+  #check(command: Command | undefined): void {
+    const { args, db, reply, session } = this.call;
+    if (command === undefined) return reply.error('ERR Invalid command passed to redis.acl_check_cmd()');
+    const isDenied = session.account?.rights.denial(new CommandPermissions(command, args, db)) !== undefined;
+    reply.integer(isDenied ? 0 : 1);
+  }
+
+  #refusal(command: Command): string | undefined {
+    const { call } = this;
+    if (!arityFits(command, call.args.count)) return 'Wrong number of args calling Redis command from script';
+    if (!command.runsInScripts) return 'This Redis command is not allowed from script';
+    const denial = call.session.account && checkAndLogDenial(call, call.session.account, command, call.db);
+    if (denial !== undefined) return `The user executing the script ${DENIALS[denial.reason]}`;
+    const hasEffects = command.writes || command.publishes === true;
+    if (hasEffects && this.#isReadOnly) return 'Write commands are not allowed from read-only scripts.';
+    if (command.coversDatabase === true && isUnshardedDatabase(call, call.db)) return undefined;
+    if (needsAllKeys(call, command, command.readsEngine === true && call.keyspace.pendingBytes > 0)) {
+      return `a script cannot run '${command.name}' here, because that command covers all keys or all nodes: run it in the client`;
+    }
+    return undefined;
+  }
+
+  #admit(command: Command): void {
+    const { call } = this;
+    const feature = command.needsFeature?.(call.args);
+    const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
+    if (outdated !== undefined) throw new CommandAborted(upgradeNeededError(command, outdated));
+    this.#scope?.require(call, command);
+    this.#use?.add(call, command);
+    const mayWait = call.node.keyLocks.any && this.#outer.transaction?.isRepeatable !== false;
+    if (mayWait && (conflictingFlushLock(call) ?? conflictingCommandLock(call, command)) !== undefined)
+      throw RESTART_KEY_LOCKED;
+  }
+}
+
+/** Returns the account whose rules apply to a script, or `undefined` if its caller may do everything. */
+export function scriptAclAccountOf({ origin, server, session }: Call): Account | undefined {
+  const { scriptContext } = origin;
+  if (scriptContext === undefined) return session.needsAclCheck ? session.account : undefined;
+  return scriptContext.user === '' ? undefined : server.scripts.callers.decode(scriptContext.user);
+}
+
+function newScriptCall({ server, session: { id } }: Call): Call {
+  const session = new Session(new ReplyBuffer(), id, () => 'lua');
+  session.isScript = true;
+  return new Call(server, session, new ScriptArgs());
+}
+
+/** Whether the command takes several event-loop turns, involves other nodes, or would not see buffered writes. */
+function needsAllKeys(call: Call, { begin, mayQueue, onRing, readsEngine }: Command, hasWrites: boolean): boolean {
+  if (begin !== undefined && mayQueue?.(call) !== true) return true;
+  return (onRing !== undefined && call.ringHost !== undefined) || (readsEngine === true && hasWrites);
+}
+
+function isNodeFailure(failure: unknown): boolean {
+  return isNodeRejectingWrites(failure) || failure instanceof DamageError || failure instanceof DiskError;
+}

@@ -1,0 +1,76 @@
+/** The keys that a script may use on a ring: those of one slot, or of one unsharded database. */
+import { ringPositionOf, slotOf } from '@torc/base/position';
+import { isUnsharded, type RouterApi } from '@torc/node/request';
+import type { KeyLockScope } from '@torc/node/store/key-lock';
+import type { CommandArgs } from '../args.ts';
+import type { Call } from '../call.ts';
+import type { Command } from '../command.ts';
+import { CommandAborted } from '../errors.ts';
+import { ScriptResendRequest } from '../routing/script-context.ts';
+import { withUnshardedDatabaseAdvice, CROSS_DATABASE, unroutableError } from '../routing/common-hash-range-finder.ts';
+import { keyArguments, onlyKeyArgument } from '../table/keys.ts';
+
+const OTHER_SLOT =
+  'CROSSSLOT the script used a key of another slot, so nothing was written: give its keys the same hash tag';
+
+/** Returns `undefined` on a standalone node, where a script may use any key. */
+export function scriptKeyScopeOf({ origin, ringHost }: Call): ScriptKeyScope | undefined {
+  if (ringHost === undefined) return undefined;
+  const { localScriptAt, partition, scriptContext } = origin;
+  if (localScriptAt !== undefined) return new ScriptKeyScope(ringHost.leaders, partition, localScriptAt, false);
+  if (scriptContext === undefined)
+    throw new CommandAborted('ERR malformed forwarded command: a script lacks its context');
+  return new ScriptKeyScope(ringHost.leaders, partition, scriptContext.position, scriptContext.isGuess);
+}
+
+/** The keys that a long script locks. */
+export function keysLockedByScript(call: Call): KeyLockScope {
+  return scriptKeyScopeOf(call) ?? { covers: () => true };
+}
+
+export class ScriptKeyScope implements KeyLockScope {
+  readonly partition: number;
+  readonly #leaders: RouterApi;
+  readonly #position: number;
+  readonly #isGuess: boolean;
+
+  /** For `position` and `isGuess`, see `ScriptContext`. */
+  constructor(leaders: RouterApi, partition: number, position: number, isGuess: boolean) {
+    this.partition = partition;
+    this.#leaders = leaders;
+    this.#position = position;
+    this.#isGuess = isGuess;
+  }
+
+  covers(bucket: number, position: number): boolean {
+    const { partition } = this;
+    const isInSlot = isUnsharded(partition) || slotOf(position) === slotOf(this.#position);
+    return isInSlot && this.#leaders.partitionAt(bucket, position) === partition;
+  }
+
+  /** Throws a `CommandAborted` unless all keys of a script's command are in the scope. */
+  require(call: Call, command: Command): void {
+    const { args, db } = call;
+    if (command.places !== undefined) {
+      for (const { bucket, position } of command.places(call)) this.#requireKey(bucket, position);
+      return;
+    }
+    const only = onlyKeyArgument(command, args);
+    if (only > 0) this.#requireKey(db, positionAt(args, only));
+    else for (const arg of keyArguments(command, args)) this.#requireKey(db, positionAt(args, arg));
+  }
+
+  #requireKey(bucket: number, position: number): void {
+    const leaders = this.#leaders;
+    if (this.covers(bucket, position) && leaders.admits(this.partition, bucket)) return;
+    if (!this.covers(bucket, this.#position)) throw new CommandAborted(CROSS_DATABASE);
+    if (!leaders.admits(this.partition, bucket)) throw new CommandAborted(unroutableError(leaders, bucket));
+    throw this.#isGuess
+      ? new ScriptResendRequest(position)
+      : new CommandAborted(withUnshardedDatabaseAdvice(OTHER_SLOT, bucket));
+  }
+}
+
+function positionAt({ bytes, starts, ends }: CommandArgs, arg: number): number {
+  return ringPositionOf(bytes, starts[arg] as number, ends[arg] as number);
+}

@@ -1,0 +1,169 @@
+/**
+ * Runs a command, transaction or script in slices, over many event-loop turns, on locked keys
+ * (`@torc/node/store/key-lock`).
+ *
+ * Nothing is visible until the run has ended. Its command is then executed again, like a command whose keys have been
+ * loaded, and that execution applies the writes and writes the reply. Only this last entry carries the command's
+ * request id, so a run that a failover interrupts starts anew, and a script can always be killed.
+ */
+import { LOCK_ENDED, KeyLockSlicer } from '@torc/node/store/key-lock-slicer';
+import type { KeyLock, KeyLockEndReason } from '@torc/node/store/key-lock';
+import { NeedsDisk } from '@torc/storage/read/needs-disk';
+import type { Call } from '../call.ts';
+import type { Command, LongRunningCommandContext, LongRunningWork, CommandPreparation } from '../command.ts';
+import { CommandAborted, failureText, isNodeRejectingWrites } from '../errors.ts';
+import { holdReplyUntilWriteCommits } from '../key-access.ts';
+import { loadKeys } from '../load-keys.ts';
+import { RETRY_COMMAND } from '../restart.ts';
+import { requireForwardableReply } from '../routing/forwarded-reply.ts';
+import { replyWithFailure, runOrThrow } from '../run-command.ts';
+import { commandKeysUpToLimit } from '../table/keys.ts';
+import type { SlicedWorkSteps } from './sliced.ts';
+
+/** Published in `docs/reference/limits.md`. */
+const MAX_SCRIPT_MS = 60_000;
+
+/** How long the keys stay locked after the run has ended, if its client has gone or cannot take the reply yet. */
+const COLLECT_MS = { exclusive: 100, shared: 1000 };
+
+const END_REPLIES: Readonly<Partial<Record<KeyLockEndReason, string>>> = {
+  killed: 'ERR Script killed by user with SCRIPT KILL; nothing was written',
+  'timed-out': `ERR the script ran for more than ${MAX_SCRIPT_MS / 1000} seconds; it was stopped, and nothing was written`,
+  stopped: 'STOPPED the node is stopping: the command was interrupted, and nothing was written',
+};
+
+export class LongRunningCommand implements LongRunningCommandContext {
+  readonly call: Call;
+  readonly lock: KeyLock;
+  readonly #work: LongRunningWork;
+  readonly #slicer: KeyLockSlicer;
+  readonly #keepsKilledWrites: boolean;
+
+  constructor(outer: Call, work: LongRunningWork) {
+    const { node, origin, ringHost } = outer;
+    const { scope, isReadOnly = false } = work;
+    this.#work = work;
+    this.lock = node.keyLocks.open({
+      partition: ringHost === undefined ? undefined : origin.partition,
+      scope,
+      isReadOnly,
+    });
+    this.call = outer.detached(outer.args);
+    this.call.keyspace = this.lock.keyspace;
+    this.#slicer = new KeyLockSlicer(node, outer.server.clock, this.lock);
+    this.#keepsKilledWrites = node.probe.planted('killed-script-leaves-writes');
+    node.probe.reached(this.lock.isExclusive ? 'script: runs in a worker' : 'command: runs in slices');
+  }
+
+  async complete(): Promise<CommandPreparation> {
+    const { lock } = this;
+    const { clock } = this.call.server;
+    // Let the abandoned execution end first.
+    await Promise.resolve();
+    const limit = lock.isExclusive ? clock.setTimer(MAX_SCRIPT_MS, () => lock.close('timed-out')) : undefined;
+    try {
+      this.requireLock();
+      await this.#work.run(this);
+      this.requireLock();
+      const timer = clock.setTimer(COLLECT_MS[lock.isExclusive ? 'exclusive' : 'shared'], () => lock.close('released'));
+      lock.onEnd = () => timer.cancel();
+      return { finish: (call) => this.#apply(call) };
+    } catch (error) {
+      const { isValid } = lock;
+      lock.close('released');
+      if (error !== LOCK_ENDED && failureText(error) === undefined) throw error;
+      return isValid ? { failure: error as Error } : this.#interrupted();
+    } finally {
+      limit?.cancel();
+    }
+  }
+
+  async command(command: Command): Promise<void> {
+    this.#slicer.storePagesEarly();
+    await this.#execute(this.call, command);
+    if (command.opensCollections === true && command.writes) requireForwardableReply(this.call);
+  }
+
+  async nested(call: Call, command: Command): Promise<void> {
+    const { outbox } = call.session;
+    const { size } = outbox;
+    const rollBack = this.lock.savepoint();
+    try {
+      await this.#execute(call, command);
+    } catch (error) {
+      if (failureText(error) === undefined || isNodeRejectingWrites(error)) throw error;
+      rollBack();
+      outbox.truncate(size);
+      replyWithFailure(call, command, error);
+    }
+  }
+
+  steps(steps: SlicedWorkSteps): Promise<void> {
+    return this.#slicer.run(steps);
+  }
+
+  requireLock(): void {
+    this.#slicer.requireLock();
+  }
+
+  /** Like `execute`, the first attempt is abandoned if it needs a disk read. */
+  async #execute(call: Call, command: Command): Promise<void> {
+    if (this.#slicer.isSliceOver) await this.#slicer.pause();
+    const { outbox } = call.session;
+    const { size } = outbox;
+    const begin = (): SlicedWorkSteps | undefined => this.#slicer.slice(() => deferredSteps(call, command));
+    let rest: SlicedWorkSteps | undefined;
+    try {
+      rest = begin();
+    } catch (error) {
+      if (!(error instanceof NeedsDisk)) throw error;
+      call.reply.truncate(call.replyBegin);
+      outbox.truncate(size);
+      await loadKeys(call, commandKeysUpToLimit(command, call));
+      rest = call.node.withLoaded(begin);
+    }
+    if (rest !== undefined) await this.steps(rest);
+  }
+
+  #interrupted(): CommandPreparation {
+    const text = END_REPLIES[this.lock.end ?? 'outdated'];
+    if (text === undefined) return RETRY_COMMAND;
+    if (!this.#keepsKilledWrites) return { failure: new CommandAborted(text) };
+    this.lock.end = undefined;
+    this.call.reply.end = 0;
+    this.call.reply.error(text);
+    return { finish: (call) => this.#apply(call) };
+  }
+
+  /** Returns false if the command must run again from the start. */
+  #apply(call: Call): boolean {
+    const { reply, session, waitBatch } = this.call;
+    try {
+      const endReply = END_REPLIES[this.lock.end ?? 'released'];
+      if (endReply !== undefined) throw new CommandAborted(endReply);
+      call.reply.reserveValues(reply.end);
+      const outcome = this.lock.apply();
+      if (outcome === 'outdated') return false;
+      call.waitBatch = waitBatch;
+      if (outcome === 'written') holdReplyUntilWriteCommits(call);
+    } finally {
+      this.lock.close('released');
+    }
+    call.reply.raw(reply.bytes.subarray(0, reply.end));
+    session.outbox.copyTo(call.session.outbox, true);
+    this.#work.onApplied?.(call, session.db);
+    return true;
+  }
+}
+
+/** Starts a command. Returns its generator, or `undefined` if it has ended without one. */
+function deferredSteps(call: Call, command: Command): SlicedWorkSteps | undefined {
+  let steps: SlicedWorkSteps | undefined;
+  call.slicing.deferSteps = (deferred) => (steps = deferred);
+  try {
+    runOrThrow(call, command);
+  } finally {
+    call.slicing.deferSteps = undefined;
+  }
+  return steps;
+}

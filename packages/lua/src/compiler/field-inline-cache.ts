@@ -1,0 +1,39 @@
+/**
+ * Reads a field with a constant name at one site. It remembers the position at which it last found the name, because
+ * the tables that reach a site usually have the same keys in the same order. That makes `redis.call` two array reads.
+ */
+import type { Frame, SourceSite } from '../runtime/frame.ts';
+import { index } from '../runtime/operators.ts';
+import { LuaTable } from '../runtime/table.ts';
+import type { Value } from '../runtime/values.ts';
+
+export class FieldInlineCache {
+  #name: string;
+  readonly #site: SourceSite;
+  #position = 0;
+
+  constructor(name: string, site: SourceSite) {
+    this.#name = name;
+    this.#site = site;
+  }
+
+  read(frame: Frame, object: Value): Value {
+    if (object instanceof LuaTable) {
+      const { keys } = object;
+      const isCached = this.#position < keys.length && keys[this.#position] === this.#name;
+      const value = isCached ? object.values[this.#position] : this.#search(object);
+      if (value !== undefined || object.metatable === undefined) return value;
+    }
+    frame.site = this.#site;
+    return index(frame.runtime, object, this.#name);
+  }
+
+  #search(table: LuaTable): Value {
+    const position = table.entryOf(this.#name);
+    if (position < 0) return undefined;
+    this.#position = position;
+    // V8 compares a string with itself faster than with an equal copy, so the library's copy of the name is adopted.
+    if (table.isReadOnly) this.#name = table.keys[position] as string;
+    return table.values[position];
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * Carries out the layout changes that the topology lists. It supplies the timers and messages for the logic in
+ * `@torc/cluster/moves/layout-steps`, and acts on the preferred proposer of topology changes.
+ *
+ * Giving an attempt up is always safe. A voter therefore does so for every attempt that seems to have lost its driver.
+ */
+import type { Timer } from '@torc/base/ports/clock';
+import {
+  type LayoutStep,
+  nextLayoutStep,
+  beginLayoutSwitch,
+  abortLayoutSwitch,
+  withStagingPlacementClass,
+  completeLayoutSwitch,
+} from '@torc/cluster/moves/layout-steps';
+import {
+  pendingLayoutSwitchOf,
+  hasStagingPlacementClass,
+  layoutRequestsOf,
+  type LayoutSwitch,
+  type LayoutSwitchAttempt,
+} from '@torc/cluster/topology/layout-changes';
+import type { Topology } from '@torc/cluster/topology/topology';
+import { runInBackground } from '@torc/storage/background-errors';
+import type { TopologyChange, TopologyChanges } from '../membership/topology-changes.ts';
+import type { Dependencies } from '../shared-parts.ts';
+import type { LayoutSwitchParticipant } from './layout-switch-participant.ts';
+
+const POLL_MS = 100;
+const CHECK_MS = 1000;
+const PROPOSE_MS = 2000;
+
+/** The time that the members have for all steps of an attempt. */
+const ATTEMPT_MS = 500;
+
+/** The age at which any voter gives an attempt up. */
+const ABANDONED_MS = 1000;
+
+/** The delay after a failed attempt. It doubles with each further one, because every attempt pauses clients. */
+const BACKOFF_MS = { first: 1000, max: 16_000 };
+
+export interface LayoutChangeDriverParts extends Dependencies<'clock' | 'probe' | 'ring'> {
+  readonly changes: TopologyChanges;
+  readonly participant: LayoutSwitchParticipant;
+}
+
+export class LayoutChangeDriver {
+  readonly #parts: LayoutChangeDriverParts;
+  #timer: Timer | undefined;
+  #seen: { readonly epoch: number; readonly sinceMs: number } | undefined;
+  #failures = 0;
+  #nextAttemptMs = 0;
+  #isBusy = false;
+  #isClosed = false;
+
+  constructor(parts: LayoutChangeDriverParts) {
+    this.#parts = parts;
+    parts.ring.onChange(() => this.begin());
+  }
+
+  begin(): void {
+    const { clock, ring } = this.#parts;
+    if (this.#timer !== undefined || this.#isClosed || !hasWork(ring.topology)) return;
+    this.#timer = clock.setTimer(POLL_MS, () => {
+      this.#timer = undefined;
+      this.begin();
+      if (this.#isBusy) return;
+      this.#isBusy = true;
+      const done = this.#advance().finally(() => (this.#isBusy = false));
+      void runInBackground(clock, done);
+    });
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#timer?.cancel();
+  }
+
+  /** Returns the reason why some member cannot take part in a switch at all, if there is one. */
+  get unavailableReason(): string | undefined {
+    return this.#parts.participant.unavailableReason;
+  }
+
+  /** Returns the reason why the next switch cannot be attempted now, if there is one. */
+  check({ db, to }: LayoutSwitch): Promise<string | undefined> {
+    const { clock, participant, ring } = this.#parts;
+    return participant.runOnAll({ step: 'check', epoch: ring.epoch, db, to }, clock.monotonicMs() + CHECK_MS);
+  }
+
+  async #advance(): Promise<void> {
+    const { changes, clock, ring } = this.#parts;
+    const attempt = pendingLayoutSwitchOf(ring.topology);
+    if (attempt !== undefined) return this.#isAbandoned(attempt) ? this.#abort(attempt) : undefined;
+    const step = changes.isLeading ? nextLayoutStep(ring.topology) : undefined;
+    if (step === undefined) return;
+    if (step.kind === 'edit') {
+      return this.#propose((now) => {
+        const current = nextLayoutStep(now);
+        return current?.kind === 'edit' ? current.next : undefined;
+      });
+    }
+    const { epoch } = ring;
+    if (clock.monotonicMs() < this.#nextAttemptMs || (await this.check(step)) !== undefined) return;
+    if (step.kind === 'switch') return this.#attempt(step);
+    await this.#propose((now) => (now.epoch === epoch ? withStagingPlacementClass(now, step.db) : undefined));
+  }
+
+  #isAbandoned({ epoch }: LayoutSwitchAttempt): boolean {
+    const { changes, clock, ring } = this.#parts;
+    if (this.#seen?.epoch !== epoch) this.#seen = { epoch, sinceMs: clock.monotonicMs() };
+    const isOld = clock.monotonicMs() - this.#seen.sinceMs >= ABANDONED_MS;
+    return changes.isLeading || (isOld && ring.topology.voters.includes(ring.actor));
+  }
+
+  async #attempt(change: LayoutSwitch): Promise<void> {
+    const { clock, probe, ring } = this.#parts;
+    await this.#propose((now) => (isSwitch(nextLayoutStep(now), change) ? beginLayoutSwitch(now, change) : undefined));
+    const attempt = pendingLayoutSwitchOf(ring.topology);
+    if (attempt === undefined) return;
+    if (await this.#prepare(attempt)) {
+      await this.#propose((now) => (now.epoch === attempt.epoch ? completeLayoutSwitch(now) : undefined));
+      if (pendingLayoutSwitchOf(ring.topology) === undefined) {
+        this.#failures = 0;
+        return probe.reached('layout: an attempt passed all steps');
+      }
+    }
+    await this.#abort(attempt);
+    this.#nextAttemptMs = clock.monotonicMs() + Math.min(BACKOFF_MS.first * 2 ** this.#failures, BACKOFF_MS.max);
+    this.#failures += 1;
+  }
+
+  async #prepare(attempt: LayoutSwitchAttempt): Promise<boolean> {
+    const { clock, participant } = this.#parts;
+    const deadlineMs = clock.monotonicMs() + ATTEMPT_MS;
+    for (const step of ['drain', 'freeze', 'confirm'] as const) {
+      if (this.#isClosed || (await participant.runOnAll({ ...attempt, step }, deadlineMs)) !== undefined) return false;
+    }
+    return true;
+  }
+
+  #abort({ epoch }: LayoutSwitchAttempt): Promise<void> {
+    this.#parts.probe.reached('layout: an attempt was given up');
+    return this.#propose((now) => (pendingLayoutSwitchOf(now)?.epoch === epoch ? abortLayoutSwitch(now) : undefined));
+  }
+
+  async #propose(change: TopologyChange): Promise<void> {
+    const { changes, clock } = this.#parts;
+    if (!this.#isClosed) await changes.propose(change, clock.monotonicMs() + PROPOSE_MS);
+  }
+}
+
+function hasWork(topology: Topology): boolean {
+  return (
+    layoutRequestsOf(topology).length > 0 ||
+    pendingLayoutSwitchOf(topology) !== undefined ||
+    hasStagingPlacementClass(topology)
+  );
+}
+
+function isSwitch(step: LayoutStep | undefined, { db, to }: LayoutSwitch): boolean {
+  return step?.kind === 'switch' && step.db === db && step.to === to;
+}

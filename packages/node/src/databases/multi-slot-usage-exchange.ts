@@ -1,0 +1,73 @@
+/** Keeps a member's record of database uses (`multi-slot-usage-record.ts`) in sync with those of the other members. */
+import { FEATURE_DATABASE_USAGE } from '@torc/base/ports/transport';
+import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { runInBackground } from '@torc/storage/background-errors';
+import { SharedDocumentExchange } from '../membership/shared-document-exchange.ts';
+import type { Dependencies } from '../shared-parts.ts';
+import type { MultiSlotUsageRecord } from './multi-slot-usage-record.ts';
+
+type Parts = Dependencies<'clock' | 'peers' | 'ring'>;
+
+export class MultiSlotUsageExchange {
+  readonly #parts: Parts;
+  readonly #record: MultiSlotUsageRecord;
+  readonly #exchange: SharedDocumentExchange;
+  #isSpreadDue = false;
+  #isClosed = false;
+
+  constructor(parts: Parts, record: MultiSlotUsageRecord) {
+    const { clock, peers, ring } = parts;
+    this.#parts = parts;
+    this.#record = record;
+    this.#exchange = new SharedDocumentExchange({
+      name: 'uses',
+      clock,
+      peers,
+      others: () => ring.others,
+      replica: record,
+    });
+    record.onChange = () => this.#spreadSoon();
+    peers.handlers.on('reached', () => this.#checkReleases());
+    peers.handlers.onRound(() => this.#checkReleases());
+  }
+
+  /** Merges the records of a majority into this node's. Resolves with false if too few members have replied. */
+  readMajority(): Promise<boolean> {
+    this.#checkReleases();
+    return this.#exchange.readMajority();
+  }
+
+  /** Exchanges records with every connected member. Resolves with whether a majority has replied. */
+  exchangeWithAll(): Promise<boolean> {
+    this.#checkReleases();
+    return this.#exchange.writeMajority();
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#exchange.close();
+  }
+
+  /** A member that runs an earlier release may lead an unsharded database, and records nothing. */
+  #checkReleases(): void {
+    const { clock, peers, ring } = this.#parts;
+    if (
+      this.#isClosed ||
+      !ring.others.some((actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_DATABASE_USAGE))
+    ) {
+      return;
+    }
+    void runInBackground(clock, this.#record.markUnrecorded(unshardedDatabases(ring.topology)));
+  }
+
+  /** Entries are added in the middle of commands, so the messages are sent at the end of the turn. */
+  #spreadSoon(): void {
+    if (this.#isSpreadDue) return;
+    const { clock } = this.#parts;
+    this.#isSpreadDue = true;
+    clock.onTurnEnd(() => {
+      this.#isSpreadDue = false;
+      if (!this.#isClosed) void runInBackground(clock, this.#exchange.spread());
+    });
+  }
+}

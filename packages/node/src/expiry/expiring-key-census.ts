@@ -1,0 +1,128 @@
+/**
+ * Counts the keys that have an expiry, for INFO. No such count is stored, so it reads each database from its start, up
+ * to a limit. Keys are ordered by a hash, so the part that it reads is a sample of a larger database.
+ */
+import { DamageError, DiskError } from '@torc/base/errors';
+import type { Timer } from '@torc/base/ports/clock';
+import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { runInBackground } from '@torc/storage/background-errors';
+import type { NodeParts } from '../node-parts.ts';
+import { keyExpiryMsOfRecord } from '../store/expired-access-reporter.ts';
+import { bucketRange } from '../store/ranges.ts';
+import { RecordWalk } from '../store/record-walk.ts';
+
+/** The size of a sample, including tombstones. Published in `docs/reference/limits.md`. */
+const MAX_RECORDS = 16_384;
+const MAX_BYTES: number = 16 * 1024 * 1024;
+
+/** A database above either size is sampled again only after the interval, and the caller does not wait for it. */
+const SMALL_RECORDS = 1024;
+const SMALL_BYTES: number = 1024 * 1024;
+const LARGE_INTERVAL_MS = 5000;
+
+/** INFO must answer even if the disk is slow. It then shows the previous sample. */
+const MAX_WAIT_MS = 1000;
+
+/** Records between yields to the event loop. */
+const PAUSE_EVERY = 512;
+
+interface Sample {
+  readonly takenAtMs: number;
+  /** The result of `writeMark` when the sample was begun. */
+  readonly writes: number;
+  isLarge: boolean;
+  keys: number;
+  expiring: number;
+  expirySumMs: number;
+}
+
+type CensusParts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'buckets'>;
+
+export class ExpiringKeyCensus {
+  readonly #parts: CensusParts;
+  readonly #whileOpen: (work: Promise<void>) => Promise<void>;
+  readonly #samples = new Map<number, Sample>();
+  readonly #running = new Map<number, Promise<void>>();
+
+  constructor(parts: CensusParts, whileOpen: (work: Promise<void>) => Promise<void>) {
+    this.#parts = parts;
+    this.#whileOpen = whileOpen;
+  }
+
+  /** Returns the result of the last `refresh`, scaled to the present number of keys. */
+  of(db: number): { readonly expiring: number; readonly averageTtlMs: number } {
+    const { clock, engine } = this.#parts;
+    const sample = this.#samples.get(db);
+    if (sample === undefined || sample.expiring === 0) return { expiring: 0, averageTtlMs: 0 };
+    return {
+      expiring: Math.round((engine.valueCount(db) * sample.expiring) / sample.keys),
+      averageTtlMs: Math.max(0, Math.round(sample.expirySumMs / sample.expiring - clock.wallMs())),
+    };
+  }
+
+  /** Renews the outdated samples. Returns a promise if the caller should wait for some of them. */
+  refresh(): Promise<unknown> | undefined {
+    const { buckets, engine, ports } = this.#parts;
+    const awaited: Promise<void>[] = [];
+    const mayHaveExpiries = engine.parts.expiries.isDue(Number.MAX_SAFE_INTEGER);
+    for (const { db } of buckets) {
+      const sample = this.#samples.get(db);
+      if (!mayHaveExpiries || engine.valueCount(db) === 0) this.#samples.delete(db);
+      else if (sample?.isLarge !== true) {
+        if (sample?.writes !== writeMark(engine)) awaited.push(this.#renew(db));
+      } else if (ports.clock.monotonicMs() - sample.takenAtMs >= LARGE_INTERVAL_MS) {
+        void runInBackground(ports.clock, this.#renew(db));
+      }
+    }
+    if (awaited.length === 0) return undefined;
+    let timer: Timer | undefined;
+    const timeout = new Promise<void>((resolve) => (timer = ports.clock.setTimer(MAX_WAIT_MS, resolve)));
+    return Promise.race([Promise.all(awaited), timeout]).finally(() => timer?.cancel());
+  }
+
+  /** Concurrent callers share one walk. */
+  #renew(db: number): Promise<void> {
+    const running = this.#running.get(db) ?? this.#whileOpen(this.#sample(db).finally(() => this.#running.delete(db)));
+    this.#running.set(db, running);
+    return running;
+  }
+
+  async #sample(db: number): Promise<void> {
+    const { engine, ports } = this.#parts;
+    const begun = { takenAtMs: ports.clock.monotonicMs(), writes: writeMark(engine) };
+    const sample: Sample = { ...begun, isLarge: false, keys: 0, expiring: 0, expirySumMs: 0 };
+    // An exact snapshot would first sync the commit log, and block the node for as long as a slow disk takes.
+    const snapshot = engine.snapshots.takeUncommitted();
+    let [records, sizeBytes] = [0, 0];
+    try {
+      const walk = new RecordWalk(engine, snapshot, bucketRange(db));
+      for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+        count(sample, walk);
+        records += 1;
+        sizeBytes += walk.cursor.recordEnd - walk.recordStart;
+        if (records >= MAX_RECORDS || sizeBytes >= MAX_BYTES) break;
+        if (records % PAUSE_EVERY === 0) await engine.pause();
+      }
+    } catch (error) {
+      // The records before an unreadable block are still a sample.
+      if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
+    } finally {
+      snapshot.close();
+    }
+    sample.isLarge = records > SMALL_RECORDS || sizeBytes > SMALL_BYTES;
+    this.#samples.set(db, sample);
+  }
+}
+
+/** A number that rises with every write. The batch covers a follower's overwrites, which are not counted as records. */
+function writeMark({ openBatch, publishedRecords }: CensusParts['engine']): number {
+  return openBatch + publishedRecords;
+}
+
+function count(sample: Sample, { recordBytes, recordStart }: RecordWalk): void {
+  if (winnerIsTombstone(recordBytes, recordStart)) return;
+  const expiresAtMs = keyExpiryMsOfRecord(recordBytes, recordStart);
+  sample.keys += 1;
+  sample.expiring += Number(expiresAtMs !== 0);
+  sample.expirySumMs += expiresAtMs;
+}

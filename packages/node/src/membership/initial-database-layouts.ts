@@ -1,0 +1,43 @@
+/**
+ * Decides the layouts of a new ring. Every database starts unsharded, except those with siblings. Database 0 is sharded
+ * once the ring has more members than replicas.
+ */
+import { AUTO_SHARDED_DATABASE } from '@torc/cluster/topology/shard-on-growth';
+import { type Bucket, DEFAULT_BUCKETS } from '../bucket.ts';
+import { DEFAULT_REPLICATION_FACTOR } from './first-topology.ts';
+
+/** The layouts that an operator has chosen, as database numbers. */
+export interface PinnedDatabaseLayouts {
+  readonly sharded?: readonly number[];
+  /** If this is set, all other databases are sharded. */
+  readonly unsharded?: readonly number[];
+}
+
+export interface InitialDatabaseLayouts {
+  /** In ascending order. */
+  readonly unsharded: readonly number[];
+  /** Whether database 0 is unsharded only until the ring grows. */
+  readonly shardsOnGrowth: boolean;
+}
+
+export function initialDatabaseLayouts(
+  { sharded = [], unsharded }: PinnedDatabaseLayouts,
+  memberCount: number,
+  buckets: readonly Bucket[] = DEFAULT_BUCKETS,
+): InitialDatabaseLayouts {
+  if (unsharded !== undefined) return { unsharded, shardsOnGrowth: false };
+  const isSharded = ({ db, conflict }: Bucket): boolean =>
+    sharded.includes(db) ||
+    conflict === 'siblings' ||
+    (db === AUTO_SHARDED_DATABASE && memberCount > DEFAULT_REPLICATION_FACTOR);
+  const rest = buckets.filter((bucket) => !isSharded(bucket)).map(({ db }) => db);
+  return { unsharded: rest, shardsOnGrowth: rest.includes(AUTO_SHARDED_DATABASE) };
+}
+
+/** Returns the reason why these pins contradict each other, if they do. */
+export function pinnedLayoutConflict({ sharded = [], unsharded = [] }: PinnedDatabaseLayouts): string | undefined {
+  const db = sharded.find((one) => unsharded.includes(one));
+  return db === undefined
+    ? undefined
+    : `database ${db} is listed as both sharded and unsharded: remove it from one list`;
+}

@@ -1,0 +1,231 @@
+/**
+ * Synchronizes a small document across all members: the ACL users (`docs/internals/formats/users.md`), the function
+ * libraries, or the uses of databases. The versions of a document can be merged in any order. This file treats the
+ * document as opaque bytes.
+ *
+ * 1. An exchange is two-way. The request carries the sender's document, and the receiver merges it with its own. If the
+ *    result differs from what was sent, the reply carries the result.
+ * 2. An exchange starts whenever a connection to a peer opens. It is repeated every `RETRY_MS` until the peer is known
+ *    to have this node's document. A node therefore also passes on changes that it received from others, and nothing is
+ *    sent while all members have the same document.
+ * 3. Nothing is sent to a peer that does not announce the document's feature.
+ * 4. A majority is counted among the members that keep the document: all but those that are connected and do not
+ *    announce its feature, such as embedded nodes.
+ */
+import { equalBytes } from '@torc/base/bytes';
+import { CodecError, DiskError } from '@torc/base/errors';
+import type { Clock, Timer } from '@torc/base/ports/clock';
+import { FEATURE_LUA_FUNCTIONS, FEATURE_ACL_USERS, FEATURE_DATABASE_USAGE } from '@torc/base/ports/transport';
+import { runInBackground } from '@torc/storage/background-errors';
+import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
+import type { Peers } from '../peers/peers.ts';
+
+const REPLY_MS = 2000;
+const RETRY_MS = 1000;
+const CATCH_UP_MS = 1000;
+
+export type SharedDocumentName = 'users' | 'functions' | 'uses';
+
+/** The handshake feature and the message kinds of a document. */
+interface Protocol {
+  readonly feature: string;
+  readonly request: `merge-${SharedDocumentName}`;
+  readonly reply: `${SharedDocumentName}-merged`;
+}
+
+const PROTOCOLS: Readonly<Record<SharedDocumentName, Protocol>> = {
+  users: { feature: FEATURE_ACL_USERS, request: 'merge-users', reply: 'users-merged' },
+  functions: { feature: FEATURE_LUA_FUNCTIONS, request: 'merge-functions', reply: 'functions-merged' },
+  uses: { feature: FEATURE_DATABASE_USAGE, request: 'merge-uses', reply: 'uses-merged' },
+};
+
+/** This node's copy of a document, which all members keep in sync. */
+export interface SharedDocumentReplica {
+  /**
+   * The encoded document. The same array is returned until the document changes, and equal documents have equal bytes.
+   */
+  readonly bytes: Uint8Array;
+  /** If true, this node starts no exchange unless a caller asks for a majority. A peer that has more will start one. */
+  readonly isEmpty?: boolean;
+  /**
+   * Merges a peer's document into the local one. Resolves when the result is durable. Rejects with a
+   * `CodecError` or a `DiskError`.
+   */
+  merge(bytes: Uint8Array): Promise<void>;
+}
+
+export interface SharedDocumentExchangeParts {
+  readonly name: SharedDocumentName;
+  readonly clock: Clock;
+  readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature' | 'isConnected'>;
+  readonly others: () => readonly number[];
+  readonly replica: SharedDocumentReplica;
+}
+
+export class SharedDocumentExchange {
+  readonly #parts: SharedDocumentExchangeParts;
+  readonly #protocol: Protocol;
+  /** For each peer, the version of this node's document that the peer is known to have. */
+  readonly #confirmed = new Map<number, Uint8Array>();
+  /** Peers that have replied at least once since startup, or could not be contacted. */
+  readonly #tried = new Set<number>();
+  readonly #retrying = new Set<number>();
+  #onTried: () => void = () => {};
+  #retry: Timer | undefined;
+  #isClosed = false;
+
+  constructor(parts: SharedDocumentExchangeParts) {
+    const { handlers } = parts.peers;
+    this.#parts = parts;
+    this.#protocol = PROTOCOLS[parts.name];
+    handlers.onRequest(this.#protocol.request, (from, { document }) => this.#serve(from, document));
+    handlers.on('reached', (peer) => this.#onReached(peer));
+    handlers.on('lost', (peer) => this.#noteTried(peer));
+  }
+
+  /** Used at startup. Resolves after one exchange with every reachable peer, or after `CATCH_UP_MS`. */
+  caughtUp(): Promise<void> {
+    const { clock, others } = this.#parts;
+    return new Promise((resolve) => {
+      const late = clock.setTimer(CATCH_UP_MS, resolve);
+      this.#onTried = () => {
+        if (!others().every((actor) => this.#tried.has(actor))) return;
+        late.cancel();
+        resolve();
+      };
+      this.#onTried();
+    });
+  }
+
+  /**
+   * Sends the document to the peers after it has changed on this node. Resolves when every connected peer has
+   * stored the change durably, or after `REPLY_MS`.
+   */
+  async spread(): Promise<void> {
+    await Promise.all(this.#behind().map((actor) => this.#exchange(actor)));
+  }
+
+  /**
+   * Merges the documents of a majority into this node's, which then has every change that a majority has stored.
+   * Resolves with false if too few members have replied within `REPLY_MS`.
+   */
+  readMajority(): Promise<boolean> {
+    const { peers, neededCount } = this.#quorum();
+    let replyCount = 0;
+    return new Promise((resolve) => {
+      if (neededCount === 0) resolve(true);
+      const exchanges = peers.map(async (actor) => {
+        if ((await this.#exchange(actor)) && (replyCount += 1) === neededCount) resolve(true);
+      });
+      void runInBackground(
+        this.#parts.clock,
+        Promise.all(exchanges).finally(() => resolve(false)),
+      );
+    });
+  }
+
+  /** Like `spread`, and resolves with whether a majority has confirmed that it stores the document. */
+  async writeMajority(): Promise<boolean> {
+    const { peers, neededCount } = this.#quorum();
+    const outcomes = await Promise.all(peers.map((actor) => this.#exchange(actor)));
+    return outcomes.filter(Boolean).length >= neededCount;
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    this.#retry?.cancel();
+  }
+
+  /**
+   * Exchanges the document with a peer that has just connected. The peer may have lost its disk or changed the document
+   * since the last exchange.
+   */
+  #onReached(actor: number): void {
+    this.#confirmed.delete(actor);
+    if (this.#parts.peers.hasFeature(actor, this.#protocol.feature) && this.#parts.replica.isEmpty !== true)
+      void runInBackground(this.#parts.clock, this.#exchange(actor));
+    else this.#noteTried(actor);
+  }
+
+  async #serve(from: number, document: Uint8Array): Promise<ReplyBody> {
+    const problem = await this.#take(from, document);
+    if (problem !== undefined)
+      return refusalReply(problem instanceof DiskError ? 'disk-full' : 'bad-message', problem.message);
+    const { bytes } = this.#parts.replica;
+    const kind = this.#protocol.reply;
+    return isSame(bytes, document) ? { kind } : { kind, document: bytes };
+  }
+
+  #noteTried(actor: number): void {
+    this.#tried.add(actor);
+    this.#onTried();
+  }
+
+  /** Returns the connected peers that keep the document, and how many of them make a majority with this node. */
+  #quorum(): { readonly peers: readonly number[]; readonly neededCount: number } {
+    const { others, peers } = this.#parts;
+    const connected = others().filter((actor) => peers.hasFeature(actor, this.#protocol.feature));
+    const absent = others().filter((actor) => !connected.includes(actor) && !peers.isConnected(actor));
+    return { peers: connected, neededCount: Math.floor((1 + connected.length + absent.length) / 2) };
+  }
+
+  #behind(): number[] {
+    const { others, peers, replica } = this.#parts;
+    if (replica.isEmpty === true) return [];
+    return others().filter(
+      (actor) => peers.hasFeature(actor, this.#protocol.feature) && this.#confirmed.get(actor) !== replica.bytes,
+    );
+  }
+
+  /** Resolves with whether the peer has stored this node's document, and this node the peer's. */
+  async #exchange(actor: number): Promise<boolean> {
+    const { clock, peers, replica } = this.#parts;
+    const document = replica.bytes;
+    const reply = await peers.ask(actor, { kind: this.#protocol.request, document }, clock.monotonicMs() + REPLY_MS);
+    let isComplete = false;
+    if (typeof reply !== 'string' && reply.kind === this.#protocol.reply && !this.#isClosed) {
+      const merged = ('document' in reply ? reply.document : undefined) ?? document;
+      isComplete = (await this.#take(actor, merged)) === undefined;
+    }
+    this.#noteTried(actor);
+    this.#retryLater();
+    return isComplete;
+  }
+
+  /**
+   * Merges a peer's document into this node's. Returns the error if it is malformed, or if the result could
+   * not be stored.
+   */
+  async #take(from: number, document: Uint8Array): Promise<CodecError | DiskError | undefined> {
+    const { replica } = this.#parts;
+    try {
+      await replica.merge(document);
+      if (isSame(replica.bytes, document)) this.#confirmed.set(from, replica.bytes);
+      return undefined;
+    } catch (error) {
+      if (!(error instanceof CodecError || error instanceof DiskError)) throw error;
+      return error;
+    } finally {
+      this.#retryLater();
+    }
+  }
+
+  #retryLater(): void {
+    if (this.#isClosed || this.#retry !== undefined || this.#behind().length === 0) return;
+    const { clock } = this.#parts;
+    this.#retry = clock.setTimer(RETRY_MS, () => {
+      this.#retry = undefined;
+      for (const actor of this.#behind().filter((one) => !this.#retrying.has(one))) {
+        this.#retrying.add(actor);
+        void runInBackground(
+          clock,
+          this.#exchange(actor).finally(() => this.#retrying.delete(actor)),
+        );
+      }
+    });
+  }
+}
+
+function isSame(a: Uint8Array, b: Uint8Array): boolean {
+  return equalBytes(a, 0, a.length, b, 0, b.length);
+}

@@ -1,0 +1,40 @@
+/** Exchanges the members' reports for the live page. The server defines their content. */
+import { FEATURE_DASHBOARD_REPORTS } from '@torc/base/ports/transport';
+import type { Clock } from '@torc/base/ports/clock';
+import { refusalReply } from './peer-request.ts';
+import type { Peers } from './peers.ts';
+
+const TIMEOUT_MS = 2000;
+
+/** With `unsupported`, the member runs an older release or is an embedded node. */
+export type NoReportReason = 'unreachable' | 'timed-out' | 'starting' | 'unsupported';
+
+export class PeerDashboardReports {
+  /** Supplies this node's report. Until it is set, peers' requests are declined. */
+  source: ((isDetailed: boolean) => Uint8Array) | undefined;
+  readonly #clock: Clock;
+  readonly #peers: Peers;
+
+  constructor({ clock, peers }: { readonly clock: Clock; readonly peers: Peers }) {
+    this.#clock = clock;
+    this.#peers = peers;
+    peers.handlers.onRequest('ask-report', (_, { isDetailed }) => {
+      if (this.source === undefined) return refusalReply('stopped', 'this node does not serve clients yet');
+      return { kind: 'report', document: this.source(isDetailed) };
+    });
+  }
+
+  /** Fetches the report of another member. */
+  ask(actor: number, isDetailed: boolean): Promise<Uint8Array | NoReportReason> {
+    const peers = this.#peers;
+    return new Promise((resolve) => {
+      if (!peers.isConnected(actor) || peers.isDown(actor)) return resolve('unreachable');
+      if (!peers.hasFeature(actor, FEATURE_DASHBOARD_REPORTS)) return resolve('unsupported');
+      peers.request(actor, { kind: 'ask-report', isDetailed }, this.#clock.monotonicMs() + TIMEOUT_MS, (answer) => {
+        if (typeof answer === 'string') resolve(answer === 'timed-out' ? answer : 'unreachable');
+        // Copy the document, because the connection reuses its receive buffer.
+        else resolve(answer.kind === 'report' ? new Uint8Array(answer.document) : 'starting');
+      });
+    });
+  }
+}

@@ -1,0 +1,120 @@
+/** The write set of a `KeyLock`. It outlasts the slices that use it, and remembers the keys that they access. */
+import type { TorcRecord } from '@torc/base/record/record';
+import type { VersionVector } from '@torc/base/record/version-vector';
+import type { CollectionId, CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
+import type { Collection } from '@torc/collections/collection';
+import type { CollectionTemplate } from '@torc/collections/template';
+import type { EngineKey } from '@torc/storage/key';
+import type { RecordStore } from './record-store.ts';
+import { ScratchBuffer } from './scratch-buffer.ts';
+import { type VersionToWrite, type ReadView, ValueCopier } from './views.ts';
+import { WriteSet } from './write-set.ts';
+
+export interface UncommittedCollection {
+  readonly db: number;
+  readonly identity: CollectionIdAndHashSeed;
+}
+
+/** The capacity of a `HashValues`. It exceeds the number of keys in one command. */
+const MAX_HASH_VALUES: number = 2 * 1024 * 1024;
+
+/** A set of hash values, which counts as containing all values once it is full. */
+class HashValues {
+  readonly #values = new Set<number>();
+
+  add(value: number): void {
+    if (this.#values.size < MAX_HASH_VALUES) this.#values.add(value);
+  }
+
+  has(value: number): boolean {
+    return this.#values.size >= MAX_HASH_VALUES || this.#values.has(value);
+  }
+}
+
+export class KeyLockWriteSet extends WriteSet {
+  protected override readonly copiesPages = true;
+  readonly created: UncommittedCollection[] = [];
+  /** Whether a key that was passed to `noteExpired` has been accessed, before or after that call. */
+  hasAccessedExpired = false;
+  /** The same for `noteExpiredField`. */
+  hasAccessedExpiredField = false;
+  readonly #expiredHashes = new HashValues();
+  readonly #expiredFieldHashes = new HashValues();
+  readonly #trimmed: { readonly db: number; readonly id: CollectionId }[] = [];
+  readonly #hashes = new HashValues();
+  readonly #positions = new HashValues();
+  readonly #store: RecordStore;
+
+  constructor(store: RecordStore) {
+    super(store, new ScratchBuffer(), new ValueCopier());
+    this.#store = store;
+  }
+
+  /** Compares two hash values, because a million keys would often collide with other keys in one. */
+  hasAccessed(key: EngineKey): boolean {
+    return this.#positions.has(key.position) && this.#hashes.has(this.#store.hashOf(key));
+  }
+
+  noteExpired(key: EngineKey): void {
+    this.#expiredHashes.add(this.#store.hashOf(key));
+    if (this.hasAccessed(key)) this.hasAccessedExpired = true;
+  }
+
+  noteExpiredField(key: EngineKey): void {
+    this.#expiredFieldHashes.add(this.#store.hashOf(key));
+    if (this.hasAccessed(key)) this.hasAccessedExpiredField = true;
+  }
+
+  override read(key: EngineKey, into: ReadView): boolean {
+    this.access(key);
+    return super.read(key, into);
+  }
+
+  override record(key: EngineKey): TorcRecord | undefined {
+    this.access(key);
+    return super.record(key);
+  }
+
+  /** A write also depends on the stored record, whose timestamp it must exceed. */
+  override write(key: EngineKey, next: VersionToWrite, context?: VersionVector): void {
+    this.access(key);
+    super.write(key, next, context);
+  }
+
+  override newCollection(key: EngineKey, template: CollectionTemplate): Collection {
+    this.access(key);
+    return super.newCollection(key, template);
+  }
+
+  override newIdentity(db: number, position: number): CollectionIdAndHashSeed {
+    const identity = super.newIdentity(db, position);
+    this.created.push({ db, identity });
+    return identity;
+  }
+
+  /** The collector must not look for the detached pages before they are stored. */
+  override detached(db: number, id: CollectionId): void {
+    this.#trimmed.push({ db, id });
+  }
+
+  /** Only the pages of collections that had no pages before can be stored early. */
+  get storableBytes(): number {
+    return this.bytesIfOnlyPagesOf((id) => this.created.some(({ identity }) => identity.stamp === id.stamp));
+  }
+
+  /** Called at the end of each slice. The writes stay buffered. */
+  override apply(): void {}
+
+  store(): void {
+    super.apply();
+    for (const { db, id } of this.#trimmed) super.detached(db, id);
+  }
+
+  access(key: EngineKey): void {
+    const hash = this.#store.hashOf(key);
+    if (this.#expiredHashes.has(hash)) this.hasAccessedExpired = true;
+    if (this.#expiredFieldHashes.has(hash)) this.hasAccessedExpiredField = true;
+    this.#hashes.add(hash);
+    this.#positions.add(key.position);
+  }
+}

@@ -1,0 +1,44 @@
+/**
+ * The types of the membership changes that an operator can request. To add a node, the operator gives only its address.
+ * The node's other attributes are then fetched from that address.
+ */
+import type { MemberAddress } from '@torc/base/address';
+import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
+import type { PlanWithEstimate } from '@torc/commands/admin/ring/duration-estimate';
+import type { ChangeRequest, ChangeStatus, RefusedChange } from '@torc/node/admin/change-results';
+import { AskError } from '../net/ask-server.ts';
+import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
+import { queryCandidate } from './query-candidate.ts';
+import type { PinnedDatabaseLayouts } from '../settings/database-list.ts';
+import type { JoinCandidate, ReleaseFeatures } from './peer-requests.ts';
+
+export type MembershipChangeCommand =
+  /** `pins` are allowed only when the addition converts a standalone node into a ring. */
+  | { readonly kind: 'add'; readonly at: MemberAddress; readonly pins?: PinnedDatabaseLayouts }
+  | { readonly kind: 'replace'; readonly node: string; readonly at: MemberAddress }
+  | Exclude<ChangeRequest, { readonly kind: 'add' | 'replace' }>;
+
+export interface MembershipChangeHandler {
+  /** Computes the plan for a membership change, without applying the change. */
+  plan(order: MembershipChangeCommand): Promise<PlanWithEstimate | RefusedChange>;
+  /** Applies a membership change. Resolves when the ring has agreed on the change and replicas begin to move. */
+  apply(order: MembershipChangeCommand): Promise<ChangeStatus | RefusedChange>;
+}
+
+/** Refuses a new member for a ring that may have collections, if its release cannot store them. */
+export function refusalIfReleaseTooOld(node: string, { features = [] }: ReleaseFeatures): RefusedChange | undefined {
+  if (features.includes(FEATURE_COLLECTIONS)) return undefined;
+  return { refused: 'invalid', message: `${node} runs an older release that stores only strings: upgrade it first` };
+}
+
+export async function queryJoiningNodeOrRefuse(
+  dialer: PeerDialer,
+  at: MemberAddress,
+): Promise<JoinCandidate | RefusedChange> {
+  try {
+    return await queryCandidate(dialer, at);
+  } catch (error) {
+    if (!(error instanceof AskError)) throw error;
+    return { refused: 'unknown', message: error.line };
+  }
+}

@@ -1,0 +1,59 @@
+/**
+ * Finds the layouts with which a listed ring was created. They are part of its cluster id, and their default has
+ * changed between releases. A member on an empty disk therefore cannot tell from its own settings which ring it belongs
+ * to, and asks the other members.
+ */
+import { type InitialDatabaseLayouts, initialDatabaseLayouts } from '@torc/node/membership/initial-database-layouts';
+import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
+import { requestAddresses } from './member-requests.ts';
+import { parseDatabaseList } from '../settings/database-list.ts';
+import { expectedMembership, type ListedMember, type RingSettings } from '../settings/peer-list.ts';
+
+/** It is short, so that an unreachable member does not delay the start. */
+const TIMEOUT_MS = 1000;
+
+/** The layouts that `npm start` and the deployment files of 0.2 chose, and the default before 0.3. */
+export const LEGACY_SHARDING_LAYOUTS: readonly InitialDatabaseLayouts[] = [
+  { unsharded: parseDatabaseList('1-15'), shardsOnGrowth: false },
+  { unsharded: [], shardsOnGrowth: false },
+];
+
+export interface ShardingLayoutCandidate {
+  readonly clusterId: string;
+  readonly settings: RingSettings;
+}
+
+/**
+ * Returns the configured layouts, followed by those that the node accepts instead. All nodes rank the alternatives
+ * alike, and accept only later ones, so two new nodes never swap their choices.
+ */
+export function shardingLayoutCandidates(
+  members: readonly ListedMember[],
+  configured: RingSettings,
+): ShardingLayoutCandidate[] {
+  const candidateOf = (settings: RingSettings): ShardingLayoutCandidate => ({
+    clusterId: expectedMembership(members, '', false, settings).clusterId,
+    settings,
+  });
+  const own = candidateOf(configured);
+  const usual = [initialDatabaseLayouts({}, members.length, configured.buckets), ...LEGACY_SHARDING_LAYOUTS];
+  const ranked = usual.map((layouts) => candidateOf({ ...configured, ...layouts }));
+  return [own, ...ranked.slice(ranked.findLastIndex(({ clusterId }) => clusterId === own.clusterId) + 1)];
+}
+
+/** Returns the last of the candidates whose ring one of `others` is running. */
+export async function findShardingLayoutOfPeers(
+  dialer: PeerDialer,
+  others: readonly ListedMember[],
+  candidates: readonly ShardingLayoutCandidate[],
+): Promise<ShardingLayoutCandidate | undefined> {
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  const replies = await Promise.all(
+    candidates.flatMap(({ clusterId }) =>
+      others.map((address) =>
+        requestAddresses(dialer, { question: { kind: 'roll-call', clusterId }, signal, address }),
+      ),
+    ),
+  );
+  return candidates.findLast(({ clusterId }) => replies.some((reply) => reply?.clusterId === clusterId));
+}

@@ -1,0 +1,115 @@
+/**
+ * Chooses the ring of a member that is listed in `--peers`, among those that differ only in their layouts
+ * (`sharding-layout-candidates.ts`). If no other member is up, a new node must still start, so it assumes its own
+ * settings. It can revise that choice until it has met a member (`@torc/node/membership/unconfirmed`).
+ */
+import { DamageError, DiskError } from '@torc/base/errors';
+import type { Clock, Timer } from '@torc/base/ports/clock';
+import type { Disk } from '@torc/base/ports/disk';
+import type { EnrolOptions } from '@torc/node/membership/enrol';
+import { type DirectoryIdentity, readIdentity } from '@torc/node/membership/identity-file';
+import { readTopology } from '@torc/node/membership/topology-file';
+import { reenrolUnconfirmedDirectory, readIdentityIfUnconfirmed } from '@torc/node/membership/unconfirmed';
+import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
+import {
+  type ShardingLayoutCandidate,
+  shardingLayoutCandidates,
+  findShardingLayoutOfPeers,
+} from './sharding-layout-candidates.ts';
+import { expectedMembership, type ListedMember, type RingSettings } from '../settings/peer-list.ts';
+
+const POLL_MS = 500;
+
+interface Listed extends RingSettings {
+  readonly node: string;
+  readonly members: readonly ListedMember[];
+  readonly mayFound: boolean;
+  readonly foundClusterId?: string;
+}
+
+export class ShardingLayoutSelector {
+  readonly #listed: Listed;
+  readonly #dialer: PeerDialer;
+  readonly #candidates: readonly ShardingLayoutCandidate[];
+  #watch: { readonly disk: Disk; onWrongRing(clusterId: string): void } | undefined;
+  #timer: Timer | undefined;
+
+  constructor(listed: Listed, dialer: PeerDialer) {
+    this.#listed = listed;
+    this.#dialer = dialer;
+    this.#candidates = shardingLayoutCandidates(listed.members, listed);
+  }
+
+  /** Returns the ring in which to enrol a new directory. Moves an unconfirmed one to the ring of the other members. */
+  async choose(disk: Disk): Promise<EnrolOptions> {
+    if (readIdentity(disk) === undefined) return this.#expected(await this.#running(this.#candidates.slice(1)));
+    const identity = revisable(disk);
+    if (identity === undefined) return this.#expected(undefined);
+    const alternatives = this.#alternativesTo(identity);
+    // The topology names another ring than the identity if an earlier start crashed while it enrolled again.
+    const isKnown = ({ clusterId }: ShardingLayoutCandidate): boolean =>
+      clusterId === this.#listed.foundClusterId || clusterId === readTopology(disk)?.clusterId;
+    const chosen = alternatives.findLast(isKnown) ?? (await this.#running(alternatives));
+    if (chosen !== undefined) await reenrolUnconfirmedDirectory(disk, identity, this.#expected(chosen));
+    return this.#expected(chosen);
+  }
+
+  /** Calls `onWrongRing` if the other members turn out to run another ring. A restart can then join that ring. */
+  watch(clock: Clock, disk: Disk, onWrongRing: (clusterId: string) => void): void {
+    this.#watch = { disk, onWrongRing };
+    if (this.#listed.members.length > 1) this.#pollLater(clock);
+  }
+
+  /** Reports that a peer runs the ring with this id. If this node should be in that ring, `onWrongRing` is called. */
+  noteRunning(clusterId: string): void {
+    const isAlternative = (candidate: ShardingLayoutCandidate): boolean => candidate.clusterId === clusterId;
+    if (this.#candidates.slice(1).some(isAlternative) && this.#openAlternatives().some(isAlternative))
+      this.#watch?.onWrongRing(clusterId);
+  }
+
+  close(): void {
+    this.#watch = undefined;
+    this.#timer?.cancel();
+  }
+
+  #pollLater(clock: Clock): void {
+    const alternatives = this.#openAlternatives();
+    if (alternatives.length === 0) return;
+    const poll = async (): Promise<void> => {
+      const running = await this.#running(alternatives);
+      if (running !== undefined) this.noteRunning(running.clusterId);
+      this.#pollLater(clock);
+    };
+    this.#timer = clock.setTimer(POLL_MS, () => void poll());
+  }
+
+  #openAlternatives(): readonly ShardingLayoutCandidate[] {
+    const identity = this.#watch && revisable(this.#watch.disk);
+    return identity === undefined ? [] : this.#alternativesTo(identity);
+  }
+
+  #alternativesTo({ clusterId, node }: DirectoryIdentity): readonly ShardingLayoutCandidate[] {
+    const at = this.#candidates.findIndex((candidate) => candidate.clusterId === clusterId);
+    return at < 0 || node !== this.#listed.node ? [] : this.#candidates.slice(at + 1);
+  }
+
+  #running(candidates: readonly ShardingLayoutCandidate[]): Promise<ShardingLayoutCandidate | undefined> {
+    const others = this.#listed.members.filter(({ node }) => node !== this.#listed.node);
+    return findShardingLayoutOfPeers(this.#dialer, others, candidates);
+  }
+
+  #expected(chosen: ShardingLayoutCandidate | undefined): EnrolOptions {
+    const { members, node, mayFound } = this.#listed;
+    return expectedMembership(members, node, mayFound, chosen?.settings ?? this.#listed);
+  }
+}
+
+/** A directory with unreadable files is not revised. The node reports or salvages these files when it opens them. */
+function revisable(disk: Disk): DirectoryIdentity | undefined {
+  try {
+    return readIdentityIfUnconfirmed(disk);
+  } catch (error) {
+    if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
+    return undefined;
+  }
+}

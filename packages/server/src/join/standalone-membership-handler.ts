@@ -1,0 +1,180 @@
+/**
+ * Handles membership changes on a standalone node. The node converts itself into a one-member ring when another node is
+ * first added. The conversion is irreversible, so the request is fully validated beforehand.
+ */
+import type { MemberAddress } from '@torc/base/address';
+import { withDurationEstimate, type PlanWithEstimate } from '@torc/commands/admin/ring/duration-estimate';
+import { planAddingNodeToStandalone } from '@torc/node/admin/first-addition';
+import type { ChangeStatus, RefusedChange } from '@torc/node/admin/change-results';
+import { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
+import {
+  type InitialDatabaseLayouts,
+  initialDatabaseLayouts,
+  type PinnedDatabaseLayouts,
+} from '@torc/node/membership/initial-database-layouts';
+import { DEFAULT_PARTITION_COUNT, UNSHARDED_PARTITION_COUNT } from '@torc/node/membership/first-topology';
+import type { TorcNode } from '@torc/node/node';
+import { PeerDialer } from '../peer-auth/peer-dialer.ts';
+import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
+import { databaseListText } from '../settings/database-list.ts';
+import { havePortConflict } from './bootstrap-registry.ts';
+import {
+  queryJoiningNodeOrRefuse,
+  type MembershipChangeHandler,
+  type MembershipChangeCommand,
+  refusalIfReleaseTooOld,
+} from './membership-change-handler.ts';
+import type { ListedMember } from '../settings/peer-list.ts';
+import type { JoinCandidate } from './peer-requests.ts';
+import { toJoiningNode } from './topology-members.ts';
+
+export interface StandaloneMembershipHandlerParts {
+  readonly node: TorcNode;
+  readonly credentials: PeerCredentials;
+  /** Whether a node may join on its own request, without `torc add`. */
+  readonly admitsAny: boolean;
+  readonly freeBytes: () => number;
+  /**
+   * Returns the entry that this standalone node would have in a ring's member list. Returns a refusal if the node's
+   * settings do not allow it to become a ring member.
+   */
+  readonly asMember: () => ListedMember | RefusedChange;
+  /** Converts the node into a one-member ring, and returns the handler for that ring's membership changes. */
+  readonly becomeRing: (layouts: InitialDatabaseLayouts) => Promise<MembershipChangeHandler | RefusedChange>;
+}
+
+/**
+ * Maximum attempts to apply a membership change after this node has become a ring. Each attempt waits a few seconds for
+ * the new ring to become available.
+ */
+const MAX_ATTEMPTS = 3;
+
+export class StandaloneMembershipHandler implements MembershipChangeHandler {
+  readonly #parts: StandaloneMembershipHandlerParts;
+  #conversion: Promise<MembershipChangeHandler | RefusedChange> | undefined;
+
+  constructor(parts: StandaloneMembershipHandlerParts) {
+    this.#parts = parts;
+  }
+
+  async plan(order: MembershipChangeCommand): Promise<PlanWithEstimate | RefusedChange> {
+    const checked = order.kind === 'add' ? await this.#check(order.at) : STANDALONE_REFUSAL;
+    if ('refused' in checked) return checked;
+    const { name, member, freeBytes, bytes } = checked;
+    const { unsharded } = this.#layouts(order.kind === 'add' ? order.pins : undefined);
+    const warnings = conversionWarnings(this.#parts.node, unsharded);
+    const replicas = DEFAULT_PARTITION_COUNT + (unsharded.length === 0 ? 0 : UNSHARDED_PARTITION_COUNT);
+    const after = { replicasAfter: replicas, bytesAfter: bytes };
+    const members = [
+      { node: name, replicasBefore: replicas, bytesBefore: bytes, ...after, freeBytes: this.#parts.freeBytes() },
+      { node: member.node, replicasBefore: 0, bytesBefore: 0, ...after, freeBytes },
+    ];
+    const transfers = [{ from: name, to: member.node, replicas, bytes }];
+    const state = { imbalanceBefore: 0, imbalanceAfter: 0, isDead: false, isFullyReplicated: false };
+    return withDurationEstimate(
+      { epoch: 0, replicas, bytes, transfers, members, violations: [], warnings, ...state },
+      [],
+    );
+  }
+
+  async apply(order: MembershipChangeCommand): Promise<ChangeStatus | RefusedChange> {
+    if (order.kind !== 'add') return STANDALONE_REFUSAL;
+    const ring = await this.#ringFor(order.at, order.pins);
+    if ('refused' in ring) return ring;
+    for (let attempt = 1; ; attempt += 1) {
+      const outcome = await ring.apply({ kind: 'add', at: order.at });
+      if (!('refused' in outcome)) return outcome;
+      if (outcome.refused === 'unavailable' && attempt < MAX_ATTEMPTS) continue;
+      return {
+        ...outcome,
+        message: `${outcome.message}. This node has already been converted into a one-member ring, which cannot be undone`,
+      };
+    }
+  }
+
+  /**
+   * Converts this standalone node into a ring, so that the node at address `at` can join it. Returns a refusal if nodes
+   * may not join on their own request.
+   */
+  convertForJoiner(at: MemberAddress): Promise<MembershipChangeHandler | RefusedChange> {
+    return this.#parts.admitsAny ? this.#ringFor(at) : Promise.resolve(NOT_ADDED);
+  }
+
+  /** Converts this node into a ring, if a suitable second member is waiting at this address. */
+  async #ringFor(at: MemberAddress, pins?: PinnedDatabaseLayouts): Promise<MembershipChangeHandler | RefusedChange> {
+    const checked = await this.#check(at);
+    if ('refused' in checked) return checked;
+    this.#conversion ??= this.#parts.becomeRing(this.#layouts(pins));
+    const ring = await this.#conversion;
+    if ('refused' in ring) this.#conversion = undefined;
+    return ring;
+  }
+
+  #layouts(pins: PinnedDatabaseLayouts = {}): InitialDatabaseLayouts {
+    return initialDatabaseLayouts(pins, 1, this.#parts.node.buckets);
+  }
+
+  async #check(
+    at: MemberAddress,
+  ): Promise<(JoinCandidate & { readonly name: string; readonly bytes: number }) | RefusedChange> {
+    const { node, credentials } = this.#parts;
+    if (this.#conversion === undefined && node.wasMember) return COPIED_DIRECTORY;
+    const own = this.#parts.asMember();
+    if ('refused' in own) return own;
+    const name = own.node;
+    const candidate = await queryJoiningNodeOrRefuse(new PeerDialer(name, credentials), at);
+    if ('refused' in candidate) return candidate;
+    const tooOld = refusalIfReleaseTooOld(candidate.member.node, candidate);
+    if (tooOld !== undefined) return tooOld;
+    const { member, freeBytes } = candidate;
+    if (member.node === name || member.hostLabel === name) {
+      return {
+        refused: 'invalid',
+        message: `this node will be named ${name}, and the new node uses that name too: give the new node a different --node and --host-label`,
+      };
+    }
+    if (havePortConflict(own, member)) {
+      return {
+        refused: 'invalid',
+        message: `${member.node} advertises the address of this node: correct its --advertise`,
+      };
+    }
+    const { tableBytes, memtableUsedBytes } = node.figures().engine;
+    const bytes = tableBytes + memtableUsedBytes;
+    const founder = { ...toJoiningNode(own), storedBytes: bytes, freeBytes: this.#parts.freeBytes() };
+    const plan = await planAddingNodeToStandalone(founder, { ...toJoiningNode(member), freeBytes });
+    return 'refused' in plan ? plan : { ...candidate, name, bytes };
+  }
+}
+
+/** Tells the operator what changes for clients when this standalone node becomes a ring. */
+function conversionWarnings(node: TorcNode, unsharded: readonly number[]): string[] {
+  const sharded = node.buckets.map(({ db }) => db).filter((db) => !unsharded.includes(db));
+  const affected = sharded.filter((db) => node.uses.of(db).fails !== null);
+  const layouts =
+    sharded.length === 0
+      ? 'Every database stays unsharded, so a transaction or script may use any keys of one database'
+      : `Unsharded databases: ${databaseListText(unsharded)}. Sharded databases: ${databaseListText(sharded)}; in these, commands that change several keys atomically need those keys in one slot, or fail with CROSSSLOT`;
+  return [
+    `the node permanently becomes a ring member. ${layouts}`,
+    ...multiSlotUsageWarnings(new Map(sharded.map((db) => [db, node.uses.of(db)])), node.wallMs()),
+    ...(affected.length === 0 ? [] : [`to keep these commands working, do not shard ${databaseListText(affected)}`]),
+    'a ring of two members needs both for a majority: add a third to tolerate a failure',
+  ];
+}
+
+const STANDALONE_REFUSAL: RefusedChange = {
+  refused: 'invalid',
+  message: 'this is a standalone node: use torc add to add a second member',
+};
+
+const NOT_ADDED: RefusedChange = {
+  refused: 'invalid',
+  message: 'this node runs with --admit added: start the new node with --standby, and use torc add',
+};
+
+const COPIED_DIRECTORY: RefusedChange = {
+  refused: 'invalid',
+  message:
+    "cannot create a ring from a copy of a member's data directory: start a ring on new directories, and copy the keys with a client",
+};

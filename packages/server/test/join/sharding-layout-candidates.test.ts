@@ -1,0 +1,28 @@
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import {
+  databaseListText,
+  initialDatabaseLayouts,
+  type PinnedDatabaseLayouts,
+  parseDatabaseList,
+} from '../../src/settings/database-list.ts';
+import { shardingLayoutCandidates } from '@torc/server/join/sharding-layout-candidates';
+import { parsePeerList } from '../../src/settings/peer-list.ts';
+
+function candidatesOf(count: number, pins: PinnedDatabaseLayouts): string[] {
+  const members = parsePeerList(Array.from({ length: count }, (_, n) => `n${n}=h${n}:17379`).join());
+  const candidates = shardingLayoutCandidates(members, initialDatabaseLayouts(pins, count));
+  assert.equal(new Set(candidates.map(({ clusterId }) => clusterId)).size, candidates.length);
+  return candidates.map(({ settings }) => databaseListText(settings.unsharded ?? []));
+}
+
+test("a node without sharding flags can also join a ring that uses an earlier release's default sharding", () => {
+  assert.deepEqual(candidatesOf(3, {}), ['0-15', '1-15', 'none']);
+  assert.deepEqual(candidatesOf(5, {}), ['1-15', 'none']);
+});
+
+test("fallback sharding layouts are ordered, so two nodes never adopt each other's", () => {
+  assert.deepEqual(candidatesOf(3, { unsharded: parseDatabaseList('1-15') }), ['1-15', 'none']);
+  assert.deepEqual(candidatesOf(3, { unsharded: [] }), ['none']);
+  assert.deepEqual(candidatesOf(3, { sharded: [15] }), ['0-14', '0-15', '1-15', 'none']);
+});
