@@ -14,7 +14,7 @@ import {
   wrongArity,
 } from './errors.ts';
 import { consistencyLevelOf } from './routing/levels.ts';
-import { canRunWholeDatabaseAtLeader } from './routing/common-hash-range-finder.ts';
+import { canRunWholeDatabaseAtLeader } from './routing/shared-hash-range.ts';
 import type { CommandTable } from './table/command-table.ts';
 import { MAX_QUEUED_BYTES, MAX_QUEUED_COMMANDS, type Transaction } from './transaction.ts';
 

@@ -4,7 +4,7 @@
  */
 import { dataViewOf } from '@torc/base/bytes';
 import { ByteRange } from '@torc/base/byte-range';
-import { Refusal } from '@torc/base/errors';
+import { ChangesTooLarge } from '@torc/base/errors';
 
 const CHUNK_BYTES: number = 64 * 1024;
 
@@ -14,8 +14,7 @@ const MAX_DRAFT_BYTES: number = 64 * 1024 * 1024;
 /** Throws a `Refusal` if one write set's drafts may not take this much memory. */
 export function checkPageDraftMemoryLimit(sizeBytes: number): void {
   if (sizeBytes <= MAX_DRAFT_BYTES) return;
-  const text = `a command or transaction may change at most ${MAX_DRAFT_BYTES} bytes of collections; nothing was written`;
-  throw new Refusal('value-too-long', text);
+  throw new ChangesTooLarge(`a command or transaction may change at most ${MAX_DRAFT_BYTES} bytes of collections`);
 }
 
 export class PageDraftJournal {

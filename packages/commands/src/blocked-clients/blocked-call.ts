@@ -18,7 +18,7 @@ import { encodeForwarded } from '../routing/wire-format.ts';
 import { isStillBlockedReply, blockingRetryArgsOf } from '../routing/empty-attempt.ts';
 import { encodeErrorReply } from '../routing/reply-from-leader-result.ts';
 import { isError } from '../routing/reply-parsing.ts';
-import { CROSS_SLOT, routingErrorReply, CommonHashRangeFinder } from '../routing/common-hash-range-finder.ts';
+import { CROSS_SLOT, routingErrorReply, SharedHashRangeFinder } from '../routing/shared-hash-range.ts';
 import type { Session } from '../session.ts';
 import { MultiKeyReplyBuilder } from './multi-key-reply-builder.ts';
 import {
@@ -135,7 +135,7 @@ export class BlockedCall {
       this.#begin(part);
       return tryBlockingCommandLocally(call, this.command, onResult);
     }
-    const place = new CommonHashRangeFinder(ringHost.leaders);
+    const place = new SharedHashRangeFinder(ringHost.leaders);
     place.addKeys(call, this.command);
     if (place.problem === CROSS_SLOT && this.command.blocking.forKey !== undefined) return this.#divide(part);
     const mayRedirect = this.#mayRedirect && !this.hasWaited && this.#parts.length === 1;

@@ -18,7 +18,7 @@ import { execute } from '../execute.ts';
 import { toReplyRenderer, type ReplyRenderer, renderException } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { forward } from '../routing/forward.ts';
-import { isForwarded } from '../routing/common-hash-range-finder.ts';
+import { isForwarded } from '../routing/shared-hash-range.ts';
 import { Session } from '../session.ts';
 import { BlockedCall } from '../blocked-clients/blocked-call.ts';
 import type { DecodingReplyBuffer } from './decoding-reply-buffer.ts';

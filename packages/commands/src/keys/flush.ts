@@ -76,9 +76,10 @@ function allDatabases({ node }: Call): number[] {
 function* flushInTransaction(call: Call): SlicedWorkSteps {
   const { db, keyspace, next, reply } = call;
   if (!hasValidMode(call)) return reply.error(SYNTAX_ERROR);
+  const earlierBytes = keyspace.pendingBytes;
   const remove = ({ bytes, start, end }: EngineKey): boolean => {
     keyspace.write(db, bytes, start, end, next.deletion());
-    if (keyspace.pendingBytes > MAX_CHANGE_BYTES) throw new CommandAborted(TOO_LARGE);
+    if (keyspace.pendingBytes - earlierBytes > MAX_CHANGE_BYTES) throw new CommandAborted(TOO_LARGE);
     return false;
   };
   yield* keysSeenByTransaction(call).list({ from: 0, maxKeys: Infinity, onExpired: remove }, remove);

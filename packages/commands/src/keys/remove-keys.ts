@@ -8,7 +8,7 @@ import { encodeForwarded } from '../routing/wire-format.ts';
 import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendCallToLeaders } from '../routing/send.ts';
-import { unroutableError } from '../routing/common-hash-range-finder.ts';
+import { unroutableError } from '../routing/shared-hash-range.ts';
 import { OK_REPLY } from '../table/row.ts';
 
 /** Maximum attempts per delete. Deletes are idempotent, so one with an unknown outcome is retried too. */

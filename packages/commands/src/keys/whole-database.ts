@@ -17,11 +17,7 @@ import { recordWholeDatabaseUse } from '../routing/multi-slot-use.ts';
 import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendCallToLeaders } from '../routing/send.ts';
-import {
-  canRunWholeDatabaseAtLeader,
-  isUnshardedDatabase,
-  unroutableError,
-} from '../routing/common-hash-range-finder.ts';
+import { canRunWholeDatabaseAtLeader, isUnshardedDatabase, unroutableError } from '../routing/shared-hash-range.ts';
 import { runWorkSteps, type SlicedWorkSteps } from '../slicing/sliced.ts';
 import { OK_REPLY, type Row } from '../table/row.ts';
 

@@ -14,7 +14,7 @@ import type { Session } from '../session.ts';
 import { onlyKeyArgument } from '../table/keys.ts';
 import { decodeArgs, encodeForwarded, hasPubSubMessages, replyOfResult, durationUsOf } from './wire-format.ts';
 import { consistencyLevelOf } from './levels.ts';
-import { CROSS_SLOT, routingErrorReply, CommonHashRangeFinder, unroutableError } from './common-hash-range-finder.ts';
+import { CROSS_SLOT, routingErrorReply, SharedHashRangeFinder, unroutableError } from './shared-hash-range.ts';
 import { leaderReplyOrReconstructed, messagesPublishedOnLeader } from './reply-from-leader-result.ts';
 import { readAcrossPartitions } from './cross-partition-mget.ts';
 import { runOnFetchedValues } from './fetched-values.ts';
@@ -74,7 +74,7 @@ export function targetHashRangeIdOf(call: Call, { leaders }: RingAccess, command
   if (command.forward !== undefined && command.script === undefined) return undefined;
   const whole = leaders.rangeIdAt(call.db, 0);
   if (whole === undefined || (isUnsharded(whole) && command.places === undefined)) return whole;
-  const place = new CommonHashRangeFinder(leaders);
+  const place = new SharedHashRangeFinder(leaders);
   place.addKeys(call, command);
   return place.problem === undefined ? place.rangeId : undefined;
 }

@@ -33,7 +33,7 @@ import {
 } from './wire-format.ts';
 import { appendBlockingRetryArgs } from './empty-attempt.ts';
 import { ScriptResendRequest } from './script-context.ts';
-import { unroutableError } from './common-hash-range-finder.ts';
+import { unroutableError } from './shared-hash-range.ts';
 
 /** A reply buffer that has grown beyond this size is released. */
 const KEEP_BYTES: number = 256 * 1024;

@@ -12,7 +12,7 @@ import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { FIRST_SCRIPT_KEY, hasSeveralKeys, keyArguments, MAX_INSPECTED_KEYS, onlyKeyArgument } from '../table/keys.ts';
 import type { Transaction } from '../transaction.ts';
-import { isUnshardedDatabase } from './common-hash-range-finder.ts';
+import { isUnshardedDatabase } from './shared-hash-range.ts';
 
 /** Keys are truncated to this length in a recorded example. */
 const SHOWN_KEY_BYTES = 40;

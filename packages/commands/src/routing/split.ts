@@ -13,7 +13,7 @@ import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { keyArguments } from '../table/keys.ts';
-import { CommonHashRangeFinder, CROSS_SLOT } from './common-hash-range-finder.ts';
+import { SharedHashRangeFinder, CROSS_SLOT } from './shared-hash-range.ts';
 import { elementByteRanges, isError, firstLineOf } from './reply-parsing.ts';
 
 /** The portion of a multi-key command that is sent to one leader. */
@@ -32,7 +32,7 @@ const SHOWN_BYTES = 64;
  */
 export function splitByPartition(call: Call, command: Command, leaders: RouterApi): readonly CommandPart[] | string {
   const { args, db } = call;
-  const place = new CommonHashRangeFinder(leaders);
+  const place = new SharedHashRangeFinder(leaders);
   place.addKeys(call, command);
   const { rangeId, problem } = place;
   if (rangeId === undefined) return problem ?? CROSS_SLOT;

@@ -25,7 +25,7 @@ import { messagesPublishedOnLeader, replyFromLeaderResult } from '../routing/rep
 import { firstLineOf } from '../routing/reply-parsing.ts';
 import { type ForwardedScriptSource, RESEND_REQUEST_PREFIX, type ScriptContext } from '../routing/script-context.ts';
 import { recordWriteForWaitCommand } from '../routing/send.ts';
-import { routingErrorReply, CommonHashRangeFinder, unroutableError } from '../routing/common-hash-range-finder.ts';
+import { routingErrorReply, SharedHashRangeFinder, unroutableError } from '../routing/shared-hash-range.ts';
 import type { Session } from '../session.ts';
 import type { QueuedCall } from '../table/keys.ts';
 import { type ResolvedScript, resolveScript } from './invocation.ts';
@@ -41,7 +41,7 @@ export function forwardScript(
 ): void {
   const { args, db, session } = call;
   const script = resolveScript(call, command);
-  const place = new CommonHashRangeFinder(leaders);
+  const place = new SharedHashRangeFinder(leaders);
   place.addKeys(call, command);
   const refusal = place.problem ?? (script.keyCount > 0 ? redirect?.(command) : undefined);
   const rangeId = place.rangeId ?? leaders.rangeIdAt(db, place.position);

@@ -5,8 +5,8 @@
  * An error that a command gives because of its arguments or its data goes to the script. If instead the node cannot
  * serve the command, or the script has written too much, the script is aborted and all its writes are dropped.
  */
-import { DamageError, DiskError } from '@torc/base/errors';
-import { MAX_CHANGE_BYTES, TooManyChanges } from '@torc/node/store/running-command';
+import { ChangesTooLarge, DamageError, DiskError } from '@torc/base/errors';
+import { MAX_CHANGE_BYTES } from '@torc/node/store/running-command';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { checkAndLogDenial } from '../acl/access-check.ts';
 import { CommandPermissions } from '../acl/command-permissions.ts';
@@ -18,7 +18,7 @@ import { CommandAborted, failureText, isNodeRejectingWrites, upgradeNeededError 
 import { conflictingCommandLock, conflictingFlushLock } from '../locked-keys.ts';
 import { RESTART_KEY_LOCKED } from '../restart.ts';
 import { ScriptSlotTracker } from '../routing/multi-slot-use.ts';
-import { isUnshardedDatabase } from '../routing/common-hash-range-finder.ts';
+import { isUnshardedDatabase } from '../routing/shared-hash-range.ts';
 import { Session } from '../session.ts';
 import type { ResolvedScript } from './invocation.ts';
 import type { CommandRequest } from './lua/bridge.ts';
@@ -108,9 +108,8 @@ export class ScriptCommandRunner {
     const { call } = this;
     const { failure, keyspace } = call;
     const writtenBytes = command.writes ? keyspace.pendingBytes - this.#earlierBytes : 0;
-    if ((command.writes && failure instanceof TooManyChanges) || writtenBytes > MAX_CHANGE_BYTES) {
-      throw scriptLimitError(`the script wrote more than ${MAX_CHANGE_BYTES} bytes`);
-    }
+    if (writtenBytes > MAX_CHANGE_BYTES) throw scriptLimitError(`the script wrote more than ${MAX_CHANGE_BYTES} bytes`);
+    if (command.writes && failure instanceof ChangesTooLarge) throw scriptLimitError(failure.limit);
     if (failure !== undefined && isNodeFailure(failure)) throw new CommandAborted(failureText(failure));
     if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;
     call.server.onScriptCommand(command, call);

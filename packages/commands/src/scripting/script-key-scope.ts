@@ -7,7 +7,7 @@ import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
 import { ScriptResendRequest } from '../routing/script-context.ts';
-import { withUnshardedDatabaseAdvice, CROSS_DATABASE, unroutableError } from '../routing/common-hash-range-finder.ts';
+import { withUnshardedDatabaseAdvice, CROSS_DATABASE, unroutableError } from '../routing/shared-hash-range.ts';
 import { keyArguments, onlyKeyArgument } from '../table/keys.ts';
 
 const OTHER_SLOT =

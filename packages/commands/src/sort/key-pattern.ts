@@ -13,7 +13,7 @@ import { CommandAborted } from '../errors.ts';
 import { hashFromCollection } from '../hashes/hash-access.ts';
 import { countHitOrMiss } from '../key-access.ts';
 import { recordSortPattern } from '../routing/multi-slot-use.ts';
-import { isUnshardedDatabase, withUnshardedDatabaseAdvice } from '../routing/common-hash-range-finder.ts';
+import { isUnshardedDatabase, withUnshardedDatabaseAdvice } from '../routing/shared-hash-range.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT a BY or GET pattern may name keys of other slots: put the hash tag of the sorted key before its *';

@@ -24,12 +24,12 @@ import type { RingAccess } from '../ring-access.ts';
 import { type TransactionCommand, encodeTransaction } from '../routing/wire-format.ts';
 import { snapshotCaller } from '../routing/forward.ts';
 import {
-  CommonHashRangeFinder,
+  SharedHashRangeFinder,
   CROSS_SLOT,
   canRunWholeDatabaseAtLeader,
   isForwarded,
   withUnshardedDatabaseAdvice,
-} from '../routing/common-hash-range-finder.ts';
+} from '../routing/shared-hash-range.ts';
 import {
   encodeErrorReply,
   messagesPublishedOnLeader,
@@ -97,7 +97,7 @@ class ForwardedExec {
   start(): void {
     if (this.#queue.some(lacksLeader)) return this.#settle(renderError(NO_SINGLE_LEADER));
     const steps = this.#steps;
-    const place = new CommonHashRangeFinder(this.#ringHost.leaders);
+    const place = new SharedHashRangeFinder(this.#ringHost.leaders);
     for (const { key } of this.#watched) place.addPosition(key.bucket, key.position);
     for (const { call, command } of steps) place.addKeys(call, command);
     // A script without declared keys runs with the other commands, or in slot 0 if they have no keys either.

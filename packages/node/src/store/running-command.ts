@@ -4,7 +4,7 @@
  * log batch that is being filled.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { Refusal } from '@torc/base/errors';
+import { ChangesTooLarge, Refusal } from '@torc/base/errors';
 import { type ChangesByteRange, changesInByteRange, byteRangeOfChanges } from '@torc/cluster/replication/changes';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { ByteSpan } from '@torc/collections/pages/span';
@@ -18,15 +18,6 @@ import { ExpiredFields } from './expired-fields.ts';
  * 512 KiB allows for version vectors that turn out longer than estimated.
  */
 export const MAX_CHANGE_BYTES: number = REPLICATION_LIMITS.changesBytes - 512 * 1024;
-
-export class TooManyChanges extends Refusal {
-  constructor() {
-    super(
-      'value-too-long',
-      `on a ring, a command or transaction may change at most ${MAX_CHANGE_BYTES} bytes; nothing was written`,
-    );
-  }
-}
 
 export class RunningCommand {
   /**
@@ -132,7 +123,8 @@ export class RunningCommand {
    */
   requireRoom(bytes: number): void {
     if (this.isActive && this.isHalted) throw new Refusal('disk-full', 'the disk is full: nothing was written');
-    if (this.isActive && this.#writtenBytes + bytes > MAX_CHANGE_BYTES) throw new TooManyChanges();
+    if (!this.isActive || this.#writtenBytes + bytes <= MAX_CHANGE_BYTES) return;
+    throw new ChangesTooLarge(`on a ring, a command or transaction may change at most ${MAX_CHANGE_BYTES} bytes`);
   }
 
   wrote(bytes: number): void {

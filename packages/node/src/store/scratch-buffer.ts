@@ -3,7 +3,7 @@
  * write sets reuse one buffer. A set that needs more gets a larger one of its own.
  */
 import { dataViewOf } from '@torc/base/bytes';
-import { Refusal } from '@torc/base/errors';
+import { ChangesTooLarge } from '@torc/base/errors';
 import { PageDraftJournal } from '@torc/collections/pages/draft-journal';
 
 const INITIAL_BYTES = 64 * 1024;
@@ -28,8 +28,7 @@ export class ScratchBuffer {
   /** Returns a copy that has room for `sizeBytes`, with the same journal. Throws a `Refusal` beyond the limit. */
   grownTo(sizeBytes: number): ScratchBuffer {
     if (sizeBytes > MAX_BYTES) {
-      const limit = `a transaction may write at most ${MAX_BYTES} bytes, including overwritten values`;
-      throw new Refusal('value-too-long', `${limit}; nothing was written`);
+      throw new ChangesTooLarge(`a transaction may write at most ${MAX_BYTES} bytes, including overwritten values`);
     }
     const larger = new ScratchBuffer(Math.min(MAX_BYTES, Math.max(sizeBytes, 2 * this.bytes.length)), this.journal);
     larger.bytes.set(this.bytes);

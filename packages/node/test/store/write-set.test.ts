@@ -8,7 +8,6 @@ import { EMPTY_LIST_TEMPLATE, pushElement, removeElements } from '@torc/collecti
 import { LOSS_MODES } from '@torc/sim/disk/loss';
 import { Memtable } from '@torc/storage/memtable/memtable';
 import type { Keyspace } from '../../src/store/keyspace.ts';
-import { TooManyChanges } from '../../src/store/running-command.ts';
 import { VersionToWrite } from '../../src/store/views.ts';
 import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
@@ -126,7 +125,7 @@ test("a value counts towards a leader's limit again when the write that replaced
       throw failure;
     };
     assert.throws(() => keyspace.atomically(replaceAndFail), failure);
-    assert.throws(() => writeMib(keyspace, 'another'), TooManyChanges);
+    assert.throws(() => writeMib(keyspace, 'another'), /on a ring, a command or transaction may change at most/);
   }));
 
 test('a transaction gives the same records as direct writes, and discards the writes of failed commands', async (t) => {

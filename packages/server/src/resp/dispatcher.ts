@@ -6,7 +6,7 @@ import { dispatch } from '@torc/commands/dispatch';
 import { execute } from '@torc/commands/execute';
 import { MUST_FORWARD_TO_LEADER } from '@torc/commands/restart';
 import { readConsistencyLevelFor } from '@torc/commands/routing/levels';
-import { CommonHashRangeFinder } from '@torc/commands/routing/common-hash-range-finder';
+import { SharedHashRangeFinder } from '@torc/commands/routing/shared-hash-range';
 import type { RouterApi } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
@@ -215,7 +215,7 @@ function beginLocal(call: Call, { keys, writes }: Command, local: RouterApi['loc
 function beginLocalScript(call: Call, command: Command, local: RouterApi['local']): boolean {
   const { db, ringHost, session } = call;
   if (ringHost === undefined || session.readLevel !== 'quorum' || session.writeLevel !== 'quorum') return false;
-  const place = new CommonHashRangeFinder(ringHost.leaders);
+  const place = new SharedHashRangeFinder(ringHost.leaders);
   place.addKeys(call, command);
   const { rangeId, position, problem } = place;
   if (rangeId === undefined || problem !== undefined || !local.begin(db, position, command.writes, 'quorum'))

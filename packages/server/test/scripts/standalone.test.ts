@@ -71,6 +71,16 @@ for (const always of [[], ['script-runs-long']]) {
       assert.equal(replies.at(-1), 'written');
     });
 
+    test("a script's writes are dropped if its transaction has too many changes of collections", async () => {
+      const large = Array<string>(64).fill('SETRANGE big 1048575 x');
+      const script = evalOf(
+        "redis.call('SET', 'k', 'v') redis.call('HSET', 'h', 'f', 1) redis.call('HSET', 'h', 'g', 2)",
+      );
+      const replies = await ask(await RespWorld.open(options), 'MULTI', ...large, script, 'EXEC', 'EXISTS k h');
+      assert.match(replies.at(-2) ?? '', /may change at most/);
+      assert.equal(replies.at(-1), '0');
+    });
+
     test('a read-only script may not publish', async () => {
       const publish = evalOf("return redis.call('PUBLISH', 'c', 'm')").replace('EVAL', 'EVAL_RO');
       assert.match((await ask(await RespWorld.open(options), publish)).join(), /not allowed from read-only scripts/);

@@ -61,6 +61,18 @@ test("a blocked connection that is served by another's command resumes in the ne
   await client.resumesAndAnswersPing();
 });
 
+test('a client that half-closes with unread replies still has all its commands run', async () => {
+  const client = await connect();
+  client.send(`SET large ${'x'.repeat(REPLY_BYTES)}`);
+  await client.receives('+OK\r\n');
+  client.socket.stall();
+  client.send('GET large', 'GET large', 'GET large', 'PING');
+  client.socket.emit('end');
+  client.socket.drain();
+  await client.receives('+PONG\r\n');
+  assert.ok(await client.world.scheduler.runUntil(() => client.socket.writableEnded, 10_000));
+});
+
 test('a connection awaits its client until the unread replies are read', async () => {
   const client = await connect();
   client.socket.stall();

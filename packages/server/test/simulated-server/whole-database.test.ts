@@ -162,3 +162,9 @@ test('FLUSHALL keeps a key that is concurrently written to a database that was e
   assert.ok(await world.scheduler.runUntil(() => flusher.replies.length === 1, 10_000));
   assert.deepEqual(await ask(world, 'DBSIZE', 'SELECT 1', 'GET new'), ['0', 'OK', '1']);
 });
+
+test("a transaction's earlier writes do not count towards the limit of its FLUSHDB", async () => {
+  const large = Array<string>(22).fill('SETRANGE big 1048575 x');
+  const replies = await ask(await filled(1), 'MULTI', ...large, 'FLUSHDB', 'EXEC', 'DBSIZE');
+  assert.equal(replies.at(-1), '0');
+});

@@ -14,7 +14,7 @@ import {
   type ReplyRenderer,
   renderException,
 } from '@torc/commands/render';
-import { isForwarded, isUnshardedDatabase } from '@torc/commands/routing/common-hash-range-finder';
+import { isForwarded, isUnshardedDatabase } from '@torc/commands/routing/shared-hash-range';
 import { targetHashRangeIdOf, forward, type Redirect } from '@torc/commands/routing/forward';
 import { hasSeveralKeys, keyHashes } from '@torc/commands/table/keys';
 import { includesAll, type KeyHashes } from '@torc/node/key-hashes';

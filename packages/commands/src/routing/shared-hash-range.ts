@@ -17,7 +17,7 @@ export function withUnshardedDatabaseAdvice(error: string, db: number): string {
   return `${error}, or make this an unsharded database with torc db unshard ${db}`;
 }
 
-/** The error reply for a `CommonHashRangeFinder.problem` of a command in this database. */
+/** The error reply for a `SharedHashRangeFinder.problem` of a command in this database. */
 export function routingErrorReply(problem: string, db: number): string {
   return problem === CROSS_SLOT ? withUnshardedDatabaseAdvice(problem, db) : problem;
 }
@@ -53,7 +53,7 @@ export function isForwarded(call: Call, command: Command): boolean {
  * Finds the hash range of the one partition that contains all given keys. In a sharded database the keys must
  * also share a slot, because keys in different slots may be separated when partitions split.
  */
-export class CommonHashRangeFinder {
+export class SharedHashRangeFinder {
   rangeId: number | undefined;
   /** The error reply if the keys are not all in one slot and partition. */
   problem: string | undefined;
