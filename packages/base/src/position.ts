@@ -58,6 +58,13 @@ export function ringPositionOf(bytes: Uint8Array, start: number, end: number): n
   return close > open + 1 ? positionOfTag(bytes, open + 1, close) : positionOfTag(bytes, start, end);
 }
 
+/** The length of the key up to and including the `}` of its hash tag, or 0 if it has no tag. */
+export function hashTagPrefixLength(bytes: Uint8Array, start: number, end: number): number {
+  const open = indexOfByte(bytes, OPEN, start, end);
+  const close = open < 0 ? -1 : indexOfByte(bytes, CLOSE, open + 1, end);
+  return close > open + 1 ? close + 1 - start : 0;
+}
+
 function positionOfTag(bytes: Uint8Array, start: number, end: number): number {
   const slot = crc16(bytes, start, end) & (SLOT_COUNT - 1);
   return ((slot << 18) | (hash32(bytes, start, end, 0) >>> 14)) >>> 0;

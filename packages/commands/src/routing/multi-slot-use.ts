@@ -4,7 +4,7 @@
  * rules by which a ring routes them, and runs on the node that executes them.
  */
 import { latin1Bytes, printableText } from '@torc/base/bytes';
-import { ringPositionOf, slotOf } from '@torc/base/position';
+import { hashTagPrefixLength, ringPositionOf, slotOf } from '@torc/base/position';
 import type { MultiSlotUsageKind } from '@torc/node/databases/multi-slot-usage-record';
 import type { CommandArgs } from '../args.ts';
 import { isBlocking, timeoutOf } from '../blocking-specs/wait-condition.ts';
@@ -30,6 +30,7 @@ export function recordMultiSlotUse(call: Call, command: Command): void {
   if (command.runsQueue === true) return recordTransaction(call, session.transaction);
   // WATCH matters only as part of its transaction.
   if (command.skipsQueue === true || !hasSeveralKeys(command, args) || onlyKeyArgument(command, args) > 0) return;
+  if (haveOneTagPrefix(command, args)) return;
   const isSplit = command.acrossSlots !== undefined || waitsForEachKey(command, args);
   const kind = isSplit ? 'loses-atomicity' : 'fails';
   if (!isWanted(call, db, kind)) return;
@@ -124,6 +125,25 @@ function selectedBy(call: Call, { queue }: Transaction<Command>): number {
 
 function isWanted(call: Call, db: number, kind: MultiSlotUsageKind): boolean {
   return isUnshardedDatabase(call, db) && call.node.uses.wants(db, kind);
+}
+
+/**
+ * Whether a command's keys are one range of arguments that are equal up to the end of their hash tags. Such commands
+ * are never recorded, so no rate limit spares them the examination. This test neither hashes nor allocates.
+ */
+function haveOneTagPrefix({ keySpecs }: Command, { bytes, starts, ends, count }: CommandArgs): boolean {
+  const spec = keySpecs[0];
+  if (spec === undefined || keySpecs.length > 1 || spec.find !== undefined || spec.countAt !== undefined) return false;
+  const { first, last, step } = spec;
+  const from = starts[first] as number;
+  const length = hashTagPrefixLength(bytes, from, ends[first] as number);
+  const lastArg = Math.min(last < 0 ? count + last : first + last, count - 1, first + (MAX_INSPECTED_KEYS - 1) * step);
+  for (let arg = first + step; arg <= lastArg; arg += step) {
+    const start = starts[arg] as number;
+    if ((ends[arg] as number) - start < length) return false;
+    for (let at = 0; at < length; at += 1) if (bytes[start + at] !== bytes[from + at]) return false;
+  }
+  return length > 0;
 }
 
 function waitsForEachKey(command: Command, args: CommandArgs): boolean {

@@ -66,3 +66,19 @@ for (const [how, always] of [
     assert.match(world.node.uses.of(0).fails?.example ?? '', /^script \w+ calling INCR on 'a' in another slot$/);
   });
 }
+
+for (const [command, verdict] of [
+  ['MSET u:{a}:1 x u:{a}:2 y', 'safe'],
+  ['MGET x{a} y{a} a', 'safe'],
+  ['MGET {a}1 {a}2 {b}3', 'loses-atomicity'],
+  ['MGET {a}1 {a', 'loses-atomicity'],
+  ['MGET {}1 {}2', 'loses-atomicity'],
+  ['MSET {a}1 {a}x {b}2 {a}y', 'loses-atomicity'],
+  ['RENAME {a}1 {ab}2', 'fails'],
+] as const) {
+  test(`after ${command}, the database's verdict on sharding is ${verdict}`, async () => {
+    const world = await RespWorld.open({ hasLedger: false });
+    await run(world, command);
+    assert.equal(world.node.uses.of(0).verdict, verdict);
+  });
+}
