@@ -19,14 +19,14 @@ import {
   DISK_FAULT_STEP_WEIGHTS,
   BASE_STEP_WEIGHTS,
   COMPACTION_STEP_WEIGHTS,
-  type StepWeights,
-} from '@torc/sim/runs/script';
+  type RandomWeightsByStepKind,
+} from '@torc/sim/runs/workload-script';
 import { flag, optionalFlag, parseCommandLine } from './command-line.ts';
 import { integer, oneOf } from './flag-parsers.ts';
 import { root } from './root.ts';
 import { CORPUS_FILE } from './sim/shrink-plan.ts';
 
-const WEIGHTS: Readonly<Record<string, StepWeights>> = {
+const WEIGHTS: Readonly<Record<string, RandomWeightsByStepKind>> = {
   plain: BASE_STEP_WEIGHTS,
   harsh: DISK_FAULT_STEP_WEIGHTS,
   tables: COMPACTION_STEP_WEIGHTS,
@@ -38,7 +38,7 @@ interface CorpusRun {
   readonly seed: number;
   readonly steps: number;
   readonly weights: string;
-  readonly change: Partial<StepWeights>;
+  readonly change: Partial<RandomWeightsByStepKind>;
   /**
    * The point at which the simulated node first crashes. This field and the next two are documented in
    * `NodeRunOptions`.

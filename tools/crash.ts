@@ -13,10 +13,10 @@
 import process from 'node:process';
 import { enumerateCrashes } from '@torc/sim/runs/crash-enumeration';
 import { EngineRun } from '@torc/sim/runs/engine-run';
-import { TruncationRun } from '@torc/sim/runs/truncation-run';
+import { FileTruncationRun } from '@torc/sim/runs/file-truncation-run';
 import { BitFlipRun } from '@torc/sim/runs/bit-flip-run';
 import { NodeRun } from '@torc/sim/runs/node-run';
-import { COMPACTION_FAULT_STEP_WEIGHTS } from '@torc/sim/runs/script';
+import { COMPACTION_FAULT_STEP_WEIGHTS } from '@torc/sim/runs/workload-script';
 import { flag, optionalFlag, parseCommandLine } from './command-line.ts';
 import { integer } from './flag-parsers.ts';
 import { Progress } from './progress.ts';
@@ -147,7 +147,7 @@ for (const clean of [true, false]) {
   );
 }
 flips.at(2);
-const cut = await new TruncationRun(first).run();
+const cut = await new FileTruncationRun(first).run();
 for (const problem of cut.violations) violation(problem);
 process.stdout.write(
   `files cut short    ${String(cut.cuts).padStart(6)} times, closed cleanly: ${cut.refused} detected at startup\n`,

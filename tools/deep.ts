@@ -13,7 +13,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { RunTotals, type RunTotalsJson } from '@torc/sim/cluster/run-totals';
+import { MultiSeedRunTotals, type MultiSeedRunTotalsJson } from '@torc/sim/cluster/run-totals';
 import { flag, optionalFlag, parseCommandLine } from './command-line.ts';
 import { anyText, integer } from './flag-parsers.ts';
 import { freshSeed } from './sim/fresh-seed.ts';
@@ -111,14 +111,14 @@ const finished = await schedule(steps, {
   },
 });
 
-const totals = new RunTotals();
+const totals = new MultiSeedRunTotals();
 for (const {
   step: { name },
   result,
 } of finished) {
   if (!name.startsWith('seeds from') || !result.ok) continue;
   const file = join(folder, `${name.slice('seeds from '.length)}.json`);
-  totals.merge(JSON.parse(readFileSync(file, 'utf8')) as RunTotalsJson);
+  totals.merge(JSON.parse(readFileSync(file, 'utf8')) as MultiSeedRunTotalsJson);
 }
 rmSync(folder, { recursive: true });
 const failed = finished.filter(({ result }) => !result.ok).map(({ step: { name } }) => name);

@@ -4,7 +4,7 @@
  * `test:deep` runs this script; `npm test` does only a few such simulations.
  */
 import process from 'node:process';
-import { CRASH_MOMENTS } from '@torc/sim/disk/operations';
+import { CRASH_TIMINGS_IN_OPERATION } from '@torc/sim/disk/operations';
 import { SimRandom } from '@torc/sim/random';
 import { EngineRun } from '@torc/sim/runs/engine-run';
 import { NodeRun } from '@torc/sim/runs/node-run';
@@ -12,8 +12,8 @@ import {
   FLUSH_STEP_WEIGHTS,
   COMPACTION_FAULT_STEP_WEIGHTS,
   DISK_FAULT_STEP_WEIGHTS,
-  type StepWeights,
-} from '@torc/sim/runs/script';
+  type RandomWeightsByStepKind,
+} from '@torc/sim/runs/workload-script';
 import { flag, parseCommandLine } from './command-line.ts';
 import { integer } from './flag-parsers.ts';
 
@@ -26,7 +26,11 @@ const { first, runs } = await parseCommandLine({
   },
 });
 
-const SHAPES: readonly StepWeights[] = [COMPACTION_FAULT_STEP_WEIGHTS, DISK_FAULT_STEP_WEIGHTS, FLUSH_STEP_WEIGHTS];
+const SHAPES: readonly RandomWeightsByStepKind[] = [
+  COMPACTION_FAULT_STEP_WEIGHTS,
+  DISK_FAULT_STEP_WEIGHTS,
+  FLUSH_STEP_WEIGHTS,
+];
 const STEPS = 80;
 
 let bad = 0;
@@ -38,8 +42,8 @@ function tell(what: string, seed: number, violations: readonly string[]): void {
 
 for (let seed = first; seed < first + runs; seed += 1) {
   const random = new SimRandom(seed).fork('harsh run');
-  const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_MOMENTS) };
-  const weights = SHAPES[seed % SHAPES.length] as StepWeights;
+  const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_TIMINGS_IN_OPERATION) };
+  const weights = SHAPES[seed % SHAPES.length] as RandomWeightsByStepKind;
   tell('node', seed, (await new NodeRun({ seed, steps: STEPS, weights, crash }).run()).violations);
   tell('engine', seed, (await new EngineRun({ seed, steps: STEPS, flips: seed % 2 === 1 }).run()).violations);
 }

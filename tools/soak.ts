@@ -8,7 +8,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import process from 'node:process';
 import { generatePlan } from '@torc/sim/cluster/plan-generator';
-import { RunTotals, type RunTotalsJson } from '@torc/sim/cluster/run-totals';
+import { MultiSeedRunTotals, type MultiSeedRunTotalsJson } from '@torc/sim/cluster/run-totals';
 import type { SeedResult } from '@torc/sim/cluster/seed-run';
 import { flag, Flag, optionalFlag, parseCommandLine } from './command-line.ts';
 import { anyText, integer, positiveNumber } from './flag-parsers.ts';
@@ -33,7 +33,7 @@ const options = await parseCommandLine({
 /** Interval between progress lines when the output is not a terminal. */
 const LINE_EVERY_MS = 15_000;
 
-const totals = new RunTotals();
+const totals = new MultiSeedRunTotals();
 const began = performance.now();
 
 function minutesSoFar(): number {
@@ -90,7 +90,7 @@ async function soak(): Promise<void> {
 }
 
 if (options.sum !== undefined) {
-  for (const file of options.sum) totals.merge(JSON.parse(readFileSync(file, 'utf8')) as RunTotalsJson);
+  for (const file of options.sum) totals.merge(JSON.parse(readFileSync(file, 'utf8')) as MultiSeedRunTotalsJson);
   process.stdout.write(`${totals.lines().join('\n')}\n`);
   store();
 } else await soak();

@@ -4,7 +4,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
-import type { ChangeStatus } from '@torc/server/status';
+import type { MembershipChangeStatus } from '@torc/server/status';
 import type { ResizableRing, RingNode } from '@torc/testkit/processes/resizable-ring';
 
 const MIN_MEMBERS = 3;
@@ -36,7 +36,9 @@ export class MembershipChurn {
     const ring = this.#ring;
     const isKilled = number % KILL_EVERY === 0;
     const { line, subject, arrives, leaves } = await this.#step(isKilled);
-    const { change } = JSON.parse((await ring.run(`${line} --yes --no-wait --json`)).text) as { change: ChangeStatus };
+    const { change } = JSON.parse((await ring.run(`${line} --yes --no-wait --json`)).text) as {
+      change: MembershipChangeStatus;
+    };
     await arrives?.process.ready();
     const others = ring.nodes.filter((node) => node !== subject);
     const victim = number % (2 * KILL_EVERY) === 0 ? subject : this.#pick(others);
@@ -73,7 +75,7 @@ export class MembershipChurn {
    * Kills `victim` in the middle of a membership change, after a random fraction of the change's replicas have moved.
    * Then restarts it.
    */
-  async #killInTheMiddle(victim: RingNode, { id, replicas }: ChangeStatus): Promise<string> {
+  async #killInTheMiddle(victim: RingNode, { id, replicas }: MembershipChangeStatus): Promise<string> {
     const wanted = replicas * (0.3 + 0.6 * this.#random.fraction());
     let left = replicas;
     while (left > wanted) left = (await this.#ring.change(id))?.replicasLeft ?? left;

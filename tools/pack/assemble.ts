@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, posix } from 'node:path';
-import { assetsOfBuild, bundleOptions } from '@torc/dashboard/bundle';
+import { assetsFromEsbuildResult, bundleOptions } from '@torc/dashboard/bundle';
 import { buildSync } from 'esbuild';
 import { binFolder, root } from '../root.ts';
 import { filesUnder } from '../source/files.ts';
@@ -43,7 +43,7 @@ export function readManifest(folder: string): Manifest {
 /** Replaces the browser's modules and the code that bundles them with the finished files of the live page. */
 function embedPage(folder: string): void {
   for (const name of ['browser', 'bundle.js']) rmSync(join(folder, name), { recursive: true });
-  const assets = JSON.stringify(assetsOfBuild(buildSync(bundleOptions())), null, 2);
+  const assets = JSON.stringify(assetsFromEsbuildResult(buildSync(bundleOptions())), null, 2);
   writeFileSync(join(folder, 'assets.js'), `export async function loadAssets() {\n  return ${assets};\n}\n`);
 }
 

@@ -1,6 +1,6 @@
 /** Runs a scenario, and prints the requests that succeeded in each phase and data centre, followed by the verdict. */
 import process from 'node:process';
-import { runScenario as carryOut, type ScenarioOutcomeCounts, SCENARIOS } from '@torc/sim/cluster/scenario-run';
+import { runScenario as carryOut, type PhaseRequestOutcomeCounts, SCENARIOS } from '@torc/sim/cluster/scenario-run';
 
 /** Returns true if all expectations were met. */
 export async function runScenario(name: string, isVerbose: boolean): Promise<boolean> {
@@ -26,7 +26,7 @@ export async function runScenario(name: string, isVerbose: boolean): Promise<boo
   return violations.length === 0;
 }
 
-function linesOf(rows: readonly ScenarioOutcomeCounts[]): readonly string[] {
+function linesOf(rows: readonly PhaseRequestOutcomeCounts[]): readonly string[] {
   if (rows.length === 0) return ['no requests: no node was running in this data centre'];
   const named = rows.map((row) => ({ row, name: `${row.kind} ${String(row.level)}` }));
   return named

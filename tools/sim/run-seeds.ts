@@ -5,7 +5,7 @@
 import process from 'node:process';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { ClusterPlan } from '@torc/sim/cluster/plan';
-import { RunTotals } from '@torc/sim/cluster/run-totals';
+import { MultiSeedRunTotals } from '@torc/sim/cluster/run-totals';
 import { runSeed, type SeedResult } from '@torc/sim/cluster/seed-run';
 import { reportSeed } from './report.ts';
 import { SeedPool } from './seed-pool.ts';
@@ -17,8 +17,8 @@ export interface SeedsOptions {
   readonly next: () => ClusterPlan | undefined;
 }
 
-export async function runSeeds({ jobs, planted, verbose, next }: SeedsOptions): Promise<RunTotals> {
-  const totals = new RunTotals();
+export async function runSeeds({ jobs, planted, verbose, next }: SeedsOptions): Promise<MultiSeedRunTotals> {
+  const totals = new MultiSeedRunTotals();
   const onRun = (run: SeedResult): void => {
     totals.add(run);
     reportSeed(run);

@@ -30,7 +30,7 @@ export function estimateClockOffset({ askedMs, answeredMs, remoteMs }: ClockRoun
  * errors of both readings. The result is negative if the first clock is behind, and 0 if the errors could explain the
  * difference.
  */
-export function minClockSkewMs(first: ClockOffset, second: ClockOffset = { aheadMs: 0, withinMs: 0 }): number {
+export function clockSkewLowerBoundMs(first: ClockOffset, second: ClockOffset = { aheadMs: 0, withinMs: 0 }): number {
   const aheadMs = first.aheadMs - second.aheadMs;
   const certainMs = Math.floor(Math.abs(aheadMs) - first.withinMs - second.withinMs);
   return certainMs <= 0 ? 0 : Math.sign(aheadMs) * certainMs;

@@ -1,11 +1,11 @@
 /** Tests the estimate of a remote clock's offset, and its uncertainty, from one request and reply. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { minClockSkewMs, estimateClockOffset } from '../src/clock-offset.ts';
+import { clockSkewLowerBoundMs, estimateClockOffset } from '../src/clock-offset.ts';
 
 test('the lower bound on clock skew is the measured offset minus half the round-trip time', () => {
   const ahead = (roundTripMs: number, remoteMs: number): number =>
-    minClockSkewMs(estimateClockOffset({ askedMs: 10_000, answeredMs: 10_000 + roundTripMs, remoteMs }));
+    clockSkewLowerBoundMs(estimateClockOffset({ askedMs: 10_000, answeredMs: 10_000 + roundTripMs, remoteMs }));
   assert.equal(ahead(2, 15_001), 4999);
   assert.equal(ahead(2, 5001), -4999);
   assert.equal(ahead(4000, 15_000), 1000);
@@ -18,7 +18,7 @@ test('the skew between two remote clocks is the difference of their offsets, les
     { aheadMs: 5000, withinMs: 10 },
     { aheadMs: -1000, withinMs: 20 },
   ];
-  assert.equal(minClockSkewMs(first, second), 5970);
-  assert.equal(minClockSkewMs(second, first), -5970);
-  assert.equal(minClockSkewMs(first, { aheadMs: 4990, withinMs: 5 }), 0);
+  assert.equal(clockSkewLowerBoundMs(first, second), 5970);
+  assert.equal(clockSkewLowerBoundMs(second, first), -5970);
+  assert.equal(clockSkewLowerBoundMs(first, { aheadMs: 4990, withinMs: 5 }), 0);
 });

@@ -3,9 +3,9 @@ import { estimateClockOffset } from '@torc/base/clock-offset';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
 import { formatHostPort } from '@torc/client/connection/redis-url';
 import { isAuthError, connectionSetupOf, type Credentials } from '@torc/client/connection/setup';
-import type { PolledStatus } from '@torc/server/health/cluster-view';
+import type { NodeStatusWithClockOffset } from '@torc/server/health/cluster-view';
 import { AskError } from '@torc/server/net/ask-server';
-import type { Status } from '@torc/server/status';
+import type { NodeStatus } from '@torc/server/status';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { NODEJS_CLIENT_PLATFORM } from './client-platform.ts';
@@ -20,13 +20,13 @@ export interface NodeEndpoint {
   readonly credentials: Credentials;
 }
 
-export async function fetchNodeStatus({ host, port, credentials }: NodeEndpoint): Promise<PolledStatus> {
+export async function fetchNodeStatus({ host, port, credentials }: NodeEndpoint): Promise<NodeStatusWithClockOffset> {
   const address = formatHostPort(host, port);
   const askedMs = Date.now();
   const reply = await sendCommandToNode({ host, port, credentials }, ['TORC.STATUS']);
   if (reply instanceof Uint8Array) {
     const answeredMs = Date.now();
-    const status = JSON.parse(Buffer.from(reply).toString('utf8')) as Status;
+    const status = JSON.parse(Buffer.from(reply).toString('utf8')) as NodeStatus;
     const { timeMs: remoteMs } = status;
     return remoteMs === undefined
       ? status

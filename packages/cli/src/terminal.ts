@@ -21,7 +21,7 @@ export interface StatusLine {
 }
 
 /** Writes to standard error, and does nothing unless that is a terminal. */
-export function statusLine(wanted: boolean = true): StatusLine {
+export function createStatusLine(wanted: boolean = true): StatusLine {
   if (!wanted || !process.stderr.isTTY) return { show: () => {}, end: () => {} };
   let shownMs = performance.now();
   let isShown = false;

@@ -4,10 +4,10 @@ import type { Level } from '@torc/base/consistency-level';
 import { checkLevel } from './api/levels.ts';
 import { Store } from './api/store.ts';
 import { DEFAULT_PIPELINE_LIMITS } from './connection/pipeline.ts';
-import type { Platform } from './connection/platform.ts';
+import type { ClientPlatform } from './connection/platform.ts';
 import { formatHostPort, parseRedisUrl } from './connection/redis-url.ts';
 import { connectionSetupOf, type TlsOptions } from './connection/setup.ts';
-import { Endpoints } from './ring/endpoints.ts';
+import { RingEndpoints } from './ring/endpoints.ts';
 import { RetryBudget } from './ring/retry-budget.ts';
 import { ClusterCommandChannel } from './ring/cluster-command-channel.ts';
 import { CommandDriver } from './driver/command-driver.ts';
@@ -58,7 +58,7 @@ const ADDRESS = /^(?:[^\s:]+|\[[\da-fA-F:.]+\]):([1-9]\d{0,4})$/;
  * node is reachable, or `denied` if authentication or a permission check fails.
  */
 export async function connectOnPlatform(
-  platform: Platform,
+  platform: ClientPlatform,
   options: Omit<ConnectOptions, 'passwordFile'>,
 ): Promise<Store> {
   const url = options.url === undefined ? undefined : parseRedisUrl(options.url);
@@ -76,7 +76,7 @@ export async function connectOnPlatform(
   for (const level of [readLevel, writeLevel]) if (level !== undefined) checkLevel(level);
   const setup = connectionSetupOf({ user, password, tls: tls === true ? {} : tls || undefined }, bucket);
   const hasLogin = (user ?? password) !== undefined;
-  const endpoints = new Endpoints(platform, { seeds: nodes, setup, hasLogin, limits: DEFAULT_PIPELINE_LIMITS });
+  const endpoints = new RingEndpoints(platform, { seeds: nodes, setup, hasLogin, limits: DEFAULT_PIPELINE_LIMITS });
   try {
     await endpoints.begin();
   } catch (error) {

@@ -1,15 +1,17 @@
-/** Implements `Platform` with Node's TCP and TLS sockets, timers and random bytes. No other client file does I/O. */
+/**
+ * Implements `ClientPlatform` with Node's TCP and TLS sockets, timers and random bytes. No other client file does I/O.
+ */
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { connect, type ConnectOpts, isIP, type LookupFunction, type Socket, type TcpSocketConnectOpts } from 'node:net';
 import { checkServerIdentity, connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { TorcError } from './api/errors.ts';
-import type { Platform } from './connection/platform.ts';
+import type { ClientPlatform } from './connection/platform.ts';
 import type { TlsOptions } from './connection/setup.ts';
 
 const LARGEST_DELAY_MS = 2 ** 31 - 1;
 const CONNECT_MS = 3000;
 
-export const NODE_JS_PLATFORM: Platform = {
+export const NODE_JS_PLATFORM: ClientPlatform = {
   clock: {
     monotonicMs: () => performance.now(),
     setTimer(delayMs, callback) {
@@ -26,7 +28,7 @@ export const NODE_JS_PLATFORM: Platform = {
  * Returns a function that opens TCP or TLS connections. If `lookup` is given, it is used instead of Node's DNS lookup.
  * If `buffer` is given, all connections read into it, instead of allocating memory for each read.
  */
-export function createDialer(lookup: LookupFunction | undefined, buffer?: Uint8Array): Platform['dial'] {
+export function createDialer(lookup: LookupFunction | undefined, buffer?: Uint8Array): ClientPlatform['dial'] {
   return (address, events, tls) => {
     const colon = address.lastIndexOf(':');
     const [host, port] = [address.slice(0, colon).replaceAll(/^\[|\]$/g, ''), Number(address.slice(colon + 1))];

@@ -46,9 +46,9 @@ import { HandOverScheduler } from './balancing/hand-over-scheduler.ts';
 import { BacklogRetention } from './replication/catch-up/backlog-retention.ts';
 import { CatchUpSender } from './replication/catch-up/catch-up-sender.ts';
 import type { ChangesByteRange } from './replication/changes.ts';
-import { ProtocolContext, type ProtocolParts } from './replication/protocol-context.ts';
-import { Backlog, type BacklogEntry, type BacklogHistory } from './replication/backlog.ts';
-import { type RequestLookupResult, NO_REPLY } from './replication/request-log.ts';
+import { ProtocolContext, type ProtocolDeps } from './replication/protocol-context.ts';
+import { Backlog, type BacklogEntry, type ChangedKeyHistory } from './replication/backlog.ts';
+import { type RequestLookupResult, EMPTY_SAVED_REPLY } from './replication/request-log.ts';
 import { Elections } from './replication/election/elections.ts';
 import { Follower } from './replication/follower/follower.ts';
 import { PartitionSplit } from './replication/partition-split.ts';
@@ -59,18 +59,18 @@ import type { LeaderState } from './replication/leader/leader-state.ts';
 import {
   tombstonePurgeHorizonOf,
   type PersistedPartitionState,
-  type UnchangedLogRange,
+  type LogRangeWithoutPartitionWrites,
 } from './replication/persisted-state.ts';
 import type { RequestId, Hint, ReplyWithRequestId, SavedReply, Message } from './replication/messages.ts';
 import { type ReplicationNotice, toStandaloneAck, type OutgoingMessage } from './replication/outbox.ts';
 import { type ReplicationOverview, replicationOverviewOf } from './replication/overview.ts';
 import { ZERO_POSITION } from './replication/position.ts';
-import { type Placement, Replica } from './replication/replica.ts';
+import { type ReplicaConfiguration, Replica } from './replication/replica.ts';
 import { ReplicaMaintenance } from './replication/replica-maintenance.ts';
 import { compareTerms, type Term } from './replication/term.ts';
 
 /** A partition's state as read from disk at startup. */
-export interface StoredPartition {
+export interface PartitionStateAtStartup {
   readonly mark: PersistedPartitionState;
   /** The log entries after the last one that this replica knows to be committed, in log order. */
   readonly backlog: readonly BacklogEntry[];
@@ -78,12 +78,12 @@ export interface StoredPartition {
    * A range of positions in the replication log in which no change to this partition was committed. The node saves this
    * range during a clean shutdown.
    */
-  readonly quiet?: UnchangedLogRange | undefined;
+  readonly quiet?: LogRangeWithoutPartitionWrites | undefined;
   /**
    * Keys of committed changes, read from the commit log. They let a lagging follower catch up without comparing its
    * records with the leader's.
    */
-  readonly history?: BacklogHistory | undefined;
+  readonly history?: ChangedKeyHistory | undefined;
   /**
    * A digest of the replica's records. It is present only if the records were not written through the replication log,
    * because they were restored from a backup or written by a release without leader-based replication.
@@ -109,8 +109,8 @@ export class Leadership {
   readonly #backlogs: BacklogRetention;
 
   /** `hints` holds the hinted writes (writes awaiting delivery to a leader) that were read from disk at startup. */
-  constructor(parts: ProtocolParts, hints: readonly Hint[]) {
-    const context = new ProtocolContext(parts);
+  constructor(deps: ProtocolDeps, hints: readonly Hint[]) {
+    const context = new ProtocolContext(deps);
     this.#context = context;
     this.#leader = new Leader(context, (leader) => new CatchUpSender(context, leader));
     this.#follower = new Follower(context, this.#leader, (replica, released) =>
@@ -131,7 +131,12 @@ export class Leadership {
    * - `new`, if no node has data for the partition yet;
    * - `undefined`, if it must stay empty until a leader rebuilds it.
    */
-  place(partition: number, placement: Placement, found: StoredPartition | 'new' | undefined, nowMs: number): void {
+  place(
+    partition: number,
+    placement: ReplicaConfiguration,
+    found: PartitionStateAtStartup | 'new' | undefined,
+    nowMs: number,
+  ): void {
     this.#context.nowMs = nowMs;
     const { store, node, placements, replicas } = this.#context;
     const known = replicas.get(partition);
@@ -375,7 +380,7 @@ export class Leadership {
     // If the request was executed in an earlier term, return log index 0, so that its reply is sent without waiting.
     // The request is already committed: before serving requests, a leader commits an entry of its own term (invariant
     // I8), which commits all earlier entries.
-    if (found.was !== 'done') return { was: found.was, number: 0, reply: NO_REPLY };
+    if (found.was !== 'done') return { was: found.was, number: 0, reply: EMPTY_SAVED_REPLY };
     const { at, reply, was } = found;
     return { was, number: compareTerms(at.term, term) === 0 ? at.number : 0, reply };
   }
@@ -486,13 +491,13 @@ export class Leadership {
    * caught-up follower that has a vote in the new set. Returns `undefined` if there is none, or if this node keeps its
    * vote.
    */
-  #successorUnder(partition: number, { replicas }: Placement): number | undefined {
+  #successorUnder(partition: number, { replicas }: ReplicaConfiguration): number | undefined {
     const counted = replicas.filter(({ counts }) => counts).map(({ node }) => node);
     if (counted.includes(this.#context.node)) return undefined;
     return counted.find((node) => this.#leader.streamTo(node)?.isCaughtUp(partition));
   }
 
-  #initReplica(replica: Replica, found: StoredPartition | 'new' | undefined): void {
+  #initReplica(replica: Replica, found: PartitionStateAtStartup | 'new' | undefined): void {
     const { store, graceEndMs, node, options } = this.#context;
     if (found === 'new')
       replica.copy = { state: 'whole', at: ZERO_POSITION, commit: ZERO_POSITION, horizon: 0, stream: undefined };

@@ -13,7 +13,7 @@ import type { ByteRange } from '@torc/base/byte-range';
 import { allocateSlabRange } from '@torc/base/slab';
 import { DamagedCollectionError } from './pages/damaged-collection-error.ts';
 import { TYPE_METADATA_OFFSET, CollectionHead, readPageNumber, writePageNumber } from './pages/head.ts';
-import { OWNER_KEY_PAGE_NUMBER, type PageStore } from './pages/page-store.ts';
+import { COLLECTION_OWNER_KEY_PAGE_NUMBER, type PageStore } from './pages/page-store.ts';
 import { EMPTY_SPAN, ByteSpan } from './pages/span.ts';
 import { verifyAndListPages } from './tree/check.ts';
 import type { Subtree } from './tree/cursor.ts';
@@ -119,7 +119,7 @@ export class Collection {
     const { head } = this;
     if (head.identity === undefined) return;
     for (let index = 0; index < head.treeCount; index += 1) if (this.tree(index).count > 0) return;
-    head.freePage(OWNER_KEY_PAGE_NUMBER, 0);
+    head.freePage(COLLECTION_OWNER_KEY_PAGE_NUMBER, 0);
   }
 
   /**

@@ -1,7 +1,7 @@
 /** Copies or moves a collection's pages to another key. */
 import { copyBetweenDataViews } from '@torc/base/bytes';
 import type { Collection } from './collection.ts';
-import { OWNER_KEY_PAGE_NUMBER } from './pages/page-store.ts';
+import { COLLECTION_OWNER_KEY_PAGE_NUMBER } from './pages/page-store.ts';
 import type { ByteSpan } from './pages/span.ts';
 
 /** Maximum key length for `reassignPagesToKey`, because a splice's lengths have 16 bits. */
@@ -31,9 +31,9 @@ export function* copyPages(source: Collection, target: Collection): Generator<vo
  * if a key is too long for that.
  */
 export function reassignPagesToKey({ head }: Collection, key: ByteSpan): boolean {
-  const page = head.readPage(OWNER_KEY_PAGE_NUMBER);
+  const page = head.readPage(COLLECTION_OWNER_KEY_PAGE_NUMBER);
   if (Math.max(page.length, key.length) > MAX_OWNER_KEY_BYTES) return false;
-  const draft = head.editPage(OWNER_KEY_PAGE_NUMBER, page);
+  const draft = head.editPage(COLLECTION_OWNER_KEY_PAGE_NUMBER, page);
   const at = draft.splice(1, page.length - 1, key.length);
   key.copyTo(draft.journal.bytes, draft.journal.words, at);
   return true;

@@ -10,8 +10,8 @@ import { type CollectionType, HASH, LIST, SET, SORTED_SET, STREAM } from '@torc/
 import type { Collection } from './collection.ts';
 import { DamagedCollectionError } from './pages/damaged-collection-error.ts';
 import { OVERFLOW_PAGE_KIND } from './pages/page-store.ts';
-import type { CollectionTemplate } from './template.ts';
-import { verifyCountedNode, verifyNode } from './tree/check.ts';
+import type { EmptyCollectionTemplate } from './template.ts';
+import { verifyNodeAndEntryCount, verifyNode } from './tree/check.ts';
 import { Node, NODE_HEADER_BYTES } from './tree/node.ts';
 import { EMPTY_HASH_TEMPLATE } from './types/hash.ts';
 import { EMPTY_LIST_TEMPLATE } from './types/list.ts';
@@ -19,7 +19,7 @@ import { EMPTY_SET_TEMPLATE } from './types/set.ts';
 import { EMPTY_SORTED_SET_TEMPLATE } from './types/sorted-set.ts';
 import { EMPTY_STREAM_TEMPLATE } from './types/stream.ts';
 
-const SHAPES: Readonly<Record<CollectionType, CollectionTemplate>> = {
+const SHAPES: Readonly<Record<CollectionType, EmptyCollectionTemplate>> = {
   [HASH]: EMPTY_HASH_TEMPLATE,
   [LIST]: EMPTY_LIST_TEMPLATE,
   [SET]: EMPTY_SET_TEMPLATE,
@@ -43,7 +43,7 @@ export function verifyHead(collection: Collection, type: CollectionType): void {
   for (let index = 0; index < head.treeCount; index += 1) {
     const { root } = collection.tree(index);
     if (root.sizeBytes < NODE_HEADER_BYTES) throw new DamagedCollectionError('a root is truncated');
-    verifyCountedNode(new Node(root).openRoot());
+    verifyNodeAndEntryCount(new Node(root).openRoot());
     endAt = root.nodeAt + root.sizeBytes;
   }
   if (endAt !== length) throw new DamagedCollectionError('the head has the wrong length');

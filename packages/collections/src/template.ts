@@ -3,7 +3,7 @@ import type { ByteRange } from '@torc/base/byte-range';
 import type { CollectionType } from '@torc/base/record/value-type';
 import { emptyCollectionHead } from './pages/head.ts';
 
-export interface CollectionTemplate {
+export interface EmptyCollectionTemplate {
   readonly type: CollectionType;
   /** The head from which a new collection starts. */
   readonly emptyHead: ByteRange;
@@ -12,6 +12,10 @@ export interface CollectionTemplate {
 }
 
 /** `treeCount` and `fieldBytes` are part of the type's format. */
-export function collectionTemplateOf(type: CollectionType, treeCount: number, fieldBytes = 0): CollectionTemplate {
+export function emptyCollectionTemplateOf(
+  type: CollectionType,
+  treeCount: number,
+  fieldBytes = 0,
+): EmptyCollectionTemplate {
   return { type, emptyHead: emptyCollectionHead(treeCount + 1, fieldBytes) };
 }

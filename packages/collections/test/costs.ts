@@ -5,8 +5,8 @@ import { SimRandom } from '@torc/sim/random';
 import type { Collection } from '../src/collection.ts';
 import { EMPTY_SPAN, ByteSpan } from '../src/pages/span.ts';
 import { DEFAULT_TREE_SIZE_LIMITS } from '../src/pages/tree-size-limits.ts';
-import { collectionTemplateOf } from '../src/template.ts';
-import { freeDetachedMembers, EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '../src/types/sorted-set.ts';
+import { emptyCollectionTemplateOf } from '../src/template.ts';
+import { freeMembersOfDetachedSubtree, EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '../src/types/sorted-set.ts';
 import { MemoryStore } from './memory-store.ts';
 
 /** Averages for one operation. The lookups include the head. */
@@ -100,7 +100,7 @@ function walkBack(set: SortedSet, rank: number, count: number): void {
 }
 
 function listPopCost(size: number): Cost {
-  const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, collectionTemplateOf(LIST, 1));
+  const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, emptyCollectionTemplateOf(LIST, 1));
   fill(store, size, (collection, number) => collection.tree(0).insertAt(number, EMPTY_SPAN, memberOf(number)));
   return costOf(store, SAMPLES, (collection) => collection.tree(0).removeRange(0, 1));
 }
@@ -111,7 +111,7 @@ export function rangeRemovalCost(size: number): Cost {
   fill(store, size, (collection, number) => new SortedSet(collection).set(memberOf(number), number));
   const cost = costOf(store, 1, (collection) => new SortedSet(collection).removeRange(size / 4, size / 2));
   assert.equal(new SortedSet(store.open()).score(memberOf(size / 2)), undefined);
-  while (store.open().hasDetached) store.run(freeDetachedMembers);
+  while (store.open().hasDetached) store.run(freeMembersOfDetachedSubtree);
   assert.equal(store.open().tree(1).count, size / 2);
   store.check();
   return cost;

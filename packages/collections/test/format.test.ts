@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { SET } from '@torc/base/record/value-type';
-import { FieldMap } from '../src/field-map.ts';
+import { FieldValueMap } from '../src/field-value-map.ts';
 import { ByteSpan } from '../src/pages/span.ts';
-import { TINY_TREE_SIZE_LIMITS } from '../src/pages/tree-size-limits.ts';
-import { collectionTemplateOf } from '../src/template.ts';
+import { TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '../src/pages/tree-size-limits.ts';
+import { emptyCollectionTemplateOf } from '../src/template.ts';
 import { MemoryStore } from './memory-store.ts';
 
 const PAGE = new URL('../../../docs/internals/formats/collection.md', import.meta.url);
@@ -29,9 +29,9 @@ function spanOf(text: string): ByteSpan {
 }
 
 test('the tree pages of a field-value map match the example bytes in the format documentation', () => {
-  const store = new MemoryStore(TINY_TREE_SIZE_LIMITS, collectionTemplateOf(SET, 1));
+  const store = new MemoryStore(TINY_TREE_SIZE_LIMITS_FOR_TESTS, emptyCollectionTemplateOf(SET, 1));
   const set = (field: string, value: string): boolean =>
-    store.run((collection) => new FieldMap(collection.tree(0)).set(spanOf(field), spanOf(value)));
+    store.run((collection) => new FieldValueMap(collection.tree(0)).set(spanOf(field), spanOf(value)));
   set('b', 'x');
   set('a', 'yz');
   const small = store.head;

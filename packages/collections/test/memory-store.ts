@@ -8,12 +8,12 @@ import { PageDraftJournal } from '../src/pages/draft-journal.ts';
 import {
   type CollectionId,
   type CollectionIdAndHashSeed,
-  OWNER_KEY_PAGE_KIND,
-  OWNER_KEY_PAGE_NUMBER,
+  COLLECTION_OWNER_KEY_PAGE_KIND,
+  COLLECTION_OWNER_KEY_PAGE_NUMBER,
   type PageStore,
 } from '../src/pages/page-store.ts';
 import type { TreeSizeLimits } from '../src/pages/tree-size-limits.ts';
-import { type CollectionTemplate, collectionTemplateOf } from '../src/template.ts';
+import { type EmptyCollectionTemplate, emptyCollectionTemplateOf } from '../src/template.ts';
 
 export class MemoryStore implements PageStore {
   readonly sizes: TreeSizeLimits;
@@ -26,7 +26,7 @@ export class MemoryStore implements PageStore {
   readonly #pending = new Map<number, PageDraft | undefined>();
   #pendingHead: PageDraft | undefined;
 
-  constructor(sizes: TreeSizeLimits, template: CollectionTemplate = collectionTemplateOf(LIST, 2)) {
+  constructor(sizes: TreeSizeLimits, template: EmptyCollectionTemplate = emptyCollectionTemplateOf(LIST, 2)) {
     this.sizes = sizes;
     this.head = template.emptyHead;
   }
@@ -63,7 +63,7 @@ export class MemoryStore implements PageStore {
   check(): void {
     const collection = this.open();
     const reachable = [
-      ...(collection.head.identity === undefined ? [] : [OWNER_KEY_PAGE_NUMBER]),
+      ...(collection.head.identity === undefined ? [] : [COLLECTION_OWNER_KEY_PAGE_NUMBER]),
       ...collection.pages(),
     ];
     const ascending = (a: number, b: number): number => a - b;
@@ -100,8 +100,8 @@ export class MemoryStore implements PageStore {
 
   identify(): CollectionIdAndHashSeed {
     const identity = { position: 7, actor: 1, stamp: 2 ** 40, seed0: 11, seed1: -13 };
-    const { bytes, start } = this.create(identity, OWNER_KEY_PAGE_NUMBER, 1);
-    bytes[start] = OWNER_KEY_PAGE_KIND;
+    const { bytes, start } = this.create(identity, COLLECTION_OWNER_KEY_PAGE_NUMBER, 1);
+    bytes[start] = COLLECTION_OWNER_KEY_PAGE_KIND;
     return identity;
   }
 

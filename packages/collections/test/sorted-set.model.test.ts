@@ -4,9 +4,13 @@ import { describe, test } from 'node:test';
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { SimRandom } from '@torc/sim/random';
 import { EMPTY_SPAN, ByteSpan } from '../src/pages/span.ts';
-import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS, type TreeSizeLimits } from '../src/pages/tree-size-limits.ts';
+import {
+  DEFAULT_TREE_SIZE_LIMITS,
+  TINY_TREE_SIZE_LIMITS_FOR_TESTS,
+  type TreeSizeLimits,
+} from '../src/pages/tree-size-limits.ts';
 import { firstKeyAboveScore, encodeScoreMemberKey, readScore } from '../src/types/score.ts';
-import { freeDetachedMembers, EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '../src/types/sorted-set.ts';
+import { freeMembersOfDetachedSubtree, EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '../src/types/sorted-set.ts';
 import { MemoryStore } from './memory-store.ts';
 
 type Entry = readonly [member: string, score: number];
@@ -54,7 +58,7 @@ class Model {
       this.#scores.set(member, score);
     } else if (kind < 86) assert.equal(set.delete(span(member)), this.#scores.delete(member));
     else if (kind < 95) {
-      if (set.collection.hasDetached) freeDetachedMembers(set.collection);
+      if (set.collection.hasDetached) freeMembersOfDetachedSubtree(set.collection);
     } else if (set.count > 0) {
       const first = random.below(set.count);
       const count = kind < 99 ? 1 : 1 + random.below(set.count - first);
@@ -104,7 +108,7 @@ function runModel(sizes: TreeSizeLimits, seed: number): void {
     if (collection.tree(1).count > collection.tree(0).count) staleRounds += 1;
   }
   assert.ok(staleRounds > 0, 'the index never had a stale entry');
-  while (store.open().hasDetached) store.run(freeDetachedMembers);
+  while (store.open().hasDetached) store.run(freeMembersOfDetachedSubtree);
   model.compare(new SortedSet(store.open()));
   assert.equal(store.open().tree(1).count, model.entries.length);
   store.check();
@@ -136,7 +140,7 @@ describe('sorted sets', () => {
 
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     test(`random edits match a reference model, with tiny pages (seed ${seed})`, () =>
-      runModel(TINY_TREE_SIZE_LIMITS, seed));
+      runModel(TINY_TREE_SIZE_LIMITS_FOR_TESTS, seed));
     test(`random edits match a reference model, with default pages (seed ${seed})`, () =>
       runModel({ ...DEFAULT_TREE_SIZE_LIMITS, directRemovals: 6 }, seed));
   }

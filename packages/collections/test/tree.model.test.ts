@@ -4,10 +4,14 @@ import { describe, test } from 'node:test';
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { SimRandom } from '@torc/sim/random';
 import type { Collection } from '../src/collection.ts';
-import { FieldMap } from '../src/field-map.ts';
+import { FieldValueMap } from '../src/field-value-map.ts';
 import { DamagedCollectionError } from '../src/pages/damaged-collection-error.ts';
 import { EMPTY_SPAN, ByteSpan } from '../src/pages/span.ts';
-import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS, type TreeSizeLimits } from '../src/pages/tree-size-limits.ts';
+import {
+  DEFAULT_TREE_SIZE_LIMITS,
+  TINY_TREE_SIZE_LIMITS_FOR_TESTS,
+  type TreeSizeLimits,
+} from '../src/pages/tree-size-limits.ts';
 import type { Tree } from '../src/tree/tree.ts';
 import { MemoryStore } from './memory-store.ts';
 
@@ -117,7 +121,7 @@ function compareWithMap(sizes: TreeSizeLimits, seed: number): void {
   for (let step = 0; step < 500; step += 1) {
     const [field, value] = step < 30 ? [`f${random.below(9)}`, `${step}`] : [drawKey(random), drawValue(random)];
     store.run((collection) => {
-      const map = new FieldMap(collection.tree(0));
+      const map = new FieldValueMap(collection.tree(0));
       const found = map.get(span(field));
       assert.equal(found && text(found), model.get(field));
       if (random.below(3) === 0) return assert.equal(map.delete(span(field)), model.delete(field));
@@ -127,7 +131,7 @@ function compareWithMap(sizes: TreeSizeLimits, seed: number): void {
     if (step % 25 !== 0) continue;
     store.check();
     const collection = store.open();
-    const map = new FieldMap(collection.tree(0));
+    const map = new FieldValueMap(collection.tree(0));
     const scanned: Entry[] = [];
     let from = 0;
     do from = map.scan(from, 7, () => scanned.push([text(map.field()), text(map.value())]));
@@ -138,7 +142,10 @@ function compareWithMap(sizes: TreeSizeLimits, seed: number): void {
 }
 
 describe('tree', () => {
-  for (const [name, sizes] of Object.entries({ tiny: TINY_TREE_SIZE_LIMITS, default: DEFAULT_TREE_SIZE_LIMITS })) {
+  for (const [name, sizes] of Object.entries({
+    tiny: TINY_TREE_SIZE_LIMITS_FOR_TESTS,
+    default: DEFAULT_TREE_SIZE_LIMITS,
+  })) {
     test(`a sorted tree with ${name} pages behaves like a sorted array`, () => {
       for (let seed = 1; seed <= SEEDS; seed += 1) compareWithArray(sizes, seed, editSorted);
     });
@@ -162,7 +169,7 @@ describe('tree', () => {
   });
 
   test('reading a tree with a missing or outdated page throws DamagedCollectionError', () => {
-    const store = new MemoryStore(TINY_TREE_SIZE_LIMITS);
+    const store = new MemoryStore(TINY_TREE_SIZE_LIMITS_FOR_TESTS);
     const push = (): void => store.run((one) => one.tree(0).insertAt(one.tree(0).count, EMPTY_SPAN, span('abc')));
     for (let count = 0; count < 8; count += 1) push();
     const oldHead = store.head;
@@ -177,7 +184,7 @@ describe('tree', () => {
   });
 
   test('reading a tree throws DamagedCollectionError if an inner page and its leaves are all outdated', () => {
-    const store = new MemoryStore(TINY_TREE_SIZE_LIMITS);
+    const store = new MemoryStore(TINY_TREE_SIZE_LIMITS_FOR_TESTS);
     for (let count = 0; count < 120; count += 1) {
       const old = new Map(store.pages);
       store.run((one) => one.tree(0).insertAt(count, EMPTY_SPAN, span('abc')));

@@ -7,7 +7,7 @@ import { type Int64, parseInt64 } from './values/int64.ts';
 export type CommandArgs = Pick<RespDecoder, 'bytes' | 'starts' | 'ends' | 'count'>;
 
 /** Arguments as separate values. Strings must be ASCII. */
-export type ArgValues = readonly (string | Uint8Array)[];
+export type CommandArgValues = readonly (string | Uint8Array)[];
 
 export const SYNTAX_ERROR = 'ERR syntax error';
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
@@ -34,7 +34,7 @@ export function copyArgs(args: CommandArgs): CommandArgs {
 }
 
 /** Builds command arguments from separate values. The offset arrays of `spare` are reused if they are long enough. */
-export function argsFromValues(words: ArgValues, spare?: CommandArgs): CommandArgs {
+export function argsFromValues(words: CommandArgValues, spare?: CommandArgs): CommandArgs {
   const count = words.length;
   const bytes = allocateSlabBytes(words.reduce((sum, { length }) => sum + length, 0));
   const fits = spare !== undefined && spare.starts.length >= count;

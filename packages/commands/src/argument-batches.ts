@@ -5,7 +5,7 @@
 import type { CommandArgs } from './args.ts';
 import type { Call } from './call.ts';
 import { YieldPacer } from './slicing/yield-pacer.ts';
-import { runWorkSteps, type SlicedWorkSteps } from './slicing/sliced.ts';
+import { runTimeSlicedSteps, type TimeSlicedSteps } from './slicing/sliced.ts';
 
 const MAX_FEW_ARGS = 64;
 const MAX_FEW_BYTES: number = 256 * 1024;
@@ -29,12 +29,12 @@ export function argsFitOneBatch({ starts, ends, count }: CommandArgs): boolean {
 
 /** It must be the last action of a command. */
 export function runInArgumentBatches<Subject>(call: Call, batches: ArgumentBatches<Subject>, subject: Subject): void {
-  if (!argsFitOneBatch(call.args)) return runWorkSteps(call, batchSteps(call, batches, subject));
+  if (!argsFitOneBatch(call.args)) return runTimeSlicedSteps(call, batchSteps(call, batches, subject));
   const count = batches.run(call, batches.first, call.args.count, subject);
   batches.finish?.(call, count, subject);
 }
 
-function* batchSteps<Subject>(call: Call, batches: ArgumentBatches<Subject>, subject: Subject): SlicedWorkSteps {
+function* batchSteps<Subject>(call: Call, batches: ArgumentBatches<Subject>, subject: Subject): TimeSlicedSteps {
   let count = 0;
   yield* forEachArgumentBatch(call.args, batches, (first, end) => (count += batches.run(call, first, end, subject)));
   batches.finish?.(call, count, subject);
@@ -45,7 +45,7 @@ export function* forEachArgumentBatch(
   { starts, ends, count }: CommandArgs,
   { first, width }: Pick<ArgumentBatches, 'first' | 'width'>,
   visit: (first: number, end: number) => void,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   const pace = new YieldPacer();
   let start = first;
   for (let end = first + width; end < count; end += width) {

@@ -10,20 +10,20 @@ import type { Clock } from '@torc/base/ports/clock';
 import { copyToSlab } from '@torc/base/slab';
 import type { TorcNode } from '@torc/node/node';
 import type { Keyspace } from '@torc/node/store/keyspace';
-import { VersionToWrite, ReadView } from '@torc/node/store/views';
+import { ValueVersionToWrite, ReadView } from '@torc/node/store/views';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { Denial } from './acl/rights.ts';
+import type { PermissionDenial } from './acl/rights.ts';
 import { type CommandArgs, parseInt64Arg, isKeywordArg, NOT_AN_INTEGER, printableArg } from './args.ts';
 import type { Command } from './command.ts';
 import type { ScanCursors } from './keys/scan-cursors.ts';
 import type { RingAccess } from './ring-access.ts';
-import type { ScriptContext } from './routing/script-context.ts';
+import type { ForwardedScriptContext } from './routing/script-context.ts';
 import type { ScriptingState } from './scripting/scripts.ts';
 import { Session } from './session.ts';
 import type { Int64 } from './values/int64.ts';
 
 /** The services that commands need. The server provides them, or the library for an embedded node. */
-export interface CommandServer {
+export interface CommandServerServices {
   readonly node: TorcNode;
   readonly clock: Clock;
   /** Access to the ring. Undefined on a standalone node, until that node is converted to a ring member. */
@@ -41,7 +41,7 @@ export interface CommandServer {
   /** Reports a command that a script has run. Its time counts as the script's. */
   onScriptCommand(command: Command, call: Call): void;
   /** Reports an ACL denial. `object` is the command, key or database to which access was denied. */
-  onDenied(session: Session, reason: Denial['reason'], object: string, command: string): void;
+  onDenied(session: Session, reason: PermissionDenial['reason'], object: string, command: string): void;
 }
 
 /** Collects command statistics. `ran` and `rejected` are called after the reply has been written. */
@@ -61,7 +61,7 @@ class CallOrigin {
   /** The partition to which a forwarded command, or a script on the fast path, was routed. */
   partition = 0;
   /** Present if a forwarded command or transaction runs scripts. */
-  scriptContext: ScriptContext | undefined;
+  scriptContext: ForwardedScriptContext | undefined;
   /**
    * The ring position of a script's first key, while the script runs on the fast path: at the leader, directly on its
    * client's connection. Undefined otherwise.
@@ -96,14 +96,14 @@ const MAX_DIGITS = 17;
 
 const INT32 = { min: -(2 ** 31), max: 2 ** 31 - 1 };
 
-export class Call<Server extends CommandServer = CommandServer> {
+export class Call<Server extends CommandServerServices = CommandServerServices> {
   readonly server: Server;
   readonly node: TorcNode;
   readonly session: Session;
   readonly reply: ReplyBuffer;
   /** Scratch objects for the result of a read and the input of a write. */
   readonly view: ReadView = new ReadView();
-  readonly next: VersionToWrite = new VersionToWrite();
+  readonly next: ValueVersionToWrite = new ValueVersionToWrite();
   keyspace: Keyspace;
   /** Argument 0 is the command name. */
   args: CommandArgs;

@@ -4,7 +4,7 @@
  */
 import type { Collection } from '@torc/collections/collection';
 import { ByteSpan } from '@torc/collections/pages/span';
-import type { CollectionTemplate } from '@torc/collections/template';
+import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from './call.ts';
@@ -12,7 +12,7 @@ import { CommandAborted, WRONG_TYPE } from './errors.ts';
 import { countHitOrMiss, removeKey, holdReplyUntilValueCommits } from './key-access.ts';
 import { notifyKeyspaceEvent } from './pubsub/notify.ts';
 import { YieldPacer } from './slicing/yield-pacer.ts';
-import type { SlicedWorkSteps } from './slicing/sliced.ts';
+import type { TimeSlicedSteps } from './slicing/sliced.ts';
 
 /** An open collection takes a few KiB of memory (`docs/reference/limits.md`). */
 const MAX_SOURCES = 16_384;
@@ -22,7 +22,7 @@ export function* openSourceCollections<Source>(
   first: number,
   end: number,
   open: (arg: number) => Source,
-): SlicedWorkSteps<Source[]> {
+): TimeSlicedSteps<Source[]> {
   if (end - first > MAX_SOURCES) {
     throw new CommandAborted(
       `ERR a command may combine at most ${MAX_SOURCES} keys: store partial results, and combine those`,
@@ -38,14 +38,14 @@ export function* openSourceCollections<Source>(
 }
 
 /** Returns `undefined` if the key has no value, and aborts the command if it has another type. */
-export function openCollection(call: Call, arg: number, template: CollectionTemplate): Collection | undefined {
-  const collection = openAnyCollection(call, arg);
+export function openCollection(call: Call, arg: number, template: EmptyCollectionTemplate): Collection | undefined {
+  const collection = openCollectionOfAnyType(call, arg);
   if (call.view.live && call.view.type !== template.type) throw new CommandAborted(WRONG_TYPE);
   return collection;
 }
 
 /** Returns `undefined` if the key has no value, or is a string. `call.view` has the type and the expiry. */
-export function openAnyCollection(call: Call, arg: number, db: number = call.db): Collection | undefined {
+export function openCollectionOfAnyType(call: Call, arg: number, db: number = call.db): Collection | undefined {
   const { args, keyspace, view } = call;
   const collection = keyspace.openCollection(
     db,
@@ -59,8 +59,8 @@ export function openAnyCollection(call: Call, arg: number, db: number = call.db)
 }
 
 /** Like `openCollection`, and counts a hit or a miss for INFO. */
-export function lookUpCollection(call: Call, arg: number, template: CollectionTemplate): Collection | undefined {
-  const collection = openAnyCollection(call, arg);
+export function lookUpCollection(call: Call, arg: number, template: EmptyCollectionTemplate): Collection | undefined {
+  const collection = openCollectionOfAnyType(call, arg);
   const { live, type } = call.view;
   countHitOrMiss(call, arg, live);
   if (live && type !== template.type) throw new CommandAborted(WRONG_TYPE);
@@ -68,11 +68,15 @@ export function lookUpCollection(call: Call, arg: number, template: CollectionTe
 }
 
 /** Returns an empty collection without an expiry. Its first edit replaces the key's value, if there is one. */
-export function newCollection({ args, db, keyspace }: Call, arg: number, template: CollectionTemplate): Collection {
+export function newCollection(
+  { args, db, keyspace }: Call,
+  arg: number,
+  template: EmptyCollectionTemplate,
+): Collection {
   return keyspace.newCollection(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, template);
 }
 
-export function openOrCreate(call: Call, arg: number, template: CollectionTemplate): Collection {
+export function openOrCreateCollection(call: Call, arg: number, template: EmptyCollectionTemplate): Collection {
   return openCollection(call, arg, template) ?? newCollection(call, arg, template);
 }
 
@@ -94,12 +98,12 @@ export function argBytes({ args }: Call, arg: number): ByteSpan {
 }
 
 /** Like `argBytes`, for an element, field or value that will be stored. Throws a `Refusal` if it is too long. */
-export function sizeCheckedArgBytes(call: Call, arg: number): ByteSpan {
+export function argBytesWithinValueSizeLimit(call: Call, arg: number): ByteSpan {
   const span = argBytes(call, arg);
   if (span.length > call.node.limits.valueBytes) call.keyspace.requireSizes(0, span.length);
   return span;
 }
 
-export function replyWithBytes(reply: ReplyBuffer, { bytes, start, end, words }: ByteSpan): void {
+export function replyWithBulkString(reply: ReplyBuffer, { bytes, start, end, words }: ByteSpan): void {
   reply.bulk(bytes, start, end, words);
 }

@@ -7,11 +7,11 @@ import type { ByteRange } from '@torc/base/byte-range';
 import type { CollectionType } from '@torc/base/record/value-type';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import type { RoutedRequest } from '@torc/node/request';
-import type { KeyLock, KeyLockScope } from '@torc/node/store/key-lock';
+import type { KeyLock, LockedKeySet } from '@torc/node/store/key-lock';
 import type { EngineKey } from '@torc/storage/key';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
-import type { CommandArgs, ArgValues } from './args.ts';
-import type { Call, CommandServer } from './call.ts';
+import type { CommandArgs, CommandArgValues } from './args.ts';
+import type { Call, CommandServerServices } from './call.ts';
 import type { ReplyRenderer } from './render.ts';
 import type { RingAccess } from './ring-access.ts';
 
@@ -130,7 +130,7 @@ export interface CommandInfo {
  * The result of the asynchronous work that a command needed before it could run. The caller passes it to its next call
  * of `execute`.
  */
-export interface CommandPreparation {
+export interface AsyncPreparationResult {
   /** `result` is the value of the command's asynchronous `begin` step. If that step threw, `failure` is the error. */
   readonly result?: unknown;
   readonly failure?: Error;
@@ -144,9 +144,9 @@ export interface CommandPreparation {
 }
 
 /** The work of a command in a long run. It must have copied whatever it needs from the abandoned call. */
-export interface LongRunningWork {
+export interface LongRunningCommandWork {
   /** Present if the work runs scripts. The lock is then exclusive. */
-  readonly scope?: KeyLockScope | undefined;
+  readonly scope?: LockedKeySet | undefined;
   /** Whether none of its commands writes. */
   readonly isReadOnly?: boolean;
   run(run: LongRunningCommandContext): Promise<void>;
@@ -173,7 +173,7 @@ export interface LongRunningCommandContext {
 }
 
 /** The fields of a call that remain valid after its connection has moved on to other commands. */
-export type CallerSnapshot = Pick<Call, 'args' | 'session'>;
+export type CallArgsAndSession = Pick<Call, 'args' | 'session'>;
 
 /** Receives the reply to one forwarded command. */
 export interface ReplySink {
@@ -183,7 +183,7 @@ export interface ReplySink {
    * Delivers the reply, as RESP bytes or as a function that writes them. `tookUs` is the time that the command took on
    * its leader.
    */
-  settle(reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallerSnapshot): void;
+  settle(reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallArgsAndSession): void;
 }
 
 /** The context of a command's own forwarding logic. */
@@ -214,7 +214,7 @@ export interface BlockingSpec {
    * Returns the same call for only the key in argument `arg`. With this function, the keys of a blocking call may be in
    * different slots.
    */
-  forKey?(args: CommandArgs, arg: number): ArgValues;
+  forKey?(args: CommandArgs, arg: number): CommandArgValues;
   /** Whether the reply is an array or map with an item for each ready key, instead of a pop from the first one. */
   readonly readsAllKeys?: boolean;
   /**
@@ -227,11 +227,11 @@ export interface BlockingSpec {
    * Returns arguments to use from now on, or `undefined` to keep them. It is called once, at the keys' leader, in the
    * turn in which `run` first found nothing. It must not write or reply. XREAD replaces `$` with the last ID.
    */
-  resolve?(call: Call): ArgValues | undefined;
+  resolve?(call: Call): CommandArgValues | undefined;
 }
 
 /** The functions that execute a command. */
-export interface CommandHandlers<Server extends CommandServer> {
+export interface CommandHandlers<Server extends CommandServerServices> {
   /** Writes exactly one reply, or throws a `Refusal`, which replaces a partial reply. */
   readonly run: (call: Call<Server>) => void;
   /**
@@ -241,10 +241,10 @@ export interface CommandHandlers<Server extends CommandServer> {
   readonly begin?: ((call: Call<Server>) => Promise<unknown> | undefined) | undefined;
   readonly mayQueue?: ((call: Call<Server>) => boolean) | undefined;
   /**
-   * Returns what to do after `run` has thrown `RESTART_IN_SLICES`. Default: call `run` again, and run its steps in
-   * slices.
+   * Returns what to do after `run` has thrown `RESTART_AS_LONG_RUNNING`. Default: call `run` again, and run its steps
+   * in slices.
    */
-  readonly longWork?: ((call: Call<Server>) => LongRunningWork) | undefined;
+  readonly longWork?: ((call: Call<Server>) => LongRunningCommandWork) | undefined;
   /** Makes the client wait if `run` finds nothing. */
   readonly blocking?: BlockingSpec | undefined;
   /** A cleanup hook. It is called when the command has thrown an exception that was converted to an error reply. */
@@ -366,7 +366,7 @@ export interface PubSubTraits {
  * The security properties of a command: the ACL permissions that it needs beyond those in its key specifications, and
  * which of its arguments are secret.
  */
-export interface AccessTraits {
+export interface CommandSecurityTraits {
   /**
    * Returns the access (`READ`, `WRITE`) that a call needs to its keys. If defined, it overrides the access derived
    * from `keySpecs`.
@@ -396,11 +396,11 @@ export interface AccessTraits {
  */
 export interface Command
   extends CommandInfo,
-    CommandHandlers<CommandServer>,
+    CommandHandlers<CommandServerServices>,
     RoutingTraits,
     TransactionTraits,
     PubSubTraits,
-    AccessTraits {
+    CommandSecurityTraits {
   /** Whether the command changes the state of its connection, and so cannot be used over HTTP. */
   readonly needsConnection?: boolean | undefined;
   /** The subcommands, selected by argument 1. Without that argument the command itself runs, if its arity allows. */

@@ -7,14 +7,14 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import {
   EXEC_ABORT,
-  upgradeNeededError,
+  memberNeedsUpgradeError,
   subscriberModeError,
   unknownCommand,
   unknownSubcommand,
   wrongArity,
 } from './errors.ts';
 import { consistencyLevelOf } from './routing/levels.ts';
-import { canRunWholeDatabaseAtLeader } from './routing/shared-hash-range.ts';
+import { canForwardWholeDatabaseCommand } from './routing/shared-hash-range.ts';
 import type { CommandTable } from './table/command-table.ts';
 import { MAX_QUEUED_BYTES, MAX_QUEUED_COMMANDS, type Transaction } from './transaction.ts';
 
@@ -34,7 +34,7 @@ export function dispatch(call: Call, table: CommandTable, begun?: Command): Comm
   }
   const feature = command.needsFeature?.(args);
   const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
-  if (outdated !== undefined) return reject(call, command, upgradeNeededError(command, outdated));
+  if (outdated !== undefined) return reject(call, command, memberNeedsUpgradeError(command, outdated));
   if (session.isInSubscriberMode && command.runsWhileSubscribed !== true) {
     return reject(call, command, subscriberModeError(command));
   }
@@ -103,7 +103,7 @@ function enqueue(call: Call, command: Command, transaction: Transaction<Command>
 function mayQueue(call: Call, command: Command, db: number): boolean {
   if (command.flags.includes('no_multi')) return false;
   if (command.begin === undefined || command.mayQueue?.(call) === true) return true;
-  return command.coversDatabase === true && canRunWholeDatabaseAtLeader(call, db);
+  return command.coversDatabase === true && canForwardWholeDatabaseCommand(call, db);
 }
 
 /**

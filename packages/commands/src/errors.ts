@@ -3,7 +3,7 @@ import { DamageError, DiskError, Refusal, type RefusalCode } from '@torc/base/er
 import { ReplyTooLong } from '@torc/wire/resp/reply-buffer';
 import { type CommandArgs, printableArg } from './args.ts';
 
-export const REFUSAL_CODES: Readonly<Record<RefusalCode, string>> = {
+export const ERROR_PREFIX_BY_REFUSAL_CODE: Readonly<Record<RefusalCode, string>> = {
   'key-too-long': 'ERR',
   'value-too-long': 'ERR',
   'too-many-siblings': 'SIBLINGS',
@@ -28,7 +28,7 @@ export class CommandAborted extends Error {
 }
 
 export function refusalReply(refusal: Refusal): string {
-  return `${REFUSAL_CODES[refusal.code]} ${refusal.message}`;
+  return `${ERROR_PREFIX_BY_REFUSAL_CODE[refusal.code]} ${refusal.message}`;
 }
 
 /** Returns the error reply for an exception, or `undefined` if it is a bug, which the caller must rethrow. */
@@ -133,7 +133,7 @@ export function subcommandSyntaxError(args: CommandArgs, container: string): str
 }
 
 /** Returns the error reply for a call that `member` could not run, because its release is too old. */
-export function upgradeNeededError({ name }: { readonly name: string }, member: string): string {
+export function memberNeedsUpgradeError({ name }: { readonly name: string }, member: string): string {
   return `ERR member ${member} runs an older release that does not support this '${name}' command: finish upgrading the ring first`;
 }
 

@@ -16,17 +16,17 @@
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from './call.ts';
-import type { Command, CommandPreparation } from './command.ts';
+import type { Command, AsyncPreparationResult } from './command.ts';
 import { CommandAborted, EXEC_ABORT, failureText } from './errors.ts';
 import { conflictingKeyLock, BUSY_ERROR } from './locked-keys.ts';
 import { loadKeys } from './load-keys.ts';
 import {
   RESTART_KEY_LOCKED,
   MUST_FORWARD_TO_LEADER,
-  RETRY_COMMAND,
-  RETRY_IN_SLICES,
-  RESTART_IN_SLICES,
-  RESTART_NEXT_TURN,
+  RETRY_COMMAND_AFTER_WAIT,
+  RETRY_AS_LONG_RUNNING,
+  RESTART_AS_LONG_RUNNING,
+  RESTART_NEXT_EVENT_LOOP_TURN,
 } from './restart.ts';
 import { replyWithFailure, runCommand } from './run-command.ts';
 import { startLongRunningCommand } from './slicing/start-long-running-command.ts';
@@ -43,12 +43,12 @@ const MAX_PAGE_LOADS = 8;
 export function execute(
   call: Call,
   command: Command,
-  prepared?: CommandPreparation,
+  prepared?: AsyncPreparationResult,
   keysAhead?: () => readonly EngineKey[],
-): Promise<CommandPreparation> | undefined {
-  if (prepared !== undefined && prepared !== RETRY_COMMAND) return runPrepared(call, command, prepared);
+): Promise<AsyncPreparationResult> | undefined {
+  if (prepared !== undefined && prepared !== RETRY_COMMAND_AFTER_WAIT) return runPrepared(call, command, prepared);
   if (call.node.keyLocks.any) {
-    const wait = waitForKeyLocks(call, command, RETRY_COMMAND);
+    const wait = waitForKeyLocks(call, command, RETRY_COMMAND_AFTER_WAIT);
     if (wait !== undefined) return wait;
   }
   if (call.node.collectionGate.keeper !== undefined) {
@@ -73,7 +73,7 @@ function loadFor(
   command: Command,
   pageLoads: number,
   keysAhead?: () => readonly EngineKey[],
-): Promise<CommandPreparation> {
+): Promise<AsyncPreparationResult> {
   const page = call.node.takeMissedPage();
   // A transaction with many keys gets here only if it cannot run in slices.
   const keys = command.runsQueue === true ? commandKeys(command, call) : commandKeysUpToLimit(command, call);
@@ -86,37 +86,37 @@ function loadFor(
 function waitForKeyLocks(
   call: Call,
   command: Command,
-  next: CommandPreparation,
-): Promise<CommandPreparation> | undefined {
+  next: AsyncPreparationResult,
+): Promise<AsyncPreparationResult> | undefined {
   const lock = call.node.keyLocks.any ? conflictingKeyLock(call, command) : undefined;
   if (lock?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(BUSY_ERROR) });
   return lock?.waited.then(() => next);
 }
 
 /** Returns a promise if the command may create a collection, and the ring is about to allow that. */
-function waitForCollections({ node, session }: Call, command: Command): Promise<CommandPreparation> | undefined {
+function waitForCollections({ node, session }: Call, command: Command): Promise<AsyncPreparationResult> | undefined {
   const queued = command.runsQueue === true ? session.transaction?.queue.map((one) => one.command) : undefined;
   const mayCreate = (row: Command): boolean =>
     row.script !== undefined || (row.writes && row.opensCollections === true);
   return (queued ?? [command]).some(mayCreate)
-    ? node.collectionGate.keeper?.wait()?.then(() => RETRY_COMMAND)
+    ? node.collectionGate.keeper?.wait()?.then(() => RETRY_COMMAND_AFTER_WAIT)
     : undefined;
 }
 
 /** Continues a command that has thrown a `CommandRestartSignal`. Other exceptions are rethrown. */
-function restart(call: Call, command: Command, error: unknown): Promise<CommandPreparation> {
+function restart(call: Call, command: Command, error: unknown): Promise<AsyncPreparationResult> {
   const { keyLocks, workBudget } = call.node;
   if (error === RESTART_KEY_LOCKED) {
     return Promise.race(keyLocks.all.filter(({ isAwaited }) => isAwaited).map(({ waited }) => waited)).then(
-      () => RETRY_COMMAND,
+      () => RETRY_COMMAND_AFTER_WAIT,
     );
   }
-  if (error === RESTART_NEXT_TURN) return workBudget.nextTurn().then(() => RETRY_COMMAND);
-  if (error !== RESTART_IN_SLICES) throw error;
+  if (error === RESTART_NEXT_EVENT_LOOP_TURN) return workBudget.nextTurn().then(() => RETRY_COMMAND_AFTER_WAIT);
+  if (error !== RESTART_AS_LONG_RUNNING) throw error;
   return runLong(call, command, false);
 }
 
-function runLong(call: Call, command: Command, hasWaited: boolean): Promise<CommandPreparation> {
+function runLong(call: Call, command: Command, hasWaited: boolean): Promise<AsyncPreparationResult> {
   if (call.ringHost !== undefined && !call.origin.isForwarded) return Promise.resolve(MUST_FORWARD_TO_LEADER);
   return startLongRunningCommand(call, command, hasWaited);
 }
@@ -129,8 +129,8 @@ function sendEvents({ node, session, waitBatch }: Call): void {
 function runPrepared(
   call: Call,
   command: Command,
-  prepared: CommandPreparation,
-): Promise<CommandPreparation> | undefined {
+  prepared: AsyncPreparationResult,
+): Promise<AsyncPreparationResult> | undefined {
   const { result, failure, finish, pageLoads } = prepared;
   if (failure !== undefined) return failUnstarted(call, command, failure);
   if (finish !== undefined) {
@@ -140,9 +140,9 @@ function runPrepared(
       finishLong(call, command, finish)
     );
   }
-  if (prepared === RETRY_IN_SLICES)
-    return waitForKeyLocks(call, command, RETRY_IN_SLICES) ?? runLong(call, command, true);
-  const wait = command.begin === undefined ? waitForKeyLocks(call, command, RETRY_COMMAND) : undefined;
+  if (prepared === RETRY_AS_LONG_RUNNING)
+    return waitForKeyLocks(call, command, RETRY_AS_LONG_RUNNING) ?? runLong(call, command, true);
+  const wait = command.begin === undefined ? waitForKeyLocks(call, command, RETRY_COMMAND_AFTER_WAIT) : undefined;
   if (wait !== undefined) return wait;
   call.result = result;
   try {
@@ -162,7 +162,7 @@ function finishLong(
   call: Call,
   command: Command,
   finish: (call: Call) => boolean,
-): Promise<CommandPreparation> | undefined {
+): Promise<AsyncPreparationResult> | undefined {
   let isFinished: boolean;
   try {
     isFinished = finish(call);
@@ -181,11 +181,11 @@ function failUnstarted(call: Call, command: Command, error: unknown): undefined 
   replyWithFailure(call, command, text === undefined ? error : new CommandAborted(EXEC_ABORT + text));
 }
 
-function begun(result: unknown): CommandPreparation {
+function begun(result: unknown): AsyncPreparationResult {
   return { result };
 }
 
-function beginFailed(error: unknown): CommandPreparation {
+function beginFailed(error: unknown): AsyncPreparationResult {
   if (failureText(error) === undefined) throw error;
   return { failure: error as Error };
 }

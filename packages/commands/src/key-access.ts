@@ -3,18 +3,18 @@
  * command's result depends on, so that the reply is held until that batch is committed.
  */
 import { STRING } from '@torc/base/record/value-type';
-import { type ConditionalWrite, DECISION_KEEP_VALUE, DECISION_WRITE_VALUE } from '@torc/node/store/keyspace';
-import type { VersionToWrite, ReadView } from '@torc/node/store/views';
+import { type ConditionalWrite, CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY } from '@torc/node/store/keyspace';
+import type { ValueVersionToWrite, ReadView } from '@torc/node/store/views';
 import type { Call } from './call.ts';
 import { CommandAborted, WRONG_TYPE } from './errors.ts';
 import { notifyKeyspaceEvent, notifyIfNewKey, isNewKeyEventEnabled } from './pubsub/notify.ts';
 
-export { DECISION_KEEP_VALUE, DECISION_WRITE_VALUE };
+export { CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY };
 
-export type UpdateCallback = (
+export type ReadModifyWriteCallback = (
   current: ReadView,
-  next: VersionToWrite,
-) => typeof DECISION_KEEP_VALUE | typeof DECISION_WRITE_VALUE;
+  next: ValueVersionToWrite,
+) => typeof CONDITIONAL_WRITE_SKIP | typeof CONDITIONAL_WRITE_APPLY;
 
 /**
  * Holds the reply until the last write is committed. Inside `atomically`, writes are only buffered, so this does
@@ -102,7 +102,7 @@ export function writeKey(call: Call, arg: number, db: number = call.db): void {
 }
 
 /** Sets the key in argument `arg` to the value in argument `valueArg`. */
-export function writeKeyFromArg(call: Call, arg: number, valueArg: number, expiresAtMs = 0): void {
+export function setKeyToArgValue(call: Call, arg: number, valueArg: number, expiresAtMs = 0): void {
   const { args, next } = call;
   next.value(args.bytes, args.starts[valueArg] as number, args.ends[valueArg] as number, expiresAtMs);
   writeKey(call, arg);
@@ -123,9 +123,9 @@ export function removeKey(call: Call, arg: number, db: number = call.db): boolea
  * safe because updates are synchronous.
  */
 class Decision implements ConditionalWrite {
-  by: UpdateCallback = () => DECISION_KEEP_VALUE;
+  by: ReadModifyWriteCallback = () => CONDITIONAL_WRITE_SKIP;
 
-  decide(current: ReadView, next: VersionToWrite): typeof DECISION_KEEP_VALUE | typeof DECISION_WRITE_VALUE {
+  decide(current: ReadView, next: ValueVersionToWrite): typeof CONDITIONAL_WRITE_SKIP | typeof CONDITIONAL_WRITE_APPLY {
     return this.by(current, next);
   }
 }
@@ -136,7 +136,7 @@ const decision = new Decision();
  * Reads the key in argument `arg`, and calls `decide` to determine whether and what to write. Returns whether it wrote.
  * `decide` may be called more than once, and must not write a reply.
  */
-export function updateKey(call: Call, arg: number, decide: UpdateCallback): boolean {
+export function updateKey(call: Call, arg: number, decide: ReadModifyWriteCallback): boolean {
   const { args, view } = call;
   decision.by = decide;
   const start = args.starts[arg] as number;
@@ -149,9 +149,9 @@ export function updateKey(call: Call, arg: number, decide: UpdateCallback): bool
 
 /**
  * Throws if the key in argument `arg` or a value of `valueBytes` would exceed the size limits. Call it before
- * allocating the value. For `storedBytes`, see `VersionToWrite.storedBytes`.
+ * allocating the value. For `storedBytes`, see `ValueVersionToWrite.storedBytes`.
  */
-export function requireSizeLimits(call: Call, arg: number, valueBytes: number, storedBytes = 0): void {
+export function requireKeyAndValueSizeLimits(call: Call, arg: number, valueBytes: number, storedBytes = 0): void {
   const { args } = call;
   call.keyspace.requireSizes((args.ends[arg] as number) - (args.starts[arg] as number), valueBytes, storedBytes);
 }

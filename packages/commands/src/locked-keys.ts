@@ -5,20 +5,20 @@
 import type { KeyLock } from '@torc/node/store/key-lock';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { commandKeysUpToLimit, MAX_INSPECTED_KEYS, queuedCalls } from './table/keys.ts';
+import { commandKeysUpToLimit, MAX_KEYS_EXTRACTED_PER_COMMAND, queuedTransactionCalls } from './table/keys.ts';
 
 export const BUSY_ERROR =
   'BUSY a script that has run for a long time holds these keys: wait, or end it with SCRIPT KILL';
 
 /** Returns a lock for which the command must wait. */
 export function conflictingKeyLock(call: Call, command: Command): KeyLock | undefined {
-  return conflictingScriptLock(call, command) ?? conflictingCommandLock(call, command);
+  return conflictingScriptLock(call, command) ?? lockConflictingWithWrites(call, command);
 }
 
 /** Returns the lock of a long command or transaction that has accessed a key which this command may write. */
-export function conflictingCommandLock(call: Call, command: Command): KeyLock | undefined {
+export function lockConflictingWithWrites(call: Call, command: Command): KeyLock | undefined {
   if (call.keyspace !== call.node.keyspace || !(command.writes || command.runsQueue === true)) return undefined;
-  const keyLocks = sharedKeyLocksOf(call, command);
+  const keyLocks = sharedLocksOnCommandKeys(call, command);
   for (const lock of keyLocks) lock.isAwaited = true;
   return keyLocks[0];
 }
@@ -31,7 +31,7 @@ export function conflictingFlushLock({ db, keyspace, node }: Call): KeyLock | un
 }
 
 /** Returns the locks of the long commands and transactions that have accessed one of this command's keys. */
-export function sharedKeyLocksOf(call: Call, command: Command): KeyLock[] {
+export function sharedLocksOnCommandKeys(call: Call, command: Command): KeyLock[] {
   const keyLocks = call.node.keyLocks.all.filter(({ isExclusive }) => !isExclusive);
   const keys = keyLocks.length === 0 ? [] : commandKeysUpToLimit(command, call);
   return keyLocks.filter((lock) => keys.some((key) => lock.covers(key)));
@@ -45,7 +45,8 @@ function conflictingScriptLock(call: Call, command: Command): KeyLock | undefine
   if (keyspace !== node.keyspace || !keyLocks.all.some(({ isExclusive }) => isExclusive)) return undefined;
   const own = ringHost === undefined && command.writes ? keyLocks.exclusiveAt(db, 0) : undefined;
   if (own !== undefined) return own;
-  const calls = command.runsQueue === true ? queuedCalls(call, MAX_INSPECTED_KEYS) : [{ call, command }];
+  const calls =
+    command.runsQueue === true ? queuedTransactionCalls(call, MAX_KEYS_EXTRACTED_PER_COMMAND) : [{ call, command }];
   const script = calls.find((one) => one.command.script !== undefined);
   if (script !== undefined) return keyLocks.exclusiveAt(script.call.db, localScriptAt ?? scriptContext?.position ?? 0);
   for (const { bucket, position } of commandKeysUpToLimit(command, call)) {

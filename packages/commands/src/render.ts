@@ -1,18 +1,18 @@
 /** Deferred replies: functions that write a reply once the earlier replies of its connection have been written. */
 import type { ByteRange } from '@torc/base/byte-range';
 import { CodecError } from '@torc/base/errors';
-import type { Rejected } from '@torc/node/admin/ring-api';
+import type { RejectedOutcome } from '@torc/node/admin/ring-api';
 import { memoryBytesOf, type Message } from '@torc/node/pubsub/message';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { failureText, REFUSAL_CODES } from './errors.ts';
-import type { Outbox } from './pubsub/outbox.ts';
+import { failureText, ERROR_PREFIX_BY_REFUSAL_CODE } from './errors.ts';
+import type { PubSubOutbox } from './pubsub/outbox.ts';
 
 /** Writes one reply. */
 export interface ReplyRenderer {
   (reply: ReplyBuffer): void;
   /**
    * The bytes of memory that this reply holds until it is written. Small replies omit it (see
-   * `MIN_TRACKED_REPLY_BYTES`).
+   * `MEMORY_ACCOUNTING_MIN_REPLY_BYTES`).
    */
   heldBytes?: number;
   /** Whether the reply reports that the ring could not run the command. */
@@ -20,35 +20,35 @@ export interface ReplyRenderer {
 }
 
 /** A pending reply that is smaller than this is ignored when memory use is accounted. */
-export const MIN_TRACKED_REPLY_BYTES: number = 16 * 1024;
+export const MEMORY_ACCOUNTING_MIN_REPLY_BYTES: number = 16 * 1024;
 
 export function toReplyRenderer(reply: ByteRange | ReplyRenderer): ReplyRenderer {
   return typeof reply === 'function' ? reply : (into) => into.range(reply);
 }
 
-export function withHeldByteCount(bytes: number, render: ReplyRenderer): ReplyRenderer {
-  if (bytes > MIN_TRACKED_REPLY_BYTES) render.heldBytes = bytes;
+export function withReplyMemoryAccounting(bytes: number, render: ReplyRenderer): ReplyRenderer {
+  if (bytes > MEMORY_ACCOUNTING_MIN_REPLY_BYTES) render.heldBytes = bytes;
   return render;
 }
 
 /** Attaches messages to a reply. They enter the outbox when the reply is written, and never if it is replaced. */
 export function withPubSubMessages(
   reply: ByteRange | ReplyRenderer,
-  outbox: Outbox,
+  outbox: PubSubOutbox,
   messages: readonly Message[],
 ): ReplyRenderer {
   const render = toReplyRenderer(reply);
   if (messages.length === 0) return render;
   const replyBytes = typeof reply === 'function' ? (reply.heldBytes ?? 0) : reply.length;
   const bytes = messages.reduce((sum, message) => sum + memoryBytesOf(message), replyBytes);
-  return withHeldByteCount(bytes, (into) => {
+  return withReplyMemoryAccounting(bytes, (into) => {
     render(into);
     outbox.restore(messages);
   });
 }
 
-export const REJECTION_CODES: Readonly<Record<Rejected['code'], string>> = {
-  ...REFUSAL_CODES,
+export const ERROR_PREFIX_BY_REJECTION_CODE: Readonly<Record<RejectedOutcome['code'], string>> = {
+  ...ERROR_PREFIX_BY_REFUSAL_CODE,
   unavailable: 'UNAVAILABLE',
   'level-impossible': 'LEVEL',
   'timed-out': 'TIMEOUT',
@@ -58,8 +58,8 @@ export const REJECTION_CODES: Readonly<Record<Rejected['code'], string>> = {
   'batch-too-large': 'ERR',
 };
 
-export function renderRejection(outcome: Rejected): ReplyRenderer {
-  const text = `${REJECTION_CODES[outcome.code]} ${outcome.text}`;
+export function renderRejection(outcome: RejectedOutcome): ReplyRenderer {
+  const text = `${ERROR_PREFIX_BY_REJECTION_CODE[outcome.code]} ${outcome.text}`;
   const render: ReplyRenderer = (reply) => reply.error(text);
   render.hasFailed = true;
   return render;

@@ -12,14 +12,14 @@ export const CROSS_SLOT_MULTI_MODES = ['each', 'refuse'] as const;
  * The keys that SCAN, KEYS and DBSIZE cover. With `node` they cover only the keys that this node leads, so a cluster
  * client can combine the replies of all masters.
  */
-export const KEY_SCOPES = ['ring', 'node'] as const;
+export const KEY_SCAN_SCOPES = ['ring', 'node'] as const;
 
 /** Whether the keys at a ring position are included in a reply. */
 export type RingPositionFilter = (position: number) => boolean;
 
 export interface RoutingOptions {
   readonly multiOverSlots?: (typeof CROSS_SLOT_MULTI_MODES)[number];
-  readonly keyScope?: (typeof KEY_SCOPES)[number];
+  readonly keyScope?: (typeof KEY_SCAN_SCOPES)[number];
 }
 
 export interface RingAccess extends RoutingOptions {

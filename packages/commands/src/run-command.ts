@@ -3,9 +3,9 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { failureText } from './errors.ts';
 import { holdReplyUntilWriteCommits } from './key-access.ts';
-import { requireForwardableReply } from './routing/forwarded-reply.ts';
-import { recordMultiSlotUse } from './routing/multi-slot-use.ts';
-import { hasSeveralKeys } from './table/keys.ts';
+import { requireForwardedReplySizeLimit } from './routing/forwarded-reply.ts';
+import { recordIfKeysSpanSlots } from './routing/multi-slot-use.ts';
+import { mayHaveSeveralKeys } from './table/keys.ts';
 
 /**
  * The minimum number of keys for which a multi-key command prefetches its keys. Such a prefetch evicts the keys that
@@ -20,7 +20,7 @@ const MIN_PREFETCH_KEYS = 4;
 export function runCommand(call: Call, command: Command): void {
   const savepoint = call.session.outbox.size;
   try {
-    runOrThrow(call, command);
+    runCommandOrThrow(call, command);
   } catch (error) {
     call.session.outbox.truncate(savepoint);
     replyWithFailure(call, command, error);
@@ -36,11 +36,11 @@ export function runQueuedCommand(call: Call, command: Command): void {
 }
 
 /** Like `runCommand`, but it throws if the command fails. */
-export function runOrThrow(call: Call, command: Command): void {
+export function runCommandOrThrow(call: Call, command: Command): void {
   if (command.writes) call.keyspace.prepare();
-  if (!command.isSimple) recordMultiSlotUse(call, command);
+  if (!command.isSimple) recordIfKeysSpanSlots(call, command);
   if (command.opensCollections === true) runOnCollections(call, command);
-  else if (command.isSimple || command.runsQueue === true || !hasSeveralKeys(command, call.args)) command.run(call);
+  else if (command.isSimple || command.runsQueue === true || !mayHaveSeveralKeys(command, call.args)) command.run(call);
   else runOnSeveralKeys(call, command);
 }
 
@@ -82,7 +82,7 @@ function runOnSeveralKeys(call: Call, command: Command): void {
 
 function runWrite(call: Call, command: Command): void {
   command.run(call);
-  if (command.opensCollections === true) requireForwardableReply(call);
+  if (command.opensCollections === true) requireForwardedReplySizeLimit(call);
 }
 
 /**

@@ -3,10 +3,10 @@ import type { ByteRange } from '@torc/base/byte-range';
 import type { Level } from '@torc/base/consistency-level';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { Account, KeyFilter } from './acl/rights.ts';
+import type { AclAccount, KeyFilter } from './acl/rights.ts';
 import type { Command } from './command.ts';
-import { Outbox } from './pubsub/outbox.ts';
-import { RecentWrites } from './recent-writes.ts';
+import { PubSubOutbox } from './pubsub/outbox.ts';
+import { WritesSinceLastWait } from './writes-since-last-wait.ts';
 import type { Transaction } from './transaction.ts';
 
 export class Session {
@@ -19,7 +19,7 @@ export class Session {
   /** The connection's queued commands and watched keys. Created by MULTI or WATCH. */
   transaction: Transaction<Command> | undefined;
   /** The authenticated user; `undefined` before authentication, or without a connection. */
-  account: Account | undefined;
+  account: AclAccount | undefined;
   /**
    * Whether this client's commands need an ACL check. That is the case if the client has not authenticated, or if its
    * user has restricted permissions.
@@ -43,7 +43,7 @@ export class Session {
   /** Whether the next command waits for the end of CLIENT PAUSE. */
   isPaused = false;
   /** The messages and keyspace events of the running command. */
-  readonly outbox: Outbox = new Outbox();
+  readonly outbox: PubSubOutbox = new PubSubOutbox();
   /** The connection's subscriptions. Created by its first subscription. */
   subscriber: Subscriber | undefined;
 
@@ -56,7 +56,7 @@ export class Session {
   isReadLevelExplicit = false;
   /** Set by READONLY: followers serve reads from their own replica. */
   readsFromReplica = false;
-  readonly recentWrites: RecentWrites = new RecentWrites();
+  readonly recentWrites: WritesSinceLastWait = new WritesSinceLastWait();
   /**
    * The size of the largest value returned by this connection's last MGET that spanned several partitions; 0 if there
    * has been no such MGET.

@@ -5,13 +5,17 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
 import type { TranscriptCase } from '@torc/testkit/clients/transcript';
-import { findNewerRedisServer, RedisProcess, type NewerRedisServer } from '@torc/testkit/processes/redis-process';
+import {
+  findRedisServerOfVersion,
+  RedisProcess,
+  type VersionedRedisServer,
+} from '@torc/testkit/processes/redis-process';
 import { FAMILIES } from './support/families.ts';
 import { realServer } from './support/real-server.ts';
 import { assertReplies, replay, type ReplayedExchange } from './support/replay.ts';
 
-const REDIS = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
-const VALKEY = findNewerRedisServer('valkey-server', '9.1', 'TORC_VALKEY_9');
+const REDIS = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
+const VALKEY = findRedisServerOfVersion('valkey-server', '9.1', 'TORC_VALKEY_9');
 const IS_RECORDING = process.env['TORC_RECORD'] === '1';
 
 for (const { name, path, cases } of FAMILIES) {
@@ -43,7 +47,7 @@ for (const { name, path, cases } of FAMILIES) {
   });
 }
 
-function referenceFor({ tags }: TranscriptCase): NewerRedisServer | undefined {
+function referenceFor({ tags }: TranscriptCase): VersionedRedisServer | undefined {
   if (tags.includes('Torc')) return undefined;
   return tags.includes('Valkey') ? VALKEY : REDIS;
 }

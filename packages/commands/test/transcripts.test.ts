@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { before, describe, test } from 'node:test';
-import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
+import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
 import { DATA_COMMANDS } from '../src/data-commands.ts';
 import { FAMILIES, type Family } from './support/families.ts';
 import { assertReplies, replay } from './support/replay.ts';
@@ -13,9 +13,13 @@ import { type Setup, SimulatedTorc } from './support/simulated-torc.ts';
 /** The two rings are entered at different nodes, so that at least one of them forwards the commands for a key. */
 const SETUPS: Readonly<Record<string, Setup>> = {
   'on a standalone node': { kind: 'standalone', treeSizes: DEFAULT_TREE_SIZE_LIMITS, entryNode: 0 },
-  'on a standalone node with tiny pages': { kind: 'standalone', treeSizes: TINY_TREE_SIZE_LIMITS, entryNode: 0 },
+  'on a standalone node with tiny pages': {
+    kind: 'standalone',
+    treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS,
+    entryNode: 0,
+  },
   'on a ring': { kind: 'ring', treeSizes: DEFAULT_TREE_SIZE_LIMITS, entryNode: 0 },
-  'on a ring with tiny pages': { kind: 'ring', treeSizes: TINY_TREE_SIZE_LIMITS, entryNode: 1 },
+  'on a ring with tiny pages': { kind: 'ring', treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS, entryNode: 1 },
 };
 
 const COLLECTION_FAMILIES: ReadonlySet<string> = new Set(['geo', 'hash', 'list', 'set', 'sorted-set', 'stream']);
@@ -57,7 +61,7 @@ function testFamily({ path, cases }: Family, setup: Setup): void {
   });
 
   const otherKind = setup.kind === 'ring' ? 'standalone' : 'ring';
-  const mustReadPages = setup.treeSizes === TINY_TREE_SIZE_LIMITS;
+  const mustReadPages = setup.treeSizes === TINY_TREE_SIZE_LIMITS_FOR_TESTS;
   for (const one of cases.filter(({ tags }) => !tags.includes(otherKind))) {
     test(one.title, async () => {
       const lookupsBefore = torc.pageLookups;

@@ -29,7 +29,7 @@ export function bundleOptions(): BuildOptions {
   };
 }
 
-export function assetsOfBuild({ outputFiles = [] }: BuildResult): Assets {
+export function assetsFromEsbuildResult({ outputFiles = [] }: BuildResult): Assets {
   return Object.fromEntries(outputFiles.map(({ path, text }) => [basename(path), text]));
 }
 

@@ -11,7 +11,7 @@ export interface SignInPolicy {
 }
 
 /** One server-sent event of `GET /page/feed`. */
-export interface FeedUpdate {
+export interface DashboardFeedEvent {
   readonly user: string;
   readonly databases: readonly number[];
   /** Null if the user may not run TORC.STATUS. */
@@ -20,22 +20,22 @@ export interface FeedUpdate {
   readonly samples: readonly ChartSample[];
 }
 
-export interface DashboardSnapshot extends Overview {
+export interface DashboardSnapshot extends ClusterOverview {
   /** These lists are null if the user may not run the command that reports them. */
   readonly hotKeys: readonly HotKey[] | null;
   readonly slowCommands: readonly SlowCommand[] | null;
   readonly autoscaler: AutoscalerStatus | null;
-  readonly shardingFindings: readonly ShardingFinding[] | null;
+  readonly shardingFindings: readonly ShardingIncompatibilityFinding[] | null;
 }
 
 /** The part of a snapshot that is the same for all users. */
-export interface Overview {
+export interface ClusterOverview {
   readonly timeMs: number;
   /** The name of the node that serves the page. */
   readonly self: string;
   readonly version: string;
-  readonly headline: StatusHeadline;
-  readonly nodes: readonly NodeView[];
+  readonly headline: ClusterStatusHeadline;
+  readonly nodes: readonly NodeSummary[];
   /** The number of partitions of all databases, or 0 on a standalone node. */
   readonly partitions: number;
   /** The leaders of equal parts of the sharded hash space, as indexes into `nodes`, or -1 where there is none. */
@@ -43,7 +43,7 @@ export interface Overview {
   readonly tasks: readonly BackgroundTask[];
 }
 
-export interface StatusHeadline {
+export interface ClusterStatusHeadline {
   /** `busy` is a state that ends without an operator's help. */
   readonly tone: 'ok' | 'busy' | 'warning' | 'critical';
   readonly sentence: string;
@@ -63,7 +63,7 @@ export type NodeState =
   | 'out of service'
   | 'quiesced';
 
-export interface NodeView {
+export interface NodeSummary {
   readonly name: string;
   /** The data centre and rack. Empty if all nodes have the same. */
   readonly location: string;
@@ -125,7 +125,7 @@ export interface SlowCommand {
 }
 
 /** A reason not to shard an unsharded database. */
-export interface ShardingFinding {
+export interface ShardingIncompatibilityFinding {
   /** Several only with `unknown`, which means that the record of their use is incomplete. */
   readonly databases: readonly number[];
   readonly effect: 'fails' | 'loses-atomicity' | 'unknown';

@@ -1,9 +1,9 @@
 /**
  * Composes a node from ports (its I/O interfaces). The server, the tests and the simulator all use this function.
  *
- * A standalone node is the only replica of every partition, so a durable batch is committed. Passing a `Membership`
- * makes the node a ring member, which replicates its data. A standalone node can also become a member while it serves
- * clients.
+ * A standalone node is the only replica of every partition, so a durable batch is committed. Passing a
+ * `JoinRingOptions` makes the node a ring member, which replicates its data. A standalone node can also become a member
+ * while it serves clients.
  */
 import type { NodeIdentity, NodeListener, NodeParts } from './node-parts.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
@@ -19,13 +19,13 @@ import type { StateVariableUpdates } from '@torc/storage/engine-state';
 import {
   STATE_ACTOR_ID,
   STATE_BOOT_COUNT,
-  STATE_MAX_PEER_STAMP,
-  STATE_STAMP_CEILING,
-  STATE_LAST_BOOT_TRACKING_USAGE,
+  STATE_MAX_PEER_HLC_STAMP,
+  STATE_HLC_STAMP_CEILING,
+  STATE_LAST_BOOT_WITH_DB_USE_TRACKED,
   STATE_EXPIRY_CLOCK_MS,
 } from '@torc/storage/state-variable-ids';
 import { PageGarbageCollector } from './collector/collector.ts';
-import { markUsageUnknownIfUnrecorded } from './databases/usage-gaps.ts';
+import { markUnrecordedMultiSlotUsageUnknown } from './databases/usage-gaps.ts';
 import { MultiSlotUsageRecord } from './databases/multi-slot-usage-record.ts';
 import { Waiters } from './blocking/waiters.ts';
 import { ClientWaits } from './blocking/waits.ts';
@@ -36,16 +36,16 @@ import { resetReplicationState } from './replication/replica-store/reset-state.t
 import { KeyLocks } from './store/key-locks.ts';
 import { Keyspace } from './store/keyspace.ts';
 import { TorcNode } from './node.ts';
-import { Pacer } from './pacing/pacer.ts';
+import { BackgroundWorkPacer } from './pacing/background-work-pacer.ts';
 import { Broker } from './pubsub/broker.ts';
 import { ExpiryClock, persistExpiryClock } from './time/expiry-clock.ts';
 import { sleep } from './time/sleep.ts';
-import { RecordStore, type RecordStoreParts } from './store/record-store.ts';
+import { RecordStore, type RecordStoreDeps } from './store/record-store.ts';
 import { plantedWriteSetBug } from './store/write-set-bugs.ts';
-import { StampSource, type StampCeilingStore } from './time/stamp-source.ts';
+import { HybridTimestampSource, type TimestampUpperBoundStore } from './time/hybrid-timestamp-source.ts';
 import { WorkBudget } from './time/work-budget.ts';
 import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
-import { joinRing, type Member, type Membership } from './member.ts';
+import { joinRing, type RingMember, type JoinRingOptions } from './member.ts';
 
 export type NodePorts = EnginePorts;
 
@@ -60,15 +60,15 @@ export async function composeNode(
   ports: NodePorts,
   listener: NodeListener,
   options: NodeOptions = DEFAULT_NODE_OPTIONS,
-  membership?: Membership,
+  membership?: JoinRingOptions,
 ): Promise<TorcNode> {
   const { actor = FIRST_ACTOR, boot = 1 } = membership ?? {};
   const { disk, random } = ports;
-  const openFiles = ({ topology }: Membership, salvage: boolean): Promise<ClusterFiles> =>
+  const openFiles = ({ topology }: JoinRingOptions, salvage: boolean): Promise<ClusterFiles> =>
     openClusterFiles(disk, topology, { actor, salvage, isCheckpoint: isCheckpoint(ports) });
   const files = membership && (await openFiles(membership, options.engine.salvage));
   const role = { actor, isStandalone: membership === undefined, boot };
-  let member: Member | undefined;
+  let member: RingMember | undefined;
   const events = throughReplication(listener, role, () => member?.leaders);
   // A ring's buckets are fixed when the ring is created.
   const buckets = membership?.topology.buckets ?? options.buckets;
@@ -79,8 +79,8 @@ export async function composeNode(
   // Replaying the log can overfill the memtable, if the previous run had a larger memtable limit. Flush it now, or the
   // first writes would be rejected.
   if (parts.engine.isMemoryFull && !parts.engine.isFull) await parts.engine.flush();
-  await markUsageUnknownIfUnrecorded(parts, membership?.topology);
-  const prepare = async (joining: Membership, opened?: ClusterFiles): Promise<() => Member> => {
+  await markUnrecordedMultiSlotUsageUnknown(parts, membership?.topology);
+  const prepare = async (joining: JoinRingOptions, opened?: ClusterFiles): Promise<() => RingMember> => {
     assert(member === undefined && node.identity.actor === joining.actor, 'this disk belongs to another member');
     const own = opened ?? (await openFiles(joining, false));
     if (own.restored !== undefined) {
@@ -126,7 +126,7 @@ export async function composeNode(
 function throughReplication(
   listener: NodeListener,
   role: Role,
-  leaders: () => Member['leaders'] | undefined,
+  leaders: () => RingMember['leaders'] | undefined,
 ): NodeListener {
   return {
     stopped: (error) => listener.stopped(error),
@@ -157,7 +157,7 @@ export async function composeNodeParts(
 ): Promise<NodeParts> {
   checkBuckets(options);
   const keepFloor = ports.probe.planted('lineage-floor-not-raised');
-  const pacer = new Pacer(ports.clock, ports.probe);
+  const pacer = new BackgroundWorkPacer(ports.clock, ports.probe);
   const broker = new Broker(ports.probe, options.eventClasses);
   const events: NodeListener = {
     durable: (batch) => {
@@ -208,12 +208,12 @@ export async function composeNodeParts(
 }
 
 function recordStart(engine: Engine, { actor, boot }: NodeIdentity): void {
-  const hasAllUses = engine.state(STATE_LAST_BOOT_TRACKING_USAGE) === engine.state(STATE_BOOT_COUNT);
+  const hasAllUses = engine.state(STATE_LAST_BOOT_WITH_DB_USE_TRACKED) === engine.state(STATE_BOOT_COUNT);
   engine.setState(STATE_ACTOR_ID, actor);
   if (
     !engine.setStates([
       [STATE_BOOT_COUNT, boot],
-      ...(hasAllUses ? [[STATE_LAST_BOOT_TRACKING_USAGE, boot] as const] : []),
+      ...(hasAllUses ? [[STATE_LAST_BOOT_WITH_DB_USE_TRACKED, boot] as const] : []),
     ])
   ) {
     throw new DiskError('full', '', 'cannot start because the disk is full: free some disk space');
@@ -243,7 +243,7 @@ function treeSizesOf({ probe }: NodePorts, { treeSizes = DEFAULT_TREE_SIZE_LIMIT
 
 function recordBugs({
   probe,
-}: NodePorts): Pick<RecordStoreParts, 'dropsSiblings' | 'reusesIds' | 'keepsType' | 'writeSetBug'> {
+}: NodePorts): Pick<RecordStoreDeps, 'dropsSiblings' | 'reusesIds' | 'keepsType' | 'writeSetBug'> {
   return {
     dropsSiblings: probe.planted('merge-drops-a-sibling'),
     reusesIds: probe.planted('collection-id-reused'),
@@ -270,23 +270,28 @@ function newRecordStore(
   );
 }
 
-function stampSource({ clock, probe }: NodePorts, engine: Engine, expiryClock: ExpiryClock): StampSource {
-  const ceiling = probe.planted('stamp-reused-after-restart') ? 0 : engine.state(STATE_STAMP_CEILING);
-  return new StampSource(clock, ceiling, ceilingsIn(engine, expiryClock), probe.planted('wall-clock-as-stamp'));
+function stampSource({ clock, probe }: NodePorts, engine: Engine, expiryClock: ExpiryClock): HybridTimestampSource {
+  const ceiling = probe.planted('stamp-reused-after-restart') ? 0 : engine.state(STATE_HLC_STAMP_CEILING);
+  return new HybridTimestampSource(
+    clock,
+    ceiling,
+    ceilingsIn(engine, expiryClock),
+    probe.planted('wall-clock-as-stamp'),
+  );
 }
 
-function ceilingsIn(engine: Engine, clock: ExpiryClock): StampCeilingStore {
+function ceilingsIn(engine: Engine, clock: ExpiryClock): TimestampUpperBoundStore {
   const states = (ceiling: number): StateVariableUpdates => [
     [STATE_EXPIRY_CLOCK_MS, clock.runningMs()],
-    [STATE_STAMP_CEILING, ceiling],
+    [STATE_HLC_STAMP_CEILING, ceiling],
   ];
   return {
     now: (ceiling) => engine.setStates(states(ceiling)),
     later: (ceiling, settled) => engine.setStatesLater(states(ceiling), settled),
-    peerCeiling: engine.state(STATE_MAX_PEER_STAMP),
+    peerCeiling: engine.state(STATE_MAX_PEER_HLC_STAMP),
     savePeerCeiling: (stamp, settled) => {
       try {
-        engine.setStatesLater([[STATE_MAX_PEER_STAMP, stamp]], settled);
+        engine.setStatesLater([[STATE_MAX_PEER_HLC_STAMP, stamp]], settled);
       } catch (error) {
         // Ignore a `Refusal`, which means that the commit log no longer accepts writes. The timestamp then need not be
         // saved, because no records can be written either.

@@ -3,7 +3,7 @@ import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 
 /** Returns the free bytes as a safe integer, or `undefined` on a disk error, which the engine reports separately. */
-export function freeBytesOf(disk: Pick<Disk, 'freeBytes'>): number | undefined {
+export function freeDiskBytesOf(disk: Pick<Disk, 'freeBytes'>): number | undefined {
   try {
     return Math.floor(Math.min(Math.max(disk.freeBytes(), 0), Number.MAX_SAFE_INTEGER));
   } catch (error) {

@@ -4,17 +4,17 @@
 export type KeyHashes = number | ReadonlySet<number>;
 
 /** Whether two commands may share a key. `undefined` stands for a command that may use any key. */
-export function overlap(a: KeyHashes | undefined, b: KeyHashes | undefined): boolean {
+export function keyHashesOverlap(a: KeyHashes | undefined, b: KeyHashes | undefined): boolean {
   if (a === undefined || b === undefined) return true;
   if (typeof a === 'number') return typeof b === 'number' ? a === b : b.has(a);
   if (typeof b === 'number') return a.has(b);
-  if (a.size > b.size) return overlap(b, a);
+  if (a.size > b.size) return keyHashesOverlap(b, a);
   for (const key of a) if (b.has(key)) return true;
   return false;
 }
 
-export function includesAll(all: KeyHashes, some: KeyHashes): boolean {
-  if (typeof some === 'number') return overlap(all, some);
-  for (const key of some) if (!overlap(all, key)) return false;
+export function includesAllKeyHashes(all: KeyHashes, some: KeyHashes): boolean {
+  if (typeof some === 'number') return keyHashesOverlap(all, some);
+  for (const key of some) if (!keyHashesOverlap(all, key)) return false;
   return true;
 }

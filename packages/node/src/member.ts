@@ -2,7 +2,7 @@
 import type { Disk } from '@torc/base/ports/disk';
 import type { Random } from '@torc/base/ports/random';
 import {
-  COMMON_PEER_FEATURES,
+  DEFAULT_PEER_PROTOCOL_FEATURES,
   FEATURE_LUA_FUNCTIONS,
   type PeerIdentity,
   FEATURE_DASHBOARD_REPORTS,
@@ -12,8 +12,8 @@ import {
 import { SilenceDetector } from '@torc/cluster/failure/detector';
 import { MIN_FORMAT_FOR_LAYOUT_CHANGES, type Topology } from '@torc/cluster/topology/topology';
 import { isShardingRequested } from '@torc/cluster/topology/layout-changes';
-import { isLayoutPinned } from '@torc/cluster/topology/shard-on-growth';
-import type { BootIdentity } from '@torc/wire/peer/messages';
+import { isLayoutChangeManualOnly } from '@torc/cluster/topology/shard-on-growth';
+import type { BootCountAndId } from '@torc/wire/peer/messages';
 import { HeatBalancer } from './balancing/heat-balancer.ts';
 import { LeaderAffinity } from './balancing/leader-affinity.ts';
 import { DatabaseSurvey } from './databases/database-survey.ts';
@@ -30,14 +30,14 @@ import { registerFetchRecordHandler } from './peers/fetch-record.ts';
 import { TombstoneHorizon } from './replication/tombstone-horizon.ts';
 import { CollectionSupportUpgrade } from './membership/collection-support-upgrade.ts';
 import { SplitProposer } from './membership/split-proposer.ts';
-import { ReplicationHost, type ReplicationHostParts } from './replication/replication-host.ts';
+import { ReplicationHost, type ReplicationHostDeps } from './replication/replication-host.ts';
 import type { LeaderPlacementPolicy, NoMajorityPolicy, CommandRunner } from './request.ts';
 import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
 import { BlockingWaitRelay } from './routing/blocking-wait-relay.ts';
 import type { RecordStore } from './store/record-store.ts';
-import type { StampSource } from './time/stamp-source.ts';
-import type { Dependencies } from './shared-parts.ts';
+import type { HybridTimestampSource } from './time/hybrid-timestamp-source.ts';
+import type { PickNodeDependencies } from './shared-parts.ts';
 import type { TorcNode } from './node.ts';
 import { Deadlines } from './time/deadlines.ts';
 import { MAX_CLOCK_SKEW_MS } from './peers/receive-message.ts';
@@ -48,9 +48,9 @@ import { RingView } from './membership/ring-view.ts';
 import type { ClusterFiles } from './membership/cluster-files.ts';
 import { GossipHost } from './membership/gossip-host.ts';
 import { DEFAULT_CLIENT_DRAIN_MS } from './moves/member-queries.ts';
-import { DEFAULT_DOWNTIME_BEFORE_SPARE_MS, ReplicaMover } from './moves/replica-mover.ts';
-import { PublishedStatusSource } from './published-status-source.ts';
-import { Relay } from './pubsub/relay.ts';
+import { DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS, ReplicaMover } from './moves/replica-mover.ts';
+import { GossipedNodeStatusSource } from './gossiped-node-status-source.ts';
+import { CrossNodePubSubRelay } from './pubsub/cross-node-pubsub-relay.ts';
 import { Cursors } from './scan/cursor.ts';
 import { RingScan } from './scan/ring-scan.ts';
 import { ReplicaStateChangeRequester } from './membership/replica-state-change-requester.ts';
@@ -68,7 +68,7 @@ import { RecoveryStatus } from './store/recovery-status.ts';
 /** The newest version of the cluster's topology format that this node supports. */
 const FORMAT_NUMBER = MIN_FORMAT_FOR_LAYOUT_CHANGES;
 
-export interface Membership {
+export interface JoinRingOptions {
   readonly actor: number;
   /** The newest topology known at startup. */
   readonly topology: Topology;
@@ -95,13 +95,13 @@ export interface Membership {
   readonly users?: SharedDocumentReplica;
   /** The function libraries, if clients can load them on this node. They are kept in sync like the users. */
   readonly functions?: SharedDocumentReplica;
-  /** Whether a server will supply this node's reports through `Member.reports`. */
+  /** Whether a server will supply this node's reports through `RingMember.reports`. */
   readonly hasReports?: boolean;
   /** Creates the peer transport. The node closes it on shutdown. */
   transport(identity: PeerIdentity): Transport;
 }
 
-export interface Member {
+export interface RingMember {
   readonly node: TorcNode;
   readonly ring: RingView;
   readonly changes: TopologyEditor;
@@ -136,14 +136,14 @@ interface Opened {
   readonly node: TorcNode;
   readonly parts: NodeParts;
   readonly files: ClusterFiles;
-  readonly start: BootIdentity;
+  readonly start: BootCountAndId;
   readonly listener: NodeListener;
   readonly random: Random;
   readonly disk: Disk;
 }
 
 /** Builds the parts of a member, each of which registers its own peer handlers, and connects to the peers. */
-export function joinRing(opened: Opened, membership: Membership): Member {
+export function joinRing(opened: Opened, membership: JoinRingOptions): RingMember {
   const { node, parts, files, start, listener, random, disk } = opened;
   const { recordStore, stamps } = parts;
   const { clock, probe } = parts.ports;
@@ -178,7 +178,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
   const layoutParts = layoutPartsOf(opened, core);
   const heat = new HeatBalancer({ ...parts, ...shared, ...core, disk, gossip, affinity });
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
-  const relay = new Relay({ ...shared, stamps, broker: parts.broker, bootId: start.bootId });
+  const relay = new CrossNodePubSubRelay({ ...shared, stamps, broker: parts.broker, bootId: start.bootId });
   const waitRelay = new BlockingWaitRelay({ ...shared, router, bootId: start.bootId });
   new SplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember }).begin();
   new CollectionSupportUpgrade({ ...shared, changes }).guard(recordStore.gate);
@@ -203,7 +203,7 @@ export function joinRing(opened: Opened, membership: Membership): Member {
 }
 
 /** Restricts background expiry and the collector to the partitions that this node leads. */
-function deleteAsLeader(parts: NodeParts, core: Pick<Member, 'ring' | 'peers' | 'leaders' | 'router'>): void {
+function deleteAsLeader(parts: NodeParts, core: Pick<RingMember, 'ring' | 'peers' | 'leaders' | 'router'>): void {
   const expiry = new LeaderExpirySweepScope({ ...core, clock: parts.ports.clock, expiryClock: parts.clock });
   parts.sweep.use(expiry);
   parts.collector.use(leaderPageCollectorScope(parts.identity.actor, core, expiry));
@@ -211,14 +211,14 @@ function deleteAsLeader(parts: NodeParts, core: Pick<Member, 'ring' | 'peers' | 
 
 function layoutPartsOf(
   { disk, node, parts }: Opened,
-  core: Pick<Member, 'ring' | 'peers' | 'changes' | 'leaders' | 'router'>,
-): Pick<Member, 'databases' | 'layouts' | 'relocation'> {
+  core: Pick<RingMember, 'ring' | 'peers' | 'changes' | 'leaders' | 'router'>,
+): Pick<RingMember, 'databases' | 'layouts' | 'relocation'> {
   const shared = { ...core, ...parts.ports, engine: parts.engine };
   const isPending = (db: number): boolean => isShardingRequested(core.ring.topology, db);
   const relocation = new CollectionPageRelocator({ node, parts, leaders: core.leaders, isPending });
   // An operator's request pins the layout, so an unpinned one was requested automatically, perhaps long ago.
   const shardingObstacle = (db: number): string | undefined =>
-    !isLayoutPinned(core.ring.topology, db) && shardingMayBreakClients(node.uses.of(db))
+    !isLayoutChangeManualOnly(core.ring.topology, db) && shardingMayBreakClients(node.uses.of(db))
       ? `has recorded uses that sharding may break: run torc db cancel ${db}, or torc db shard ${db} --force`
       : relocation.advance(db);
   const participant = new LayoutSwitchParticipant({ ...shared, shardingObstacle });
@@ -227,9 +227,9 @@ function layoutPartsOf(
 }
 
 function exchangesOf(
-  { clock, node, peers, ring }: Dependencies<'clock' | 'node' | 'peers' | 'ring'>,
-  membership: Membership,
-): Pick<Member, SharedDocumentName> {
+  { clock, node, peers, ring }: PickNodeDependencies<'clock' | 'node' | 'peers' | 'ring'>,
+  membership: JoinRingOptions,
+): Pick<RingMember, SharedDocumentName> {
   const exchange = (name: 'users' | 'functions'): SharedDocumentExchange | undefined => {
     const replica = membership[name];
     return replica && new SharedDocumentExchange({ name, clock, peers, others: () => ring.others, replica });
@@ -242,7 +242,7 @@ function exchangesOf(
 function commitListener({
   parts: { broker },
   listener,
-}: Opened): Pick<ReplicationHostParts, 'onCommitted' | 'onAbandoned'> {
+}: Opened): Pick<ReplicationHostDeps, 'onCommitted' | 'onAbandoned'> {
   return {
     onCommitted: (batch) => {
       broker.committed(batch);
@@ -257,10 +257,10 @@ function commitListener({
 
 function peerIdentity(
   { actor, self, topology }: RingView,
-  { boot }: BootIdentity,
-  { users, functions, hasReports }: Membership,
+  { boot }: BootCountAndId,
+  { users, functions, hasReports }: JoinRingOptions,
 ): PeerIdentity {
-  const features = [...COMMON_PEER_FEATURES, actorIdHandshakeFeature(actor)];
+  const features = [...DEFAULT_PEER_PROTOCOL_FEATURES, actorIdHandshakeFeature(actor)];
   if (users !== undefined) features.push(FEATURE_ACL_USERS);
   if (functions !== undefined) features.push(FEATURE_LUA_FUNCTIONS);
   if (hasReports === true) features.push(FEATURE_DASHBOARD_REPORTS);
@@ -269,18 +269,18 @@ function peerIdentity(
 
 function moverOf(
   { parts: { engine, ports }, disk }: Opened,
-  member: Pick<Member, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders'>,
-  { spareAfterMs = DEFAULT_DOWNTIME_BEFORE_SPARE_MS, drainMs = DEFAULT_CLIENT_DRAIN_MS }: Membership,
+  member: Pick<RingMember, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders'>,
+  { spareAfterMs = DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS, drainMs = DEFAULT_CLIENT_DRAIN_MS }: JoinRingOptions,
 ): ReplicaMover {
   return new ReplicaMover({ ...member, clock: ports.clock, probe: ports.probe, disk, engine, spareAfterMs, drainMs });
 }
 
 function gossipOf(
   { parts, start, random, disk }: Opened,
-  { ring, peers, leaders, router }: Pick<Member, 'ring' | 'peers' | 'leaders' | 'router'>,
+  { ring, peers, leaders, router }: Pick<RingMember, 'ring' | 'peers' | 'leaders' | 'router'>,
   policy: HintPolicy,
   release: string | undefined,
-): Pick<Member, 'gossip' | 'horizon'> {
+): Pick<RingMember, 'gossip' | 'horizon'> {
   const { clock, probe } = parts.ports;
   const horizon = new TombstoneHorizon({
     node: parts,
@@ -295,7 +295,7 @@ function gossipOf(
         // any peer's `oldestStamp`, so setting that to 0 stops the cutoff.
         .map((facts) => (facts !== undefined && facts.epoch > ring.epoch ? { ...facts, oldestStamp: 0 } : facts)),
   });
-  const facts = new PublishedStatusSource({
+  const facts = new GossipedNodeStatusSource({
     clock,
     disk,
     ring,
@@ -331,7 +331,7 @@ function recoveryStatusOf({ parts, files, start }: Opened, ring: RingView, detec
  * It must succeed before replication resumes. Otherwise a later boot could reuse those timestamps, or build a version
  * vector that claims to include the lost writes.
  */
-function clockAdvancerAfterLoss(stamps: StampSource, recordStore: RecordStore): () => boolean {
+function clockAdvancerAfterLoss(stamps: HybridTimestampSource, recordStore: RecordStore): () => boolean {
   let hasLeapt = false;
   return () => {
     if (!hasLeapt) stamps.skipAhead(MAX_CLOCK_SKEW_MS);

@@ -9,7 +9,7 @@ import type { PageGarbageCollector } from './collector/collector.ts';
 import type { MultiSlotUsageRecord } from './databases/multi-slot-usage-record.ts';
 import type { ExpirySweep } from './expiry/expiry-sweep.ts';
 import type { NodeLimits } from './options.ts';
-import type { Pacer } from './pacing/pacer.ts';
+import type { BackgroundWorkPacer } from './pacing/background-work-pacer.ts';
 import type { Broker } from './pubsub/broker.ts';
 import type { Expirer } from './store/expirer.ts';
 import type { KeyLocks } from './store/key-locks.ts';
@@ -17,7 +17,7 @@ import type { WorkBudget } from './time/work-budget.ts';
 import type { Keyspace } from './store/keyspace.ts';
 import type { RecordStore } from './store/record-store.ts';
 import type { ExpiryClock } from './time/expiry-clock.ts';
-import type { StampSource } from './time/stamp-source.ts';
+import type { HybridTimestampSource } from './time/hybrid-timestamp-source.ts';
 
 /**
  * Receives the storage engine's events about commit log batches. Each event is delivered after the node itself has
@@ -47,13 +47,13 @@ export interface NodeParts {
   readonly ports: { readonly clock: Clock; readonly probe: Probe };
   readonly clock: ExpiryClock;
   readonly engine: Engine;
-  readonly pacer: Pacer;
+  readonly pacer: BackgroundWorkPacer;
   readonly recordStore: RecordStore;
   readonly expirer: Expirer;
   readonly sweep: ExpirySweep;
   readonly collector: PageGarbageCollector;
   readonly broker: Broker;
-  readonly stamps: StampSource;
+  readonly stamps: HybridTimestampSource;
   readonly keyspace: Keyspace;
   readonly keyLocks: KeyLocks;
   readonly workBudget: WorkBudget;

@@ -17,16 +17,16 @@ export type RejectionCode =
   /** A batch request has too many keys or too many bytes. */
   | 'batch-too-large';
 
-export interface Rejected {
+export interface RejectedOutcome {
   readonly outcome: 'rejected';
   readonly code: RejectionCode;
   readonly text: string;
 }
 
-export function rejected(code: RejectionCode, text: string): Rejected {
+export function rejectedOutcome(code: RejectionCode, text: string): RejectedOutcome {
   return { outcome: 'rejected', code, text };
 }
 
-export function unknownBucketRejection(db: number): Rejected {
-  return rejected('no-bucket', `there is no bucket ${db}`);
+export function unknownBucketRejection(db: number): RejectedOutcome {
+  return rejectedOutcome('no-bucket', `there is no bucket ${db}`);
 }

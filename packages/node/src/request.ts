@@ -3,12 +3,12 @@ import type { ByteRange } from '@torc/base/byte-range';
 import type { Level } from '@torc/base/consistency-level';
 import type { QuorumRequirements } from '@torc/cluster/quorum/requirements';
 import type { EngineKey } from '@torc/storage/key';
-import type { ScriptAction } from '@torc/wire/peer/script-messages';
+import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
 import type { WaitCondition } from './blocking/waiters.ts';
 import type { KeyHashes } from './key-hashes.ts';
 import type { RequestBatch } from './routing/request-chain.ts';
 import type { Keyspace } from './store/keyspace.ts';
-import type { Rejected } from './outcome.ts';
+import type { RejectedOutcome } from './outcome.ts';
 
 export { LEADER_PLACEMENT_POLICIES, type LeaderPlacementPolicy } from '@torc/cluster/balancing/leader-colocation';
 
@@ -19,7 +19,7 @@ export { LEADER_PLACEMENT_POLICIES, type LeaderPlacementPolicy } from '@torc/clu
 export const NO_MAJORITY_POLICIES = ['serve', 'refuse'] as const;
 export type NoMajorityPolicy = (typeof NO_MAJORITY_POLICIES)[number];
 
-export interface RoutedRequestFields {
+export interface RoutedRequestInit {
   /** The id of the hash range that contains all of the command's keys. See `RouterApi.rangeIdAt`. */
   readonly rangeId: number;
   /** The encoded command, which only the leader decodes. A read with an empty body only confirms leadership. */
@@ -41,7 +41,7 @@ export interface LeaderlessRequestProgress {
  * A client's command on the coordinator, from its arrival until its outcome. The same object is queued, encoded and
  * retried, so forwarding allocates little else. Only the router may change the mutable fields.
  */
-export abstract class RoutedRequest implements RoutedRequestFields {
+export abstract class RoutedRequest implements RoutedRequestInit {
   readonly rangeId: number;
   readonly body: Uint8Array;
   readonly writes: boolean;
@@ -64,7 +64,7 @@ export abstract class RoutedRequest implements RoutedRequestFields {
   afterHint = 0;
   /**
    * The time at which the request arrived. Like `sentMs`, it is read from a clock that excludes this node's own stalls
-   * (`LeaderTimeout.awakeMs`).
+   * (`UnresponsiveLeaderDetector.awakeMs`).
    */
   receivedMs = 0;
   sentMs = 0;
@@ -109,7 +109,7 @@ export abstract class RoutedRequest implements RoutedRequestFields {
   /** The leader's result, while it waits for those of the earlier requests. */
   earlyOutcome: RequestOutcome | undefined = undefined;
 
-  constructor({ rangeId, body, writes, level }: RoutedRequestFields, deadlineMs: number) {
+  constructor({ rangeId, body, writes, level }: RoutedRequestInit, deadlineMs: number) {
     this.rangeId = rangeId;
     this.body = body;
     this.writes = writes;
@@ -140,7 +140,7 @@ const NO_DEMAND: QuorumRequirements = { beyond: [], disks: 0, leaderless: undefi
 export class RoutedRequestWithCallback extends RoutedRequest {
   readonly #callback: (outcome: RequestOutcome) => void;
 
-  constructor(head: RoutedRequestFields, deadlineMs: number, callback: (outcome: RequestOutcome) => void) {
+  constructor(head: RoutedRequestInit, deadlineMs: number, callback: (outcome: RequestOutcome) => void) {
     super(head, deadlineMs);
     this.#callback = callback;
   }
@@ -155,7 +155,7 @@ export class RoutedRequestWithCallback extends RoutedRequest {
  * empty body, and its consistency level is the wanted number of replicas. The leader waits for that many replicas, then
  * replies with the actual count in one byte.
  */
-export function isReplicaCountQuery({ body, level }: Pick<RoutedRequestFields, 'body' | 'level'>): boolean {
+export function isReplicaCountQuery({ body, level }: Pick<RoutedRequestInit, 'body' | 'level'>): boolean {
   return typeof level === 'number' && body.length === 0;
 }
 
@@ -171,7 +171,7 @@ export type RequestOutcome =
   | { readonly outcome: 'answered'; readonly reply: ByteRange; readonly disks: number }
   | { readonly outcome: 'done'; readonly disks: number }
   | { readonly outcome: 'unknown'; readonly text: string }
-  | Rejected;
+  | RejectedOutcome;
 
 export function unknownOutcome(why: string): RequestOutcome {
   return { outcome: 'unknown', text: `${why}; the write may have been applied, or may still be applied` };
@@ -225,7 +225,7 @@ export interface CommandRunner {
   /** Returns the condition for which a blocking command waits. Throws a `CodecError` for any other body. */
   interestOf(body: Uint8Array): WaitCondition;
   /** Repeats a SCRIPT subcommand that a peer has received. Returns whether a running script was killed. */
-  manageScripts(action: ScriptAction, source: Uint8Array): boolean;
+  manageScripts(action: ScriptSubcommand, source: Uint8Array): boolean;
 }
 
 /** The fast path, on which a command runs directly on its client's connection, without being routed. */

@@ -8,7 +8,7 @@ import type { NodeParts } from './node-parts.ts';
 import type { Peers } from './peers/peers.ts';
 import type { RecoveryStatus } from './store/recovery-status.ts';
 import type { Deadlines } from './time/deadlines.ts';
-import type { StampSource } from './time/stamp-source.ts';
+import type { HybridTimestampSource } from './time/hybrid-timestamp-source.ts';
 
 interface SharedParts {
   readonly clock: Clock;
@@ -16,7 +16,7 @@ interface SharedParts {
   readonly random: Random;
   readonly node: NodeParts;
   readonly engine: Engine;
-  readonly stamps: StampSource;
+  readonly stamps: HybridTimestampSource;
   readonly deadlines: Deadlines;
   readonly recoveryStatus: RecoveryStatus;
   readonly ring: RingView;
@@ -24,4 +24,4 @@ interface SharedParts {
 }
 
 /** Selects the dependencies that a component uses, so that its tests need not supply the others. */
-export type Dependencies<Name extends keyof SharedParts> = Pick<SharedParts, Name>;
+export type PickNodeDependencies<Name extends keyof SharedParts> = Pick<SharedParts, Name>;

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
-import { logNumbers } from '@torc/storage/commit-log/names';
+import { logSegmentNumbers } from '@torc/storage/commit-log/names';
 import { NodeWorld, TEST_NODE_OPTIONS } from './support/node-world.ts';
 
 test('old commit log segments are still deleted after prepareRing() if replication is never started', async () => {
@@ -20,7 +20,7 @@ test('old commit log segments are still deleted after prepareRing() if replicati
     await world.scheduler.settle(node.flush());
   }
   await world.pass(100);
-  assert.equal(logNumbers(world.disk.list('')).length, 1);
+  assert.equal(logSegmentNumbers(world.disk.list('')).length, 1);
 });
 
 test('a node accepts writes at once after replaying a log much larger than its memtable limit', async () => {

@@ -48,7 +48,7 @@ export interface StreamState {
   readonly entriesAdded: bigint;
 }
 
-export interface GroupState {
+export interface ConsumerGroupState {
   readonly name: Uint8Array;
   readonly lastDeliveredId: EntryId;
   readonly entriesRead: bigint | undefined;
@@ -75,7 +75,7 @@ export type CollectionItemsEvent =
   /** In ascending order of IDs. */
   | { readonly kind: 'entries'; readonly entries: readonly StreamEntry[] }
   | ({ readonly kind: 'stream-state' } & StreamState)
-  | ({ readonly kind: 'group' } & GroupState)
+  | ({ readonly kind: 'group' } & ConsumerGroupState)
   /**
    * A consumer of the latest group. Entries that XNACK has released belong to no consumer; they are listed under one
    * with an empty name, which may then occur twice.
@@ -94,7 +94,7 @@ export interface SkippedKey {
 }
 
 /** Data that is left out, although its key, if it has one, is read. */
-export interface OmittedDataEvent {
+export interface UnsupportedDataOmittedEvent {
   readonly kind: 'omitted';
   readonly key: RdbKey | undefined;
   /** A noun phrase for messages. */
@@ -107,7 +107,7 @@ export type KeyEvent =
   | CollectionItemsEvent
   | { readonly kind: 'end' }
   | SkippedKey
-  | OmittedDataEvent;
+  | UnsupportedDataOmittedEvent;
 
 export type RdbEvent =
   | { readonly kind: 'header'; readonly dialect: 'redis' | 'valkey'; readonly version: number }

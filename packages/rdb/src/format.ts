@@ -54,7 +54,7 @@ export const OPCODE = {
 } as const;
 
 /** The first byte of a length or a string. Below `length32`, it has 6 bits of the length itself. */
-export const LENGTH_PREFIX = {
+export const LENGTH_ENCODING_PREFIX = {
   length14: 0x40,
   length32: 0x80,
   length64: 0x81,
@@ -69,4 +69,4 @@ export const STREAM_ENTRY_DELETED = 1;
 export const STREAM_ENTRY_SAME_FIELDS = 2;
 
 /** The value of a group's number of read entries when it is unknown. */
-export const UNKNOWN_ENTRIES_READ: bigint = (1n << 64n) - 1n;
+export const GROUP_ENTRIES_READ_UNKNOWN: bigint = (1n << 64n) - 1n;

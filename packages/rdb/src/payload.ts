@@ -11,7 +11,7 @@ import {
 import type { RdbOutput } from './write/rdb-output.ts';
 
 const CHECKSUM_BYTES = 8;
-export const TRAILER_BYTES: number = 2 + CHECKSUM_BYTES;
+export const DUMP_TRAILER_BYTES: number = 2 + CHECKSUM_BYTES;
 
 /** Appends the trailer to the value in `out`. The version is that of Redis 7.0, unless the type needs a newer one. */
 export function appendDumpTrailer(out: RdbOutput): Uint8Array {
@@ -24,8 +24,8 @@ export function appendDumpTrailer(out: RdbOutput): Uint8Array {
 export function parseDumpPayload(
   payload: Uint8Array,
 ): { readonly version: number; readonly value: Uint8Array } | undefined {
-  if (payload.length < TRAILER_BYTES) return undefined;
-  const valueEnd = payload.length - TRAILER_BYTES;
+  if (payload.length < DUMP_TRAILER_BYTES) return undefined;
+  const valueEnd = payload.length - DUMP_TRAILER_BYTES;
   const checksumAt = payload.length - CHECKSUM_BYTES;
   const version = readU16(payload, valueEnd);
   if (version > NEWEST_REDIS_RDB_VERSION && version !== VALKEY_RDB_VERSION) return undefined;

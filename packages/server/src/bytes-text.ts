@@ -28,7 +28,7 @@ export function printableValue(bytes: Uint8Array): string {
 }
 
 /** Formats one of several values on a line. It is quoted if it could be mistaken for a separator or a quoted value. */
-export function formatCell(bytes: Uint8Array): string {
+export function formatBytesQuotedIfNeeded(bytes: Uint8Array): string {
   const text = decodeUtf8(bytes);
   return text === undefined || text === '' || text.startsWith('"') || CONTROL.test(text) ? quoteBytes(bytes) : text;
 }
@@ -39,8 +39,8 @@ export function quoteBytes(bytes: Uint8Array): string {
   return `"${parts.join('')}"`;
 }
 
-/** The inverse of `formatCell`. Text that is not in quotes stands for itself. */
-export function parseCell(text: string): Uint8Array {
+/** The inverse of `formatBytesQuotedIfNeeded`. Text that is not in quotes stands for itself. */
+export function parseOptionallyQuotedBytes(text: string): Uint8Array {
   if (text.length < 2 || !text.startsWith('"') || !text.endsWith('"')) return Buffer.from(text);
   const parts = text.slice(1, -1).split(/(\\x[\da-fA-F]{2}|\\[tnr"\\])/);
   return Buffer.concat(parts.map((part, at) => (at % 2 === 0 ? Buffer.from(part) : Buffer.of(escapedByte(part)))));

@@ -8,7 +8,7 @@
  */
 import type { Job } from '@torc/base/ports/executor';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
-import { storageJobs } from '@torc/storage/jobs';
+import { createStorageJobs } from '@torc/storage/jobs';
 import { SystemClock } from './ports/clock-system.ts';
 import { NativeCompressor } from './ports/compressor-native.ts';
 import { FsDisk } from './ports/disk-fs.ts';
@@ -26,7 +26,7 @@ const LOCK_CHECK_INTERVAL_MS = 1000;
 
 /** @public The worker entry point looks up this export by name. */
 export function createJobs({ root, lockNonce }: EngineJobSettings): Readonly<Record<string, Job>> {
-  return storageJobs({
+  return createStorageJobs({
     disk: new FsDisk(root, lockNonce === undefined ? undefined : throttledLockCheck(new LockGuard(root, lockNonce))),
     compressor: new NativeCompressor(),
     clock: new SystemClock(),

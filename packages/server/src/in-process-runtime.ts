@@ -7,7 +7,7 @@ import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { Disk } from '@torc/base/ports/disk';
 import type { NodePorts } from '@torc/node/compose';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
-import { storageJobs } from '@torc/storage/jobs';
+import { createStorageJobs } from '@torc/storage/jobs';
 import type { EngineOptions } from '@torc/storage/options';
 import { SystemClock } from './ports/clock-system.ts';
 import { NativeCompressor } from './ports/compressor-native.ts';
@@ -42,7 +42,7 @@ export class InProcessRuntime {
     const clock = new SystemClock();
     const compressor = new NativeCompressor();
     const shared = { clock, compressor, disk: this.#fence, probe: NO_OP_PROBE };
-    this.ports = { ...shared, random: new SystemRandom(), executor: new InlineExecutor(storageJobs(shared)) };
+    this.ports = { ...shared, random: new SystemRandom(), executor: new InlineExecutor(createStorageJobs(shared)) };
     this.options = {
       ...DEFAULT_NODE_OPTIONS,
       ...options,

@@ -1,10 +1,10 @@
 /** The parts that a server has only as a ring member: peer connections, member addresses and clock monitoring. */
 import type { MemberAddress } from '@torc/base/address';
-import type { RefusedChange } from '@torc/node/admin/change-results';
+import type { RefusedTopologyChange } from '@torc/node/admin/change-results';
 import { RingApi } from '@torc/node/admin/ring-api';
 import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
 import { hintPolicyOf } from '@torc/node/hints/hint-policy';
-import type { Member, Membership } from '@torc/node/member';
+import type { RingMember, JoinRingOptions } from '@torc/node/member';
 import { CLUSTER_INLINE_SYNC_LIMITS } from '@torc/storage/commit-log/inline-sync-policy';
 import { createAutoscaler } from './autoscale/node-autoscaler.ts';
 import type { MembershipChangeHandler } from './join/membership-change-handler.ts';
@@ -16,13 +16,13 @@ import { PeerListError } from './settings/peer-list.ts';
 import type { PeerSettings, PeerNetwork } from './join/peer-network.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import { requireSecureBind, UnsafeBindError } from './secure-bind.ts';
-import { NodeScanSlots } from '@torc/commands/routing/node-scan-slots';
+import { SlotsScannedByThisNode } from '@torc/commands/routing/slots-scanned-by-this-node';
 import type { RingHost } from './admin/ring-host.ts';
 import type { NodeRuntime } from './runtime.ts';
 import type { ServeOptions } from './server.ts';
 import { nodeNameOf } from './tls/certificates.ts';
 
-export class MemberServices {
+export class RingMemberServices {
   /** Resolves to the id of the ring that the other members run, if this node has enrolled in another. */
   readonly wrongRingFound: Promise<string>;
   readonly host: RingHost;
@@ -30,9 +30,9 @@ export class MemberServices {
   readonly clocks: ClockSkewMonitor;
   readonly #peers: PeerNetwork;
   readonly #autoscaler: Autoscaler | undefined;
-  readonly #scanScope: NodeScanSlots | undefined;
+  readonly #scanScope: SlotsScannedByThisNode | undefined;
 
-  constructor(member: Member, peers: PeerNetwork, runtime: NodeRuntime, options: ServeOptions) {
+  constructor(member: RingMember, peers: PeerNetwork, runtime: NodeRuntime, options: ServeOptions) {
     const { log } = runtime;
     const { clock } = runtime.ports;
     const { node, router: leaders } = member;
@@ -50,7 +50,7 @@ export class MemberServices {
     const seed = addressText(peers.own.advertised);
     this.#autoscaler =
       options.autoscale && createAutoscaler(options.autoscale, { clock, log, ring: ring.scaled, seed });
-    this.#scanScope = keyScope === 'node' ? new NodeScanSlots({ leaders, ring }, clock) : undefined;
+    this.#scanScope = keyScope === 'node' ? new SlotsScannedByThisNode({ leaders, ring }, clock) : undefined;
     this.host = {
       ring,
       autoscaler: this.#autoscaler,
@@ -105,11 +105,11 @@ export class MemberServices {
 }
 
 /** Combines the membership stored in the data directory with the server's settings. */
-export function membershipOf(
-  enrolled: Membership,
+export function membershipWithServeOptions(
+  enrolled: JoinRingOptions,
   options: ServeOptions,
-  documents: Pick<Membership, 'users' | 'functions'>,
-): Membership {
+  documents: Pick<JoinRingOptions, 'users' | 'functions'>,
+): JoinRingOptions {
   const { withoutMajority, spareAfterMs, version: release } = options;
   // With `keyScope` set to `node`, a key scan on one node returns only the slots that CLUSTER SLOTS assigns to that
   // node as master. Clients scan all masters and combine the results. For this to work, the master of a slot must be
@@ -120,11 +120,11 @@ export function membershipOf(
 }
 
 /** Returns the peer settings for converting a standalone node, listening on `port`, into a one-member ring. */
-export function standaloneToRingPeerSettings(
+export function peerSettingsForRingConversion(
   options: ServeOptions,
   port: number,
   { peers: { certificates } }: NodeCredentials,
-): (PeerSettings & { readonly address: OwnAddress }) | RefusedChange {
+): (PeerSettings & { readonly address: OwnAddress }) | RefusedTopologyChange {
   try {
     const peerPort = options.peerPort ?? defaultPeerPort(port);
     const address = ownAddress(options, { host: hostToAdvertise(options), respPort: port, peerPort });

@@ -7,8 +7,12 @@ import { DEFAULT_USER } from '@torc/commands/acl/user';
 import { acceptsPassword, hashPassword } from './acl/passwords.ts';
 import { rulesWithoutEffect } from './acl/rules.ts';
 import { decodeUsersFile, readUsersFile, USERS_FILE, writeUsersFile } from './acl/users-file.ts';
-import { Users, type UsersParts } from './acl/users.ts';
-import { type AuditLog, ClientAuthenticator, userNamesText } from '@torc/commands/admin/clients/client-authenticator';
+import { Users, type UsersDeps } from './acl/users.ts';
+import {
+  type AuditLog,
+  ClientAuthenticator,
+  formatUserNamesForLog,
+} from '@torc/commands/admin/clients/client-authenticator';
 import { ACL_COMMAND_CATALOG } from './admin/server-commands.ts';
 import { LogThrottle } from './log/log-throttle.ts';
 import type { NodeLog } from './log/node-log.ts';
@@ -29,7 +33,7 @@ type StartSettings = UserSettings & { readonly dataDirectory: string };
  * Loads the ACL users, and persists those defined by the node's settings. Rejects with a `UsersError`, a `DamageError`
  * or a `DiskError`.
  */
-export async function openClientAuthenticator(
+export async function loadAclAuthenticator(
   settings: StartSettings,
   { log, ports }: NodeRuntime,
 ): Promise<ClientAuthenticator<Users>> {
@@ -53,9 +57,9 @@ export async function openClientAuthenticator(
   let wasClosed = users.needsPassword;
   users.watch((names, cause) => {
     if (wasClosed && !users.needsPassword)
-      log.emit('password-not-needed', { users: userNamesText(users.passwordlessUsers) });
+      log.emit('password-not-needed', { users: formatUserNamesForLog(users.passwordlessUsers) });
     wasClosed = users.needsPassword;
-    if (cause === 'peer' && names.length > 0) log.emit('users-received', { users: userNamesText(names) });
+    if (cause === 'peer' && names.length > 0) log.emit('users-received', { users: formatUserNamesForLog(names) });
     logWarnings(names);
   });
   return new ClientAuthenticator(users, clock, auditOf(log, clock));
@@ -71,7 +75,7 @@ export function loadUsersReadOnly(settings: StartSettings): Users {
   return new Users({ ...partsOf(settings), wallMs: () => Date.now(), stored: bytes && decodeUsersFile(bytes) });
 }
 
-function partsOf({ aclFile, requirepass }: UserSettings): Omit<UsersParts, 'wallMs'> {
+function partsOf({ aclFile, requirepass }: UserSettings): Omit<UsersDeps, 'wallMs'> {
   const hash = requirepass === undefined ? undefined : hashPassword(Buffer.from(requirepass));
   return { catalog: ACL_COMMAND_CATALOG, aclFile, requirepass: hash };
 }

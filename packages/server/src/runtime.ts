@@ -27,7 +27,7 @@ import { LostDirectoryError } from './directory/directory-lock-guard.ts';
 
 export interface NodeRuntimeOptions {
   readonly dataDirectory: string;
-  /** Maximum size of a stored value, in bytes. This setting must not exceed `LARGEST_VALUE_BYTES`. */
+  /** Maximum size of a stored value, in bytes. This setting must not exceed `MAX_CONFIGURABLE_VALUE_BYTES`. */
   readonly maxValueBytes?: number;
   /** The initial value of `notify-keyspace-events`, from `parseEventClasses`. */
   readonly eventClasses?: number;

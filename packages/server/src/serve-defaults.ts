@@ -5,7 +5,7 @@ import { parseEventClasses } from '@torc/node/pubsub/keyspace-events';
 export const DEFAULT_PORT = 7379;
 export const DEFAULT_MAX_CONNECTIONS = 10_000;
 export const DEFAULT_MAX_VALUE_BYTES: number = DEFAULT_NODE_OPTIONS.limits.valueBytes;
-export const LARGEST_VALUE_BYTES: number = MAX_VALUE_BYTES;
+export const MAX_CONFIGURABLE_VALUE_BYTES: number = MAX_VALUE_BYTES;
 /**
  * Default limits on new client connections per second. The limit for TLS is much lower, because each TLS handshake
  * blocks the main thread for about 2 ms.

@@ -5,7 +5,7 @@
 import { randomBytes, randomInt } from 'node:crypto';
 import { resolve } from 'node:path';
 import { DiskError } from '@torc/base/errors';
-import type { RefusedChange } from '@torc/node/admin/change-results';
+import type { RefusedTopologyChange } from '@torc/node/admin/change-results';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import { composeNode } from '@torc/node/compose';
 import type { InitialDatabaseLayouts } from '@torc/node/membership/initial-database-layouts';
@@ -15,7 +15,7 @@ import type { Logger } from 'pino';
 import { sleep } from '@torc/node/time/sleep';
 import type { AutoscaleSettings } from './autoscale/autoscale-settings.ts';
 import { requireUnlocked } from './directory/directory-lock.ts';
-import { reportRequestHandler } from './health/member-report.ts';
+import { createHealthReportHandler } from './health/member-report.ts';
 import { requireFreePort } from './net/listen.ts';
 import { HttpPortError } from './http/http-port-error.ts';
 import type { HttpServer } from './http/http-server.ts';
@@ -24,29 +24,29 @@ import { NodeLog } from './log/node-log.ts';
 import { LogThrottle } from './log/log-throttle.ts';
 import { isLoopback } from './net/loopback.ts';
 import { NodeCredentials } from './node-credentials.ts';
-import { openClientAuthenticator } from './open-users.ts';
+import { loadAclAuthenticator } from './open-users.ts';
 import { errorCodeOf } from './process/error-code.ts';
 import { EventLoopUtilization } from './process/event-loop-utilization.ts';
 import { type SecurityOptions, requireSecureBind } from './secure-bind.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
-import { openLibraries } from './scripts/functions-file.ts';
+import { loadFunctionLibraries } from './scripts/functions-file.ts';
 import { ScriptThreads } from './scripts/script-threads.ts';
 import { RespServer } from './resp/resp-server.ts';
-import type { RedisModeOptions, RespServerOptions } from './resp/resp-server-options.ts';
+import type { RedisEmulationOptions, RespServerOptions } from './resp/resp-server-options.ts';
 import { savedCheckpoints, requireNoNestedCheckpoint } from './directory/saved-checkpoints.ts';
 import { requireStandalone } from './directory/directory-check.ts';
 import { StandaloneMembershipHandler } from './join/standalone-membership-handler.ts';
 import type { MembershipChangeHandler } from './join/membership-change-handler.ts';
 import { writeMembers } from './directory/members-file.ts';
 import type { AddressOptions } from './settings/own-address.ts';
-import type { ListedMember } from './settings/peer-list.ts';
+import type { PeerListEntry } from './settings/peer-list.ts';
 import { resolveOwnAddress, type PeerSettings, PeerNetwork } from './join/peer-network.ts';
 import { NodeStateLogger } from './log/node-state-logger.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
 import type { MetricSources } from './metrics/metrics-snapshot.ts';
 import type { RingOptions } from './admin/ring-host.ts';
 import { SentinelPortError } from './resp/sentinel-port-error.ts';
-import { standaloneToRingPeerSettings, membershipOf, MemberServices } from './member-services.ts';
+import { peerSettingsForRingConversion, membershipWithServeOptions, RingMemberServices } from './member-services.ts';
 import type { Certificates } from './tls/certificates.ts';
 import { clientTlsSettings } from './tls/node-tls.ts';
 
@@ -55,7 +55,7 @@ export interface ServeOptions
     RingOptions,
     AddressOptions,
     SecurityOptions,
-    RedisModeOptions {
+    RedisEmulationOptions {
   /** The client port. 0 picks a free port. */
   readonly port: number;
   /** The peer port of a node that bootstraps or joins a ring. Default: `port` + 10,000. */
@@ -101,7 +101,7 @@ interface ServerParts {
   readonly metrics: MetricsServer | undefined;
   readonly http: HttpServer | undefined;
   readonly credentials: NodeCredentials;
-  readonly ring: MemberServices | undefined;
+  readonly ring: RingMemberServices | undefined;
 }
 
 export class TorcServer {
@@ -126,7 +126,7 @@ export class TorcServer {
   readonly #metrics: MetricsServer | undefined;
   readonly #http: HttpServer | undefined;
   readonly #credentials: NodeCredentials;
-  #ring: MemberServices | undefined;
+  #ring: RingMemberServices | undefined;
   #onRemoved: (node: string) => void = () => {};
   /**
    * The promise of this standalone node's conversion into a ring member. `undefined` until a conversion is attempted.
@@ -189,18 +189,19 @@ export class TorcServer {
       const enrolled = await peers?.enrol(ports);
       if (enrolled === undefined) requireStandalone(ports.disk);
       else runtime.peers = enrolled.topology.members.length - 1;
-      const access = await openClientAuthenticator(options, runtime);
-      // `respOptions` checks the open file limit. Call it before opening the node, so that startup fails early if the
-      // limit leaves no descriptors for clients.
+      const access = await loadAclAuthenticator(options, runtime);
+      // `toRespServerOptions` checks the open file limit. Call it before opening the node, so that startup fails early
+      // if the limit leaves no descriptors for clients.
       const placed = { ...options, host: bind[0] as string, bind, port };
-      const serving = respOptions(placed, runtime, credentials.certificates);
-      const libraries = openLibraries(ports);
-      const membership = enrolled && membershipOf(enrolled, options, { users: access.users, functions: libraries });
+      const serving = toRespServerOptions(placed, runtime, credentials.certificates);
+      const libraries = loadFunctionLibraries(ports);
+      const membership =
+        enrolled && membershipWithServeOptions(enrolled, options, { users: access.users, functions: libraries });
       const node = await composeNode(ports, runtime.listener, runtime.options, membership);
       acquired.push(node);
       runtime.report(node.engine.recovery);
       if (node.member?.isRestored === true) log.emit('restored', {});
-      const ring = node.member && peers && new MemberServices(node.member, peers, runtime, options);
+      const ring = node.member && peers && new RingMemberServices(node.member, peers, runtime, options);
       const onRing = ring && { ringHost: ring.host };
       const resp = new RespServer(node, ports.clock, { ...serving, access, libraries, ...onRing });
       access.onAuthenticated = (address) => resp.ports.authenticated(address);
@@ -247,7 +248,7 @@ export class TorcServer {
   }
 
   /** Starts the parts that differ between a standalone node and a member. Called once the server is listening. */
-  #serveAs(services: MemberServices | undefined): void {
+  #serveAs(services: RingMemberServices | undefined): void {
     const { ports, log, watch } = this.#runtime;
     const { node, info } = this.#resp;
     this.#ring = services;
@@ -262,7 +263,7 @@ export class TorcServer {
     );
     this.#runtime.watch.begin();
     services?.begin(info.tlsPort);
-    if (services !== undefined) services.host.ring.reports.source = reportRequestHandler(info);
+    if (services !== undefined) services.host.ring.reports.source = createHealthReportHandler(info);
     const canAutoscale = this.#options.autoscale !== undefined;
     node.member?.heat.begin({
       meter: info.stats.sampler.meter,
@@ -282,8 +283,8 @@ export class TorcServer {
       admitsAny: this.#options.admit !== 'added',
       freeBytes: () => this.#runtime.ports.disk.freeBytes(),
       asMember: () => {
-        const peering = standaloneToRingPeerSettings(this.#options, this.port, this.#credentials);
-        return 'refused' in peering ? peering : (peering.members[0] as ListedMember);
+        const peering = peerSettingsForRingConversion(this.#options, this.port, this.#credentials);
+        return 'refused' in peering ? peering : (peering.members[0] as PeerListEntry);
       },
       becomeRing: (layouts) => (this.#conversion = this.#becomeRing(layouts)),
     });
@@ -293,10 +294,10 @@ export class TorcServer {
    * Converts this standalone node into a one-member ring. If the process crashes after the member list is durable, the
    * conversion is completed at the next start.
    */
-  async #becomeRing(layouts: InitialDatabaseLayouts): Promise<MembershipChangeHandler | RefusedChange> {
+  async #becomeRing(layouts: InitialDatabaseLayouts): Promise<MembershipChangeHandler | RefusedTopologyChange> {
     const [options, runtime, resp] = [this.#options, this.#runtime, this.#resp];
     if (this.#closing !== undefined) return { refused: 'unavailable', message: 'the node is stopping' };
-    const peering = standaloneToRingPeerSettings(options, this.port, this.#credentials);
+    const peering = peerSettingsForRingConversion(options, this.port, this.#credentials);
     if ('refused' in peering) return peering;
     const documents = { users: resp.info.access.users, functions: resp.info.scripts.libraries };
     const peers = new PeerNetwork({ ...peering, ...layouts }, peering.address, this.#credentials.peers, runtime.log);
@@ -305,12 +306,14 @@ export class TorcServer {
       await peers.port.bound;
       await writeMembers(runtime.ports.disk, peering);
       isDecided = true;
-      const begin = await resp.node.prepareRing(membershipOf(await peers.enrol(runtime.ports), options, documents));
+      const begin = await resp.node.prepareRing(
+        membershipWithServeOptions(await peers.enrol(runtime.ports), options, documents),
+      );
       // Wait for any running FLUSHALL to finish before the node becomes a ring member. That command started in
       // standalone mode, so its writes would bypass replication.
       while (resp.hasLongWrite) await sleep(resp.clock, JOIN_POLL_MS);
       const member = begin();
-      const services = new MemberServices(member, peers, runtime, options);
+      const services = new RingMemberServices(member, peers, runtime, options);
       resp.enterRing(services.host);
       member.begin(resp.runner);
       runtime.log.emit('ring-founded', { name: peering.node, peerPort: peering.address.peerPort });
@@ -406,7 +409,7 @@ function observedOf({ jobs, ports }: NodeRuntime, resp: RespServer, { logOutput 
   };
 }
 
-export function respOptions(
+export function toRespServerOptions(
   options: ServeOptions,
   runtime: NodeRuntime,
   certificates?: Certificates,

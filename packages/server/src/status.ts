@@ -3,23 +3,23 @@
  */
 import type { MemberAddress } from '@torc/base/address';
 import type { CertificateDaysLeft } from '@torc/commands/admin/admin-server';
-import type { ChangeStatus, RefusedChange } from '@torc/node/admin/change-results';
+import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/node/admin/change-results';
 import type { RingStatus } from '@torc/node/admin/ring-status';
 
-export type { ChangeStatus, RefusedChange };
+export type { MembershipChangeStatus, RefusedTopologyChange };
 export type { HotSpotReport } from '@torc/commands/admin/heat/hot-spot-report';
-export type { PlanWithEstimate } from '@torc/commands/admin/ring/duration-estimate';
+export type { ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 export {
   placementClassIndexOf,
   type DatabaseStatus,
   indexInPlacementClass,
-  type Layout,
+  type ShardingLayout,
   UNSHARDED_PLACEMENT_CLASS,
 } from '@torc/node/admin/database-api';
 export { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
-export type { DcAction, DcPlan, DcStatus } from '@torc/node/admin/dc-api';
+export type { DcAction, DatacenterChangePlan, DcStatus } from '@torc/node/admin/dc-api';
 export type { QuiesceStatus } from '@torc/node/admin/quiesce-api';
-export type { TopologyHistory, VotersReport } from '@torc/node/admin/topology-api';
+export type { TopologyHistory, VoterRecoveryReport } from '@torc/node/admin/topology-api';
 
 export interface EngineStatus {
   readonly keys: number;
@@ -34,7 +34,7 @@ export interface EngineStatus {
   readonly isDiskFull: boolean;
 }
 
-export interface Status {
+export interface NodeStatus {
   readonly statusVersion: number;
   readonly version: string;
   readonly processId: number;
@@ -55,7 +55,7 @@ export interface Status {
   /** Member addresses by name. Only in a ring. */
   readonly places?: Readonly<Record<string, MemberAddress>>;
   /** Membership changes in progress, if any. */
-  readonly changes?: readonly ChangeStatus[];
+  readonly changes?: readonly MembershipChangeStatus[];
   /** This node's view of the ring. Absent on a standalone node. */
   readonly ring?: RingStatus;
 }

@@ -13,7 +13,7 @@ import { exchangeRawBytes } from '@torc/testkit/clients/raw-exchange';
 import { randomMutatedRespFrame } from '@torc/testkit/clients/garbage';
 import { infoNumber } from '@torc/testkit/clients/info';
 import { isTestingRedis, skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, ReplyReader } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until, pollNumberUntil } from '@torc/testkit/until';
@@ -24,27 +24,28 @@ const seed = process.env['TORC_SEED'] ?? String(randomInt(2 ** 32));
 describe('misbehaving clients', () => {
   let torc: TorcProcess;
   /** The well-behaved client, which stays connected throughout. */
-  let bystander: RawClient;
+  let bystander: RawRespClient;
 
   /** The connections of the current test. They are closed after it, so that a failure does not affect the next test. */
-  const opened: RawClient[] = [];
+  const opened: RawRespClient[] = [];
   let connectionsBefore = 0;
   /** False once the node has stopped serving the bystander, in which case later tests would only hang. */
   let served = true;
 
-  async function open(): Promise<RawClient> {
-    const client = await RawClient.connect(torc.port);
+  async function open(): Promise<RawRespClient> {
+    const client = await RawRespClient.connect(torc.port);
     opened.push(client);
     return client;
   }
 
-  const openMany = (count: number): Promise<RawClient[]> => Promise.all(Array.from({ length: count }, () => open()));
+  const openMany = (count: number): Promise<RawRespClient[]> =>
+    Promise.all(Array.from({ length: count }, () => open()));
   const residentBytes = (): Promise<number> => infoNumber(bystander, 'used_memory_rss');
   const clients = (): Promise<number> => infoNumber(bystander, 'connected_clients');
 
   before(async () => {
     torc = await TorcProcess.start();
-    bystander = await RawClient.connect(torc.port);
+    bystander = await RawRespClient.connect(torc.port);
     assert.equal(await bystander.command('SET', 'canary', 'sings'), 'OK');
   });
   after(() => torc.remove());
@@ -67,7 +68,7 @@ describe('misbehaving clients', () => {
     assert.equal(await bystander.command('SET', 'large', Buffer.alloc(MiB, 'v')), 'OK');
     const base = await residentBytes();
     const greedy = await openMany(4);
-    const asked = Buffer.concat(Array.from({ length: 10_000 }, () => encode(['GET', 'large'])));
+    const asked = Buffer.concat(Array.from({ length: 10_000 }, () => encodeCommandAsResp(['GET', 'large'])));
     for (const { socket } of greedy) {
       socket.pause();
       for (let n = 0; n < 50; n++) socket.write(asked);
@@ -115,7 +116,9 @@ describe('misbehaving clients', () => {
     const writer = await open();
     const value = Buffer.alloc(MiB / 4, 'o');
     // No timeout is set, because the time to write 300 MiB depends on the disk.
-    const replies = Array.from({ length: 1200 }, (_, n) => writer.sendMany(encode(['SET', `over:${n % 8}`, value]), 1));
+    const replies = Array.from({ length: 1200 }, (_, n) =>
+      writer.sendMany(encodeCommandAsResp(['SET', `over:${n % 8}`, value]), 1),
+    );
     assert.ok((await Promise.all(replies)).every(([reply]) => reply === 'OK'));
     const grown = (await residentBytes()) - base;
     assert.ok(grown < 240 * MiB, `2 MiB live, 300 MiB written: resident memory grew by ${Math.round(grown / MiB)} MiB`);
@@ -132,9 +135,9 @@ describe('misbehaving clients', () => {
     });
     const work = async (): Promise<void> => {
       for (let round = 0; round < 2; round++) {
-        const sets = Buffer.concat(names.map((name) => encode(['SET', name, 'v'])));
+        const sets = Buffer.concat(names.map((name) => encodeCommandAsResp(['SET', name, 'v'])));
         await writer.sendMany(sets, names.length);
-        assert.equal(await writer.send(encode(['DEL', ...names])), names.length);
+        assert.equal(await writer.send(encodeCommandAsResp(['DEL', ...names])), names.length);
       }
     };
     await Promise.all([work().finally(() => (done = true)), ...chatter]);
@@ -183,8 +186,8 @@ describe('misbehaving clients', () => {
   ];
   for (const [name, bytes] of broken) {
     test(`a frame with ${name} gets an error, and the connection is closed`, async () => {
-      const before = encode(['SET', 'broken:before', name]);
-      const behind = encode(['SET', 'broken:behind', name]);
+      const before = encodeCommandAsResp(['SET', 'broken:before', name]);
+      const behind = encodeCommandAsResp(['SET', 'broken:behind', name]);
       const { answer, ended } = await exchangeRawBytes(torc.port, Buffer.concat([before, Buffer.from(bytes), behind]));
       assert.match(answer, /^\+OK\r\n-ERR Protocol error: [^\r\n]+\r\n$/);
       assert.notEqual(ended, 'open');
@@ -260,7 +263,9 @@ describe('misbehaving clients', () => {
 
   test('a pipeline is answered completely after its sender has half-closed', async () => {
     const count = 500;
-    const bytes = Buffer.concat(Array.from({ length: count }, (_, n) => encode(['SET', `half:${n}`, `v${n}`])));
+    const bytes = Buffer.concat(
+      Array.from({ length: count }, (_, n) => encodeCommandAsResp(['SET', `half:${n}`, `v${n}`])),
+    );
     const { answer, ended } = await exchangeRawBytes(torc.port, bytes, { halfClose: true });
     assert.equal(answer, '+OK\r\n'.repeat(count));
     assert.equal(ended, 'closed');
@@ -275,7 +280,7 @@ describe('misbehaving clients', () => {
 
   test('connections that are reset in the middle of a pipeline are cleaned up', async () => {
     const commands = Buffer.concat(
-      Array.from({ length: 2000 }, (_, n) => encode(['SET', `reset:${n % 50}`, 'r'.repeat(500)])),
+      Array.from({ length: 2000 }, (_, n) => encodeCommandAsResp(['SET', `reset:${n % 50}`, 'r'.repeat(500)])),
     );
     await Promise.all(
       Array.from({ length: 40 }, async () => {

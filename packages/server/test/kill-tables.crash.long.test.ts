@@ -10,7 +10,7 @@ import { after, before, test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { infoNumber } from '@torc/testkit/clients/info';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { assertWritesSurvived } from '@torc/testkit/load/assert-writes-survived';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -78,8 +78,8 @@ async function writeAndKill(
   draw: SimRandom,
   round: number,
 ): Promise<{ tables: number; steps: number }> {
-  using watcher = await RawClient.connect(torc.port);
-  using client = await RawClient.connect(torc.port);
+  using watcher = await RawRespClient.connect(torc.port);
+  using client = await RawRespClient.connect(torc.port);
   const enough = leastWrites + draw.below(maxWrites - leastWrites);
   let sent = 0;
   let acknowledged = 0;
@@ -89,7 +89,7 @@ async function writeAndKill(
     const value = draw.chance(0.15) ? null : `${key}=${round}.${sent}${'.'.repeat(draw.below(1500))}`;
     sent += 1;
     const attempt = ledger.attempt(key, value);
-    client.request(encode(value === null ? ['DEL', key] : ['SET', key, value]), (reply) => {
+    client.request(encodeCommandAsResp(value === null ? ['DEL', key] : ['SET', key, value]), (reply) => {
       if (reply instanceof Error) return;
       // On a busy machine the memtables, which are small on purpose, fill faster than they are flushed.
       if (reply instanceof ErrorReply && reply.message.startsWith('OOM ')) {
@@ -113,6 +113,6 @@ async function writeAndKill(
   return { tables, steps };
 }
 
-async function figures(client: RawClient): Promise<readonly [number, number]> {
+async function figures(client: RawRespClient): Promise<readonly [number, number]> {
   return [await infoNumber(client, 'torc_tables'), await infoNumber(client, 'torc_compaction_steps')];
 }

@@ -6,28 +6,28 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type HolderState, lockFileText, thisProcessAsHolder } from '../src/directory/lock-holder.ts';
 import {
-  POLLS_BEFORE_INSPECTION,
-  POLLS_BEFORE_TAKEOVER,
-  observeHolder,
-  type LockObservation,
+  POLLS_BEFORE_HOLDER_REPORTED_DEAD,
+  POLLS_BEFORE_LOCK_TAKEOVER,
+  probeLockHolderLiveness,
+  type LockHolderLiveness,
 } from '../src/directory/lock-watch.ts';
 
 const HOLDER = thisProcessAsHolder('n');
 
 /**
- * Runs `observeHolder` on a lock file whose content at poll number `look` is `texts(look)`. Returns the verdict and the
- * number of polls.
+ * Runs `probeLockHolderLiveness` on a lock file whose content at poll number `look` is `texts(look)`. Returns the
+ * verdict and the number of polls.
  */
 async function sight(
   texts: (look: number) => string | undefined,
   { state = 'elsewhere', mayHarm = true }: { state?: HolderState; mayHarm?: boolean } = {},
-): Promise<LockObservation & { looks: number }> {
+): Promise<LockHolderLiveness & { looks: number }> {
   let looks = 0;
   const pause = (): Promise<void> => {
     looks += 1;
     return Promise.resolve();
   };
-  const sighting = await observeHolder({ read: () => texts(looks), stateOf: () => state, pause }, mayHarm);
+  const sighting = await probeLockHolderLiveness({ read: () => texts(looks), stateOf: () => state, pause }, mayHarm);
   return { ...sighting, looks };
 }
 
@@ -41,15 +41,15 @@ test('a lock holder whose process is visible is found alive or dead without poll
 });
 
 test('a holder counts as alive if its lock file changes, even at the last poll', async () => {
-  const beats = (look: number): string => lockFileText({ ...HOLDER, beat: look < POLLS_BEFORE_TAKEOVER ? 7 : 8 });
+  const beats = (look: number): string => lockFileText({ ...HOLDER, beat: look < POLLS_BEFORE_LOCK_TAKEOVER ? 7 : 8 });
   const { alive, looks } = await sight(beats);
-  assert.deepEqual([alive?.beat, looks], [8, POLLS_BEFORE_TAKEOVER]);
+  assert.deepEqual([alive?.beat, looks], [8, POLLS_BEFORE_LOCK_TAKEOVER]);
 });
 
 test('a holder counts as dead if its lock file stays unchanged or is removed', async () => {
   const text = lockFileText(HOLDER);
-  assert.deepEqual(await sight(() => text), { text, alive: undefined, looks: POLLS_BEFORE_TAKEOVER });
-  assert.equal((await sight(() => text, { mayHarm: false })).looks, POLLS_BEFORE_INSPECTION);
+  assert.deepEqual(await sight(() => text), { text, alive: undefined, looks: POLLS_BEFORE_LOCK_TAKEOVER });
+  assert.equal((await sight(() => text, { mayHarm: false })).looks, POLLS_BEFORE_HOLDER_REPORTED_DEAD);
   assert.deepEqual(await sight((look) => (look < 3 ? text : undefined)), {
     text: undefined,
     alive: undefined,

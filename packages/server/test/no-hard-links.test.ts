@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { TorcServer } from '../src/server.ts';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 
 test('on a file system without hard links, a node starts, stores data and restarts', async (context) => {
   const dataDirectory = fs.mkdtempSync(join(tmpdir(), 'torc-no-links-'));
@@ -26,7 +26,7 @@ test('on a file system without hard links, a node starts, stores data and restar
   for (const keys of [0, 1]) {
     const server = await TorcServer.start(options);
     assert.equal(server.recovery.keys, keys);
-    const client = await RawClient.connect(server.port);
+    const client = await RawRespClient.connect(server.port);
     assert.equal(await client.command('SET', 'k', 'v'), 'OK');
     client.socket.destroy();
     await server.close();

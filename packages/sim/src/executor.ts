@@ -7,12 +7,12 @@
  * 3. The result is copied, so it shares no memory with the job. Errors are rebuilt as if they had crossed a thread
  *    boundary.
  * 4. Once the clock is killed, pending jobs never start, and jobs that wait for the clock or the disk never resume. A
- *    `Crash` inside a job propagates unchanged instead of becoming a job failure.
+ *    `SimulatedCrash` inside a job propagates unchanged instead of becoming a job failure.
  */
 import { ExecutorError } from '@torc/base/errors';
 import { serializeJobFailure, type Executor, type Job, deserializeJobFailure } from '@torc/base/ports/executor';
 import type { SimClock } from './clock.ts';
-import { Crash } from './crash.ts';
+import { SimulatedCrash } from './crash.ts';
 import type { SimRandom } from './random.ts';
 
 export interface SimExecutorOptions {
@@ -70,7 +70,7 @@ async function runJob(
   try {
     return (await job(input, shared)).slice();
   } catch (error: unknown) {
-    if (error instanceof Crash) throw error;
+    if (error instanceof SimulatedCrash) throw error;
     throw deserializeJobFailure(serializeJobFailure(kind, error));
   }
 }

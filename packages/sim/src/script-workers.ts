@@ -5,11 +5,11 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type {
-  CommandRequest,
+  ScriptCommandRequest,
   Invocation,
   ScriptOutcome,
   ScriptWorkers,
-  WorkerRun,
+  WorkerScriptExecution,
 } from '@torc/commands/scripting/lua/bridge';
 import { Interpreter } from '@torc/commands/scripting/lua/interpreter';
 import type { SimRandom } from './random.ts';
@@ -34,7 +34,7 @@ export class SimScriptWorkers implements ScriptWorkers {
     this.#random = random;
   }
 
-  start(invocation: Invocation): WorkerRun {
+  start(invocation: Invocation): WorkerScriptExecution {
     const replies: Uint8Array[] = [];
     let settle: (step: undefined) => void = () => {};
     return {
@@ -54,9 +54,9 @@ export class SimScriptWorkers implements ScriptWorkers {
   close(): void {}
 
   /** Returns what the script does after the given replies, or `undefined` if it never does anything again. */
-  #replay(invocation: Invocation, replies: readonly Uint8Array[]): CommandRequest | ScriptOutcome | undefined {
+  #replay(invocation: Invocation, replies: readonly Uint8Array[]): ScriptCommandRequest | ScriptOutcome | undefined {
     const left = replies.values();
-    let unanswered: CommandRequest | undefined;
+    let unanswered: ScriptCommandRequest | undefined;
     // A script may change its KEYS and ARGV, so each replay needs its own.
     const fresh = { ...invocation, keys: [...invocation.keys], args: [...invocation.args] };
     try {

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { DiskError, ExecutorError } from '@torc/base/errors';
 import type { Job } from '@torc/base/ports/executor';
 import { SimClock } from '../src/clock.ts';
-import { Crash } from '../src/crash.ts';
+import { SimulatedCrash } from '../src/crash.ts';
 import { SimDisk } from '../src/disk/disk.ts';
 import { SimExecutor } from '../src/executor.ts';
 import { SimRandom } from '../src/random.ts';
@@ -99,6 +99,6 @@ test("a job's promise rejects with a copy of its DiskError, or with an unwrapped
   });
   disk.armCrash({ operation: disk.operations + 1, moment: 'after' });
   await assert.rejects(clock.scheduler.settle(executor.run('create', NOTHING)), (error: unknown) => {
-    return error instanceof Crash && !(error instanceof ExecutorError);
+    return error instanceof SimulatedCrash && !(error instanceof ExecutorError);
   });
 });

@@ -15,7 +15,7 @@ import { RecordCache } from './cache/record-cache.ts';
 import type { LogPorts } from './commit-log/commit-log.ts';
 import type { PendingBatches } from './commit-log/pending-batches.ts';
 import type { PurgeRule } from './compaction/purge-rule.ts';
-import { DropWriteBarrier } from './compaction/drop-write-barrier.ts';
+import { KeyRemovalWriteBarrier } from './compaction/key-removal-write-barrier.ts';
 import { subtractDroppedKeys } from './compaction/key-count-changes.ts';
 import { ExpiryIndex } from './expiry/expiry-index.ts';
 import type { Manifest } from './manifest/manifest.ts';
@@ -24,10 +24,10 @@ import { MemtableSet } from './memtable/memtable-set.ts';
 import type { EngineOptions } from './options.ts';
 import { GlobalKeyFilter } from './filter/global-key-filter.ts';
 import { BlockStore } from './read/block-store.ts';
-import { Lookup } from './read/lookup.ts';
+import { PointLookup } from './read/lookup.ts';
 import { recoverEngine, type RecoveredEngine } from './recovery.ts';
 import { DiskReserve } from './disk-reserve.ts';
-import { rangeOfBlock } from './sstable/table-blocks.ts';
+import { keyRangeOfBlock } from './sstable/table-blocks.ts';
 import type { LiveKeyCounts } from './live-key-counts.ts';
 import { VersionSet } from './version/version-set.ts';
 
@@ -53,7 +53,7 @@ export interface EngineParts {
   /** The engine's total memory limit. Memtables, indexes and caches may use only a part of this limit. */
   readonly memoryBytes: number;
   readonly blocks: BlockStore;
-  readonly lookup: Lookup;
+  readonly lookup: PointLookup;
   readonly control: JobControl;
   readonly flusher: Flusher;
   readonly compactor: Compactor;
@@ -61,7 +61,7 @@ export interface EngineParts {
   readonly reserve: DiskReserve;
   readonly state: Map<number, number>;
   readonly counts: LiveKeyCounts;
-  readonly dropping: DropWriteBarrier;
+  readonly dropping: KeyRemovalWriteBarrier;
   readonly expiries: ExpiryIndex;
   /**
    * The dependencies shared by flushes, compactions and scrubs. They are exposed here for background components that
@@ -109,7 +109,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
   const { manifest, memtables, counts, state } = recovered;
   const { hashKey0, hashKey1 } = manifest.contents;
   const blocks = new BlockStore(ports, cache);
-  const lookup = new Lookup({
+  const lookup = new PointLookup({
     memtables,
     versionSet,
     records,
@@ -144,7 +144,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     reserve: new DiskReserve(ports.disk, options.reserveBytes),
     state,
     counts,
-    dropping: new DropWriteBarrier(),
+    dropping: new KeyRemovalWriteBarrier(),
     expiries: new ExpiryIndex(memtables, versionSet, blocks),
     tables: context,
     purgeRule: () => ({ horizon: 0, wallMs: 0 }),
@@ -178,7 +178,7 @@ function contextOf(
     },
     damagedRange: (number, offset) => {
       const table = tables.versionSet.table(number);
-      return table === undefined ? undefined : rangeOfBlock(table, offset, ports.compressor);
+      return table === undefined ? undefined : keyRangeOfBlock(table, offset, ports.compressor);
     },
     inBackground: (work) => void runInBackground(ports.clock, work),
   };

@@ -10,7 +10,7 @@
  * there, 1 % of operations are preempted for several ms, but the thread pool would be even slower. The limit on the
  * 99th percentile is therefore set only to catch real stalls of the event loop.
  */
-import { RecentP99 } from './recent-p99.ts';
+import { RecentP99Latency } from './recent-p99.ts';
 
 const WINDOW = 256;
 const UPDATE_EVERY = 32;
@@ -36,7 +36,7 @@ export interface LatencyLimits {
 }
 
 export class InlineIoPolicy {
-  readonly #recent = new RecentP99({ window: WINDOW, updateEvery: UPDATE_EVERY });
+  readonly #recent = new RecentP99Latency({ window: WINDOW, updateEvery: UPDATE_EVERY });
   readonly #fast: LatencyLimits;
   /**
    * While the disk is slow, an occasional operation runs on the event loop as a probe of its speed. `#sinceProbe`

@@ -6,11 +6,11 @@ import { decodeJob, encodeJob, type RemoveFilesJob } from './jobs/job-codec.ts';
 import { IncomingTransfers } from './jobs/receive-range-job.ts';
 import { garbageSamplingJob } from './jobs/garbage-sampling-job.ts';
 import { scrubJob } from './jobs/scrub-job.ts';
-import { withGlobalKeyFilter, type JobPorts } from './jobs/job-resources.ts';
+import { jobResourcesWithGlobalKeyFilter, type JobPorts } from './jobs/job-resources.ts';
 import { removeIfPossible } from './remove-files.ts';
 import { IoBufferPool } from './sstable/io-buffer-pool.ts';
 
-export function storageJobs(
+export function createStorageJobs(
   ports: JobPorts,
 ): Readonly<Record<'flush' | 'compact' | 'sample' | 'scrub' | 'remove' | 'receive', Job>> {
   const parts = { ...ports, bufferPool: new IoBufferPool() };
@@ -18,7 +18,8 @@ export function storageJobs(
   return {
     flush: (input, shared = []) => flushJob(parts, input, shared),
     compact: (input, shared = []) => compactJob(parts, input, shared),
-    receive: (input, shared = []) => receptions.run(withGlobalKeyFilter(parts, shared[1]), input, shared[2]),
+    receive: (input, shared = []) =>
+      receptions.run(jobResourcesWithGlobalKeyFilter(parts, shared[1]), input, shared[2]),
     remove: (input) => removeJob(ports, input),
     sample: (input, shared = []) => garbageSamplingJob(ports, input, shared),
     scrub: (input, shared = []) => scrubJob(ports, input, shared),

@@ -3,7 +3,7 @@
  * is keyed with a per-directory secret from the manifest, so that clients cannot construct colliding keys.
  */
 import { halfSipHash13 } from '@torc/base/hash';
-import { readKeyBucket, KEY_PREFIX_BYTES } from './key.ts';
+import { readBucketFromKeyPrefix, KEY_PREFIX_BYTES } from './key.ts';
 
 /** The secret seed of the key hash function. Each data directory has its own. */
 export interface KeyHashSeed {
@@ -13,7 +13,14 @@ export interface KeyHashSeed {
 
 /** Hashes an engine key that includes its prefix. */
 export function engineKeyHash(key: Uint8Array, start: number, end: number, secret: KeyHashSeed): number {
-  return keyHash(readKeyBucket(key, start), key, start + KEY_PREFIX_BYTES, end, secret.hashKey0, secret.hashKey1);
+  return keyHash(
+    readBucketFromKeyPrefix(key, start),
+    key,
+    start + KEY_PREFIX_BYTES,
+    end,
+    secret.hashKey0,
+    secret.hashKey1,
+  );
 }
 
 /**

@@ -16,7 +16,7 @@ export const KEY_PREFIX_BYTES = 6;
  * The first database (bucket) number that is reserved for internal data, such as replication state. Clients cannot
  * access databases with this number or a higher one.
  */
-export const FIRST_SYSTEM_BUCKET = 0xff00;
+export const FIRST_RESERVED_BUCKET_NUMBER = 0xff00;
 
 /** The pages of the collections in database `db` are stored in the bucket `FIRST_PAGE_BUCKET + db`. */
 export const FIRST_COLLECTION_PAGE_BUCKET = 0x4000;
@@ -30,7 +30,7 @@ export function isCollectionPageBucket(bucket: number): boolean {
 }
 
 /** Returns the database to which the keys or pages of a bucket belong. */
-export function databaseOf(bucket: number): number {
+export function databaseOfBucket(bucket: number): number {
   return isCollectionPageBucket(bucket) ? bucket - FIRST_COLLECTION_PAGE_BUCKET : bucket;
 }
 
@@ -67,7 +67,7 @@ export class EngineKey {
 
   /** Points this object at an encoded engine key, which includes the prefix. */
   pointAtEncoded(bytes: Uint8Array, start: number, end: number): this {
-    this.bucket = readKeyBucket(bytes, start);
+    this.bucket = readBucketFromKeyPrefix(bytes, start);
     this.position = readU32BigEndian(bytes, start + 2);
     if (this.bytes !== bytes) this.bytes = bytes;
     this.start = start + KEY_PREFIX_BYTES;
@@ -81,10 +81,10 @@ const NO_BYTES = new Uint8Array(0);
 
 /** Returns the bucket and ring position as one number that sorts in key order. */
 export function keyPrefixAsNumber(bytes: Uint8Array, at: number): number {
-  return readKeyBucket(bytes, at) * 2 ** 32 + readU32BigEndian(bytes, at + 2);
+  return readBucketFromKeyPrefix(bytes, at) * 2 ** 32 + readU32BigEndian(bytes, at + 2);
 }
 
-export function readKeyBucket(key: Uint8Array, at: number): number {
+export function readBucketFromKeyPrefix(key: Uint8Array, at: number): number {
   return ((key[at] as number) << 8) | (key[at + 1] as number);
 }
 

@@ -1,5 +1,5 @@
 /** Latency percentiles over a sliding window, so that decisions reflect the disk's current speed. */
-export class RecentP99 {
+export class RecentP99Latency {
   /** A copy of the recent durations, taken when the percentiles were last updated. */
   #snapshotMs = new Float64Array(0);
   readonly #recentMs: Float64Array;

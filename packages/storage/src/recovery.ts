@@ -2,15 +2,21 @@
 import { copyBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { Patch } from '@torc/base/record/patch';
-import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { RecordPatchView } from '@torc/base/record/patch';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { firstRetainedSegment } from './maintenance/log-retention.ts';
 import type { MemtableLogRange } from './maintenance/batch-rollback.ts';
 import type { EntrySink } from './commit-log/entry.ts';
 import type { FilePorts, LogFile } from './commit-log/log-file.ts';
-import { checkpointName, checkpointNumbers, logName, logNumbers, TEMPORARY_SUFFIX } from './commit-log/names.ts';
-import { type TruncationPoint, LogRecovery, PatchMismatchError } from './commit-log/recovery.ts';
-import { DamagePolicy, type SalvageGap } from './commit-log/salvage.ts';
+import {
+  checkpointName,
+  checkpointNumbers,
+  logSegmentFileName,
+  logSegmentNumbers,
+  TEMPORARY_SUFFIX,
+} from './commit-log/names.ts';
+import { type TruncationPoint, LogRecovery, RecordPatchMismatchError } from './commit-log/recovery.ts';
+import { DamagePolicy, type SkippedDamagedRegion } from './commit-log/salvage.ts';
 import { EngineKey, KEY_PREFIX_BYTES } from './key.ts';
 import { readCheckpoint } from './legacy/checkpoint-reader.ts';
 import { recoverManifest } from './manifest/manifest-recovery.ts';
@@ -43,7 +49,7 @@ export interface RecoveryReport {
   /** Number of unreadable bytes discarded from the end of the manifest. */
   readonly manifestCutBytes: number;
   /** The damaged regions that a salvage skipped. Empty without a salvage. */
-  readonly gaps: readonly SalvageGap[];
+  readonly gaps: readonly SkippedDamagedRegion[];
 }
 
 export interface RecoveredEngine {
@@ -146,8 +152,8 @@ function retryWithReserve<T>(ports: FilePorts, durableLogFloor: number, work: ()
     if (!(error instanceof DiskError) || error.code !== 'full') throw error;
     new DiskReserve(ports.disk, 0).release();
     // Also delete the obsolete segments that were kept for recycling.
-    for (const number of logNumbers(ports.disk.list('')))
-      if (number < durableLogFloor) ports.disk.remove(logName(number));
+    for (const number of logSegmentNumbers(ports.disk.list('')))
+      if (number < durableLogFloor) ports.disk.remove(logSegmentFileName(number));
     ports.probe.reached('reserve-spent-to-start');
     // Retry now that space has been freed. The retry may replay log entries that the first attempt already applied,
     // which is harmless because replay is idempotent.
@@ -159,7 +165,7 @@ function retryWithReserve<T>(ports: FilePorts, durableLogFloor: number, work: ()
 function removeStale(ports: FilePorts, tables: ReadonlyMap<number, unknown>, floor: number, firstKept: number): void {
   const { disk } = ports;
   const names = disk.list('');
-  for (const number of logNumbers(names)) if (number < firstKept) disk.remove(logName(number));
+  for (const number of logSegmentNumbers(names)) if (number < firstKept) disk.remove(logSegmentFileName(number));
   for (const number of checkpointNumbers(names)) if (number < floor) disk.remove(checkpointName(number));
   for (const number of tableNumbers(names)) if (!tables.has(number)) disk.remove(tableName(number));
   // Make the deletions durable. Otherwise repeated crashes could restore the files, and they would accumulate.
@@ -170,7 +176,7 @@ function countAll(memtable: Memtable, counts: LiveKeyCounts): void {
   const key = new EngineKey();
   for (const table of memtable.tables) {
     for (const ref of table.refs()) {
-      if (winnerIsTombstone(memtable.bytesOf(ref), memtable.recordAt(ref))) continue;
+      if (winningSiblingIsTombstone(memtable.bytesOf(ref), memtable.recordAt(ref))) continue;
       counts.add(memtable.keyOf(ref, key).bucket, 1);
     }
   }
@@ -182,7 +188,7 @@ class MemtableSink implements EntrySink {
   readonly #counts: LiveKeyCounts | undefined;
   readonly #policy: DamagePolicy;
   readonly #key = new EngineKey();
-  readonly #patch = new Patch();
+  readonly #patch = new RecordPatchView();
   /**
    * The number of the log batch being replayed. Each replayed memtable entry is tagged with the number of the batch
    * that originally wrote it. Snapshots compare these numbers (their low 32 bits) to decide which entries they can see.
@@ -210,7 +216,7 @@ class MemtableSink implements EntrySink {
 
   /** A salvage skips a patch whose base was lost, so the key keeps its last complete version. */
   patch(bytes: Uint8Array, keyStart: number, patchStart: number, patchEnd: number): void {
-    if (patchStart - keyStart < KEY_PREFIX_BYTES) throw new PatchMismatchError();
+    if (patchStart - keyStart < KEY_PREFIX_BYTES) throw new RecordPatchMismatchError();
     const { memtable } = this;
     const key = this.#key.pointAtEncoded(bytes, keyStart, patchStart);
     const patch = this.#patch.pointAt(bytes, patchStart, patchEnd);
@@ -220,10 +226,10 @@ class MemtableSink implements EntrySink {
       memtable.patch(found, patch, this.#batch);
       memtable.discardUndo();
     } else if (!this.#policy.salvage) {
-      throw new PatchMismatchError();
+      throw new RecordPatchMismatchError();
     } else if (this.#policy.gaps.length === 0) {
       const gap = { firstBatch: this.#batch, lastBatch: this.#batch };
-      this.#policy.handle(new DamageError('log', 0, new PatchMismatchError().message), gap);
+      this.#policy.handle(new DamageError('log', 0, new RecordPatchMismatchError().message), gap);
     }
   }
 
@@ -237,11 +243,11 @@ class MemtableSink implements EntrySink {
 }
 
 /** Returns the names of the log segments and legacy checkpoint files numbered below `belowSegment`. */
-export function logFileNamesBelow(disk: Disk, belowSegment: number): string[] {
+export function logFileNamesBeforeSegment(disk: Disk, belowSegment: number): string[] {
   const names = disk.list('');
   const below = (number: number): boolean => number < belowSegment;
   return [
-    ...logNumbers(names).filter(below).map(logName),
+    ...logSegmentNumbers(names).filter(below).map(logSegmentFileName),
     ...checkpointNumbers(names).filter(below).map(checkpointName),
   ];
 }
@@ -252,7 +258,7 @@ export function logFileNamesBelow(disk: Disk, belowSegment: number): string[] {
  */
 export function preserveDamagedLogs(disk: Disk, belowSegment: number): void {
   const names = disk.list('');
-  for (const name of logFileNamesBelow(disk, belowSegment)) {
+  for (const name of logFileNamesBeforeSegment(disk, belowSegment)) {
     if (!names.includes(`salvaged-${name}`)) disk.link(name, `salvaged-${name}`);
   }
   disk.syncDirectory('');

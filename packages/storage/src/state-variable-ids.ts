@@ -3,13 +3,13 @@
  * format, and are never reused. They are defined in the storage package so that the tools that inspect data files can
  * show the variables by name.
  */
-export const STATE_STAMP_CEILING = 1;
+export const STATE_HLC_STAMP_CEILING = 1;
 export const STATE_BOOT_COUNT = 2;
 export const STATE_ACTOR_ID = 3;
 /**
  * Id of the persisted variable that holds the wall-clock time used for key expiry. Expiry cannot use the persisted
- * upper bound of the hybrid logical clock (`STATE_STAMP_CEILING`) instead, because after a quick restart that bound is
- * still in the future.
+ * upper bound of the hybrid logical clock (`STATE_HLC_STAMP_CEILING`) instead, because after a quick restart that bound
+ * is still in the future.
  */
 export const STATE_EXPIRY_CLOCK_MS = 4;
 /**
@@ -17,7 +17,7 @@ export const STATE_EXPIRY_CLOCK_MS = 4;
  * timestamp is too far in the future. This variable holds an upper bound on all such timestamps that the node has
  * received.
  */
-export const STATE_MAX_PEER_STAMP = 5;
+export const STATE_MAX_PEER_HLC_STAMP = 5;
 /**
  * This id and the next three record where the commit log ended at a clean shutdown
  * (`commit-log/clean-shutdown-marker.ts`). They are stored only in the manifest, and only until the next startup.
@@ -32,7 +32,7 @@ export const STATE_LOG_END_CHECKSUM = 9;
  */
 export const STATE_FIRST_RETAINED_SEGMENT = 10;
 /** 1 while the directory may hold keys from before a change of their database's layout, and otherwise 0. */
-export const STATE_HAS_STRAY_KEYS = 11;
+export const STATE_MAY_HAVE_OLD_LAYOUT_KEYS = 11;
 /** The time at which `torc backup create` last reported a complete backup to this node, in ms since 1970. */
 export const STATE_LAST_BACKUP_MS = 12;
 /** The number by which backups recognize the store that this node belongs to, or 0 before its first backup. */
@@ -41,6 +41,6 @@ export const STATE_STORE_ID = 13;
  * The last boot that the record of database uses accounts for. Earlier releases do not advance it, which reveals that
  * one of them has run.
  */
-export const STATE_LAST_BOOT_TRACKING_USAGE = 14;
+export const STATE_LAST_BOOT_WITH_DB_USE_TRACKED = 14;
 /** The last switch of a database's layout in which this directory took part, and how far it got. */
-export const STATE_LAYOUT_SWITCH = 15;
+export const STATE_DB_LAYOUT_SWITCH_PROGRESS = 15;

@@ -1,17 +1,17 @@
 /** Tests numbered file names: they sort in numeric order, and similar but invalid names are ignored. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { logName, logNumbers, manifestNumbers } from '../src/commit-log/names.ts';
+import { logSegmentFileName, logSegmentNumbers, manifestNumbers } from '../src/commit-log/names.ts';
 import { numberedName, parseNumberedNames } from '../src/numbered-names.ts';
 import { tableName, tableNumbers } from '../src/sstable/names.ts';
 
 test('numbered file names parse back in ascending order, separately for each prefix', () => {
   const numbers = [1, 2, 9, 10, 4_294_967_296, 9_999_999_999];
-  const names = numbers.flatMap((number) => [logName(number), tableName(number)]).toReversed();
-  assert.deepEqual(logNumbers(names), numbers);
+  const names = numbers.flatMap((number) => [logSegmentFileName(number), tableName(number)]).toReversed();
+  assert.deepEqual(logSegmentNumbers(names), numbers);
   assert.deepEqual(tableNumbers(names), numbers);
   assert.deepEqual(manifestNumbers(names), []);
-  assert.deepEqual(names.filter((name) => name.startsWith('log-')).sort(), numbers.map(logName));
+  assert.deepEqual(names.filter((name) => name.startsWith('log-')).sort(), numbers.map(logSegmentFileName));
 });
 
 test('a name is recognized only if it is exactly the prefix and a positive ten-digit number', () => {

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RecentP99 } from '../src/recent-p99.ts';
+import { RecentP99Latency } from '../src/recent-p99.ts';
 import { InlineIoPolicy } from '../src/inline-io-policy.ts';
 
 function observe(into: { observe(durationMs: number): void }, times: number, durationMs: number): void {
@@ -12,7 +12,7 @@ function observe(into: { observe(durationMs: number): void }, times: number, dur
 }
 
 test('the p99 latency is recomputed only periodically, and covers only the most recent samples', () => {
-  const p99 = new RecentP99({ window: 200, updateEvery: 100 });
+  const p99 = new RecentP99Latency({ window: 200, updateEvery: 100 });
   observe(p99, 98, 1);
   observe(p99, 1, 50);
   assert.equal(p99.ms, 0);

@@ -2,17 +2,17 @@
 import { ByteWriter } from '@torc/base/byte-writer';
 import { writeU16, writeU32, writeU53 } from '@torc/base/bytes';
 import type { Sibling, TorcRecord } from '@torc/base/record/record';
-import { COLLECTION_PAGE, type ValueType } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE_VALUE_TYPE, type ValueType } from '@torc/base/record/value-type';
 import type { SimRandom } from '@torc/sim/random';
 
-export interface RecordPatchWithResult {
+export interface PatchAndPatchedRecord {
   readonly patch: Uint8Array;
   readonly result: TorcRecord;
 }
 
 const ACTOR = 5;
 
-export function randomBytesOf(random: SimRandom, length: number): Uint8Array {
+export function seededRandomBytes(random: SimRandom, length: number): Uint8Array {
   return Uint8Array.from({ length }, () => random.below(256));
 }
 
@@ -20,7 +20,7 @@ export function randomBytesOf(random: SimRandom, length: number): Uint8Array {
 export function makeCollectionRecord(type: Exclude<ValueType, 0>, stamp: number, value: Uint8Array): TorcRecord {
   const dot = { actor: ACTOR, stamp };
   const own = { actor: ACTOR, since: stamp, upto: stamp };
-  if (type === COLLECTION_PAGE) return { vector: [own], siblings: [{ dot, type, value }] };
+  if (type === COLLECTION_PAGE_VALUE_TYPE) return { vector: [own], siblings: [{ dot, type, value }] };
   const earlier = (actor: number): typeof own => ({ actor, since: 1, upto: 2 });
   return {
     vector: [earlier(ACTOR - 1), earlier(ACTOR), own, earlier(ACTOR + 1)],
@@ -29,9 +29,9 @@ export function makeCollectionRecord(type: Exclude<ValueType, 0>, stamp: number,
 }
 
 /** Draws up to four splices for a record of `makeCollectionRecord`. `stamp` must be above the record's. */
-export function randomRecordPatch(random: SimRandom, base: TorcRecord, stamp: number): RecordPatchWithResult {
+export function randomRecordPatch(random: SimRandom, base: TorcRecord, stamp: number): PatchAndPatchedRecord {
   const old = base.siblings[0] as Sibling;
-  const isPage = old.type === COLLECTION_PAGE;
+  const isPage = old.type === COLLECTION_PAGE_VALUE_TYPE;
   const writer = new ByteWriter(256, 28);
   writeU32(writer.bytes, 0, ACTOR);
   writeU53(writer.bytes, 4, old.dot.stamp);
@@ -41,7 +41,7 @@ export function randomRecordPatch(random: SimRandom, base: TorcRecord, stamp: nu
   for (let left = random.below(5); left > 0; left -= 1) {
     const offset = random.below(value.length + 1);
     const removedBytes = random.below(Math.min(value.length - offset, 60) + 1);
-    const inserted = randomBytesOf(random, random.chance(0.3) ? removedBytes : random.below(60));
+    const inserted = seededRandomBytes(random, random.chance(0.3) ? removedBytes : random.below(60));
     const at = writer.grow(6);
     for (const [n, field] of [offset, removedBytes, inserted.length].entries())
       writeU16(writer.bytes, at + 2 * n, field);

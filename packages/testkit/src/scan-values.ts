@@ -1,7 +1,11 @@
 /** A paged scan of keys with their values, for tests and benchmarks of the `RecordWalk` iterator. */
-import { winnerIsLive, winnerValueOffset, winnerValueLength } from '@torc/base/record/encoded-record';
+import {
+  winningSiblingIsLive,
+  winningSiblingValueOffset,
+  winningSiblingValueLength,
+} from '@torc/base/record/encoded-record';
 import type { TorcNode } from '@torc/node/node';
-import { bucketRange } from '@torc/node/store/ranges';
+import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { RecordWalk, type ScanResumePoint } from '@torc/node/store/record-walk';
 
 /** Receives a key and its value as byte ranges, which are valid only during the call. */
@@ -33,15 +37,22 @@ export async function scanLiveKeyValues(
   const wallMs = node.wallMs();
   const snapshot = engine.snapshots.take();
   try {
-    const walk = new RecordWalk(engine, snapshot, bucketRange(db));
+    const walk = new RecordWalk(engine, snapshot, keyRangeOfBucket(db));
     let left = limit;
     let last: ScanResumePoint | undefined;
     for (let more = await walk.begin(after); more; more = walk.nextNow() ?? (await walk.next())) {
       if (left === 0) return last;
-      if (!winnerIsLive(walk.recordBytes, walk.recordStart, wallMs)) continue;
+      if (!winningSiblingIsLive(walk.recordBytes, walk.recordStart, wallMs)) continue;
       const { key, recordBytes, recordStart } = walk;
-      const value = winnerValueOffset(recordBytes, recordStart);
-      visit(key.bytes, key.start, key.end, recordBytes, value, value + winnerValueLength(recordBytes, recordStart));
+      const value = winningSiblingValueOffset(recordBytes, recordStart);
+      visit(
+        key.bytes,
+        key.start,
+        key.end,
+        recordBytes,
+        value,
+        value + winningSiblingValueLength(recordBytes, recordStart),
+      );
       left -= 1;
       // At the last key of the page, save the position from which the next page continues. This is not done for every
       // key, because `walk.place()` copies the key.

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { sendCommandLine, flatReplyText as textOfReply } from '@torc/testkit/clients/acl-client';
 import { connect } from '../src/client.ts';
 import { cluster, open, type Store } from '../src/library.ts';
@@ -44,7 +44,7 @@ test('an embedded node runs commands, and shares its data with Redis clients', a
     } finally {
       await remote.close();
     }
-    using client = await RawClient.connect(port);
+    using client = await RawRespClient.connect(port);
     const popped = sendCommandLine(client, 'BRPOP shared 0');
     await torc.command(['LPUSH', 'shared', 'job']);
     assert.equal(await popped, 'shared job');
@@ -60,16 +60,16 @@ test('a cluster runs commands, and its nodes listen on the same ports after a re
     await useCommands(ring.store, 'embedded');
     const { port } = await ring.listen();
     const other = await ring.node(2).listen();
-    using before = await RawClient.connect(port);
+    using before = await RawRespClient.connect(port);
     await sendCommandLine(before, 'SELECT 1');
     const sha = textOfReply(await before.command('SCRIPT', 'LOAD', "return redis.call('SADD', 'set', ARGV[1])"));
-    using second = await RawClient.connect(other.port);
+    using second = await RawRespClient.connect(other.port);
     await sendCommandLine(second, 'SELECT 1');
     assert.equal(await sendCommandLine(second, `EVALSHA ${sha} 0 a`), '1');
     await ring.node(1).kill();
     await ring.node(1).start();
     await ring.settled();
-    using after = await RawClient.connect(port);
+    using after = await RawRespClient.connect(port);
     await sendCommandLine(after, 'SELECT 1');
     assert.equal(await sendCommandLine(after, 'SMEMBERS set'), 'a');
   } finally {

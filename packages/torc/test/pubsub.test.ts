@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { cluster, open, type Store, type Subscription } from 'torc';
 import { connect } from '../src/client.ts';
 
@@ -68,7 +68,7 @@ test('published messages reach a subscriber on another node, whose subscription 
 
 test('a network client resubscribes after a lost connection, and fails when channel access is revoked', async () => {
   await using node = await TorcProcess.start();
-  using admin = await RawClient.connect(node.port);
+  using admin = await RawRespClient.connect(node.port);
   await admin.command('ACL', 'SETUSER', 'app', 'on', '>secret', '+@all', '&*');
   const store = await connect(`redis://app:secret@127.0.0.1:${node.port}/1`);
   await assertDelivers(store, store);

@@ -5,8 +5,8 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { mainFileOf, nodeNames, ringNodeCommands } from '../ring.ts';
 import { freePort, type ServerProcess, startServer } from '../server-process.ts';
 import type { BackupBenchOptions } from './options.ts';
@@ -49,7 +49,7 @@ export async function writeKeys(
   valueBytes: number,
   keyOf: (index: number) => number,
 ): Promise<void> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   const randomBytes = valueBytes >> 1;
   const noise = Buffer.alloc(BATCH_KEYS * randomBytes);
   const set = async (index: number): Promise<void> => {
@@ -60,7 +60,7 @@ export async function writeKeys(
     for (let attempt = 1; ; attempt += 1) {
       const reply = await client.command('SET', key, value);
       if (reply === 'OK') return;
-      if (attempt === MAX_ATTEMPTS) throw new Error(`SET failed: ${textOf(reply)}`);
+      if (attempt === MAX_ATTEMPTS) throw new Error(`SET failed: ${replyToText(reply)}`);
       await sleep(100);
     }
   };

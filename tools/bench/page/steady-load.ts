@@ -1,6 +1,6 @@
 /** Sends GET and SET at a given rate to the nodes of a ring, with a few keys much more popular than the rest. */
 import { seededRandom } from '@torc/base/distributions/random';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 
 const TICK_MS = 10;
 const KEYS = 20_000;
@@ -9,12 +9,12 @@ const MAX_PENDING = 2000;
 const VALUE = 'v'.repeat(100);
 
 export class SteadyLoad implements Disposable {
-  readonly #clients: readonly RawClient[];
+  readonly #clients: readonly RawRespClient[];
   readonly #timer: NodeJS.Timeout;
   readonly #random = seededRandom(1);
   #pending = 0;
 
-  private constructor(clients: readonly RawClient[], perSecondAt: (elapsedMs: number) => number) {
+  private constructor(clients: readonly RawRespClient[], perSecondAt: (elapsedMs: number) => number) {
     this.#clients = clients;
     const beganMs = performance.now();
     let [lastMs, due] = [beganMs, 0];
@@ -27,7 +27,7 @@ export class SteadyLoad implements Disposable {
   }
 
   static async start(ports: readonly number[], perSecondAt: (elapsedMs: number) => number): Promise<SteadyLoad> {
-    return new SteadyLoad(await Promise.all(ports.map((port) => RawClient.connect(port))), perSecondAt);
+    return new SteadyLoad(await Promise.all(ports.map((port) => RawRespClient.connect(port))), perSecondAt);
   }
 
   [Symbol.dispose](): void {
@@ -38,7 +38,7 @@ export class SteadyLoad implements Disposable {
   #send(): void {
     const random = this.#random;
     const key = `user:${Math.floor(KEYS ** random())}`;
-    const client = this.#clients[Math.floor(random() * this.#clients.length)] as RawClient;
+    const client = this.#clients[Math.floor(random() * this.#clients.length)] as RawRespClient;
     this.#pending += 1;
     client.request(random() < WRITE_SHARE ? `SET ${key} ${VALUE}\r\n` : `GET ${key}\r\n`, () => (this.#pending -= 1));
   }

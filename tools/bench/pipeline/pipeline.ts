@@ -1,5 +1,5 @@
 /** `npm run bench -- pipeline`: a pipeline on one key through a follower, beside the same through the leader. */
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { startRing } from '../cluster/contenders/torc.ts';
 import { mainFileOf, ringNodeCommands } from '../ring.ts';
@@ -12,7 +12,7 @@ const LAYOUTS = ['sharded', 'unsharded'] as const;
 export async function benchPipeline(options: PipelineBenchOptions): Promise<void> {
   const nodes = await ringNodeCommands(makeDataRoot(options.dataFolder), mainFileOf());
   const ring = await startRing(nodes.map((node) => ({ ...node, args: [...node.args, '--unsharded', '1-15'] })));
-  const clients = await Promise.all(ring.ports.map((port) => RawClient.connect(port)));
+  const clients = await Promise.all(ring.ports.map((port) => RawRespClient.connect(port)));
   const rows: object[] = [];
   for (const [db, layout] of LAYOUTS.entries()) {
     for (const client of clients) await client.command('SELECT', String(db));
@@ -35,10 +35,12 @@ export async function benchPipeline(options: PipelineBenchOptions): Promise<void
 
 /** Returns the median time of a pipeline through each client, in ms. */
 async function measureRound(
-  clients: readonly RawClient[],
+  clients: readonly RawRespClient[],
   { length, seconds }: PipelineBenchOptions,
 ): Promise<number[]> {
-  const pushes = Array.from({ length }, (_, at) => Buffer.from(encode(['RPUSH', 'list', `element ${at}`])));
+  const pushes = Array.from({ length }, (_, at) =>
+    Buffer.from(encodeCommandAsResp(['RPUSH', 'list', `element ${at}`])),
+  );
   const pipeline = Buffer.concat(pushes);
   const lanes = clients.map((client) => ({ client, timesMs: [] as number[] }));
   for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs; ) {

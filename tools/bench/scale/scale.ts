@@ -8,7 +8,7 @@ import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_PARTITION_COUNT } from '@torc/node/membership/first-topology';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
-import { measureWriteCost, type WriteCost } from '@torc/sim/cluster/write-cost';
+import { measureWriteCost, type MessagesAndSyncsPerWrite } from '@torc/sim/cluster/write-cost';
 import { nodeNames } from '../ring.ts';
 import { writeResult } from '../run-folder.ts';
 import { ratioText, renderTable } from '../text.ts';
@@ -21,7 +21,7 @@ import type { Placement, ScaleOptions } from './options.ts';
 const AIM = 1.2;
 const FOUNDERS = 3;
 
-interface ScaleRow extends WriteCost {
+interface ScaleRow extends MessagesAndSyncsPerWrite {
   readonly placement: Placement;
   readonly pipeline: number;
   readonly nodes: number;
@@ -36,7 +36,7 @@ export async function benchScale(options: ScaleOptions): Promise<void> {
   const rows: ScaleRow[] = [];
   for (const placement of options.placements) {
     for (const pipeline of options.pipelines) {
-      let baseline: WriteCost | undefined;
+      let baseline: MessagesAndSyncsPerWrite | undefined;
       for (const nodes of options.sizes) {
         process.stderr.write(`${placement}, pipeline ${pipeline}, ${nodes} nodes\n`);
         const topology = ringOf(nodes, placement);

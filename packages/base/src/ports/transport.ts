@@ -141,16 +141,16 @@ export const FEATURE_COLLECTIONS = 'collections';
 export const FEATURE_REDIS_8_COMMANDS = 'redis-8-commands';
 
 /** Feature: the node accepts `busy`, a peer's notice of a long event-loop turn. */
-export const FEATURE_BUSY_NOTICES = 'busy-notices';
+export const FEATURE_EVENT_LOOP_BUSY_NOTICES = 'busy-notices';
 
 /** Feature: the node records the uses that sharding would affect, and answers `merge-uses`. */
-export const FEATURE_DATABASE_USAGE = 'uses';
+export const FEATURE_MULTI_SLOT_USAGE_TRACKING = 'uses';
 
 /** Feature: as the leader of an unsharded database, the node runs DBSIZE, FLUSHDB and the commands that list keys. */
 export const FEATURE_DATABASE_WIDE_COMMANDS = 'whole-database';
 
 /** Feature: the node answers `prepare-switch`, so databases with data can change their layout. */
-export const FEATURE_LAYOUT_CHANGES = 'layout-changes';
+export const FEATURE_DATABASE_LAYOUT_CHANGES = 'layout-changes';
 
 /** Feature: the node keeps the order of forwarded commands that follow one another in a message. */
 export const FEATURE_PIPELINED_FORWARDING = 'pipelines';
@@ -163,7 +163,7 @@ export const FEATURE_DASHBOARD_REPORTS = 'reports';
 
 /**
  * The handshake feature that announces that a node replicates ACL user accounts. It is not in the common list,
- * `COMMON_PEER_FEATURES`, because a node embedded in an application has no user accounts.
+ * `DEFAULT_PEER_PROTOCOL_FEATURES`, because a node embedded in an application has no user accounts.
  */
 export const FEATURE_ACL_USERS = 'users';
 
@@ -174,7 +174,7 @@ export const FEATURE_ACL_USERS = 'users';
 const BASELINE_FEATURES = ['gossip', 'trees', 'moves', 'load', 'members', 'votes', 'tables', 'arcs'];
 
 /** The protocol features that a node announces to its peers in the handshake. */
-export const COMMON_PEER_FEATURES: readonly string[] = [
+export const DEFAULT_PEER_PROTOCOL_FEATURES: readonly string[] = [
   FEATURE_LEADER_REPLICATION,
   ...BASELINE_FEATURES,
   FEATURE_WALL_TIME_REQUESTS,
@@ -184,10 +184,10 @@ export const COMMON_PEER_FEATURES: readonly string[] = [
   FEATURE_SCRIPTS,
   FEATURE_COLLECTIONS,
   FEATURE_REDIS_8_COMMANDS,
-  FEATURE_BUSY_NOTICES,
-  FEATURE_DATABASE_USAGE,
+  FEATURE_EVENT_LOOP_BUSY_NOTICES,
+  FEATURE_MULTI_SLOT_USAGE_TRACKING,
   FEATURE_DATABASE_WIDE_COMMANDS,
-  FEATURE_LAYOUT_CHANGES,
+  FEATURE_DATABASE_LAYOUT_CHANGES,
   FEATURE_PIPELINED_FORWARDING,
 ];
 

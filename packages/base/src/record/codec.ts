@@ -9,11 +9,16 @@
 import { assert } from '../assert.ts';
 import { copyBytes, readU16, readU32, readU53, writeU16, writeU32, writeU53 } from '../bytes.ts';
 import { CodecError } from '../errors.ts';
-import { checkVector, covers, type VersionVector } from './version-vector.ts';
-import { INTERVAL_BYTES, MAX_INTERVALS, readIntervals, writeIntervals } from './vector-codec.ts';
+import { checkVector, vectorCoversDot, type VersionVector } from './version-vector.ts';
+import {
+  VERSION_VECTOR_INTERVAL_BYTES,
+  MAX_VERSION_VECTOR_INTERVALS,
+  readVersionVectorIntervals,
+  writeVersionVectorIntervals,
+} from './vector-codec.ts';
 import { MAX_STAMP } from './dot.ts';
 import { compareSiblings, type Sibling, type TorcRecord } from './record.ts';
-import { COLLECTION_PAGE, STRING, type ValueType } from './value-type.ts';
+import { COLLECTION_PAGE_VALUE_TYPE, STRING, type ValueType } from './value-type.ts';
 import { allocateSlabBytes, copyToSlab } from '../slab.ts';
 
 export const RECORD_VERSION = 1;
@@ -21,21 +26,24 @@ export const RECORD_VERSION = 1;
 export const COLLECTION_RECORD_VERSION = 2;
 export const RECORD_HEADER_BYTES = 32;
 export const SIBLING_HEADER_BYTES = 28;
-export { INTERVAL_BYTES } from './vector-codec.ts';
+export { VERSION_VECTOR_INTERVAL_BYTES } from './vector-codec.ts';
 
 export const FLAG_TOMBSTONE = 1;
 export const FLAG_OPERATION_ID = 2;
 export const FLAG_FIRST_ATTEMPT_STAMP = 4;
-export const TYPE_SHIFT = 3;
-export const TYPE_MASK: number = 7 << TYPE_SHIFT;
-export const KNOWN_FLAGS: number = FLAG_TOMBSTONE | FLAG_OPERATION_ID | FLAG_FIRST_ATTEMPT_STAMP | TYPE_MASK;
+export const VALUE_TYPE_SHIFT = 3;
+export const VALUE_TYPE_MASK: number = 7 << VALUE_TYPE_SHIFT;
+export const KNOWN_RECORD_FLAGS_MASK: number =
+  FLAG_TOMBSTONE | FLAG_OPERATION_ID | FLAG_FIRST_ATTEMPT_STAMP | VALUE_TYPE_MASK;
 
 const MAX_SIBLINGS = 0xffff;
 export const MAX_OPERATION_ID_BYTES = 64;
 
 export function encodedRecordBytes(record: TorcRecord): number {
   let size =
-    RECORD_HEADER_BYTES + record.vector.length * INTERVAL_BYTES + (record.siblings.length - 1) * SIBLING_HEADER_BYTES;
+    RECORD_HEADER_BYTES +
+    record.vector.length * VERSION_VECTOR_INTERVAL_BYTES +
+    (record.siblings.length - 1) * SIBLING_HEADER_BYTES;
   for (const sibling of record.siblings) size += tailBytes(sibling);
   return size;
 }
@@ -60,7 +68,7 @@ export function encodeRecordInto(record: TorcRecord, into: Uint8Array, start: nu
     record.siblings.length >= 1 && record.siblings.length <= MAX_SIBLINGS,
     'a record must have 1 to 65535 siblings',
   );
-  assert(record.vector.length <= MAX_INTERVALS, 'a version vector must have at most 65535 intervals');
+  assert(record.vector.length <= MAX_VERSION_VECTOR_INTERVALS, 'a version vector must have at most 65535 intervals');
   const winner = record.siblings[0] as Sibling;
   into[start] = versionOf(record.siblings);
   into[start + 1] = flagsOf(winner);
@@ -68,7 +76,7 @@ export function encodeRecordInto(record: TorcRecord, into: Uint8Array, start: nu
   writeU16(into, start + 4, record.vector.length);
   writeU16(into, start + 6, 0);
   writeFields(into, start + 8, winner);
-  let at = writeTail(into, writeIntervals(record.vector, into, start + RECORD_HEADER_BYTES), winner);
+  let at = writeTail(into, writeVersionVectorIntervals(record.vector, into, start + RECORD_HEADER_BYTES), winner);
   for (let i = 1; i < record.siblings.length; i += 1) {
     const sibling = record.siblings[i] as Sibling;
     writeU32(into, at, flagsOf(sibling));
@@ -87,7 +95,7 @@ function flagsOf(sibling: Sibling): number {
     (sibling.tombstone === true ? FLAG_TOMBSTONE : 0) |
     (sibling.id === undefined ? 0 : FLAG_OPERATION_ID) |
     (sibling.firstStamp === undefined ? 0 : FLAG_FIRST_ATTEMPT_STAMP) |
-    ((sibling.type ?? STRING) << TYPE_SHIFT)
+    ((sibling.type ?? STRING) << VALUE_TYPE_SHIFT)
   );
 }
 
@@ -157,14 +165,14 @@ class RecordReader {
   }
 
   #vector(count: number): VersionVector {
-    const vector = readIntervals(this.#bytes, this.#take(count * INTERVAL_BYTES), count);
+    const vector = readVersionVectorIntervals(this.#bytes, this.#take(count * VERSION_VECTOR_INTERVAL_BYTES), count);
     const wrong = checkVector(vector);
     this.#require(wrong === undefined, wrong ?? '');
     return vector;
   }
 
   #sibling(flags: number, fields: number): Sibling {
-    this.#require((flags & ~KNOWN_FLAGS) === 0, 'unknown flags');
+    this.#require((flags & ~KNOWN_RECORD_FLAGS_MASK) === 0, 'unknown flags');
     const bytes = this.#bytes;
     const valueLength = readU32(bytes, fields);
     const dot = { actor: readU32(bytes, fields + 4), stamp: readU53(bytes, fields + 8) };
@@ -178,8 +186,8 @@ class RecordReader {
     const id = flags & FLAG_OPERATION_ID ? this.#id() : undefined;
     const tombstone = (flags & FLAG_TOMBSTONE) !== 0;
     this.#require(!tombstone || valueLength === 0, 'a tombstone has a value');
-    const type = flags >>> TYPE_SHIFT;
-    this.#require(type <= (tombstone ? STRING : COLLECTION_PAGE), 'unknown flags');
+    const type = flags >>> VALUE_TYPE_SHIFT;
+    this.#require(type <= (tombstone ? STRING : COLLECTION_PAGE_VALUE_TYPE), 'unknown flags');
     const valueAt = this.#take(valueLength);
     // Assign the fields one by one: this is a hot path, and a literal with conditional spreads is ten times slower.
     const sibling: Writable<Sibling> = { dot, value: copyToSlab(bytes, valueAt, valueAt + valueLength) };
@@ -201,7 +209,7 @@ class RecordReader {
   #checkOrder(vector: VersionVector, siblings: readonly Sibling[]): void {
     siblings.forEach((sibling, at) => {
       this.#require(
-        covers(vector, sibling.dot),
+        vectorCoversDot(vector, sibling.dot),
         "a sibling (concurrent version) is missing from the record's version vector",
       );
       const before = siblings[at - 1];

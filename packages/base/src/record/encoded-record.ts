@@ -9,34 +9,34 @@ import {
   FLAG_FIRST_ATTEMPT_STAMP,
   FLAG_OPERATION_ID,
   FLAG_TOMBSTONE,
-  INTERVAL_BYTES,
-  KNOWN_FLAGS,
+  VERSION_VECTOR_INTERVAL_BYTES,
+  KNOWN_RECORD_FLAGS_MASK,
   MAX_OPERATION_ID_BYTES,
   RECORD_VERSION,
-  TYPE_MASK,
-  TYPE_SHIFT,
+  VALUE_TYPE_MASK,
+  VALUE_TYPE_SHIFT,
   COLLECTION_RECORD_VERSION,
   RECORD_HEADER_BYTES,
 } from './codec.ts';
 import { MAX_STAMP } from './dot.ts';
-import { PRUNE_THRESHOLD_ENTRIES } from './prune.ts';
-import { COLLECTION_PAGE, STRING, type ValueType } from './value-type.ts';
+import { VECTOR_PRUNE_THRESHOLD_ENTRIES } from './prune.ts';
+import { COLLECTION_PAGE_VALUE_TYPE, STRING, type ValueType } from './value-type.ts';
 
 const FIRST_STAMP_BYTES = 8;
 
 /** Whether the winning version is neither a tombstone nor expired at `wallMs`. */
-export function winnerIsLive(bytes: Uint8Array, at: number, wallMs: number): boolean {
+export function winningSiblingIsLive(bytes: Uint8Array, at: number, wallMs: number): boolean {
   if (((bytes[at + 1] as number) & FLAG_TOMBSTONE) !== 0) return false;
   const expiresAtMs = readU53(bytes, at + 24);
   return expiresAtMs === 0 || expiresAtMs > wallMs;
 }
 
-export function winnerIsTombstone(bytes: Uint8Array, at: number): boolean {
+export function winningSiblingIsTombstone(bytes: Uint8Array, at: number): boolean {
   return ((bytes[at + 1] as number) & FLAG_TOMBSTONE) !== 0;
 }
 
-export function winnerType(bytes: Uint8Array, at: number): ValueType {
-  return ((bytes[at + 1] as number) >>> TYPE_SHIFT) as ValueType;
+export function winningSiblingType(bytes: Uint8Array, at: number): ValueType {
+  return ((bytes[at + 1] as number) >>> VALUE_TYPE_SHIFT) as ValueType;
 }
 
 /** The format version of a record whose only sibling has this type. */
@@ -49,42 +49,42 @@ export function siblingCount(bytes: Uint8Array, at: number): number {
 }
 
 /** Returns the expiry time in ms since 1970, or 0 if the winning version does not expire. */
-export function winnerExpiresAtMs(bytes: Uint8Array, at: number): number {
+export function winningSiblingExpiresAtMs(bytes: Uint8Array, at: number): number {
   return readU53(bytes, at + 24);
 }
 
-export function winnerStamp(bytes: Uint8Array, at: number): number {
+export function winningSiblingStamp(bytes: Uint8Array, at: number): number {
   return readU53(bytes, at + 16);
 }
 
-export function winnerValueLength(bytes: Uint8Array, at: number): number {
+export function winningSiblingValueLength(bytes: Uint8Array, at: number): number {
   return readU32(bytes, at + 8);
 }
 
-export function winnerValueOffset(bytes: Uint8Array, at: number): number {
+export function winningSiblingValueOffset(bytes: Uint8Array, at: number): number {
   const flags = bytes[at + 1] as number;
-  let value = at + RECORD_HEADER_BYTES + readU16(bytes, at + 4) * INTERVAL_BYTES;
+  let value = at + RECORD_HEADER_BYTES + readU16(bytes, at + 4) * VERSION_VECTOR_INTERVAL_BYTES;
   if (flags & FLAG_FIRST_ATTEMPT_STAMP) value += FIRST_STAMP_BYTES;
   if (flags & FLAG_OPERATION_ID) value += 1 + (bytes[value] as number);
   return value;
 }
 
 /** Copies a single-sibling record without its value, turning it into a tombstone. */
-export function writeExpiredAsTombstone(into: Uint8Array, at: number, old: Uint8Array, oldAt: number): void {
-  copyBytes(old, oldAt, winnerValueOffset(old, oldAt), into, at);
+export function writeExpiredRecordAsTombstone(into: Uint8Array, at: number, old: Uint8Array, oldAt: number): void {
+  copyBytes(old, oldAt, winningSiblingValueOffset(old, oldAt), into, at);
   into[at] = RECORD_VERSION;
-  into[at + 1] = ((old[oldAt + 1] as number) & ~TYPE_MASK) | FLAG_TOMBSTONE;
+  into[at + 1] = ((old[oldAt + 1] as number) & ~VALUE_TYPE_MASK) | FLAG_TOMBSTONE;
   writeU32(into, at + 8, 0);
   writeU53(into, at + 24, 0);
 }
 
 /** Returns the winning version's last-write-wins timestamp (`lastWriteWinsStamp`), or 0 if there is no record. */
-export function winnerLastWriteWinsStamp(bytes: Uint8Array, at: number): number {
+export function winningSiblingLastWriteWinsStamp(bytes: Uint8Array, at: number): number {
   if (at < 0) return 0;
   const isPlaced = ((bytes[at + 1] as number) & FLAG_FIRST_ATTEMPT_STAMP) !== 0;
   return isPlaced
-    ? readU53(bytes, at + RECORD_HEADER_BYTES + readU16(bytes, at + 4) * INTERVAL_BYTES)
-    : winnerStamp(bytes, at);
+    ? readU53(bytes, at + RECORD_HEADER_BYTES + readU16(bytes, at + 4) * VERSION_VECTOR_INTERVAL_BYTES)
+    : winningSiblingStamp(bytes, at);
 }
 
 /**
@@ -95,7 +95,7 @@ export function readHighestStamp(bytes: Uint8Array, at: number): number {
   if (at < 0) return 0;
   let highest = 0;
   let entry = at + RECORD_HEADER_BYTES;
-  for (let i = readU16(bytes, at + 4); i > 0; i -= 1, entry += INTERVAL_BYTES) {
+  for (let i = readU16(bytes, at + 4); i > 0; i -= 1, entry += VERSION_VECTOR_INTERVAL_BYTES) {
     const upto = readU53(bytes, entry + 12);
     if (upto > highest) highest = upto;
   }
@@ -117,7 +117,7 @@ export function vectorLengthAfterBlindWrite(
   const count = readU16(bytes, at + 4);
   const own = ownInterval(bytes, at, actor);
   const after = own >= 0 && readU53(bytes, own + 12) >= lineageFloor ? count : count + 1;
-  return after > PRUNE_THRESHOLD_ENTRIES ? -1 : after;
+  return after > VECTOR_PRUNE_THRESHOLD_ENTRIES ? -1 : after;
 }
 
 /**
@@ -127,13 +127,14 @@ export function vectorLengthAfterBlindWrite(
 export function isSingleSiblingRecord(bytes: Uint8Array, start: number, end: number): boolean {
   if (end - start < RECORD_HEADER_BYTES || readU16(bytes, start + 6) !== 0) return false;
   const flags = bytes[start + 1] as number;
-  if ((flags & ~KNOWN_FLAGS) !== 0 || siblingCount(bytes, start) !== 1) return false;
-  const type = flags >>> TYPE_SHIFT;
-  if (type > COLLECTION_PAGE || bytes[start] !== recordVersionOf(type)) return false;
-  const valueBytes = winnerValueLength(bytes, start);
+  if ((flags & ~KNOWN_RECORD_FLAGS_MASK) !== 0 || siblingCount(bytes, start) !== 1) return false;
+  const type = flags >>> VALUE_TYPE_SHIFT;
+  if (type > COLLECTION_PAGE_VALUE_TYPE || bytes[start] !== recordVersionOf(type)) return false;
+  const valueBytes = winningSiblingValueLength(bytes, start);
   if ((flags & FLAG_TOMBSTONE) !== 0 && (valueBytes !== 0 || type !== STRING)) return false;
-  if (!(winnerStamp(bytes, start) <= MAX_STAMP && winnerExpiresAtMs(bytes, start) <= MAX_STAMP)) return false;
-  const vectorBytes = readU16(bytes, start + 4) * INTERVAL_BYTES;
+  if (!(winningSiblingStamp(bytes, start) <= MAX_STAMP && winningSiblingExpiresAtMs(bytes, start) <= MAX_STAMP))
+    return false;
+  const vectorBytes = readU16(bytes, start + 4) * VERSION_VECTOR_INTERVAL_BYTES;
   let at = start + RECORD_HEADER_BYTES + vectorBytes;
   if (at > end || !isVectorOf(bytes, start)) return false;
   if ((flags & FLAG_FIRST_ATTEMPT_STAMP) !== 0) {
@@ -151,12 +152,12 @@ export function isSingleSiblingRecord(bytes: Uint8Array, start: number, end: num
 /** Whether the record's version vector is valid (see `checkVector`) and covers the record's winning version. */
 function isVectorOf(bytes: Uint8Array, start: number): boolean {
   const winnerActor = readU32(bytes, start + 12);
-  const stamp = winnerStamp(bytes, start);
+  const stamp = winningSiblingStamp(bytes, start);
   let entry = start + RECORD_HEADER_BYTES;
   let actorBefore = -1;
   let uptoBefore = 0;
   let isSeen = false;
-  for (let i = readU16(bytes, start + 4); i > 0; i -= 1, entry += INTERVAL_BYTES) {
+  for (let i = readU16(bytes, start + 4); i > 0; i -= 1, entry += VERSION_VECTOR_INTERVAL_BYTES) {
     const actor = readU32(bytes, entry);
     const since = readU53(bytes, entry + 4);
     const upto = readU53(bytes, entry + 12);
@@ -174,15 +175,15 @@ function isVectorOf(bytes: Uint8Array, start: number): boolean {
  * single version, that `old` has not seen this version, and that the version vector of `next` covers that of `old`. If
  * it returns false, the caller must do a full merge (`merge.ts`).
  */
-export function supersedes(next: Uint8Array, nextAt: number, old: Uint8Array, oldAt: number): boolean {
+export function recordSupersedes(next: Uint8Array, nextAt: number, old: Uint8Array, oldAt: number): boolean {
   const count = readU16(next, nextAt + 4);
   if (siblingCount(next, nextAt) !== 1 || readU16(old, oldAt + 4) !== count) return false;
   const actor = readU32(next, nextAt + 12);
   const stamp = readU53(next, nextAt + 16);
   let isNew = false;
   for (let i = 0; i < count; i += 1) {
-    const a = nextAt + RECORD_HEADER_BYTES + i * INTERVAL_BYTES;
-    const b = oldAt + RECORD_HEADER_BYTES + i * INTERVAL_BYTES;
+    const a = nextAt + RECORD_HEADER_BYTES + i * VERSION_VECTOR_INTERVAL_BYTES;
+    const b = oldAt + RECORD_HEADER_BYTES + i * VERSION_VECTOR_INTERVAL_BYTES;
     const entryActor = readU32(next, a);
     if (entryActor !== readU32(old, b) || readU53(next, a + 4) > readU53(old, b + 4)) return false;
     const upto = readU53(old, b + 12);
@@ -196,20 +197,28 @@ export function supersedes(next: Uint8Array, nextAt: number, old: Uint8Array, ol
 function ownInterval(bytes: Uint8Array, at: number, actor: number): number {
   let own = -1;
   let entry = at + RECORD_HEADER_BYTES;
-  for (let i = readU16(bytes, at + 4); i > 0; i -= 1, entry += INTERVAL_BYTES) {
+  for (let i = readU16(bytes, at + 4); i > 0; i -= 1, entry += VERSION_VECTOR_INTERVAL_BYTES) {
     if (readU32(bytes, entry) === actor) own = entry;
   }
   return own;
 }
 
-export function blindWriteRecordBytes(intervals: number, version: BlindWriteMetadata): number {
-  return RECORD_HEADER_BYTES + intervals * INTERVAL_BYTES + optionalFieldsBytes(version) + version.valueBytes;
+export function recordBytesAfterBlindWrite(intervals: number, version: BlindWriteMetadata): number {
+  return (
+    RECORD_HEADER_BYTES +
+    intervals * VERSION_VECTOR_INTERVAL_BYTES +
+    optionalRecordFieldsBytes(version) +
+    version.valueBytes
+  );
 }
 
-export function blindWriteFlags({ tombstone, id, firstStamp, type }: BlindWriteMetadata): number {
+export function recordFlagsForBlindWrite({ tombstone, id, firstStamp, type }: BlindWriteMetadata): number {
   const named = id === undefined ? 0 : FLAG_OPERATION_ID;
   return (
-    (tombstone ? FLAG_TOMBSTONE : 0) | named | (firstStamp === 0 ? 0 : FLAG_FIRST_ATTEMPT_STAMP) | (type << TYPE_SHIFT)
+    (tombstone ? FLAG_TOMBSTONE : 0) |
+    named |
+    (firstStamp === 0 ? 0 : FLAG_FIRST_ATTEMPT_STAMP) |
+    (type << VALUE_TYPE_SHIFT)
   );
 }
 
@@ -217,7 +226,7 @@ export function blindWriteFlags({ tombstone, id, firstStamp, type }: BlindWriteM
  * Returns the encoded size of the two optional fields that precede a record's value: the last-write-wins timestamp
  * (`firstStamp`) and the operation id.
  */
-export function optionalFieldsBytes({ id, firstStamp }: BlindWriteMetadata): number {
+export function optionalRecordFieldsBytes({ id, firstStamp }: BlindWriteMetadata): number {
   return (firstStamp === 0 ? 0 : FIRST_STAMP_BYTES) + (id === undefined ? 0 : 1 + id.length);
 }
 
@@ -225,7 +234,11 @@ export function optionalFieldsBytes({ id, firstStamp }: BlindWriteMetadata): num
  * Encodes the two optional fields that precede a record's value: the last-write-wins timestamp (`firstStamp`) and the
  * operation id. Returns the offset at which the value belongs.
  */
-export function writeOptionalFields(into: Uint8Array, start: number, { id, firstStamp }: BlindWriteMetadata): number {
+export function writeOptionalRecordFields(
+  into: Uint8Array,
+  start: number,
+  { id, firstStamp }: BlindWriteMetadata,
+): number {
   let at = start;
   if (firstStamp !== 0) {
     writeU53(into, at, firstStamp);
@@ -269,7 +282,7 @@ export function encodeBlindWrite(
   version: BlindWriteMetadata,
 ): number {
   into[start] = recordVersionOf(version.type);
-  into[start + 1] = blindWriteFlags(version);
+  into[start + 1] = recordFlagsForBlindWrite(version);
   writeU16(into, start + 2, 1);
   writeU16(into, start + 6, 0);
   writeU32(into, start + 8, version.valueBytes);
@@ -278,15 +291,15 @@ export function encodeBlindWrite(
   writeU53(into, start + 24, version.expiresAtMs);
   const vectorAt = start + RECORD_HEADER_BYTES;
   const end = oldAt < 0 ? writeInterval(into, vectorAt, version) : advanceInterval(into, vectorAt, old, oldAt, version);
-  writeU16(into, start + 4, (end - vectorAt) / INTERVAL_BYTES);
-  return writeOptionalFields(into, end, version);
+  writeU16(into, start + 4, (end - vectorAt) / VERSION_VECTOR_INTERVAL_BYTES);
+  return writeOptionalRecordFields(into, end, version);
 }
 
 function writeInterval(into: Uint8Array, at: number, version: BlindWriteMetadata): number {
   writeU32(into, at, version.actor);
   writeU53(into, at + 4, version.stamp);
   writeU53(into, at + 12, version.stamp);
-  return at + INTERVAL_BYTES;
+  return at + VERSION_VECTOR_INTERVAL_BYTES;
 }
 
 /**
@@ -301,19 +314,19 @@ function advanceInterval(
   version: BlindWriteMetadata,
 ): number {
   const from = oldAt + RECORD_HEADER_BYTES;
-  const to = from + readU16(old, oldAt + 4) * INTERVAL_BYTES;
+  const to = from + readU16(old, oldAt + 4) * VERSION_VECTOR_INTERVAL_BYTES;
   const own = ownInterval(old, oldAt, version.actor);
   const extend = own >= 0 && readU53(old, own + 12) >= version.lineageFloor;
   let at = vectorAt;
   let opened = extend;
-  for (let entry = from; entry < to; entry += INTERVAL_BYTES) {
+  for (let entry = from; entry < to; entry += VERSION_VECTOR_INTERVAL_BYTES) {
     if (!opened && readU32(old, entry) > version.actor) {
       at = writeInterval(into, at, version);
       opened = true;
     }
-    for (let i = 0; i < INTERVAL_BYTES; i += 1) into[at + i] = old[entry + i] as number;
+    for (let i = 0; i < VERSION_VECTOR_INTERVAL_BYTES; i += 1) into[at + i] = old[entry + i] as number;
     if (extend && entry === own) writeU53(into, at + 12, version.stamp);
-    at += INTERVAL_BYTES;
+    at += VERSION_VECTOR_INTERVAL_BYTES;
   }
   return opened ? at : writeInterval(into, at, version);
 }

@@ -6,8 +6,8 @@
  * The record starts at offset `at` of the DataView `words`. A DataView reads a 32-bit word in one load, where a byte
  * array needs four. `in-place.prop.test.ts` checks the results against `encoded-record.ts`.
  */
-import { FLAG_TOMBSTONE, INTERVAL_BYTES, RECORD_HEADER_BYTES } from './codec.ts';
-import { blindWriteFlags, type BlindWriteMetadata, recordVersionOf } from './encoded-record.ts';
+import { FLAG_TOMBSTONE, VERSION_VECTOR_INTERVAL_BYTES, RECORD_HEADER_BYTES } from './codec.ts';
+import { recordFlagsForBlindWrite, type BlindWriteMetadata, recordVersionOf } from './encoded-record.ts';
 
 const TWO_32 = 4294967296;
 
@@ -16,7 +16,7 @@ const TWO_32 = 4294967296;
  * for every scan, to avoid allocation. Even returning a timestamp as a plain number would allocate, because V8 boxes
  * numbers that exceed 32 bits when they are passed or returned.
  */
-export class VersionVectorScan {
+export class VersionVectorScanResult {
   /** The highest timestamp in the version vector. The new write's timestamp must exceed it. */
   highest = 0;
   /**
@@ -29,8 +29,8 @@ export class VersionVectorScan {
     let highest = 0;
     let own = -1;
     let ownUpto = 0;
-    const end = at + RECORD_HEADER_BYTES + words.getUint16(at + 4, true) * INTERVAL_BYTES;
-    for (let entry = at + RECORD_HEADER_BYTES; entry < end; entry += INTERVAL_BYTES) {
+    const end = at + RECORD_HEADER_BYTES + words.getUint16(at + 4, true) * VERSION_VECTOR_INTERVAL_BYTES;
+    for (let entry = at + RECORD_HEADER_BYTES; entry < end; entry += VERSION_VECTOR_INTERVAL_BYTES) {
       const upto = words.getUint32(entry + 12, true) + words.getUint32(entry + 16, true) * TWO_32;
       if (upto > highest) highest = upto;
       if (words.getUint32(entry, true) === writer.actor) {
@@ -44,8 +44,8 @@ export class VersionVectorScan {
 }
 
 /** Returns the number of bytes from the start of the encoded record to the end of its version vector. */
-export function vectorEndOffset(words: DataView, at: number): number {
-  return RECORD_HEADER_BYTES + words.getUint16(at + 4, true) * INTERVAL_BYTES;
+export function versionVectorEndOffset(words: DataView, at: number): number {
+  return RECORD_HEADER_BYTES + words.getUint16(at + 4, true) * VERSION_VECTOR_INTERVAL_BYTES;
 }
 
 /**
@@ -61,7 +61,7 @@ export function overwriteRecordInPlace(words: DataView, at: number, own: number,
   const high = (stamp / TWO_32) >>> 0;
   // Write the first four bytes of the record header: the format version, the flags, and a count of one version. The
   // next field, the number of version vector entries, does not change.
-  words.setUint32(at, recordVersionOf(version.type) | (blindWriteFlags(version) << 8) | (1 << 16), true);
+  words.setUint32(at, recordVersionOf(version.type) | (recordFlagsForBlindWrite(version) << 8) | (1 << 16), true);
   words.setUint32(at + 8, version.valueBytes, true);
   words.setUint32(at + 12, version.actor, true);
   words.setUint32(at + 16, low, true);
@@ -70,7 +70,7 @@ export function overwriteRecordInPlace(words: DataView, at: number, own: number,
   words.setUint32(at + 28, (version.expiresAtMs / TWO_32) >>> 0, true);
   words.setUint32(own + 12, low, true);
   words.setUint32(own + 16, high, true);
-  return at + vectorEndOffset(words, at);
+  return at + versionVectorEndOffset(words, at);
 }
 
 /**
@@ -78,7 +78,7 @@ export function overwriteRecordInPlace(words: DataView, at: number, own: number,
  * Returns the offset at which the caller must write the remaining fields: the optional last-write-wins timestamp, the
  * optional operation id, and the value.
  */
-export function writeInitialRecord(words: DataView, at: number, version: BlindWriteMetadata): number {
+export function writeRecordHeaderForNewKey(words: DataView, at: number, version: BlindWriteMetadata): number {
   const own = at + RECORD_HEADER_BYTES;
   words.setUint32(at + 4, 1, true);
   words.setUint32(own, version.actor, true);
@@ -95,11 +95,11 @@ export function readSiblingCount(words: DataView, at: number): number {
   return words.getUint16(at + 2, true);
 }
 
-export function readWinnerStamp(words: DataView, at: number): number {
+export function readWinningSiblingStamp(words: DataView, at: number): number {
   return words.getUint32(at + 16, true) + words.getUint32(at + 20, true) * TWO_32;
 }
 
 /** Returns the winning version's expiry time in ms since 1970, or 0 if it does not expire. */
-export function readWinnerExpiresAtMs(words: DataView, at: number): number {
+export function readWinningSiblingExpiresAtMs(words: DataView, at: number): number {
   return words.getUint32(at + 24, true) + words.getUint32(at + 28, true) * TWO_32;
 }

@@ -7,7 +7,7 @@ import { lastWriteWinsStamp, type Sibling, type TorcRecord } from './record.ts';
 const NO_BYTES = new Uint8Array(0);
 
 /** Returns the record with a tombstone in place of each collection that is not its winning version. */
-export function tombstoneLosingCollections(record: TorcRecord): TorcRecord {
+export function tombstoneLosingCollectionSiblings(record: TorcRecord): TorcRecord {
   const isLoser = ({ type }: Sibling, at: number): boolean => at > 0 && type !== undefined;
   if (!record.siblings.some(isLoser)) return record;
   return { ...record, siblings: record.siblings.map((one, at) => (isLoser(one, at) ? tombstoneOf(one) : one)) };

@@ -6,7 +6,7 @@
  * it is kept. This follows dotted version vector sets (Preguiça et al. 2012, Almeida et al. 2014).
  */
 import { compareBytes } from '../bytes.ts';
-import { covers, unionVectors } from './version-vector.ts';
+import { vectorCoversDot, unionVectors } from './version-vector.ts';
 import { compareSiblings, lastWriteWinsStamp, sameDot, type Sibling, type TorcRecord } from './record.ts';
 
 export function mergeRecords(a: TorcRecord, b: TorcRecord): TorcRecord {
@@ -15,10 +15,10 @@ export function mergeRecords(a: TorcRecord, b: TorcRecord): TorcRecord {
   for (const mine of a.siblings) {
     const theirs = b.siblings.find((candidate) => sameDot(candidate.dot, mine.dot));
     if (theirs !== undefined) siblings.push(preferSibling(mine, theirs));
-    else if (!covers(b.vector, mine.dot)) siblings.push(mine);
+    else if (!vectorCoversDot(b.vector, mine.dot)) siblings.push(mine);
   }
   for (const theirs of b.siblings) {
-    if (!covers(a.vector, theirs.dot)) siblings.push(theirs);
+    if (!vectorCoversDot(a.vector, theirs.dot)) siblings.push(theirs);
   }
   siblings.sort(compareSiblings);
   return { vector: unionVectors(a.vector, b.vector), siblings };

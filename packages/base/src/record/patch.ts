@@ -15,13 +15,13 @@ import { copyBetweenDataViews, dataViewOf } from '../bytes.ts';
 import {
   FLAG_FIRST_ATTEMPT_STAMP,
   FLAG_OPERATION_ID,
-  INTERVAL_BYTES,
-  TYPE_SHIFT,
+  VERSION_VECTOR_INTERVAL_BYTES,
+  VALUE_TYPE_SHIFT,
   COLLECTION_RECORD_VERSION,
   RECORD_HEADER_BYTES,
 } from './codec.ts';
-import { readSiblingCount, vectorEndOffset } from './in-place.ts';
-import { COLLECTION_PAGE } from './value-type.ts';
+import { readSiblingCount, versionVectorEndOffset } from './in-place.ts';
+import { COLLECTION_PAGE_VALUE_TYPE } from './value-type.ts';
 
 export const PATCH_HEADER_BYTES = 28;
 
@@ -52,7 +52,7 @@ export function writePatchHeader(
 }
 
 /** A reusable view of an encoded patch. */
-export class Patch {
+export class RecordPatchView {
   words: DataView = dataViewOf(new Uint8Array(0));
   start = 0;
   end = 0;
@@ -103,12 +103,12 @@ export class Patch {
     const firstStampBits =
       words.getInt32(start + FIRST_STAMP_AT, true) | words.getInt32(start + FIRST_STAMP_AT + 4, true);
     if (hasFirstStamp === (firstStampBits === 0)) return false;
-    const vectorBytes = vectorEndOffset(record, at);
+    const vectorBytes = versionVectorEndOffset(record, at);
     this.#valueAt = vectorBytes + (hasFirstStamp ? 8 : 0);
     // A record's vector covers its version, so the actor has an interval.
-    let interval = at + vectorBytes - INTERVAL_BYTES;
+    let interval = at + vectorBytes - VERSION_VECTOR_INTERVAL_BYTES;
     while (interval > at + RECORD_HEADER_BYTES && record.getInt32(interval, true) !== words.getInt32(start, true))
-      interval -= INTERVAL_BYTES;
+      interval -= VERSION_VECTOR_INTERVAL_BYTES;
     this.#intervalAt = interval - at;
     return compareStamps(record, interval + 12, words, start + STAMP_AT) < 0 && this.#measure(end - at);
   }
@@ -138,7 +138,8 @@ export class Patch {
     record.setInt32(at + 8, valueEnd - valueAt, true);
     copyStamp(words, start + STAMP_AT, record, at + 16);
     copyStamp(words, start + STAMP_AT, record, interval + 12);
-    if (flags >>> TYPE_SHIFT === COLLECTION_PAGE) copyStamp(words, start + STAMP_AT, record, interval + 4);
+    if (flags >>> VALUE_TYPE_SHIFT === COLLECTION_PAGE_VALUE_TYPE)
+      copyStamp(words, start + STAMP_AT, record, interval + 4);
     if ((flags & FLAG_FIRST_ATTEMPT_STAMP) !== 0) copyStamp(words, start + FIRST_STAMP_AT, record, valueAt - 8);
   }
 

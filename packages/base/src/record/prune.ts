@@ -8,19 +8,19 @@
  * Record digests exclude the vector (`hash.ts`). Otherwise a pruned and an unpruned replica would look different and
  * would repair each other forever (riak_kv#1864).
  */
-import { covers, type VersionVector } from './version-vector.ts';
+import { vectorCoversDot, type VersionVector } from './version-vector.ts';
 import { STAMPS_PER_MS } from './dot.ts';
 import type { Sibling } from './record.ts';
 
-export const PRUNE_THRESHOLD_ENTRIES = 50;
-export const PRUNE_MIN_AGE_MS: number = 24 * 3600 * 1000;
+export const VECTOR_PRUNE_THRESHOLD_ENTRIES = 50;
+export const VECTOR_PRUNE_MIN_AGE_MS: number = 24 * 3600 * 1000;
 
 export function pruneVector(vector: VersionVector, siblings: readonly Sibling[], now: number): VersionVector {
-  if (vector.length <= PRUNE_THRESHOLD_ENTRIES) return vector;
-  const limit = now - PRUNE_MIN_AGE_MS * STAMPS_PER_MS;
+  if (vector.length <= VECTOR_PRUNE_THRESHOLD_ENTRIES) return vector;
+  const limit = now - VECTOR_PRUNE_MIN_AGE_MS * STAMPS_PER_MS;
   const candidates = vector
-    .filter((entry) => entry.upto < limit && !siblings.some((sibling) => covers([entry], sibling.dot)))
+    .filter((entry) => entry.upto < limit && !siblings.some((sibling) => vectorCoversDot([entry], sibling.dot)))
     .sort((a, b) => a.upto - b.upto)
-    .slice(0, vector.length - PRUNE_THRESHOLD_ENTRIES);
+    .slice(0, vector.length - VECTOR_PRUNE_THRESHOLD_ENTRIES);
   return candidates.length === 0 ? vector : vector.filter((entry) => !candidates.includes(entry));
 }

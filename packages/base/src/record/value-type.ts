@@ -9,10 +9,10 @@ export const SET = 3;
 export const SORTED_SET = 4;
 export const STREAM = 5;
 /** A page of a collection. Pages are stored in buckets that clients cannot select. */
-export const COLLECTION_PAGE = 6;
+export const COLLECTION_PAGE_VALUE_TYPE = 6;
 
 export type CollectionType = typeof HASH | typeof LIST | typeof SET | typeof SORTED_SET | typeof STREAM;
-export type ValueType = typeof STRING | CollectionType | typeof COLLECTION_PAGE;
+export type ValueType = typeof STRING | CollectionType | typeof COLLECTION_PAGE_VALUE_TYPE;
 
 /** The names that TYPE returns, indexed by type. */
 export const TYPE_NAMES = ['string', 'hash', 'list', 'set', 'zset', 'stream', 'page'] as const;

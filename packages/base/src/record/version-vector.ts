@@ -21,7 +21,7 @@ export interface StampInterval {
 
 export type VersionVector = readonly StampInterval[];
 
-export function covers(vector: VersionVector, dot: Dot): boolean {
+export function vectorCoversDot(vector: VersionVector, dot: Dot): boolean {
   for (const entry of vector) {
     if (entry.actor === dot.actor && entry.since <= dot.stamp && dot.stamp <= entry.upto) return true;
   }
@@ -32,7 +32,7 @@ export function covers(vector: VersionVector, dot: Dot): boolean {
 export function unionVectors(a: VersionVector, b: VersionVector): VersionVector {
   if (a.length === 0) return b;
   if (b.length === 0) return a;
-  const sorted = [...a, ...b].sort(compareIntervals);
+  const sorted = [...a, ...b].sort(compareStampIntervals);
   const result: StampInterval[] = [];
   for (const next of sorted) {
     const last = result.at(-1);
@@ -79,7 +79,7 @@ export function highestStamp(vector: VersionVector): number {
   return highest;
 }
 
-export function compareIntervals(a: StampInterval, b: StampInterval): number {
+export function compareStampIntervals(a: StampInterval, b: StampInterval): number {
   return a.actor - b.actor || a.since - b.since;
 }
 

@@ -4,8 +4,9 @@
  *
  * Rules:
  * 1. The new timestamp exceeds every timestamp in the context and in the local version vector. It also exceeds the
- *    last-write-wins timestamp of every local sibling (`highestKnownStamp`). That timestamp can be higher than those in
- *    the vector: a retried write keeps the timestamp of its first attempt, which may come from a faster clock.
+ *    last-write-wins timestamp of every local sibling (`highestStampInRecordOrContext`). That timestamp can be higher
+ *    than those in the vector: a retried write keeps the timestamp of its first attempt, which may come from a faster
+ *    clock.
  * 2. Siblings that the context covers are superseded. The others are concurrent with the write and are kept.
  * 3. A write without a context (a blind write) uses the local record's vector as its context, or an empty vector if
  *    there is no record.
@@ -15,12 +16,12 @@
  * 5. Vectors are pruned (`prune.ts`) only here, never during merge, repair or transfer.
  */
 import { assert } from '../assert.ts';
-import { advanceVector, covers, highestStamp, unionVectors, type VersionVector } from './version-vector.ts';
+import { advanceVector, vectorCoversDot, highestStamp, unionVectors, type VersionVector } from './version-vector.ts';
 import type { Dot } from './dot.ts';
 import { pruneVector } from './prune.ts';
 import { compareSiblings, lastWriteWinsStamp, type Sibling, type TorcRecord } from './record.ts';
 
-export type NewVersion = Omit<Sibling, 'dot'>;
+export type SiblingWithoutDot = Omit<Sibling, 'dot'>;
 
 export interface WriteOptions {
   readonly lineageFloor: number;
@@ -31,7 +32,10 @@ export interface WriteOptions {
 /**
  * Returns the highest timestamp in the local record and the client's context. A new version's timestamp must exceed it.
  */
-export function highestKnownStamp(local: TorcRecord | undefined, context: VersionVector | undefined): number {
+export function highestStampInRecordOrContext(
+  local: TorcRecord | undefined,
+  context: VersionVector | undefined,
+): number {
   let highest = Math.max(highestStamp(local?.vector ?? []), highestStamp(context ?? []));
   for (const sibling of local?.siblings ?? []) highest = Math.max(highest, lastWriteWinsStamp(sibling));
   return highest;
@@ -46,14 +50,14 @@ export function highestKnownStamp(local: TorcRecord | undefined, context: Versio
  * The result is the greater of `asked` and `highest + 1`, provided that this is below `stamp`. Otherwise the result is
  * 0, which means that the write is ordered by `stamp` itself.
  */
-export function forwardedWriteStamp(asked: number, stamp: number, highest: number): number {
+export function orderingStampOfForwardedWrite(asked: number, stamp: number, highest: number): number {
   const place = Math.max(asked, highest + 1);
   return place < stamp ? place : 0;
 }
 
 export function recordAfterWrite(
   local: TorcRecord | undefined,
-  version: NewVersion,
+  version: SiblingWithoutDot,
   dot: Dot,
   options: WriteOptions,
 ): TorcRecord {
@@ -62,7 +66,7 @@ export function recordAfterWrite(
   const seen = unionVectors(localVector, context);
   assert(dot.stamp > highestStamp(seen), 'a new stamp must exceed every stamp in its context');
   const sibling: Sibling = { ...version, dot };
-  const siblings = [sibling, ...(local?.siblings.filter((old) => !covers(context, old.dot)) ?? [])];
+  const siblings = [sibling, ...(local?.siblings.filter((old) => !vectorCoversDot(context, old.dot)) ?? [])];
   siblings.sort(compareSiblings);
   const vector = advanceVector(seen, dot.actor, dot.stamp, options.lineageFloor);
   return { vector: pruneVector(vector, siblings, dot.stamp), siblings };

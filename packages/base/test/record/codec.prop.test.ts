@@ -6,17 +6,17 @@ import { recordAfterWrite } from '@torc/base/record/write';
 import type { TorcRecord } from '@torc/base/record/record';
 import {
   vectorLengthAfterBlindWrite,
-  blindWriteRecordBytes,
+  recordBytesAfterBlindWrite,
   readHighestStamp,
   siblingCount,
-  winnerExpiresAtMs,
-  winnerIsLive,
-  winnerIsTombstone,
-  winnerStamp,
-  winnerValueOffset,
-  winnerValueLength,
+  winningSiblingExpiresAtMs,
+  winningSiblingIsLive,
+  winningSiblingIsTombstone,
+  winningSiblingStamp,
+  winningSiblingValueOffset,
+  winningSiblingValueLength,
   encodeBlindWrite,
-  writeExpiredAsTombstone,
+  writeExpiredRecordAsTombstone,
 } from '@torc/base/record/encoded-record';
 import { liveSiblings } from '@torc/base/record/visibility';
 import fc from 'fast-check';
@@ -80,13 +80,13 @@ test("the winning version's fields read from the encoded bytes match the decoded
         bytes.set(encodeRecord(record), shift);
         const winner = record.siblings[0];
         assert.ok(winner);
-        assert.equal(winnerStamp(bytes, shift), winner.dot.stamp);
-        assert.equal(winnerIsTombstone(bytes, shift), winner.tombstone === true);
-        assert.equal(winnerIsLive(bytes, shift, now), liveSiblings(record, 'latest', now).length === 1);
-        assert.equal(winnerExpiresAtMs(bytes, shift), winner.expiresAtMs ?? 0);
+        assert.equal(winningSiblingStamp(bytes, shift), winner.dot.stamp);
+        assert.equal(winningSiblingIsTombstone(bytes, shift), winner.tombstone === true);
+        assert.equal(winningSiblingIsLive(bytes, shift, now), liveSiblings(record, 'latest', now).length === 1);
+        assert.equal(winningSiblingExpiresAtMs(bytes, shift), winner.expiresAtMs ?? 0);
         assert.equal(siblingCount(bytes, shift), record.siblings.length);
-        const at = winnerValueOffset(bytes, shift);
-        assert.deepEqual(bytes.slice(at, at + winnerValueLength(bytes, shift)), winner.value);
+        const at = winningSiblingValueOffset(bytes, shift);
+        assert.deepEqual(bytes.slice(at, at + winningSiblingValueLength(bytes, shift)), winner.value);
         assert.equal(readHighestStamp(bytes, shift), Math.max(...record.vector.map(({ upto }) => upto)));
       },
     ),
@@ -142,7 +142,7 @@ function blindWrite(
     valueBytes: version.value.length,
     type: 0 as const,
   };
-  const into = new Uint8Array(blindWriteRecordBytes(intervals, blind));
+  const into = new Uint8Array(recordBytesAfterBlindWrite(intervals, blind));
   const valueAt = encodeBlindWrite(into, 0, oldBytes, oldAt, blind);
   into.set(version.value, valueAt);
   return into;
@@ -160,8 +160,8 @@ test('writeExpiredAsTombstone gives the same bytes as encoding the equivalent to
     fc.property(anyRecord, ({ vector, siblings }) => {
       const { expiresAtMs: _, ...version } = siblings[0] ?? assert.fail();
       const old = encodeRecord({ vector, siblings: siblings.slice(0, 1) }).slice();
-      const written = new Uint8Array(winnerValueOffset(old, 0));
-      writeExpiredAsTombstone(written, 0, old, 0);
+      const written = new Uint8Array(winningSiblingValueOffset(old, 0));
+      writeExpiredRecordAsTombstone(written, 0, old, 0);
       const tombstone = { ...version, tombstone: true, value: new Uint8Array(0) } as const;
       assert.deepEqual(written, encodeRecord({ vector, siblings: [tombstone] }).slice());
     }),

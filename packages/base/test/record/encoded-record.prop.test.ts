@@ -1,6 +1,6 @@
 /**
- * Tests that `isSingleSiblingRecord` and `supersedes`, which inspect encoded bytes, agree with decoding and merging the
- * records.
+ * Tests that `isSingleSiblingRecord` and `recordSupersedes`, which inspect encoded bytes, agree with decoding and
+ * merging the records.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -8,7 +8,7 @@ import { CodecError } from '@torc/base/errors';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import { isSingleSiblingRecord, supersedes } from '@torc/base/record/encoded-record';
+import { isSingleSiblingRecord, recordSupersedes } from '@torc/base/record/encoded-record';
 import { recordAfterWrite } from '@torc/base/record/write';
 import fc from 'fast-check';
 import { anyRecord } from './arbitrary.ts';
@@ -47,7 +47,7 @@ test('when supersedes is true, merging the two records gives exactly the bytes o
   let found = 0;
   const check = (next: TorcRecord, old: TorcRecord): void => {
     const [a, b] = [encodeRecord(next), encodeRecord(old)];
-    if (!supersedes(a, 0, b, 0)) return;
+    if (!recordSupersedes(a, 0, b, 0)) return;
     found += 1;
     assert.deepEqual(encodeRecord(mergeRecords(old, next)), a);
   };

@@ -6,12 +6,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { encodeRecord } from '@torc/base/record/codec';
 import {
-  vectorEndOffset,
+  versionVectorEndOffset,
   overwriteRecordInPlace,
-  VersionVectorScan,
-  writeInitialRecord,
+  VersionVectorScanResult,
+  writeRecordHeaderForNewKey,
 } from '@torc/base/record/in-place';
-import { readHighestStamp, optionalFieldsBytes, writeOptionalFields } from '@torc/base/record/encoded-record';
+import {
+  readHighestStamp,
+  optionalRecordFieldsBytes,
+  writeOptionalRecordFields,
+} from '@torc/base/record/encoded-record';
 import { recordAfterWrite } from '@torc/base/record/write';
 import fc from 'fast-check';
 import { anyRecord } from './arbitrary.ts';
@@ -32,7 +36,7 @@ test('overwriting a record in place gives the same bytes as recordAfterWrite and
         const place = new Uint8Array(before.length + 100);
         place.set(before, 3);
         const words = new DataView(place.buffer);
-        const seen = new VersionVectorScan();
+        const seen = new VersionVectorScanResult();
         seen.scan(words, 3, { actor, lineageFloor });
         const { highest, own } = seen;
         assert.equal(highest, readHighestStamp(before, 0));
@@ -52,8 +56,8 @@ test('overwriting a record in place gives the same bytes as recordAfterWrite and
           valueBytes,
           type: 0 as const,
         };
-        const size = vectorEndOffset(words, 3) + optionalFieldsBytes(version) + valueBytes;
-        const valueAt = writeOptionalFields(place, overwriteRecordInPlace(words, 3, own, version), version);
+        const size = versionVectorEndOffset(words, 3) + optionalRecordFieldsBytes(version) + valueBytes;
+        const valueAt = writeOptionalRecordFields(place, overwriteRecordInPlace(words, 3, own, version), version);
         place.set(value, valueAt);
         const next = {
           value,
@@ -78,7 +82,7 @@ test('writeInitialRecord gives the same bytes as encodeRecord, even in a buffer 
       const expected = encodeRecord(recordAfterWrite(undefined, next, { actor, stamp }, { lineageFloor: 0 }));
       const place = new Uint8Array(100).fill(0xff);
       const rest = { lineageFloor: 0, tombstone: false, id: undefined, firstStamp: 0, valueBytes: 0, type: 0 as const };
-      const end = writeInitialRecord(new DataView(place.buffer), 3, { actor, stamp, expiresAtMs, ...rest });
+      const end = writeRecordHeaderForNewKey(new DataView(place.buffer), 3, { actor, stamp, expiresAtMs, ...rest });
       assert.deepEqual(place.slice(3, end), Uint8Array.from(expected));
     }),
   );

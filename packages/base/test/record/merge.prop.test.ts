@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkVector, covers, unionVectors } from '@torc/base/record/version-vector';
+import { checkVector, vectorCoversDot, unionVectors } from '@torc/base/record/version-vector';
 import { mergeRecords } from '@torc/base/record/merge';
 import fc from 'fast-check';
 import { anyVector, anyRecord } from './arbitrary.ts';
@@ -40,8 +40,8 @@ test('merging two records drops a sibling only if the other record has supersede
       const name = (s: { dot: { actor: number; stamp: number } }): string => `${s.dot.actor}@${s.dot.stamp}`;
       const [inA, inB] = [new Set(a.siblings.map(name)), new Set(b.siblings.map(name))];
       const expected = [
-        ...a.siblings.filter((s) => inB.has(name(s)) || !covers(b.vector, s.dot)),
-        ...b.siblings.filter((s) => !inA.has(name(s)) && !covers(a.vector, s.dot)),
+        ...a.siblings.filter((s) => inB.has(name(s)) || !vectorCoversDot(b.vector, s.dot)),
+        ...b.siblings.filter((s) => !inA.has(name(s)) && !vectorCoversDot(a.vector, s.dot)),
       ];
       assert.deepEqual(new Set(mergeRecords(a, b).siblings.map(name)), new Set(expected.map(name)));
     }),
@@ -57,7 +57,7 @@ test('the union of two version vectors is valid, and covers exactly the writes t
       for (let actor = 1; actor <= 3; actor += 1) {
         for (let stamp = 1; stamp <= 20; stamp += 1) {
           const dot = { actor, stamp };
-          assert.equal(covers(union, dot), covers(a, dot) || covers(b, dot));
+          assert.equal(vectorCoversDot(union, dot), vectorCoversDot(a, dot) || vectorCoversDot(b, dot));
         }
       }
     }),

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { randomBytesOf, randomRecordPatch, makeCollectionRecord } from '@torc/testkit/patches';
+import { seededRandomBytes, randomRecordPatch, makeCollectionRecord } from '@torc/testkit/patches';
 import { dataViewOf } from '../../src/bytes.ts';
 import { encodeRecord } from '../../src/record/codec.ts';
-import { MAX_PATCHED_RECORD_BYTES, Patch } from '../../src/record/patch.ts';
+import { MAX_PATCHED_RECORD_BYTES, RecordPatchView } from '../../src/record/patch.ts';
 import type { Sibling, TorcRecord } from '../../src/record/record.ts';
 import { isSingleSiblingRecord } from '../../src/record/encoded-record.ts';
-import { HASH, COLLECTION_PAGE } from '../../src/record/value-type.ts';
+import { HASH, COLLECTION_PAGE_VALUE_TYPE } from '../../src/record/value-type.ts';
 
 const STAMP = 2 ** 47 - 10;
 const GUARD_BYTES = 19;
@@ -16,7 +16,7 @@ const GUARD_BYTES = 19;
 /** Returns the patched record, and asserts that nothing outside its room was written. */
 function patched(base: TorcRecord, encoded: Uint8Array): Uint8Array | undefined {
   const record = encodeRecord(base).slice();
-  const patch = new Patch().pointAt(encoded, 0, encoded.length);
+  const patch = new RecordPatchView().pointAt(encoded, 0, encoded.length);
   if (!patch.fits(dataViewOf(record), 0, record.length)) return undefined;
   const room = new Uint8Array(patch.peakBytes + 2 * GUARD_BYTES).fill(0xee);
   room.set(record, GUARD_BYTES);
@@ -27,9 +27,9 @@ function patched(base: TorcRecord, encoded: Uint8Array): Uint8Array | undefined 
 
 function drawBase(random: SimRandom): TorcRecord {
   return makeCollectionRecord(
-    random.pick([HASH, COLLECTION_PAGE] as const),
+    random.pick([HASH, COLLECTION_PAGE_VALUE_TYPE] as const),
     STAMP,
-    randomBytesOf(random, random.below(300)),
+    seededRandomBytes(random, random.below(300)),
   );
 }
 
@@ -47,7 +47,7 @@ test('applying a chain of patches gives the same bytes as encoding each resultin
 
 test('a record patch is rejected unless its target is the exact collection version it was made for', () => {
   const random = new SimRandom(2);
-  const base = makeCollectionRecord(HASH, STAMP, randomBytesOf(random, 100));
+  const base = makeCollectionRecord(HASH, STAMP, seededRandomBytes(random, 100));
   const { patch, result } = randomRecordPatch(random, base, STAMP + 5);
   const winner = base.siblings[0] as Sibling;
   const { type: _, ...string } = winner;
@@ -55,7 +55,7 @@ test('a record patch is rejected unless its target is the exact collection versi
   const others: TorcRecord[] = [
     result,
     makeCollectionRecord(HASH, STAMP + 1, winner.value),
-    makeCollectionRecord(COLLECTION_PAGE, STAMP, winner.value),
+    makeCollectionRecord(COLLECTION_PAGE_VALUE_TYPE, STAMP, winner.value),
     { vector: [...base.vector, ofOtherActor], siblings: [{ ...winner, dot: { actor: 9, stamp: STAMP } }] },
     { ...base, siblings: [string] },
     { ...base, siblings: [{ dot: winner.dot, firstStamp: 7, tombstone: true, value: new Uint8Array(0) }] },

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { covers } from '@torc/base/record/version-vector';
+import { vectorCoversDot } from '@torc/base/record/version-vector';
 import { STAMPS_PER_MS } from '@torc/base/record/dot';
 import { mergeRecords } from '@torc/base/record/merge';
-import { PRUNE_THRESHOLD_ENTRIES, PRUNE_MIN_AGE_MS } from '@torc/base/record/prune';
+import { VECTOR_PRUNE_THRESHOLD_ENTRIES, VECTOR_PRUNE_MIN_AGE_MS } from '@torc/base/record/prune';
 import type { TorcRecord } from '@torc/base/record/record';
 import { recordAfterWrite } from '@torc/base/record/write';
 
-const DAY = PRUNE_MIN_AGE_MS * STAMPS_PER_MS;
+const DAY = VECTOR_PRUNE_MIN_AGE_MS * STAMPS_PER_MS;
 const ACTORS = 60;
 const value = (n: number): Uint8Array => Uint8Array.of(n);
 
@@ -29,7 +29,7 @@ test('a version vector of 60 entries is not pruned while no entry is older than 
 
 test('a version vector of 60 entries written a day apart is pruned to the newest 50', () => {
   const record = sixtyWrites(DAY + 1);
-  assert.equal(record.vector.length, PRUNE_THRESHOLD_ENTRIES);
+  assert.equal(record.vector.length, VECTOR_PRUNE_THRESHOLD_ENTRIES);
   assert.deepEqual(
     record.vector.map(({ actor }) => actor),
     Array.from({ length: 50 }, (_, i) => i + 11),
@@ -38,10 +38,10 @@ test('a version vector of 60 entries written a day apart is pruned to the newest
 
 test('a version vector with exactly 50 entries is not pruned, however old they are', () => {
   let record: TorcRecord | undefined;
-  for (let n = 1; n <= PRUNE_THRESHOLD_ENTRIES; n += 1) {
+  for (let n = 1; n <= VECTOR_PRUNE_THRESHOLD_ENTRIES; n += 1) {
     record = recordAfterWrite(record, { value: value(n) }, { actor: n, stamp: n * (DAY + 1) }, { lineageFloor: 0 });
   }
-  assert.equal(record?.vector.length, PRUNE_THRESHOLD_ENTRIES);
+  assert.equal(record?.vector.length, VECTOR_PRUNE_THRESHOLD_ENTRIES);
 });
 
 test('a version vector entry that covers a current sibling is never pruned', () => {
@@ -57,14 +57,14 @@ test('a version vector entry that covers a current sibling is never pruned', () 
     );
   }
   assert.equal(record.siblings.length, 2);
-  for (const sibling of record.siblings) assert.ok(covers(record.vector, sibling.dot));
+  for (const sibling of record.siblings) assert.ok(vectorCoversDot(record.vector, sibling.dot));
 });
 
 test('pruning happens on new writes only: merge never prunes', () => {
   const a = sixtyWrites(DAY + 1);
   const old = { actor: 900, since: 1, upto: 1 };
   const padded = { ...a, vector: [...a.vector, old] };
-  assert.equal(mergeRecords(padded, a).vector.length, PRUNE_THRESHOLD_ENTRIES + 1);
+  assert.equal(mergeRecords(padded, a).vector.length, VECTOR_PRUNE_THRESHOLD_ENTRIES + 1);
 });
 
 test('a pruned and an unpruned replica have the same siblings, before and after merging', () => {

@@ -4,7 +4,12 @@ import { test } from 'node:test';
 import { InvariantError } from '@torc/base/assert';
 import { CodecError } from '@torc/base/errors';
 import type { VersionVector } from '@torc/base/record/version-vector';
-import { decodeVector, encodeVector, INTERVAL_BYTES, MAX_INTERVALS } from '@torc/base/record/vector-codec';
+import {
+  decodeVector,
+  encodeVector,
+  VERSION_VECTOR_INTERVAL_BYTES,
+  MAX_VERSION_VECTOR_INTERVALS,
+} from '@torc/base/record/vector-codec';
 import { encodeRecord, RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import fc from 'fast-check';
 import { anyVector, anyRecord } from './arbitrary.ts';
@@ -24,7 +29,7 @@ test('a version vector round-trips through its encoding at any buffer offset', (
   fc.assert(
     fc.property(anyVector, fc.nat(5), fc.nat(5), (vector, before, after) => {
       const bytes = encodeVector(vector);
-      assert.equal(bytes.length, 1 + vector.length * INTERVAL_BYTES);
+      assert.equal(bytes.length, 1 + vector.length * VERSION_VECTOR_INTERVAL_BYTES);
       assert.deepEqual(decodeVector(bytes), vector);
       const amid = new Uint8Array(before + bytes.length + after).fill(0xee);
       amid.set(bytes, before);
@@ -79,10 +84,10 @@ test('an empty, truncated, unordered or overlapping version vector is rejected w
 });
 
 test('a version vector may have 65535 intervals, and one more is rejected', () => {
-  const bytes = encodeVector(vectorOf(MAX_INTERVALS));
-  assert.equal(decodeVector(bytes).length, MAX_INTERVALS);
-  assert.throws(() => encodeVector(vectorOf(MAX_INTERVALS + 1)), InvariantError);
-  const longer = new Uint8Array(bytes.length + INTERVAL_BYTES);
+  const bytes = encodeVector(vectorOf(MAX_VERSION_VECTOR_INTERVALS));
+  assert.equal(decodeVector(bytes).length, MAX_VERSION_VECTOR_INTERVALS);
+  assert.throws(() => encodeVector(vectorOf(MAX_VERSION_VECTOR_INTERVALS + 1)), InvariantError);
+  const longer = new Uint8Array(bytes.length + VERSION_VECTOR_INTERVAL_BYTES);
   longer.set(bytes);
   refused(longer, /too many intervals/);
 });

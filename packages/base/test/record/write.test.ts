@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { covers, type VersionVector } from '@torc/base/record/version-vector';
+import { vectorCoversDot, type VersionVector } from '@torc/base/record/version-vector';
 import { liveSiblings } from '@torc/base/record/visibility';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
@@ -56,7 +56,7 @@ test('Dynamo example: D3 at node Sy supersedes D2 and adds an interval for Sy', 
 
 test('Dynamo example: D4 at node Sz supersedes D2 and does not cover the concurrent D3', () => {
   assert.deepEqual(values(d4), ['D4']);
-  assert.equal(covers(d4.vector, { actor: SY, stamp: 3 }), false);
+  assert.equal(vectorCoversDot(d4.vector, { actor: SY, stamp: 3 }), false);
 });
 
 test('Dynamo example: merging the concurrent D3 and D4 keeps both as siblings', () => {

@@ -27,7 +27,7 @@ export async function askAutoscalerStatus(endpoint: NodeEndpoint): Promise<Autos
   }
 }
 
-export function askAutoscalerInputs(endpoint: NodeEndpoint): Promise<ClusterLoadMetrics> {
+export function askClusterLoadMetrics(endpoint: NodeEndpoint): Promise<ClusterLoadMetrics> {
   return askMember(endpoint, 'LOOK');
 }
 

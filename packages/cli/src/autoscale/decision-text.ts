@@ -1,6 +1,6 @@
 /** Formats the autoscaler's decisions and policy. */
 import {
-  type DecisionRecord,
+  type ScalingDecisionRecord,
   type ScalingRule,
   type Policy,
   LOAD_SIGNALS,
@@ -9,13 +9,13 @@ import {
 import { decisionText } from '@torc/server/autoscale/decision-text';
 import { numericCell, renderTable } from '../table.ts';
 
-export function decisionLine(record: DecisionRecord): string {
+export function decisionLine(record: ScalingDecisionRecord): string {
   const { inputs, timeMs } = record;
   const signals = LOAD_SIGNALS.map((signal) => formatLoadSignal(signal, inputs[signal])).join(', ');
   return `${timeText(timeMs)}  ${inputs.nodes} nodes, ${signals}  ${decisionText(record)}\n`;
 }
 
-export function decisionsTable(records: readonly DecisionRecord[]): string {
+export function decisionsTable(records: readonly ScalingDecisionRecord[]): string {
   const percent = (share: number): ReturnType<typeof numericCell> => numericCell(`${Math.round(100 * share)} %`);
   const rows = records.map((record) => ({
     'TIME (UTC)': timeText(record.timeMs),

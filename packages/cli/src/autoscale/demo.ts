@@ -4,13 +4,13 @@
  */
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { DecisionRecord } from '@torc/server/autoscale/autoscale-settings';
+import type { ScalingDecisionRecord } from '@torc/server/autoscale/autoscale-settings';
 import { decisionText } from '@torc/server/autoscale/decision-text';
 import type { NodeEndpoint } from '../ask-node.ts';
 import { connectToStore, EXIT_FAILED } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { askAutoscalerStatus } from './ask-autoscaler.ts';
-import { VerifyingLoad } from './verifying-load.ts';
+import { VerifyingLoadGenerator } from './verifying-load-generator.ts';
 import { DEMO_NODES, DemoRing } from './demo-ring.ts';
 
 const PHASES = [
@@ -38,7 +38,7 @@ export interface DemoResult {
   readonly keys: number;
   readonly lost: number;
   /** Every decision observed, including repeats. */
-  readonly decisions: readonly DecisionRecord[];
+  readonly decisions: readonly ScalingDecisionRecord[];
 }
 
 type Say = (line: string) => void;
@@ -74,10 +74,10 @@ export async function runDemo({ main, port, json }: DemoOptions): Promise<number
 async function play(port: number, stop: AbortSignal, say: Say): Promise<DemoResult | undefined> {
   const endpoint = { host: '127.0.0.1', port, credentials: {} };
   const store = await connectToStore(endpoint);
-  const load = new VerifyingLoad(store);
+  const load = new VerifyingLoadGenerator(store);
   const over = new AbortController();
   const running = load.run(over.signal);
-  const decisions: DecisionRecord[] = [];
+  const decisions: ScalingDecisionRecord[] = [];
   let hasFollowed = true;
   try {
     for (const { says, rate, nodes } of PHASES) {
@@ -104,7 +104,7 @@ async function play(port: number, stop: AbortSignal, say: Say): Promise<DemoResu
 async function watch(
   endpoint: NodeEndpoint,
   nodes: number,
-  seen: DecisionRecord[],
+  seen: ScalingDecisionRecord[],
   stop: AbortSignal,
   say: Say,
 ): Promise<boolean> {

@@ -10,7 +10,7 @@ import { randomBytes } from 'node:crypto';
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { groupBy } from '@torc/base/group-by';
-import { type CompressedBlock, rawBytesOf, unpackBlocks } from '@torc/server/backup/block';
+import { type CompressedBlock, totalUncompressedBytes, unpackBlocks } from '@torc/server/backup/block';
 import { BackupError, DamagedBackup } from './backup-error.ts';
 import { type Manifest, type BackupPart, parseManifest, sha256Of, sumBy } from './manifest.ts';
 import type { StoredFile, BackupTarget } from './target.ts';
@@ -19,7 +19,7 @@ export const MANIFEST_FILE = 'manifest';
 export const RUNNING_MARKER_FILE = 'running';
 
 /** A running backup rewrites its file `running` at this interval. */
-export const HEARTBEAT_MS = 60_000;
+export const BACKUP_HEARTBEAT_INTERVAL_MS = 60_000;
 
 const ID = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-[0-9a-f]{6}$/;
 const FILE = /\/(manifest|running|\d+\.(data|index))(\.tmp)?$/;
@@ -100,7 +100,7 @@ export class BackupArchive {
     });
     const [sizeBytes, sha256] = [sumBy(chunks, ({ length }) => length), sha256Of(...chunks)];
     await this.target.put(name, chunks);
-    return { name, sizeBytes, rawBytes: rawBytesOf(blocks), sha256 };
+    return { name, sizeBytes, rawBytes: totalUncompressedBytes(blocks), sha256 };
   }
 
   /** Returns the uncompressed contents of a part, or rejects with a `DamagedBackup`. */

@@ -1,7 +1,7 @@
 /** The folder of a backup that is being created. It ends up with a manifest and the parts that this names, or empty. */
 import {
   type BackupArchive,
-  HEARTBEAT_MS,
+  BACKUP_HEARTBEAT_INTERVAL_MS,
   MANIFEST_FILE,
   createPartExistsPredicate,
   RUNNING_MARKER_FILE,
@@ -34,7 +34,7 @@ export class BackupFolder {
     await marked;
     const heartbeat = setInterval(() => {
       marked = Promise.allSettled([marked.then(mark)]).then(() => {});
-    }, HEARTBEAT_MS);
+    }, BACKUP_HEARTBEAT_INTERVAL_MS);
     let kept: string[] = [];
     try {
       const manifest = await writeParts();

@@ -16,6 +16,6 @@ export function coversKeyRangeExactly(pieces: readonly BackupPartition[], whole:
   });
 }
 
-export function backupSharesOverlap(a: BackupPartition, b: BackupPartition): boolean {
+export function backupPartitionsOverlap(a: BackupPartition, b: BackupPartition): boolean {
   return a.first <= b.last && b.first <= a.last && a.databases.some((db) => b.databases.includes(db));
 }

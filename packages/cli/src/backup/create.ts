@@ -4,14 +4,19 @@ import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import { backupPartitionName } from '@torc/server/backup/backup-partition';
 import { packageVersion } from '../version.ts';
 import type { ProgressState } from '../work-progress.ts';
-import { readLibraries, readUsers } from './users-and-libraries.ts';
+import { readFunctionLibraries, readUsers } from './users-and-libraries.ts';
 import { type BackupArchive, newBackupId, createPartExistsPredicate } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { BackupFolder } from './backup-folder.ts';
-import { type Manifest, backupPartsOf, type StoredPartition, sumBy } from './manifest.ts';
+import { type Manifest, backupPartsOf, type BackedUpPartition, sumBy } from './manifest.ts';
 import { type NodeConnections, withRetries } from './node-connections.ts';
 import { StoreCopier } from './store-copier.ts';
-import { type BackupLocationOwner, ownerForNextBackup, wrongStoreMessage, soleLocationOwner } from './store-id.ts';
+import {
+  type BackupLocationOwner,
+  locationOwnerForNextBackup,
+  wrongStoreMessage,
+  exclusiveBackupLocationOwner,
+} from './store-id.ts';
 
 /** A share with this many layers is copied whole again, which limits the memory and time of a restore. */
 const MAX_LAYERS = 16;
@@ -75,7 +80,7 @@ export class BackupCreator {
     await link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(proposed.storeId)]);
     const { storeIds: idsBefore } = await withRetries(() => link.plan());
     const owner = plan.storeIds.length === 0 ? this.#firstOwner(proposed, idsBefore) : proposed;
-    const [users, libraries] = await withRetries(() => Promise.all([readUsers(link), readLibraries(link)]));
+    const [users, libraries] = await withRetries(() => Promise.all([readUsers(link), readFunctionLibraries(link)]));
     const base = isFull ? undefined : newest;
     this.#copy = new StoreCopier({ link, archive, folder, verifies, note }, plan, await this.#extensibleShares(base));
     const shares = await this.#copy.run();
@@ -94,9 +99,9 @@ export class BackupCreator {
   }
 
   #ownerOf(plan: BackupPlan, newest: Manifest | undefined): BackupLocationOwner {
-    if (newest === undefined) return soleLocationOwner(plan.storeIds[0]);
-    const owner = ownerForNextBackup(newest, plan.storeIds);
-    if (this.#options.takesOver === true) return soleLocationOwner(owner?.storeId ?? plan.storeIds[0]);
+    if (newest === undefined) return exclusiveBackupLocationOwner(plan.storeIds[0]);
+    const owner = locationOwnerForNextBackup(newest, plan.storeIds);
+    if (this.#options.takesOver === true) return exclusiveBackupLocationOwner(owner?.storeId ?? plan.storeIds[0]);
     if (owner !== undefined) return owner;
     throw new BackupError(
       `${wrongStoreMessage(this.#archive.target.location, newest, plan)}\nIf this store has lost its data, restore it first. If it replaces the other store, use --take-over once. Otherwise use another location`,
@@ -106,13 +111,14 @@ export class BackupCreator {
   /** A node keeps the first id that it is given, which may come from a concurrent backup to another location. */
   #firstOwner(proposed: BackupLocationOwner, storedIds: readonly number[]): BackupLocationOwner {
     const [storedId] = storedIds;
-    if (storedId !== undefined) return storedIds.includes(proposed.storeId) ? proposed : soleLocationOwner(storedId);
+    if (storedId !== undefined)
+      return storedIds.includes(proposed.storeId) ? proposed : exclusiveBackupLocationOwner(storedId);
     this.#options.note("no node could record the store's id, so the next backup to this location needs --take-over");
     return proposed;
   }
 
   /** Returns the shares of `base` that may get another layer, by name. Pruning always keeps the newest backup. */
-  async #extensibleShares(base: Manifest | undefined): Promise<Map<string, StoredPartition>> {
+  async #extensibleShares(base: Manifest | undefined): Promise<Map<string, BackedUpPartition>> {
     if (base === undefined) return new Map();
     const isPresent = createPartExistsPredicate(await this.#archive.folders());
     const whole = base.shares.filter((share) => backupPartsOf([share]).every(isPresent));
@@ -132,6 +138,6 @@ function requireSameStore(clusterId: string | null, storeIds: readonly number[],
 }
 
 /** Once the layers are twice the size of the data, a whole copy lets pruning free more than it costs. */
-function isWorthExtending({ layers, dataBytes }: StoredPartition): boolean {
+function isWorthExtending({ layers, dataBytes }: BackedUpPartition): boolean {
   return layers.length < MAX_LAYERS && sumBy(layers.flat(), ({ rawBytes }) => rawBytes) < 2 * dataBytes;
 }

@@ -1,8 +1,8 @@
 /**
  * A layer describes the entries of a share as edits to those of the layer below it. Each edit is a varint, 3 × count +
- * operation. `LAYER_EDIT_ADD` is followed by that many entries. `LAYER_EDIT_KEEP` and `LAYER_EDIT_SKIP` copy or drop
- * the next entries from below, and those that remain at the end are dropped. A delete is thus recorded without any
- * tombstone.
+ * operation. `INCREMENTAL_OP_ADD_ENTRIES` is followed by that many entries. `INCREMENTAL_OP_KEEP_ENTRIES` and
+ * `INCREMENTAL_OP_SKIP_ENTRIES` copy or drop the next entries from below, and those that remain at the end are dropped.
+ * A delete is thus recorded without any tombstone.
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
@@ -11,19 +11,19 @@ import type { BackupPartReader } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
 import type { BackupPart } from './manifest.ts';
 
-export const LAYER_EDIT_ADD = 0;
-export const LAYER_EDIT_KEEP = 1;
-export const LAYER_EDIT_SKIP = 2;
+export const INCREMENTAL_OP_ADD_ENTRIES = 0;
+export const INCREMENTAL_OP_KEEP_ENTRIES = 1;
+export const INCREMENTAL_OP_SKIP_ENTRIES = 2;
 const OPERATIONS = 3;
 
 export const MAX_ENTRIES_PER_READ = 1024;
 
-export interface StoredEntry extends BackupEntry {
+export interface EncodedBackupEntry extends BackupEntry {
   /** The encoded entry. */
   readonly bytes: Uint8Array;
 }
 
-export function writeLayerEdit(into: ByteWriter, operation: number, count: number): void {
+export function writeIncrementalLayerOp(into: ByteWriter, operation: number, count: number): void {
   if (count > 0) into.varint(OPERATIONS * count + operation);
 }
 
@@ -35,7 +35,7 @@ export class IncrementalLayerReader {
   #name = '';
   #bytes: Uint8Array = new Uint8Array(0);
   #reader = new ByteReader('a layer', this.#bytes);
-  #operation = LAYER_EDIT_ADD;
+  #operation = INCREMENTAL_OP_ADD_ENTRIES;
   #left = 0;
 
   /** `layers` begins with the lowest. */
@@ -46,14 +46,19 @@ export class IncrementalLayerReader {
   }
 
   /** Returns up to `maxCount` further entries, and none only at the end. */
-  async take(maxCount: number = MAX_ENTRIES_PER_READ): Promise<StoredEntry[]> {
+  async take(maxCount: number = MAX_ENTRIES_PER_READ): Promise<EncodedBackupEntry[]> {
     while (this.#left > 0 || (await this.#readEdit())) {
-      const count = Math.min(this.#left, this.#operation === LAYER_EDIT_SKIP ? MAX_ENTRIES_PER_READ : maxCount);
+      const count = Math.min(
+        this.#left,
+        this.#operation === INCREMENTAL_OP_SKIP_ENTRIES ? MAX_ENTRIES_PER_READ : maxCount,
+      );
       const entries =
-        this.#operation === LAYER_EDIT_ADD ? this.#readEntries(count) : ((await this.#below?.take(count)) ?? []);
+        this.#operation === INCREMENTAL_OP_ADD_ENTRIES
+          ? this.#readEntries(count)
+          : ((await this.#below?.take(count)) ?? []);
       if (entries.length === 0) throw new DamagedBackup(`${this.#name} does not fit the backup that it is based on`);
       this.#left -= entries.length;
-      if (this.#operation !== LAYER_EDIT_SKIP) return entries;
+      if (this.#operation !== INCREMENTAL_OP_SKIP_ENTRIES) return entries;
     }
     return [];
   }
@@ -72,7 +77,7 @@ export class IncrementalLayerReader {
     return true;
   }
 
-  #readEntries(count: number): StoredEntry[] {
+  #readEntries(count: number): EncodedBackupEntry[] {
     const reader = this.#reader;
     return Array.from({ length: count }, () => {
       const start = reader.at;

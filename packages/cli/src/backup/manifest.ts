@@ -3,7 +3,7 @@
  * backup needs, including those that earlier backups wrote. A backup without a manifest does not exist.
  */
 import { createHash } from 'node:crypto';
-import type { PlannedDatabase } from '@torc/server/admin/backup-plan';
+import type { BackupPlanDatabase } from '@torc/server/admin/backup-plan';
 import type { BackupPartition } from '@torc/server/backup/backup-partition';
 import { BackupError, DamagedBackup } from './backup-error.ts';
 
@@ -17,7 +17,7 @@ export interface BackupPart {
   readonly sha256: string;
 }
 
-export interface StoredPartition extends BackupPartition {
+export interface BackedUpPartition extends BackupPartition {
   /** The first layer has all entries, and each further one has the changes to the one before (`layer.ts`). */
   readonly layers: readonly (readonly BackupPart[])[];
   /** The digests of the entries. */
@@ -46,7 +46,7 @@ export interface Manifest {
   readonly storeId: number;
   /** Another store that may take the location back. Absent if release 0.2 wrote the backup. */
   readonly originalStoreId?: number | null;
-  readonly databases: readonly PlannedDatabase[];
+  readonly databases: readonly BackupPlanDatabase[];
   /** The lines of ACL LIST. In these and in the libraries, each character stands for one byte. */
   readonly users: readonly string[];
   readonly libraries: readonly FunctionLibrary[];
@@ -55,7 +55,7 @@ export interface Manifest {
   /** The members whose hints are unknown. */
   readonly unreachable: readonly string[];
   /** Shares without keys are omitted. */
-  readonly shares: readonly StoredPartition[];
+  readonly shares: readonly BackedUpPartition[];
 }
 
 export function encodeManifest(manifest: Manifest): Uint8Array {
@@ -78,7 +78,7 @@ export function parseManifest(bytes: Uint8Array, path: string): Manifest {
   return JSON.parse(json) as Manifest;
 }
 
-export function backupPartsOf(shares: readonly StoredPartition[]): BackupPart[] {
+export function backupPartsOf(shares: readonly BackedUpPartition[]): BackupPart[] {
   return shares.flatMap(({ layers, index }) => [...layers.flat(), ...index]);
 }
 

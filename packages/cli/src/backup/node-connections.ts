@@ -3,7 +3,7 @@ import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/
 import { formatHostPort } from '@torc/client/connection/redis-url';
 import { connectionSetupOf } from '@torc/client/connection/setup';
 import { createDialer } from '@torc/client/socket';
-import type { BackupPlan, PlannedPartition } from '@torc/server/admin/backup-plan';
+import type { BackupPlan, BackupPlanPartition } from '@torc/server/admin/backup-plan';
 import { AskError } from '@torc/server/net/ask-server';
 import { lookupHost } from '@torc/server/net/host-resolver';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
@@ -61,7 +61,7 @@ export class NodeConnections {
    * Like `ask`, for a repeatable request that names a snapshot. It goes directly to the leader, unless that has failed
    * before. If the leader's address leads to another ring from here, that ring does not know the snapshot.
    */
-  async read(share: PlannedPartition, words: Words): Promise<Reply> {
+  async read(share: BackupPlanPartition, words: Words): Promise<Reply> {
     this.throwIfCancelled();
     const address = this.#directTo(share);
     let reply: Reply | undefined;
@@ -91,7 +91,7 @@ export class NodeConnections {
   }
 
   /** Frees a snapshot, even after `cancel`. A failure is ignored, because the snapshot then expires. */
-  async releaseSnapshot(share: PlannedPartition, words: Words): Promise<void> {
+  async releaseSnapshot(share: BackupPlanPartition, words: Words): Promise<void> {
     await Promise.allSettled([this.#askAt(this.#directTo(share) ?? this.#address, words)]);
   }
 
@@ -108,7 +108,7 @@ export class NodeConnections {
     for (const pipeline of this.#pipelines.values()) pipeline.close();
   }
 
-  #directTo({ leader }: PlannedPartition): string | undefined {
+  #directTo({ leader }: BackupPlanPartition): string | undefined {
     const address = leader && formatHostPort(leader.host, leader.port);
     return address !== undefined && this.#failed.has(address) ? undefined : address;
   }

@@ -1,6 +1,6 @@
 /** Divides a stream of bytes into the parts of a backup. One part is written while the next is being filled. */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { type CompressedBlock, packBlocks, rawBytesOf } from '@torc/server/backup/block';
+import { type CompressedBlock, packBlocks, totalUncompressedBytes } from '@torc/server/backup/block';
 import type { BackupArchive } from './archive.ts';
 import type { BackupPart } from './manifest.ts';
 
@@ -29,7 +29,7 @@ export class PartWriter {
 
   /** Call wherever a part may end. */
   async endPartIfFull(): Promise<void> {
-    if (rawBytesOf(this.#blocks) + this.buffer.end >= this.#partBytes) await this.#endPart();
+    if (totalUncompressedBytes(this.#blocks) + this.buffer.end >= this.#partBytes) await this.#endPart();
   }
 
   /** Resolves when all parts are durable. */

@@ -1,17 +1,22 @@
 /** Copies one share from one snapshot into a backup: whole, or as a layer on top of the previous backup's. */
 import { ByteReader } from '@torc/base/byte-reader';
-import type { PlannedPartition } from '@torc/server/admin/backup-plan';
+import type { BackupPlanPartition } from '@torc/server/admin/backup-plan';
 import type { BatchSummary } from '@torc/server/backup/batch';
 import { type CompressedBlock, unpackBlocks } from '@torc/server/backup/block';
-import { readDigestLists } from '@torc/server/backup/digest-list';
+import { decodeEntryDigests } from '@torc/server/backup/digest-list';
 import { readEntry } from '@torc/server/backup/entry';
 import { backupPartitionName } from '@torc/server/backup/backup-partition';
 import type { BackupArchive } from './archive.ts';
 import { PartitionChangedError } from './backup-error.ts';
 import type { BackupFolder } from './backup-folder.ts';
 import { PreviousBackupIndex, ENTRY_NOT_FOUND } from './previous-backup-index.ts';
-import { LAYER_EDIT_ADD, LAYER_EDIT_KEEP, LAYER_EDIT_SKIP, writeLayerEdit } from './layer.ts';
-import type { StoredPartition } from './manifest.ts';
+import {
+  INCREMENTAL_OP_ADD_ENTRIES,
+  INCREMENTAL_OP_KEEP_ENTRIES,
+  INCREMENTAL_OP_SKIP_ENTRIES,
+  writeIncrementalLayerOp,
+} from './layer.ts';
+import type { BackedUpPartition } from './manifest.ts';
 import type { NodeConnections } from './node-connections.ts';
 import { PartWriter } from './part-writer.ts';
 
@@ -31,8 +36,8 @@ export class PartitionCopier {
   /** The size of the entries so far, and the number of keys in each database. */
   readonly progress: { dataBytes: number; readonly keys: Record<string, number> } = { dataBytes: 0, keys: {} };
   readonly #link: NodeConnections;
-  readonly #share: PlannedPartition;
-  readonly #base: StoredPartition | undefined;
+  readonly #share: BackupPlanPartition;
+  readonly #base: BackedUpPartition | undefined;
   readonly #baseIndex: PreviousBackupIndex | undefined;
   readonly #data: PartWriter;
   readonly #index: PartWriter;
@@ -43,8 +48,8 @@ export class PartitionCopier {
 
   constructor(
     { link, archive, folder }: PartitionCopierDependencies,
-    share: PlannedPartition,
-    base: StoredPartition | undefined,
+    share: BackupPlanPartition,
+    base: BackedUpPartition | undefined,
   ) {
     this.#link = link;
     this.#share = share;
@@ -55,7 +60,7 @@ export class PartitionCopier {
   }
 
   /** Resolves to `undefined` if the share has no keys. After a failure, a new object must start from the beginning. */
-  async run(): Promise<StoredPartition | undefined> {
+  async run(): Promise<BackedUpPartition | undefined> {
     const share = this.#share;
     const place = [String(share.databases[0]), String(share.first)];
     const [snapshot, name] = (await this.#link.ask(['TORC.BACKUP', 'OPEN', ...place])) as [Uint8Array, Uint8Array];
@@ -94,7 +99,7 @@ export class PartitionCopier {
 
   async #copyChanges(batch: BatchName, base: PreviousBackupIndex): Promise<BatchSummary> {
     const summary = await this.#summaryOf(batch);
-    const numbers = await base.find(readDigestLists(summary[0]));
+    const numbers = await base.find(decodeEntryDigests(summary[0]));
     if (!numbers.includes(ENTRY_NOT_FOUND)) this.#writeEdits(numbers, new Uint8Array(0));
     else if (numbers.every((number) => number === ENTRY_NOT_FOUND)) this.#addAll(summary, await this.#entriesOf(batch));
     else this.#writeEdits(numbers, unpackBlocks(await this.#entriesOf([...batch, maskOf(numbers)])));
@@ -110,7 +115,7 @@ export class PartitionCopier {
   }
 
   #addAll([, entryCount]: BatchSummary, blocks: readonly CompressedBlock[]): void {
-    writeLayerEdit(this.#data.buffer, LAYER_EDIT_ADD, entryCount);
+    writeIncrementalLayerOp(this.#data.buffer, INCREMENTAL_OP_ADD_ENTRIES, entryCount);
     this.#data.addBlocks(blocks);
   }
 
@@ -121,26 +126,26 @@ export class PartitionCopier {
     let keptCount = 0;
     for (const number of numbers) {
       if (number !== this.#passedCount) {
-        writeLayerEdit(buffer, LAYER_EDIT_KEEP, keptCount);
+        writeIncrementalLayerOp(buffer, INCREMENTAL_OP_KEEP_ENTRIES, keptCount);
         keptCount = 0;
       }
       if (number === ENTRY_NOT_FOUND) {
         const start = reader.at;
         readEntry(reader);
-        writeLayerEdit(buffer, LAYER_EDIT_ADD, 1);
+        writeIncrementalLayerOp(buffer, INCREMENTAL_OP_ADD_ENTRIES, 1);
         buffer.raw(added.subarray(start, reader.at));
       } else {
-        writeLayerEdit(buffer, LAYER_EDIT_SKIP, number - this.#passedCount);
+        writeIncrementalLayerOp(buffer, INCREMENTAL_OP_SKIP_ENTRIES, number - this.#passedCount);
         this.#passedCount = number + 1;
         this.#keptCount += 1;
         keptCount += 1;
       }
     }
-    writeLayerEdit(buffer, LAYER_EDIT_KEEP, keptCount);
+    writeIncrementalLayerOp(buffer, INCREMENTAL_OP_KEEP_ENTRIES, keptCount);
     reader.finish();
   }
 
-  async #finish(): Promise<StoredPartition | undefined> {
+  async #finish(): Promise<BackedUpPartition | undefined> {
     const [base, entryCount] = [this.#base, this.#entryCount];
     if (entryCount === 0) return undefined;
     if (entryCount === this.#keptCount && entryCount === base?.entryCount) return base;

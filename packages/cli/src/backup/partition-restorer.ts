@@ -4,12 +4,12 @@
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { ringPositionOf } from '@torc/base/position';
-import { COLLECTION_PAGE } from '@torc/base/record/value-type';
-import { isLastEntryOfKey, COLLECTION_OWNER_ENTRY, writeEntry } from '@torc/server/backup/entry';
+import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
+import { isLastEntryOfKey, PAGED_COLLECTION_ENTRY_KIND, writeEntry } from '@torc/server/backup/entry';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import type { BackupArchive } from './archive.ts';
-import { IncrementalLayerReader, type StoredEntry } from './layer.ts';
-import type { StoredPartition } from './manifest.ts';
+import { IncrementalLayerReader, type EncodedBackupEntry } from './layer.ts';
+import type { BackedUpPartition } from './manifest.ts';
 import { type NodeConnections, withRetries } from './node-connections.ts';
 
 /** A node runs a batch without serving other clients, so batches are small. */
@@ -34,7 +34,7 @@ interface Place {
 
 export class PartitionRestorer {
   readonly #job: RestoreJob;
-  readonly #share: StoredPartition;
+  readonly #share: BackedUpPartition;
   /** The number of entries up to the end of the last acknowledged key. */
   #safeCount = 0;
   #reportedBytes = 0;
@@ -42,9 +42,9 @@ export class PartitionRestorer {
   #batchEntries = 0;
   #place: Place = { db: 0, first: 0 };
   /** The entry that began the collection whose pages are being sent. */
-  #owner: StoredEntry | undefined;
+  #owner: EncodedBackupEntry | undefined;
 
-  constructor(job: RestoreJob, share: StoredPartition) {
+  constructor(job: RestoreJob, share: BackedUpPartition) {
     this.#job = job;
     this.#share = share;
   }
@@ -71,7 +71,8 @@ export class PartitionRestorer {
         count += 1;
         readBytes += entry.bytes.length;
         if (count <= this.#safeCount || !databases.includes(entry.db)) continue;
-        const place = entry.kind === COLLECTION_PAGE ? this.#place : placeOf(entry, widths.get(entry.db) ?? 1);
+        const place =
+          entry.kind === COLLECTION_PAGE_VALUE_TYPE ? this.#place : placeOf(entry, widths.get(entry.db) ?? 1);
         const isFull = this.#batch.end >= BATCH_BYTES || this.#batchEntries >= BATCH_ENTRIES;
         if (isFull || place.db !== this.#place.db || place.first !== this.#place.first) await flush();
         this.#add(entry, place);
@@ -81,11 +82,12 @@ export class PartitionRestorer {
     await flush();
   }
 
-  #add(entry: StoredEntry, place: Place): void {
+  #add(entry: EncodedBackupEntry, place: Place): void {
     this.#place = place;
     this.#batch.raw(entry.bytes);
     this.#batchEntries += 1;
-    if (entry.kind !== COLLECTION_PAGE) this.#owner = entry.kind === COLLECTION_OWNER_ENTRY ? entry : undefined;
+    if (entry.kind !== COLLECTION_PAGE_VALUE_TYPE)
+      this.#owner = entry.kind === PAGED_COLLECTION_ENTRY_KIND ? entry : undefined;
   }
 
   async #flush(): Promise<void> {
@@ -112,7 +114,7 @@ export class PartitionRestorer {
 }
 
 /** `width` is the number of ring positions in each partition of the entry's database. */
-function placeOf({ db, key }: StoredEntry, width: number): Place {
+function placeOf({ db, key }: EncodedBackupEntry, width: number): Place {
   const position = ringPositionOf(key, 0, key.length);
   return { db, first: position - (position % width) };
 }

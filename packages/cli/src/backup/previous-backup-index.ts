@@ -5,7 +5,7 @@
  * The entries of one collection or hash tag have the same place. Among these the search looks only a limited distance
  * ahead. An entry that it misses is transferred again, which costs space but is never wrong.
  */
-import { type EntryDigest, readDigestLists } from '@torc/server/backup/digest-list';
+import { type EntryDigest, decodeEntryDigests } from '@torc/server/backup/digest-list';
 import type { BackupPartReader } from './archive.ts';
 import type { BackupPart } from './manifest.ts';
 
@@ -66,7 +66,7 @@ export class PreviousBackupIndex {
   }
 
   async #load(): Promise<void> {
-    const more = readDigestLists(await this.#archive.read(this.#parts.shift() as BackupPart));
+    const more = decodeEntryDigests(await this.#archive.read(this.#parts.shift() as BackupPart));
     this.#loaded = this.#loaded.slice(this.#next - this.#first).concat(more);
     this.#first = this.#next;
   }

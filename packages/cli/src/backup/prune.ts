@@ -11,7 +11,7 @@ import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import {
   type BackupArchive,
   type FolderListing,
-  HEARTBEAT_MS,
+  BACKUP_HEARTBEAT_INTERVAL_MS,
   MANIFEST_FILE,
   createPartExistsPredicate,
   RUNNING_MARKER_FILE,
@@ -19,10 +19,10 @@ import {
 import { BackupError, DamagedBackup } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
 import { type Manifest, backupPartsOf, sumBy } from './manifest.ts';
-import { ownerForNextBackup, wrongStoreMessage } from './store-id.ts';
+import { locationOwnerForNextBackup, wrongStoreMessage } from './store-id.ts';
 
 /** An unfinished backup that has written nothing for this long has broken off. */
-const ABANDONED_MS: number = 15 * HEARTBEAT_MS;
+const ABANDONED_MS: number = 15 * BACKUP_HEARTBEAT_INTERVAL_MS;
 const FILES_AT_ONCE = 8;
 
 export interface PruneOptions {
@@ -108,7 +108,7 @@ async function foreignBackups(
       foreign.set(id, [`${id}/${MANIFEST_FILE}`, ...backupPartsOf(shares).map(({ name }) => name)]);
   }
   if (newest === undefined || plan === undefined) return foreign;
-  if (ownerForNextBackup(newest, plan.storeIds)?.storeId === newest.storeId) return foreign;
+  if (locationOwnerForNextBackup(newest, plan.storeIds)?.storeId === newest.storeId) return foreign;
   throw new BackupError(
     `${wrongStoreMessage(archive.target.location, newest, plan)}, so nothing was deleted: name a node of that store, or use --all-stores`,
   );

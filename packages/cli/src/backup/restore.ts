@@ -3,14 +3,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import type { DatabaseStatus } from '@torc/server/status';
 import { fetchJsonOrRefusal } from '../membership-changes/ask-changes.ts';
-import { restoreLibraries, restoreUsers } from './users-and-libraries.ts';
+import { restoreFunctionLibraries, restoreUsers } from './users-and-libraries.ts';
 import type { BackupArchive } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
-import { type Manifest, type StoredPartition, sumBy } from './manifest.ts';
+import { type Manifest, type BackedUpPartition, sumBy } from './manifest.ts';
 import { type NodeConnections, withRetries } from './node-connections.ts';
 import { PartitionRestorer } from './partition-restorer.ts';
-import { restoredStoreIdOf } from './store-id.ts';
+import { storeIdForLegacyRestore } from './store-id.ts';
 
 const SHARES_AT_ONCE = 8;
 /** Followers count their keys a moment after a flush, so a target with keys is checked again after this pause. */
@@ -34,7 +34,7 @@ export interface RestoreReport {
 
 export class BackupRestorer {
   /** The shares that have keys to restore. */
-  readonly shares: readonly StoredPartition[];
+  readonly shares: readonly BackedUpPartition[];
   readonly #link: NodeConnections;
   readonly #archive: BackupArchive;
   readonly #manifest: Manifest;
@@ -85,7 +85,7 @@ export class BackupRestorer {
       await inParallel(this.shares, SHARES_AT_ONCE, (share) => new PartitionRestorer(job, share).run(plan));
       await this.#markAsSuccessor(plan);
       if (chosen === undefined) {
-        kept.libraries = await withRetries(() => restoreLibraries(link, libraries, existing === 'replace'));
+        kept.libraries = await withRetries(() => restoreFunctionLibraries(link, libraries, existing === 'replace'));
         kept.users = await withRetries(() => restoreUsers(link, users));
       }
     } catch (error) {
@@ -99,7 +99,7 @@ export class BackupRestorer {
   /** Lets a target that now has all keys of a backup of release 0.2 add backups after it (`store-id.ts`). */
   async #markAsSuccessor(plan: BackupPlan): Promise<void> {
     const isPartial = this.#manifest.databases.some((one) => one.keys > 0 && !this.#databases.includes(one));
-    const storeId = restoredStoreIdOf(this.#manifest);
+    const storeId = storeIdForLegacyRestore(this.#manifest);
     if (storeId === undefined || isPartial || plan.storeIds.length > 0) return;
     await this.#link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(storeId)]);
   }

@@ -6,14 +6,14 @@
  *    with the new plan, and keeps only the shares that are in both plans.
  * 3. The result is returned only if the copied shares cover every database exactly once.
  */
-import type { BackupPlan, PlannedPartition } from '@torc/server/admin/backup-plan';
-import { RING_POSITION_COUNT } from '@torc/server/backup/digest-list';
+import type { BackupPlan, BackupPlanPartition } from '@torc/server/admin/backup-plan';
+import { HASH_RING_POSITION_COUNT } from '@torc/server/backup/digest-list';
 import { type BackupPartition, backupPartitionName } from '@torc/server/backup/backup-partition';
 import type { ProgressState } from '../work-progress.ts';
 import { BackupError, DamagedBackup, LayoutChanged, PartitionChangedError } from './backup-error.ts';
-import { coversKeyRangeExactly, backupSharesOverlap } from './coverage.ts';
+import { coversKeyRangeExactly, backupPartitionsOverlap } from './coverage.ts';
 import { inParallel } from './in-parallel.ts';
-import { type StoredPartition, sumBy } from './manifest.ts';
+import { type BackedUpPartition, sumBy } from './manifest.ts';
 import { withRetries } from './node-connections.ts';
 import { type PartitionCopierDependencies, PartitionCopier } from './partition-copier.ts';
 import { findDamage } from './verify.ts';
@@ -29,17 +29,17 @@ export interface StoreCopierDependencies extends PartitionCopierDependencies {
 
 export class StoreCopier {
   readonly #ports: StoreCopierDependencies;
-  readonly #bases: ReadonlyMap<string, StoredPartition>;
+  readonly #bases: ReadonlyMap<string, BackedUpPartition>;
   #plan: BackupPlan;
   /** The progress of the latest attempt for each share. */
   readonly #attempts = new Map<BackupPartition, PartitionCopier['progress']>();
   /** The shares of the current plan that have been copied. */
   #copied: BackupPartition[] = [];
   /** The result for each share that has been copied under any plan, by name. */
-  readonly #finished = new Map<string, StoredPartition[]>();
+  readonly #finished = new Map<string, BackedUpPartition[]>();
 
   /** `bases` has the shares of the previous backup, by name. */
-  constructor(ports: StoreCopierDependencies, plan: BackupPlan, bases: ReadonlyMap<string, StoredPartition>) {
+  constructor(ports: StoreCopierDependencies, plan: BackupPlan, bases: ReadonlyMap<string, BackedUpPartition>) {
     this.#ports = ports;
     this.#plan = plan;
     this.#bases = bases;
@@ -60,7 +60,7 @@ export class StoreCopier {
   }
 
   /** Returns the shares that have keys. */
-  async run(): Promise<StoredPartition[]> {
+  async run(): Promise<BackedUpPartition[]> {
     for (let restarts = 0; ; restarts += 1) {
       try {
         return await this.#copyAll();
@@ -76,16 +76,16 @@ export class StoreCopier {
     }
   }
 
-  async #copyAll(): Promise<StoredPartition[]> {
+  async #copyAll(): Promise<BackedUpPartition[]> {
     const { databases, shares } = this.#plan;
     const stored = await inParallel(shares, SHARES_AT_ONCE, (share) => this.#copy(share));
-    const everything = { databases: databases.map(({ db }) => db), first: 0, last: RING_POSITION_COUNT - 1 };
+    const everything = { databases: databases.map(({ db }) => db), first: 0, last: HASH_RING_POSITION_COUNT - 1 };
     if (coversKeyRangeExactly(this.#copied, everything)) return stored.flat();
     throw new BackupError('the partitions that were copied do not cover the ring: run the backup again');
   }
 
-  async #copy(share: PlannedPartition): Promise<StoredPartition[]> {
-    const stored: StoredPartition[] = [];
+  async #copy(share: BackupPlanPartition): Promise<BackedUpPartition[]> {
+    const stored: BackedUpPartition[] = [];
     const pieces = await withRetries(async () => {
       try {
         const name = backupPartitionName(share);
@@ -108,14 +108,14 @@ export class StoreCopier {
   }
 
   /** Returns the shares that have replaced this one in the latest plan, or none if that plan still has it. */
-  #piecesOf(share: BackupPartition): PlannedPartition[] {
-    const pieces = this.#plan.shares.filter((other) => backupSharesOverlap(other, share));
+  #piecesOf(share: BackupPartition): BackupPlanPartition[] {
+    const pieces = this.#plan.shares.filter((other) => backupPartitionsOverlap(other, share));
     if (coversKeyRangeExactly(pieces, share)) return pieces.length > 1 ? pieces : [];
     throw new LayoutChanged('the layouts of databases kept changing during the backup: run it again');
   }
 
   /** If the base turns out to be damaged, the share is copied whole. */
-  async #copyOnto(base: StoredPartition | undefined, share: PlannedPartition): Promise<StoredPartition[]> {
+  async #copyOnto(base: BackedUpPartition | undefined, share: BackupPlanPartition): Promise<BackedUpPartition[]> {
     const { archive, link, verifies } = this.#ports;
     try {
       const copy = new PartitionCopier(this.#ports, share, base);

@@ -19,22 +19,26 @@ const ID_BYTES = 6;
 export type BackupLocationOwner = Required<Pick<Manifest, 'storeId' | 'originalStoreId'>>;
 
 /** Returns the id for a store that is restored from a backup of release 0.2, and `undefined` for a later backup. */
-export function restoredStoreIdOf({ id, originalStoreId }: Manifest): number | undefined {
+export function storeIdForLegacyRestore({ id, originalStoreId }: Manifest): number | undefined {
   if (originalStoreId !== undefined) return undefined;
   return createHash('sha256').update(id).digest().readUIntLE(0, ID_BYTES) || 1;
 }
 
 /** Returns `undefined` unless one of a store's ids entitles it to add a backup after `newest`. */
-export function ownerForNextBackup(newest: Manifest, storeIds: readonly number[]): BackupLocationOwner | undefined {
+export function locationOwnerForNextBackup(
+  newest: Manifest,
+  storeIds: readonly number[],
+): BackupLocationOwner | undefined {
   const { storeId, originalStoreId = null } = newest;
   if (storeIds.includes(storeId)) return { storeId, originalStoreId };
-  if (originalStoreId !== null && storeIds.includes(originalStoreId)) return soleLocationOwner(originalStoreId);
-  const successor = storeIds.find((id) => id === restoredStoreIdOf(newest));
+  if (originalStoreId !== null && storeIds.includes(originalStoreId))
+    return exclusiveBackupLocationOwner(originalStoreId);
+  const successor = storeIds.find((id) => id === storeIdForLegacyRestore(newest));
   return successor === undefined ? undefined : { storeId: successor, originalStoreId: storeId };
 }
 
 /** Claims a location for one store alone. A store without an id gets a new one. */
-export function soleLocationOwner(storeId: number = randomInt(1, 2 ** (8 * ID_BYTES))): BackupLocationOwner {
+export function exclusiveBackupLocationOwner(storeId: number = randomInt(1, 2 ** (8 * ID_BYTES))): BackupLocationOwner {
   return { storeId, originalStoreId: null };
 }
 

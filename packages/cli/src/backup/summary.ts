@@ -18,7 +18,7 @@ export interface BackupSummary
 
 export type ListedBackup = ({ state: 'complete' } & BackupSummary) | { state: 'unfinished' | 'damaged'; id: string };
 
-export function summaryOf({
+export function backupSummaryOf({
   id,
   base,
   storeId,
@@ -53,7 +53,7 @@ export async function listBackups(archive: BackupArchive): Promise<ListedBackup[
     try {
       if (state === 'unfinished') listed.push({ id, state });
       else if (state === 'complete' || id === newest?.id) {
-        listed.push({ ...summaryOf(await archive.manifest(id)), state: 'complete' });
+        listed.push({ ...backupSummaryOf(await archive.manifest(id)), state: 'complete' });
       }
     } catch (error) {
       if (!(error instanceof DamagedBackup)) throw error;

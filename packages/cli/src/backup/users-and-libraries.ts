@@ -13,7 +13,7 @@ export async function readUsers(link: NodeConnections): Promise<string[]> {
   return ((await link.ask(['ACL', 'LIST'])) as Uint8Array[]).map((line) => latin1Text(line));
 }
 
-export async function readLibraries(link: NodeConnections): Promise<FunctionLibrary[]> {
+export async function readFunctionLibraries(link: NodeConnections): Promise<FunctionLibrary[]> {
   const libraries = (await link.ask(['FUNCTION', 'LIST', 'WITHCODE'])) as unknown[][];
   return libraries.map((fields) => {
     const valueOf = (name: string): string => {
@@ -25,12 +25,12 @@ export async function readLibraries(link: NodeConnections): Promise<FunctionLibr
 }
 
 /** Returns the names of the libraries that exist with other code, and were kept. */
-export async function restoreLibraries(
+export async function restoreFunctionLibraries(
   link: NodeConnections,
   all: readonly FunctionLibrary[],
   replaces: boolean,
 ): Promise<string[]> {
-  const existing = new Map((await readLibraries(link)).map(({ name, source }) => [name, source]));
+  const existing = new Map((await readFunctionLibraries(link)).map(({ name, source }) => [name, source]));
   const kept: string[] = [];
   for (const { name, source } of all) {
     // An identical library is loaded again, because an earlier attempt may have left it on one node only.

@@ -4,20 +4,20 @@
  */
 import { dataViewOf } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { COLLECTION_PAGE } from '@torc/base/record/value-type';
-import { contentHash, type EntryDigest, keyHash, readDigestLists } from '@torc/server/backup/digest-list';
+import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
+import { contentHash, type EntryDigest, keyHash, decodeEntryDigests } from '@torc/server/backup/digest-list';
 import type { BackupArchive, BackupPartReader } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
 import { IncrementalLayerReader, MAX_ENTRIES_PER_READ } from './layer.ts';
-import { type BackupPart, backupPartsOf, type StoredPartition } from './manifest.ts';
+import { type BackupPart, backupPartsOf, type BackedUpPartition } from './manifest.ts';
 
 const SHARES_AT_ONCE = 4;
 
 /** Returns a message for each missing or damaged file. `onRead` receives the sizes of the entries that were read. */
 export async function findDamage(
   archive: BackupArchive,
-  shares: readonly StoredPartition[],
+  shares: readonly BackedUpPartition[],
   onRead: (sizeBytes: number) => void,
 ): Promise<string[]> {
   const found = await inParallel(shares, SHARES_AT_ONCE, async (share) => {
@@ -39,7 +39,7 @@ export async function findDamage(
 
 async function compareWithIndex(
   parts: BackupPartReader,
-  share: StoredPartition,
+  share: BackedUpPartition,
   onRead: (bytes: number) => void,
 ): Promise<void> {
   const reader = new IncrementalLayerReader(parts, share.layers);
@@ -47,12 +47,12 @@ async function compareWithIndex(
     new DamagedBackup(`${parts.pathOf(share.index[0]?.name ?? '')} does not match the data of its partition`);
   let [ownerHash, entryCount] = [0, 0];
   for (const part of share.index) {
-    const digests = readDigestLists(await parts.read(part));
+    const digests = decodeEntryDigests(await parts.read(part));
     for (let at = 0; at < digests.length; ) {
       const entries = await reader.take(Math.min(digests.length - at, MAX_ENTRIES_PER_READ));
       if (entries.length === 0) throw mismatch();
       for (const { kind, key, bytes } of entries) {
-        if (kind !== COLLECTION_PAGE) ownerHash = keyHash(key, 0, key.length);
+        if (kind !== COLLECTION_PAGE_VALUE_TYPE) ownerHash = keyHash(key, 0, key.length);
         if (contentHash(dataViewOf(bytes), 0, bytes.length, ownerHash) !== (digests[at] as EntryDigest).content)
           throw mismatch();
         onRead(bytes.length);

@@ -16,7 +16,7 @@ const POOL_BYTES = 64 * 1024;
 const RUN_BYTES = 32;
 const LETTERS = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_';
 
-export class BenchValues {
+export class BenchValueGenerator {
   readonly #pool = endlessText();
 
   make(key: number, write: number, sizeBytes: number): Buffer {

@@ -7,7 +7,7 @@ import { seededRandom } from '@torc/base/distributions/random';
 import { zipfian } from '@torc/base/distributions/zipf';
 import { TorcError } from '@torc/client/api/errors';
 import type { Store } from '@torc/client/api/store';
-import { BenchValues } from './bench-values.ts';
+import { BenchValueGenerator } from './bench-values.ts';
 import type { BenchStatistics } from './bench-statistics.ts';
 import type { RequestPacer } from './request-pacer.ts';
 
@@ -32,7 +32,7 @@ export class LoadGenerator {
   readonly #stores: readonly Store[];
   readonly #options: LoadOptions;
   readonly #figures: BenchStatistics;
-  readonly #values = new BenchValues();
+  readonly #values = new BenchValueGenerator();
   readonly #nextKey: () => number;
   readonly #random: () => number;
   /** Marks the keys that have an acknowledged write, and therefore must have a value. */

@@ -9,7 +9,7 @@ import {
   type Policy,
 } from '@torc/server/autoscale/autoscale-settings';
 import { AskError } from '@torc/server/net/ask-server';
-import { askAutoscalerInputs, askAutoscalerStatus } from '../autoscale/ask-autoscaler.ts';
+import { askClusterLoadMetrics, askAutoscalerStatus } from '../autoscale/ask-autoscaler.ts';
 import { decisionLine, decisionsTable, policyText } from '../autoscale/decision-text.ts';
 import { runDemo } from '../autoscale/demo.ts';
 import { readPolicyFile } from '../settings/policy/policy-file.ts';
@@ -93,7 +93,7 @@ async function advise(policy: Policy, { host, port, credentials, count, json }: 
   for (let made = 0; made < (count ?? Infinity); ) {
     if (made > 0) await sleep(policy.everyMs);
     try {
-      const inputs = await askAutoscalerInputs({ host, port, credentials });
+      const inputs = await askClusterLoadMetrics({ host, port, credentials });
       const { decision, memory: next } = decideScaling(policy, memory, inputs, performance.now());
       const outcome = decision.action === 'hold' ? {} : ({ outcome: 'advised' } as const);
       const record = { timeMs: Date.now(), ...decision, ...outcome, inputs };

@@ -8,11 +8,11 @@ import { BackupArchive } from '../backup/archive.ts';
 import { BackupError } from '../backup/backup-error.ts';
 import { BackupCreator } from '../backup/create.ts';
 import { DirectoryTarget } from '../backup/directory-target.ts';
-import { type StoredPartition, sumBy } from '../backup/manifest.ts';
+import { type BackedUpPartition, sumBy } from '../backup/manifest.ts';
 import { NodeConnections } from '../backup/node-connections.ts';
 import { prune } from '../backup/prune.ts';
 import { BackupRestorer } from '../backup/restore.ts';
-import { undeliveredHintWarnings, listBackups, backupListText, summaryOf } from '../backup/summary.ts';
+import { undeliveredHintWarnings, listBackups, backupListText, backupSummaryOf } from '../backup/summary.ts';
 import type { BackupTarget } from '../backup/target.ts';
 import { findDamage } from '../backup/verify.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
@@ -128,7 +128,7 @@ async function create(archive: BackupArchive, flags: BackupFlags, link: NodeConn
   const options = { isFull: flags.full, verifies: flags.verify, takesOver: flags.takeOver, note };
   const creation: BackupCreator = new BackupCreator(link, archive, options);
   cancelOnSignal(link);
-  const summary = summaryOf(await creation.run().finally(() => line.end()));
+  const summary = backupSummaryOf(await creation.run().finally(() => line.end()));
   const { id, keys, dataBytes, addedBytes, hints } = summary;
   const text = `created the backup ${id}: ${countText(keys, 'key')}, ${sizeText(dataBytes)} of data, ${sizeText(addedBytes)} added`;
   print(flags, { ...summary, transferredBytes: link.transferredBytes }, text);
@@ -148,7 +148,7 @@ async function list(archive: BackupArchive, flags: BackupFlags): Promise<number>
 
 async function verify(archive: BackupArchive, flags: BackupFlags): Promise<number> {
   const manifest = await archive.choose(flags.id);
-  const summary = summaryOf(manifest);
+  const summary = backupSummaryOf(manifest);
   const problems = await withProgress('verifying', manifest.shares, (add) => findDamage(archive, manifest.shares, add));
   const verdict = problems.length === 0 ? `intact: ${countText(summary.keys, 'key')}` : 'damaged';
   print(flags, { ...summary, problems }, [...problems, `the backup ${manifest.id} is ${verdict}`].join('\n'));
@@ -217,7 +217,7 @@ function cancelOnSignal(link: NodeConnections): void {
 
 function withProgress<T>(
   label: string,
-  shares: readonly StoredPartition[],
+  shares: readonly BackedUpPartition[],
   work: (add: (sizeBytes: number) => void) => Promise<T>,
 ): Promise<T> {
   const state = { doneBytes: 0, totalBytes: sumBy(shares, ({ dataBytes }) => dataBytes) };

@@ -12,7 +12,7 @@ import { addDataCommandOptions, consistencyLevelOption, type DataCommandFlags } 
 import { connectToStore, EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
-import { statusLine, type StatusLine } from '../terminal.ts';
+import { createStatusLine, type StatusLine } from '../terminal.ts';
 import { parseDuration, parseSize, integerParser } from '../flags/flag-values.ts';
 
 interface BenchFlags extends DataCommandFlags, Omit<LoadOptions, 'reads'> {
@@ -107,7 +107,7 @@ async function bench(flags: BenchFlags): Promise<number> {
   // Handle only the first signal, so that a second Ctrl-C kills the process.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort());
   const stores = await connections(flags);
-  const line = statusLine();
+  const line = createStatusLine();
   try {
     const result = await measure(flags, stores, stop.signal, line);
     line.end();

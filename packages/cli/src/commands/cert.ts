@@ -3,7 +3,7 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { Argument, Command } from 'commander';
-import { NAME_PATTERN } from '@torc/server/settings/peer-list';
+import { MEMBER_NAME_PATTERN } from '@torc/server/settings/peer-list';
 import { CredentialError, readCredentialFile } from '@torc/server/process/credential-files';
 import { errorCodeOf } from '@torc/server/process/error-code';
 import { PRIVATE_MODE } from '@torc/server/process/file-access';
@@ -92,7 +92,7 @@ function mistakeIn(kind: Kind, name: string | undefined, { host }: CertFlags): s
   if (name === undefined) return `missing ${kind} name: use torc cert ${kind} NAME`;
   if (name.toLowerCase() === AUTHORITY)
     return `the name ${name} is reserved for the certificate authority: choose another name`;
-  return NAME_PATTERN.test(name)
+  return MEMBER_NAME_PATTERN.test(name)
     ? undefined
     : `"${name}" is not a valid name: use up to 64 letters, digits, dots, _ and -`;
 }

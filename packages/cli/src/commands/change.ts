@@ -6,7 +6,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { addressText, parseAddress } from '@torc/server/settings/node-address';
 import { PeerListError } from '@torc/server/settings/peer-list';
 import { MEMBER_ARGUMENT_HELP, resolveMemberName } from '../membership-changes/member-name.ts';
-import { type ChangeFlags, runChange } from '../membership-changes/run-change.ts';
+import { type MembershipChangeFlags, runMembershipChange } from '../membership-changes/run-membership-change.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { integerParser } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions } from '../flags/node-flags.ts';
@@ -15,7 +15,7 @@ import { type CommandHelp, addExamples } from '../command-help.ts';
 
 const ADDRESS = 'host:port of a node that was started with --standby; append @peer-port if it uses a custom peer port';
 
-export function addCommand(): Command {
+export function addMemberCommand(): Command {
   const command = new Command('add')
     .summary('add a member')
     .description(
@@ -137,10 +137,10 @@ function changing(
   addExamples(command, help);
   return command.action(() =>
     reportErrors(async () => {
-      const flags = command.opts<ChangeFlags>();
+      const flags = command.opts<MembershipChangeFlags>();
       const args = command.processedArgs.map(String);
       if (command.registeredArguments[0]?.name() === 'node') args[0] = await resolveMemberName(flags, args[0] ?? '');
-      return runChange(order(args), flags);
+      return runMembershipChange(order(args), flags);
     }),
   );
 }

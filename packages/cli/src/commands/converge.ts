@@ -5,7 +5,7 @@ import { Command, Option } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import {
   backlogTotal,
-  hasConverged,
+  haveReplicasConverged,
   type ReplicationBacklog,
   replicationBacklogOf,
   backlogText,
@@ -82,7 +82,7 @@ async function watch(
       if (count > 0) line.show(() => `${count} pending: ${backlogText(pending)}`);
       await sleep(POLL_MS);
       const next = await viewAgain(view, flags);
-      if (hasConverged(view, next)) return { converged: true, pending };
+      if (haveReplicasConverged(view, next)) return { converged: true, pending };
       view = next;
     }
   } finally {

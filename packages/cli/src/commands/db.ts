@@ -1,13 +1,13 @@
 /** `torc db`: lists the databases, and changes their layouts. */
 import process from 'node:process';
 import { Argument, Command } from 'commander';
-import type { DatabaseStatus, Layout } from '@torc/server/status';
+import type { DatabaseStatus, ShardingLayout } from '@torc/server/status';
 import { closedDatabaseProblems } from '@torc/server/health/database-text';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { fetchJsonOrRefusal, ChangePoller } from '../membership-changes/ask-changes.ts';
 import { checkSafeToShard, shardingWarnings, shardingSafetyText } from '../membership-changes/sharding-warnings.ts';
 import { waitForLayoutChanges, layoutChangeLines } from '../membership-changes/wait-for-layouts.ts';
-import { reportRefusal } from '../membership-changes/run-change.ts';
+import { reportRefusal } from '../membership-changes/run-membership-change.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
@@ -15,7 +15,7 @@ import { printJson } from '../print-json.ts';
 import { numericCell, renderTable, sizeCell } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 
-const LAYOUTS = { shard: 'sharded', unshard: 'unsharded' } as const satisfies Record<string, Layout>;
+const LAYOUTS = { shard: 'sharded', unshard: 'unsharded' } as const satisfies Record<string, ShardingLayout>;
 
 type Action = keyof typeof LAYOUTS | 'list' | 'cancel' | 'clear-uses';
 type DbFlags = NodeConnectionFlags & { readonly force: boolean; readonly wait: boolean };
@@ -65,7 +65,7 @@ async function show(flags: NodeConnectionFlags, words: readonly string[]): Promi
   return 0;
 }
 
-async function change(flags: DbFlags, list: string, layout: Layout): Promise<number> {
+async function change(flags: DbFlags, list: string, layout: ShardingLayout): Promise<number> {
   const wanted = parseDatabaseList(list);
   const begun = await fetchJsonOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LAYOUT', list, layout);
   if ('refused' in begun) return reportRefusal(begun, flags.json);

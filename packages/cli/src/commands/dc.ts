@@ -1,9 +1,13 @@
 /** `torc dc`: lists the data centres, takes one out of service, and brings it back. */
 import process from 'node:process';
 import { Argument, Command } from 'commander';
-import type { DcAction, DcPlan, DcStatus, PlanWithEstimate } from '@torc/server/status';
+import type { DcAction, DatacenterChangePlan, DcStatus, ChangePlanWithDuration } from '@torc/server/status';
 import { fetchJsonOrRefusal } from '../membership-changes/ask-changes.ts';
-import { type ChangeFlags, reportRefusal, runChange } from '../membership-changes/run-change.ts';
+import {
+  type MembershipChangeFlags,
+  reportRefusal,
+  runMembershipChange,
+} from '../membership-changes/run-membership-change.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText, renderTable } from '../table.ts';
@@ -11,7 +15,7 @@ import { addExamples } from '../command-help.ts';
 import { colourText } from '../terminal.ts';
 import { addMembershipChangeOptions } from './change.ts';
 
-interface DcFlags extends ChangeFlags {
+interface DcFlags extends MembershipChangeFlags {
   readonly acceptLoss: boolean;
 }
 
@@ -45,7 +49,7 @@ export function dcCommand(): Command {
     if (action === 'list') return reportErrors(() => list(flags));
     if (dc === undefined) return command.error(`error: missing data centre name: use torc dc ${action} NAME`);
     const order = [action, dc, ...(flags.acceptLoss ? ['ACCEPTLOSS'] : [])];
-    return reportErrors(() => runChange(order, flags, { command: 'TORC.DC', moreText: dcPlanText }));
+    return reportErrors(() => runMembershipChange(order, flags, { command: 'TORC.DC', moreText: dcPlanText }));
   });
 }
 
@@ -65,7 +69,13 @@ async function list(flags: DcFlags): Promise<number> {
   return 0;
 }
 
-function dcPlanText({ copies, fenced, atRisk, stranded, replacesVoters }: DcPlan & PlanWithEstimate): string {
+function dcPlanText({
+  copies,
+  fenced,
+  atRisk,
+  stranded,
+  replacesVoters,
+}: DatacenterChangePlan & ChangePlanWithDuration): string {
   const lost = `${colourText('red', 'loss:')} ${countText(atRisk, 'partition')} may lose acknowledged writes; add --accept-loss to proceed.`;
   const lines = [
     ...copies.flatMap(({ placementClass, before, after }) =>

@@ -4,7 +4,7 @@ import type { BatchResult } from '@torc/client/api/store';
 import { Command } from 'commander';
 import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
-import { errorLine, EXIT_FAILED, withStoreConnection } from '../keys/with-store.ts';
+import { formatErrorLine, EXIT_FAILED, withStoreConnection } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
@@ -51,7 +51,7 @@ interface Outcome {
 }
 
 function outcomeOf(result: BatchResult): Outcome {
-  if (result.do === 'failed') return { outcome: 'failed', error: errorLine(result.error) };
+  if (result.do === 'failed') return { outcome: 'failed', error: formatErrorLine(result.error) };
   return { outcome: result.do === 'delete' && result.removed ? 'deleted' : 'absent' };
 }
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
-import { logNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
+import { logSegmentNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import { Command, Option } from 'commander';
 import { DevCluster, type DevFlags } from '../dev/dev-cluster.ts';
 import { DEV_HTTP_PORT } from '../dev/dev-http.ts';
@@ -97,7 +97,7 @@ function addOptions(command: Command): void {
 function directoryProblem(data: string): string | undefined {
   const standaloneDirectory = join(data, STANDALONE_DIRECTORY);
   const names = namesIn(standaloneDirectory);
-  if (manifestNumbers(names).length === 0 && logNumbers(names).length === 0) return undefined;
+  if (manifestNumbers(names).length === 0 && logSegmentNumbers(names).length === 0) return undefined;
   return (
     `${standaloneDirectory} holds the data of a standalone node from an earlier npm start, which torc dev cannot use. ` +
     `To serve that data, run "torc start --data ${standaloneDirectory}". To start an empty ring, move the directory away or choose another --data`

@@ -8,7 +8,7 @@ import { sendCommandToNode } from '../ask-node.ts';
 import { ExportFile } from '../export/export-file.ts';
 import { type ExportFormat, jsonLinesFormat, rdbFormat } from '../export/export-format.ts';
 import { ExportSource } from '../export/export-source.ts';
-import { Exporter, type ExportLoss, type ExportLossKind } from '../export/exporter.ts';
+import { Exporter, type ExportDataLoss, type ExportDataLossKind } from '../export/exporter.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { connectToStore, EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
@@ -29,9 +29,9 @@ interface Report {
   keys: number;
   libraries: number;
   bytes: number;
-  readonly lossCounts: Partial<Record<ExportLossKind, number>>;
+  readonly lossCounts: Partial<Record<ExportDataLossKind, number>>;
   /** The first `MAX_REPORTED_LOSSES`. Standard error has all of them. */
-  readonly losses: { kind: ExportLossKind; db: number | null; key: JsonBytes | null; detail: string }[];
+  readonly losses: { kind: ExportDataLossKind; db: number | null; key: JsonBytes | null; detail: string }[];
   /** The first keys that are in the file, but that not every server can read. */
   readonly warnings: { db: number; key: JsonBytes; detail: string }[];
 }
@@ -146,7 +146,7 @@ async function estimateKeys(flags: NodeConnectionFlags, dbs: readonly number[]):
 }
 
 /** Returns the line for standard error. */
-function addLoss({ lossCounts, losses }: Report, { kind, key, detail }: ExportLoss): string {
+function addLoss({ lossCounts, losses }: Report, { kind, key, detail }: ExportDataLoss): string {
   lossCounts[kind] = (lossCounts[kind] ?? 0) + 1;
   if (losses.length < MAX_REPORTED_LOSSES) {
     losses.push({ kind, db: key?.db ?? null, key: key === undefined ? null : toJsonBytes(key.name), detail });
@@ -154,7 +154,7 @@ function addLoss({ lossCounts, losses }: Report, { kind, key, detail }: ExportLo
   return key === undefined ? detail : `key ${quoteBytes(key.name)} in database ${key.db}: ${detail}`;
 }
 
-const LOSS_TEXTS: Readonly<Record<ExportLossKind, (keys: string, count: number) => string>> = {
+const LOSS_TEXTS: Readonly<Record<ExportDataLossKind, (keys: string, count: number) => string>> = {
   'field-expiries': (keys) => `the field expiries of ${keys}`,
   siblings: (keys) => `the older siblings of ${keys}`,
   libraries: () => 'the function libraries',
@@ -166,7 +166,7 @@ const LOSS_TEXTS: Readonly<Record<ExportLossKind, (keys: string, count: number) 
 function summaryText(path: string, { keys, libraries, bytes, lossCounts }: Report): string {
   const code = libraries === 0 ? '' : ` and ${libraries} function ${libraries === 1 ? 'library' : 'libraries'}`;
   const lost = Object.entries(lossCounts).map(([kind, count]) =>
-    LOSS_TEXTS[kind as ExportLossKind](countText(count, 'key'), count),
+    LOSS_TEXTS[kind as ExportDataLossKind](countText(count, 'key'), count),
   );
   const rest = lost.length === 0 ? '' : `Left out: ${lost.join('; ')}.\n`;
   return `Exported ${countText(keys, 'key')}${code} to ${path} (${sizeText(bytes)}).\n${rest}`;

@@ -3,7 +3,7 @@ import process from 'node:process';
 import type { DamageError } from '@torc/base/errors';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { describeHolder, type LockHolder } from '@torc/server/directory/lock-holder';
-import { damagedMemberFiles, memberFileRemedy } from '@torc/server/directory/member-files';
+import { damagedMemberFiles, remedyForDamagedMemberFile } from '@torc/server/directory/member-files';
 import type { Finding } from '@torc/storage/inspect/findings';
 import { fsckDirectory, type FsckCounts, type FsckReport } from '@torc/storage/inspect/fsck';
 import { Command } from 'commander';
@@ -13,7 +13,7 @@ import { printJson } from '../print-json.ts';
 import type { ReadOnlyDisk } from '../read-only-disk.ts';
 import { countText, sizeText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
-import { colourText, byteProgressText, statusLine, type Colour } from '../terminal.ts';
+import { colourText, byteProgressText, createStatusLine, type Colour } from '../terminal.ts';
 
 interface FsckFlags {
   readonly json: boolean;
@@ -58,7 +58,7 @@ function fsck(directory: string, disk: ReadOnlyDisk, flags: FsckFlags, user: Loc
     );
     return EXIT_CANNOT_EXAMINE_DIRECTORY;
   }
-  const line = statusLine(flags.progress);
+  const line = createStatusLine(flags.progress);
   const data = fsckDirectory(disk, new NativeCompressor(), (done, total) =>
     line.show(() => byteProgressText(done, total)),
   );
@@ -84,7 +84,7 @@ function memberFinding({ path, offset, message }: DamageError): Finding {
     offset,
     detail: message.replace(/^.*? at byte \d+: /, ''),
     means: 'The file holds ring membership state, and the node will not start while it is damaged',
-    next: `${memberFileRemedy(path)}.`,
+    next: `${remedyForDamagedMemberFile(path)}.`,
   };
 }
 

@@ -4,7 +4,7 @@ import type { HotSpotReport } from '@torc/server/status';
 import { Command } from 'commander';
 import { formatHostPort } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
-import { type ClusterView, mergeReportedLeaders } from '@torc/server/health/cluster-view';
+import { type ClusterView, mergePartitionLeaderReports } from '@torc/server/health/cluster-view';
 import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
 import { integerParser } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
@@ -72,7 +72,7 @@ async function askHeat(endpoint: NodeEndpoint): Promise<HotSpotReport> {
 }
 
 function classesOf(view: ClusterView): PartitionLeaders[] {
-  const { classes, members } = mergeReportedLeaders(view);
+  const { classes, members } = mergePartitionLeaderReports(view);
   const names = new Map(members.map(({ actor, node }) => [actor, node]));
   return classes.map(({ name, leaders = [] }) => ({ name, leaders: leaders.map((actor) => names.get(actor)) }));
 }

@@ -4,7 +4,7 @@ import { DiskError } from '@torc/base/errors';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { describeHolder, type LockHolder } from '@torc/server/directory/lock-holder';
 import { SystemRandom } from '@torc/server/ports/random-system';
-import { logName, manifestName } from '@torc/storage/commit-log/names';
+import { logSegmentFileName, manifestName } from '@torc/storage/commit-log/names';
 import { inspectDirectory } from '@torc/storage/inspect/directory-report';
 import { newestManifest } from '@torc/storage/inspect/files';
 import type { InspectPorts } from '@torc/storage/inspect/inspect-ports';
@@ -17,7 +17,7 @@ import { integerParser } from '../flags/flag-values.ts';
 import { directoryText } from '../inspect-text/directory-text.ts';
 import { logText } from '../inspect-text/log-text.ts';
 import { manifestText } from '../inspect-text/manifest-text.ts';
-import { tableText } from '../inspect-text/table-text.ts';
+import { sstableReportText } from '../inspect-text/table-text.ts';
 import { EXIT_DAMAGED, EXIT_CANNOT_EXAMINE_DIRECTORY, dataDirectoryCommandAction, EXIT_NO_DAMAGE } from '../offline.ts';
 import { printJson } from '../print-json.ts';
 import type { ReadOnlyDisk } from '../read-only-disk.ts';
@@ -82,7 +82,7 @@ function inspect(directory: string, disk: ReadOnlyDisk, flags: InspectFlags, use
     return showTable(ports, flags, flags.table);
   }
   if (flags.log !== undefined) {
-    requireFile(disk, logName(flags.log));
+    requireFile(disk, logSegmentFileName(flags.log));
     const report = inspectLog(disk, flags.log, { entries: flags.entries });
     return show(flags, report, logText, logIsDamaged(report));
   }
@@ -110,7 +110,7 @@ function showTable(ports: InspectPorts, flags: InspectFlags, number: number): nu
   const contents = newest === undefined ? undefined : inspectManifest(ports.disk, newest).contents;
   const options = { blocks: Number.POSITIVE_INFINITY, probes: TABLE_PROBES, entries: flags.entries };
   const report = inspectTable(ports, number, options, contents);
-  return show(flags, report, (shown) => tableText(shown, contents?.tables.get(number)), tableIsDamaged(report));
+  return show(flags, report, (shown) => sstableReportText(shown, contents?.tables.get(number)), tableIsDamaged(report));
 }
 
 function show<R>(flags: InspectFlags, report: R, text: (report: R) => string, isDamaged: boolean): number {

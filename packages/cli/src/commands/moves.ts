@@ -1,7 +1,7 @@
 /** `torc moves`: lists membership changes, shows the log of one, or pauses, resumes or cancels it. */
 import process from 'node:process';
 import { Command } from 'commander';
-import type { ChangeStatus } from '@torc/server/status';
+import type { MembershipChangeStatus } from '@torc/server/status';
 import { fetchJsonOrRefusal, ChangePoller } from '../membership-changes/ask-changes.ts';
 import {
   changesTable,
@@ -11,7 +11,7 @@ import {
   changeStateText,
 } from '../membership-changes/change-text.ts';
 import { waitForChanges } from '../membership-changes/wait-for-changes.ts';
-import { reportRefusal } from '../membership-changes/run-change.ts';
+import { reportRefusal } from '../membership-changes/run-membership-change.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
@@ -69,7 +69,7 @@ async function show(id: string | undefined, flags: MovesFlags): Promise<number> 
 }
 
 async function steer(action: string, id: string, flags: MovesFlags): Promise<number> {
-  const steered = await fetchJsonOrRefusal<ChangeStatus>(flags, 'TORC.CHANGE', action, id);
+  const steered = await fetchJsonOrRefusal<MembershipChangeStatus>(flags, 'TORC.CHANGE', action, id);
   if ('refused' in steered) return reportRefusal(steered, flags.json);
   const [change = steered] = await awaited(new ChangePoller(flags), [steered], flags);
   if (flags.json) printJson({ changes: [change] });
@@ -79,9 +79,9 @@ async function steer(action: string, id: string, flags: MovesFlags): Promise<num
 
 async function awaited(
   list: ChangePoller,
-  changes: readonly ChangeStatus[],
+  changes: readonly MembershipChangeStatus[],
   { wait }: MovesFlags,
-): Promise<readonly ChangeStatus[]> {
+): Promise<readonly MembershipChangeStatus[]> {
   if (!wait) return changes;
   await list.discoverMembers();
   return waitForChanges(list, changes);

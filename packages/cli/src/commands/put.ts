@@ -3,7 +3,7 @@ import process from 'node:process';
 import { TorcError } from '@torc/client/api/errors';
 import { Context } from '@torc/client/api/context';
 import type { PutOptions } from '@torc/client/api/store';
-import { LARGEST_VALUE_BYTES } from '@torc/server/serve-defaults';
+import { MAX_CONFIGURABLE_VALUE_BYTES } from '@torc/server/serve-defaults';
 import { Command, InvalidArgumentError } from 'commander';
 import { toJsonBytes } from '@torc/server/bytes-text';
 import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
@@ -82,8 +82,8 @@ async function standardInput(): Promise<Uint8Array> {
   for await (const chunk of process.stdin as AsyncIterable<Buffer>) {
     chunks.push(chunk);
     size += chunk.length;
-    if (size <= LARGEST_VALUE_BYTES) continue;
-    const limitText = sizeText(LARGEST_VALUE_BYTES);
+    if (size <= MAX_CONFIGURABLE_VALUE_BYTES) continue;
+    const limitText = sizeText(MAX_CONFIGURABLE_VALUE_BYTES);
     throw new TorcError(
       'invalid',
       `standard input exceeds the maximum value size of ${limitText}: nothing was written`,

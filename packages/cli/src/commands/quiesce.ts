@@ -6,7 +6,7 @@ import type { QuiesceStatus } from '@torc/server/status';
 import { fetchJsonOrRefusal } from '../membership-changes/ask-changes.ts';
 import { utcTimeText } from '../membership-changes/change-text.ts';
 import { MEMBER_ARGUMENT_HELP, resolveMemberName } from '../membership-changes/member-name.ts';
-import { reportRefusal } from '../membership-changes/run-change.ts';
+import { reportRefusal } from '../membership-changes/run-membership-change.ts';
 import { progressLine } from '../convergence/progress.ts';
 import { parseDuration } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';

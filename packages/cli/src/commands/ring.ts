@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { mergeReportedLeaders } from '@torc/server/health/cluster-view';
+import { mergePartitionLeaderReports } from '@torc/server/health/cluster-view';
 import { fetchNodeStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
@@ -47,7 +47,7 @@ async function ring({ host, port, credentials, json }: NodeConnectionFlags): Pro
   // Query all members to learn every partition's leader. One member knows the leaders only of the partitions that it
   // replicates.
   const view = seen.leaders === undefined ? undefined : await fetchClusterView(asked, credentials);
-  const found = view === undefined ? seen : mergeReportedLeaders(view);
+  const found = view === undefined ? seen : mergePartitionLeaderReports(view);
   if (json) printJson({ ring: found, places, balance: Object.fromEntries(replicaBalanceOf(found)) });
   else process.stdout.write(ringText(found));
   return 0;

@@ -4,7 +4,7 @@ import { endpointText } from '@torc/base/address';
 import { raiseInliningLimits } from '@torc/server/process/inlining-limits';
 import { NodeLog } from '@torc/server/log/node-log';
 import { formCluster } from '@torc/server/join/form-cluster';
-import { PEER_PORT_OFFSET, type ListedMember } from '@torc/server/settings/peer-list';
+import { PEER_PORT_OFFSET, type PeerListEntry } from '@torc/server/settings/peer-list';
 import { TorcServer, type ServeOptions } from '@torc/server/server';
 import { keepHeapSmall } from '@torc/server/process/small-heap';
 import { LostDirectoryError } from '@torc/server/directory/directory-lock-guard';
@@ -41,7 +41,7 @@ export async function startNode(options: ServeOptions, forming: RingFormation | 
   const tlsPort = options.tlsPort === undefined || options.tlsPort === port ? '' : ` or ${options.tlsPort}`;
   await run(dataDirectory, `${ports}${tlsPort}`, async (stopped, found) => {
     if (forming === undefined) return serve(peering ? { ...options, peering: { ...peering, ...found } } : options);
-    const waits = ({ node, host, respPort }: ListedMember): void => {
+    const waits = ({ node, host, respPort }: PeerListEntry): void => {
       process.stdout.write(`torc forming resp=${endpointText({ host, port: respPort })} node=${node}\n`);
     };
     const formed = await formCluster({ ...options, ...forming, log: new NodeLog(logger), waits }, stopped);

@@ -3,7 +3,7 @@ import process from 'node:process';
 import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { standaloneProblems, ringProblems } from '@torc/server/health/problems';
-import { unshardedBottleneckWarnings } from '@torc/server/health/database-text';
+import { unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { replicationBacklogOf } from '@torc/server/health/replication-backlog';
 import { fetchNodeStatus } from '../ask-node.ts';
 import { reportErrors } from '../keys/with-store.ts';
@@ -48,7 +48,7 @@ async function status({ host, port, credentials, json }: NodeConnectionFlags): P
             nodes,
             changes,
             pending: replicationBacklogOf(view),
-            limits: unshardedBottleneckWarnings(view),
+            limits: unshardedDatabaseWarnings(view),
             problems,
           },
     );

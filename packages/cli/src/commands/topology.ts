@@ -3,7 +3,7 @@ import process from 'node:process';
 import { Argument, Command } from 'commander';
 import { formatHostPort } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
-import type { TopologyHistory, VotersReport } from '@torc/server/status';
+import type { TopologyHistory, VoterRecoveryReport } from '@torc/server/status';
 import { sendCommandToNode } from '../ask-node.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
@@ -57,7 +57,7 @@ async function history(flags: TopologyFlags): Promise<number> {
 }
 
 async function recover(flags: TopologyFlags): Promise<number> {
-  const report = JSON.parse(await askMember(flags, 'TORC.VOTERS')) as VotersReport;
+  const report = JSON.parse(await askMember(flags, 'TORC.VOTERS')) as VoterRecoveryReport;
   if (!flags.json) process.stdout.write(votersText(report));
   const isTried = flags.acceptLoss && report.verdict === 'possible';
   // Send the node the list of unreachable members that was shown to the user. The node appoints new voters only if that
@@ -68,7 +68,7 @@ async function recover(flags: TopologyFlags): Promise<number> {
   return recovered || (report.verdict === 'needless' && !flags.acceptLoss) ? 0 : 1;
 }
 
-function outcomeText({ verdict }: VotersReport, isAccepted: boolean, recovered: boolean): string {
+function outcomeText({ verdict }: VoterRecoveryReport, isAccepted: boolean, recovered: boolean): string {
   if (recovered) return 'The new voters have taken over.\n';
   if (verdict !== 'possible') return isAccepted ? 'Refused: nothing was changed.\n' : '';
   if (isAccepted)
@@ -99,7 +99,7 @@ function historyText({ epoch, voters, isAgreed, changes }: TopologyHistory): str
   return `Epoch ${epoch}. Voters: ${voters.join(', ')}.\n${rows.length === 0 ? '' : renderTable(rows)}`;
 }
 
-function votersText(report: VotersReport): string {
+function votersText(report: VoterRecoveryReport): string {
   const lists = [
     ['Voters', report.voters],
     ['Unreachable', report.silent],
@@ -109,7 +109,7 @@ function votersText(report: VotersReport): string {
   return `${[...lines, verdictOf(report)].join('\n')}\n`;
 }
 
-function verdictOf({ verdict, silent, newVoters }: VotersReport): string {
+function verdictOf({ verdict, silent, newVoters }: VoterRecoveryReport): string {
   switch (verdict) {
     case 'needless':
       return 'Nothing to recover: enough voters are reachable to change the topology.';

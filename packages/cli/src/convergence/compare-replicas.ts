@@ -5,9 +5,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { groupBy } from '@torc/base/group-by';
 import { AskError } from '@torc/server/net/ask-server';
-import type { FollowerReport, PartitionReport } from '@torc/server/convergence';
+import type { FollowerComparisonReport, PartitionComparisonReport } from '@torc/server/convergence';
 import { ErrorReply } from '@torc/wire/resp/reply';
-import { type ClusterView, mergeReportedLeaders } from '@torc/server/health/cluster-view';
+import { type ClusterView, mergePartitionLeaderReports } from '@torc/server/health/cluster-view';
 import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
 
@@ -31,7 +31,7 @@ export interface PartitionComparison {
    * The followers that were found to differ from the leader, each with the name of the leader that it was compared
    * with. An entry stays in this list after the follower has been repaired.
    */
-  readonly differences: (FollowerReport & { readonly leader: string })[];
+  readonly differences: (FollowerComparisonReport & { readonly leader: string })[];
   /** Followers that the latest comparison had to skip. */
   skipped: readonly string[];
 }
@@ -81,7 +81,7 @@ function byLeader(
   view: ClusterView,
   results: Iterable<PartitionComparison>,
 ): ReadonlyMap<string, readonly PartitionComparison[]> {
-  const { classes, members } = mergeReportedLeaders(view);
+  const { classes, members } = mergePartitionLeaderReports(view);
   return groupBy([...results], ({ placementClass, partition }) => {
     const leader = classes.find(({ name }) => name === placementClass)?.leaders?.[partition];
     const node = members.find(({ actor }) => actor === leader)?.node ?? '';
@@ -110,9 +110,10 @@ async function compareOne(
       'upgrade every member to a release that can compare replicas',
     );
   if (!(reply instanceof Uint8Array)) return false;
-  const { isLeader, followers } = JSON.parse(Buffer.from(reply).toString('utf8')) as PartitionReport;
+  const { isLeader, followers } = JSON.parse(Buffer.from(reply).toString('utf8')) as PartitionComparisonReport;
   const differing = followers.filter(({ verdict }) => verdict === 'differs');
-  const isNew = ({ node }: FollowerReport): boolean => !result.differences.some((known) => known.node === node);
+  const isNew = ({ node }: FollowerComparisonReport): boolean =>
+    !result.differences.some((known) => known.node === node);
   result.differences.push(...differing.filter(isNew).map((follower) => ({ ...follower, leader })));
   result.skipped = followers.filter(({ verdict }) => verdict === 'unknown').map(({ node }) => node);
   result.verdict = differing.length > 0 ? 'differs' : isLeader && result.skipped.length === 0 ? 'equal' : 'unknown';

@@ -1,12 +1,12 @@
 /** Shows progress on standard error: one line that is updated in place on a terminal, periodic lines otherwise. */
 import process from 'node:process';
-import { type StatusLine, statusLine } from '../terminal.ts';
+import { type StatusLine, createStatusLine } from '../terminal.ts';
 
 const LINE_EVERY_MS = 2000;
 const BAR_WIDTH = 30;
 
 export function progressLine(): StatusLine {
-  if (process.stderr.isTTY) return statusLine();
+  if (process.stderr.isTTY) return createStatusLine();
   let [shownMs, last] = [performance.now(), ''];
   return {
     show(text) {

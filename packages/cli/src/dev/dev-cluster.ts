@@ -12,14 +12,14 @@ import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { liveHolderPid } from '@torc/server/directory/lock-holder';
 import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
-import { MembershipError, requireNotRemoved } from '@torc/server/join/peer-network';
+import { MembershipError, requireNotRemovedFromRing } from '@torc/server/join/peer-network';
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 import { setExitCode } from '../exit.ts';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
 import { httpPortArgsForNode, type HttpFlags } from './dev-http.ts';
-import { layoutArguments, type LayoutFlags } from './dev-layouts.ts';
+import { shardingArgsForNode, type ShardingFlags } from './dev-layouts.ts';
 
-export interface DevFlags extends HttpFlags, LayoutFlags {
+export interface DevFlags extends HttpFlags, ShardingFlags {
   readonly nodes: number;
   readonly shards: number;
   readonly data: string;
@@ -71,7 +71,7 @@ export class DevCluster {
     const hostOf = (i: number): string => (shards === 1 ? '' : `/host=h${Math.floor(i / shards) + 1}`);
     const peers = names.map((name, i) => `${name}=127.0.0.1:${port + i + PEER_PORT_OFFSET}${hostOf(i)}`).join(',');
     const directories = names.map((name) => join(data, name));
-    const founding = ['--peers', peers, ...layoutArguments(this.#flags, directories, peers)];
+    const founding = ['--peers', peers, ...shardingArgsForNode(this.#flags, directories, peers)];
     const http = await Promise.all(names.map((_, i) => httpPortArgsForNode(this.#flags, i)));
     for (const signal of ['SIGTERM', 'SIGINT', 'SIGHUP'] as const) process.on(signal, () => this.#stop());
     for (const [i, name] of names.entries()) {
@@ -167,7 +167,7 @@ export class DevCluster {
  */
 function wasRemoved(directory: string): boolean {
   try {
-    requireNotRemoved(new ReadOnlyDisk(directory));
+    requireNotRemovedFromRing(new ReadOnlyDisk(directory));
     return false;
   } catch (error) {
     return error instanceof MembershipError;

@@ -2,11 +2,11 @@
 import { existsSync } from 'node:fs';
 import { databaseListText } from '@torc/server/settings/database-list';
 import { LEGACY_SHARDING_LAYOUTS } from '@torc/server/join/sharding-layout-candidates';
-import { expectedMembership, parsePeerList } from '@torc/server/settings/peer-list';
+import { membershipFromPeerList, parsePeerList } from '@torc/server/settings/peer-list';
 import { readClusterId } from '@torc/server/join/peer-network';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
 
-export interface LayoutFlags {
+export interface ShardingFlags {
   readonly sharded?: string;
   readonly unsharded?: string;
 }
@@ -15,10 +15,10 @@ export interface LayoutFlags {
  * A ring that was created with an earlier default gets the flags for that default. Otherwise two nodes whose
  * directories were deleted could create a second ring before they find the third.
  */
-export function layoutArguments(flags: LayoutFlags, directories: readonly string[], peers: string): string[] {
+export function shardingArgsForNode(flags: ShardingFlags, directories: readonly string[], peers: string): string[] {
   const ids = directories.filter(existsSync).map((directory) => readClusterId(new ReadOnlyDisk(directory)));
   const earlier = LEGACY_SHARDING_LAYOUTS.find((layouts) =>
-    ids.includes(expectedMembership(parsePeerList(peers), '', false, layouts).clusterId),
+    ids.includes(membershipFromPeerList(parsePeerList(peers), '', false, layouts).clusterId),
   );
   const { sharded, unsharded } =
     earlier === undefined ? flags : { sharded: 'none', unsharded: databaseListText(earlier.unsharded) };

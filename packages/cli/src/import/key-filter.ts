@@ -6,7 +6,7 @@ import { createHash } from 'node:crypto';
 import type { CollectionItemsEvent, RdbEvent, RdbKey, SkippedKey } from '@torc/rdb/events';
 import { sizeText } from '../table.ts';
 import { DATABASE_COUNT, type DatabaseMap } from './database-map.ts';
-import type { ImportKey, KeySink, OptionalPromise } from './key-sink.ts';
+import type { KeyToImport, KeySink, BackpressurePromise } from './key-sink.ts';
 import type { ImportTally } from './tally.ts';
 
 const MAX_KEY_BYTES = 64 * 1024;
@@ -25,7 +25,7 @@ export class KeyFilter {
   /** The hash of the latest library with each first line. The masters of a cluster normally all have the same ones. */
   readonly #libraryHashes = new Map<string, string>();
   /** The collection that the sink is receiving. */
-  #open: ImportKey | undefined;
+  #open: KeyToImport | undefined;
   /** Whether the rest of the current collection is ignored. */
   #isSkipping = false;
   #hasContent = false;
@@ -65,7 +65,7 @@ export class KeyFilter {
     }
   }
 
-  #accept(event: RdbEvent): OptionalPromise {
+  #accept(event: RdbEvent): BackpressurePromise {
     switch (event.kind) {
       case 'header':
       case 'aux':
@@ -88,7 +88,7 @@ export class KeyFilter {
     }
   }
 
-  #library(code: Uint8Array): OptionalPromise {
+  #library(code: Uint8Array): BackpressurePromise {
     const title = Buffer.from(code.subarray(0, code.indexOf(0x0a))).toString('latin1');
     const hash = createHash('sha256').update(code).digest('hex');
     if (this.#libraryHashes.get(title) === hash) return undefined;
@@ -97,7 +97,7 @@ export class KeyFilter {
     return this.#sink.library(code);
   }
 
-  #key(event: RdbEvent & { readonly kind: 'string' | 'begin' }): OptionalPromise {
+  #key(event: RdbEvent & { readonly kind: 'string' | 'begin' }): BackpressurePromise {
     const db = this.#databases.targetOf(event.key.db);
     const opening = this.#ensureOpen(db);
     if (opening !== undefined) return opening.then(() => this.#key(event));
@@ -105,7 +105,7 @@ export class KeyFilter {
     if (db === undefined) return undefined;
     const { db: sourceDb, name, expiresAtMs } = event.key;
     const type = event.kind === 'begin' ? event.type : 'string';
-    const key: ImportKey = { db, sourceDb, name, type, expiresAtMs, sizeBytes: name.length, state: 'reading' };
+    const key: KeyToImport = { db, sourceDb, name, type, expiresAtMs, sizeBytes: name.length, state: 'reading' };
     const problem = problemOf(key);
     if (expiresAtMs !== undefined && expiresAtMs <= Date.now()) {
       this.#tally.expired += 1;
@@ -128,13 +128,13 @@ export class KeyFilter {
     return this.#sink.string(key, event.value);
   }
 
-  #ensureOpen(db: number | undefined): OptionalPromise {
+  #ensureOpen(db: number | undefined): BackpressurePromise {
     if (db === undefined || db >= DATABASE_COUNT || this.#openDatabases.has(db)) return undefined;
     this.#openDatabases.add(db);
     return this.#sink.openDatabase(db);
   }
 
-  #content(key: ImportKey, whole: CollectionItemsEvent): OptionalPromise {
+  #content(key: KeyToImport, whole: CollectionItemsEvent): BackpressurePromise {
     const event = withoutExpiredFields(whole);
     if (event === undefined) return undefined;
     if (key.state === 'failed' || !this.#contentFits(key, event)) {
@@ -146,7 +146,7 @@ export class KeyFilter {
     return this.#sink.content(key, event);
   }
 
-  #contentFits(key: ImportKey, event: CollectionItemsEvent): boolean {
+  #contentFits(key: KeyToImport, event: CollectionItemsEvent): boolean {
     const fits = (bytes: Uint8Array): boolean => this.#fits(key, bytes);
     switch (event.kind) {
       case 'elements':
@@ -164,7 +164,7 @@ export class KeyFilter {
   }
 
   /** Adds a value to the size of its key, or reports the key. */
-  #fits(key: ImportKey, { length }: Uint8Array): boolean {
+  #fits(key: KeyToImport, { length }: Uint8Array): boolean {
     key.sizeBytes += length;
     if (length <= this.#maxValueBytes) return true;
     const limit = `the target's --max-value-bytes is ${sizeText(this.#maxValueBytes)}`;
@@ -172,7 +172,7 @@ export class KeyFilter {
     return false;
   }
 
-  #end(): OptionalPromise {
+  #end(): BackpressurePromise {
     const key = this.#takeOpen();
     if (key === undefined) return undefined;
     if (!this.#hasContent) {
@@ -183,7 +183,7 @@ export class KeyFilter {
     return this.#sink.end(key);
   }
 
-  #skipped({ key, detail }: SkippedKey): OptionalPromise {
+  #skipped({ key, detail }: SkippedKey): BackpressurePromise {
     if (this.#open !== undefined) this.#tally.fail(this.#open, `skipped: it has ${detail}`);
     else if (!this.#isSkipping) this.#report(key, `skipped: it has ${detail}`);
     const open = this.#takeOpen();
@@ -191,7 +191,7 @@ export class KeyFilter {
   }
 
   /** Leaves the current collection, and returns it if the sink still expects its `end` or `abort`. */
-  #takeOpen(): ImportKey | undefined {
+  #takeOpen(): KeyToImport | undefined {
     const open = this.#open;
     this.#open = undefined;
     this.#isSkipping = false;
@@ -207,7 +207,7 @@ export class KeyFilter {
 }
 
 /** Returns the reason why the target cannot have a key of this name, if there is one. */
-function problemOf({ db, name }: ImportKey): string | undefined {
+function problemOf({ db, name }: KeyToImport): string | undefined {
   if (db >= DATABASE_COUNT) return 'Torc has databases 0 to 15; choose one with --map';
   return name.length > MAX_KEY_BYTES ? 'the key is longer than 64 KiB' : undefined;
 }

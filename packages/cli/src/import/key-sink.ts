@@ -3,7 +3,7 @@ import type { CollectionType, CollectionItemsEvent } from '@torc/rdb/events';
 
 export type KeyType = CollectionType | 'string';
 
-export interface ImportKey {
+export interface KeyToImport {
   /** The database in the target. */
   readonly db: number;
   readonly sourceDb: number;
@@ -17,20 +17,20 @@ export interface ImportKey {
 }
 
 /** A promise is returned only when the caller must wait, because a promise for each key would be slow. */
-export type OptionalPromise = Promise<void> | undefined;
+export type BackpressurePromise = Promise<void> | undefined;
 
 /** Each `begin` is followed by its `content`, and then by `end` or `abort`. */
 export interface KeySink {
   /** Precedes the first key of each database. */
   openDatabase(db: number): Promise<void>;
   library(code: Uint8Array): Promise<void>;
-  string(key: ImportKey, value: Uint8Array): OptionalPromise;
-  begin(key: ImportKey): void;
-  content(key: ImportKey, event: CollectionItemsEvent): OptionalPromise;
-  end(key: ImportKey): OptionalPromise;
-  abort(key: ImportKey): OptionalPromise;
+  string(key: KeyToImport, value: Uint8Array): BackpressurePromise;
+  begin(key: KeyToImport): void;
+  content(key: KeyToImport, event: CollectionItemsEvent): BackpressurePromise;
+  end(key: KeyToImport): BackpressurePromise;
+  abort(key: KeyToImport): BackpressurePromise;
   /** Reports a key that is expired or empty. If it had a `begin`, this follows its `abort`. */
-  omit(key: ImportKey): OptionalPromise;
+  omit(key: KeyToImport): BackpressurePromise;
   /** Resolves when everything so far has been processed. More keys may follow. */
   drain(): Promise<void>;
 }

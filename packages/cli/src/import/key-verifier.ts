@@ -6,7 +6,7 @@ import { entryIdText } from '@torc/rdb/entry-id';
 import type { CollectionType, CollectionItemsEvent, HashField, PendingEntry, StreamEntry } from '@torc/rdb/events';
 import type { Reply } from '@torc/wire/resp/reply';
 import { functionLibraryLabel } from './import-text.ts';
-import type { ImportKey, KeySink, OptionalPromise } from './key-sink.ts';
+import type { KeyToImport, KeySink, BackpressurePromise } from './key-sink.ts';
 import type { ImportTally } from './tally.ts';
 import type { CommandArgument } from './target/command-buffer.ts';
 import { RequestPipeline } from './target/request-pipeline.ts';
@@ -14,7 +14,7 @@ import type { ImportTarget } from './target/target.ts';
 
 /** One read, and the test of its reply. */
 interface Probe {
-  readonly key: ImportKey;
+  readonly key: KeyToImport;
   /** Describes the difference if the test fails. The test may change it. */
   readonly problem: string;
   readonly matches: (reply: Reply) => boolean;
@@ -88,7 +88,7 @@ export class KeyVerifier implements KeySink {
     this.#tally.report(undefined, `the library ${functionLibraryLabel(code)} differs, or the target lacks it`);
   }
 
-  string(key: ImportKey, value: Uint8Array): OptionalPromise {
+  string(key: KeyToImport, value: Uint8Array): BackpressurePromise {
     this.begin();
     this.#expectKey(key);
     this.#probe(key, 'the value', ['GET', key.name], (reply) => isEqual(reply, value));
@@ -103,7 +103,7 @@ export class KeyVerifier implements KeySink {
     this.#groupTotals = { groups: 0, consumers: 0, pending: 0 };
   }
 
-  content(key: ImportKey, event: CollectionItemsEvent): OptionalPromise {
+  content(key: KeyToImport, event: CollectionItemsEvent): BackpressurePromise {
     const { name } = key;
     // A collection without content is not imported, so only its first content shows that the target must have it.
     this.#expected ??= this.#expectKey(key);
@@ -136,7 +136,7 @@ export class KeyVerifier implements KeySink {
     return this.#pipeline.pace();
   }
 
-  end(key: ImportKey): OptionalPromise {
+  end(key: KeyToImport): BackpressurePromise {
     if (key.type !== 'string') {
       const [length, expiryMs] = [this.#length, this.#firstFieldExpiryMs];
       const matches = (reply: Reply): boolean => reply === length || (Number(reply) < length && hasPassed(expiryMs));
@@ -146,11 +146,11 @@ export class KeyVerifier implements KeySink {
     return this.#pipeline.pace();
   }
 
-  abort(): OptionalPromise {
+  abort(): BackpressurePromise {
     return this.#pipeline.pace();
   }
 
-  omit(): OptionalPromise {
+  omit(): BackpressurePromise {
     return undefined;
   }
 
@@ -159,7 +159,7 @@ export class KeyVerifier implements KeySink {
   }
 
   /** Checks that the target has the key, with its expiry. One command does both, which halves the work for strings. */
-  #expectKey(key: ImportKey): ExpectedKey {
+  #expectKey(key: KeyToImport): ExpectedKey {
     const expected: ExpectedKey = { lastFieldExpiryMs: undefined };
     this.keyCounts.set(key.db, (this.keyCounts.get(key.db) ?? 0) + 1);
     const probe = {
@@ -176,7 +176,7 @@ export class KeyVerifier implements KeySink {
     return expected;
   }
 
-  #elements(key: ImportKey, elements: readonly Uint8Array[]): void {
+  #elements(key: KeyToImport, elements: readonly Uint8Array[]): void {
     const first = this.#length;
     this.#length += elements.length;
     if (key.type === 'list') {
@@ -188,7 +188,7 @@ export class KeyVerifier implements KeySink {
     }
   }
 
-  #fields(key: ImportKey, fields: readonly HashField[], expected: ExpectedKey): void {
+  #fields(key: KeyToImport, fields: readonly HashField[], expected: ExpectedKey): void {
     this.#length += fields.length;
     for (const { expiresAtMs = Number.POSITIVE_INFINITY } of fields) {
       this.#firstFieldExpiryMs = Math.min(this.#firstFieldExpiryMs, expiresAtMs);
@@ -204,14 +204,14 @@ export class KeyVerifier implements KeySink {
     this.#probe(key, "a field's expiry", words, hasExpiries);
   }
 
-  #entries(key: ImportKey, entries: readonly StreamEntry[]): void {
+  #entries(key: KeyToImport, entries: readonly StreamEntry[]): void {
     this.#length += entries.length;
     const expected = entries.map(({ id, strings }) => [entryIdText(id), strings] as const);
     const words = ['XRANGE', key.name, expected[0]?.[0] ?? '-', '+', 'COUNT', String(entries.length)];
     this.#probe(key, 'an entry', words, (reply) => isEqual(reply, expected));
   }
 
-  #pending(key: ImportKey, { id, deliveries }: PendingEntry): void {
+  #pending(key: KeyToImport, { id, deliveries }: PendingEntry): void {
     this.#groupTotals.pending += 1;
     const words = ['XPENDING', key.name, this.#group, entryIdText(id), entryIdText(id), '1', this.#consumer];
     const matches = (reply: Reply): boolean => Number(itemsOf(itemsOf(reply)[0])[3]) === Number(deliveries);
@@ -219,7 +219,7 @@ export class KeyVerifier implements KeySink {
   }
 
   /** The target may have fewer consumers, because Redis does not replicate every consumer that has read nothing. */
-  #expectNoOtherGroups(key: ImportKey, totals: GroupTotals): void {
+  #expectNoOtherGroups(key: KeyToImport, totals: GroupTotals): void {
     const matches = (reply: Reply): boolean => {
       const groups = itemsOf(reply);
       const sumOf = (name: string): number =>
@@ -237,7 +237,7 @@ export class KeyVerifier implements KeySink {
   }
 
   #probe(
-    key: ImportKey,
+    key: KeyToImport,
     problem: string,
     [name = '', ...args]: readonly CommandArgument[],
     matches: Probe['matches'],

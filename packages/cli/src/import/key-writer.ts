@@ -12,7 +12,7 @@ import { entryIdText } from '@torc/rdb/entry-id';
 import type { CollectionItemsEvent, HashField, PendingEntry } from '@torc/rdb/events';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { functionLibraryLabel } from './import-text.ts';
-import type { ImportKey, KeySink, OptionalPromise } from './key-sink.ts';
+import type { KeyToImport, KeySink, BackpressurePromise } from './key-sink.ts';
 import type { ImportTally } from './tally.ts';
 import type { CommandBuffer, CommandArgument } from './target/command-buffer.ts';
 import { RequestPipeline } from './target/request-pipeline.ts';
@@ -44,11 +44,11 @@ export class KeyWriter implements KeySink {
   readonly #databases: TargetDatabases;
   readonly #replaces: boolean;
   /** The subject of a request is its key; a deletion has none. */
-  readonly #pipeline: RequestPipeline<ImportKey | undefined>;
+  readonly #pipeline: RequestPipeline<KeyToImport | undefined>;
   #draft: Draft | undefined;
   /** Keys of which the target rejected a part. The other parts must be deleted. */
-  readonly #rejected: ImportKey[] = [];
-  readonly #withLostPending = new WeakSet<ImportKey>();
+  readonly #rejected: KeyToImport[] = [];
+  readonly #withLostPending = new WeakSet<KeyToImport>();
 
   /** With `replaces`, the target may have keys of its own, and its function libraries may be overwritten. */
   constructor(target: ImportTarget, tally: ImportTally, databases: TargetDatabases, replaces: boolean) {
@@ -75,7 +75,7 @@ export class KeyWriter implements KeySink {
     );
   }
 
-  string(key: ImportKey, value: Uint8Array): OptionalPromise {
+  string(key: KeyToImport, value: Uint8Array): BackpressurePromise {
     const commands = this.#pipeline.open(key, key.db, key.name);
     commands.begin('SET', key.expiresAtMs === undefined ? 2 : 4);
     commands.word(key.name);
@@ -88,7 +88,7 @@ export class KeyWriter implements KeySink {
     return this.#betweenKeys();
   }
 
-  begin(key: ImportKey): void {
+  begin(key: KeyToImport): void {
     const commands = this.#pipeline.open(key, key.db, key.name);
     const partStart = commands.end;
     this.#draft = { commands, partStart, partItems: 0, isFirstPart: true, length: 0, group: '', consumer: '' };
@@ -96,7 +96,7 @@ export class KeyWriter implements KeySink {
     commands.command('DEL', key.name);
   }
 
-  content(key: ImportKey, event: CollectionItemsEvent): OptionalPromise {
+  content(key: KeyToImport, event: CollectionItemsEvent): BackpressurePromise {
     const draft = this.#draft as Draft;
     if (draft.partItems >= PART_ITEMS || draft.commands.end - draft.partStart >= PART_BYTES) {
       return this.#nextPart(key, draft).then(() => this.content(key, event));
@@ -105,14 +105,14 @@ export class KeyWriter implements KeySink {
     return undefined;
   }
 
-  end(key: ImportKey): OptionalPromise {
+  end(key: KeyToImport): BackpressurePromise {
     const { commands } = this.#draft as Draft;
     if (key.expiresAtMs !== undefined) commands.command('PEXPIREAT', key.name, String(key.expiresAtMs));
     this.#closePart(commands);
     return this.#betweenKeys();
   }
 
-  abort(key: ImportKey): OptionalPromise {
+  abort(key: KeyToImport): BackpressurePromise {
     const { commands, isFirstPart } = this.#draft as Draft;
     if (isFirstPart) {
       // A key of the same name in the target stays as it is.
@@ -126,7 +126,7 @@ export class KeyWriter implements KeySink {
   }
 
   /** The source may have had the key before. That one is deleted, unless it could be the target's own. */
-  omit({ db, name }: ImportKey): OptionalPromise {
+  omit({ db, name }: KeyToImport): BackpressurePromise {
     if (!this.#replaces) this.delete(db, name);
     return this.#betweenKeys();
   }
@@ -143,7 +143,7 @@ export class KeyWriter implements KeySink {
     await this.#pipeline.drain();
   }
 
-  async #nextPart(key: ImportKey, draft: Draft): Promise<void> {
+  async #nextPart(key: KeyToImport, draft: Draft): Promise<void> {
     this.#closePart(draft.commands);
     await (key.type === 'stream' ? this.#pipeline.drain() : this.#pipeline.pace());
     draft.commands = this.#pipeline.open(key, key.db, key.name);
@@ -159,7 +159,7 @@ export class KeyWriter implements KeySink {
     this.#pipeline.close();
   }
 
-  #betweenKeys(): OptionalPromise {
+  #betweenKeys(): BackpressurePromise {
     if (this.#rejected.length > 0) this.#deleteRejected();
     return this.#pipeline.pace();
   }
@@ -168,7 +168,7 @@ export class KeyWriter implements KeySink {
     for (const { db, name } of this.#rejected.splice(0)) this.delete(db, name);
   }
 
-  #settle(key: ImportKey | undefined, reply: Reply, errors: readonly ErrorReply[], isRetry: boolean): void {
+  #settle(key: KeyToImport | undefined, reply: Reply, errors: readonly ErrorReply[], isRetry: boolean): void {
     if (key === undefined || key.state === 'failed') return;
     const error = errors.length === 0 ? undefined : errors.find(({ text }) => !(isRetry && ALREADY_WRITTEN.test(text)));
     if (error !== undefined) {
@@ -182,7 +182,7 @@ export class KeyWriter implements KeySink {
 }
 
 /** Appends the commands for an event, and returns the number of its items. */
-function writeContent(draft: Draft, { name, type }: ImportKey, event: CollectionItemsEvent): number {
+function writeContent(draft: Draft, { name, type }: KeyToImport, event: CollectionItemsEvent): number {
   const { commands } = draft;
   switch (event.kind) {
     case 'elements':

@@ -1,7 +1,7 @@
 /** Counts the keys of one pass over the source, and names each problem. The fields of the summary are public. */
 import { type JsonBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { stripControlCharacters } from './import-error.ts';
-import type { ImportKey, KeyType } from './key-sink.ts';
+import type { KeyToImport, KeyType } from './key-sink.ts';
 
 export interface KeyTypeCount {
   readonly db: number;
@@ -29,7 +29,7 @@ export interface ImportSummary {
   readonly problems: readonly ImportProblem[];
 }
 
-export type SourceKeyName = Pick<ImportKey, 'sourceDb' | 'name'>;
+export type SourceKeyName = Pick<KeyToImport, 'sourceDb' | 'name'>;
 
 const MAX_LISTED_PROBLEMS = 1000;
 const MAX_LISTED_KEY_BYTES = 4096;
@@ -48,14 +48,14 @@ export class ImportTally {
   }
 
   /** Counts a key that has been read to its end, unless it has already failed. */
-  count(key: ImportKey): void {
+  count(key: KeyToImport): void {
     if (key.state !== 'reading') return;
     key.state = 'counted';
     this.#add(key, 1);
   }
 
   /** Reports the first failure of a key, and takes the key out of the counts. */
-  fail(key: ImportKey, problem: string): void {
+  fail(key: KeyToImport, problem: string): void {
     if (key.state === 'failed') return;
     if (key.state === 'counted') this.#add(key, -1);
     key.state = 'failed';
@@ -80,7 +80,7 @@ export class ImportTally {
     return { keys, bytes, types, libraries, expired, problemCount, problems: this.#problems };
   }
 
-  #add({ db, type, sizeBytes }: ImportKey, sign: 1 | -1): void {
+  #add({ db, type, sizeBytes }: KeyToImport, sign: 1 | -1): void {
     const count = ((this.#counts[db] ??= {})[type] ??= { db, type, keys: 0, bytes: 0 });
     count.keys += sign;
     count.bytes += sign * sizeBytes;

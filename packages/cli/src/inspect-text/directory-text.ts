@@ -7,7 +7,7 @@ import { countText, numericCell, renderTable, sizeCell, sizeText, type TableRow 
 import { colourText } from '../terminal.ts';
 import { logSegmentTableRow } from './log-text.ts';
 import { manifestSummaryText } from './manifest-text.ts';
-import { codecsText, falsePositiveRateText } from './table-text.ts';
+import { compressionStatsText, falsePositiveRateText } from './table-text.ts';
 
 export function directoryText(directory: string, report: DirectoryReport): string {
   const { manifest, logs, others, totals } = report;
@@ -50,7 +50,7 @@ function tableRow(table: TableReport, placed: ManifestTable | undefined): TableR
     'BITS/KEY': filter && numericCell(filter.bitsPerKey.toFixed(1)),
     'FALSE POSITIVES': filter && falsePositiveRateText(filter),
     INDEX: sizeCell(meta?.indexBytes),
-    CODECS: data && codecsText(data),
+    CODECS: data && compressionStatsText(data),
     'FIRST KEY': meta && keyText(meta.firstKey),
     'LAST KEY': meta && keyText(meta.lastKey),
     STATE: stateOf(table, placed),

@@ -1,7 +1,7 @@
 /** Formats key ranges and entries for `torc inspect`. */
 import { printableText } from '@torc/base/bytes';
 import type { Sibling } from '@torc/base/record/record';
-import { COLLECTION_PAGE, TYPE_NAMES } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE_VALUE_TYPE, TYPE_NAMES } from '@torc/base/record/value-type';
 import type { DisplayEntry } from '@torc/storage/inspect/display-entry';
 import { keyText } from '@torc/storage/inspect/key-text';
 import type { KeyRange } from '@torc/storage/key';
@@ -13,7 +13,7 @@ export function keyRangesText(ranges: readonly KeyRange[]): string {
   return ranges.map(({ from, to }) => `${keyText(from)} to ${to === undefined ? 'the end' : keyText(to)}`).join(', ');
 }
 
-export function entriesText(entries: readonly DisplayEntry[]): string {
+export function storageEntriesText(entries: readonly DisplayEntry[]): string {
   if (entries.length === 0) return '';
   return `\n${renderTable(entries.map(entryRow))}`;
 }
@@ -36,7 +36,7 @@ function valueText(winner: Sibling | undefined, problem: string | undefined): st
   if (winner === undefined) return problem ?? '-';
   if (winner.tombstone === true) return 'tombstone';
   const { value, type, expiresAtMs } = winner;
-  if (type === COLLECTION_PAGE) return 'page';
+  if (type === COLLECTION_PAGE_VALUE_TYPE) return 'page';
   const text =
     type !== undefined
       ? `head of a ${TYPE_NAMES[type]}`

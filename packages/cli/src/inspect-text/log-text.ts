@@ -2,7 +2,7 @@
 import type { LogReport } from '@torc/storage/inspect/log-report';
 import { renderTable, sizeCell, type TableRow } from '../table.ts';
 import { colourText } from '../terminal.ts';
-import { entriesText } from './entries-text.ts';
+import { storageEntriesText } from './entries-text.ts';
 
 const ENDS: Readonly<Record<LogReport['end'], string>> = {
   closed: 'closed cleanly',
@@ -16,7 +16,7 @@ export function logText(log: LogReport): string {
   const malformed = log.malformed.map(
     ({ offset, detail }) => `${colourText('red', 'malformed')} at byte ${offset}: ${detail}\n`,
   );
-  return renderTable([logSegmentTableRow(log)]) + malformed.join('') + entriesText(log.entries);
+  return renderTable([logSegmentTableRow(log)]) + malformed.join('') + storageEntriesText(log.entries);
 }
 
 export function logSegmentTableRow(log: LogReport): TableRow {

@@ -4,31 +4,31 @@ import type { ManifestReport } from '@torc/storage/inspect/manifest-report';
 import {
   STATE_ACTOR_ID,
   STATE_BOOT_COUNT,
-  STATE_MAX_PEER_STAMP,
+  STATE_MAX_PEER_HLC_STAMP,
   STATE_FIRST_RETAINED_SEGMENT,
   STATE_LAST_BACKUP_MS,
-  STATE_LAYOUT_SWITCH,
-  STATE_STAMP_CEILING,
+  STATE_DB_LAYOUT_SWITCH_PROGRESS,
+  STATE_HLC_STAMP_CEILING,
   STATE_STORE_ID,
-  STATE_HAS_STRAY_KEYS,
-  STATE_LAST_BOOT_TRACKING_USAGE,
+  STATE_MAY_HAVE_OLD_LAYOUT_KEYS,
+  STATE_LAST_BOOT_WITH_DB_USE_TRACKED,
   STATE_EXPIRY_CLOCK_MS,
 } from '@torc/storage/state-variable-ids';
 import { countText, renderTable, sizeCell, sizeText } from '../table.ts';
 import { colourText } from '../terminal.ts';
 
 const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
-  [STATE_STAMP_CEILING, 'stamp ceiling'],
+  [STATE_HLC_STAMP_CEILING, 'stamp ceiling'],
   [STATE_BOOT_COUNT, 'boot'],
   [STATE_ACTOR_ID, 'actor'],
   [STATE_EXPIRY_CLOCK_MS, 'wall clock'],
-  [STATE_MAX_PEER_STAMP, 'highest peer stamp'],
+  [STATE_MAX_PEER_HLC_STAMP, 'highest peer stamp'],
   [STATE_FIRST_RETAINED_SEGMENT, 'log kept from segment'],
-  [STATE_HAS_STRAY_KEYS, 'may have keys of an earlier layout'],
+  [STATE_MAY_HAVE_OLD_LAYOUT_KEYS, 'may have keys of an earlier layout'],
   [STATE_LAST_BACKUP_MS, 'last backup (ms)'],
   [STATE_STORE_ID, 'store id for backups'],
-  [STATE_LAST_BOOT_TRACKING_USAGE, 'uses recorded up to boot'],
-  [STATE_LAYOUT_SWITCH, 'last switch of a layout'],
+  [STATE_LAST_BOOT_WITH_DB_USE_TRACKED, 'uses recorded up to boot'],
+  [STATE_DB_LAYOUT_SWITCH_PROGRESS, 'last switch of a layout'],
 ]);
 
 export function manifestText(report: ManifestReport): string {

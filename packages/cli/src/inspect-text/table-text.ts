@@ -4,11 +4,11 @@ import type { ManifestTable } from '@torc/storage/manifest/edit';
 import type { DataBlockReport, TableReport } from '@torc/storage/inspect/table-report';
 import { countText, renderTable, sizeText } from '../table.ts';
 import { colourText } from '../terminal.ts';
-import { entriesText, keyRangesText } from './entries-text.ts';
+import { storageEntriesText, keyRangesText } from './entries-text.ts';
 
 const CODECS = ['stored', 'LZ4', 'deflate'];
 
-export function tableText(report: TableReport, placed: ManifestTable | undefined): string {
+export function sstableReportText(report: TableReport, placed: ManifestTable | undefined): string {
   const { path, meta, data, problem } = report;
   if (meta === undefined || data === undefined)
     return `${path}: ${colourText('red', problem ?? 'it cannot be read')}\n`;
@@ -25,14 +25,14 @@ export function tableText(report: TableReport, placed: ManifestTable | undefined
       `${meta.blocks} data blocks in ${countText(report.partitions ?? 0, 'index partition')}; ${data.blocks} read`,
     ],
     ['restarts', `${data.restarts}, one per ${perText(data.entries, data.restarts)} entries`],
-    ['codecs', codecsText(data)],
+    ['codecs', compressionStatsText(data)],
     ['filter', filterText(report)],
     ['index', `${sizeText(meta.indexBytes)} stored, ${sizeText(report.topIndexBytes ?? 0)} of it kept in memory`],
     ...placeRows(placed),
   ];
   const width = Math.max(...rows.map(([name]) => name.length));
   const facts = rows.map(([name, value]) => `${name.padEnd(width)}  ${value}\n`).join('');
-  return facts + damageText(report) + entriesText(report.entries);
+  return facts + damageText(report) + storageEntriesText(report.entries);
 }
 
 function placeText(placed: ManifestTable | undefined): string {
@@ -57,7 +57,7 @@ function expiryText(lowMs: number, highMs: number): string {
  * Formats each codec's share of the blocks and its compression ratio, for example "LZ4 97 % (0.41 of the size), stored
  * 3 %". "Stored" means uncompressed.
  */
-export function codecsText({ codecs, blocks }: DataBlockReport): string {
+export function compressionStatsText({ codecs, blocks }: DataBlockReport): string {
   if (blocks === 0) return '-';
   return codecs
     .toSorted((a, b) => b.blocks - a.blocks)

@@ -1,7 +1,7 @@
 /** Prints a collection for `torc get` while it is being read, so that it need not fit into memory. */
 import { once } from 'node:events';
 import process from 'node:process';
-import { formatCell, quoteBytes } from '@torc/server/bytes-text';
+import { formatBytesQuotedIfNeeded, quoteBytes } from '@torc/server/bytes-text';
 import type { CollectionReader, CollectionElementBatches, SendCommand } from './collection-reader.ts';
 
 export interface PrintCollectionOptions {
@@ -21,7 +21,7 @@ export async function printCollection(send: SendCommand, collection: PrintCollec
     const noun = reader.nouns[length === 1 ? 0 : 1];
     if (process.stdout.isTTY) process.stderr.write(`torc: ${quoteBytes(key)} is a ${type} with ${length} ${noun}\n`);
     for await (const page of limited(reader.pages(send, key), limit)) {
-      await write(page.map((element) => `${element.map(formatCell).join('\t')}\n`).join(''));
+      await write(page.map((element) => `${element.map(formatBytesQuotedIfNeeded).join('\t')}\n`).join(''));
     }
     return;
   }

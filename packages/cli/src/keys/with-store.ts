@@ -70,12 +70,12 @@ export async function reportErrors(work: () => Promise<number>): Promise<void> {
   } catch (error) {
     const isKnown = error instanceof AskError || error instanceof TorcError || error instanceof InvalidArgumentError;
     if (!isKnown) throw error;
-    process.stderr.write(`torc: ${error instanceof AskError ? error.line : errorLine(error)}\n`);
+    process.stderr.write(`torc: ${error instanceof AskError ? error.line : formatErrorLine(error)}\n`);
     setExitCode(error instanceof TorcError ? EXIT_FAILED : EXIT_UNREACHABLE);
   }
 }
 
-export function errorLine(error: Error): string {
+export function formatErrorLine(error: Error): string {
   if (!(error instanceof TorcError)) return error.message;
   if (error instanceof UnknownOutcome) {
     const id = error.id === undefined ? '' : ` (id ${error.id})`;

@@ -4,7 +4,7 @@
  */
 import { formatHostPort } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
-import type { ChangeStatus, DatabaseStatus, RefusedChange, Status } from '@torc/server/status';
+import type { MembershipChangeStatus, DatabaseStatus, RefusedTopologyChange, NodeStatus } from '@torc/server/status';
 import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
 
 /** Request timeout. It exceeds the node's own timeout for committing a membership change. */
@@ -16,17 +16,19 @@ const REFUSAL = /^-REFUSED (\w+): (.*)$/s;
 export async function fetchJsonOrRefusal<Answer>(
   endpoint: NodeEndpoint,
   ...words: readonly string[]
-): Promise<Answer | RefusedChange> {
+): Promise<Answer | RefusedTopologyChange> {
   const reply = replyText(await sendCommandToNode(endpoint, words, WAIT_MS));
   const [, code, message = ''] = REFUSAL.exec(reply) ?? [];
-  return code === undefined ? jsonOf<Answer>(endpoint, reply) : { refused: code as RefusedChange['refused'], message };
+  return code === undefined
+    ? jsonOf<Answer>(endpoint, reply)
+    : { refused: code as RefusedTopologyChange['refused'], message };
 }
 
 export class ChangePoller {
   readonly #first: NodeEndpoint;
   /** The members to poll, in the order in which they are tried. The one that responded most recently is first. */
   #members: readonly NodeEndpoint[];
-  #places: Status['places'];
+  #places: NodeStatus['places'];
 
   constructor(endpoint: NodeEndpoint) {
     this.#first = endpoint;
@@ -42,9 +44,9 @@ export class ChangePoller {
   }
 
   /** Returns the changes, oldest first. Rejects with an `AskError` if no member responds. */
-  read(): Promise<readonly ChangeStatus[]> {
+  read(): Promise<readonly MembershipChangeStatus[]> {
     return this.#tryMembers(async (endpoint) =>
-      jsonOf<ChangeStatus[]>(endpoint, replyText(await sendCommandToNode(endpoint, ['TORC.MOVES']))),
+      jsonOf<MembershipChangeStatus[]>(endpoint, replyText(await sendCommandToNode(endpoint, ['TORC.MOVES']))),
     );
   }
 

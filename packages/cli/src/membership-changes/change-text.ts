@@ -1,34 +1,34 @@
 /** Formats membership changes: a progress line, the table of `torc moves`, and the log of one change. */
 import { membershipChangeText } from '@torc/server/health/change-text';
-import type { ChangeStatus } from '@torc/server/status';
+import type { MembershipChangeStatus } from '@torc/server/status';
 import { durationText } from '@torc/base/quantity-text';
 import { progressBar } from '../convergence/progress.ts';
 import { countText, numericCell, renderTable, sizeText } from '../table.ts';
 
-export function isChangeInProgress({ state }: ChangeStatus): boolean {
+export function isChangeInProgress({ state }: MembershipChangeStatus): boolean {
   return state !== 'done' && state !== 'cancelled';
 }
 
-export function progressText(change: ChangeStatus): string {
+export function changeProgressText(change: MembershipChangeStatus): string {
   const { replicas, replicasLeft } = change;
   return `${progressBar(replicas - replicasLeft, replicas)} ${changeStateText(change)}`;
 }
 
 /** A one-line summary of a change in progress. */
-export function changeStateText(change: ChangeStatus): string {
+export function changeStateText(change: MembershipChangeStatus): string {
   const { id, state, bytesLeft, waitsFor } = change;
   const left = `${movedText(change)} replicas moved, ${sizeText(bytesLeft)} remaining`;
   return `change ${id} (${membershipChangeText(change)}) is ${state}: ${left}${waitsFor === null ? '' : `; waiting for ${waitsFor}`}`;
 }
 
-export function changeResultText(change: ChangeStatus): string {
+export function changeResultText(change: MembershipChangeStatus): string {
   const { id, state, replicas, bytes } = change;
   const head = `Change ${id} (${membershipChangeText(change)})`;
   if (state === 'cancelled') return `${head} was cancelled.`;
   return `${head} is done: ${countText(replicas, 'replica')}, ${sizeText(bytes)}, in ${elapsedText(change)}.`;
 }
 
-export function changesTable(changes: readonly ChangeStatus[]): string {
+export function changesTable(changes: readonly MembershipChangeStatus[]): string {
   if (changes.length === 0) return 'No membership changes have been made yet.\n';
   const rows = changes.map((change) => ({
     ID: change.id,
@@ -46,16 +46,16 @@ export function changesTable(changes: readonly ChangeStatus[]): string {
   return `${renderTable(rows)}${waits.join('')}`;
 }
 
-export function changeLogText(change: ChangeStatus): string {
+export function changeLogText(change: MembershipChangeStatus): string {
   const lines = change.log.map(({ timeMs, text }) => `${utcTimeText(timeMs)}  ${text}\n`);
   return `${lines.join('')}${isChangeInProgress(change) ? changeStateText(change) : changeResultText(change)}\n`;
 }
 
-function movedText({ replicas, replicasLeft }: ChangeStatus): string {
+function movedText({ replicas, replicasLeft }: MembershipChangeStatus): string {
   return `${Math.max(0, replicas - replicasLeft)} of ${replicas}`;
 }
 
-function elapsedText({ beganMs, endedMs }: ChangeStatus): string {
+function elapsedText({ beganMs, endedMs }: MembershipChangeStatus): string {
   return durationText(Math.max(0, Math.round(((endedMs ?? beganMs) - beganMs) / 1000)));
 }
 

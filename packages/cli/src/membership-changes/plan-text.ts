@@ -1,13 +1,13 @@
 /**
  * Formats the plan of a change: transfers between nodes, each member before and after, estimated duration, warnings.
  */
-import type { PlanWithEstimate } from '@torc/server/status';
+import type { ChangePlanWithDuration } from '@torc/server/status';
 import { durationText } from '@torc/base/quantity-text';
 import { countText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
 import { colourText } from '../terminal.ts';
 import { utcTimeText } from './change-text.ts';
 
-export function planText(plan: PlanWithEstimate, nowMs: number): string {
+export function changePlanText(plan: ChangePlanWithDuration, nowMs: number): string {
   const { replicas, bytes, estimatedMs, violations, warnings } = plan;
   const transfers = plan.transfers.map((one) => ({
     FROM: one.from,

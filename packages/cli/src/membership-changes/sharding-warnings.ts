@@ -1,7 +1,7 @@
 /** The part of `torc db` that reports how sharding would affect the programs that use a database. */
 import process from 'node:process';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
-import { type DatabaseStatus, type RefusedChange, multiSlotUsageWarnings } from '@torc/server/status';
+import { type DatabaseStatus, type RefusedTopologyChange, multiSlotUsageWarnings } from '@torc/server/status';
 import type { NodeEndpoint } from '../ask-node.ts';
 import { fetchJsonOrRefusal } from './ask-changes.ts';
 
@@ -24,7 +24,7 @@ export function shardingWarnings(databases: readonly DatabaseStatus[]): string[]
 export async function checkSafeToShard(
   flags: NodeEndpoint & { readonly force: boolean },
   list: string,
-): Promise<RefusedChange | undefined> {
+): Promise<RefusedTopologyChange | undefined> {
   const all = await fetchJsonOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LIST');
   if ('refused' in all) return all;
   const wanted = parseDatabaseList(list);

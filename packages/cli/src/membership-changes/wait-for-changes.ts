@@ -2,10 +2,10 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AskError } from '@torc/server/net/ask-server';
-import type { ChangeStatus } from '@torc/server/status';
+import type { MembershipChangeStatus } from '@torc/server/status';
 import { progressLine } from '../convergence/progress.ts';
 import type { ChangePoller } from './ask-changes.ts';
-import { isChangeInProgress, progressText } from './change-text.ts';
+import { isChangeInProgress, changeProgressText } from './change-text.ts';
 
 /** Polling interval. */
 export const POLL_MS = 200;
@@ -20,8 +20,8 @@ export const EXIT_INTERRUPTED = 130;
  */
 export async function waitForChanges(
   list: ChangePoller,
-  changes: readonly ChangeStatus[],
-): Promise<readonly ChangeStatus[]> {
+  changes: readonly MembershipChangeStatus[],
+): Promise<readonly MembershipChangeStatus[]> {
   const line = progressLine();
   const leave = (): void => {
     line.end();
@@ -34,7 +34,7 @@ export async function waitForChanges(
   try {
     let [latest, heardMs] = [changes, performance.now()];
     while (latest.some(isChangeInProgress)) {
-      line.show(() => progressText(latest.find(isChangeInProgress) as ChangeStatus));
+      line.show(() => changeProgressText(latest.find(isChangeInProgress) as MembershipChangeStatus));
       await sleep(POLL_MS);
       try {
         const listed = await list.read();

@@ -12,7 +12,7 @@ const POINTS = 64;
 const LETTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZ';
 
 /** Maps each member's numeric id to its letter in the picture. Members after the 26th get `?`. */
-export function memberLettersOf({ members }: ReportedRingStatus): ReadonlyMap<number, string> {
+export function legendLettersByMemberId({ members }: ReportedRingStatus): ReadonlyMap<number, string> {
   return new Map(members.map(({ actor }, at) => [actor, LETTERS[at] ?? '?']));
 }
 
@@ -23,7 +23,7 @@ export function drawRing(
   within: readonly string[],
 ): string[] {
   const grid = Array.from({ length: RADIUS_ROWS * 2 + 1 }, () => Array<string>(RADIUS_COLUMNS * 2 + 1).fill(' '));
-  const letters = memberLettersOf(ring);
+  const letters = legendLettersByMemberId(ring);
   const down = new Set(ring.members.filter(({ isUp }) => !isUp).map(({ actor }) => actor));
   for (let point = 0; point < POINTS; point += 1) {
     const angle = (point / POINTS) * 2 * Math.PI;

@@ -7,12 +7,12 @@ import type { ReportedRingStatus } from '@torc/server/health/cluster-view';
 import { numericCell, renderTable } from '../table.ts';
 import { colourText } from '../terminal.ts';
 import { replicaMovesText } from './moves-text.ts';
-import { memberLettersOf, drawRing } from './ring-picture.ts';
+import { legendLettersByMemberId, drawRing } from './ring-picture.ts';
 
 const BAR = 24;
 
 export function ringText(ring: ReportedRingStatus): string {
-  const letters = memberLettersOf(ring);
+  const letters = legendLettersByMemberId(ring);
   const balances = replicaBalanceOf(ring);
   const hasLeaders = ring.classes.some(({ leaders }) => leaders !== undefined);
   const leads = ring.classes.flatMap(({ leaders }) => leaders ?? []);

@@ -1,9 +1,9 @@
 /** Formats the output of `torc status`: a table of the ring's members, followed by notes and a list of problems. */
 import { endpointText } from '@torc/base/address';
 import { AskError } from '@torc/server/net/ask-server';
-import type { Status } from '@torc/server/status';
+import type { NodeStatus } from '@torc/server/status';
 import { certificateExpiryText } from '@torc/server/health/certificate-text';
-import { unshardedBottleneckWarnings } from '@torc/server/health/database-text';
+import { unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { durationText } from '@torc/base/quantity-text';
 import {
   backlogTotal,
@@ -49,7 +49,7 @@ export function statusText(view: ClusterView): string {
   return `${head}${renderTable(rows)}\n${changeNotes(view)}${quiesceNotes(ring)}${replicaMovesText(ring)}${layoutNotes(view)}${pendingLine(view)}${verdict(problems)}`;
 }
 
-export function standaloneStatusText(status: Status): string {
+export function standaloneStatusText(status: NodeStatus): string {
   const { version, engine, uptimeSeconds, connections, diskBytes = engine.tableBytes } = status;
   const facts = [
     `standalone node, Torc ${version}, up ${durationText(uptimeSeconds)}`,
@@ -71,7 +71,7 @@ function changeNotes(view: ClusterView): string {
 }
 
 function layoutNotes(view: ClusterView): string {
-  return unshardedBottleneckWarnings(view)
+  return unshardedDatabaseWarnings(view)
     .map((note) => `${colourText('yellow', 'note:')} ${note}\n`)
     .join('');
 }
@@ -94,7 +94,7 @@ function pendingLine(view: ClusterView): string {
 
 function stateOf(
   { state, quiescedUntilMs, dcState }: ReportedRingStatus['members'][number],
-  answer: Status | undefined,
+  answer: NodeStatus | undefined,
 ): string {
   const standing = answer?.ring?.standing ?? 'unknown';
   if (standing !== 'sound') return standing;

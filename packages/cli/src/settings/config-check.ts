@@ -10,12 +10,12 @@ import { readUsersFile } from '@torc/server/acl/users-file';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { findLockHolder } from '@torc/server/directory/directory-lock';
 import { MemoryDisk } from '@torc/server/ports/disk-memory';
-import { checkDirectory } from '@torc/server/directory/directory-check';
+import { requireStartableDataDirectory } from '@torc/server/directory/directory-check';
 import { damagedMemberFiles } from '@torc/server/directory/member-files';
 import { PeerListError } from '@torc/server/settings/peer-list';
 import { SystemRandom } from '@torc/server/ports/random-system';
-import { MembershipError, requireNotRemoved } from '@torc/server/join/peer-network';
-import { requireRecoverable } from '@torc/storage/inspect/dry-run-recovery';
+import { MembershipError, requireNotRemovedFromRing } from '@torc/server/join/peer-network';
+import { requireRecoverableDirectory } from '@torc/storage/inspect/dry-run-recovery';
 import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
 import { startErrorMessage } from './start-error-message.ts';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
@@ -31,14 +31,14 @@ export async function checkStartConfig({ start }: StartPlan): Promise<string> {
   const isInUse = !isNew && (await findLockHolder(dataDirectory)) !== undefined;
   try {
     const disk = isNew ? new MemoryDisk() : new ReadOnlyDisk(dataDirectory);
-    if (start.forming === undefined) await checkDirectory(disk, peering);
-    else requireNotRemoved(disk);
+    if (start.forming === undefined) await requireStartableDataDirectory(disk, peering);
+    else requireNotRemovedFromRing(disk);
     readUsersFile(disk);
     const [damaged] = (peering ?? start.forming) === undefined || salvage ? [] : damagedMemberFiles(disk);
     if (damaged !== undefined) throw damaged;
     if (!isNew && !isInUse) {
       const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom() };
-      requireRecoverable(ports, { ...DEFAULT_ENGINE_OPTIONS, ...engine, salvage });
+      requireRecoverableDirectory(ports, { ...DEFAULT_ENGINE_OPTIONS, ...engine, salvage });
     }
   } catch (error) {
     const isKnown = [DiskError, MembershipError, PeerListError, DamageError].some((kind) => error instanceof kind);

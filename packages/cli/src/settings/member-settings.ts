@@ -8,7 +8,7 @@ import {
   choiceSetting,
   listSetting,
   booleanSetting,
-  serverOptionMapper,
+  mapSettingToServerOption,
   type Setting,
   textSetting,
   integerSetting,
@@ -20,7 +20,7 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
     'name',
     'name of this node in the ring; used with --peers, --expect, --join or --standby',
     undefined,
-    serverOptionMapper('node'),
+    mapSettingToServerOption('node'),
   ),
   listSetting(
     'peers',
@@ -30,7 +30,7 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
   booleanSetting(
     'bootstrap',
     'create the ring given by --peers or --expect if the data directory is new; has no effect otherwise',
-    serverOptionMapper('mayFound'),
+    mapSettingToServerOption('mayFound'),
   ),
   listSetting(
     'bucket',
@@ -63,7 +63,7 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
     'create a ring of this many nodes, and wait for the others to join; requires --bootstrap',
     undefined,
     [1, MAX_MEMBERS],
-    serverOptionMapper('expect'),
+    mapSettingToServerOption('expect'),
   ),
   textSetting(
     'join',
@@ -78,12 +78,12 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
   booleanSetting(
     'join-unlisted',
     'join the ring if this node is not listed in --peers, so that all nodes can share the same settings',
-    serverOptionMapper('joinsUnlisted'),
+    mapSettingToServerOption('joinsUnlisted'),
   ),
   booleanSetting(
     'standby',
     'wait until torc add or torc replace makes this node a member',
-    serverOptionMapper('standby'),
+    mapSettingToServerOption('standby'),
   ),
   {
     ...choiceSetting(
@@ -91,7 +91,7 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
       'which nodes may join with --join: any node that authenticates, or only those added by torc add, torc replace or the autoscaler',
       'any',
       ['any', 'added'],
-      serverOptionMapper('admit'),
+      mapSettingToServerOption('admit'),
     ),
     valueName: 'nodes',
   },
@@ -100,14 +100,14 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
     'port for connections from other members; defaults to --port plus 10000',
     undefined,
     [1, 65_535],
-    serverOptionMapper('peerPort'),
+    mapSettingToServerOption('peerPort'),
   ),
   textSetting(
     'peer-secret-file',
     'file',
     'file of shared secrets that members use to authenticate each other, one per line',
     undefined,
-    serverOptionMapper('peerSecretFile'),
+    mapSettingToServerOption('peerSecretFile'),
   ),
   {
     ...choiceSetting(
@@ -115,7 +115,7 @@ export const MEMBER_SETTINGS: readonly Setting[] = [
       'whether peers must authenticate; use optional while adding the first secret or certificates to a running ring',
       'required',
       ['required', 'optional'],
-      serverOptionMapper('peerAuth'),
+      mapSettingToServerOption('peerAuth'),
     ),
     valueName: 'need',
   },

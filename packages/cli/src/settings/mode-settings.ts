@@ -3,7 +3,7 @@ import { DEFAULT_SENTINEL_NAME } from '@torc/server/serve-defaults';
 import { InvalidArgumentError } from 'commander';
 import {
   choiceSetting,
-  serverOptionMapper,
+  mapSettingToServerOption,
   type Setting,
   type StartOptions,
   textSetting,
@@ -34,7 +34,7 @@ export const REDIS_MODE_SETTINGS: readonly Setting[] = [
     'also act as a Sentinel on this port, with TLS if --tls-port is set; most Sentinel clients can use --port instead',
     undefined,
     [1, 65_535],
-    serverOptionMapper('sentinelPort'),
+    mapSettingToServerOption('sentinelPort'),
   ),
 ];
 

@@ -16,7 +16,7 @@ export interface ResolvedSetting {
   readonly where: string;
 }
 
-export interface SettingInputs {
+export interface RawSettingsBySource {
   readonly flags: ReadonlyMap<string, string>;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly file: ReadonlyMap<string, ConfigEntry>;
@@ -25,7 +25,7 @@ export interface SettingInputs {
 /** Throws a `SettingsError` that lists every invalid value. */
 export function resolveSettings(
   settings: readonly Setting[],
-  given: SettingInputs,
+  given: RawSettingsBySource,
 ): { readonly resolved: readonly ResolvedSetting[]; readonly options: StartOptions } {
   const problems: string[] = [];
   const resolved: ResolvedSetting[] = [];
@@ -57,7 +57,11 @@ export function resolveSettings(
  * Returns a setting's value from the first source that has one: flag, environment, file, default. An empty environment
  * variable counts as unset.
  */
-function find(setting: Setting, { flags, environment, file }: SettingInputs, before: StartOptions): ResolvedSetting {
+function find(
+  setting: Setting,
+  { flags, environment, file }: RawSettingsBySource,
+  before: StartOptions,
+): ResolvedSetting {
   const { name, defaultValue } = setting;
   const flag = flags.get(name);
   if (flag !== undefined) return { setting, text: setting.normalize(flag), source: 'flag', where: `--${name}` };

@@ -2,7 +2,7 @@
 import type { FormClusterOptions } from '@torc/server/join/form-cluster';
 import { addressText } from '@torc/server/settings/node-address';
 import type { PinnedDatabaseLayouts } from '@torc/server/settings/database-list';
-import type { ListedMember } from '@torc/server/settings/peer-list';
+import type { PeerListEntry } from '@torc/server/settings/peer-list';
 import { SettingsError } from './settings-error.ts';
 
 /** Fields are present only if they were set explicitly. */
@@ -19,7 +19,7 @@ export interface RingFormationSettings {
 
 interface RelatedSettings extends RingFormationSettings, PinnedDatabaseLayouts {
   readonly node?: string;
-  readonly members?: readonly ListedMember[];
+  readonly members?: readonly PeerListEntry[];
   readonly mayFound?: boolean;
   readonly buckets?: unknown;
   readonly partitions?: number;

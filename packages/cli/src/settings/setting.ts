@@ -74,12 +74,14 @@ export function trimAndUnquote(text: string): string {
 type Into<T> = (value: T) => StartOptions;
 
 /** Returns a function that maps a setting's parsed value, unchanged, to the server option `name`. */
-export function serverOptionMapper<Name extends keyof StartOptions>(name: Name): Into<NonNullable<StartOptions[Name]>> {
+export function mapSettingToServerOption<Name extends keyof StartOptions>(
+  name: Name,
+): Into<NonNullable<StartOptions[Name]>> {
   return (value) => ({ [name]: value });
 }
 
 /** Stores the value unchanged in the engine option `name`. */
-export function engineOptionMapper<Name extends keyof EngineOptions>(name: Name): Into<EngineOptions[Name]> {
+export function mapSettingToEngineOption<Name extends keyof EngineOptions>(name: Name): Into<EngineOptions[Name]> {
   return (value) => ({ engine: { [name]: value } });
 }
 

@@ -11,7 +11,7 @@ import { FileLimitError } from '@torc/server/process/descriptor-budget';
 import { UnsafeBindError } from '@torc/server/secure-bind';
 import { HttpPortError } from '@torc/server/http/http-port-error';
 import { JoinRefusal } from '@torc/server/join/join-answer';
-import { memberFileRemedy } from '@torc/server/directory/member-files';
+import { remedyForDamagedMemberFile } from '@torc/server/directory/member-files';
 import { PeerListError } from '@torc/server/settings/peer-list';
 import { MetricsPortError } from '@torc/server/metrics/metrics-port-error';
 import { MembershipError } from '@torc/server/join/peer-network';
@@ -39,7 +39,7 @@ function problemOf(error: unknown, directory: string, port: number | string): st
   if (error instanceof JoinRefusal) return `this node cannot join: ${error.message}`;
   if (error instanceof MembershipError || error instanceof UnknownFormatError) return `${directory}: ${error.message}`;
   if (error instanceof DamageError) {
-    const remedy = memberFileRemedy(error.path);
+    const remedy = remedyForDamagedMemberFile(error.path);
     if (remedy !== undefined) return `${directory}: ${error.message}. ${remedy}`;
     return `${error.message}. Acknowledged data may be lost. Back up ${directory}, then start with --salvage to open the intact data and report the lost key ranges.`;
   }

@@ -1,7 +1,7 @@
 /** Checks that the settings of `torc start` are consistent, and converts them to server options. */
 import { DamageError } from '@torc/base/errors';
 import { initialDatabaseLayouts, pinnedLayoutConflict } from '@torc/server/settings/database-list';
-import { readSoleFoundingNodeName } from '@torc/server/directory/members-file';
+import { readNodeNameIfSoleRingFounder } from '@torc/server/directory/members-file';
 import { hostToAdvertise, ownAddress } from '@torc/server/settings/own-address';
 import { PeerListError } from '@torc/server/settings/peer-list';
 import { resolveOwnAddress } from '@torc/server/join/peer-network';
@@ -71,7 +71,7 @@ function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, ver
     if (partitions !== undefined) throw new SettingsError(['--partitions requires --peers: it only applies to rings']);
     // The command line describes a standalone node. But the node may have become a ring member since its first start,
     // without its command line being changed. Its data directory shows whether that happened.
-    const founder = readSoleFoundingNodeName(common.dataDirectory);
+    const founder = readNodeNameIfSoleRingFounder(common.dataDirectory);
     const grown = founder === undefined ? {} : { forming: { how: { expect: 1 }, own: { node: founder } } };
     return { resolved, start: { options: common, ...grown } };
   }

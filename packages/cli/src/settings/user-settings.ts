@@ -4,14 +4,14 @@ import { UsersError } from '@torc/server/acl/acl-file';
 import { loadUsersReadOnly } from '@torc/server/open-users';
 import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
 import { InvalidArgumentError } from 'commander';
-import { serverOptionMapper, secretSetting, textSetting, type Setting, type StartOptions } from './setting.ts';
+import { mapSettingToServerOption, secretSetting, textSetting, type Setting, type StartOptions } from './setting.ts';
 import { SettingsError } from './settings-error.ts';
 
 export const USER_SETTINGS: readonly Setting[] = [
   secretSetting(
     'requirepass',
     'password of the default user; accepted only from the environment or a file, because flags are visible in ps',
-    serverOptionMapper('requirepass'),
+    mapSettingToServerOption('requirepass'),
   ),
   textSetting(
     'requirepass-file',
@@ -27,7 +27,7 @@ export const USER_SETTINGS: readonly Setting[] = [
     'file',
     'file of users and their permissions, in Redis ACL syntax',
     undefined,
-    serverOptionMapper('aclFile'),
+    mapSettingToServerOption('aclFile'),
   ),
 ];
 

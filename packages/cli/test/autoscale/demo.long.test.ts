@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 
 const place = new ShellSandbox();
@@ -14,7 +14,7 @@ function folderOf({ output }: TorcCliProcess): string {
 }
 
 async function assertNoNodeRuns(port: number): Promise<void> {
-  for (let at = 0; at < 5; at += 1) await assert.rejects(RawClient.connect(port + at), /ECONNREFUSED/);
+  for (let at = 0; at < 5; at += 1) await assert.rejects(RawRespClient.connect(port + at), /ECONNREFUSED/);
 }
 
 test('the demo adds nodes as load rises and removes them as it falls, with no failed or lost request', async (t) => {

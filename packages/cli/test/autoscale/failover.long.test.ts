@@ -7,11 +7,11 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { DecisionRecord } from '@torc/server/autoscale/autoscale-settings';
+import type { ScalingDecisionRecord } from '@torc/server/autoscale/autoscale-settings';
 import { stopNode } from '@torc/server/autoscale/local-process-node-provider';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 
@@ -45,16 +45,16 @@ test("when the autoscaler's member is killed, another takes over, adds a node an
   const inputs = advice.text
     .trim()
     .split('\n')
-    .map((line) => (JSON.parse(line) as DecisionRecord).inputs);
+    .map((line) => (JSON.parse(line) as ScalingDecisionRecord).inputs);
   assert.deepEqual(
     inputs.map(({ nodes, silent, isReplicated }) => [nodes, silent, isReplicated].join()),
     ['3,1,false', '3,1,false'],
   );
 
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   await until('a fourth member', LIMIT_MS, async () => {
     await Promise.all([sleep(100), ...Array.from({ length: 50 }, (_, n) => client.command('SET', `key-${n}`, 'v'))]);
-    return (await statusOf(second)).ring?.members.find(({ node }) => node === 'auto-1');
+    return (await fetchTorcProcessStatus(second)).ring?.members.find(({ node }) => node === 'auto-1');
   });
   await second.waitForOutput(
     /"action":"add","reason":"high",.*"member":"auto-1","nodes":3,"silent":1,.*"commands":\d+/,

@@ -1,7 +1,7 @@
 /** Writes keys of every type, and reads all keys back with ordinary commands, so that two stores can be compared. */
 import assert from 'node:assert/strict';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { ErrorReply, type Reply, textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply, type Reply, replyToText } from '@torc/testkit/clients/reply-reader';
 
 /** 2100-01-01. */
 const FAR_MS = '4102444800000';
@@ -10,9 +10,9 @@ export type CommandArguments = readonly (string | Buffer)[];
 
 /** Runs commands in one pipeline, and asserts that none fails. */
 export async function sendCommands(port: number, ...commands: readonly CommandArguments[]): Promise<Reply[]> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   const replies = await Promise.all(commands.map((words) => client.command(...words)));
-  for (const reply of replies) assert.ok(!(reply instanceof ErrorReply), textOf(reply).slice(0, 300));
+  for (const reply of replies) assert.ok(!(reply instanceof ErrorReply), replyToText(reply).slice(0, 300));
   return replies;
 }
 
@@ -46,16 +46,16 @@ export function commandsForEveryType(size: number): CommandArguments[] {
 /** Returns the type, expiry and value of every key, by `database key`. */
 export async function readAllKeys(port: number, databases: readonly number[] = [0, 1]): Promise<Map<string, string>> {
   const contents = new Map<string, string>();
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   for (const db of databases) {
     await client.command('SELECT', String(db));
     const describe = async (key: Buffer): Promise<void> => {
-      const type = textOf(await client.command('TYPE', key));
+      const type = replyToText(await client.command('TYPE', key));
       const replies = await Promise.all(
         [['PEXPIRETIME', key], ...readsOf(type, key)].map((one) => client.command(...one)),
       );
-      for (const reply of replies) assert.ok(!(reply instanceof ErrorReply), textOf(reply));
-      contents.set(`${db} ${textOf(key)}`, `${type} ${textOf(replies)}`);
+      for (const reply of replies) assert.ok(!(reply instanceof ErrorReply), replyToText(reply));
+      contents.set(`${db} ${replyToText(key)}`, `${type} ${replyToText(replies)}`);
     };
     await Promise.all(((await client.command('KEYS', '*')) as Buffer[]).map(describe));
   }

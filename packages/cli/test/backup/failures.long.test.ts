@@ -4,11 +4,11 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
-import { statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { BackupArchive } from '../../src/backup/archive.ts';
 import { BackupCreator } from '../../src/backup/create.ts';
@@ -53,7 +53,11 @@ describe('torc backup', { timeout: 900_000 }, () => {
     const n4 = await ring.standby('n4');
     const { shares } = await backUpWith('split', n1.port, 7, async () => {
       await ring.run(`torc add 127.0.0.1:${n4.port} --yes`);
-      await until('the split', 60_000, async () => (await statusOf(n1.process)).ring?.partitions === 64 || undefined);
+      await until(
+        'the split',
+        60_000,
+        async () => (await fetchTorcProcessStatus(n1.process)).ring?.partitions === 64 || undefined,
+      );
     });
     assert.deepEqual(new Set(shares.map(({ first, last }) => 2 ** 32 / (last - first + 1))), new Set([16, 64]));
     await sh('torc backup create split', n4.port);
@@ -160,7 +164,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
       );
     await Promise.all(arrayOf(3, start));
     const [port = 0] = ports;
-    using client = await RawClient.connectTls(port, { ca: readFileSync(ca) });
+    using client = await RawRespClient.connectTls(port, { ca: readFileSync(ca) });
     await client.command('AUTH', 'admin', 'secret');
     await Promise.all(arrayOf(200, (index) => client.command('SET', `key:${index}`, randomBytes(50_000))));
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { ErrorReply, textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply, replyToText } from '@torc/testkit/clients/reply-reader';
 import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -43,7 +43,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     for (const [account, minMoved] of acknowledged.entries()) {
       const [from, to, log] = keysOf(account);
       const replies = await sendCommands(port, ['GET', from], ['GET', to], ['LLEN', log]);
-      const [left = 0, moved = 0, logged] = replies.map((reply) => Number(textOf(reply)));
+      const [left = 0, moved = 0, logged] = replies.map((reply) => Number(replyToText(reply)));
       assert.deepEqual([left + moved, logged], [TOTAL, moved]);
       assert.ok(moved >= minMoved, `account ${account} has ${moved} of ${minMoved} acknowledged transfers`);
     }
@@ -107,7 +107,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     assert.equal((await place.sh('torc db unshard 1', entry)).code, 0);
     const victim = await until('database 1 has a leader', 60_000, async () => {
       await sendCommands(entry, ['SELECT', '1'], ['GET', 'x']);
-      const listed = JSON.parse(textOf((await sendCommands(entry, ['TORC.DB', 'LIST']))[0])) as {
+      const listed = JSON.parse(replyToText((await sendCommands(entry, ['TORC.DB', 'LIST']))[0])) as {
         leader: string | null;
       }[];
       return five.nodes[Number(listed[1]?.leader?.slice(1)) - 1];
@@ -128,7 +128,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     const restored = await assertRestored(entry);
 
     const versions = async (): Promise<string> =>
-      textOf((await sendCommands(entry, ['SELECT', '2'], ['TORC.GET', 'cart']))[1]);
+      replyToText((await sendCommands(entry, ['SELECT', '2'], ['TORC.GET', 'cart']))[1]);
     assert.match(await versions(), /\bnew\b.*\bold\b/s);
     await sendCommands(entry, ['SELECT', '2'], ['SET', 'cart', 'merged']);
     assert.doesNotMatch(await versions(), /\b(new|old)\b/);
@@ -155,7 +155,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     const [survivor, other] = source.nodes.filter(({ isRunning }) => isRunning);
     assert.ok(survivor !== undefined && other !== undefined);
     await source.waitForFailover();
-    using client = await RawClient.connect(survivor.port);
+    using client = await RawRespClient.connect(survivor.port);
     process.kill(other.pid, 'SIGSTOP');
     const opened = await Promise.all(
       arrayOf(16, (index) => client.command('TORC.BACKUP', 'OPEN', '0', String(index * 2 ** 28))),
@@ -207,7 +207,7 @@ class Transfers {
   }
 
   async #transfer(port: number, account: number): Promise<void> {
-    using client = await RawClient.connect(port);
+    using client = await RawRespClient.connect(port);
     while (!this.#isStopped) {
       const reply = await client.command('EVAL', TRANSFER, '3', ...keysOf(account), 'x'.repeat(300));
       if (typeof reply === 'number') this.counts[account] = reply;

@@ -5,8 +5,8 @@ import { appendFileSync, cpSync, readdirSync, readFileSync, statSync, writeFileS
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { ShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
 import { assertSameContents, readAllKeys, commandsForEveryType, sendCommands, arrayOf } from './contents.ts';
@@ -146,12 +146,12 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
       ['HLEN', 'hash'],
       ['XLEN', 'stream'],
     );
-    assert.equal(textOf(replies), '[changed, 0, 61, 15]');
+    assert.equal(replyToText(replies), '[changed, 0, 61, 15]');
   });
 
   test('TORC.BACKUP RESTORE rejects a batch with an invalid entry, and writes nothing', async () => {
     await sendCommands(target, ['FLUSHALL']);
-    using client = await RawClient.connect(target);
+    using client = await RawRespClient.connect(target);
     const valid = '00000001016b76';
     const cases = [
       ['09', /unknown kind/],
@@ -172,7 +172,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
         'REPLACE',
         Buffer.from(valid + hex, 'hex'),
       );
-      assert.match(textOf(reply), error, hex);
+      assert.match(replyToText(reply), error, hex);
       assert.equal(await client.command('DBSIZE'), 0, hex);
     }
   });

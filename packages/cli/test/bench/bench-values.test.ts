@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { BenchValues, MIN_VALUE_BYTES } from '../../src/bench/bench-values.ts';
+import { BenchValueGenerator, MIN_VALUE_BYTES } from '../../src/bench/bench-values.ts';
 
-const values = new BenchValues();
+const values = new BenchValueGenerator();
 const number = fc.integer({ min: 0, max: 2 ** 31 });
 const size = fc.oneof(fc.integer({ min: MIN_VALUE_BYTES, max: 300 }), fc.integer({ min: 60_000, max: 200_000 }));
 
 test('a benchmark value of any size verifies under its own key, and fails under another key', () => {
   fc.assert(
     fc.property(number, number, size, (key, write, sizeBytes) => {
-      const value = new BenchValues().make(key, write, sizeBytes);
+      const value = new BenchValueGenerator().make(key, write, sizeBytes);
       assert.equal(value.length, sizeBytes);
       assert.equal(values.findMismatch(key, value), undefined);
       assert.equal(values.findMismatch(key + 1, value), `its value belongs to key ${key}`);

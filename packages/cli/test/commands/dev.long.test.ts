@@ -10,7 +10,7 @@ import { after, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { DirectoryLock } from '@torc/server/directory/directory-lock';
-import { logName } from '@torc/storage/commit-log/names';
+import { logSegmentFileName } from '@torc/storage/commit-log/names';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 
 const checkout = fileURLToPath(new URL('../../../../', import.meta.url));
@@ -199,7 +199,7 @@ async function bringBack(port: number): Promise<void> {
 test('torc dev refuses a directory that holds the data of a standalone node', () => {
   const data = join(folder, 'lone');
   mkdirSync(join(data, 'node-1'), { recursive: true });
-  writeFileSync(join(data, 'node-1', logName(1)), '');
+  writeFileSync(join(data, 'node-1', logSegmentFileName(1)), '');
   const { code, out, err } = torc('dev', '--data', data);
   assert.deepEqual([code, out], [1, '']);
   assert.match(err, /node-1 holds the data of a standalone node.*torc start --data .*node-1/);

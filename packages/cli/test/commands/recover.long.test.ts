@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { memberProcesses } from '../member-processes.ts';
 
 test('torc recover reports the possible data loss, and recovers only with --accept-loss', {
@@ -15,7 +15,7 @@ test('torc recover reports the possible data loss, and recovers only with --acce
   await run(`${well}; until torc put greeting hello --level all; do sleep 0.5; done`, 0);
   const jobs = Array.from({ length: 2000 }, (_, n) => `job-${n}`);
   {
-    using client = await RawClient.connect(port);
+    using client = await RawRespClient.connect(port);
     assert.equal(await client.command('RPUSH', 'jobs', ...jobs), jobs.length);
   }
   await run('until torc converge; do sleep 0.5; done', 0);

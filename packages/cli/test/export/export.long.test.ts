@@ -10,7 +10,7 @@ import {
   writeEveryType,
   writeFieldExpiries,
 } from '@torc/testkit/clients/every-type';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { ShellSandbox } from '@torc/testkit/processes/running-torc';
@@ -22,12 +22,12 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
   const place = new ShellSandbox();
   let ring: TorcRing;
   let port: number;
-  let torc: RawClient;
+  let torc: RawRespClient;
   before(async () => {
     // With this scope, SCAN on one node would miss most keys.
     ring = await TorcRing.start(3, undefined, '--key-scope', 'node');
     port = ring.node(1).port;
-    torc = await RawClient.connect(port);
+    torc = await RawRespClient.connect(port);
   });
   after(async () => {
     torc[Symbol.dispose]();
@@ -39,7 +39,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
 
   test('keys copied from redis-server are unchanged after it loads the export', async () => {
     await using source = await RedisProcess.start();
-    using original = await RawClient.connect(source.port);
+    using original = await RawRespClient.connect(source.port);
     await writeEveryType(original);
     const contents = await readDatabaseContents(original);
     for (const db of [15, 0]) {
@@ -62,7 +62,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
     assert.match(text, new RegExp(`^Exported ${2 * contents.size} keys and 1 function library to all.rdb`));
     assert.match(err, /^warning: key "stream:large" in database 15: its entry 99999999999-9 .* 16,378 bytes/m);
     await using redis = await load('all.rdb');
-    using client = await RawClient.connect(redis.port);
+    using client = await RawRespClient.connect(redis.port);
     for (const db of [0, 15]) {
       await runCommand(client, 'SELECT', db);
       assert.deepEqual(await readDatabaseContents(client), contents);
@@ -83,7 +83,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
     assert.match(rdb.text, /^Left out: 3 function libraries that Redis would refuse\.$/m);
     assert.match(rdb.err, /^the library l2 was not exported, .*:2: its body uses redis\.call while it loads$/m);
     await using redis = await load('libraries.rdb');
-    using client = await RawClient.connect(redis.port);
+    using client = await RawRespClient.connect(redis.port);
     assert.equal(await runCommand(client, 'FCALL', 'f3', 0), 7);
   });
 
@@ -103,7 +103,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
     assert.deepEqual(losses.map(({ key }) => key).sort(), ['hash:expiring', 'hash:large', 'hash:small']);
     assert.match(rdb.err, /^key "hash:small" in database 0: 2 of its fields lost their expiry/m);
     await using redis = await load('fields.rdb');
-    using client = await RawClient.connect(redis.port);
+    using client = await RawRespClient.connect(redis.port);
     assert.equal(await runCommand(client, 'HLEN', 'hash:expiring'), 2);
 
     const json = await place.sh('torc export fields.jsonl --databases 0', port);

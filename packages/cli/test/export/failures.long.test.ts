@@ -4,7 +4,7 @@ import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { runCommand } from '@torc/testkit/clients/every-type';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
@@ -15,11 +15,11 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
   const place = new ShellSandbox();
   let ring: TorcRing;
   let port: number;
-  let torc: RawClient;
+  let torc: RawRespClient;
   before(async () => {
     ring = await TorcRing.start(3, undefined, '--max-value-bytes', '2097152');
     port = ring.node(1).port;
-    torc = await RawClient.connect(port);
+    torc = await RawRespClient.connect(port);
   });
   after(async () => {
     torc[Symbol.dispose]();
@@ -37,7 +37,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
     const { code, err } = await place.sh('torc export huge.rdb --databases 3', port);
     assert.equal(code, 0, err);
     await using redis = await load('huge.rdb');
-    using client = await RawClient.connect(redis.port);
+    using client = await RawRespClient.connect(redis.port);
     await runCommand(client, 'SELECT', 3);
     assert.equal(await runCommand(client, 'XLEN', 'huge'), 17);
     assert.deepEqual(
@@ -80,7 +80,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
     assert.equal(code, 0, err);
     await place.sh('mv out/a.rdb killed.rdb');
     await using redis = await load('killed.rdb');
-    using client = await RawClient.connect(redis.port);
+    using client = await RawRespClient.connect(redis.port);
     await runCommand(client, 'SELECT', 4);
     assert.equal(await runCommand(client, 'DBSIZE'), keys.length);
   });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { expectStartFailure } from '@torc/testkit/processes/start-failure';
-import { waitUntilJoined, waitUntilCaughtUp, statusOf } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilCaughtUp, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 
 const LONG = { timeout: 480_000 };
@@ -29,7 +29,7 @@ test("adding a node can be paused, resumed and cancelled, and the node's name ca
 
   const again = await ring.join('n4');
   await ring.run('torc moves --wait && torc weight n4 2 --yes');
-  const seats = (await statusOf(again.process)).ring?.members.map((member) => member.seats) ?? [];
+  const seats = (await fetchTorcProcessStatus(again.process)).ring?.members.map((member) => member.seats) ?? [];
   assert.deepEqual([seats.length, seats.at(-1)], [4, 256]);
   await again.process.stop();
   await again.process.restart();
@@ -60,7 +60,7 @@ test('a standalone node with a secret grows to three, survives a lost disk, and 
   await waitUntilJoined(n3.process);
   await waitUntilCaughtUp(ring.nodes.map(({ process }) => process));
 
-  const name = (await statusOf(standalone.process)).ring?.node;
+  const name = (await fetchTorcProcessStatus(standalone.process)).ring?.node;
   await ring.run(`torc remove ${name} --fewer-copies --yes`);
   await ring.waitUntilRemoved(standalone);
   assert.match(await expectStartFailure(standalone.process.folder), /was removed from cluster/);

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cluster } from 'ioredis';
-import type { ChangeStatus, PlanWithEstimate } from '@torc/server/status';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import type { MembershipChangeStatus, ChangePlanWithDuration } from '@torc/server/status';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { expectStartFailure } from '@torc/testkit/processes/start-failure';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
@@ -33,7 +33,7 @@ test('adding, removing and replacing nodes under load loses no write, and no ret
   assert.match((await ring.run('torc moves')).text, /^No membership changes/);
 
   const added = await ring.run(`torc add 127.0.0.1:${n4.port} --yes --json`);
-  const { plan, change } = JSON.parse(added.text) as { plan: PlanWithEstimate; change: ChangeStatus };
+  const { plan, change } = JSON.parse(added.text) as { plan: ChangePlanWithDuration; change: MembershipChangeStatus };
   assert.deepEqual([plan.replicas, change.state, change.replicasLeft], [192, 'done', 0]);
   await n4.process.ready();
   await n2.process.waitForOutput(/"change-ended".*"state":"done"/);
@@ -78,8 +78,8 @@ test('with --redirect moved, a Redis Cluster client discovers a new node', { tim
   assert.deepEqual(new Set(await Promise.all(KEYS.map((key) => cluster.get(key)))), new Set(['before']));
   while (!mastersOf(cluster).includes(n4.port)) await writeAll('after');
 
-  using plain = await RawClient.connect(n4.port);
-  const replies = await Promise.all(KEYS.map(async (key) => textOf(await plain.command('EXISTS', key))));
+  using plain = await RawRespClient.connect(n4.port);
+  const replies = await Promise.all(KEYS.map(async (key) => replyToText(await plain.command('EXISTS', key))));
   const moved = replies.filter((reply) => /MOVED \d+ 127\.0\.0\.1:\d+$/.test(reply));
   assert.ok(moved.length > 0 && moved.length < KEYS.length / 2, replies.join());
   // Torc's own client also caches the slot map, which may be out of date.

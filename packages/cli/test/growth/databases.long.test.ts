@@ -4,8 +4,8 @@ import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import type { DatabaseStatus } from '@torc/server/status';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -15,10 +15,10 @@ const LIMIT = { timeout: 300_000 };
 
 /** Increments two keys of different slots in one transaction. Returns the replies, or the error's text. */
 async function incrementBoth(port: number, db: number): Promise<unknown> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   for (const words of [['SELECT', String(db)], ['MULTI'], ['INCR', 'a'], ['INCR', 'b']]) await client.command(...words);
   const reply = await client.command('EXEC');
-  return Array.isArray(reply) ? reply : textOf(reply);
+  return Array.isArray(reply) ? reply : replyToText(reply);
 }
 
 function loseDisk({ folder }: TorcProcess): void {
@@ -58,10 +58,10 @@ test('a new ring keeps transactions atomic through a failover, a lost disk and a
   assert.match((await ring.run('torc db')).text, /^ *1 +db1 .* commands fail$[^]*MULTI of INCR with keys 'a' and 'b'/m);
   assert.match((await ring.run('torc db shard 1', 1)).err, /would fail if it were sharded[^]*add --force/);
   assert.match((await ring.run('torc db clear-uses 1')).text, /^ *1 +db1 .* safe$/m);
-  using client = await RawClient.connect(n3.port);
+  using client = await RawRespClient.connect(n3.port);
   await client.command('SELECT', '1');
-  assert.match(textOf(await client.command('MOVE', 'a', '2')), /^CROSSSLOT an unsharded database/);
-  assert.deepEqual([await client.command('DBSIZE'), textOf(await client.command('FLUSHDB'))], [2, 'OK']);
+  assert.match(replyToText(await client.command('MOVE', 'a', '2')), /^CROSSSLOT an unsharded database/);
+  assert.deepEqual([await client.command('DBSIZE'), replyToText(await client.command('FLUSHDB'))], [2, 'OK']);
   await ring.waitForKeyCount(0);
   assert.match((await ring.run('torc db shard 1')).text, /^ *1 +db1 +sharded /m);
   assert.match(String(await incrementBoth(n2.port, 1)), /^CROSSSLOT/);

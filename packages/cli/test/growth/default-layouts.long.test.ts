@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { databaseListText } from '@torc/server/settings/database-list';
 import type { DatabaseStatus } from '@torc/server/status';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { ResizableRing, type RingNode } from '@torc/testkit/processes/resizable-ring';
 import { waitUntilJoined, waitUntilCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -20,9 +20,9 @@ async function unshardedOf(ring: ResizableRing): Promise<string> {
 }
 
 async function ask({ port }: RingNode, ...words: string[]): Promise<string> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   const reply = await client.command(...words);
-  return typeof reply === 'number' ? String(reply) : textOf(reply);
+  return typeof reply === 'number' ? String(reply) : replyToText(reply);
 }
 
 /** Deletes a stopped member's data, and starts it without layout flags. */

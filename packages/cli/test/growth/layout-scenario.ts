@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ChangeStatus, DatabaseStatus } from '@torc/server/status';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import type { MembershipChangeStatus, DatabaseStatus } from '@torc/server/status';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
-import { statusOf } from '@torc/testkit/processes/torc-ring';
+import { fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { LongLivedClients } from './long-lived-clients.ts';
 
@@ -110,10 +110,10 @@ class Scenario {
       ring.nodes = [...ring.nodes, node];
     }
     const replicasLeft = async (): Promise<number> =>
-      (await this.#ask<ChangeStatus[]>('TORC.MOVES')).reduce((sum, change) => sum + change.replicasLeft, 0);
+      (await this.#ask<MembershipChangeStatus[]>('TORC.MOVES')).reduce((sum, change) => sum + change.replicasLeft, 0);
     if (this.#options.kills) await this.#killAfterProgress(replicasLeft);
     await this.#until('both nodes are added', async () =>
-      (await this.#ask<ChangeStatus[]>('TORC.MOVES')).every(({ state }) => state === 'done'),
+      (await this.#ask<MembershipChangeStatus[]>('TORC.MOVES')).every(({ state }) => state === 'done'),
     );
     await this.#untilLayout('sharded');
   }
@@ -125,7 +125,7 @@ class Scenario {
   }
 
   async keyCounts(): Promise<number[]> {
-    const statuses = await Promise.all(this.#ring.nodes.map((node) => statusOf(node.process)));
+    const statuses = await Promise.all(this.#ring.nodes.map((node) => fetchTorcProcessStatus(node.process)));
     return statuses.map(({ engine }) => engine.keys);
   }
 
@@ -160,10 +160,10 @@ class Scenario {
   async #ask<T>(...words: string[]): Promise<T> {
     await sleep(200);
     using client = await this.#connect();
-    return JSON.parse(textOf(await client.command(...words))) as T;
+    return JSON.parse(replyToText(await client.command(...words))) as T;
   }
 
-  #connect(): Promise<RawClient> {
-    return RawClient.connect(this.#ring.node('n2').port);
+  #connect(): Promise<RawRespClient> {
+    return RawRespClient.connect(this.#ring.node('n2').port);
   }
 }

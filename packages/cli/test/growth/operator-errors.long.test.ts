@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import process from 'node:process';
 import { after, before, describe, test } from 'node:test';
 import { parseMember } from '@torc/server/settings/peer-list';
-import { encodeCandidate } from '@torc/server/join/peer-requests';
+import { encodeJoinCandidate } from '@torc/server/join/peer-requests';
 import { NodeCredentials } from '@torc/server/node-credentials';
 import { PeerPort } from '@torc/server/ports/transport-tcp';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { expectStartFailure } from '@torc/testkit/processes/start-failure';
-import { statusOf } from '@torc/testkit/processes/torc-ring';
+import { fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 import { ResizableRing, type RingNode } from '@torc/testkit/processes/resizable-ring';
 
 const MIB = 1024 * 1024;
@@ -64,11 +64,11 @@ describe('a standalone node', { timeout: 480_000 }, () => {
     t.after(() => small.close());
     await small.bound;
     const member = parseMember(`small=127.0.0.1:${port + 10_000}`);
-    small.authenticator.onRequest = () => encodeCandidate({ member, freeBytes: 100 * MIB });
+    small.authenticator.onRequest = () => encodeJoinCandidate({ member, freeBytes: 100 * MIB });
     assert.match(await refusal(`torc add 127.0.0.1:${port}`), /small would receive .* needs 25\d MiB free/);
-    small.authenticator.onRequest = () => encodeCandidate({ member, freeBytes: 1000 * MIB, features: [] });
+    small.authenticator.onRequest = () => encodeJoinCandidate({ member, freeBytes: 1000 * MIB, features: [] });
     assert.match(await refusal(`torc add 127.0.0.1:${port}`), /small runs an older release/);
-    assert.equal((await statusOf(standalone.process)).ring, undefined);
+    assert.equal((await fetchTorcProcessStatus(standalone.process)).ring, undefined);
   });
 });
 

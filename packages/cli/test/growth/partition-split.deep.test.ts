@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Cluster } from 'ioredis';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { type Reply, textOf } from '@torc/testkit/clients/reply-reader';
-import { statusOf } from '@torc/testkit/processes/torc-ring';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { type Reply, replyToText } from '@torc/testkit/clients/reply-reader';
+import { fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
@@ -12,10 +12,10 @@ import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workloa
 const KEYS = Array.from({ length: 500 }, (_, at) => `kept:${at}`);
 
 /** Adds the keys of one SCAN page to `seen`, and returns the next cursor. */
-async function scanPage(client: RawClient, cursor: string, seen: Set<string>): Promise<string> {
+async function scanPage(client: RawRespClient, cursor: string, seen: Set<string>): Promise<string> {
   const [next, keys] = (await client.command('SCAN', cursor, 'MATCH', 'kept:*', 'COUNT', '50')) as [Reply, Reply[]];
-  for (const key of keys) seen.add(textOf(key));
-  return textOf(next);
+  for (const key of keys) seen.add(replyToText(key));
+  return replyToText(next);
 }
 
 test('an open SCAN returns every key although the partitions are split while clients write', {
@@ -24,9 +24,10 @@ test('an open SCAN returns every key although the partitions are split while cli
   await using ring = new ResizableRing();
   await ring.bootstrap(3, '--partitions', '16');
   const n1 = ring.node('n1');
-  const partitions = async (): Promise<number | undefined> => (await statusOf(n1.process)).ring?.partitions;
+  const partitions = async (): Promise<number | undefined> =>
+    (await fetchTorcProcessStatus(n1.process)).ring?.partitions;
   assert.equal(await partitions(), 16);
-  using client = await RawClient.connect(n1.port);
+  using client = await RawRespClient.connect(n1.port);
   for (const key of KEYS) assert.equal(await client.command('SET', key, key), 'OK');
   const seen = new Set<string>();
   let cursor = await scanPage(client, '0', seen);
@@ -46,7 +47,7 @@ test('an open SCAN returns every key although the partitions are split while cli
   assert.deepEqual([...seen].toSorted(), KEYS.toSorted());
   await ring.waitForKeyCount(KEYS.length + load.keys);
   assert.equal(await client.command('DBSIZE'), KEYS.length + load.keys);
-  assert.deepEqual(((await client.command('MGET', ...KEYS)) as Reply[]).map(textOf), KEYS);
+  assert.deepEqual(((await client.command('MGET', ...KEYS)) as Reply[]).map(replyToText), KEYS);
   await ring.run('torc verify');
 
   const cluster = new Cluster([{ host: '127.0.0.1', port: n4.port }], { slotsRefreshTimeout: 10_000 });

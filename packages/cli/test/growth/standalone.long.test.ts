@@ -1,18 +1,18 @@
 /** A standalone node grows into a ring while it serves clients. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
-import { waitUntilJoined, statusOf } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 
 test('a standalone node that becomes a ring keeps its data, clients and flags', { timeout: 480_000 }, async (t) => {
   await using ring = new ResizableRing();
   const standalone = await ring.startStandalone();
-  using watcher = await RawClient.connect(standalone.port);
-  using loser = await RawClient.connect(standalone.port);
+  using watcher = await RawRespClient.connect(standalone.port);
+  using loser = await RawRespClient.connect(standalone.port);
   await watcher.command('MSET', 'kept', '1', 'changed', '1', 'deleted', '1');
   await watcher.command('DEL', 'deleted');
   const elements = Array.from({ length: 500 }, (_, n) => `element-${n}`);
@@ -32,7 +32,7 @@ test('a standalone node that becomes a ring keeps its data, clients and flags', 
     (await ring.run(`torc add 127.0.0.1:${standalone.port} --yes`, 1)).err,
     /is not in standby mode.*--standby/,
   );
-  assert.equal((await statusOf(standalone.process)).ring, undefined);
+  assert.equal((await fetchTorcProcessStatus(standalone.process)).ring, undefined);
 
   await ring.run(`torc add 127.0.0.1:${n2.port} --yes`);
   await n2.process.ready();
@@ -41,7 +41,7 @@ test('a standalone node that becomes a ring keeps its data, clients and flags', 
   assert.deepEqual([...load.retried], []);
 
   await watcher.command('SET', 'changed', '2');
-  const increment = async (client: RawClient, key: string): Promise<unknown> => {
+  const increment = async (client: RawRespClient, key: string): Promise<unknown> => {
     await client.command('MULTI');
     await client.command('INCR', key);
     return client.command('EXEC');
@@ -49,8 +49,11 @@ test('a standalone node that becomes a ring keeps its data, clients and flags', 
   assert.deepEqual([await increment(watcher, 'kept'), await increment(loser, 'changed')], [[2], null]);
 
   await standalone.process.kill();
-  using client = await RawClient.connect(n3.port);
-  assert.deepEqual([textOf(await client.command('GET', 'kept')), await client.command('GET', 'deleted')], ['2', null]);
+  using client = await RawRespClient.connect(n3.port);
+  assert.deepEqual(
+    [replyToText(await client.command('GET', 'kept')), await client.command('GET', 'deleted')],
+    ['2', null],
+  );
   assert.equal(await sendCommandLine(client, 'LRANGE list 0 -1'), elements.join(' '));
   await standalone.process.restart();
   await waitUntilJoined(standalone.process);

@@ -6,7 +6,7 @@ import { partitionOf, ringPositionOf } from '@torc/base/position';
 import type { Store } from '@torc/client/api/store';
 import { connectOnPlatform } from '@torc/client/connect';
 import { NODE_JS_PLATFORM } from '@torc/client/socket';
-import { statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import type { RingAccessStats } from '../../src/hot-keys/access-stats.ts';
 import { ShellSandbox } from '@torc/testkit/processes/running-torc';
@@ -58,7 +58,7 @@ test('reads of a hot key at consistency level ONE are spread over its replicas',
 });
 
 test('leadership of hot partitions is spread over the nodes under load, and moves back afterwards', async () => {
-  const { actor, classes } = (await statusOf(ring.node(1))).ring ?? assert.fail();
+  const { actor, classes } = (await fetchTorcProcessStatus(ring.node(1))).ring ?? assert.fail();
   const leaders = classes[0]?.leaders ?? [];
   const partitionAt = (key: string): number =>
     partitionOf(ringPositionOf(Buffer.from(key), 0, key.length), Math.log2(leaders.length));

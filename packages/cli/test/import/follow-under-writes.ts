@@ -1,7 +1,7 @@
 /** The scenario for `torc import --follow`, which runs against several sources and targets. */
 import assert from 'node:assert/strict';
 import { runCommand } from '@torc/testkit/clients/every-type';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import type { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import { assertSameDatabase, SourceWrites } from './source-writes.ts';
 
@@ -18,7 +18,7 @@ export async function followUnderWrites(
   targetPort: number,
   disturb: () => Promise<void> = () => Promise.resolve(),
 ): Promise<void> {
-  using client = await RawClient.connect(sourcePort);
+  using client = await RawRespClient.connect(sourcePort);
   const writes = new SourceWrites(37);
   const whileWriting = async <Result>(work: Promise<Result>): Promise<Result> => {
     const state = { isDone: false };

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { gzipSync } from 'node:zlib';
 import { runCommand, writeEveryType } from '@torc/testkit/clients/every-type';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { ShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
 import type { ImportSummary } from '../../src/import/tally.ts';
@@ -18,8 +18,8 @@ const LIBRARY = "#!lua name=lib\nredis.register_function('answer', function() re
 describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
   const place = new ShellSandbox();
   let redis: RedisProcess;
-  let source: RawClient;
-  let target: RawClient;
+  let source: RawRespClient;
+  let target: RawRespClient;
   let port = 0;
   const sh = (line: string): Promise<ShellResult> => place.sh(line, port);
   const save = (name: string, content: string | Buffer): void => writeFileSync(join(place.folder, name), content);
@@ -33,7 +33,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
 
   before(async () => {
     [redis, port] = await Promise.all([RedisProcess.start(...SOURCE_FLAGS), place.node()]);
-    [source, target] = await Promise.all([RawClient.connect(redis.port), RawClient.connect(port)]);
+    [source, target] = await Promise.all([RawRespClient.connect(redis.port), RawRespClient.connect(port)]);
   });
   beforeEach(async () => {
     await runCommand(source, 'SELECT', 0);
@@ -123,7 +123,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     save('bad.jsonl', linesOf({ type: 'library', value: other }, { key: 'own', type: 'list', value: ['a', 1] }));
     assert.match((await sh('torc import bad.jsonl --replace')).err, /^torc: line 2: an element must be/);
     assert.deepEqual(
-      [textOf(await runCommand(target, 'GET', 'own')), await runCommand(target, 'FCALL', 'answer', 0)],
+      [replyToText(await runCommand(target, 'GET', 'own')), await runCommand(target, 'FCALL', 'answer', 0)],
       ['kept', 43],
     );
   });
@@ -136,7 +136,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     save('keys.gz', gzipSync(Buffer.from(`\uFEFF${linesOf(...records).replaceAll('\n', '\r\n')}`, 'utf16le')));
     await runCommand(target, 'MSET', 'h', 'a string', 'own', '');
     const refused = await sh('torc import keys.gz');
-    assert.deepEqual([refused.code, textOf(await runCommand(target, 'GET', 'h'))], [1, 'a string']);
+    assert.deepEqual([refused.code, replyToText(await runCommand(target, 'GET', 'h'))], [1, 'a string']);
     assert.match(refused.err, /database 0 of the target already has keys: add --replace/);
     const { code, text } = await sh('cat keys.gz | torc import - --replace');
     assert.deepEqual([code, await targetKeys(), await runCommand(target, 'HSTRLEN', 'h', 'a')], [0, ['h', 'own'], 2]);

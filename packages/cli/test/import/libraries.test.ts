@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { restoreLibraries } from '../../src/backup/users-and-libraries.ts';
+import { restoreFunctionLibraries } from '../../src/backup/users-and-libraries.ts';
 import { NodeConnections } from '../../src/backup/node-connections.ts';
 import { KeyWriter } from '../../src/import/key-writer.ts';
 import { ImportTally } from '../../src/import/tally.ts';
@@ -53,7 +53,7 @@ async function importInto(context: TestContext, ring: Ring): Promise<string[]> {
 function restoreInto(context: TestContext, ring: Ring): Promise<string[]> {
   const link = new NodeConnections(ASKED);
   context.mock.method(link, 'ask', (words: readonly unknown[]) => ring.answer(words));
-  return restoreLibraries(link, [{ name: 'lib', source: SOURCE }], false);
+  return restoreFunctionLibraries(link, [{ name: 'lib', source: SOURCE }], false);
 }
 
 for (const [name, copyInto] of Object.entries({ 'an import': importInto, 'a restore': restoreInto })) {

@@ -4,12 +4,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { FAR_FUTURE_MS, runCommand, writeEveryType, writeFieldExpiries } from '@torc/testkit/clients/every-type';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { TestCertificateAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { findNewerRedisServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { findRedisServerOfVersion, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -20,9 +20,9 @@ const LIMIT_MS = 120_000;
 /** As `docs/using/moving-from-redis.md` lists them. */
 const FOLLOWER_RIGHTS = '+psync +replconf +info +@read +@connection +@transaction +time'.split(' ');
 const SERVERS = [
-  findNewerRedisServer('redis-server', '6.2', 'TORC_REDIS_6'),
-  findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8'),
-  findNewerRedisServer('valkey-server', '9.1', 'TORC_VALKEY_9'),
+  findRedisServerOfVersion('redis-server', '6.2', 'TORC_REDIS_6'),
+  findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8'),
+  findRedisServerOfVersion('valkey-server', '9.1', 'TORC_VALKEY_9'),
 ];
 
 describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
@@ -35,8 +35,8 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     }, async () => {
       await using redis = await RedisProcess.startProgram(program, ...SOURCE_FLAGS);
       const port = await place.node();
-      using source = await RawClient.connect(redis.port);
-      using target = await RawClient.connect(port);
+      using source = await RawRespClient.connect(redis.port);
+      using target = await RawRespClient.connect(port);
       await writeEveryType(source);
       if (!name.endsWith('6.2')) await writeFieldExpiries(source);
       const { code, err } = await place.sh(`torc import redis://127.0.0.1:${redis.port}`, port);
@@ -52,7 +52,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   test('--follow keeps a key whose expiry was extended while the target lagged', async () => {
     await using redis = await RedisProcess.start(...SOURCE_FLAGS);
     const port = await place.node();
-    using source = await RawClient.connect(redis.port);
+    using source = await RawRespClient.connect(redis.port);
     const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(port)];
     const importer = await place.start(/^following: the snapshot/m, ...args);
     importer.child.kill('SIGSTOP');
@@ -71,8 +71,8 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
   test('--follow deletes an expired key that a delayed write recreated in the target', async () => {
     await using redis = await RedisProcess.start(...SOURCE_FLAGS, '--enable-debug-command', 'yes');
     const port = await place.node();
-    using source = await RawClient.connect(redis.port);
-    using target = await RawClient.connect(port);
+    using source = await RawRespClient.connect(redis.port);
+    using target = await RawRespClient.connect(port);
     await runCommand(source, 'DEBUG', 'SET-ACTIVE-EXPIRE', 0);
     const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(port)];
     const importer = await place.start(/^following: the snapshot/m, ...args);
@@ -92,7 +92,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
 
   test('an interrupted import leaves no partial collection, and says how to import again', async () => {
     const port = await place.node();
-    using target = await RawClient.connect(port);
+    using target = await RawRespClient.connect(port);
     const part = { key: 'list', type: 'list', value: Array.from({ length: 1000 }, () => 'x'.repeat(100)), more: true };
     const lines = [{ key: 'whole', value: '' }, ...Array.from({ length: 80 }, () => part)];
     writeFileSync(join(place.folder, 'start.jsonl'), lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
@@ -123,7 +123,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     const [node, client] = [await authority.node('server'), await authority.client('mover')];
     const tlsPort = await freePortRange(1);
     await using redis = await RedisProcess.start(...SOURCE_FLAGS, '--tls-port', String(tlsPort), ...node.flags);
-    using source = await RawClient.connect(redis.port);
+    using source = await RawRespClient.connect(redis.port);
     await runCommand(source, 'MSET', ...Array.from({ length: 500 }, (_, at) => [`key:${at}`, at]).flat());
     await runCommand(source, 'ACL', 'SETUSER', 'reader', 'on', '>source-secret', '~*', ...FOLLOWER_RIGHTS);
 
@@ -161,7 +161,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
 
   test("--follow fails if the source's replication backlog overflows during a disconnection", async () => {
     await using redis = await RedisProcess.start('--repl-diskless-sync-delay', '0', '--repl-backlog-size', '16kb');
-    using source = await RawClient.connect(redis.port);
+    using source = await RawRespClient.connect(redis.port);
     const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(await place.node())];
     const importer = await place.start(/^following: the snapshot/m, ...args);
     importer.child.kill('SIGSTOP');
@@ -178,14 +178,14 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
       RedisProcess.start(...SOURCE_FLAGS, '--cluster-enabled', 'yes', '--cluster-port', String(busPort + at));
     await using first = await start(0);
     await using second = await start(1);
-    using one = await RawClient.connect(first.port);
-    using two = await RawClient.connect(second.port);
+    using one = await RawRespClient.connect(first.port);
+    using two = await RawRespClient.connect(second.port);
     await runCommand(one, 'CLUSTER', 'ADDSLOTSRANGE', 0, 8191);
     await runCommand(two, 'CLUSTER', 'ADDSLOTSRANGE', 8192, 16_383);
     await runCommand(one, 'CLUSTER', 'MEET', '127.0.0.1', second.port, busPort + 1);
     for (const client of [one, two]) {
       const isUp = async (): Promise<boolean> =>
-        textOf(await runCommand(client, 'CLUSTER', 'INFO')).includes('state:ok');
+        replyToText(await runCommand(client, 'CLUSTER', 'INFO')).includes('state:ok');
       await until('the cluster is up', LIMIT_MS, async () => (await isUp()) || undefined);
       const rights = '+psync +replconf +info +ping +cluster|slots +cluster|nodes'.split(' ');
       await runCommand(client, 'ACL', 'SETUSER', 'mover', 'on', '>secret', ...rights);
@@ -198,7 +198,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     assert.equal(code, 0, err);
     assert.match(text, /^imported 500 keys .*\nverified 500 keys/m);
     assert.match((await place.sh(`${command} --follow`, port)).err, /--follow needs a single server/);
-    await runCommand(one, 'CLUSTER', 'SETSLOT', 5, 'MIGRATING', textOf(await runCommand(two, 'CLUSTER', 'MYID')));
+    await runCommand(one, 'CLUSTER', 'SETSLOT', 5, 'MIGRATING', replyToText(await runCommand(two, 'CLUSTER', 'MYID')));
     assert.match((await place.sh(`${command} --replace`, port)).err, /is moving slots/);
   });
 
@@ -212,7 +212,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
       ...value.slice(0, 300).map((n) => ({ key: `${at}:${n}`, value: n })),
     ]).flat();
     writeFileSync(join(place.folder, 'keys.jsonl'), records.map((record) => JSON.stringify(record)).join('\n'));
-    using target = await RawClient.connect(ring.node(2).port);
+    using target = await RawRespClient.connect(ring.node(2).port);
     const importing = place.sh('torc import keys.jsonl --verify', ring.node(1).port);
     await until(
       'the import is under way',

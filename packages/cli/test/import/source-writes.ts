@@ -1,7 +1,7 @@
 /** Seeded writes to a Redis server that is being followed, and the comparison of source and target afterwards. */
 import assert from 'node:assert/strict';
 import { readDatabaseContents, FAR_FUTURE_MS, type KeyContents, runCommand } from '@torc/testkit/clients/every-type';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 
 type Words = readonly (string | number)[];
 
@@ -17,7 +17,7 @@ export class SourceWrites {
   }
 
   /** Sends `count` groups of commands, in databases 0 and 1. */
-  async send(client: RawClient, count: number): Promise<void> {
+  async send(client: RawRespClient, count: number): Promise<void> {
     const commands = Array.from({ length: count }, () => this.#group()).flat();
     await Promise.all(commands.map((words) => client.command(...words.map(String))));
   }
@@ -77,7 +77,7 @@ export class SourceWrites {
 
 /** Reads a database, without the details of streams that an import does not keep or that Redis does not replicate. */
 export async function importedContents(port: number, db: number): Promise<Map<string, KeyContents>> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   await runCommand(client, 'SELECT', db);
   const contents = await readDatabaseContents(client);
   for (const { value } of contents.values()) {
@@ -91,7 +91,7 @@ export async function importedContents(port: number, db: number): Promise<Map<st
 }
 
 async function hasExactExpiries(port: number): Promise<boolean> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   return typeof (await client.command('PEXPIRETIME', 'any')) === 'number';
 }
 

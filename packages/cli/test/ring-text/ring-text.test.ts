@@ -4,10 +4,14 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { AskError } from '@torc/server/net/ask-server';
-import type { Status } from '@torc/server/status';
-import type { PolledStatus } from '@torc/server/health/cluster-view';
+import type { NodeStatus } from '@torc/server/status';
+import type { NodeStatusWithClockOffset } from '@torc/server/health/cluster-view';
 import { ringProblems } from '@torc/server/health/problems';
-import { mergeReportedLeaders, type ClusterView, type ReportedRingStatus } from '@torc/server/health/cluster-view';
+import {
+  mergePartitionLeaderReports,
+  type ClusterView,
+  type ReportedRingStatus,
+} from '@torc/server/health/cluster-view';
 import { backlogTotal, replicationBacklogOf } from '@torc/server/health/replication-backlog';
 import { drawRing } from '../../src/ring-text/ring-picture.ts';
 import { replicaBalanceOf, ringText } from '../../src/ring-text/ring-text.ts';
@@ -39,7 +43,7 @@ function ringOf(change: Partial<ReportedRingStatus> = {}): ReportedRingStatus {
   };
 }
 
-function statusOf(ring: ReportedRingStatus, engine: Partial<Status['engine']> = {}): Status {
+function statusOf(ring: ReportedRingStatus, engine: Partial<NodeStatus['engine']> = {}): NodeStatus {
   const figures = { keys: 5, tables: 0, runs: 0, tableBytes: 0, memoryBytes: 1, memtableUsedBytes: 0, syncP99Ms: 0.4 };
   return {
     statusVersion: 1,
@@ -57,9 +61,9 @@ function statusOf(ring: ReportedRingStatus, engine: Partial<Status['engine']> = 
 
 function viewOf(
   ring: ReportedRingStatus,
-  answers: readonly (readonly [string, Status | AskError])[] = [],
+  answers: readonly (readonly [string, NodeStatus | AskError])[] = [],
 ): ClusterView {
-  const all = new Map<string, Status | AskError>(ring.members.map(({ node }) => [node, statusOf(ring)]));
+  const all = new Map<string, NodeStatus | AskError>(ring.members.map(({ node }) => [node, statusOf(ring)]));
   for (const [node, answer] of answers) all.set(node, answer);
   return { ring, places: {}, answers: all };
 }
@@ -126,7 +130,7 @@ function ledRing(
 
 describe('a ring with leaders', () => {
   test('torc ring shows the leaders, combined from the reports of all members', () => {
-    const ring = mergeReportedLeaders(
+    const ring = mergePartitionLeaderReports(
       viewOf(ledRing('n3', 3), [
         ['n1', statusOf(ledRing('n1', 1))],
         ['n2', statusOf(ledRing('n2', 2))],
@@ -196,7 +200,7 @@ test("a replica whose records differ from its leader's is reported, with torc re
 test('clock skew of a second or more is reported as a problem, and so is a clock that was set back', () => {
   const ring = ringOf();
   const clockless = statusOf(ring);
-  const clocked = (aheadMs: number, clockAheadMs: number = 0): PolledStatus => ({
+  const clocked = (aheadMs: number, clockAheadMs: number = 0): NodeStatusWithClockOffset => ({
     ...clockless,
     clock: { aheadMs, withinMs: 5 },
     clockAheadMs,

@@ -1,6 +1,6 @@
 /** The causal context of a read: a version vector that the client passes back with its next write. */
 import { CodecError } from '@torc/base/errors';
-import { covers, unionVectors, type VersionVector } from '@torc/base/record/version-vector';
+import { vectorCoversDot, unionVectors, type VersionVector } from '@torc/base/record/version-vector';
 import { decodeVector, encodeVector } from '@torc/base/record/vector-codec';
 import { decodeHex, encodeHex } from '@torc/base/hex';
 import { TorcError } from './errors.ts';
@@ -42,7 +42,7 @@ export class Context {
 
   /** Whether this context includes every version that `other` includes. */
   covers(other: Context): boolean {
-    return other.vector.every(({ actor, upto }) => covers(this.vector, { actor, stamp: upto }));
+    return other.vector.every(({ actor, upto }) => vectorCoversDot(this.vector, { actor, stamp: upto }));
   }
 
   /** Returns a context that includes the versions of both. */

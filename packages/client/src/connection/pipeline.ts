@@ -12,7 +12,7 @@
 import { CodecError } from '@torc/base/errors';
 import { DEFAULT_REPLY_LIMITS, ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import { ErrorReply, PushReply, type Reply } from '@torc/wire/resp/reply';
-import type { ClientSocket, ClientSocketEvents, Platform } from './platform.ts';
+import type { ClientSocket, ClientSocketEvents, ClientPlatform } from './platform.ts';
 import type { ConnectionSetup } from './setup.ts';
 
 export interface PipelineLimits {
@@ -87,7 +87,7 @@ export class Pipeline {
   #isRetired = false;
 
   constructor(
-    platform: Platform,
+    platform: ClientPlatform,
     address: string,
     limits: PipelineLimits,
     onEnd: (why: string) => void,

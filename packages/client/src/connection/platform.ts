@@ -20,7 +20,7 @@ export interface ClientSocket {
 /**
  * The client's access to the network, the clock and randomness. Implementations never invoke a callback synchronously.
  */
-export interface Platform {
+export interface ClientPlatform {
   readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
   /**
    * Connects to `host:port` (an IPv6 address is in brackets). With `tls`, `opened` fires after the server's certificate

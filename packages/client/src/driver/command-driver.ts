@@ -26,7 +26,7 @@ import {
   parseDelReply,
   parseResolveReply,
   parseEvalReply,
-  toUnknownOutcome,
+  toUnknownOutcomeError,
 } from './reply-parsers.ts';
 import type { Argument, CommandChannel, Request } from './channel.ts';
 
@@ -188,7 +188,7 @@ function resultOf<T>(reply: Reply, call: PendingCall, read: (reply: Reply) => T)
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
     const wrapped = new TorcError('protocol', `a node sent a malformed reply: ${error.message}`, { cause: error });
-    throw call.isWrite ? toUnknownOutcome(wrapped, call) : wrapped;
+    throw call.isWrite ? toUnknownOutcomeError(wrapped, call) : wrapped;
   }
 }
 

@@ -45,7 +45,7 @@ export function errorOfReply(reply: Reply, { id, isWrite, runsScript }: PendingC
 }
 
 /** Wraps an error in `UnknownOutcome`, for a write that may have been applied. */
-export function toUnknownOutcome(error: TorcError, { id }: PendingCall): TorcError {
+export function toUnknownOutcomeError(error: TorcError, { id }: PendingCall): TorcError {
   if (error instanceof UnknownOutcome) return error;
   return new UnknownOutcome(
     id,

@@ -14,13 +14,13 @@ import type { PendingCall } from '../api/call.ts';
 import type { MessageSink, SubscriptionTopics } from '../api/driver.ts';
 import { TorcError } from '../api/errors.ts';
 import { ConnectionLost, PipelineFull } from '../connection/pipeline.ts';
-import type { Platform } from '../connection/platform.ts';
+import type { ClientPlatform } from '../connection/platform.ts';
 import { formatHostPort } from '../connection/redis-url.ts';
 import { isAuthError } from '../connection/setup.ts';
-import { errorOfReply, toUnknownOutcome } from '../driver/reply-parsers.ts';
+import { errorOfReply, toUnknownOutcomeError } from '../driver/reply-parsers.ts';
 import type { CommandChannel, Request } from '../driver/channel.ts';
 import type { Endpoint } from './endpoint.ts';
-import type { Endpoints } from './endpoints.ts';
+import type { RingEndpoints } from './endpoints.ts';
 import type { RetryBudget } from './retry-budget.ts';
 import { SubscriberLink } from './subscriber-link.ts';
 
@@ -38,8 +38,8 @@ const MAX_REDIRECTS = 16;
 const MOVED = /^MOVED \d+ (\S+):(\d+)$/;
 
 export class ClusterCommandChannel implements CommandChannel {
-  readonly #platform: Platform;
-  readonly #endpoints: Endpoints;
+  readonly #platform: ClientPlatform;
+  readonly #endpoints: RingEndpoints;
   readonly #budget: RetryBudget;
   /**
    * Whether the servers support the `MET` command option, which makes a reply say whether the operation was
@@ -47,7 +47,7 @@ export class ClusterCommandChannel implements CommandChannel {
    */
   #knowsMet = true;
 
-  constructor(platform: Platform, endpoints: Endpoints, budget: RetryBudget) {
+  constructor(platform: ClientPlatform, endpoints: RingEndpoints, budget: RetryBudget) {
     this.#platform = platform;
     this.#endpoints = endpoints;
     this.#budget = budget;
@@ -96,7 +96,7 @@ export class ClusterCommandChannel implements CommandChannel {
       isOpen ||= isLost && call.isWrite;
       call.mayHaveTakenEffect = isOpen;
       if (!mayTryAgain || attempt >= MAX_ATTEMPTS || !this.#budget.take())
-        throw isOpen ? toUnknownOutcome(error, call) : error;
+        throw isOpen ? toUnknownOutcomeError(error, call) : error;
       if (isLost) this.#endpoints.refreshInBackground();
       await call.sleep(this.#backoffMs(attempt));
     }

@@ -8,7 +8,7 @@ import type { PendingCall } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
 import type { Level } from '@torc/base/consistency-level';
 import { ConnectionLost, Pipeline, type PipelineLimits } from '../connection/pipeline.ts';
-import type { Platform } from '../connection/platform.ts';
+import type { ClientPlatform } from '../connection/platform.ts';
 import type { ConnectionSetup } from '../connection/setup.ts';
 import type { Argument } from '../driver/channel.ts';
 
@@ -25,7 +25,7 @@ export interface EndpointOptions {
 
 export class Endpoint {
   readonly address: string;
-  readonly #platform: Platform;
+  readonly #platform: ClientPlatform;
   readonly #options: EndpointOptions;
   #pipeline: Pipeline | undefined;
   /** Replaced connections that still have pending requests. */
@@ -39,7 +39,7 @@ export class Endpoint {
   #failures = 0;
   #backoffUntilMs = 0;
 
-  constructor(platform: Platform, options: EndpointOptions) {
+  constructor(platform: ClientPlatform, options: EndpointOptions) {
     this.address = options.address;
     this.#platform = platform;
     this.#options = options;

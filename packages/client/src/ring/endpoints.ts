@@ -10,7 +10,7 @@ import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { PendingCall } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
 import { ConnectionLost, PipelineFull, type PipelineLimits } from '../connection/pipeline.ts';
-import type { Platform } from '../connection/platform.ts';
+import type { ClientPlatform } from '../connection/platform.ts';
 import { isAuthError, type ConnectionSetup } from '../connection/setup.ts';
 import { Endpoint } from './endpoint.ts';
 import { isClusterDisabled, SlotTable } from './slot-table.ts';
@@ -21,7 +21,7 @@ const MAX_ENDPOINTS = 1024;
 
 const READ_FROM_LEADER_MS = 1000;
 
-export interface EndpointsOptions {
+export interface RingEndpointsOptions {
   readonly seeds: readonly string[];
   readonly setup: ConnectionSetup;
   /** Whether the client logs in with credentials. If so, its user may be denied some commands. */
@@ -29,9 +29,9 @@ export interface EndpointsOptions {
   readonly limits: PipelineLimits;
 }
 
-export class Endpoints {
-  readonly #platform: Platform;
-  readonly #options: EndpointsOptions;
+export class RingEndpoints {
+  readonly #platform: ClientPlatform;
+  readonly #options: RingEndpointsOptions;
   readonly #endpoints = new Map<string, Endpoint>();
   #table: SlotTable | undefined;
   readonly #readBalancer = new ReadBalancer(() => this.#platform.fraction());
@@ -52,7 +52,7 @@ export class Endpoints {
   /** The nodes that run with `--cluster-enabled no`. */
   readonly #withoutCluster = new WeakSet<Endpoint>();
 
-  constructor(platform: Platform, options: EndpointsOptions) {
+  constructor(platform: ClientPlatform, options: RingEndpointsOptions) {
     this.#platform = platform;
     this.#options = options;
   }

@@ -15,7 +15,7 @@ import { bufferOf } from '../api/bytes.ts';
 import type { PendingCall } from '../api/call.ts';
 import type { MessageSink, SubscriptionTopics } from '../api/driver.ts';
 import { TorcError } from '../api/errors.ts';
-import type { ClientSocket, Platform } from '../connection/platform.ts';
+import type { ClientSocket, ClientPlatform } from '../connection/platform.ts';
 import type { ConnectionSetup } from '../connection/setup.ts';
 import { errorOfReply } from '../driver/reply-parsers.ts';
 
@@ -38,7 +38,7 @@ export interface SubscriberLinkOptions {
 export class SubscriberLink {
   /** Resolves when a node has first confirmed the subscription. A failure before that rejects it. */
   readonly ready: Promise<void>;
-  readonly #platform: Platform;
+  readonly #platform: ClientPlatform;
   readonly #options: SubscriberLinkOptions;
   #first: { resolve(): void; reject(error: TorcError): void } | undefined;
   #link: ClientSocket | undefined;
@@ -49,7 +49,7 @@ export class SubscriberLink {
   #unconfirmed = 0;
   #hasReceived = false;
 
-  constructor(platform: Platform, options: SubscriberLinkOptions) {
+  constructor(platform: ClientPlatform, options: SubscriberLinkOptions) {
     this.#platform = platform;
     this.#options = options;
     this.#turn = Math.floor(platform.fraction() * options.addresses().length);

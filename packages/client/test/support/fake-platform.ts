@@ -1,8 +1,11 @@
-/** A fake `Platform` with a manual clock and scripted nodes, for observing the client without sockets or real waits. */
+/**
+ * A fake `ClientPlatform` with a manual clock and scripted nodes, for observing the client without sockets or real
+ * waits.
+ */
 import assert from 'node:assert/strict';
 import { PROTOCOL_ERROR, COMMAND_READY, RespDecoder } from '@torc/wire/resp/decoder';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
-import type { ClientSocket, ClientSocketEvents, Platform } from '../../src/connection/platform.ts';
+import type { ClientSocket, ClientSocketEvents, ClientPlatform } from '../../src/connection/platform.ts';
 
 /** A scripted response: a RESP reply, `BREAK` to close the connection, or `SILENCE`. */
 export type ReplyScript = (args: readonly string[], address: string) => string;
@@ -12,7 +15,7 @@ interface FakeTimer {
   readonly callback: () => void;
 }
 
-export class FakePlatform implements Platform {
+export class FakePlatform implements ClientPlatform {
   nowMs = 0;
   /** Every command that came in: `address command arguments`. */
   readonly seen: string[] = [];
@@ -27,7 +30,7 @@ export class FakePlatform implements Platform {
     this.#script = script;
   }
 
-  readonly clock: Platform['clock'] = {
+  readonly clock: ClientPlatform['clock'] = {
     monotonicMs: () => this.nowMs,
     setTimer: (delayMs, callback) => {
       const timer = { dueMs: this.nowMs + delayMs, callback };

@@ -5,7 +5,7 @@ import type { Random } from '@torc/base/ports/random';
 import type { Topology } from '../topology/topology.ts';
 import type { AgreementReply, AgreementRequest, Vote } from './messages.ts';
 
-export type VoterDiskTrust = 'trusted' | 'doubtful';
+export type VoterDiskTrustLevel = 'trusted' | 'doubtful';
 
 export interface AgreementHost {
   readonly actor: number;
@@ -24,7 +24,7 @@ export interface AgreementHost {
    * `actor` may be this node itself. After a disk loss, the answer is `doubtful` until this node applies a topology
    * that was proposed after the loss.
    */
-  trustWith(actor: number): VoterDiskTrust | undefined;
+  trustWith(actor: number): VoterDiskTrustLevel | undefined;
   /** Sends one request to another member, without retries. Resolves to `undefined` on a timeout. */
   ask(actor: number, request: AgreementRequest, deadlineMs: number): Promise<AgreementReply | undefined>;
 }

@@ -1,7 +1,7 @@
 /** Checks whether removing a member would leave replicas less spread out over failure domains. */
 import { planReplicas } from '../placement/plan.ts';
 import type { Violation } from '../placement/violations.ts';
-import { prefixWithPlacementClass, type Topology } from '../topology/topology.ts';
+import { prefixMessageWithPlacementClass, type Topology } from '../topology/topology.ts';
 
 /**
  * Checks whether removing the member `leaver` would newly violate a constraint on the replica count or on the spread
@@ -13,7 +13,7 @@ export function spreadViolationOnRemoval(topology: Topology, leaver: string): st
   const textsOf = (ring: Topology): string[] =>
     planReplicas(ring)
       .violations.filter(ofSpread)
-      .map(({ placementClass, what }) => prefixWithPlacementClass(placementClass, what));
+      .map(({ placementClass, what }) => prefixMessageWithPlacementClass(placementClass, what));
   const members = topology.members.map((one) => (one.id === leaver ? { ...one, state: 'leaving' as const } : one));
   const before = textsOf(topology);
   return textsOf({ ...topology, members }).find((text) => !before.includes(text));

@@ -17,7 +17,7 @@ export const REPLY_TIMEOUT_MS = 750;
  * The longest normal interval between two of the periodic calls to `tick`. If an interval is longer, this process is
  * considered to have been paused for the excess time.
  */
-export const MAX_TICK_GAP_MS = 500;
+export const PROCESS_PAUSE_THRESHOLD_MS = 500;
 
 interface Contact {
   lastMessageMs: number;
@@ -38,7 +38,7 @@ export class SilenceDetector {
    * because their messages may be waiting unread.
    */
   tick(nowMs: number): void {
-    const sleptMs = nowMs - this.#tickedMs - MAX_TICK_GAP_MS;
+    const sleptMs = nowMs - this.#tickedMs - PROCESS_PAUSE_THRESHOLD_MS;
     this.#tickedMs = nowMs;
     if (sleptMs <= 0) return;
     for (const contact of this.#contacts.values()) {
@@ -75,7 +75,7 @@ export class SilenceDetector {
    */
   isDown(actor: number, nowMs: number): boolean {
     const { lastMessageMs, oldestRequestMs, isRefused } = this.#contactOf(actor, nowMs);
-    const awakeMs = Math.min(nowMs, this.#tickedMs + MAX_TICK_GAP_MS);
+    const awakeMs = Math.min(nowMs, this.#tickedMs + PROCESS_PAUSE_THRESHOLD_MS);
     const silentMs = awakeMs - Math.max(lastMessageMs, this.busy.untilMs(actor));
     return isRefused || (silentMs >= SILENCE_TIMEOUT_MS && awakeMs - oldestRequestMs >= REPLY_TIMEOUT_MS);
   }

@@ -5,7 +5,7 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import {
   SUSPICIONS_TO_MARK_DOWN,
   type GossipEntry,
-  type PublishedStatus,
+  type GossipedMemberStatus,
   GOSSIP_TYPES,
   type GossipMessage,
   HEALTH_STATES,
@@ -72,7 +72,7 @@ function readEntry(reader: ByteReader): GossipEntry {
   return { actor, incarnation, counter, health, accusers, facts };
 }
 
-function writeStatus(writer: ByteWriter, facts: PublishedStatus): void {
+function writeStatus(writer: ByteWriter, facts: GossipedMemberStatus): void {
   writer.varint(facts.epoch);
   writer.varint(facts.formatNumber);
   writer.varint(facts.commandsPerSecond);
@@ -88,7 +88,7 @@ function writeStatus(writer: ByteWriter, facts: PublishedStatus): void {
   }
 }
 
-function readStatus(reader: ByteReader): PublishedStatus {
+function readStatus(reader: ByteReader): GossipedMemberStatus {
   const [epoch, formatNumber, commandsPerSecond] = [reader.varint(), reader.varint(), reader.varint()];
   const [freeMiB, hints, oldestStamp, horizon] = [reader.varint(), reader.varint(), reader.varint(), reader.varint()];
   const length = reader.u8();

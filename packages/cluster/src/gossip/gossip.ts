@@ -16,7 +16,12 @@ import { LocalHealth } from '../failure/local-health.ts';
 import { HeartbeatMonitor } from '../failure/heartbeat-monitor.ts';
 import { downgradeUnconfirmedDownToSuspect, hasLaterHeartbeat, initialGossipEntry } from './entries.ts';
 import { MemberList } from './member-list.ts';
-import { SUSPICIONS_TO_MARK_DOWN, type GossipEntry, type PublishedStatus, type GossipMessage } from './messages.ts';
+import {
+  SUSPICIONS_TO_MARK_DOWN,
+  type GossipEntry,
+  type GossipedMemberStatus,
+  type GossipMessage,
+} from './messages.ts';
 
 export const ROUND_MS = 250;
 
@@ -46,7 +51,7 @@ const DRAWS = 4;
  */
 const INCARNATIONS_PER_BOOT = 2 ** 16;
 
-export interface GossipParts {
+export interface GossipDeps {
   readonly actor: number;
   /** The node's start count, read from disk. */
   readonly boot: number;
@@ -59,7 +64,7 @@ export interface GossipParts {
 }
 
 export class Gossip {
-  readonly #parts: GossipParts;
+  readonly #deps: GossipDeps;
   readonly #list: MemberList;
   readonly #health: LocalHealth;
   readonly #nowMs: () => number;
@@ -70,9 +75,9 @@ export class Gossip {
   /** The number of suspicions that this node has refuted since it started. */
   denials = 0;
 
-  constructor(parts: GossipParts) {
-    const { actor, boot, clock, probe } = parts;
-    this.#parts = parts;
+  constructor(deps: GossipDeps) {
+    const { actor, boot, clock, probe } = deps;
+    this.#deps = deps;
     this.#list = new MemberList(actor);
     this.#nowMs = probe.planted('detector-on-wall-clock') ? () => clock.wallMs() : () => clock.monotonicMs();
     this.#neverRefutes = probe.planted('accusation-undeniable');
@@ -94,7 +99,7 @@ export class Gossip {
     this.#list.setMembers(actors);
   }
 
-  round(facts: PublishedStatus): void {
+  round(facts: GossipedMemberStatus): void {
     this.#health.tick(this.#nowMs());
     this.#own = { ...this.#own, counter: this.#own.counter + 1, facts };
     this.#relayedProbes = 0;
@@ -140,7 +145,7 @@ export class Gossip {
     if (this.#neverRefutes || !(isAccused || hasLaterHeartbeat(received, own))) return;
     this.#own = { ...own, incarnation: received.incarnation + 1 };
     if (isAccused) this.denials += 1;
-    this.#parts.probe.reached(isAccused ? 'gossip: denied' : 'gossip: incarnation caught up');
+    this.#deps.probe.reached(isAccused ? 'gossip: denied' : 'gossip: incarnation caught up');
   }
 
   #merge(known: GossipEntry, received: GossipEntry): void {
@@ -149,7 +154,7 @@ export class Gossip {
     const hasRisen =
       entry.incarnation > known.incarnation || (entry.health === 'alive' && hasLaterHeartbeat(entry, known));
     if (hasRisen) this.#monitors.get(entry.actor)?.onHeartbeat(this.#awakeMs());
-    this.#parts.onChange(entry, known);
+    this.#deps.onChange(entry, known);
   }
 
   #chooseMonitored(): void {
@@ -177,7 +182,7 @@ export class Gossip {
         const helpers = this.#pickRandom(HELPERS, (entry) => entry.actor !== actor && entry.health === 'alive');
         for (const helper of helpers) this.#send(helper, 'probe', actor);
       } else if (judgement === 'accuse' || judgement === 'convict') {
-        if (judgement === 'convict') this.#parts.probe.reached('gossip: convicted');
+        if (judgement === 'convict') this.#deps.probe.reached('gossip: convicted');
         this.#merge(known, { ...known, health: judgement === 'accuse' ? 'suspect' : 'down', accusers: [self] });
       }
     }
@@ -188,9 +193,9 @@ export class Gossip {
     const { successors } = this.#list;
     const drawn = new Set<number>();
     const isSmall = successors.length <= count * DRAWS;
-    const first = isSmall && successors.length > 0 ? this.#parts.random.below(successors.length) : 0;
+    const first = isSmall && successors.length > 0 ? this.#deps.random.below(successors.length) : 0;
     for (let draw = 0; draw < Math.min(count * DRAWS, successors.length) && drawn.size < count; draw += 1) {
-      const at = isSmall ? (first + draw) % successors.length : this.#parts.random.below(successors.length);
+      const at = isSmall ? (first + draw) % successors.length : this.#deps.random.below(successors.length);
       const actor = successors[at] as number;
       if (fits(this.#list.get(actor) as GossipEntry)) drawn.add(actor);
     }
@@ -199,7 +204,7 @@ export class Gossip {
 
   #send(to: number, type: GossipMessage['type'], third: number, wanted: readonly number[] = []): void {
     const isAccused = this.#list.get(to)?.health !== 'alive';
-    this.#parts.send(to, { type, third, entries: this.#list.select(this.#own, isAccused ? [to, ...wanted] : wanted) });
+    this.#deps.send(to, { type, third, entries: this.#list.select(this.#own, isAccused ? [to, ...wanted] : wanted) });
   }
 
   #awakeMs(): number {

@@ -17,7 +17,7 @@ export const SUSPICIONS_TO_MARK_DOWN = 2;
 export const MAX_ENTRIES_PER_MESSAGE = 16;
 
 /** Status data that a member publishes about itself. Gossip only transports it. */
-export interface PublishedStatus {
+export interface GossipedMemberStatus {
   /** The epoch of the member's topology. */
   readonly epoch: number;
   /** The newest version of Torc's data formats that the member can read and write. */
@@ -40,7 +40,7 @@ export interface PublishedStatus {
   readonly horizon: number;
 }
 
-export const EMPTY_PUBLISHED_STATUS: PublishedStatus = {
+export const EMPTY_PUBLISHED_STATUS: GossipedMemberStatus = {
   epoch: 0,
   formatNumber: 0,
   release: '',
@@ -68,7 +68,7 @@ export interface GossipEntry {
    */
   readonly accusers: readonly number[];
   /** The status data that the member published with this value of its heartbeat counter. */
-  readonly facts: PublishedStatus;
+  readonly facts: GossipedMemberStatus;
 }
 
 /**

@@ -22,9 +22,9 @@ import { requestsToReplicateWithEntry } from '../replication/leader/entry-reques
 import { requestIdText } from '../replication/request-log.ts';
 import type { ProtocolContext } from '../replication/protocol-context.ts';
 import type { Leader } from '../replication/leader/leader.ts';
-import { tombstonePurgeHorizonOf, positionOf } from '../replication/persisted-state.ts';
-import type { RequestId, Hint, HintMessage, HintCommit } from '../replication/messages.ts';
-import { sizeOf } from '../replication/codec/message-size.ts';
+import { tombstonePurgeHorizonOf, logPositionOf } from '../replication/persisted-state.ts';
+import type { RequestId, Hint, HintMessage, HintCommitAck } from '../replication/messages.ts';
+import { estimateMessageItemBytes } from '../replication/codec/message-size.ts';
 import { comparePositions, ZERO_POSITION, type LogPosition } from '../replication/position.ts';
 
 /**
@@ -283,7 +283,7 @@ export class HintedHandoff {
       left -= 1;
       if (serial <= queue.sentSerial) continue;
       queue.sentSerial = serial;
-      bytes += sizeOf(hint);
+      bytes += estimateMessageItemBytes(hint);
       if (to === node) this.#merge(node, hint);
       else for (const receiver of receivers) outbox.hints(receiver).give.push(hint);
     }
@@ -295,7 +295,7 @@ export class HintedHandoff {
     if (oldest !== undefined) this.#onCommitted({ id: oldest.hint.id, at: ZERO_POSITION });
   }
 
-  #onCommitted({ id, at }: HintCommit): void {
+  #onCommitted({ id, at }: HintCommitAck): void {
     const held = this.#held.get(requestIdText(id));
     const queue = held && this.#queues.get(held.hint.partition);
     if (held === undefined || queue === undefined || !queue.open.has(held)) return;
@@ -359,7 +359,7 @@ export class HintedHandoff {
         ? state.touched
         : this.#leader.append(state, byteRangeOfChanges(changes), requestsToReplicateWithEntry(state.partition, id));
     const say = (): void => {
-      const taken: HintCommit = { id, at: { term: state.term, number } };
+      const taken: HintCommitAck = { id, at: { term: state.term, number } };
       if (from === this.#context.node) this.#onCommitted(taken);
       else this.#context.outbox.hints(from).taken.push(taken);
     };
@@ -372,7 +372,7 @@ export class HintedHandoff {
     const { store, flaws, replicas } = this.#context;
     const copy = replicas.get(partition)?.copy;
     for (const [held, at] of taken) {
-      if (copy !== undefined && comparePositions(positionOf(copy), at) < 0 && !flaws.hintsLetGoEarly) return;
+      if (copy !== undefined && comparePositions(logPositionOf(copy), at) < 0 && !flaws.hintsLetGoEarly) return;
       taken.delete(held);
       queue.bytes -= held.hint.changes.length;
       this.#held.delete(requestIdText(held.hint.id));

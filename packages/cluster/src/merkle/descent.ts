@@ -11,7 +11,7 @@ import { isLeaf, type MerkleTree, parentOf, ROOT, type TreeNode } from './tree.t
  * Maximum number of Merkle tree nodes whose children are fetched in one request. One database's subtree has exactly
  * this many nodes on the level above its leaves.
  */
-export const MAX_NODES_PER_REQUEST = 256;
+export const MAX_TREE_NODES_PER_REQUEST = 256;
 
 export class MerkleDescent {
   /**
@@ -31,7 +31,7 @@ export class MerkleDescent {
    * finished.
    */
   get nodesToExpand(): number[] {
-    return this.#unexpanded.slice(0, MAX_NODES_PER_REQUEST);
+    return this.#unexpanded.slice(0, MAX_TREE_NODES_PER_REQUEST);
   }
 
   /**
@@ -39,7 +39,7 @@ export class MerkleDescent {
    * are ignored, so a faulty reply cannot prolong the comparison forever.
    */
   receiveChildren(children: readonly TreeNode[]): void {
-    const opened = new Set(this.#unexpanded.splice(0, MAX_NODES_PER_REQUEST));
+    const opened = new Set(this.#unexpanded.splice(0, MAX_TREE_NODES_PER_REQUEST));
     const own = new Map(this.#own.childrenOf([...opened]).map((one) => [one.node, one]));
     for (const { node, low, high } of children) {
       if (node === ROOT || !opened.has(parentOf(node))) continue;

@@ -49,7 +49,7 @@ export interface DigestSeed {
   readonly key1: number;
 }
 
-export interface KeyedRecord {
+export interface KeyAndRecordBytes {
   readonly keyBytes: Uint8Array;
   readonly keyStart: number;
   readonly keyEnd: number;
@@ -118,7 +118,7 @@ export class MerkleTree {
   }
 }
 
-export function digestOf(entry: KeyedRecord, { key0, key1 }: DigestSeed): Digest {
+export function digestOf(entry: KeyAndRecordBytes, { key0, key1 }: DigestSeed): Digest {
   return { low: wordOf(entry, key0, key1), high: wordOf(entry, key1, ~key0) };
 }
 
@@ -126,7 +126,7 @@ export function digestOf(entry: KeyedRecord, { key0, key1 }: DigestSeed): Digest
  * Returns one 32-bit word of a record's digest. The hash of the record's key is mixed into the SipHash key, so that
  * swapping the records of two keys changes the digest.
  */
-function wordOf(entry: KeyedRecord, key0: number, key1: number): number {
+function wordOf(entry: KeyAndRecordBytes, key0: number, key1: number): number {
   const ofKey = halfSipHash13(entry.keyBytes, entry.keyStart, entry.keyEnd, key0, key1);
   return halfSipHash13(entry.recordBytes, entry.recordStart, entry.recordEnd, key0, key1 ^ ofKey);
 }

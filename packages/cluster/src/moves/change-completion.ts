@@ -13,12 +13,12 @@ import {
   mergeMemberChanges,
   leavingMemberOf,
   appendToChangeLog,
-  openChanges,
+  unfinishedMemberChanges,
   remainingMovesOf,
-} from './open-changes.ts';
+} from './unfinished-member-changes.ts';
 import { chooseVoters } from './voters.ts';
 
-export interface ChangeCompletionInputs {
+export interface MemberStatesForChangeCompletion {
   readonly down: ReadonlySet<number>;
   /** The members that have replied, excluding any that lost its disk or was restored from an outdated copy. */
   readonly up: ReadonlySet<number>;
@@ -34,8 +34,8 @@ export interface ChangeCompletionInputs {
  * Whether a membership change may be ready for a step that moves no replicas, such as removing a member that holds
  * none. If so, the caller should poll the members and call `nextChangeCompletionStep` to compute the step.
  */
-export function mayHaveChangeToComplete(topology: Topology, down: ReadonlySet<number>): boolean {
-  return openChanges(topology).some((change) => {
+export function mayHaveMemberChangeToComplete(topology: Topology, down: ReadonlySet<number>): boolean {
+  return unfinishedMemberChanges(topology).some((change) => {
     if (change.state === 'paused') return false;
     const leaver = leavingMemberOf(topology, change)?.actor;
     if (leaver === undefined) return remainingMovesOf(topology, change, down).partitions === 0;
@@ -47,8 +47,11 @@ export function mayHaveChangeToComplete(topology: Topology, down: ReadonlySet<nu
  * Returns the topology after the next administrative step of a membership change, or `undefined` if none is due. These
  * steps move no replicas: they replace a voter, remove a member, or end the change.
  */
-export function nextChangeCompletionStep(topology: Topology, facts: ChangeCompletionInputs): Topology | undefined {
-  for (const change of openChanges(topology)) {
+export function nextChangeCompletionStep(
+  topology: Topology,
+  facts: MemberStatesForChangeCompletion,
+): Topology | undefined {
+  for (const change of unfinishedMemberChanges(topology)) {
     const next = change.state === 'paused' ? undefined : completionStepOf(topology, change, facts);
     if (next !== undefined) return next;
   }
@@ -58,7 +61,7 @@ export function nextChangeCompletionStep(topology: Topology, facts: ChangeComple
 function completionStepOf(
   topology: Topology,
   change: MemberChange,
-  { down, drained, up, wallMs }: ChangeCompletionInputs,
+  { down, drained, up, wallMs }: MemberStatesForChangeCompletion,
 ): Topology | undefined {
   const noted = (next: Topology, text: string, state = change.state): Topology => {
     return { ...next, changes: mergeMemberChanges(next, [appendToChangeLog({ ...change, state }, wallMs, text)]) };

@@ -7,14 +7,14 @@ import { replicaPartnerCountsByNode, maxReplicaPartnersPerNode } from '../placem
 import { planReplicas } from '../placement/plan.ts';
 import { outOfServiceDcs } from '../topology/out-of-service.ts';
 import {
-  prefixWithPlacementClass,
+  prefixMessageWithPlacementClass,
   type Member,
   memberOf,
   type Topology,
   UNSHARDED_PLACEMENT_CLASS,
 } from '../topology/topology.ts';
 import { planTargetReplicas } from './target-placement.ts';
-import { ChangeRefusal, type ChangeRequest, placementGoalOf, startChange } from './requests.ts';
+import { ChangeRefusal, type MemberChangeRequest, placementGoalOf, startChange } from './requests.ts';
 
 /**
  * The free disk space that a member needs in order to receive replicas: at least `bytes`, and at least the fraction
@@ -40,7 +40,7 @@ export interface PlannedTransfer {
   readonly bytes: number;
 }
 
-export interface MemberUsageForecast {
+export interface MemberDiskUsageForecast {
   readonly node: string;
   readonly replicasBefore: number;
   readonly replicasAfter: number;
@@ -56,7 +56,7 @@ export interface ChangePlan {
   readonly replicas: number;
   readonly bytes: number;
   readonly transfers: readonly PlannedTransfer[];
-  readonly members: readonly MemberUsageForecast[];
+  readonly members: readonly MemberDiskUsageForecast[];
   /** How far the most loaded member exceeds its weighted share: 0.02 means 2 %. */
   readonly imbalanceBefore: number;
   readonly imbalanceAfter: number;
@@ -97,7 +97,7 @@ export function replicaBytesOf(topology: Topology, diskUsages: ReadonlyMap<strin
  */
 export function planChange(
   topology: Topology,
-  request: ChangeRequest,
+  request: MemberChangeRequest,
   diskUsages: ReadonlyMap<string, DiskUsage>,
 ): ChangePlan {
   const silent = topology.members.map(({ id }) => id).filter((id) => !diskUsages.has(id));
@@ -108,7 +108,7 @@ export function planChange(
   const [rows, homes] = [countedRows(topology), next.classes.flatMap((placed) => placed.homes ?? [])];
   const [before, after] = [countsOf(rows), countsOf(homes)];
   const transfers = transfersOf(next, { rows, homes, sizes }, silent);
-  const members = next.members.map(({ actor, id }): MemberUsageForecast => {
+  const members = next.members.map(({ actor, id }): MemberDiskUsageForecast => {
     const [replicasBefore, replicasAfter] = [before.get(actor) ?? 0, after.get(actor) ?? 0];
     const [bytesBefore, bytesAfter] = [bytesOn(actor, rows), bytesOn(actor, homes)];
     const freeBytes = diskUsages.get(id)?.freeBytes ?? null;
@@ -139,7 +139,7 @@ export function planChange(
 function violationTexts(topology: Topology): string[] {
   return planReplicas(topology)
     .violations.filter(({ kind }) => kind !== 'spare-host')
-    .map(({ placementClass, what }) => prefixWithPlacementClass(placementClass, what));
+    .map(({ placementClass, what }) => prefixMessageWithPlacementClass(placementClass, what));
 }
 
 type Rows = readonly (readonly number[])[];
@@ -200,7 +200,7 @@ function transfersOf(next: Topology, { rows, homes, sizes }: Partitions, silent:
  * member are not subtracted, because they may be dropped last, and their space is freed only by a later compaction.
  */
 function requireFreeSpace(
-  { node, bytesBefore, freeBytes }: MemberUsageForecast,
+  { node, bytesBefore, freeBytes }: MemberDiskUsageForecast,
   transfers: readonly PlannedTransfer[],
 ): void {
   const arriving = transfers.filter(({ to }) => to === node);
@@ -238,7 +238,7 @@ function warningsOf(topology: Topology, silent: readonly string[], dead: string 
           : `${id} is unreachable: replica moves to it will wait until it returns`,
       ),
     ...pairs.map(({ name }) =>
-      prefixWithPlacementClass(
+      prefixMessageWithPlacementClass(
         name,
         'partitions will have only two replicas, and will have no leader while either replica is down',
       ),
@@ -250,7 +250,7 @@ function warningsOf(topology: Topology, silent: readonly string[], dead: string 
  * Returns notes for the operator if a member shares partitions with too many other members. If the request will regroup
  * the replicas to fix this, the note says so. Otherwise it recommends `torc rebalance`.
  */
-function partnerNotes(topology: Topology, next: Topology, request: ChangeRequest): string[] {
+function partnerNotes(topology: Topology, next: Topology, request: MemberChangeRequest): string[] {
   const maxPartners = (rows: Rows = []): number => Math.max(0, ...replicaPartnerCountsByNode(rows).values());
   const regroups = placementGoalOf(request) === 'few-partners';
   let regrouped = regroups ? next.classes : undefined;
@@ -261,11 +261,11 @@ function partnerNotes(topology: Topology, next: Topology, request: ChangeRequest
     const after = maxPartners(regrouped[at]?.homes);
     if (after >= before) return [];
     return regroups
-      ? prefixWithPlacementClass(
+      ? prefixMessageWithPlacementClass(
           name,
           `replicas will be regrouped: a member will share partitions with at most ${after} others instead of ${before}`,
         )
-      : prefixWithPlacementClass(
+      : prefixMessageWithPlacementClass(
           name,
           `a member will share partitions with up to ${before} others: after your last membership change, torc rebalance reduces that to ${after}, which makes writes cheaper`,
         );

@@ -5,11 +5,11 @@
  */
 import type { MemberChange } from '../topology/member-change.ts';
 import { outOfServiceDcs, membersInService, withDcState } from '../topology/out-of-service.ts';
-import { prefixWithPlacementClass, type Topology } from '../topology/topology.ts';
-import { type FenceResult, fenceDataCentre } from './fence.ts';
+import { prefixMessageWithPlacementClass, type Topology } from '../topology/topology.ts';
+import { type DataCentreFenceResult, fenceDataCentre } from './fence.ts';
 import { planTargetReplicas, withTargetPlacement } from './target-placement.ts';
-import { mergeMemberChanges, appendToChangeLog } from './open-changes.ts';
-import { type RequestOrigin, ChangeRefusal, type ChangeRequest, startChange } from './requests.ts';
+import { mergeMemberChanges, appendToChangeLog } from './unfinished-member-changes.ts';
+import { type ChangeRequestOrigin, ChangeRefusal, type MemberChangeRequest, startChange } from './requests.ts';
 import { chooseVoters } from './voters.ts';
 
 export const DC_ACTIONS = ['evacuate', 'fence', 'failback'] as const;
@@ -20,7 +20,7 @@ export type DcAction = (typeof DC_ACTIONS)[number];
  * with the fewest moves. Unlike a manual rebalance, it does not try to reduce the number of nodes with which each node
  * shares partitions.
  */
-export const DC_REBALANCE_REQUEST: ChangeRequest = { kind: 'rebalance', goal: 'few-moves' };
+export const DC_REBALANCE_REQUEST: MemberChangeRequest = { kind: 'rebalance', goal: 'few-moves' };
 
 const NOUNS: Readonly<Record<DcAction, string>> = { evacuate: 'evacuation', fence: 'fence', failback: 'failback' };
 
@@ -29,7 +29,7 @@ export interface DcRequest {
   readonly dc: string;
 }
 
-export interface DcChange extends Omit<FenceResult, 'classes'> {
+export interface DcChange extends Omit<DataCentreFenceResult, 'classes'> {
   /** The topology with the request applied but the rebalance not yet started. Its epoch is unchanged. */
   readonly topology: Topology;
 }
@@ -53,7 +53,7 @@ export function planDcChange(last: Topology, request: DcRequest, sound: Readonly
       `no member outside ${dc} can hold the data: add one, or return another data centre to service with torc dc failback`,
     );
   }
-  const untouched: FenceResult = { classes: marked.classes, changed: 0, atRisk: 0, stranded: 0 };
+  const untouched: DataCentreFenceResult = { classes: marked.classes, changed: 0, atRisk: 0, stranded: 0 };
   const { classes, ...counts } = action === 'fence' ? fenceDataCentre(marked, dc, sound) : untouched;
   const topology = {
     ...marked,
@@ -68,7 +68,7 @@ export function planDcChange(last: Topology, request: DcRequest, sound: Readonly
 export function startDcChange(
   change: DcChange,
   { action, dc }: DcRequest,
-  asker: RequestOrigin,
+  asker: ChangeRequestOrigin,
   replicaBytes: number,
 ): Topology {
   const next = startChange(change.topology, DC_REBALANCE_REQUEST, asker, replicaBytes);
@@ -117,6 +117,9 @@ function requireOtherPlace({ classes, members }: Topology, dc: string): void {
   if (bound !== undefined)
     throw new ChangeRefusal(
       'copies',
-      prefixWithPlacementClass(bound.name, `replicas may be placed only in ${dc}, so they cannot be moved out of it`),
+      prefixMessageWithPlacementClass(
+        bound.name,
+        `replicas may be placed only in ${dc}, so they cannot be moved out of it`,
+      ),
     );
 }

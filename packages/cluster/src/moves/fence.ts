@@ -11,11 +11,11 @@
 import {
   needsUnanimousVote,
   type PlacementClassWithReplicas,
-  type Placement,
+  type PartitionPlacement,
   type Topology,
 } from '../topology/topology.ts';
 
-export interface FenceResult {
+export interface DataCentreFenceResult {
   readonly classes: readonly PlacementClassWithReplicas[];
   /** The number of partitions that lose replicas. */
   readonly changed: number;
@@ -29,10 +29,10 @@ export interface FenceResult {
  * Removes the replicas in the lost data centre `dc` from all partitions. `sound` holds the members in other data
  * centres that are reachable and have intact, up-to-date disks.
  */
-export function fenceDataCentre(topology: Topology, dc: string, sound: ReadonlySet<number>): FenceResult {
+export function fenceDataCentre(topology: Topology, dc: string, sound: ReadonlySet<number>): DataCentreFenceResult {
   const lost = new Set(topology.members.filter((member) => member.dc === dc).map(({ actor }) => actor));
   const counts = { changed: 0, atRisk: 0, stranded: 0 };
-  const fenced = (placement: Placement, home: readonly number[]): Placement => {
+  const fenced = (placement: PartitionPlacement, home: readonly number[]): PartitionPlacement => {
     const { number, replicas } = placement;
     const survivors = replicas.filter(({ actor, counted, rebuilding }) => sound.has(actor) && counted && !rebuilding);
     // If replicas were forcibly removed from this partition before, its next election needs the vote of every remaining
@@ -57,7 +57,7 @@ export function fenceDataCentre(topology: Topology, dc: string, sound: ReadonlyS
  * least half of the voting replicas survive. While a replica is being moved, some nodes may still use the replica set
  * from before the move's last step, so strictly more than half must survive.
  */
-function meetsEveryMajority({ replicas }: Placement, survivors: number, home: readonly number[]): boolean {
+function meetsEveryMajority({ replicas }: PartitionPlacement, survivors: number, home: readonly number[]): boolean {
   const counted = replicas.filter((replica) => replica.counted).length;
   const isAtHome = counted === home.length && replicas.every(({ actor }) => home.includes(actor));
   return isAtHome ? 2 * survivors >= counted : 2 * survivors > counted;

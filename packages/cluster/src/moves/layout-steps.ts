@@ -14,7 +14,7 @@
  *    append that was built under the old assignment of keys is accepted under the new one.
  */
 import { assert } from '@torc/base/assert';
-import { closedDatabasesOf, layoutOf } from '../topology/database-layout.ts';
+import { databasesClosedForLayoutChange, databaseLayoutOf } from '../topology/database-layout.ts';
 import { withNextEpoch } from '../topology/edits.ts';
 import {
   pendingLayoutSwitchOf,
@@ -22,8 +22,8 @@ import {
   hasStagingPlacementClass,
   partitionIndexesOfDatabase,
   labelsWithLayoutState,
-  type LayoutRequest,
-  layoutRequestsOf,
+  type LayoutChangeRequest,
+  layoutChangeRequestsOf,
   STAGING_PLACEMENT_CLASS,
   type LayoutSwitch,
 } from '../topology/layout-changes.ts';
@@ -31,7 +31,7 @@ import {
   placementClassNamed,
   MIN_FORMAT_FOR_LAYOUT_CHANGES,
   type PlacementClassWithReplicas,
-  type Placement,
+  type PartitionPlacement,
   type Topology,
   TopologyError,
   UNSHARDED_PLACEMENT_CLASS,
@@ -48,7 +48,7 @@ export type LayoutStep =
   | ({ readonly kind: 'switch' | 'stage' } & LayoutSwitch)
   | { readonly kind: 'edit'; readonly next: Topology };
 
-export interface LayoutProgress {
+export interface LayoutChangeProgress {
   /** The number of hash ranges whose replicas are already those of the requested layout. */
   readonly placed: number;
   readonly partitions: number;
@@ -58,8 +58,11 @@ export interface LayoutProgress {
  * Returns the next topology, in which these requests replace any earlier ones for their databases, or `undefined` if
  * nothing would change. A request for the layout that a database already has cancels its change.
  */
-export function withLayoutRequests(topology: Topology, wanted: readonly LayoutRequest[]): Topology | undefined {
-  const earlier = layoutRequestsOf(topology);
+export function withLayoutChangeRequests(
+  topology: Topology,
+  wanted: readonly LayoutChangeRequest[],
+): Topology | undefined {
+  const earlier = layoutChangeRequestsOf(topology);
   const all = [...new Map([...earlier, ...wanted].map((request) => [request.db, request])).values()];
   const requests = all.filter(
     (request) => finalClassOf(topology, request) !== placementClassOfDatabase(topology, request.db),
@@ -79,22 +82,23 @@ export function withLayoutRequests(topology: Topology, wanted: readonly LayoutRe
 }
 
 /** Returns the request that is being carried out. The others wait for it. */
-export function currentLayoutRequest(topology: Topology): LayoutRequest | undefined {
-  const requests = layoutRequestsOf(topology);
+export function activeLayoutChangeRequest(topology: Topology): LayoutChangeRequest | undefined {
+  const requests = layoutChangeRequestsOf(topology);
   return requests.find(({ db }) => placementClassOfDatabase(topology, db) === STAGING_PLACEMENT_CLASS) ?? requests[0];
 }
 
 /** Returns `undefined` if there is nothing to do, or if the change waits for replicas to move or to be rebuilt. */
 export function nextLayoutStep(topology: Topology): LayoutStep | undefined {
-  if (closedDatabasesOf(topology) !== undefined || pendingLayoutSwitchOf(topology) !== undefined) return undefined;
-  const request = currentLayoutRequest(topology);
+  if (databasesClosedForLayoutChange(topology) !== undefined || pendingLayoutSwitchOf(topology) !== undefined)
+    return undefined;
+  const request = activeLayoutChangeRequest(topology);
   if (request === undefined) {
     if (!hasStagingPlacementClass(topology)) return undefined;
     return { kind: 'edit', next: withNextEpoch(topology, { classes: renumbered(topology).slice(0, -1) }) };
   }
   const { db } = request;
   const [from, to] = [placementClassOfDatabase(topology, db), finalClassOf(topology, request)];
-  if (from === to) return { kind: 'edit', next: withLayoutRequests(topology, []) as Topology };
+  if (from === to) return { kind: 'edit', next: withLayoutChangeRequests(topology, []) as Topology };
   if (maySwitch(topology, { db, to })) return { kind: 'switch', db, to };
   if (from === STAGING_PLACEMENT_CLASS) return aimStaging(topology, db, to);
   if (hasStagingPlacementClass(topology)) {
@@ -141,7 +145,7 @@ export function completeLayoutSwitch(topology: Topology): Topology {
   assert(maySwitch(topology, attempt), 'a switch moves no record');
   const { db, to } = attempt;
   const isLast = to !== STAGING_PLACEMENT_CLASS;
-  const requests = layoutRequestsOf(topology).filter((request) => request.db !== db || !isLast);
+  const requests = layoutChangeRequestsOf(topology).filter((request) => request.db !== db || !isLast);
   return withNextEpoch(topology, {
     buckets: topology.buckets.map((bucket) => (bucket.db === db ? { ...bucket, placementClass: to } : bucket)),
     classes: renumbered(topology).filter(({ name }) => name !== STAGING_PLACEMENT_CLASS || !isLast),
@@ -149,19 +153,19 @@ export function completeLayoutSwitch(topology: Topology): Topology {
   });
 }
 
-export function layoutProgressOf(topology: Topology, request: LayoutRequest): LayoutProgress {
+export function layoutProgressOf(topology: Topology, request: LayoutChangeRequest): LayoutChangeProgress {
   const matches = matchesOf(topology, { db: request.db, to: finalClassOf(topology, request) });
   return { placed: matches.filter(Boolean).length, partitions: matches.length };
 }
 
 /** Whether the database can change its layout without copying anything. */
-export function canChangeLayoutWithoutCopying(topology: Topology, request: LayoutRequest): boolean {
+export function canChangeLayoutWithoutCopying(topology: Topology, request: LayoutChangeRequest): boolean {
   return maySwitch(topology, { db: request.db, to: finalClassOf(topology, request) });
 }
 
-function finalClassOf(topology: Topology, { db, layout }: LayoutRequest): string {
+function finalClassOf(topology: Topology, { db, layout }: LayoutChangeRequest): string {
   const now = placementClassOfDatabase(topology, db);
-  if (now !== STAGING_PLACEMENT_CLASS && layoutOf(topology, db) === layout) return now;
+  if (now !== STAGING_PLACEMENT_CLASS && databaseLayoutOf(topology, db) === layout) return now;
   return layout === 'unsharded' ? UNSHARDED_PLACEMENT_CLASS : (topology.classes[0]?.name ?? '');
 }
 
@@ -172,9 +176,9 @@ function maySwitch(topology: Topology, change: LayoutSwitch): boolean {
 /** For each hash range, whether the old and the new partition have the same complete replicas. */
 function matchesOf(topology: Topology, { db, to }: LayoutSwitch): boolean[] {
   const targets = placementsOf(topology, to, db);
-  const actorsOf = ({ replicas }: Placement): number[] => replicas.map(({ actor }) => actor);
+  const actorsOf = ({ replicas }: PartitionPlacement): number[] => replicas.map(({ actor }) => actor);
   return placementsOf(topology, placementClassOfDatabase(topology, db), db).map((source, index) => {
-    const target = targets[index] as Placement;
+    const target = targets[index] as PartitionPlacement;
     return isComplete(source) && isComplete(target) && isSameSet(actorsOf(source), actorsOf(target));
   });
 }
@@ -190,7 +194,7 @@ function aimStaging(topology: Topology, db: number, placementClass: string): Lay
   return { kind: 'edit', next: withNextEpoch(topology, { classes }) };
 }
 
-function placementsOf(topology: Topology, placementClass: string, db: number): Placement[] {
+function placementsOf(topology: Topology, placementClass: string, db: number): PartitionPlacement[] {
   return byRange(topology, placementClass, db, placementClassNamed(topology, placementClass).placements);
 }
 
@@ -218,7 +222,7 @@ function nextPlacementNumber({ classes }: Topology): number {
   return classes.flatMap(({ placements }) => placements).reduce((max, { number }) => Math.max(max, number), 0) + 1;
 }
 
-function isComplete({ replicas }: Placement): boolean {
+function isComplete({ replicas }: PartitionPlacement): boolean {
   return replicas.length > 0 && replicas.every((one) => one.counted && !one.rebuilding && one.survivor !== true);
 }
 

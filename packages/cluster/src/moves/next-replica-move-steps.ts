@@ -25,18 +25,18 @@
 import { assert } from '@torc/base/assert';
 import { pendingLayoutSwitchOf, hasStagingPlacementClass } from '../topology/layout-changes.ts';
 import type { ReplicaEdit } from '../topology/replica-edits.ts';
-import { needsUnanimousVote, type Member, type Placement, type Topology } from '../topology/topology.ts';
+import { needsUnanimousVote, type Member, type PartitionPlacement, type Topology } from '../topology/topology.ts';
 import {
-  type PlacementClassTargets,
+  type PlacementClassTargetReplicas,
   replicaSpreadPenalty,
   type TargetPlacement,
   MIN_REPLICAS_TO_USE_SPARE_NODE,
 } from './target-placement.ts';
-import { deadLeavingMembers, openChanges, affectedMembersOf } from './open-changes.ts';
+import { deadLeavingMembers, unfinishedMemberChanges, affectedMembersOf } from './unfinished-member-changes.ts';
 import type { MemberAvailability } from './availability-tracker.ts';
 
 /** Maximum number of replicas that are being copied at the same time in the whole ring. */
-export const MAX_CONCURRENT_REBUILDS = 16;
+export const MAX_CONCURRENT_REPLICA_REBUILDS = 16;
 
 /**
  * Maximum number of partitions whose replicas are reordered in one topology update. Each reordering causes a leader
@@ -54,16 +54,16 @@ export type FreeSpaceLevel = 'enough' | 'little' | 'none';
  * A partition leader's report on which replicas are caught up. `placement` is the version number of the replica set
  * that the leader is currently using.
  */
-export interface LeaderReport {
+export interface CaughtUpReplicasReport {
   readonly placement: number;
   /** The leader and its caught-up followers, whether or not they count towards majorities. */
   readonly caughtUp: readonly number[];
 }
 
-export interface MemberReports {
+export interface MemberDiskAndReplicaReports {
   /** The free disk space of each member that replied. */
   readonly rooms: ReadonlyMap<number, FreeSpaceLevel>;
-  served(placementClass: string, partition: number): LeaderReport | undefined;
+  served(placementClass: string, partition: number): CaughtUpReplicasReport | undefined;
   /**
    * Returns the version number of the newest replica set of this partition in which the member `actor` has acted as
    * leader or follower with a complete replica.
@@ -78,7 +78,7 @@ export interface PlantedMoveBugs {
   readonly stepsTwice?: boolean;
 }
 
-export interface ReplicaMoveInputs extends MemberAvailability {
+export interface ReplicaMovePlanningInputs extends MemberAvailability {
   readonly topology: Topology;
   readonly targetPlacement: TargetPlacement;
   readonly flaws?: PlantedMoveBugs;
@@ -90,10 +90,10 @@ export interface PartitionRef {
 }
 
 /**
- * The inputs for choosing replica moves: the ring's current state (`ReplicaMoveInputs`), plus some values derived from
- * it.
+ * The inputs for choosing replica moves: the ring's current state (`ReplicaMovePlanningInputs`), plus some values
+ * derived from it.
  */
-interface MoveContext extends ReplicaMoveInputs {
+interface MoveContext extends ReplicaMovePlanningInputs {
   readonly members: ReadonlyMap<number, Member>;
   readonly dead: readonly number[];
   /** Whether a paused membership change blocks replica moves to or from this member. */
@@ -102,9 +102,9 @@ interface MoveContext extends ReplicaMoveInputs {
 
 interface Unsettled {
   readonly at: PartitionRef;
-  readonly placement: Placement;
+  readonly placement: PartitionPlacement;
   readonly actors: readonly number[];
-  readonly classTargets: PlacementClassTargets;
+  readonly classTargets: PlacementClassTargetReplicas;
   readonly home: readonly number[];
   /** The newly added replica, which does not count towards majorities yet. */
   readonly added: number | undefined;
@@ -112,20 +112,23 @@ interface Unsettled {
   readonly hasSurplus: boolean;
 }
 
-type Reported = Unsettled & Pick<LeaderReport, 'caughtUp'>;
+type Reported = Unsettled & Pick<CaughtUpReplicasReport, 'caughtUp'>;
 
 /**
  * Returns the partitions whose replicas may need to change, and whose leaders must therefore be asked for a report.
  * Partitions with a move in progress come first.
  */
-export function partitionsThatMayNeedMoves(situation: ReplicaMoveInputs): PartitionRef[] {
+export function partitionsThatMayNeedMoves(situation: ReplicaMovePlanningInputs): PartitionRef[] {
   return unsettledOf(moveContextOf(situation))
     .sort((a, b) => Number(isMoving(b)) - Number(isMoving(a)))
     .map(({ at }) => at);
 }
 
 /** Returns the changes to the partitions' replica sets that the next version of the topology should contain. */
-export function nextReplicaMoveSteps(situation: ReplicaMoveInputs, reports: MemberReports): ReplicaEdit[] {
+export function nextReplicaMoveSteps(
+  situation: ReplicaMovePlanningInputs,
+  reports: MemberDiskAndReplicaReports,
+): ReplicaEdit[] {
   // Any edit would make the attempt to switch a database's layout fail.
   if (pendingLayoutSwitchOf(situation.topology) !== undefined) return [];
   const outlook = moveContextOf(situation);
@@ -143,7 +146,7 @@ export function nextReplicaMoveSteps(situation: ReplicaMoveInputs, reports: Memb
   edits.push(...reported.filter(isMoving).flatMap((one) => continueMove(one, outlook, reports)));
   // Compute how many more replica transfers may start. An existing transfer counts against the limit only if its
   // partition's leader has sent a report, because no data is transferred without a leader.
-  let free = MAX_CONCURRENT_REBUILDS - reported.filter(({ added }) => added !== undefined).length;
+  let free = MAX_CONCURRENT_REPLICA_REBUILDS - reported.filter(({ added }) => added !== undefined).length;
   const lacksReplica = (one: Reported): number => Number(one.actors.some((actor) => isAway(one, actor, outlook)));
   const resting = reported.filter((one) => !isMoving(one));
   const held = heldBy(situation.topology);
@@ -160,9 +163,9 @@ export function nextReplicaMoveSteps(situation: ReplicaMoveInputs, reports: Memb
   return edits;
 }
 
-function moveContextOf(situation: ReplicaMoveInputs): MoveContext {
+function moveContextOf(situation: ReplicaMovePlanningInputs): MoveContext {
   const { away, down, steady, topology } = situation;
-  const open = openChanges(topology);
+  const open = unfinishedMemberChanges(topology);
   const paused = open.filter(({ state }) => state === 'paused');
   const subjects = new Set(paused.flatMap((change) => affectedMembersOf(topology, change)));
   const isAllPaused = paused.some(({ kind }) => kind === 'rebalance');
@@ -200,7 +203,7 @@ function unsettledOf(outlook: MoveContext): Unsettled[] {
   });
 }
 
-function isAtRest({ replicas }: Placement, home: readonly number[], { away }: MoveContext): boolean {
+function isAtRest({ replicas }: PartitionPlacement, home: readonly number[], { away }: MoveContext): boolean {
   return (
     replicas.length === home.length &&
     replicas.every(({ actor, counted }, place) => counted && actor === home[place] && !away.has(actor))
@@ -258,7 +261,11 @@ function isAt(a: PartitionRef, b: PartitionRef): boolean {
  * This applies only to a partition with exactly two voting replicas. For safety, the surviving replica must already
  * have been a leader or follower under the current replica set.
  */
-function deadOfPair({ at, placement }: Unsettled, { dead }: MoveContext, reports: MemberReports): number | undefined {
+function deadOfPair(
+  { at, placement }: Unsettled,
+  { dead }: MoveContext,
+  reports: MemberDiskAndReplicaReports,
+): number | undefined {
   const counted = placement.replicas.filter((replica) => replica.counted).map(({ actor }) => actor);
   const gone = counted.find((actor) => dead.includes(actor) && !reports.rooms.has(actor));
   const other = counted.find((actor) => actor !== gone);
@@ -267,7 +274,7 @@ function deadOfPair({ at, placement }: Unsettled, { dead }: MoveContext, reports
 }
 
 /** Returns the next step for a partition with a move in progress. */
-function continueMove(one: Reported, outlook: MoveContext, { rooms }: MemberReports): ReplicaEdit[] {
+function continueMove(one: Reported, outlook: MoveContext, { rooms }: MemberDiskAndReplicaReports): ReplicaEdit[] {
   const { actors, added, at, home, caughtUp } = one;
   // Count a member as caught up only if it has also replied to the latest status poll. `rooms` has an entry for each
   // member that replied. The leader's report alone is not enough, because an idle leader does not notice that a
@@ -328,7 +335,7 @@ function isAway({ caughtUp }: Reported, actor: number, { away }: MoveContext): b
 function receiverOf(
   one: Reported,
   outlook: MoveContext,
-  { rooms }: MemberReports,
+  { rooms }: MemberDiskAndReplicaReports,
   held: ReadonlyMap<number, number>,
 ): number | undefined {
   const { down, isPaused, members, steady, topology } = outlook;

@@ -6,10 +6,10 @@
 import type { PlacementGoal } from '../placement/plan.ts';
 import { withNextEpoch } from '../topology/edits.ts';
 import { requireValidTopology } from '../topology/validation.ts';
-import { LIMITS } from '../topology/limits.ts';
-import { isUnfinished, type MemberChange } from '../topology/member-change.ts';
+import { TOPOLOGY_LIMITS } from '../topology/limits.ts';
+import { isMemberChangeUnfinished, type MemberChange } from '../topology/member-change.ts';
 import {
-  prefixWithPlacementClass,
+  prefixMessageWithPlacementClass,
   type Member,
   memberNamed,
   type PlacementClassWithReplicas,
@@ -21,15 +21,15 @@ import {
   mergeMemberChanges,
   leavingMemberOf,
   appendToChangeLog,
-  openChanges,
+  unfinishedMemberChanges,
   remainingMovesOf,
-} from './open-changes.ts';
+} from './unfinished-member-changes.ts';
 
 export interface JoiningNode extends Pick<Member, 'id' | 'host' | 'rack' | 'dc' | 'weight'> {
   readonly address: string;
 }
 
-export type ChangeRequest =
+export type MemberChangeRequest =
   | { readonly kind: 'add'; readonly node: JoiningNode }
   | { readonly kind: 'remove'; readonly node: string; readonly allowsFewerCopies?: boolean }
   | { readonly kind: 'replace'; readonly node: string; readonly by: JoiningNode }
@@ -52,7 +52,7 @@ export class ChangeRefusal extends TopologyError {
   }
 }
 
-export interface RequestOrigin {
+export interface ChangeRequestOrigin {
   /** The name of the member that received the request. */
   readonly by: string;
   readonly wallMs: number;
@@ -61,7 +61,12 @@ export interface RequestOrigin {
 }
 
 /** Returns the next topology, with the new change last in its list. `replicaBytes` is the average replica size. */
-export function startChange(last: Topology, request: ChangeRequest, origin: RequestOrigin, replicaBytes = 0): Topology {
+export function startChange(
+  last: Topology,
+  request: MemberChangeRequest,
+  origin: ChangeRequestOrigin,
+  replicaBytes = 0,
+): Topology {
   const topology = withTargetPlacement(last);
   const change = changeOf(topology, request, origin);
   const next = replanned(topology, membersAfter(topology, request), placementGoalOf(request));
@@ -69,7 +74,7 @@ export function startChange(last: Topology, request: ChangeRequest, origin: Requ
   if (change.isDead) requireOtherReplica(topology, change.node);
   // A new membership change cancels earlier changes that concern the same node. An earlier change is kept if it also
   // removes a different member, as a replacement does, because cancelling it would leave that member in the ring.
-  const superseded = openChanges(topology)
+  const superseded = unfinishedMemberChanges(topology)
     .filter((old) => old.node === change.node || (old.state === 'cancelling' && old.replacement === change.node))
     .filter((old) => (leavingMemberOf(topology, old)?.id ?? change.node) === change.node)
     .map((old) =>
@@ -88,7 +93,7 @@ export function startChange(last: Topology, request: ChangeRequest, origin: Requ
  * Returns the planner's goal for a request. All requests minimize replica moves, except a rebalance, which by default
  * limits the number of nodes that each node shares partitions with.
  */
-export function placementGoalOf(request: ChangeRequest): PlacementGoal {
+export function placementGoalOf(request: MemberChangeRequest): PlacementGoal {
   return request.kind === 'rebalance' ? (request.goal ?? 'few-partners') : 'few-moves';
 }
 
@@ -97,7 +102,7 @@ export function pauseChange(
   topology: Topology,
   id: number,
   isPaused: boolean,
-  origin: RequestOrigin,
+  origin: ChangeRequestOrigin,
 ): Topology | undefined {
   const change = openChange(topology, id);
   if (change.state === 'cancelling') throw new ChangeRefusal('invalid', `change ${id} is being cancelled`);
@@ -113,7 +118,7 @@ export function pauseChange(
  * Cancels a membership change by restoring the members' former states and weights, which makes the replicas move back.
  * Returns `undefined` if the change is already cancelled.
  */
-export function cancelChange(topology: Topology, id: number, origin: RequestOrigin): Topology | undefined {
+export function cancelChange(topology: Topology, id: number, origin: ChangeRequestOrigin): Topology | undefined {
   const state = topology.changes?.find((one) => one.id === id)?.state;
   if (state === 'cancelling' || state === 'cancelled') return undefined;
   const change = openChange(topology, id);
@@ -145,11 +150,12 @@ export function cancelChange(topology: Topology, id: number, origin: RequestOrig
 function openChange({ changes = [] }: Topology, id: number): MemberChange {
   const change = changes.find((one) => one.id === id);
   if (change === undefined) throw new ChangeRefusal('unknown', `there is no membership change ${id}`);
-  if (!isUnfinished(change)) throw new ChangeRefusal('invalid', `change ${id} has ended: it is ${change.state}`);
+  if (!isMemberChangeUnfinished(change))
+    throw new ChangeRefusal('invalid', `change ${id} has ended: it is ${change.state}`);
   return change;
 }
 
-function changeOf(topology: Topology, request: ChangeRequest, { by, silent }: RequestOrigin): MemberChange {
+function changeOf(topology: Topology, request: MemberChangeRequest, { by, silent }: ChangeRequestOrigin): MemberChange {
   const { kind } = request;
   const node = kind === 'rebalance' ? '' : kind === 'add' ? request.node.id : request.node;
   return {
@@ -175,7 +181,7 @@ function requestText({ kind, node, replacement, weight, formerWeight }: MemberCh
 
 type Members = Pick<Topology, 'members'> & Partial<Pick<Topology, 'nextActor'>>;
 
-function membersAfter(topology: Topology, request: ChangeRequest): Members {
+function membersAfter(topology: Topology, request: MemberChangeRequest): Members {
   switch (request.kind) {
     case 'add':
       return joined(topology, request.node);
@@ -213,7 +219,8 @@ function joined(topology: Topology, { id, host, rack, dc, weight, address }: Joi
       `${id} is already a member: give the new node another name, or, to take the place of ${id}, start it with an empty directory and --join`,
     );
   }
-  if (actor > LIMITS.actor) throw new ChangeRefusal('invalid', 'cannot add a member: the ring has no node ids left');
+  if (actor > TOPOLOGY_LIMITS.actor)
+    throw new ChangeRefusal('invalid', 'cannot add a member: the ring has no node ids left');
   const member: Member = { id, actor, host, rack, dc, weight, state: 'active', address };
   return { members: [...members, member], nextActor: actor + 1 };
 }
@@ -268,7 +275,7 @@ function requireReplicaCount(last: Topology, next: Topology, allowsFewer: boolea
     const short = replicaCountByDc.find(({ dc }) => inDc(after, dc) < inDc(before, dc))?.dc;
     throw new ChangeRefusal(
       'copies',
-      prefixWithPlacementClass(
+      prefixMessageWithPlacementClass(
         name,
         `each partition would have only ${after.length} of its ${before.length} replicas: add a node on another host${short === undefined ? '' : ` in ${short}`} first${after.length > 0 ? ', or accept fewer replicas with torc remove --fewer-copies' : ''}`,
       ),

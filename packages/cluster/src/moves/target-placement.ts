@@ -27,7 +27,7 @@ export const MIN_REPLICAS_TO_USE_SPARE_NODE = 3;
  */
 const SHARED_HOST = 1000;
 
-export interface PlacementClassTargets {
+export interface PlacementClassTargetReplicas {
   /** The node ids of each partition's target replicas, in preference order. */
   readonly replicas: readonly (readonly number[])[];
   readonly domains: FailureDomainTree;
@@ -38,7 +38,7 @@ export interface PlacementClassTargets {
 /**
  * The target replicas of each placement class (a group of databases with the same replication settings), by class name.
  */
-export type TargetPlacement = ReadonlyMap<string, PlacementClassTargets>;
+export type TargetPlacement = ReadonlyMap<string, PlacementClassTargetReplicas>;
 
 export function targetPlacementOf(topology: Topology): TargetPlacement {
   return new Map(
@@ -102,7 +102,7 @@ export function targetPlacementCacheKey(topology: Topology): string | undefined 
 /**
  * Scores how badly these replicas violate the planner's spread over data centres, racks and hosts. 0 is no violation.
  */
-export function replicaSpreadPenalty({ domains }: PlacementClassTargets, holders: readonly Member[]): number {
+export function replicaSpreadPenalty({ domains }: PlacementClassTargetReplicas, holders: readonly Member[]): number {
   let sum = SHARED_HOST * (holders.length - new Set(holders.map(({ host }) => host)).size);
   for (const dc of domains.root.children) {
     const inDc = holders.filter((holder) => holder.dc === dc.name);

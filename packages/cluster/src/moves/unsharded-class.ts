@@ -1,7 +1,7 @@
 /** Creates and places the partitions of unsharded databases. */
 import { replicaEditsOf, plannedReplicasOf } from '../placement/moves.ts';
 import { type PlacementClassPlan, planReplicas } from '../placement/plan.ts';
-import { hasUnshardedClass } from '../topology/database-layout.ts';
+import { hasUnshardedPlacementClass } from '../topology/database-layout.ts';
 import { putPlacementClass } from '../topology/edits.ts';
 import { changeReplicas } from '../topology/replica-edits.ts';
 import {
@@ -20,7 +20,7 @@ import { withTargetPlacement } from './target-placement.ts';
 export function withUnshardedPlacementClass(topology: Topology): Topology {
   const { classes, epoch, formatNumber } = topology;
   const [settings] = classes;
-  if (settings === undefined || hasUnshardedClass(topology)) return topology;
+  if (settings === undefined || hasUnshardedPlacementClass(topology)) return topology;
   // Partition numbers contain the index of their class in the sorted list, and must not change in a running ring.
   if (classes.some(({ name }) => name > UNSHARDED_PLACEMENT_CLASS))
     throw new TopologyError('unsharded databases cannot be added to this ring: its partitions would be renumbered');

@@ -14,8 +14,8 @@
 import { assert } from '@torc/base/assert';
 import { mix32 } from '@torc/base/hash';
 import { ReplicaExchangeChainSearch } from './replica-exchange-chain-search.ts';
-import { UNASSIGNED, type PlacementGrid } from './grid.ts';
-import { roundShareDown, roundShareUp } from './shares.ts';
+import { UNASSIGNED_REPLICA, type ReplicaAssignmentGrid } from './grid.ts';
+import { floorWithTolerance, ceilWithTolerance } from './shares.ts';
 
 /** Maximum number of underloaded nodes to try for one partition before going on to the next partition. */
 const MAX_RECEIVERS_TRIED = 64;
@@ -31,7 +31,7 @@ const MAX_EXAMINED = 2_000_000;
  * Moves replicas until each node holds its target number. Every partition must already have all of its replicas.
  * `shares` holds each node's ideal, fractional number of replicas, and `seeds` its tie-breaking value.
  */
-export function balanceReplicas(grid: PlacementGrid, shares: Float64Array, seeds: Uint32Array): void {
+export function balanceReplicas(grid: ReplicaAssignmentGrid, shares: Float64Array, seeds: Uint32Array): void {
   const search = new ReplicaExchangeChainSearch(grid);
   const lacks = (node: number): boolean => surplusOf(grid, node) < 0;
   for (let node = 0; node < grid.load.length; node += 1) {
@@ -53,7 +53,11 @@ export function balanceReplicas(grid: PlacementGrid, shares: Float64Array, seeds
  * replica if it gives up another one instead, in a way that causes no additional data transfer. The other replica must
  * go to B, or to a node that holds fewer replicas than its fair share, rounded up. Each such exchange saves one move.
  */
-function undoNeedlessMoves(grid: PlacementGrid, shares: Float64Array, search: ReplicaExchangeChainSearch): void {
+function undoNeedlessMoves(
+  grid: ReplicaAssignmentGrid,
+  shares: Float64Array,
+  search: ReplicaExchangeChainSearch,
+): void {
   const { load, before, replicas, width } = grid;
   const limit = search.examinedCount + MAX_EXAMINED;
   let spare = movesToSpare(grid, shares);
@@ -61,13 +65,14 @@ function undoNeedlessMoves(grid: PlacementGrid, shares: Float64Array, search: Re
     for (const old of before[partition] as Int32Array) {
       for (let at = partition * width; at < (partition + 1) * width; at += 1) {
         const now = replicas[at] as number;
-        if (old === UNASSIGNED || grid.heldBefore(partition, now) || !grid.maySwap(partition, now, old)) continue;
+        if (old === UNASSIGNED_REPLICA || grid.heldBefore(partition, now) || !grid.maySwap(partition, now, old))
+          continue;
         grid.swap(partition, now, old);
-        const mayLack = (load[now] as number) >= roundShareDown(shares[now] as number);
+        const mayLack = (load[now] as number) >= floorWithTolerance(shares[now] as number);
         const isTaker = (node: number): boolean =>
-          node === now || (mayLack && (load[node] as number) < roundShareUp(shares[node] as number));
+          node === now || (mayLack && (load[node] as number) < ceilWithTolerance(shares[node] as number));
         const isDone =
-          (mayLack && (load[old] as number) <= roundShareUp(shares[old] as number)) ||
+          (mayLack && (load[old] as number) <= ceilWithTolerance(shares[old] as number)) ||
           search.shiftReplica(old, true, isTaker);
         if (isDone) spare -= 1;
         else grid.swap(partition, old, now);
@@ -82,7 +87,7 @@ function undoNeedlessMoves(grid: PlacementGrid, shares: Float64Array, search: Re
  * number of moves to balance the nodes and replace lost replicas. The result is the number of planned moves beyond that
  * minimum.
  */
-function movesToSpare({ before, replicas, width, partitions }: PlacementGrid, shares: Float64Array): number {
+function movesToSpare({ before, replicas, width, partitions }: ReplicaAssignmentGrid, shares: Float64Array): number {
   const held = new Int32Array(shares.length);
   let moved = 0;
   let lost = 0;
@@ -90,7 +95,7 @@ function movesToSpare({ before, replicas, width, partitions }: PlacementGrid, sh
     const row = before[partition] as Int32Array;
     let left = width;
     for (const node of row) {
-      if (node === UNASSIGNED) continue;
+      if (node === UNASSIGNED_REPLICA) continue;
       held[node] = (held[node] as number) + 1;
       left -= 1;
     }
@@ -99,11 +104,12 @@ function movesToSpare({ before, replicas, width, partitions }: PlacementGrid, sh
       if (!row.includes(replicas[at] as number)) moved += 1;
   }
   let lacking = 0;
-  for (const [node, share] of shares.entries()) lacking += Math.max(0, roundShareDown(share) - (held[node] as number));
+  for (const [node, share] of shares.entries())
+    lacking += Math.max(0, floorWithTolerance(share) - (held[node] as number));
   return moved - Math.max(lacking, lost);
 }
 
-function surplusOf({ load, quotas }: PlacementGrid, node: number): number {
+function surplusOf({ load, quotas }: ReplicaAssignmentGrid, node: number): number {
   return (load[node] as number) - (quotas[node] as number);
 }
 
@@ -111,7 +117,7 @@ function surplusOf({ load, quotas }: PlacementGrid, node: number): number {
  * Moves replicas from overloaded nodes directly to underloaded ones. Receivers are taken in round-robin order, so that
  * one node's excess replicas go to many different nodes.
  */
-function giveDirectly(grid: PlacementGrid, seeds: Uint32Array): void {
+function giveDirectly(grid: ReplicaAssignmentGrid, seeds: Uint32Array): void {
   const { domains, load, held } = grid;
   let takers = domains.nodes.flatMap((_, node) => (surplusOf(grid, node) < 0 ? [node] : []));
   takers.sort((a, b) => (seeds[a] as number) - (seeds[b] as number));
@@ -134,7 +140,7 @@ function giveDirectly(grid: PlacementGrid, seeds: Uint32Array): void {
 }
 
 /** Orders the partitions that a node gives away: newly assigned ones first, then the rest in pseudo-random order. */
-function givingOrder(grid: PlacementGrid, node: number, seeds: Uint32Array, partitions: number[]): number[] {
+function givingOrder(grid: ReplicaAssignmentGrid, node: number, seeds: Uint32Array, partitions: number[]): number[] {
   const seed = seeds[node] as number;
   const rank = new Map(
     partitions.map((partition) => [

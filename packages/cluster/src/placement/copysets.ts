@@ -22,7 +22,7 @@ import { assert } from '@torc/base/assert';
 import { mix32 } from '@torc/base/hash';
 import { seedFromNodeName } from '../ring/vnodes.ts';
 import type { FailureDomain } from './failure-domains.ts';
-import { PlacementGrid, UNASSIGNED } from './grid.ts';
+import { ReplicaAssignmentGrid, UNASSIGNED_REPLICA } from './grid.ts';
 
 /**
  * The number of independent node orderings that the layout uses. With only one, a node could share all its partitions
@@ -69,7 +69,7 @@ export function replicaPartnerCountsByNode(rows: Iterable<Iterable<number>>): Re
  * The placement is rearranged only if some node has more partners than `maxReplicaPartnersPerNode` allows, and would
  * get fewer. Otherwise `balanced` is returned unchanged.
  */
-export function regroupIntoCopysets(balanced: PlacementGrid): PlacementGrid {
+export function regroupIntoCopysets(balanced: ReplicaAssignmentGrid): ReplicaAssignmentGrid {
   const { domains, partitions, width, before, load } = balanced;
   if (partitions < LAYERS) return balanced;
   const copysets = Array.from({ length: LAYERS }, (_, layer) => copysetsOf(balanced, layer)).flat();
@@ -81,7 +81,7 @@ export function regroupIntoCopysets(balanced: PlacementGrid): PlacementGrid {
     [...present].every(([node, count]) => count <= Math.max(maxReplicaPartnersPerNode(width), inLayout.get(node) ?? 0))
   )
     return balanced;
-  const grid = new PlacementGrid(domains, before, load);
+  const grid = new ReplicaAssignmentGrid(domains, before, load);
   assignPartitions(grid, copysets);
   assert(
     grid.load.every((count, node) => count === load[node]),
@@ -90,7 +90,7 @@ export function regroupIntoCopysets(balanced: PlacementGrid): PlacementGrid {
   return grid;
 }
 
-function copysetsOf({ domains, partitions, width, load }: PlacementGrid, layer: number): readonly Copyset[] {
+function copysetsOf({ domains, partitions, width, load }: ReplicaAssignmentGrid, layer: number): readonly Copyset[] {
   const quotas = layerQuotas(load, layer);
   const line = shuffledNodes(domains.root, layer).flatMap((node) =>
     Array.from({ length: quotas[node] as number }, () => node),
@@ -135,7 +135,7 @@ function shuffledNodes({ level, children, first, end }: FailureDomain, layer: nu
  * Assigns each partition to a copyset (a set of nodes), greedily minimizing data movement. Partitions that can keep all
  * their current replicas go first, then those that can keep all but one, and so on.
  */
-function assignPartitions(grid: PlacementGrid, copysets: readonly Copyset[]): void {
+function assignPartitions(grid: ReplicaAssignmentGrid, copysets: readonly Copyset[]): void {
   const byNode = grid.domains.nodes.map((): Copyset[] => []);
   for (const copyset of copysets) for (const node of copyset.nodes) byNode[node]?.push(copyset);
   let waiting = [...grid.before.keys()];
@@ -170,10 +170,10 @@ function roomiestKeeping(kept: number, former: Int32Array, byNode: readonly Copy
  * Assigns the partition to the copyset's nodes. A node that was already a replica keeps its rank in the preference
  * order.
  */
-function assign(grid: PlacementGrid, partition: number, copyset: Copyset): void {
+function assign(grid: ReplicaAssignmentGrid, partition: number, copyset: Copyset): void {
   const former = (grid.before[partition] as Int32Array).subarray(0, grid.width);
   for (const node of copyset.nodes) if (former.includes(node)) grid.put(partition, former.indexOf(node), node);
   for (const node of copyset.nodes)
-    if (!former.includes(node)) grid.put(partition, grid.placeOf(partition, UNASSIGNED), node);
+    if (!former.includes(node)) grid.put(partition, grid.placeOf(partition, UNASSIGNED_REPLICA), node);
   copyset.room -= 1;
 }

@@ -8,7 +8,7 @@
 import { assert } from '@torc/base/assert';
 import { ringOfVnodes } from '../ring/vnodes.ts';
 import { ReplicaSetBuilder } from './replica-set-builder.ts';
-import { UNASSIGNED, type PlacementGrid } from './grid.ts';
+import { UNASSIGNED_REPLICA, type ReplicaAssignmentGrid } from './grid.ts';
 
 /**
  * Maximum number of virtual nodes to examine when looking for a node to hold one replica. If none of them fits, any
@@ -20,7 +20,7 @@ const MAX_LOOK_AHEAD = 512;
  * Assigns a node to every replica that has none. Afterwards each partition has all its replicas, but a node may hold
  * more or fewer replicas than its target number. `seeds` holds a pseudo-random seed for each node.
  */
-export function assignMissingReplicas(grid: PlacementGrid, seeds: Uint32Array): void {
+export function assignMissingReplicas(grid: ReplicaAssignmentGrid, seeds: Uint32Array): void {
   const builder = new ReplicaSetBuilder(grid.domains);
   keepReplicas(grid, builder);
   const lacking = grid.load.map((load, node) => Math.max(0, (grid.quotas[node] as number) - load));
@@ -31,7 +31,7 @@ export function assignMissingReplicas(grid: PlacementGrid, seeds: Uint32Array): 
     open.length = 0;
     for (let place = 0; place < grid.width; place += 1) {
       const node = grid.replicas[partition * grid.width + place] as number;
-      if (node === UNASSIGNED) open.push(place);
+      if (node === UNASSIGNED_REPLICA) open.push(place);
       else builder.add(node);
     }
     for (const place of open) {
@@ -46,17 +46,19 @@ export function assignMissingReplicas(grid: PlacementGrid, seeds: Uint32Array): 
  * Keeps every existing replica that the failure domains' limits allow. If a partition has to lose a replica, it loses
  * the one on the most overloaded node.
  */
-function keepReplicas(grid: PlacementGrid, builder: ReplicaSetBuilder): void {
+function keepReplicas(grid: ReplicaAssignmentGrid, builder: ReplicaSetBuilder): void {
   const { before, quotas, width } = grid;
   const now = new Int32Array(quotas.length);
   for (const replicas of before)
-    for (const node of replicas) if (node !== UNASSIGNED) now[node] = (now[node] as number) + 1;
+    for (const node of replicas) if (node !== UNASSIGNED_REPLICA) now[node] = (now[node] as number) + 1;
   const surplus = (node: number): number => (now[node] as number) - (quotas[node] as number);
   for (let partition = 0; partition < grid.partitions; partition += 1) {
     const replicas = before[partition] as Int32Array;
     builder.clear();
     const stays: number[] = [];
-    const bySurplus = [...replicas].filter((node) => node !== UNASSIGNED).sort((a, b) => surplus(a) - surplus(b));
+    const bySurplus = [...replicas]
+      .filter((node) => node !== UNASSIGNED_REPLICA)
+      .sort((a, b) => surplus(a) - surplus(b));
     for (const node of bySurplus) {
       if (builder.canAdd(node)) {
         builder.add(node);
@@ -72,7 +74,7 @@ function keepReplicas(grid: PlacementGrid, builder: ReplicaSetBuilder): void {
  * has shrunk and that rank no longer exists, the replica takes the first free rank.
  */
 function placeKept(
-  grid: PlacementGrid,
+  grid: ReplicaAssignmentGrid,
   partition: number,
   replicas: Int32Array,
   stays: readonly number[],
@@ -80,11 +82,11 @@ function placeKept(
 ): void {
   const late: number[] = [];
   for (const [place, node] of replicas.entries()) {
-    if (node === UNASSIGNED || !stays.includes(node)) continue;
+    if (node === UNASSIGNED_REPLICA || !stays.includes(node)) continue;
     if (place < width) grid.put(partition, place, node);
     else late.push(node);
   }
-  for (const node of late) grid.put(partition, grid.placeOf(partition, UNASSIGNED), node);
+  for (const node of late) grid.put(partition, grid.placeOf(partition, UNASSIGNED_REPLICA), node);
 }
 
 class Walk {
@@ -121,12 +123,13 @@ class Walk {
  * takes the node furthest below its target number of replicas.
  */
 function anyEligibleNode(
-  { before, quotas, load }: PlacementGrid,
+  { before, quotas, load }: ReplicaAssignmentGrid,
   builder: ReplicaSetBuilder,
   partition: number,
 ): number {
-  for (const node of before[partition] as Int32Array) if (node !== UNASSIGNED && builder.canAdd(node)) return node;
-  let best = UNASSIGNED;
+  for (const node of before[partition] as Int32Array)
+    if (node !== UNASSIGNED_REPLICA && builder.canAdd(node)) return node;
+  let best = UNASSIGNED_REPLICA;
   let max = -Infinity;
   for (let node = 0; node < quotas.length; node += 1) {
     const lacks = (quotas[node] as number) - (load[node] as number);
@@ -134,6 +137,6 @@ function anyEligibleNode(
     best = node;
     max = lacks;
   }
-  assert(best !== UNASSIGNED, `placement: partition ${partition} cannot be completed`);
+  assert(best !== UNASSIGNED_REPLICA, `placement: partition ${partition} cannot be completed`);
   return best;
 }

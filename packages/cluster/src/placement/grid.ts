@@ -6,9 +6,9 @@
 import type { FailureDomainTree } from './failure-domains.ts';
 
 /** Marks a replica that is not assigned to any node. */
-export const UNASSIGNED = -1;
+export const UNASSIGNED_REPLICA = -1;
 
-export class PlacementGrid {
+export class ReplicaAssignmentGrid {
   readonly domains: FailureDomainTree;
   readonly partitions: number;
   /** The number of replicas per partition. */
@@ -20,7 +20,7 @@ export class PlacementGrid {
   readonly replicas: Int32Array;
   /**
    * Each partition's replicas before planning, in preference order. A node that may no longer hold replicas appears as
-   * `UNASSIGNED`.
+   * `UNASSIGNED_REPLICA`.
    */
   readonly before: readonly Int32Array[];
   /** The number of replicas that the plan currently assigns to each node, by node index. */
@@ -35,7 +35,7 @@ export class PlacementGrid {
     this.width = domains.replicas;
     this.before = before;
     this.quotas = quotas;
-    this.replicas = new Int32Array(this.partitions * this.width).fill(UNASSIGNED);
+    this.replicas = new Int32Array(this.partitions * this.width).fill(UNASSIGNED_REPLICA);
     this.load = new Int32Array(domains.nodes.length);
     this.held = domains.nodes.map(() => []);
   }

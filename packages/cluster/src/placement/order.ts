@@ -11,14 +11,14 @@
  * already valid are kept.
  */
 import { assert } from '@torc/base/assert';
-import { UNASSIGNED, type PlacementGrid } from './grid.ts';
+import { UNASSIGNED_REPLICA, type ReplicaAssignmentGrid } from './grid.ts';
 
-export function orderReplicas(grid: PlacementGrid): void {
+export function orderReplicas(grid: ReplicaAssignmentGrid): void {
   for (let place = 0; place + 1 < grid.width; place += 1) new RankBalancer(grid, place).balance();
 }
 
 class RankBalancer {
-  readonly #grid: PlacementGrid;
+  readonly #grid: ReplicaAssignmentGrid;
   readonly #place: number;
   /** For each node, the partitions whose ordered list of replicas has that node at index `#place`. */
   readonly #partitionsByNode: number[][];
@@ -29,7 +29,7 @@ class RankBalancer {
   readonly #giver: Int32Array;
   readonly #given: Int32Array;
 
-  constructor(grid: PlacementGrid, place: number) {
+  constructor(grid: ReplicaAssignmentGrid, place: number) {
     const nodes = grid.load.length;
     this.#grid = grid;
     this.#place = place;
@@ -120,7 +120,7 @@ class RankBalancer {
    */
   #tryPass(node: number, isTaker: (node: number) => boolean): boolean {
     const taker = this.#search(node, isTaker);
-    if (taker === UNASSIGNED) return false;
+    if (taker === UNASSIGNED_REPLICA) return false;
     const { width } = this.#grid;
     for (let to = taker; to !== node; to = this.#giver[to] as number) {
       const partition = this.#given[to] as number;
@@ -152,6 +152,6 @@ class RankBalancer {
         }
       }
     }
-    return UNASSIGNED;
+    return UNASSIGNED_REPLICA;
   }
 }

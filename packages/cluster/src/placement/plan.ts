@@ -25,7 +25,7 @@ import { balanceReplicas } from './balance.ts';
 import { regroupIntoCopysets } from './copysets.ts';
 import { failureDomainsOf, type FailureDomainTree } from './failure-domains.ts';
 import { assignMissingReplicas } from './fill.ts';
-import { PlacementGrid, UNASSIGNED } from './grid.ts';
+import { ReplicaAssignmentGrid, UNASSIGNED_REPLICA } from './grid.ts';
 import { orderReplicas } from './order.ts';
 import { fairShares, replicaQuotasOf } from './shares.ts';
 import { violationsOf, type Violation } from './violations.ts';
@@ -74,15 +74,15 @@ function planClass(
   domains: FailureDomainTree,
   placed: PlacementClassWithReplicas,
   goal: PlacementGoal,
-): { grid: PlacementGrid; shares: Float64Array } {
+): { grid: ReplicaAssignmentGrid; shares: Float64Array } {
   const places = new Map(domains.nodes.map(({ actor }, node) => [actor, node]));
   const held = new Int32Array(domains.nodes.length);
   const before = placed.placements.map(({ replicas }) => {
     const row = new Int32Array(replicas.length);
     for (const [place, { actor }] of replicas.entries()) {
-      const node = places.get(actor) ?? UNASSIGNED;
+      const node = places.get(actor) ?? UNASSIGNED_REPLICA;
       row[place] = node;
-      if (node !== UNASSIGNED) held[node] = (held[node] as number) + 1;
+      if (node !== UNASSIGNED_REPLICA) held[node] = (held[node] as number) + 1;
     }
     return row;
   });
@@ -91,7 +91,11 @@ function planClass(
   const salt = seedFromNodeName(placed.name);
   const seeds = Uint32Array.from(domains.nodes, ({ id }) => mix32(seedFromNodeName(id) ^ salt));
   const shares = fairShares(domains, before.length);
-  const balanced = new PlacementGrid(domains, before, replicaQuotasOf(domains, before.length, shares, held, seeds));
+  const balanced = new ReplicaAssignmentGrid(
+    domains,
+    before,
+    replicaQuotasOf(domains, before.length, shares, held, seeds),
+  );
   assignMissingReplicas(balanced, seeds);
   balanceReplicas(balanced, shares, seeds);
   const grid = goal === 'few-partners' ? regroupIntoCopysets(balanced) : balanced;

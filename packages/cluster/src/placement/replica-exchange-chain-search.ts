@@ -7,10 +7,10 @@
  * An exchange is *free* if it adds no data transfer. That is the case if the giving node had no replica of the
  * partition before planning began, or if the receiving node had one.
  */
-import { UNASSIGNED, type PlacementGrid } from './grid.ts';
+import { UNASSIGNED_REPLICA, type ReplicaAssignmentGrid } from './grid.ts';
 
 export class ReplicaExchangeChainSearch {
-  readonly #grid: PlacementGrid;
+  readonly #grid: ReplicaAssignmentGrid;
   readonly #queue: Int32Array;
   /**
    * A list of nodes whose first `#unreachedCount` entries are those that the search has not reached yet. `#indexOf`
@@ -36,7 +36,7 @@ export class ReplicaExchangeChainSearch {
   /** The total work done by all searches so far, counted in candidate replica reassignments examined. */
   examinedCount = 0;
 
-  constructor(grid: PlacementGrid) {
+  constructor(grid: ReplicaAssignmentGrid) {
     const count = grid.load.length;
     this.#grid = grid;
     this.#queue = new Int32Array(count);
@@ -55,7 +55,7 @@ export class ReplicaExchangeChainSearch {
    */
   shiftReplica(source: number, freeOnly: boolean, isTaker: (node: number) => boolean): boolean {
     const taker = this.#search(source, freeOnly, isTaker);
-    return taker !== UNASSIGNED && this.#apply(source, taker);
+    return taker !== UNASSIGNED_REPLICA && this.#apply(source, taker);
   }
 
   /**
@@ -105,7 +105,7 @@ export class ReplicaExchangeChainSearch {
           if (isTaker(this.#queue[reached] as number)) return this.#queue[reached] as number;
       }
     }
-    return UNASSIGNED;
+    return UNASSIGNED_REPLICA;
   }
 
   /**
@@ -115,7 +115,7 @@ export class ReplicaExchangeChainSearch {
   #reach(from: number, partition: number, freeOnly: boolean, enqueue: (node: number) => void): void {
     if (freeOnly && this.#grid.heldBefore(partition, from)) {
       for (const to of this.#grid.before[partition] as Int32Array)
-        if (to !== UNASSIGNED && (this.#indexOf[to] as number) < this.#unreachedCount)
+        if (to !== UNASSIGNED_REPLICA && (this.#indexOf[to] as number) < this.#unreachedCount)
           this.#try(from, partition, to, enqueue);
       return;
     }

@@ -81,7 +81,7 @@ export function replicaQuotasOf(
   held: Int32Array,
   seeds: Uint32Array,
 ): Int32Array {
-  const quotas = Int32Array.from(shares, roundShareDown);
+  const quotas = Int32Array.from(shares, floorWithTolerance);
   const excess = (node: number): number => Math.min(1, Math.max(0, (held[node] as number) - (quotas[node] as number)));
   const rest = shares.map((share, node) => Math.max(0, share - (quotas[node] as number)));
   const order = Array.from(quotas.keys()).filter((node) => (rest[node] as number) > EPSILON);
@@ -103,13 +103,13 @@ export function replicaQuotasOf(
 }
 
 /** Rounds a share down, allowing for floating-point error. */
-export function roundShareDown(share: number): number {
+export function floorWithTolerance(share: number): number {
   const nearest = Math.round(share);
   return Math.abs(share - nearest) < EPSILON ? nearest : Math.floor(share);
 }
 
 /** Rounds a share up, allowing for floating-point error. */
-export function roundShareUp(share: number): number {
+export function ceilWithTolerance(share: number): number {
   const nearest = Math.round(share);
   return Math.abs(share - nearest) < EPSILON ? nearest : Math.ceil(share);
 }

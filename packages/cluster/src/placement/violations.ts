@@ -5,7 +5,7 @@
  * The spread over racks is checked only if there are at least two racks, and likewise for data centres. With only one,
  * the operator did not ask for a spread.
  */
-import type { PlacementGrid } from './grid.ts';
+import type { ReplicaAssignmentGrid } from './grid.ts';
 import type { PlacementClass } from '../topology/topology.ts';
 
 /**
@@ -28,7 +28,11 @@ export interface Violation {
   readonly what: string;
 }
 
-export function violationsOf(wanted: PlacementClass, grid: PlacementGrid, shares: Float64Array): readonly Violation[] {
+export function violationsOf(
+  wanted: PlacementClass,
+  grid: ReplicaAssignmentGrid,
+  shares: Float64Array,
+): readonly Violation[] {
   const { domains } = grid;
   const of = (kind: ViolationKind, what: string, partitions: readonly number[] = []): Violation => {
     return { kind, placementClass: wanted.name, partitions, what };
@@ -70,7 +74,12 @@ type Report = (kind: ViolationKind, what: string, partitions?: readonly number[]
  * Reports the partitions that have two replicas in the same rack or data centre, depending on `kind`. Partitions whose
  * replicas span the same number of racks or data centres are reported together as one violation.
  */
-function shared(domainOf: Int32Array, kind: 'rack' | 'dc', grid: PlacementGrid, of: Report): readonly Violation[] {
+function shared(
+  domainOf: Int32Array,
+  kind: 'rack' | 'dc',
+  grid: ReplicaAssignmentGrid,
+  of: Report,
+): readonly Violation[] {
   const { domains, replicas, width, partitions } = grid;
   if (domains.all.filter(({ level }) => level === kind).length < 2) return [];
   const by = new Map<number, number[]>();
@@ -94,7 +103,7 @@ function shared(domainOf: Int32Array, kind: 'rack' | 'dc', grid: PlacementGrid, 
  */
 function offWeight(
   wanted: PlacementClass,
-  grid: PlacementGrid,
+  grid: ReplicaAssignmentGrid,
   shares: Float64Array,
   of: Report,
 ): readonly Violation[] {

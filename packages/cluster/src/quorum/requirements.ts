@@ -44,7 +44,7 @@ export interface QuorumRequirements {
 }
 
 /** The reason why a partition's replicas can never satisfy a level. */
-export interface UnsatisfiableLevel {
+export interface UnsatisfiableConsistencyLevel {
   readonly impossible: string;
 }
 
@@ -55,7 +55,7 @@ export function quorumRequirementsOf(
   level: Level,
   replicas: readonly VotingReplica[],
   dc: string,
-): QuorumRequirements | UnsatisfiableLevel {
+): QuorumRequirements | UnsatisfiableConsistencyLevel {
   const nodes = replicas.map(({ node }) => node);
   const majority = majorityOf(nodes);
   const led: QuorumRequirements = { beyond: [], disks: majority.count, leaderless: undefined };

@@ -13,7 +13,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { readF64, readU32, dataViewOf } from '@torc/base/bytes';
-import type { MissedKeys } from './catch-up/missed-keys.ts';
+import type { KeysMissedByFollower } from './catch-up/missed-keys.ts';
 import type { Changes, ReplicaStore, EncodedKeys } from './changes.ts';
 import { comparePositions, type LogPosition } from './position.ts';
 import { compareTerms, type Term } from './term.ts';
@@ -23,7 +23,7 @@ export interface BacklogEntry {
   readonly changes: Changes;
 }
 
-export interface BacklogHistoryEntry {
+export interface ChangedKeyHistoryEntry {
   /** An upper bound on the log positions at which these keys changed. Undefined if no bound is known. */
   readonly upTo: LogPosition | undefined;
   readonly keys: EncodedKeys;
@@ -32,9 +32,9 @@ export interface BacklogHistoryEntry {
 }
 
 /** The keys of all changes after the log position `since`, oldest first. The node reads them from disk at startup. */
-export interface BacklogHistory {
+export interface ChangedKeyHistory {
   readonly since: LogPosition;
-  readonly entries: readonly BacklogHistoryEntry[];
+  readonly entries: readonly ChangedKeyHistoryEntry[];
 }
 
 export type ChangedKeyCopier = Pick<ReplicaStore, 'copyKeys'>;
@@ -118,7 +118,7 @@ export class Backlog {
   pinned: LogPosition | undefined;
   /** Called when a change is added to this list of changed keys. */
   onChange: (() => void) | undefined;
-  #missed: MissedKeys | undefined;
+  #missed: KeysMissedByFollower | undefined;
   readonly #copier: ChangedKeyCopier;
   #chunks: Chunk[] = [];
   #open: Chunk | undefined;
@@ -140,7 +140,7 @@ export class Backlog {
     return this.#since;
   }
 
-  get missed(): MissedKeys | undefined {
+  get missed(): KeysMissedByFollower | undefined {
     return this.#missed;
   }
 
@@ -148,7 +148,7 @@ export class Backlog {
    * Sets the key set that collects the keys trimmed from this list, so that absent replicas can catch up later. Only
    * the keys of changes after the log position `missed.since` are collected.
    */
-  set missed(missed: MissedKeys | undefined) {
+  set missed(missed: KeysMissedByFollower | undefined) {
     assert(missed === undefined || this.reaches(missed.since), 'the missed keys continue the backlog without a gap');
     this.#missed = missed;
   }
@@ -191,7 +191,7 @@ export class Backlog {
    * has the committed changes up to the log position `last`, and the caller adds the uncommitted ones. It is harmless
    * if `history` contains uncommitted changes too.
    */
-  restore(last: LogPosition, history: BacklogHistory | undefined): void {
+  restore(last: LogPosition, history: ChangedKeyHistory | undefined): void {
     assert(this.#chunks.length === 0, 'only an empty backlog is restored');
     const isUseful = history !== undefined && comparePositions(history.since, last) < 0;
     let at = isUseful ? history.since : last;

@@ -3,7 +3,7 @@
  * records and SSTables.
  */
 import { dataViewOf } from '@torc/base/bytes';
-import type { Entries } from './codec/entries.ts';
+import type { PackedLogEntries } from './codec/entries.ts';
 import type { PersistedPartitionState, PersistedStreamState } from './persisted-state.ts';
 import type { RequestId, Hint } from './messages.ts';
 import type { LogPosition } from './position.ts';
@@ -96,7 +96,7 @@ export interface TableTransfer {
   readonly left: readonly PartitionKeyRange[] | 'failed' | undefined;
 }
 
-export interface TableTransferHost {
+export interface SstableTransferHost {
   /**
    * Whether to catch this follower up by sending SSTables: it must accept them, and there must be enough data to make
    * that worthwhile.
@@ -111,7 +111,7 @@ export interface TableTransferHost {
 }
 
 /** A replica whose records the leader merges into its own. One object stands for one pass over all its records. */
-export interface ReplicaMergeSource {
+export interface ReplicaToMergeIntoLeader {
   readonly partition: number;
   /** Whether the replica has followed the leader's own history, unlike one that was restored from a backup. */
   readonly isAncestor: boolean;
@@ -119,14 +119,14 @@ export interface ReplicaMergeSource {
   isWanted(): boolean;
 }
 
-export interface RecordPage {
+export interface RecordPageForKeyRange {
   /** Encoded writes that, when applied, replace all records in this page's key range. */
   readonly changes: Changes;
   /** The first key of the next page; undefined on the last page. */
   readonly next: Uint8Array | undefined;
 }
 
-export interface KeyPage {
+export interface RecordPageForKeyList {
   /**
    * The current records of as many keys from the start of the list as fit into the page. A key without a record is
    * encoded as absent.
@@ -153,7 +153,7 @@ export interface ReplicaStore {
    */
   put(partition: number, changes: Changes, at: LogPosition): void;
   /** Applies a batch of entries, as `put` does for one. All of their partitions' local replicas must be caught up. */
-  putAll(entries: Entries, positionIn: (partition: number) => LogPosition): void;
+  putAll(entries: PackedLogEntries, positionIn: (partition: number) => LogPosition): void;
   /** Returns the changes that a command has just made, with complete records in place of any patches. */
   withoutPatches(changes: ChangesByteRange): ChangesByteRange;
   /**
@@ -177,17 +177,21 @@ export interface ReplicaStore {
    * Returns the current records of as many keys from the start of the list as fit into one page, and of at least one
    * key. Returns `undefined` while disk blocks are being loaded.
    */
-  pageOfKeys(partition: number, keys: EncodedKeys): KeyPage | undefined;
+  pageOfKeys(partition: number, keys: EncodedKeys): RecordPageForKeyList | undefined;
   /**
    * Returns one page of the partition's records, starting at the key `from`. If `within` is given, only those key
    * ranges are read. Returns `undefined` while disk blocks are being loaded.
    */
-  page(partition: number, from: Uint8Array | undefined, within?: readonly PartitionKeyRange[]): RecordPage | undefined;
+  page(
+    partition: number,
+    from: Uint8Array | undefined,
+    within?: readonly PartitionKeyRange[],
+  ): RecordPageForKeyRange | undefined;
   /**
    * Merges a page of records from another replica into the local one. Each resulting change is passed to `changed`,
    * which returns the number of the append that will replicate it. Returns false if there was no room for all records.
    */
-  gather(source: ReplicaMergeSource, page: RecordPage, changed: (changes: Changes) => number): boolean;
+  gather(source: ReplicaToMergeIntoLeader, page: RecordPageForKeyRange, changed: (changes: Changes) => number): boolean;
   /** Whether the local copy may have records that are valid only together: the head and the pages of a collection. */
   hasPages(partition: number): boolean;
   /** Deletes the local copy. */

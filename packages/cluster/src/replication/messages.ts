@@ -4,7 +4,7 @@
  * partitions, so electing leaders for all partitions takes one message per peer and round.
  */
 import type { Changes, EncodedKeys } from './changes.ts';
-import type { Entries } from './codec/entries.ts';
+import type { PackedLogEntries } from './codec/entries.ts';
 import type { ReplicaDataStatus, ReplicationStreamId } from './persisted-state.ts';
 import type { LogPosition } from './position.ts';
 import type { Term } from './term.ts';
@@ -24,7 +24,7 @@ export interface VoteRequest {
 }
 
 /** The state of a replica, as reported to its new leader. It stays valid until that leader changes the replica (I3). */
-export interface ReplicaInventory {
+export interface ReplicaStateForNewLeader {
   readonly state: ReplicaDataStatus;
   readonly commit: LogPosition;
   /**
@@ -44,7 +44,7 @@ export interface Vote {
   readonly term: Term;
   readonly isPreVote: boolean;
   /** The state of the voter's replica, reported to the candidate. Undefined in a pre-vote. */
-  readonly inventory: ReplicaInventory | undefined;
+  readonly inventory: ReplicaStateForNewLeader | undefined;
 }
 
 /**
@@ -88,7 +88,7 @@ export interface LoggedRequest {
 }
 
 /** A message that makes a follower's replica equal to the leader's, as of the append that carries the message. */
-export interface CatchUp {
+export interface CatchUpMessage {
   readonly partition: number;
   readonly term: Term;
   /**
@@ -106,7 +106,7 @@ export interface CatchUp {
   readonly requestsSince: number;
 }
 
-/** One chunk of a full copy, Raft's InstallSnapshot. A `CatchUp` follows the last piece. */
+/** One chunk of a full copy, Raft's InstallSnapshot. A `CatchUpMessage` follows the last piece. */
 export interface FullCopyChunk {
   readonly partition: number;
   readonly term: Term;
@@ -141,7 +141,7 @@ export interface ProbeRequest extends PartitionTerm {
  * A page of records that a follower sends for the leader to merge into its own replica. Used when the follower's data
  * was restored from a backup or written by an earlier release.
  */
-export interface ReplicaMergePage extends PartitionTerm {
+export interface FollowerRecordsToMerge extends PartitionTerm {
   readonly changes: Changes;
   /** The first key of the next page; undefined on the last page. */
   readonly next: Uint8Array | undefined;
@@ -176,11 +176,11 @@ export interface Append {
   readonly horizon: number;
   /** Partitions in which the sender has stepped down. Processed before the rest of the append. */
   readonly left: readonly number[];
-  readonly entries: Entries;
+  readonly entries: PackedLogEntries;
   readonly requests: readonly ReplicatedRequest[];
   readonly probes: readonly ProbeRequest[];
   readonly pieces: readonly FullCopyChunk[];
-  readonly catchUps: readonly CatchUp[];
+  readonly catchUps: readonly CatchUpMessage[];
   /** The sender has stepped down, and the receiver should campaign at once: Raft's TimeoutNow. */
   readonly handOvers: readonly PartitionTerm[];
   /**
@@ -214,9 +214,9 @@ export interface Ack {
   readonly inventories: readonly {
     readonly partition: number;
     readonly term: Term;
-    readonly inventory: ReplicaInventory;
+    readonly inventory: ReplicaStateForNewLeader;
   }[];
-  readonly offers: readonly ReplicaMergePage[];
+  readonly offers: readonly FollowerRecordsToMerge[];
   /** The sender's `DISK_FULL_FLAG` and `NODE_STOPPING_FLAG` bits. */
   readonly condition: number;
 }
@@ -247,7 +247,7 @@ export interface Hint {
  * The leader's acknowledgement of a hinted write (hinted handoff). The write, or a newer write of the same key, is
  * committed at the log position `at`.
  */
-export interface HintCommit {
+export interface HintCommitAck {
   readonly id: RequestId;
   readonly at: LogPosition;
 }
@@ -263,7 +263,7 @@ export interface HintMessage {
    * committed.
    */
   readonly give: readonly Hint[];
-  readonly taken: readonly HintCommit[];
+  readonly taken: readonly HintCommitAck[];
 }
 
 export type Message = Append | Ack | ElectionMessage | HintMessage;

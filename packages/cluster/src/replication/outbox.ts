@@ -12,7 +12,7 @@ import type {
   Message,
   PiggybackedAck,
   VoteRefusal,
-  HintCommit,
+  HintCommitAck,
   Vote,
 } from './messages.ts';
 import { splitMessage } from './codec/message-size.ts';
@@ -48,7 +48,7 @@ interface MutableHints {
   readonly keep: Hint[];
   readonly kept: RequestId[];
   readonly give: Hint[];
-  readonly taken: HintCommit[];
+  readonly taken: HintCommitAck[];
 }
 
 interface Held extends OutgoingMessage {

@@ -17,10 +17,10 @@ import { assert } from '@torc/base/assert';
 import { childPartitionsOf } from '../ring/doubling.ts';
 import type { ProtocolContext } from './protocol-context.ts';
 import type { Leader } from './leader/leader.ts';
-import { type Placement, Replica } from './replica.ts';
+import { type ReplicaConfiguration, Replica } from './replica.ts';
 import type { ReplicaMaintenance } from './replica-maintenance.ts';
 
-const NOT_PLACED: Placement = { number: 0, replicas: [] };
+const NOT_PLACED: ReplicaConfiguration = { number: 0, replicas: [] };
 
 export class PartitionSplit {
   readonly #context: ProtocolContext;

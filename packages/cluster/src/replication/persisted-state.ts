@@ -20,7 +20,7 @@ export interface ReplicationStreamId {
 }
 
 /** Negative if `a` is older. */
-export function compareStreams(a: ReplicationStreamId, b: ReplicationStreamId): number {
+export function compareReplicationStreamIds(a: ReplicationStreamId, b: ReplicationStreamId): number {
   return a.boot - b.boot || a.count - b.count;
 }
 
@@ -82,12 +82,12 @@ export interface PersistedPartitionState {
  * to. Two replicas with equal records therefore rarely have equal commit positions. After a restart, this range shows
  * the leader that a replica with an earlier commit position has missed nothing and needs no full copy.
  */
-export interface UnchangedLogRange {
+export interface LogRangeWithoutPartitionWrites {
   readonly from: LogPosition;
   readonly upTo: LogPosition;
 }
 
-export function positionOf({ state, at, stream }: ReplicaDataState): LogPosition {
+export function logPositionOf({ state, at, stream }: ReplicaDataState): LogPosition {
   if (state === 'behind' || state === 'empty') return ZERO_POSITION;
   return stream === undefined || state === 'damaged'
     ? at
@@ -110,12 +110,12 @@ export function tombstonePurgeHorizonOf({ horizon, stream }: ReplicaDataState): 
  * are derived from the stream's position: its log position, its commit position, and the timestamp below which
  * tombstones may be purged. The result stores these values directly.
  */
-export function stateAfterLeavingStream(copy: ReplicaDataState): ReplicaDataState {
+export function stateAfterLeavingReplicationStream(copy: ReplicaDataState): ReplicaDataState {
   const { state, stream } = copy;
   if (stream === undefined) return copy;
   return {
     state,
-    at: positionOf(copy),
+    at: logPositionOf(copy),
     commit: commitPositionOf(copy),
     horizon: tombstonePurgeHorizonOf(copy),
     stream: undefined,

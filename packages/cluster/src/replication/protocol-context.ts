@@ -4,20 +4,20 @@
  */
 import type { Probe } from '@torc/base/ports/probe';
 import { BusyNodes } from '../failure/busy-nodes.ts';
-import type { ReplicaComparison, ReplicaStore, TableTransferHost } from './changes.ts';
+import type { ReplicaComparison, ReplicaStore, SstableTransferHost } from './changes.ts';
 import type { ElectionCause } from './election/election-cause.ts';
 import { type PlantedReplicationBugs, plantedReplicationBugsOf } from './planted-bugs.ts';
 import { TombstonePurgeHorizon } from './tombstone-purge-horizon.ts';
 import { IncomingStream } from './follower/incoming-stream.ts';
 import { REPLICATION_LIMITS } from './codec/limits.ts';
-import { type PersistedStreamState, stateAfterLeavingStream } from './persisted-state.ts';
+import { type PersistedStreamState, stateAfterLeavingReplicationStream } from './persisted-state.ts';
 import { Outbox } from './outbox.ts';
 import { AdaptiveTimeout } from './adaptive-timeout.ts';
-import type { Placement, Replica } from './replica.ts';
+import type { ReplicaConfiguration, Replica } from './replica.ts';
 import { SavedReplyMemoryBudget } from './saved-reply-memory-budget.ts';
-import type { RequestLimits, RequestLog } from './request-log.ts';
+import type { RequestLogLimits, RequestLog } from './request-log.ts';
 
-export interface LeaderOptions extends RequestLimits {
+export interface LeaderOptions extends RequestLogLimits {
   /**
    * Lease duration: after acknowledging a leader, a follower votes for no other node for this long. Safety requires the
    * same value on all nodes.
@@ -53,9 +53,9 @@ export const LEADER_OPTIONS: LeaderOptions = {
   messageBytes: REPLICATION_LIMITS.changesBytes,
 };
 
-export type PacedWorkKind = 'catch-up' | 'hints';
+export type RateLimitedWorkKind = 'catch-up' | 'hints';
 
-export interface ProtocolParts {
+export interface ProtocolDeps {
   readonly node: number;
   readonly boot: number;
   readonly store: ReplicaStore;
@@ -83,9 +83,9 @@ export interface ProtocolParts {
    */
   readonly compare?: (partition: number, follower: number) => ReplicaComparison;
   /** Transfers table files for a full copy. If omitted, full copies are sent as individual records. */
-  readonly tables?: TableTransferHost;
+  readonly tables?: SstableTransferHost;
   /** Runs `work` now, or returns false to have it retried on the next tick. Default: no pacing. */
-  readonly pace?: (kind: PacedWorkKind, work: () => void) => boolean;
+  readonly pace?: (kind: RateLimitedWorkKind, work: () => void) => boolean;
   /**
    * Whether any commands of this node's clients are blocked. If so, hinted writes are delivered to their leaders
    * without throttling, because the blocked commands may be waiting for that delivery.
@@ -108,7 +108,7 @@ const STREAMS_PER_RESTART = 2 ** 24;
 
 export const ALL_RANGES_DIFFER: ReplicaComparison = { differing: 'all' };
 
-const NO_TABLES: TableTransferHost = {
+const NO_TABLES: SstableTransferHost = {
   suit: () => false,
   send: () => ({ hasBegun: false, left: 'failed' }),
   isInstalling: () => false,
@@ -116,7 +116,7 @@ const NO_TABLES: TableTransferHost = {
 
 const MAX_DOUBLINGS = 3;
 
-function atOnce(_kind: PacedWorkKind, work: () => void): boolean {
+function atOnce(_kind: RateLimitedWorkKind, work: () => void): boolean {
   work();
   return true;
 }
@@ -129,12 +129,12 @@ export class ProtocolContext {
   readonly options: LeaderOptions;
   readonly probe: Probe;
   readonly stamp: () => number;
-  readonly onCatchUp: ProtocolParts['onCatchUp'];
-  readonly onElection: ProtocolParts['onElection'];
+  readonly onCatchUp: ProtocolDeps['onCatchUp'];
+  readonly onElection: ProtocolDeps['onElection'];
   readonly isDamaged: (partition: number) => boolean;
   readonly compare: (partition: number, follower: number) => ReplicaComparison;
-  readonly pace: (kind: PacedWorkKind, work: () => void) => boolean;
-  readonly tables: TableTransferHost;
+  readonly pace: (kind: RateLimitedWorkKind, work: () => void) => boolean;
+  readonly tables: SstableTransferHost;
   readonly holdsCommands: () => boolean;
   readonly wake: () => void;
   readonly busy: BusyNodes;
@@ -154,7 +154,7 @@ export class ProtocolContext {
    */
   readonly reviewed: Set<Replica> = new Set();
   /** The replica configuration of every partition, including partitions of which this node has no replica. */
-  readonly placements: Map<number, Placement> = new Map();
+  readonly placements: Map<number, ReplicaConfiguration> = new Map();
   readonly outbox: Outbox;
   readonly replyBudget: SavedReplyMemoryBudget;
   readonly timeouts: AdaptiveTimeout = new AdaptiveTimeout();
@@ -186,16 +186,16 @@ export class ProtocolContext {
    */
   readonly streamsBefore: number;
 
-  constructor(parts: ProtocolParts) {
-    const { node, boot, store, options, probe, stamp, nowMs, onCatchUp, isDamaged, compare, restartCount = 0 } = parts;
+  constructor(deps: ProtocolDeps) {
+    const { node, boot, store, options, probe, stamp, nowMs, onCatchUp, isDamaged, compare, restartCount = 0 } = deps;
     const requestLogs = (): RequestLog[] => [...this.replicas.values()].map(({ requests }) => requests);
     this.replyBudget = new SavedReplyMemoryBudget(options.allReplyBytes, options.maxRequestIds, requestLogs);
     this.compare = compare ?? (() => ALL_RANGES_DIFFER);
-    this.tables = parts.tables ?? NO_TABLES;
-    this.pace = parts.pace ?? atOnce;
-    this.holdsCommands = parts.holdsCommands ?? (() => false);
-    this.wake = parts.wake ?? (() => {});
-    this.busy = parts.busy ?? new BusyNodes();
+    this.tables = deps.tables ?? NO_TABLES;
+    this.pace = deps.pace ?? atOnce;
+    this.holdsCommands = deps.holdsCommands ?? (() => false);
+    this.wake = deps.wake ?? (() => {});
+    this.busy = deps.busy ?? new BusyNodes();
     this.node = node;
     this.boot = boot;
     this.store = store;
@@ -204,7 +204,7 @@ export class ProtocolContext {
     this.probe = probe;
     this.stamp = stamp;
     this.onCatchUp = onCatchUp;
-    this.onElection = parts.onElection;
+    this.onElection = deps.onElection;
     this.isDamaged = isDamaged ?? (() => false);
     this.flaws = plantedReplicationBugsOf(probe);
     this.nowMs = nowMs;
@@ -229,7 +229,7 @@ export class ProtocolContext {
   stopFollowing(replica: Replica, waitMs: number): void {
     if (replica.role.kind === 'follower') replica.role.incoming.rejected.add(replica.partition);
     if (replica.role.kind === 'follower' && replica.role.copying !== undefined) this.onCatchUp?.('aborted');
-    if (!this.flaws.positionRises) replica.copy = stateAfterLeavingStream(replica.copy);
+    if (!this.flaws.positionRises) replica.copy = stateAfterLeavingReplicationStream(replica.copy);
     this.mayLackLeaders = true;
     this.wake();
     replica.role = { kind: 'leaderless', dueMs: this.nowMs + waitMs };

@@ -15,7 +15,7 @@ import { comparePositions, type LogPosition } from './position.ts';
 export const RECOVERY_STEPS = ['vote', 'merge', 'discard'] as const;
 export type RecoveryStep = (typeof RECOVERY_STEPS)[number];
 
-export interface ReplicaReport {
+export interface ReplicaStateForRecovery {
   readonly state: ReplicaDataStatus;
   readonly position: LogPosition;
   /** The copy has a damaged block that has not been discarded yet. */
@@ -33,7 +33,7 @@ export interface RecoveryPlan<T> {
 /**
  * Plans the next step from the reports of all voting replicas. Returns undefined if they can elect a leader unaided.
  */
-export function planRecovery<T extends ReplicaReport>(replicas: readonly T[]): RecoveryPlan<T> | undefined {
+export function planRecovery<T extends ReplicaStateForRecovery>(replicas: readonly T[]): RecoveryPlan<T> | undefined {
   const majority = (replicas.length >> 1) + 1;
   const electable = replicas.filter(({ state }) => state === 'whole' || state === 'old');
   if (electable.length >= majority) return undefined;

@@ -7,10 +7,10 @@ import { isCommitted } from './leader/commits.ts';
 import type { ProtocolContext } from './protocol-context.ts';
 import type { Follower } from './follower/follower.ts';
 import type { Leader } from './leader/leader.ts';
-import { type ReplicaDataStatus, positionOf, type UnchangedLogRange } from './persisted-state.ts';
-import type { RepairMode } from './leader/outgoing-stream.ts';
+import { type ReplicaDataStatus, logPositionOf, type LogRangeWithoutPartitionWrites } from './persisted-state.ts';
+import type { DivergedFollowerRepairMode } from './leader/outgoing-stream.ts';
 import { ZERO_POSITION, type LogPosition } from './position.ts';
-import type { RecoveryStep, ReplicaReport } from './recovery-plan.ts';
+import type { RecoveryStep, ReplicaStateForRecovery } from './recovery-plan.ts';
 import { compareTerms, type Term } from './term.ts';
 
 /**
@@ -135,8 +135,8 @@ export class ReplicaMaintenance {
    * The ranges are saved at shutdown. After a restart, a replica whose position is in the range is known to have missed
    * no change, and needs no full copy.
    */
-  get quietSpans(): Map<number, UnchangedLogRange> {
-    const spans = new Map<number, UnchangedLogRange>();
+  get quietSpans(): Map<number, LogRangeWithoutPartitionWrites> {
+    const spans = new Map<number, LogRangeWithoutPartitionWrites>();
     for (const { partition, placement, quietSpan } of this.#context.replicas.values()) {
       if (quietSpan !== undefined && placement.replicas.length > 1) spans.set(partition, quietSpan);
     }
@@ -177,15 +177,15 @@ export class ReplicaMaintenance {
   }
 
   /** Repairs a caught-up follower whose records were found to differ from the leader's. */
-  repair(partition: number, follower: number, how: RepairMode): void {
+  repair(partition: number, follower: number, how: DivergedFollowerRepairMode): void {
     this.#leader.diverged(partition, follower, how);
   }
 
-  reportOf(partition: number): ReplicaReport | undefined {
+  reportOf(partition: number): ReplicaStateForRecovery | undefined {
     const { isDamaged, replicas } = this.#context;
     const replica = replicas.get(partition);
     if (replica === undefined) return undefined;
-    return { state: replica.copy.state, position: positionOf(replica.copy), hasDamage: isDamaged(partition) };
+    return { state: replica.copy.state, position: logPositionOf(replica.copy), hasDamage: isDamaged(partition) };
   }
 
   /**

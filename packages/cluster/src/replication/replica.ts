@@ -15,24 +15,24 @@
  */
 import { assert } from '@torc/base/assert';
 import { STAMPS_PER_MS } from '@torc/base/record/dot';
-import type { Backlog, BacklogEntry, BacklogHistory } from './backlog.ts';
+import type { Backlog, BacklogEntry, ChangedKeyHistory } from './backlog.ts';
 import type { Changes, EncodedKeys } from './changes.ts';
-import { type RequestLimits, RequestLog } from './request-log.ts';
+import { type RequestLogLimits, RequestLog } from './request-log.ts';
 import {
   commitPositionOf,
   type ReplicaDataState,
   type PersistedPartitionState,
-  type UnchangedLogRange,
-  stateAfterLeavingStream,
+  type LogRangeWithoutPartitionWrites,
+  stateAfterLeavingReplicationStream,
 } from './persisted-state.ts';
-import type { ReplicatedRequest, ReplicaInventory } from './messages.ts';
+import type { ReplicatedRequest, ReplicaStateForNewLeader } from './messages.ts';
 import { comparePositions, ZERO_POSITION, type LogPosition } from './position.ts';
 import { compareTerms, NO_TERM, type Term } from './term.ts';
 import type { IncomingStream } from './follower/incoming-stream.ts';
 import type { LeaderState } from './leader/leader-state.ts';
 
 /** A partition's replicas in order of preference: Raft's configuration. A replica with `counts: false` is a learner. */
-export interface Placement {
+export interface ReplicaConfiguration {
   readonly number: number;
   readonly replicas: readonly { readonly node: number; readonly counts: boolean }[];
   /**
@@ -44,7 +44,12 @@ export interface Placement {
 
 export type Role =
   | { readonly kind: 'leaderless'; dueMs: number }
-  | { readonly kind: 'candidate'; readonly term: Term; readonly votes: Map<number, ReplicaInventory>; dueMs: number }
+  | {
+      readonly kind: 'candidate';
+      readonly term: Term;
+      readonly votes: Map<number, ReplicaStateForNewLeader>;
+      dueMs: number;
+    }
   | { readonly kind: 'leader'; readonly state: LeaderState }
   | {
       readonly kind: 'follower';
@@ -87,7 +92,7 @@ export const EMPTY_REPLICA_STATE: ReplicaDataState = {
 
 export class Replica {
   readonly partition: number;
-  placement: Placement;
+  placement: ReplicaConfiguration;
   promised: Term = NO_TERM;
   copy: ReplicaDataState = EMPTY_REPLICA_STATE;
   /**
@@ -130,7 +135,7 @@ export class Replica {
    * `stamp` is the timestamp at which the replica starts to record request ids. The replica can recognize a retry only
    * if the request was first sent after that time.
    */
-  constructor(partition: number, placement: Placement, stamp: number, backlog: Backlog) {
+  constructor(partition: number, placement: ReplicaConfiguration, stamp: number, backlog: Backlog) {
     this.backlog = backlog;
     this.requests = new RequestLog(stamp);
     this.partition = partition;
@@ -154,14 +159,14 @@ export class Replica {
   restore(
     mark: PersistedPartitionState,
     backlog: readonly BacklogEntry[],
-    quiet?: UnchangedLogRange,
-    history?: BacklogHistory,
+    quiet?: LogRangeWithoutPartitionWrites,
+    history?: ChangedKeyHistory,
   ): void {
     const { commit, state } = mark.copy;
     const isQuiet = state === 'whole' && quiet !== undefined && comparePositions(commit, quiet.upTo) <= 0;
     this.promised = mark.promised;
     this.highestSeen = mark.promised;
-    this.copy = stateAfterLeavingStream(mark.copy);
+    this.copy = stateAfterLeavingReplicationStream(mark.copy);
     const last = isQuiet && comparePositions(quiet.from, commit) < 0 ? quiet.from : commit;
     this.backlog.restore(last, state === 'whole' ? history : undefined);
     for (const { at, changes } of backlog) this.backlog.add(at, changes);
@@ -171,7 +176,7 @@ export class Replica {
    * The range of log positions in which the partition's data did not change: from its last change to its commit
    * position. Undefined if that range is empty or the replica's data is incomplete.
    */
-  get quietSpan(): UnchangedLogRange | undefined {
+  get quietSpan(): LogRangeWithoutPartitionWrites | undefined {
     const [from, upTo] = [this.backlog.lastChange, commitPositionOf(this.copy)];
     return this.copy.state === 'whole' && comparePositions(from, upTo) < 0 ? { from, upTo } : undefined;
   }
@@ -224,7 +229,7 @@ export class Replica {
    * Records the id and reply of a forwarded request that has run, so that a retry of it can be recognized. Evicts the
    * oldest ids and replies if `limits` are exceeded.
    */
-  logRequest({ id, reply }: ReplicatedRequest, at: LogPosition, stamp: number, limits: RequestLimits): void {
+  logRequest({ id, reply }: ReplicatedRequest, at: LogPosition, stamp: number, limits: RequestLogLimits): void {
     this.requests.add(id, at, stamp, reply);
     this.requests.trim(limits.maxRequestIds, limits.replyBytes, stamp - limits.retryMs * STAMPS_PER_MS);
   }

@@ -17,7 +17,7 @@ import type { RequestId, SavedReply, LoggedRequest } from './messages.ts';
 import { comparePositions, type LogPosition } from './position.ts';
 import type { Term } from './term.ts';
 
-export const NO_REPLY: SavedReply = new Uint8Array(0);
+export const EMPTY_SAVED_REPLY: SavedReply = new Uint8Array(0);
 
 /**
  * Each logged request takes six consecutive numbers in a typed array; these are the offsets of its fields. The field at
@@ -41,7 +41,7 @@ export type RequestLookupResult =
   | { readonly was: 'new' | 'lost' }
   | { readonly was: 'done'; readonly at: LogPosition; readonly reply: SavedReply };
 
-export interface RequestLimits {
+export interface RequestLogLimits {
   /** Maximum number of request ids kept per partition. */
   readonly maxRequestIds: number;
   /** Maximum total size of the replies kept per partition. */
@@ -62,7 +62,7 @@ export class RequestLog {
    */
   readonly #highest = new Map<number, number>();
   #since: number;
-  readonly #replies = new ByteWriter(NO_REPLY);
+  readonly #replies = new ByteWriter(EMPTY_SAVED_REPLY);
   /** Total size of the replies dropped from the front of `#replies`. */
   #droppedBytes = 0;
   /** The index of the oldest request whose reply is still stored. */
@@ -112,7 +112,7 @@ export class RequestLog {
     const requests: LoggedRequest[] = [];
     for (let row = this.#firstAfter(position); row < this.#count; row += 1) {
       const id = { node: this.#field(row, NODE), boot: this.#field(row, BOOT), count: this.#field(row, COUNT) };
-      const reply = this.#replies.end - this.#replyAt(row) > replyBytes ? NO_REPLY : this.#replyOf(row);
+      const reply = this.#replies.end - this.#replyAt(row) > replyBytes ? EMPTY_SAVED_REPLY : this.#replyOf(row);
       requests.push({ id, stamp: this.#field(row, STAMP), reply });
     }
     return requests;
@@ -224,7 +224,9 @@ export class RequestLog {
   }
 
   #replyOf(row: number): SavedReply {
-    return row < this.#firstReply ? NO_REPLY : this.#replies.bytes.slice(this.#replyAt(row), this.#replyAt(row + 1));
+    return row < this.#firstReply
+      ? EMPTY_SAVED_REPLY
+      : this.#replies.bytes.slice(this.#replyAt(row), this.#replyAt(row + 1));
   }
 
   #replyAt(row: number): number {

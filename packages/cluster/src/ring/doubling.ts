@@ -11,7 +11,7 @@
 import { indexInPlacementClass, isUnsharded, PARTITION_NUMBER_LIMIT } from './partition-number.ts';
 import { MAX_PARTITION_BITS } from './partitions.ts';
 
-export const PARTITIONS_PER_MEMBER = 16;
+export const TARGET_PARTITIONS_PER_MEMBER = 16;
 
 /** The lowest range id. It is above every partition number, so that the two are never confused. */
 const FIRST_RANGE_ID = PARTITION_NUMBER_LIMIT;
@@ -24,7 +24,7 @@ interface Size {
 /** Returns the base-2 logarithm of the number of partitions that the ring should have. */
 export function targetPartitionBits(
   { members, partitionBits }: Size,
-  perMember: number = PARTITIONS_PER_MEMBER,
+  perMember: number = TARGET_PARTITIONS_PER_MEMBER,
 ): number {
   const enough = Math.ceil(Math.log2(perMember * members.length));
   return Math.max(partitionBits, Math.min(enough, MAX_PARTITION_BITS));

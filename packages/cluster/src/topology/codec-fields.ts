@@ -1,7 +1,7 @@
 /** Encodes and decodes the lists and names in a topology. */
 import type { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
-import { LIMITS } from './limits.ts';
+import { TOPOLOGY_LIMITS } from './limits.ts';
 
 /**
  * Every item takes at least one byte, so a count above the remaining bytes is rejected before anything is allocated.
@@ -20,7 +20,7 @@ export function writeName(writer: ByteWriter, name: string): void {
 
 export function readName(reader: ByteReader): string {
   const length = reader.u8();
-  if (length > LIMITS.nameBytes) throw reader.error(`name too long: ${length} bytes`);
+  if (length > TOPOLOGY_LIMITS.nameBytes) throw reader.error(`name too long: ${length} bytes`);
   return readAscii(reader, length);
 }
 

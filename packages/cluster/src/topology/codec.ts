@@ -11,8 +11,8 @@ import { crc32c } from '@torc/base/crc32c';
 import { CodecError } from '@torc/base/errors';
 import { readAscii, readList, readName, writeName } from './codec-fields.ts';
 import { validationErrorsOf } from './validation.ts';
-import { readMembershipSections, writeMembershipSections } from './membership-codec.ts';
-import { LIMITS } from './limits.ts';
+import { readTopologyV3Fields, writeTopologyV3Fields } from './membership-codec.ts';
+import { TOPOLOGY_LIMITS } from './limits.ts';
 import {
   allowsMembershipChanges,
   usesTopologyVoting,
@@ -25,7 +25,7 @@ import {
   type MemberState,
   type TopologyHistoryEntry,
   type PlacementClassWithReplicas,
-  type Placement,
+  type PartitionPlacement,
   type PlacedReplica,
   type Topology,
 } from './topology.ts';
@@ -74,7 +74,7 @@ export function encodeTopology(topology: Topology): Uint8Array {
     writeName(writer, name);
   }
   if (usesTopologyVoting(topology)) writeHistory(writer, topology.history ?? []);
-  if (allowsMembershipChanges(topology)) writeMembershipSections(writer, topology, places);
+  if (allowsMembershipChanges(topology)) writeTopologyV3Fields(writer, topology, places);
   writer.u32(crc32c(writer.bytes, 0, writer.end));
   return writer.bytes.slice(0, writer.end);
 }
@@ -92,7 +92,7 @@ export function decodeTopology(bytes: Uint8Array): Topology {
   const sum = readU32(bytes, bytes.length - CRC_BYTES);
   if (sum !== crc32c(bytes, 0, bytes.length - CRC_BYTES)) throw new CodecError('topology checksum mismatch');
   const body = readBody(reader);
-  const whole = allowsMembershipChanges(body) ? readMembershipSections(reader, body) : body;
+  const whole = allowsMembershipChanges(body) ? readTopologyV3Fields(reader, body) : body;
   const topology: Topology = version >= COLLECTIONS_VERSION ? { ...whole, allowsCollections: true } : whole;
   if (version !== versionOf(topology))
     throw new CodecError('malformed topology: the version in its header does not match its contents');
@@ -188,10 +188,10 @@ function stateOf({ rebuilding, counted, survivor }: PlacedReplica): number {
   return rebuilding ? REPLICA_REBUILDING : REPLICA_FULL;
 }
 
-function readPlacement(reader: ByteReader, members: readonly Member[]): Placement {
+function readPlacement(reader: ByteReader, members: readonly Member[]): PartitionPlacement {
   const number = reader.u32();
   const count = reader.u8();
-  if (count > LIMITS.replicas) throw reader.error(`too many replicas: ${count}`);
+  if (count > TOPOLOGY_LIMITS.replicas) throw reader.error(`too many replicas: ${count}`);
   const replicas = readList(reader, count, (): PlacedReplica => {
     const word = reader.u16();
     const member = members[word >>> 2];

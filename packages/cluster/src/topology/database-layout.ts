@@ -9,19 +9,19 @@ import { labelOf, withLabel } from './labels.ts';
 import { type Topology, UNSHARDED_PLACEMENT_CLASS } from './topology.ts';
 
 export const DATABASE_LAYOUTS = ['sharded', 'unsharded'] as const;
-export type Layout = (typeof DATABASE_LAYOUTS)[number];
+export type ShardingLayout = (typeof DATABASE_LAYOUTS)[number];
 
 /** The label that lists the closed databases. Its value is their numbers, `@` and the owner, as in `3 4@1.5123`. */
 const CLOSED = 'databases-closed';
 
-export interface ClosedDatabases {
+export interface DatabasesClosedForLayoutChange {
   readonly databases: readonly number[];
   /** Identifies the layout change that may reopen the databases. */
   readonly owner: string;
 }
 
 /** Whether the topology has the partitions for unsharded databases. They remain if all databases become sharded. */
-export function hasUnshardedClass({ classes }: Topology): boolean {
+export function hasUnshardedPlacementClass({ classes }: Topology): boolean {
   return classes.some(({ name }) => name === UNSHARDED_PLACEMENT_CLASS);
 }
 
@@ -29,7 +29,7 @@ export function unshardedDatabases({ buckets }: Topology): number[] {
   return buckets.filter(({ placementClass }) => placementClass === UNSHARDED_PLACEMENT_CLASS).map(({ db }) => db);
 }
 
-export function layoutOf(topology: Topology, db: number): Layout {
+export function databaseLayoutOf(topology: Topology, db: number): ShardingLayout {
   return unshardedDatabases(topology).includes(db) ? 'unsharded' : 'sharded';
 }
 
@@ -37,19 +37,19 @@ export function layoutOf(topology: Topology, db: number): Layout {
  * Returns the next topology, in which the databases have this layout. No data moves. For `unsharded`, the topology must
  * already have the partitions of unsharded databases (`withUnshardedPlacementClass`).
  */
-export function withLayout(topology: Topology, databases: readonly number[], layout: Layout): Topology {
+export function withLayout(topology: Topology, databases: readonly number[], layout: ShardingLayout): Topology {
   const placementClass = layout === 'unsharded' ? UNSHARDED_PLACEMENT_CLASS : (topology.classes[0]?.name ?? '');
-  const changes = (db: number): boolean => databases.includes(db) && layoutOf(topology, db) !== layout;
+  const changes = (db: number): boolean => databases.includes(db) && databaseLayoutOf(topology, db) !== layout;
   const buckets = topology.buckets.map((bucket) => (changes(bucket.db) ? { ...bucket, placementClass } : bucket));
   return withNextEpoch(topology, { buckets });
 }
 
-export function closedDatabasesOf(topology: Topology): ClosedDatabases | undefined {
+export function databasesClosedForLayoutChange(topology: Topology): DatabasesClosedForLayoutChange | undefined {
   const [databases, owner = ''] = labelOf(topology, CLOSED)?.split('@') ?? [];
   return databases === undefined ? undefined : { databases: databases.split(' ').map(Number), owner };
 }
 
 /** Returns the next topology, in which exactly the databases of `closure` are closed. */
-export function withClosedDatabases(topology: Topology, closure: ClosedDatabases | undefined): Topology {
+export function withClosedDatabases(topology: Topology, closure: DatabasesClosedForLayoutChange | undefined): Topology {
   return withLabel(topology, CLOSED, closure && `${closure.databases.join(' ')}@${closure.owner}`);
 }

@@ -4,7 +4,7 @@
  */
 import { MAX_PARTITION_BITS, partitionCount } from '../ring/partitions.ts';
 import { requireValidTopology } from './validation.ts';
-import { LIMITS } from './limits.ts';
+import { TOPOLOGY_LIMITS } from './limits.ts';
 import {
   allowsMembershipChanges,
   memberOf,
@@ -13,7 +13,7 @@ import {
   UNSHARDED_PLACEMENT_CLASS,
   type Bucket,
   type Member,
-  type Placement,
+  type PartitionPlacement,
   type PlacementClass,
   type Topology,
 } from './topology.ts';
@@ -30,7 +30,7 @@ export interface BootstrapOptions {
   readonly buckets: readonly Bucket[];
 }
 
-const NOT_PLACED: Placement = { number: 0, replicas: [] };
+const NOT_PLACED: PartitionPlacement = { number: 0, replicas: [] };
 
 /** Creates the first topology of a cluster, with one member and no replicas. */
 export function bootstrap({ member, classes, buckets, ...head }: BootstrapOptions): Topology {
@@ -54,7 +54,8 @@ export function withNextEpoch(topology: Topology, change: Partial<Topology>): To
 /** Adds a member in state `joining`, with a new numeric id (`actor`). */
 export function addMember(topology: Topology, member: NewMember): Topology {
   const actor = topology.nextActor;
-  if (actor > LIMITS.actor) throw new TopologyError('cannot add a member: the ring has no numeric node ids left');
+  if (actor > TOPOLOGY_LIMITS.actor)
+    throw new TopologyError('cannot add a member: the ring has no numeric node ids left');
   const members: readonly Member[] = [...topology.members, { ...member, actor, state: 'joining' }];
   return withNextEpoch(topology, { members, nextActor: actor + 1 });
 }
@@ -95,7 +96,7 @@ export function setVoters(topology: Topology, voters: readonly number[]): Topolo
  * odd number below it.
  */
 export function pickOddNumberOfVoters(actors: readonly number[]): readonly number[] {
-  const voters = actors.slice(0, LIMITS.voters);
+  const voters = actors.slice(0, TOPOLOGY_LIMITS.voters);
   return voters.length % 2 === 0 ? voters.slice(0, -1) : voters;
 }
 
@@ -156,7 +157,7 @@ export function skipEpochs(topology: Topology, count: number): Topology {
   return requireValidTopology({ ...topology, classes, nextActor, epoch: topology.epoch + count });
 }
 
-function unplaced(count: number): readonly Placement[] {
+function unplaced(count: number): readonly PartitionPlacement[] {
   return Array.from({ length: count }, () => NOT_PLACED);
 }
 

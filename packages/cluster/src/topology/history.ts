@@ -2,7 +2,7 @@
 import { unshardedDatabases } from './database-layout.ts';
 import { requireValidTopology } from './validation.ts';
 import { labelOf } from './labels.ts';
-import { LIMITS } from './limits.ts';
+import { TOPOLOGY_LIMITS } from './limits.ts';
 import {
   MIN_FORMAT_FOR_VOTING,
   usesTopologyVoting,
@@ -31,9 +31,10 @@ export function withHistoryEntry(last: Topology, next: Topology, { by, wallMs, r
     ...layoutChanges(last, next),
     ...(last.partitionBits === next.partitionBits ? replicaChanges(last, next) : []),
   ].join('; ');
-  const text = told.length > LIMITS.changeBytes ? `${told.slice(0, LIMITS.changeBytes - 3)}...` : told;
+  const text =
+    told.length > TOPOLOGY_LIMITS.changeBytes ? `${told.slice(0, TOPOLOGY_LIMITS.changeBytes - 3)}...` : told;
   const entry = { epoch: next.epoch, wallMs: Math.max(Math.floor(wallMs), 0), by, text: text || 'no changes' };
-  const history = [...(last.history ?? []), entry].slice(-LIMITS.history);
+  const history = [...(last.history ?? []), entry].slice(-TOPOLOGY_LIMITS.history);
   return requireValidTopology({ ...next, formatNumber: Math.max(next.formatNumber, MIN_FORMAT_FOR_VOTING), history });
 }
 

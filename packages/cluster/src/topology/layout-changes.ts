@@ -3,7 +3,7 @@
  * (`docs/internals/databases.md`). A change consists of one or two *switches*. A switch assigns a database to another
  * placement class whose partitions have the same replicas, so it moves no record.
  */
-import { type Layout, DATABASE_LAYOUTS, layoutOf } from './database-layout.ts';
+import { type ShardingLayout, DATABASE_LAYOUTS, databaseLayoutOf } from './database-layout.ts';
 import { labelOf } from './labels.ts';
 import { type Label, partitionCountOf, type Topology, TopologyError, UNSHARDED_PLACEMENT_CLASS } from './topology.ts';
 
@@ -17,9 +17,9 @@ const REQUESTS = 'layout-requests';
 const ATTEMPT = 'layout-attempt';
 const LAST_SWITCH = 'layout-switched';
 
-export interface LayoutRequest {
+export interface LayoutChangeRequest {
   readonly db: number;
-  readonly layout: Layout;
+  readonly layout: ShardingLayout;
 }
 
 export interface LayoutSwitch {
@@ -33,16 +33,16 @@ export interface LayoutSwitchAttempt extends LayoutSwitch {
   readonly epoch: number;
 }
 
-export interface LayoutState {
+export interface LayoutChangeState {
   /** The unfinished changes, in the order in which they are carried out. */
-  readonly requests: readonly LayoutRequest[];
+  readonly requests: readonly LayoutChangeRequest[];
   /** The running attempt, during which the database is paused. */
   readonly attempt: LayoutSwitchAttempt | undefined;
   /** The last attempt that succeeded. */
   readonly lastSwitch: LayoutSwitchAttempt | undefined;
 }
 
-export function layoutRequestsOf(topology: Topology): LayoutRequest[] {
+export function layoutChangeRequestsOf(topology: Topology): LayoutChangeRequest[] {
   return (labelOf(topology, REQUESTS)?.split(' ') ?? []).map((text) => {
     const [db, layout] = text.split('=');
     return { db: Number(db), layout: DATABASE_LAYOUTS.find((one) => one === layout) ?? 'sharded' };
@@ -59,8 +59,8 @@ export function lastLayoutSwitchOf(topology: Topology): LayoutSwitchAttempt | un
 
 /** Whether the database is unsharded, and a change to sharded has been requested. */
 export function isShardingRequested(topology: Topology, db: number): boolean {
-  const isWanted = layoutRequestsOf(topology).some((one) => one.db === db && one.layout === 'sharded');
-  return isWanted && layoutOf(topology, db) === 'unsharded';
+  const isWanted = layoutChangeRequestsOf(topology).some((one) => one.db === db && one.layout === 'sharded');
+  return isWanted && databaseLayoutOf(topology, db) === 'unsharded';
 }
 
 export function hasStagingPlacementClass({ classes }: Topology): boolean {
@@ -68,9 +68,9 @@ export function hasStagingPlacementClass({ classes }: Topology): boolean {
 }
 
 /** Returns the topology's labels with these parts of the state replaced. */
-export function labelsWithLayoutState(topology: Topology, change: Partial<LayoutState>): Label[] {
-  const { requests, attempt, lastSwitch }: LayoutState = {
-    requests: layoutRequestsOf(topology),
+export function labelsWithLayoutState(topology: Topology, change: Partial<LayoutChangeState>): Label[] {
+  const { requests, attempt, lastSwitch }: LayoutChangeState = {
+    requests: layoutChangeRequestsOf(topology),
     attempt: pendingLayoutSwitchOf(topology),
     lastSwitch: lastLayoutSwitchOf(topology),
     ...change,

@@ -1,7 +1,7 @@
 /** The size limits of a topology, and the characters allowed in its names. Both are part of the format. */
 import { MAX_REPLICAS } from '@torc/base/consistency-level';
 
-export const LIMITS = {
+export const TOPOLOGY_LIMITS = {
   members: 4096,
   voters: 5,
   classes: 64,
@@ -39,5 +39,5 @@ export function isPrintableText(text: string, maxBytes: number): boolean {
 
 /** Whether the text is a valid name: printable ASCII without spaces. */
 export function isValidName(text: string): boolean {
-  return text.length <= LIMITS.nameBytes && /^[!-~]+$/.test(text);
+  return text.length <= TOPOLOGY_LIMITS.nameBytes && /^[!-~]+$/.test(text);
 }

@@ -46,6 +46,6 @@ export interface MemberChange {
   readonly log: readonly ChangeLogLine[];
 }
 
-export function isUnfinished({ state }: MemberChange): boolean {
+export function isMemberChangeUnfinished({ state }: MemberChange): boolean {
   return state !== 'done' && state !== 'cancelled';
 }

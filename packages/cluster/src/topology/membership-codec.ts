@@ -5,7 +5,7 @@
 import type { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { readAscii, readList, readName, writeAscii, writeName } from './codec-fields.ts';
-import { LIMITS } from './limits.ts';
+import { TOPOLOGY_LIMITS } from './limits.ts';
 import { CHANGE_KINDS, CHANGE_STATES, type MemberChange } from './member-change.ts';
 import type { Topology } from './topology.ts';
 
@@ -13,7 +13,7 @@ import type { Topology } from './topology.ts';
  * Writes the sections that version 3 of the topology encoding adds. `places` maps a member's numeric id to its index in
  * the member list.
  */
-export function writeMembershipSections(
+export function writeTopologyV3Fields(
   writer: ByteWriter,
   topology: Topology,
   places: ReadonlyMap<number, number>,
@@ -37,7 +37,7 @@ export function writeMembershipSections(
  * Reads the sections that version 3 of the topology encoding adds. `body` is the topology decoded from the preceding
  * sections. Returns the complete topology.
  */
-export function readMembershipSections(reader: ByteReader, body: Topology): Topology {
+export function readTopologyV3Fields(reader: ByteReader, body: Topology): Topology {
   const members = body.members.map((member) => {
     const address = readText(reader);
     return address === '' ? member : { ...member, address };
@@ -97,6 +97,6 @@ function writeText(writer: ByteWriter, text: string): void {
 
 function readText(reader: ByteReader): string {
   const length = reader.u16();
-  if (length > LIMITS.labelBytes) throw reader.error(`text too long: ${length} bytes`);
+  if (length > TOPOLOGY_LIMITS.labelBytes) throw reader.error(`text too long: ${length} bytes`);
   return readAscii(reader, length);
 }

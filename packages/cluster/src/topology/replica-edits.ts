@@ -7,12 +7,12 @@
  * had replicas.
  */
 import { withNextEpoch } from './edits.ts';
-import { LIMITS } from './limits.ts';
+import { TOPOLOGY_LIMITS } from './limits.ts';
 import {
   placementClassNamed,
   memberOf,
   TopologyError,
-  type Placement,
+  type PartitionPlacement,
   type PlacedReplica,
   type Topology,
 } from './topology.ts';
@@ -54,7 +54,7 @@ export type ReplicaEdit = AtPartition &
 
 /** Returns the next topology. The edits of a partition are applied in the given order. */
 export function changeReplicas(topology: Topology, edits: readonly ReplicaEdit[]): Topology {
-  const changed = new Map<string, Placement[]>();
+  const changed = new Map<string, PartitionPlacement[]>();
   const touched = new Map<string, Set<number>>();
   for (const edit of edits) {
     const { placementClass, partition } = edit;
@@ -64,7 +64,7 @@ export function changeReplicas(topology: Topology, edits: readonly ReplicaEdit[]
     if (before === undefined) throw refused(edit, 'there is no such partition');
     const numbered = touched.get(placementClass) ?? new Set();
     const number = numbered.has(partition) || edit.kind === 'flag' ? before.number : before.number + 1;
-    if (number > LIMITS.placementNumber)
+    if (number > TOPOLOGY_LIMITS.placementNumber)
       throw refused(edit, 'the version number of the replica set has reached its maximum');
     const fresh = placed.placements[partition]?.number === 0;
     placements[partition] = { number, replicas: replicasAfter(topology, before.replicas, fresh, edit) };

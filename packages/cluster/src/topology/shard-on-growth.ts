@@ -14,11 +14,11 @@ export function isShardOnGrowthEnabled(topology: Topology): boolean {
 }
 
 /** Whether only an operator may change the database's layout. */
-export function isLayoutPinned(topology: Topology, db: number): boolean {
+export function isLayoutChangeManualOnly(topology: Topology, db: number): boolean {
   return db !== AUTO_SHARDED_DATABASE || !isShardOnGrowthEnabled(topology);
 }
 
 /** Returns the next topology, in which only an operator changes the layout, or `undefined` if that holds already. */
-export function withPinnedLayout(topology: Topology): Topology | undefined {
+export function withShardOnGrowthDisabled(topology: Topology): Topology | undefined {
   return isShardOnGrowthEnabled(topology) ? withLabel(topology, SHARD_ON_GROWTH_LABEL.key, undefined) : undefined;
 }

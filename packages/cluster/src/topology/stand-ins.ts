@@ -1,5 +1,5 @@
 /** Chooses the nodes that store a partition's hints in place of unreachable replicas: Dynamo's sloppy quorum. */
-import type { Placement } from './topology.ts';
+import type { PartitionPlacement } from './topology.ts';
 
 /**
  * Returns the members that have no replica of the partition, in the order in which they are chosen to store its hinted
@@ -7,7 +7,11 @@ import type { Placement } from './topology.ts';
  * appears. Members without any replica come last. Every node computes the same order, so a read looks for hints on the
  * nodes where a write stored them.
  */
-export function standInsOf(placements: readonly Placement[], partition: number, members: readonly number[]): number[] {
+export function hintStandInMembersOf(
+  placements: readonly PartitionPlacement[],
+  partition: number,
+  members: readonly number[],
+): number[] {
   const met = new Set<number>();
   for (let step = 0; step < placements.length && met.size < members.length; step += 1) {
     for (const { actor } of placements[(partition + step) % placements.length]?.replicas ?? []) met.add(actor);

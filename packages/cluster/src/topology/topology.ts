@@ -7,9 +7,9 @@
  *    are in order of preference.
  * 2. A partition's replicas are on distinct hosts, unless a replica is moving between two members on the same host.
  * 3. Numeric ids are never reused: `nextActor` is higher than every id that was ever assigned.
- * 4. Each partition's replica configuration has a version (`Placement.number`). It increases whenever the replicas,
- *    their order or their voting status change, and whenever a replica's disk is lost. It never decreases, even when
- *    partitions split.
+ * 4. Each partition's replica configuration has a version (`PartitionPlacement.number`). It increases whenever the
+ *    replicas, their order or their voting status change, and whenever a replica's disk is lost. It never decreases,
+ *    even when partitions split.
  *
  * `validation.ts` validates a topology.
  */
@@ -61,7 +61,7 @@ export interface PlacedReplica {
   readonly survivor?: true;
 }
 
-export interface Placement {
+export interface PartitionPlacement {
   /** The version of this replica configuration; 0 if the partition never had replicas. */
   readonly number: number;
   /** The replicas in preference order. The first one that is caught up should lead. */
@@ -69,7 +69,7 @@ export interface Placement {
 }
 
 /** Whether the next leader needs the votes of all voting replicas, as is the case after a data centre was fenced. */
-export function needsUnanimousVote({ replicas }: Placement): boolean {
+export function needsUnanimousVote({ replicas }: PartitionPlacement): boolean {
   return replicas.some(({ survivor }) => survivor === true);
 }
 
@@ -93,7 +93,7 @@ export function partitionCountOf({ partitionBits }: Pick<Topology, 'partitionBit
 }
 
 /** Returns the index, within the database's placement class, of the partition that holds a ring position. */
-export function partitionIndexAt({ partitionBits }: Topology, bucket: Bucket, position: number): number {
+export function partitionIndexAtRingPosition({ partitionBits }: Topology, bucket: Bucket, position: number): number {
   return bucket.placementClass === UNSHARDED_PLACEMENT_CLASS ? bucket.db : partitionOf(position, partitionBits);
 }
 
@@ -111,7 +111,7 @@ export interface PlacementClass {
 
 export interface PlacementClassWithReplicas extends PlacementClass {
   /** The current placement of each partition. */
-  readonly placements: readonly Placement[];
+  readonly placements: readonly PartitionPlacement[];
   /**
    * For each partition, the ids of the nodes that should eventually hold its replicas, in preference order. Absent
    * until the first membership change; until then these nodes are computed instead of stored.
@@ -214,7 +214,7 @@ export class TopologyError extends Error {
  * Prefixes a message with the name of a placement class: a group of databases with the same replication settings. Users
  * never see the name of the default group, so it adds no prefix.
  */
-export function prefixWithPlacementClass(name: string, text: string): string {
+export function prefixMessageWithPlacementClass(name: string, text: string): string {
   if (name === UNSHARDED_PLACEMENT_CLASS) return `unsharded databases: ${text}`;
   return name === DEFAULT_PLACEMENT_CLASS ? text : `class ${name}: ${text}`;
 }

@@ -1,7 +1,7 @@
 /** Validates a topology against the rules in `topology.ts` and `limits.ts`, and describes each violation. */
 import { MAX_PARTITION_BITS } from '../ring/partitions.ts';
-import { isValidName, isPrintableText, LIMITS } from './limits.ts';
-import { isUnfinished } from './member-change.ts';
+import { isValidName, isPrintableText, TOPOLOGY_LIMITS } from './limits.ts';
+import { isMemberChangeUnfinished } from './member-change.ts';
 import {
   allowsMembershipChanges,
   usesTopologyVoting,
@@ -14,7 +14,7 @@ import {
   type Member,
   type PlacementClassWithReplicas,
   type PlacedReplica,
-  type Placement,
+  type PartitionPlacement,
   type Topology,
 } from './topology.ts';
 
@@ -34,7 +34,10 @@ export function validationErrorsOf(topology: Topology): readonly string[] {
   checkMembers(topology, fault);
   const byActor = new Map(topology.members.map((member) => [member.actor, member]));
   checkVoters(topology, byActor, fault);
-  fault(topology.classes.length > LIMITS.classes, () => `more than ${LIMITS.classes} placement classes`);
+  fault(
+    topology.classes.length > TOPOLOGY_LIMITS.classes,
+    () => `more than ${TOPOLOGY_LIMITS.classes} placement classes`,
+  );
   checkSorted('classes', topology.classes, (one) => one.name, fault);
   for (const placed of topology.classes) checkClass(topology, placed, byActor, fault);
   checkBuckets(topology, fault);
@@ -70,13 +73,13 @@ function checkHead({ clusterId, formatNumber, epoch, partitionBits, nextActor }:
     () => `2^${partitionBits} is not a valid number of partitions`,
   );
   fault(
-    !isIntegerBetween(nextActor, 1, LIMITS.actor + 1),
+    !isIntegerBetween(nextActor, 1, TOPOLOGY_LIMITS.actor + 1),
     () => `${nextActor} is not valid as the next unassigned numeric node id`,
   );
 }
 
 function checkMembers({ members, nextActor }: Topology, fault: Fault): void {
-  fault(members.length > LIMITS.members, () => `more than ${LIMITS.members} members`);
+  fault(members.length > TOPOLOGY_LIMITS.members, () => `more than ${TOPOLOGY_LIMITS.members} members`);
   checkSorted('members', members, (member) => member.actor, fault);
   const ids = new Set<string>();
   const firstOnHost = new Map<string, Member>();
@@ -85,13 +88,13 @@ function checkMembers({ members, nextActor }: Topology, fault: Fault): void {
     for (const name of [id, host, rack, dc])
       fault(!isValidName(name), () => `"${name}" is not a valid node, host, rack or data centre name`);
     fault(ids.has(id), () => `two members are called ${id}`);
-    fault(!isIntegerBetween(actor, 1, LIMITS.actor), () => `${actor} is not a valid numeric node id`);
+    fault(!isIntegerBetween(actor, 1, TOPOLOGY_LIMITS.actor), () => `${actor} is not a valid numeric node id`);
     fault(
       actor >= nextActor,
       () =>
         `numeric id ${actor} of ${id} is not below the next unassigned id, ${nextActor}, so it could be assigned twice`,
     );
-    fault(!isIntegerBetween(weight, 0, LIMITS.weight), () => `${weight} is not a valid weight for ${id}`);
+    fault(!isIntegerBetween(weight, 0, TOPOLOGY_LIMITS.weight), () => `${weight} is not a valid weight for ${id}`);
     const other = firstOnHost.get(host) ?? member;
     fault(
       other.rack !== rack || other.dc !== dc,
@@ -104,8 +107,8 @@ function checkMembers({ members, nextActor }: Topology, fault: Fault): void {
 
 function checkVoters({ voters }: Topology, byActor: ReadonlyMap<number, Member>, fault: Fault): void {
   fault(
-    voters.length === 0 || voters.length > LIMITS.voters,
-    () => `${voters.length} voters; expected 1 to ${LIMITS.voters}`,
+    voters.length === 0 || voters.length > TOPOLOGY_LIMITS.voters,
+    () => `${voters.length} voters; expected 1 to ${TOPOLOGY_LIMITS.voters}`,
   );
   checkSorted('voters', voters, (actor) => actor, fault);
   for (const actor of voters) fault(!byActor.has(actor), () => `voter ${actor} is not a member`);
@@ -114,7 +117,7 @@ function checkVoters({ voters }: Topology, byActor: ReadonlyMap<number, Member>,
 function checkHistory(topology: Topology, fault: Fault): void {
   const { history = [] } = topology;
   fault(
-    history.length > (usesTopologyVoting(topology) ? LIMITS.history : 0),
+    history.length > (usesTopologyVoting(topology) ? TOPOLOGY_LIMITS.history : 0),
     () => `too many history entries: ${history.length}`,
   );
   checkSorted('past changes', history, ({ epoch }) => epoch, fault);
@@ -124,7 +127,7 @@ function checkHistory(topology: Topology, fault: Fault): void {
       isIntegerBetween(wallMs, 0, Number.MAX_SAFE_INTEGER) &&
       isValidName(by);
     fault(
-      !isPrintableText(text, LIMITS.changeBytes) || !isSound,
+      !isPrintableText(text, TOPOLOGY_LIMITS.changeBytes) || !isSound,
       () => `the topology history entry of epoch ${epoch} is malformed`,
     );
   }
@@ -141,7 +144,7 @@ function checkGrowth(topology: Topology, byActor: ReadonlyMap<number, Member>, f
   const { classes, labels = [], members } = topology;
   for (const { id, address } of members) {
     fault(
-      address !== undefined && !isPrintableText(address, LIMITS.addressBytes),
+      address !== undefined && !isPrintableText(address, TOPOLOGY_LIMITS.addressBytes),
       () => `the address of ${id} is malformed`,
     );
   }
@@ -155,37 +158,46 @@ function checkGrowth(topology: Topology, byActor: ReadonlyMap<number, Member>, f
       const hosts = new Set(home.flatMap((actor) => byActor.get(actor)?.host ?? []));
       const min = Math.min(placements[partition]?.replicas.length ?? 0, 1);
       fault(
-        hosts.size !== home.length || !isIntegerBetween(home.length, min, LIMITS.replicationFactor),
+        hosts.size !== home.length || !isIntegerBetween(home.length, min, TOPOLOGY_LIMITS.replicationFactor),
         () =>
           `replication group ${name}, partition ${partition}: the planned replicas must be members on distinct hosts`,
       );
     }
   }
-  fault(labels.length > LIMITS.labels, () => `more than ${LIMITS.labels} labels`);
+  fault(labels.length > TOPOLOGY_LIMITS.labels, () => `more than ${TOPOLOGY_LIMITS.labels} labels`);
   checkSorted('labels', labels, ({ key }) => key, fault);
   for (const { key, value } of labels) {
-    fault(!isValidName(key) || !isPrintableText(value, LIMITS.labelBytes), () => `the label "${key}" is malformed`);
+    fault(
+      !isValidName(key) || !isPrintableText(value, TOPOLOGY_LIMITS.labelBytes),
+      () => `the label "${key}" is malformed`,
+    );
   }
   checkChanges(topology, fault);
 }
 
 function checkChanges({ changes = [] }: Topology, fault: Fault): void {
-  const open = changes.filter(isUnfinished).length;
-  fault(open > LIMITS.openChanges, () => `more than ${LIMITS.openChanges} changes would be in progress`);
-  fault(changes.length - open > LIMITS.endedChanges, () => `more than ${LIMITS.endedChanges} ended changes`);
+  const open = changes.filter(isMemberChangeUnfinished).length;
+  fault(
+    open > TOPOLOGY_LIMITS.openChanges,
+    () => `more than ${TOPOLOGY_LIMITS.openChanges} changes would be in progress`,
+  );
+  fault(
+    changes.length - open > TOPOLOGY_LIMITS.endedChanges,
+    () => `more than ${TOPOLOGY_LIMITS.endedChanges} ended changes`,
+  );
   checkSorted('changes', changes, ({ id }) => id, fault);
   for (const { id, node, replacement, by, weight, formerWeight, replicas, bytes, log } of changes) {
     const isSound =
       isIntegerBetween(id, 1, 0xffffffff) &&
       isValidName(by) &&
       [node, replacement].every((name) => name === '' || isValidName(name)) &&
-      [weight, formerWeight].every((one) => isIntegerBetween(one, 0, LIMITS.weight)) &&
+      [weight, formerWeight].every((one) => isIntegerBetween(one, 0, TOPOLOGY_LIMITS.weight)) &&
       isIntegerBetween(replicas, 0, 0xffffffff) &&
       isIntegerBetween(bytes, 0, Number.MAX_SAFE_INTEGER) &&
-      isIntegerBetween(log.length, 1, LIMITS.changeLines) &&
+      isIntegerBetween(log.length, 1, TOPOLOGY_LIMITS.changeLines) &&
       log.every(
         ({ wallMs, text }) =>
-          isIntegerBetween(wallMs, 0, Number.MAX_SAFE_INTEGER) && isPrintableText(text, LIMITS.changeBytes),
+          isIntegerBetween(wallMs, 0, Number.MAX_SAFE_INTEGER) && isPrintableText(text, TOPOLOGY_LIMITS.changeBytes),
       );
     fault(!isSound, () => `change ${id} is malformed`);
   }
@@ -200,16 +212,17 @@ function checkClass(
   const { name, replicaCount, replicaCountByDc, placements } = placed;
   fault(!isValidName(name), () => `"${name}" is not a valid name for a replication group of databases`);
   fault(
-    !isIntegerBetween(replicaCount, 1, LIMITS.replicationFactor),
-    () => `replication group ${name} requests ${replicaCount} replicas; expected 1 to ${LIMITS.replicationFactor}`,
+    !isIntegerBetween(replicaCount, 1, TOPOLOGY_LIMITS.replicationFactor),
+    () =>
+      `replication group ${name} requests ${replicaCount} replicas; expected 1 to ${TOPOLOGY_LIMITS.replicationFactor}`,
   );
   checkSorted(`data centres of replication group ${name}`, replicaCountByDc, ({ dc }) => dc, fault);
   for (const { dc, replicaCount: count } of replicaCountByDc) {
     fault(!isValidName(dc), () => `"${dc}" is not a valid data centre name`);
     fault(
-      !isIntegerBetween(count, 1, LIMITS.replicationFactor),
+      !isIntegerBetween(count, 1, TOPOLOGY_LIMITS.replicationFactor),
       () =>
-        `replication group ${name} requests ${count} replicas in data centre ${dc}; expected 1 to ${LIMITS.replicationFactor}`,
+        `replication group ${name} requests ${count} replicas in data centre ${dc}; expected 1 to ${TOPOLOGY_LIMITS.replicationFactor}`,
     );
   }
   const sum = replicaCountByDc.reduce((total, { replicaCount: count }) => total + count, 0);
@@ -238,7 +251,7 @@ function checkClass(
  * members on that host.
  */
 function faultOfPlacement(
-  { number, replicas }: Placement,
+  { number, replicas }: PartitionPlacement,
   byActor: ReadonlyMap<number, Member>,
   maxShared: number,
 ): string | undefined {
@@ -246,18 +259,20 @@ function faultOfPlacement(
   const isSound = ({ survivor, rebuilding }: PlacedReplica): boolean => survivor !== true || !rebuilding;
   if (!replicas.every(isSound))
     return 'a replica is marked both as rebuilding and as kept after a data centre was fenced; only one is allowed';
-  if (!isIntegerBetween(number, 0, LIMITS.placementNumber)) return `${number} is not a valid version of a replica set`;
+  if (!isIntegerBetween(number, 0, TOPOLOGY_LIMITS.placementNumber))
+    return `${number} is not a valid version of a replica set`;
   if (number === 0 && replicas.length > 0)
     return 'a partition has replicas, but its replica set has version 0, which is reserved for partitions that never had replicas';
-  if (replicas.length > LIMITS.replicas) return `${replicas.length} replicas, more than ${LIMITS.replicas}`;
+  if (replicas.length > TOPOLOGY_LIMITS.replicas)
+    return `${replicas.length} replicas, more than ${TOPOLOGY_LIMITS.replicas}`;
   if (replicas.some(({ rebuilding, counted }) => !counted && !rebuilding))
     return 'a replica is excluded from the quorum, which is allowed only while it is rebuilding';
   for (let at = 0; at < replicas.length; at += 1) {
-    const member = byActor.get((replicas[at] as Placement['replicas'][number]).actor);
+    const member = byActor.get((replicas[at] as PartitionPlacement['replicas'][number]).actor);
     if (member === undefined) return `replica ${at} belongs to no member of the ring`;
     if (member.state === 'joining') return `${member.id} is still joining, so it must not hold a replica`;
     for (let before = 0; before < at; before += 1) {
-      const other = byActor.get((replicas[before] as Placement['replicas'][number]).actor);
+      const other = byActor.get((replicas[before] as PartitionPlacement['replicas'][number]).actor);
       if (other?.host !== member.host) continue;
       shared += 1;
       if (other === member || shared > maxShared) return `two replicas on host ${member.host}`;
@@ -273,7 +288,7 @@ function checkBuckets({ buckets, classes }: Topology, fault: Fault): void {
     fault(!isValidName(name), () => `"${name}" is not a valid bucket name`);
     fault(names.has(name), () => `two buckets are called ${name}`);
     fault(
-      !isIntegerBetween(db, 0, LIMITS.bucketNumber),
+      !isIntegerBetween(db, 0, TOPOLOGY_LIMITS.bucketNumber),
       () => `${db} is not a valid database number for bucket ${name}`,
     );
     fault(

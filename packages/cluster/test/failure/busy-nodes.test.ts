@@ -4,26 +4,26 @@ import { test } from 'node:test';
 import {
   BusyNodes,
   estimateBusyTimeMs,
-  MAX_BUSY_NOTICE_MS,
-  BUSY_NOTICE_THRESHOLD_BYTES,
+  MAX_ANNOUNCED_BUSY_TIME_MS,
+  MIN_WORK_BYTES_TO_ANNOUNCE_BUSY,
 } from '../../src/failure/busy-nodes.ts';
 import { SILENCE_TIMEOUT_MS, SilenceDetector } from '../../src/failure/detector.ts';
 
 test('the duration that a node announces itself busy for grows with the bytes to process, up to a maximum', () => {
   const sizes = [
-    BUSY_NOTICE_THRESHOLD_BYTES - 1,
-    BUSY_NOTICE_THRESHOLD_BYTES,
+    MIN_WORK_BYTES_TO_ANNOUNCE_BUSY - 1,
+    MIN_WORK_BYTES_TO_ANNOUNCE_BUSY,
     2 * 1024 * 1024,
     Number.POSITIVE_INFINITY,
   ];
-  assert.deepEqual(sizes.map(estimateBusyTimeMs), [0, 512, 2048, MAX_BUSY_NOTICE_MS]);
+  assert.deepEqual(sizes.map(estimateBusyTimeMs), [0, 512, 2048, MAX_ANNOUNCED_BUSY_TIME_MS]);
 });
 
 test('a notice that a peer is busy expires after the maximum duration, even if it asks for longer', () => {
   const busy = new BusyNodes();
   busy.note(2, 1, 0xffffffff, 1000);
-  assert.equal(busy.isBusy(2, 1000 + MAX_BUSY_NOTICE_MS - 1), true);
-  assert.equal(busy.isBusy(2, 1000 + MAX_BUSY_NOTICE_MS), false);
+  assert.equal(busy.isBusy(2, 1000 + MAX_ANNOUNCED_BUSY_TIME_MS - 1), true);
+  assert.equal(busy.isBusy(2, 1000 + MAX_ANNOUNCED_BUSY_TIME_MS), false);
   assert.equal(busy.isBusy(3, 1000), false);
 });
 

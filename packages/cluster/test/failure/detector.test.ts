@@ -1,7 +1,12 @@
 /** Tests the local failure detector: a peer is down after a second of silence or a refused connection. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { REPLY_TIMEOUT_MS, SILENCE_TIMEOUT_MS, SilenceDetector, MAX_TICK_GAP_MS } from '../../src/failure/detector.ts';
+import {
+  REPLY_TIMEOUT_MS,
+  SILENCE_TIMEOUT_MS,
+  SilenceDetector,
+  PROCESS_PAUSE_THRESHOLD_MS,
+} from '../../src/failure/detector.ts';
 
 test('a peer that has never sent a message counts as up for the first second', () => {
   const detector = new SilenceDetector();
@@ -42,9 +47,9 @@ test('a pause of the local process does not count as silence of its peers', () =
   assert.equal(detector.isDown(3, 11_000), true, 'silent for too long before');
   detector.tick(11_000);
   assert.equal(detector.isDown(2, 11_000), false);
-  assert.equal(detector.isDown(2, 11_000 + SILENCE_TIMEOUT_MS - MAX_TICK_GAP_MS - 1), false);
+  assert.equal(detector.isDown(2, 11_000 + SILENCE_TIMEOUT_MS - PROCESS_PAUSE_THRESHOLD_MS - 1), false);
   assert.equal(
-    detector.isDown(2, 11_000 + SILENCE_TIMEOUT_MS - MAX_TICK_GAP_MS),
+    detector.isDown(2, 11_000 + SILENCE_TIMEOUT_MS - PROCESS_PAUSE_THRESHOLD_MS),
     true,
     'and has not been heard of since',
   );

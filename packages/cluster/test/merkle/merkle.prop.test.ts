@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { MerkleDescent, MAX_NODES_PER_REQUEST } from '../../src/merkle/descent.ts';
+import { MerkleDescent, MAX_TREE_NODES_PER_REQUEST } from '../../src/merkle/descent.ts';
 import { type KeyDigests, keyDifferences } from '../../src/merkle/key-differences.ts';
 import { hashRangesOf, type Digest, digestOf, MerkleTree, ROOT } from '../../src/merkle/tree.ts';
 
@@ -38,7 +38,7 @@ function descend(own: MerkleTree, other: MerkleTree): { leaves: number[]; questi
   const descent = new MerkleDescent(own);
   let questions = 0;
   for (let nodes = descent.nodesToExpand; nodes.length > 0; nodes = descent.nodesToExpand) {
-    assert.ok(nodes.length <= MAX_NODES_PER_REQUEST);
+    assert.ok(nodes.length <= MAX_TREE_NODES_PER_REQUEST);
     descent.receiveChildren(other.childrenOf(nodes));
     questions += 1;
   }

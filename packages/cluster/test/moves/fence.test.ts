@@ -13,7 +13,7 @@ import { changeReplicas } from '../../src/topology/replica-edits.ts';
 import {
   MIN_FORMAT_FOR_VOTING,
   needsUnanimousVote,
-  type Placement,
+  type PartitionPlacement,
   type Topology,
 } from '../../src/topology/topology.ts';
 
@@ -39,8 +39,8 @@ function ringOf(lost: number, left: number): Topology {
   return changeReplicas(topology, replicaEditsOf(topology, planReplicas(topology)));
 }
 
-function placementOf({ classes }: Topology): Placement {
-  return classes[0]?.placements[0] as Placement;
+function placementOf({ classes }: Topology): PartitionPlacement {
+  return classes[0]?.placements[0] as PartitionPlacement;
 }
 
 test('fencing reports possible data loss exactly when the unreachable replicas form a majority', () => {

@@ -5,16 +5,16 @@ import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import {
   nextLayoutStep,
   beginLayoutSwitch,
-  withLayoutRequests,
+  withLayoutChangeRequests,
   withStagingPlacementClass,
   completeLayoutSwitch,
 } from '../../src/moves/layout-steps.ts';
-import type { Layout } from '../../src/topology/database-layout.ts';
+import type { ShardingLayout } from '../../src/topology/database-layout.ts';
 import { withNextEpoch } from '../../src/topology/edits.ts';
 import {
   hasStagingPlacementClass,
   isShardingRequested,
-  layoutRequestsOf,
+  layoutChangeRequestsOf,
   STAGING_PLACEMENT_CLASS,
 } from '../../src/topology/layout-changes.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
@@ -31,8 +31,8 @@ function ringOf(members: number): Topology {
   });
 }
 
-function requested(topology: Topology, layout: Layout): Topology {
-  return withLayoutRequests(topology, [{ db: 0, layout }]) ?? assert.fail('the request changed nothing');
+function requested(topology: Topology, layout: ShardingLayout): Topology {
+  return withLayoutChangeRequests(topology, [{ db: 0, layout }]) ?? assert.fail('the request changed nothing');
 }
 
 function numbersOf({ classes }: Topology): number[] {
@@ -43,7 +43,7 @@ test("unsharding a database takes one step if no data must move, and raises ever
   const before = requested(ringOf(3), 'unsharded');
   assert.deepEqual(nextLayoutStep(before), { kind: 'switch', ...TO_UNSHARDED });
   const after = completeLayoutSwitch(beginLayoutSwitch(before, TO_UNSHARDED));
-  assert.deepEqual([layoutRequestsOf(after), nextLayoutStep(after)], [[], undefined]);
+  assert.deepEqual([layoutChangeRequestsOf(after), nextLayoutStep(after)], [[], undefined]);
   assert.ok(Math.min(...numbersOf(after)) > Math.max(...numbersOf(before)));
   assert.deepEqual([isShardingRequested(after, 0), isShardingRequested(requested(after, 'sharded'), 0)], [false, true]);
 });

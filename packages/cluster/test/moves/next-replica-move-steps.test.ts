@@ -4,7 +4,7 @@ import { describe, it } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { hasSpareNodes, targetPlacementOf } from '../../src/moves/target-placement.ts';
 import {
-  MAX_CONCURRENT_REBUILDS,
+  MAX_CONCURRENT_REPLICA_REBUILDS,
   nextReplicaMoveSteps,
   type FreeSpaceLevel,
   partitionsThatMayNeedMoves,
@@ -13,7 +13,7 @@ import { replicaEditsOf } from '../../src/placement/moves.ts';
 import { planReplicas } from '../../src/placement/plan.ts';
 import { addMember, bootstrap, changeMember, type NewMember } from '../../src/topology/edits.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
-import type { Placement, Topology } from '../../src/topology/topology.ts';
+import type { PartitionPlacement, Topology } from '../../src/topology/topology.ts';
 
 interface Facts {
   /**
@@ -55,7 +55,7 @@ class Ring {
     this.topology = this.first;
   }
 
-  get placements(): readonly Placement[] {
+  get placements(): readonly PartitionPlacement[] {
     return this.topology.classes[0]?.placements ?? [];
   }
 
@@ -97,11 +97,11 @@ class Ring {
     const edits = nextReplicaMoveSteps(situation, {
       rooms: new Map(up.map((actor) => [actor, rooms[actor] ?? 'enough'])),
       served: (_, partition) => {
-        const { number, replicas } = placements[partition] as Placement;
+        const { number, replicas } = placements[partition] as PartitionPlacement;
         const joined = replicas.filter(
           ({ actor }) => (up.includes(actor) && !behind.includes(actor)) || caughtUp.includes(actor),
         );
-        const counted = (list: Placement['replicas']): number => list.filter((one) => one.counted).length;
+        const counted = (list: PartitionPlacement['replicas']): number => list.filter((one) => one.counted).length;
         if (!asked.has(partition) || (!served && 2 * counted(joined) <= counted(replicas))) return undefined;
         return { placement: number - lag, caughtUp: joined.map(({ actor }) => actor) };
       },
@@ -228,7 +228,7 @@ describe('the steps of a replica move', () => {
   it('limits the number of concurrent rebuilds, and spreads them evenly over the spares', () => {
     const ring = new Ring(6, 8);
     ring.step({ away: [1] });
-    assert.equal(ring.texts.filter((text) => text.includes('(')).length, MAX_CONCURRENT_REBUILDS);
+    assert.equal(ring.texts.filter((text) => text.includes('(')).length, MAX_CONCURRENT_REPLICA_REBUILDS);
     ring.run({ away: [1] });
     const held = [2, 3, 4, 5, 6].map((actor) => ring.texts.filter((text) => text.includes(String(actor))).length);
     assert.ok(Math.max(...held) - Math.min(...held) <= 4, held.join());
@@ -257,7 +257,7 @@ describe('the steps of a replica move', () => {
           assert.ok(came.length <= 1 && went.length <= 1 && is.length <= replicaCount + 1, `seed ${seed}: ${text}`);
           assert.ok(is.filter((one) => !one.includes('(')).length >= replicaCount, `seed ${seed}: ${text}`);
         }
-        assert.ok(ring.texts.filter((text) => text.includes('(')).length <= MAX_CONCURRENT_REBUILDS);
+        assert.ok(ring.texts.filter((text) => text.includes('(')).length <= MAX_CONCURRENT_REPLICA_REBUILDS);
       }
       ring.run({});
       assert.deepEqual(ring.texts, home, `seed ${seed}`);

@@ -12,8 +12,14 @@ import { planChange, type DiskUsage } from '../../src/moves/change-plan.ts';
 import { planDcChange, startDcChange } from '../../src/moves/dc-requests.ts';
 import { targetPlacementOf } from '../../src/moves/target-placement.ts';
 import { nextReplicaMoveSteps } from '../../src/moves/next-replica-move-steps.ts';
-import { leavingMemberOf, openChanges } from '../../src/moves/open-changes.ts';
-import { cancelChange, ChangeRefusal, type ChangeRequest, pauseChange, startChange } from '../../src/moves/requests.ts';
+import { leavingMemberOf, unfinishedMemberChanges } from '../../src/moves/unfinished-member-changes.ts';
+import {
+  cancelChange,
+  ChangeRefusal,
+  type MemberChangeRequest,
+  pauseChange,
+  startChange,
+} from '../../src/moves/requests.ts';
 import { chooseVoters } from '../../src/moves/voters.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import { doublePartitions } from '../../src/topology/edits.ts';
@@ -41,7 +47,7 @@ function ringOf(
   });
 }
 
-function added(id: string, place = `d/r/${id}`): Extract<ChangeRequest, { kind: 'add' }> {
+function added(id: string, place = `d/r/${id}`): Extract<MemberChangeRequest, { kind: 'add' }> {
   const [dc = '', rack = '', host = ''] = place.split('/');
   return { kind: 'add', node: { id, dc, rack, host, weight: 100, address: `${id}:6379` } };
 }
@@ -60,7 +66,9 @@ function stepped(topology: Topology): { next: Topology | undefined; adds: number
       },
     },
   );
-  const drained = new Map(openChanges(topology).map((one) => [leavingMemberOf(topology, one)?.actor ?? 0, one.id]));
+  const drained = new Map(
+    unfinishedMemberChanges(topology).map((one) => [leavingMemberOf(topology, one)?.actor ?? 0, one.id]),
+  );
   const next =
     edits.length > 0
       ? changeReplicas(topology, edits)
@@ -85,14 +93,14 @@ function stocksOf(
   return new Map(members.map(({ id }) => [id, stock]));
 }
 
-function drawRequest(random: SimRandom, topology: Topology): ChangeRequest {
+function drawRequest(random: SimRandom, topology: Topology): MemberChangeRequest {
   const { id: node, dc, rack, host } = random.pick(topology.members);
   const id = `j${topology.nextActor}`;
   const add = added(
     id,
     random.pick([`${dc}/${rack}/${host}`, `${dc}/${rack}/${id}`, `${dc}/${id}/${id}`, `e/r/${id}`]),
   );
-  return random.pick<ChangeRequest>([
+  return random.pick<MemberChangeRequest>([
     add,
     add,
     { kind: 'remove', node, allowsFewerCopies: random.chance(0.5) },
@@ -138,12 +146,12 @@ test('overlapping, paused and cancelled membership changes all end with replicas
       topology = settled(unlessRefused(last, random.pick(edits)), random.below(5)).topology;
       if (count === 5 && seed % 4 === 0) topology = doublePartitions(topology);
     }
-    for (const { id, state } of openChanges(topology)) {
+    for (const { id, state } of unfinishedMemberChanges(topology)) {
       if (state === 'paused') topology = pauseChange(topology, id, false, ASKER) as Topology;
     }
     topology = settled(topology).topology;
     const { homes, placements } = placementClassNamed(topology, 'main');
-    assert.deepEqual(openChanges(topology), [], `seed ${seed}`);
+    assert.deepEqual(unfinishedMemberChanges(topology), [], `seed ${seed}`);
     assert.deepEqual(
       placements.map(({ replicas }) => replicas.map(({ actor }) => actor)),
       homes,
@@ -160,7 +168,7 @@ test('overlapping, paused and cancelled membership changes all end with replicas
 test('a rejected membership request has an error code, and a message that suggests a remedy', () => {
   const refuses = (
     ring: Topology,
-    request: ChangeRequest,
+    request: MemberChangeRequest,
     code: string,
     message: RegExp,
     stocks = stocksOf(ring),
@@ -255,7 +263,7 @@ test('rebalancing a large ring groups replicas into copysets, and copies exactly
     /^class main: replicas will be regrouped: .* at most [4-8] others instead of 1\d$/,
   );
   const end = settled(startChange(topology, { kind: 'rebalance' }, ASKER));
-  assert.deepEqual(openChanges(end.topology), []);
+  assert.deepEqual(unfinishedMemberChanges(end.topology), []);
   assert.equal(end.adds, plan.replicas);
   const again = planChange(end.topology, { kind: 'rebalance' }, stocksOf(topology));
   assert.deepEqual([again.replicas, again.warnings], [0, []]);

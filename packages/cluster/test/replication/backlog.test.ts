@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { copyBetweenDataViews } from '@torc/base/bytes';
 import { Backlog, type ChangedKeyCopier } from '../../src/replication/backlog.ts';
-import { MissedKeys } from '../../src/replication/catch-up/missed-keys.ts';
+import { KeysMissedByFollower } from '../../src/replication/catch-up/missed-keys.ts';
 import type { KeySet } from '../../src/replication/changes.ts';
 import type { LogPosition } from '../../src/replication/position.ts';
 
@@ -122,7 +122,7 @@ test('trimming keeps the entries after a pinned log position, until they take 25
 test('keys trimmed from the backlog are added to the set of keys that an absent follower has missed', () => {
   for (const keepBytes of [100, 4000]) {
     const backlog = backlogOf(200, 100);
-    backlog.missed = new MissedKeys(at(1, 5), listSet(), { freeBytes: Infinity });
+    backlog.missed = new KeysMissedByFollower(at(1, 5), listSet(), { freeBytes: Infinity });
     while (backlog.sizeBytes > keepBytes) backlog.trim(at(1, 200), keepBytes);
     assert.deepEqual(
       numbersIn([...(backlog.missed.after(at(1, 5)) ?? []), ...backlog.after(backlog.since)]),
@@ -134,7 +134,10 @@ test('keys trimmed from the backlog are added to the set of keys that an absent 
 
 test('a missed-key set that exceeds the shared budget is discarded whole, freeing room for others', () => {
   const budget = { freeBytes: 250 };
-  const [first, second] = [0, 1].map(() => new MissedKeys(at(1, 0), listSet(), budget)) as [MissedKeys, MissedKeys];
+  const [first, second] = [0, 1].map(() => new KeysMissedByFollower(at(1, 0), listSet(), budget)) as [
+    KeysMissedByFollower,
+    KeysMissedByFollower,
+  ];
   for (const missed of [first, second, first, second, first]) missed.add(change(100));
   assert.deepEqual([first.after(at(1, 0)), second.after(at(1, 0))?.length, budget.freeBytes], [undefined, 2, 50]);
 });

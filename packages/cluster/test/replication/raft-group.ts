@@ -8,7 +8,7 @@ import { decodeReplicationMessage, encodeReplicationMessage } from '@torc/cluste
 import type { ElectionMessage, Append, Message, VoteRequest } from '@torc/cluster/replication/messages';
 import type { LogPosition } from '@torc/cluster/replication/position';
 import { LEADER_OPTIONS, type LeaderOptions } from '@torc/cluster/replication/protocol-context';
-import type { Placement } from '@torc/cluster/replication/replica';
+import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import type { Term } from '@torc/cluster/replication/term';
 import { ReplicationNode } from '@torc/sim/replication/replication-node';
 
@@ -38,7 +38,7 @@ export class RaftGroup {
   /** Messages for which this is true are lost. */
   drops: (envelope: Envelope) => boolean = () => false;
   readonly #nodes: readonly ReplicationNode[];
-  readonly #placement: Placement;
+  readonly #placement: ReplicaConfiguration;
   readonly #isolated = new Set<number>();
   readonly #answered = new Set<number>();
   #inFlight: Envelope[] = [];

@@ -1,7 +1,7 @@
 /** A retried request runs only once, and an unknown outcome is reported as unknown. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RequestLog, NO_REPLY } from '../../src/replication/request-log.ts';
+import { RequestLog, EMPTY_SAVED_REPLY } from '../../src/replication/request-log.ts';
 import type { LogPosition } from '../../src/replication/position.ts';
 
 const name = (count: number): { node: number; boot: number; count: number } => ({ node: 1, boot: 1, count });
@@ -34,7 +34,7 @@ test('an uncommitted request may run again once a catch-up has undone it', () =>
 
 test('trimming evicts the oldest request ids, and a retry of an evicted request has an unknown outcome', () => {
   const requests = new RequestLog(0);
-  for (let count = 1; count <= 130; count += 1) requests.add(name(count), at(1, count), count * 10, NO_REPLY);
+  for (let count = 1; count <= 130; count += 1) requests.add(name(count), at(1, count), count * 10, EMPTY_SAVED_REPLY);
   requests.trim(100, 0);
   assert.equal(requests.since, 300);
   assert.equal(requests.find(name(5), 45).was, 'lost');
@@ -60,7 +60,7 @@ test('trimming evicts the oldest replies but keeps their request ids', () => {
 test('trimming keeps a recent reply and all later request ids, even above the size limits, until it ages', () => {
   const requests = new RequestLog(0);
   const add = (count: number, recentStamp: number): void => {
-    requests.add(name(count), at(1, count), count, count === 50 ? new Uint8Array(20).fill(7) : NO_REPLY);
+    requests.add(name(count), at(1, count), count, count === 50 ? new Uint8Array(20).fill(7) : EMPTY_SAVED_REPLY);
     requests.trim(10, 5, recentStamp);
   };
   for (let count = 1; count <= 150; count += 1) add(count, 50);

@@ -8,7 +8,7 @@ import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { planChange } from '../../src/moves/change-plan.ts';
 import {
   beginLayoutSwitch,
-  withLayoutRequests,
+  withLayoutChangeRequests,
   withStagingPlacementClass,
   completeLayoutSwitch,
 } from '../../src/moves/layout-steps.ts';
@@ -17,13 +17,17 @@ import { hashRangeIdOf, partitionOfHashRange, childPartitionsOf } from '../../sr
 import { firstPartitionOfPlacementClass } from '../../src/ring/partition-number.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import {
-  closedDatabasesOf,
+  databasesClosedForLayoutChange,
   unshardedDatabases,
   withClosedDatabases,
   withLayout,
 } from '../../src/topology/database-layout.ts';
 import { doublePartitions, withNextEpoch } from '../../src/topology/edits.ts';
-import { lastLayoutSwitchOf, layoutRequestsOf, STAGING_PLACEMENT_CLASS } from '../../src/topology/layout-changes.ts';
+import {
+  lastLayoutSwitchOf,
+  layoutChangeRequestsOf,
+  STAGING_PLACEMENT_CLASS,
+} from '../../src/topology/layout-changes.ts';
 import { placementClassNamed, type Topology, UNSHARDED_PLACEMENT_CLASS } from '../../src/topology/topology.ts';
 
 const GIB = 2 ** 30;
@@ -66,7 +70,7 @@ test('a version 4 topology is decoded from and encoded to the bytes of its fixtu
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-4', import.meta.url)));
   const read = decodeTopology(bytes);
   assert.deepEqual(
-    [bytes[8], unshardedDatabases(read), closedDatabasesOf(read)],
+    [bytes[8], unshardedDatabases(read), databasesClosedForLayoutChange(read)],
     [4, [1, 2], { databases: [0, 2], owner: 'a' }],
   );
   assert.deepEqual(encodeTopology(withClosedDatabases(ringOf(4), { databases: [0, 2], owner: 'a' })), bytes);
@@ -86,14 +90,14 @@ for (const [fixture, formatNumber, before] of [
 }
 
 test('a version 6 topology in the middle of sharding a database decodes from and encodes to its fixture', () => {
-  const requested = withLayoutRequests(ringOf(4), [{ db: 1, layout: 'sharded' }]) as Topology;
+  const requested = withLayoutChangeRequests(ringOf(4), [{ db: 1, layout: 'sharded' }]) as Topology;
   const staged = completeLayoutSwitch(
     beginLayoutSwitch(withStagingPlacementClass(requested, 1), { db: 1, to: STAGING_PLACEMENT_CLASS }),
   );
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-6', import.meta.url)));
   const read = decodeTopology(bytes);
   assert.deepEqual(
-    [bytes[8], read.buckets[1]?.placementClass, layoutRequestsOf(read), lastLayoutSwitchOf(read)?.db],
+    [bytes[8], read.buckets[1]?.placementClass, layoutChangeRequestsOf(read), lastLayoutSwitchOf(read)?.db],
     [6, STAGING_PLACEMENT_CLASS, [{ db: 1, layout: 'sharded' }], 1],
   );
   assert.deepEqual(encodeTopology(staged), bytes);

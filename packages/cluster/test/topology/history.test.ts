@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { addMember, doublePartitions, withNextEpoch, removeMember, setVoters } from '../../src/topology/edits.ts';
 import { withHistoryEntry } from '../../src/topology/history.ts';
-import { LIMITS } from '../../src/topology/limits.ts';
+import { TOPOLOGY_LIMITS } from '../../src/topology/limits.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
 import type { Topology } from '../../src/topology/topology.ts';
 import { AUTHOR, SUCCESSOR_TOPOLOGY } from '../agreement/examples.ts';
@@ -32,6 +32,6 @@ test('long history entries are truncated, and the oldest are dropped at the limi
     topology = addMember(topology, { id: `m${n}`, host: 'h', rack: 'r', dc: 'd', weight: 1 });
   assert.match(told(SUCCESSOR_TOPOLOGY, topology) ?? '', /^m0 joins; .{242}\.\.\.$/);
   for (let n = 0; n < 70; n += 1) topology = withHistoryEntry(topology, withNextEpoch(topology, {}), AUTHOR);
-  assert.equal(topology.history?.length, LIMITS.history);
+  assert.equal(topology.history?.length, TOPOLOGY_LIMITS.history);
   assert.equal(topology.history.at(-1)?.epoch, topology.epoch);
 });

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { changeMember } from '../../src/topology/edits.ts';
 import { changeReplicas, type ReplicaEdit } from '../../src/topology/replica-edits.ts';
-import { TopologyError, type Placement, type Topology } from '../../src/topology/topology.ts';
+import { TopologyError, type PartitionPlacement, type Topology } from '../../src/topology/topology.ts';
 import { clusterOf, classWithReplicas, member } from '../support/random-clusters.ts';
 
 const AT = { placementClass: 'class', partition: 1 } as const;
@@ -20,7 +20,7 @@ function five(): Topology {
   return changeReplicas(clusterOf(members, 1, classWithReplicas(3)), replicas);
 }
 
-function placementOf(topology: Topology, partition = 1): Placement | undefined {
+function placementOf(topology: Topology, partition = 1): PartitionPlacement | undefined {
   return topology.classes[0]?.placements[partition];
 }
 

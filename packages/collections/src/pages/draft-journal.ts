@@ -8,7 +8,9 @@ import { ChangesTooLarge } from '@torc/base/errors';
 
 const CHUNK_BYTES: number = 64 * 1024;
 
-/** Limits the memory of the pages that one command changes. A ring has a lower limit (`MAX_CHANGE_BYTES`). */
+/**
+ * Limits the memory of the pages that one command changes. A ring has a lower limit (`MAX_BYTES_WRITTEN_PER_COMMAND`).
+ */
 const MAX_DRAFT_BYTES: number = 64 * 1024 * 1024;
 
 /** Throws a `Refusal` if one write set's drafts may not take this much memory. */

@@ -16,17 +16,17 @@ import type { PageDraftJournal } from './draft-journal.ts';
 import {
   type CollectionId,
   type CollectionIdAndHashSeed,
-  NO_RELEASES,
-  OWNER_KEY_PAGE_NUMBER,
+  NO_OP_MEMORY_RELEASE_COUNTER,
+  COLLECTION_OWNER_KEY_PAGE_NUMBER,
   type PageStore,
-  type ReleaseCounter,
-  USED_AFTER_RELEASE,
+  type PageMemoryReleaseCounter,
+  PAGE_USED_AFTER_RELEASE_MESSAGE,
 } from './page-store.ts';
 import type { ByteSpan } from './span.ts';
 
 const ENCODING = 1;
 const PAGED = 1;
-/** The collection's field map is ordered by hash values (`field-map.ts`). */
+/** The collection's field map is ordered by hash values (`field-value-map.ts`). */
 const HASHED = 2;
 
 export const TYPE_METADATA_OFFSET = 4;
@@ -48,14 +48,14 @@ export function emptyCollectionHead(treeCount: number, fieldBytes: number): Byte
 }
 
 /** Returns the timestamp in the id of the head that begins at `at`, or 0 if the collection has never had a page. */
-export function readCollectionIdStamp(bytes: Uint8Array, at: number): number {
+export function readStampOfCollectionId(bytes: Uint8Array, at: number): number {
   const isPaged = ((bytes[at + 1] as number) & PAGED) !== 0;
   return isPaged ? readU53(bytes, at + TYPE_METADATA_OFFSET + (bytes[at + 3] as number) + 8) : 0;
 }
 
 /** Returns the id of the head that begins at `at`, unless the collection has never had a page. */
 export function readCollectionId(bytes: Uint8Array, at: number): CollectionId | undefined {
-  const stamp = readCollectionIdStamp(bytes, at);
+  const stamp = readStampOfCollectionId(bytes, at);
   const idAt = at + TYPE_METADATA_OFFSET + (bytes[at + 3] as number);
   return stamp === 0 ? undefined : { position: readU32(bytes, idAt), actor: readU32(bytes, idAt + 4), stamp };
 }
@@ -72,7 +72,7 @@ export function writePageNumber(words: DataView, at: number, number: number): vo
 }
 
 /** Returns a copy of a paged head with another id. Its pages must be stored under that id, with the same numbers. */
-export function headWithCollectionId(head: Uint8Array, { position, actor, stamp }: CollectionId): Uint8Array {
+export function copyHeadWithNewCollectionId(head: Uint8Array, { position, actor, stamp }: CollectionId): Uint8Array {
   const { bytes, words } = ByteRange.of(Uint8Array.from(head));
   const at = TYPE_METADATA_OFFSET + (bytes[3] as number);
   words.setUint32(at, position, true);
@@ -92,7 +92,7 @@ export class CollectionHead {
   edits = 0;
   readonly #identityAt: number;
   readonly #opened: ByteRange;
-  readonly #releases: ReleaseCounter;
+  readonly #releases: PageMemoryReleaseCounter;
   readonly #releaseCountAtOpen: number;
   #flags: number;
   #nextPage = 0;
@@ -104,7 +104,7 @@ export class CollectionHead {
       throw new DamagedCollectionError('unknown encoding');
     this.store = store;
     this.#opened = content;
-    this.#releases = store.releases ?? NO_RELEASES;
+    this.#releases = store.releases ?? NO_OP_MEMORY_RELEASE_COUNTER;
     this.#releaseCountAtOpen = this.#releases.count;
     this.#flags = bytes[start + 1] as number;
     this.treeCount = bytes[start + 2] as number;
@@ -125,7 +125,7 @@ export class CollectionHead {
 
   /** Asserts that the memory of the head and of the pages that have been read is still the collection's to use. */
   assertNotReleased(): void {
-    assert(this.#releases.count === this.#releaseCountAtOpen, USED_AFTER_RELEASE);
+    assert(this.#releases.count === this.#releaseCountAtOpen, PAGE_USED_AFTER_RELEASE_MESSAGE);
   }
 
   /** The contents with all changes so far. */
@@ -205,7 +205,7 @@ export class CollectionHead {
     if (this.identity !== undefined) return this.identity;
     this.#setFlag(PAGED);
     const identity = this.store.identify();
-    this.#nextPage = OWNER_KEY_PAGE_NUMBER + 1;
+    this.#nextPage = COLLECTION_OWNER_KEY_PAGE_NUMBER + 1;
     this.setIdentity(identity);
     this.treesAt += IDENTITY_BYTES;
     return identity;

@@ -19,21 +19,21 @@ export interface CollectionIdAndHashSeed extends CollectionId {
 }
 
 /** The number of the page that names the collection's key. */
-export const OWNER_KEY_PAGE_NUMBER = 0;
+export const COLLECTION_OWNER_KEY_PAGE_NUMBER = 0;
 
 /** The first byte of a page is one of these kinds, or else the level of a tree node. */
 export const OVERFLOW_PAGE_KIND = 0xfe;
-export const OWNER_KEY_PAGE_KIND = 0xff;
+export const COLLECTION_OWNER_KEY_PAGE_KIND = 0xff;
 
 /** Counts how often a store has released memory from which it lends heads and pages. */
-export interface ReleaseCounter {
+export interface PageMemoryReleaseCounter {
   readonly count: number;
 }
 
 /** The counter of a store that hands out only copies. */
-export const NO_RELEASES: ReleaseCounter = { count: 0 };
+export const NO_OP_MEMORY_RELEASE_COUNTER: PageMemoryReleaseCounter = { count: 0 };
 
-export const USED_AFTER_RELEASE = 'a borrowed head or page was used after a memtable was released';
+export const PAGE_USED_AFTER_RELEASE_MESSAGE = 'a borrowed head or page was used after a memtable was released';
 
 /**
  * All changes are pending until the store's owner applies them together. Any method may throw, for example to ask for a
@@ -41,8 +41,11 @@ export const USED_AFTER_RELEASE = 'a borrowed head or page was used after a memt
  */
 export interface PageStore {
   readonly sizes: TreeSizeLimits;
-  /** It must not change while the collection is in use, which the collection asserts. Default: `NO_RELEASES`. */
-  readonly releases?: ReleaseCounter;
+  /**
+   * It must not change while the collection is in use, which the collection asserts. Default:
+   * `NO_OP_MEMORY_RELEASE_COUNTER`.
+   */
+  readonly releases?: PageMemoryReleaseCounter;
   /**
    * Returns a page with its pending changes, or `undefined` if there is none. The bytes stay intact until the command
    * ends, or until the page is read again after a further change.

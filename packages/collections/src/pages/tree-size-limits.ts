@@ -22,7 +22,7 @@ export const DEFAULT_TREE_SIZE_LIMITS: TreeSizeLimits = {
 };
 
 /** Sizes for tests, with which a few dozen entries make a tree of three levels. */
-export const TINY_TREE_SIZE_LIMITS: TreeSizeLimits = {
+export const TINY_TREE_SIZE_LIMITS_FOR_TESTS: TreeSizeLimits = {
   leafBytes: 72,
   innerBytes: 72,
   rootBytes: 72,

@@ -7,7 +7,7 @@ import {
   hasOverflowPage,
   MAX_KEY_PREFIX_BYTES,
   inlineKey,
-  STUB_TAIL_BYTES,
+  OVERFLOW_POINTER_BYTES,
   valueOf,
 } from './entry.ts';
 import { ROOT_PAGE_NUMBER, Node, keyPrefixOf } from './node.ts';
@@ -38,7 +38,7 @@ export function verifyNode(node: Node): void {
     expect(node, end <= node.end, 'has the wrong length');
     const stored = node.level > 0 ? node.span(at, end) : inlineKey(node, index, at);
     const isStub = node.level === 0 && hasOverflowPage(node, index);
-    expect(node, isStub ? stored.end + STUB_TAIL_BYTES === end : stored.end <= end, 'has an invalid entry');
+    expect(node, isStub ? stored.end + OVERFLOW_POINTER_BYTES === end : stored.end <= end, 'has an invalid entry');
     expect(node, node.words.getUint32(node.slotAt(index)) === keyPrefixOf(stored), 'has a wrong prefix');
     at = end;
   }
@@ -46,13 +46,13 @@ export function verifyNode(node: Node): void {
 }
 
 /** Like `verifyNode`, for a node whose number of entries is known from its parent or from the head. */
-export function verifyCountedNode(node: Node): void {
+export function verifyNodeAndEntryCount(node: Node): void {
   verifyNode(node);
   expect(node, node.countOf(0, node.slotCount) === node.count, 'has the wrong number of entries');
 }
 
 function* visit(node: Node, walk: Walk): Generator<number> {
-  verifyCountedNode(node);
+  verifyNodeAndEntryCount(node);
   if (node.page !== ROOT_PAGE_NUMBER) yield node.page;
   for (let index = 0; index < node.slotCount; index += 1) {
     if (node.level > 0) {

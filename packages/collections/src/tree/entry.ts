@@ -14,11 +14,11 @@ import { ROOT_PAGE_NUMBER, LEAF_SLOT_BYTES, type Node, keyPrefixOf } from './nod
 
 /** The longest key that a stub holds, and the longest separator. */
 export const MAX_KEY_PREFIX_BYTES = 128;
-export const STUB_TAIL_BYTES = 10;
+export const OVERFLOW_POINTER_BYTES = 10;
 const OVERFLOWS = 0x8000;
 
 /** An entry in the form in which it is about to be written to a leaf. */
-export class NewLeafEntry {
+export class LeafEntryToWrite {
   /** The two parts of the body. */
   readonly key: ByteSpan;
   readonly rest: ByteSpan;
@@ -51,7 +51,8 @@ export class NewLeafEntry {
 function fitsInline(leaf: Node, keyBytes: number, valueBytes: number, replacedBytes: number): boolean {
   const { inlineBytes, rootBytes } = leaf.root.head.store.sizes;
   const bodyBytes = keyBytes + valueBytes;
-  if (bodyBytes <= inlineBytes || bodyBytes <= Math.min(keyBytes, MAX_KEY_PREFIX_BYTES) + STUB_TAIL_BYTES) return true;
+  if (bodyBytes <= inlineBytes || bodyBytes <= Math.min(keyBytes, MAX_KEY_PREFIX_BYTES) + OVERFLOW_POINTER_BYTES)
+    return true;
   return leaf.page === ROOT_PAGE_NUMBER && leaf.sizeBytes - replacedBytes + LEAF_SLOT_BYTES + bodyBytes <= rootBytes;
 }
 
@@ -61,7 +62,7 @@ function writeOverflow(head: CollectionHead, key: ByteSpan, value: ByteSpan): By
   const { bytes, words, start } = head.createPage(1 + (hasKey ? key.length : 0) + value.length);
   bytes[start] = OVERFLOW_PAGE_KIND;
   value.copyTo(bytes, words, hasKey ? key.copyTo(bytes, words, start + 1) : start + 1);
-  const tail = head.journal.allocate(STUB_TAIL_BYTES);
+  const tail = head.journal.allocate(OVERFLOW_POINTER_BYTES);
   writePageNumber(tail.words, tail.start, head.nextPage - 1);
   tail.words.setUint32(tail.start + 6, key.length, true);
   return new ByteSpan(tail.bytes, tail.start, tail.end, tail.words);

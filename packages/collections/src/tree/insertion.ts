@@ -4,7 +4,7 @@ import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
 import {
   freeOverflowPages,
   keyOf,
-  NewLeafEntry,
+  LeafEntryToWrite,
   hasOverflowPage,
   MAX_KEY_PREFIX_BYTES,
   inlineKey,
@@ -34,7 +34,7 @@ const MIN_SPLIT_CHILDREN = 4;
 export function insertEntry(path: readonly Node[], depth: number, key: ByteSpan, value: ByteSpan): void {
   const leaf = path[depth] as Node;
   const { index, root } = leaf;
-  const entry = new NewLeafEntry(leaf, key, value, 0);
+  const entry = new LeafEntryToWrite(leaf, key, value, 0);
   const isFull = depth > 0 && leaf.sizeBytes + LEAF_SLOT_BYTES + entry.bodyBytes > maxNodeBytes(leaf);
   const place = isFull ? placeOf(path, depth, key) : 'inside';
   if (place !== 'inside') {
@@ -61,7 +61,7 @@ export function replaceValue(path: readonly Node[], depth: number, value: ByteSp
     const at = leaf.splice(bodyAt + bodyBytes - value.length, value.length, value.length);
     value.copyTo(leaf.journal.bytes, leaf.journal.words, at);
   } else {
-    const entry = new NewLeafEntry(leaf, keyOf(leaf, index, bodyAt), value, LEAF_SLOT_BYTES + bodyBytes);
+    const entry = new LeafEntryToWrite(leaf, keyOf(leaf, index, bodyAt), value, LEAF_SLOT_BYTES + bodyBytes);
     freeOverflowPages(leaf, index, index + 1);
     const at = leaf.splice(bodyAt, bodyBytes, entry.bodyBytes);
     entry.writeBody(leaf.journal.bytes, leaf.journal.words, at);
@@ -90,7 +90,7 @@ function placeOf(path: readonly Node[], depth: number, key: ByteSpan): Place {
 }
 
 /** Creates a leaf with one entry, as the neighbour of the full leaf at an end of the tree. */
-function startLeaf(full: Node, entry: NewLeafEntry, place: Place): ChildReference {
+function startLeaf(full: Node, entry: LeafEntryToWrite, place: Place): ChildReference {
   const { head } = full.root;
   const { bytes, words, start } = head.createPage(NODE_HEADER_BYTES + LEAF_SLOT_BYTES + entry.bodyBytes);
   writeNodeHeader(words, start, 0, 1);

@@ -4,13 +4,13 @@
  */
 import type { Stream } from './stream.ts';
 import type { StreamGroup } from './stream-group.ts';
-import { addLong, type Long, type StreamId } from './stream-id.ts';
+import { addInteger64, type Integer64, type StreamId } from './stream-id.ts';
 
 type Position = Pick<StreamGroup, 'lastDeliveredId' | 'entriesRead'>;
 
 /** Valid while the stream's entries do not change. */
 export class ConsumerGroupLag {
-  readonly #added: Long;
+  readonly #added: Integer64;
   readonly #length: number;
   readonly #firstId: StreamId;
   readonly #lastId: StreamId;
@@ -28,19 +28,19 @@ export class ConsumerGroupLag {
   }
 
   /** Returns a group's number of read entries after it has also read the next entry, `id`. */
-  afterReading(id: StreamId, { lastDeliveredId, entriesRead }: Position): Long | undefined {
+  afterReading(id: StreamId, { lastDeliveredId, entriesRead }: Position): Integer64 | undefined {
     // If the group is behind the first entry, trimming may have removed entries that it never read.
     const isContiguous = lastDeliveredId.compare(this.#firstId) >= 0 && !this.#hasDeletionFrom(lastDeliveredId);
-    if (entriesRead !== undefined && isContiguous) return addLong(entriesRead, 1);
+    if (entriesRead !== undefined && isContiguous) return addInteger64(entriesRead, 1);
     return this.#added === 0 ? entriesRead : this.#addedThrough(id);
   }
 
-  lag({ lastDeliveredId, entriesRead }: Position): Long | undefined {
+  lag({ lastDeliveredId, entriesRead }: Position): Integer64 | undefined {
     if (this.#added === 0 || this.#length === 0) return 0;
     if (!this.#hasGaps && lastDeliveredId.compare(this.#firstId) < 0) return this.#length;
     const isExact = entriesRead !== undefined && !this.#hasDeletionFrom(lastDeliveredId);
     const read = isExact ? entriesRead : this.#addedThrough(lastDeliveredId);
-    return read === undefined ? undefined : addLong(this.#added, -read);
+    return read === undefined ? undefined : addInteger64(this.#added, -read);
   }
 
   #hasDeletionFrom(id: StreamId): boolean {
@@ -48,9 +48,9 @@ export class ConsumerGroupLag {
   }
 
   /** The number of entries that were ever added with an ID up to `id`. It is known only at the ends of the stream. */
-  #addedThrough(id: StreamId): Long | undefined {
+  #addedThrough(id: StreamId): Integer64 | undefined {
     if (id.compare(this.#maxDeletedId) < 0) return undefined;
     if (id.compare(this.#lastId) === 0) return this.#added;
-    return !this.#hasGaps && id.compare(this.#firstId) === 0 ? addLong(this.#added, 1 - this.#length) : undefined;
+    return !this.#hasGaps && id.compare(this.#firstId) === 0 ? addInteger64(this.#added, 1 - this.#length) : undefined;
   }
 }

@@ -30,7 +30,7 @@ export function setHashKeyExpiry(head: Uint8Array, keyMs: number): number {
 }
 
 /** Sets the time at which the last field expires, or 0 if it never does. Returns the record's new expiry. */
-export function setLastFieldExpiry(collection: Collection, lastFieldMs: number, recordMs: number): number {
+export function setLatestFieldExpiry(collection: Collection, lastFieldMs: number, recordMs: number): number {
   const { bytes, start } = collection.head.content();
   if (readU53(bytes, start + TYPE_METADATA_OFFSET) === lastFieldMs) return recordMs;
   const keyMs = hashKeyExpiry(bytes, start, recordMs);

@@ -10,21 +10,25 @@
  */
 import { HASH } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
-import { FieldMap } from '../field-map.ts';
+import { FieldValueMap } from '../field-value-map.ts';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import type { ByteSpan } from '../pages/span.ts';
-import { type CollectionTemplate, collectionTemplateOf } from '../template.ts';
+import { type EmptyCollectionTemplate, emptyCollectionTemplateOf } from '../template.ts';
 import { FieldExpiries } from './field-expiries.ts';
-import { HASH_EXPIRY_METADATA_BYTES, setLastFieldExpiry } from './hash-lifetime.ts';
+import { HASH_EXPIRY_METADATA_BYTES, setLatestFieldExpiry } from './hash-lifetime.ts';
 
-export const EMPTY_HASH_TEMPLATE: CollectionTemplate = collectionTemplateOf(HASH, 2, HASH_EXPIRY_METADATA_BYTES);
+export const EMPTY_HASH_TEMPLATE: EmptyCollectionTemplate = emptyCollectionTemplateOf(
+  HASH,
+  2,
+  HASH_EXPIRY_METADATA_BYTES,
+);
 
 const FIELDS = 0;
 const EXPIRIES = 1;
 
 export class Hash {
   readonly collection: Collection;
-  readonly map: FieldMap;
+  readonly map: FieldValueMap;
   readonly nowMs: number;
   /** The expiry of the hash's record when it was opened, or 0. */
   readonly recordExpiresAtMs: number;
@@ -36,7 +40,7 @@ export class Hash {
 
   constructor(collection: Collection, nowMs: number, recordExpiresAtMs = 0) {
     this.collection = collection;
-    this.map = new FieldMap(collection.tree(FIELDS));
+    this.map = new FieldValueMap(collection.tree(FIELDS));
     this.nowMs = nowMs;
     this.recordExpiresAtMs = recordExpiresAtMs;
     this.#expiries = new FieldExpiries(collection.tree(EXPIRIES));
@@ -120,7 +124,7 @@ export class Hash {
   /** Ends a command's edits, and returns the expiry that the hash's record must now have (invariant 3). */
   updateLifetime(): number {
     const lastFieldMs = this.#expiries.count === this.map.count ? this.#expiries.latestMs() : 0;
-    return setLastFieldExpiry(this.collection, lastFieldMs, this.recordExpiresAtMs);
+    return setLatestFieldExpiry(this.collection, lastFieldMs, this.recordExpiresAtMs);
   }
 
   #isExpired(field: ByteSpan): boolean {

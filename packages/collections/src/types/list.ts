@@ -2,9 +2,9 @@
 import { LIST } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
 import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
-import { type CollectionTemplate, collectionTemplateOf } from '../template.ts';
+import { type EmptyCollectionTemplate, emptyCollectionTemplateOf } from '../template.ts';
 
-export const EMPTY_LIST_TEMPLATE: CollectionTemplate = collectionTemplateOf(LIST, 1);
+export const EMPTY_LIST_TEMPLATE: EmptyCollectionTemplate = emptyCollectionTemplateOf(LIST, 1);
 
 /** The index of the tree that holds the elements. */
 export const ELEMENTS_TREE_INDEX = 0;

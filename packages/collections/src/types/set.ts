@@ -5,11 +5,11 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { SET } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
-import { FieldMap } from '../field-map.ts';
+import { FieldValueMap } from '../field-value-map.ts';
 import { EMPTY_SPAN, ByteSpan } from '../pages/span.ts';
-import { type CollectionTemplate, collectionTemplateOf } from '../template.ts';
+import { type EmptyCollectionTemplate, emptyCollectionTemplateOf } from '../template.ts';
 
-export const EMPTY_SET_TEMPLATE: CollectionTemplate = collectionTemplateOf(SET, 1, 1);
+export const EMPTY_SET_TEMPLATE: EmptyCollectionTemplate = emptyCollectionTemplateOf(SET, 1, 1);
 
 /** The value of the set's only field once its order is no longer numeric. */
 const NOT_NUMERIC = ByteSpan.of(Uint8Array.of(1));
@@ -20,13 +20,13 @@ const NINE = 0x39;
 const INT64_MAX = ByteSpan.of(asciiBytes('9223372036854775807'));
 const INT64_MIN = ByteSpan.of(asciiBytes('-9223372036854775808'));
 
-export class MemberSet {
+export class SetCollection {
   readonly collection: Collection;
-  readonly map: FieldMap;
+  readonly map: FieldValueMap;
 
   constructor(collection: Collection) {
     this.collection = collection;
-    this.map = new FieldMap(collection.tree(0));
+    this.map = new FieldValueMap(collection.tree(0));
   }
 
   get count(): number {

@@ -7,20 +7,20 @@
  * 2. Until the order tree first outgrows the head, the index is empty, and members are found by a scan. From then on
  *    the head's flag `HASHED` is set, and the index has every member with its score.
  * 3. Any other entry of the index is stale: its score and member are a key in a detached subtree, and
- *    `freeDetachedMembers` will remove it. So there are stale entries exactly if the index is larger than the order
- *    tree.
+ *    `freeMembersOfDetachedSubtree` will remove it. So there are stale entries exactly if the index is larger than the
+ *    order tree.
  */
 import { SORTED_SET } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
-import { FieldMap } from '../field-map.ts';
+import { FieldValueMap } from '../field-value-map.ts';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
-import { type CollectionTemplate, collectionTemplateOf } from '../template.ts';
+import { type EmptyCollectionTemplate, emptyCollectionTemplateOf } from '../template.ts';
 import type { Cursor } from '../tree/cursor.ts';
 import type { Tree } from '../tree/tree.ts';
 import { firstKeyAboveScore, encodeScoreMemberKey, readScore, SCORE_BYTES } from './score.ts';
 
-export const EMPTY_SORTED_SET_TEMPLATE: CollectionTemplate = collectionTemplateOf(SORTED_SET, 2);
+export const EMPTY_SORTED_SET_TEMPLATE: EmptyCollectionTemplate = emptyCollectionTemplateOf(SORTED_SET, 2);
 
 const ORDER = 0;
 const INDEX = 1;
@@ -67,7 +67,7 @@ export class SortedSet {
   /** Moves by rank. `current` returns its member. The other methods of this class also move it. */
   readonly cursor: Cursor;
   readonly #order: Tree;
-  #openedIndex: FieldMap | undefined;
+  #openedIndex: FieldValueMap | undefined;
   /** The result of the last call of `score`. */
   #found: number | undefined;
   /** Whether that call found an entry in the index, which may be stale. */
@@ -170,7 +170,7 @@ export class SortedSet {
     collection.trim(ORDER, first, count, collection.head.isHashed ? (key) => this.#unindex(key) : undefined);
   }
 
-  /** See `FieldMap.scan`. A set without an index is visited whole, in the order of its scores. */
+  /** See `FieldValueMap.scan`. A set without an index is visited whole, in the order of its scores. */
   scan(from: number, count: number, visit: (member: ByteSpan, score: number) => void): number {
     if (!this.collection.head.isHashed) {
       for (const members = this.from(0); members.next(); ) visit(members.member, members.score);
@@ -184,8 +184,8 @@ export class SortedSet {
     });
   }
 
-  get #index(): FieldMap {
-    return (this.#openedIndex ??= new FieldMap(this.collection.tree(INDEX)));
+  get #index(): FieldValueMap {
+    return (this.#openedIndex ??= new FieldValueMap(this.collection.tree(INDEX)));
   }
 
   #scanHead(member: ByteSpan): number | undefined {
@@ -225,9 +225,9 @@ export class SortedSet {
 }
 
 /** Like `Collection.freeDetached`, and also removes the stale index entries of the members that it frees. */
-export function freeDetachedMembers(collection: Collection): void {
+export function freeMembersOfDetachedSubtree(collection: Collection): void {
   const order = collection.tree(ORDER).cursor();
-  const index = new FieldMap(collection.tree(INDEX));
+  const index = new FieldValueMap(collection.tree(INDEX));
   collection.freeDetached((_, key) => {
     // The member may have been added again since it was detached, even with the same score.
     const isIndexed = index.get(key.slice(SCORE_BYTES))?.equals(key.slice(0, SCORE_BYTES)) === true;

@@ -8,13 +8,13 @@
  */
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 import { allocateSlabRange } from '@torc/base/slab';
-import { KeyBuffer } from '../key-buffer.ts';
+import { TreeKeyBuffer } from '../tree-key-buffer.ts';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import { EMPTY_SPAN, ByteSpan } from '../pages/span.ts';
 import type { Cursor } from '../tree/cursor.ts';
 import type { Tree } from '../tree/tree.ts';
 import { CONSUMER_GROUPS_TREE_INDEX, entryIdAt, type Stream } from './stream.ts';
-import { addLong, ID_BYTES, type Long, MAX_ID, readU64, StreamId, writeU64, ZERO_ID } from './stream-id.ts';
+import { addInteger64, ID_BYTES, type Integer64, MAX_ID, readU64, StreamId, writeU64, ZERO_ID } from './stream-id.ts';
 
 /** The groups themselves are listed by name under this number, which no group has. */
 const DIRECTORY = 0;
@@ -31,7 +31,7 @@ const CONSUMER_BYTES = NUMBER_BYTES + 8;
 const PENDING_BYTES = NUMBER_BYTES + 16;
 
 /** All groups share this buffer, so a key must not be kept across calls. */
-const KEYS = new KeyBuffer();
+const KEYS = new TreeKeyBuffer();
 
 export interface Consumer {
   readonly number: number;
@@ -45,11 +45,11 @@ export interface PendingStreamEntry {
   /** The number of the consumer. */
   readonly owner: number;
   readonly deliveredAtMs: number;
-  readonly deliveries: Long;
+  readonly deliveries: Integer64;
 }
 
 /** Consecutive ranks in the tree. They are outdated once an entry has been added or removed before them. */
-export interface RankRange {
+export interface TreeRankRange {
   readonly first: number;
   readonly count: number;
 }
@@ -59,7 +59,7 @@ export class StreamGroup {
   readonly name: ByteSpan;
   /** Call `save` after changing this field or the next. */
   lastDeliveredId: StreamId = ZERO_ID;
-  entriesRead: Long | undefined;
+  entriesRead: Integer64 | undefined;
   readonly #tree: Tree;
   readonly #number: number;
 
@@ -96,14 +96,14 @@ export class StreamGroup {
     const group = new StreamGroup(stream, name, readNumber(bytes, start));
     group.lastDeliveredId = StreamId.read(bytes, start + NUMBER_BYTES);
     const stored = readU64(bytes, start + NUMBER_BYTES + ID_BYTES);
-    group.entriesRead = stored === 0 ? undefined : addLong(stored, -1);
+    group.entriesRead = stored === 0 ? undefined : addInteger64(stored, -1);
     return group;
   }
 
   save(): void {
     const value = valueOf(this.#number, GROUP_BYTES);
     this.lastDeliveredId.write(value.bytes, value.start + NUMBER_BYTES);
-    writeU64(value.bytes, value.start + NUMBER_BYTES + ID_BYTES, addLong(this.entriesRead ?? -1, 1));
+    writeU64(value.bytes, value.start + NUMBER_BYTES + ID_BYTES, addInteger64(this.entriesRead ?? -1, 1));
     this.#tree.put(keyOf(DIRECTORY, NAMES, this.name), value);
   }
 
@@ -114,7 +114,7 @@ export class StreamGroup {
   }
 
   /** The ranks of the consumers, in the order of their names. */
-  consumers(): RankRange {
+  consumers(): TreeRankRange {
     return this.#sections(NAMES, NAMES);
   }
 
@@ -166,7 +166,7 @@ export class StreamGroup {
   }
 
   /** The ranks of the pending entries of the group, or of one consumer, with IDs from `from` to `to` inclusive. */
-  pendingRanks(consumer?: Consumer, from: StreamId = ZERO_ID, to: StreamId = MAX_ID): RankRange {
+  pendingRanks(consumer?: Consumer, from: StreamId = ZERO_ID, to: StreamId = MAX_ID): TreeRankRange {
     const first = this.#tree.rankOf(this.#pendingKey(consumer?.number, from));
     const cursor = this.#tree.cursor();
     const isPresent = cursor.find(this.#pendingKey(consumer?.number, to));
@@ -226,12 +226,12 @@ export class StreamGroup {
     return true;
   }
 
-  #sections(firstSection: number, lastSection: number): RankRange {
+  #sections(firstSection: number, lastSection: number): TreeRankRange {
     const first = this.#tree.rankOf(keyOf(this.#number, firstSection));
     return { first, count: this.#tree.rankOf(keyOf(this.#number, lastSection + 1)) - first };
   }
 
-  #trim({ first, count }: RankRange): void {
+  #trim({ first, count }: TreeRankRange): void {
     this.stream.collection.trim(CONSUMER_GROUPS_TREE_INDEX, first, count);
   }
 

@@ -2,7 +2,7 @@
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 
 /** A 64-bit integer: a number if it is a safe integer, and otherwise a bigint. Equal values are therefore identical. */
-export type Long = number | bigint;
+export type Integer64 = number | bigint;
 
 export const MAX_U64: bigint = (1n << 64n) - 1n;
 export const ID_BYTES = 16;
@@ -10,33 +10,33 @@ export const ID_BYTES = 16;
 const TWO_32 = 4294967296;
 const MAX_SAFE_HIGH = 0x1fffff;
 
-export function longOf(value: bigint): Long {
+export function integer64Of(value: bigint): Integer64 {
   const near = Number(value);
   return Number.isSafeInteger(near) ? near : value;
 }
 
-export function addLong(a: Long, b: Long): Long {
+export function addInteger64(a: Integer64, b: Integer64): Integer64 {
   if (typeof a === 'number' && typeof b === 'number' && Number.isSafeInteger(a + b)) return a + b;
-  return longOf(BigInt(a) + BigInt(b));
+  return integer64Of(BigInt(a) + BigInt(b));
 }
 
-export function readU64(bytes: Uint8Array, at: number): Long {
+export function readU64(bytes: Uint8Array, at: number): Integer64 {
   const high = readU32BigEndian(bytes, at);
   const low = readU32BigEndian(bytes, at + 4);
   return high <= MAX_SAFE_HIGH ? high * TWO_32 + low : (BigInt(high) << 32n) | BigInt(low);
 }
 
-export function writeU64(bytes: Uint8Array, at: number, value: Long): void {
+export function writeU64(bytes: Uint8Array, at: number, value: Integer64): void {
   const isSafe = typeof value === 'number';
   writeU32BigEndian(bytes, at, isSafe ? Math.floor(value / TWO_32) : Number(BigInt.asUintN(32, value >> 32n)));
   writeU32BigEndian(bytes, at + 4, isSafe ? value >>> 0 : Number(BigInt.asUintN(32, value)));
 }
 
 export class StreamId {
-  readonly ms: Long;
-  readonly sequence: Long;
+  readonly ms: Integer64;
+  readonly sequence: Integer64;
 
-  constructor(ms: Long, sequence: Long) {
+  constructor(ms: Integer64, sequence: Integer64) {
     this.ms = ms;
     this.sequence = sequence;
   }
@@ -65,14 +65,14 @@ export class StreamId {
 
   /** Returns the smallest greater ID, if there is one. */
   next(): StreamId | undefined {
-    if (this.sequence !== MAX_U64) return new StreamId(this.ms, addLong(this.sequence, 1));
-    return this.ms === MAX_U64 ? undefined : new StreamId(addLong(this.ms, 1), 0);
+    if (this.sequence !== MAX_U64) return new StreamId(this.ms, addInteger64(this.sequence, 1));
+    return this.ms === MAX_U64 ? undefined : new StreamId(addInteger64(this.ms, 1), 0);
   }
 
   /** Returns the greatest smaller ID, if there is one. */
   previous(): StreamId | undefined {
-    if (this.sequence !== 0) return new StreamId(this.ms, addLong(this.sequence, -1));
-    return this.ms === 0 ? undefined : new StreamId(addLong(this.ms, -1), MAX_U64);
+    if (this.sequence !== 0) return new StreamId(this.ms, addInteger64(this.sequence, -1));
+    return this.ms === 0 ? undefined : new StreamId(addInteger64(this.ms, -1), MAX_U64);
   }
 
   toString(): string {

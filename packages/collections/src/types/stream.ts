@@ -9,10 +9,10 @@ import { STREAM } from '@torc/base/record/value-type';
 import type { Collection } from '../collection.ts';
 import { TYPE_METADATA_OFFSET } from '../pages/head.ts';
 import { ByteSpan } from '../pages/span.ts';
-import { type CollectionTemplate, collectionTemplateOf } from '../template.ts';
+import { type EmptyCollectionTemplate, emptyCollectionTemplateOf } from '../template.ts';
 import type { Cursor } from '../tree/cursor.ts';
 import type { Tree } from '../tree/tree.ts';
-import { addLong, ID_BYTES, type Long, readU64, StreamId, writeU64, ZERO_ID } from './stream-id.ts';
+import { addInteger64, ID_BYTES, type Integer64, readU64, StreamId, writeU64, ZERO_ID } from './stream-id.ts';
 
 const ENTRIES_TREE = 0;
 export const CONSUMER_GROUPS_TREE_INDEX = 1;
@@ -24,7 +24,7 @@ const MAX_DELETED_AT = 24;
 const LAST_NUMBER_AT = 40;
 const FIELD_BYTES = 48;
 
-export const EMPTY_STREAM_TEMPLATE: CollectionTemplate = collectionTemplateOf(STREAM, 2, FIELD_BYTES);
+export const EMPTY_STREAM_TEMPLATE: EmptyCollectionTemplate = emptyCollectionTemplateOf(STREAM, 2, FIELD_BYTES);
 
 /** All streams share this buffer, so its contents must not be kept across calls. */
 const SCRATCH = ByteRange.of(new Uint8Array(ID_BYTES + 8));
@@ -61,7 +61,7 @@ export class Stream {
   }
 
   /** The number of entries that were ever added. */
-  get entriesAdded(): Long {
+  get entriesAdded(): Integer64 {
     return this.#long(ADDED_AT);
   }
 
@@ -103,11 +103,11 @@ export class Stream {
   /** `id` must be greater than `lastId`. */
   append(id: StreamId, entry: ByteSpan): void {
     this.entries.insertAt(this.length, keyOf(id), entry);
-    this.setLast(id, addLong(this.entriesAdded, 1));
+    this.setLast(id, addInteger64(this.entriesAdded, 1));
   }
 
   /** `id` must not be less than the ID of any entry. */
-  setLast(id: StreamId, entriesAdded: Long): void {
+  setLast(id: StreamId, entriesAdded: Integer64): void {
     id.write(SCRATCH.bytes, 0);
     writeU64(SCRATCH.bytes, ID_BYTES, entriesAdded);
     this.collection.setField(LAST_ID_AT, SCRATCH_ID_AND_COUNT);
@@ -142,7 +142,7 @@ export class Stream {
     return StreamId.read(bytes, start + TYPE_METADATA_OFFSET + offset);
   }
 
-  #long(offset: number): Long {
+  #long(offset: number): Integer64 {
     const { bytes, start } = this.collection.head.content();
     return readU64(bytes, start + TYPE_METADATA_OFFSET + offset);
   }

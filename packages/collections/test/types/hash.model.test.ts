@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { SimRandom } from '@torc/sim/random';
 import { ByteSpan } from '../../src/pages/span.ts';
-import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS } from '../../src/pages/tree-size-limits.ts';
+import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '../../src/pages/tree-size-limits.ts';
 import { earliestFieldExpiry, expireFields, Hash, EMPTY_HASH_TEMPLATE } from '../../src/types/hash.ts';
 import { hashKeyExpiry } from '../../src/types/hash-lifetime.ts';
 import { MemoryStore } from '../memory-store.ts';
@@ -33,7 +33,7 @@ function edit(hash: Hash, model: Model, random: SimRandom, field: string): void 
 }
 
 for (const [name, sizes, fieldCount] of [
-  ['tiny pages', TINY_TREE_SIZE_LIMITS, 40],
+  ['tiny pages', TINY_TREE_SIZE_LIMITS_FOR_TESTS, 40],
   ['default pages', DEFAULT_TREE_SIZE_LIMITS, 6],
 ] as const) {
   test(`a hash returns only unexpired fields, and its record expires with the last field: ${name}`, () => {
@@ -86,7 +86,7 @@ test('counting unexpired hash fields reads at most 3 pages, and expired ones are
 });
 
 test('a scan returns every field that is present throughout, while pages split and merge', () => {
-  const store = new MemoryStore(TINY_TREE_SIZE_LIMITS, EMPTY_HASH_TEMPLATE);
+  const store = new MemoryStore(TINY_TREE_SIZE_LIMITS_FOR_TESTS, EMPTY_HASH_TEMPLATE);
   const change = (prefix: string, count: number, isAdded: boolean): void =>
     store.run((collection) => {
       const hash = new Hash(collection, 0);

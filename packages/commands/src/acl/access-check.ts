@@ -5,10 +5,10 @@
 import { latin1Text } from '@torc/base/bytes';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { queuedCalls } from '../table/keys.ts';
+import { queuedTransactionCalls } from '../table/keys.ts';
 import { CommandPermissions } from './command-permissions.ts';
-import type { Account, Denial, RequiredPermissions } from './rights.ts';
-import { READ, WRITE } from './user.ts';
+import type { AclAccount, PermissionDenial, RequiredPermissions } from './rights.ts';
+import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from './user.ts';
 
 /** ACL LOG truncates a key or channel to this length. */
 const LOGGED_KEY_BYTES = 256;
@@ -20,7 +20,7 @@ export function permissionErrorOf(call: Call, command: Command): string | undefi
   const refusal = refusalOf(call, command, transaction.db ?? call.db);
   if (refusal !== undefined) return refusal;
   if (command.runsQueue !== true || transaction.hasFailed) return undefined;
-  for (const queued of queuedCalls(call)) {
+  for (const queued of queuedTransactionCalls(call)) {
     const denied = refusalOf(queued.call, queued.command, queued.call.db);
     if (denied !== undefined) return denied;
   }
@@ -30,10 +30,10 @@ export function permissionErrorOf(call: Call, command: Command): string | undefi
 /** Checks a call against an account's rules, and records a denial in the ACL log. */
 export function checkAndLogDenial(
   { args, server, session }: Call,
-  { rights }: Account,
+  { rights }: AclAccount,
   command: Command,
   db: number,
-): Denial | undefined {
+): PermissionDenial | undefined {
   const needs = new CommandPermissions(command, args, db);
   const denial = rights.denial(needs);
   if (denial !== undefined) server.onDenied(session, denial.reason, deniedObject(denial, needs), needs.command);
@@ -56,16 +56,21 @@ function refusalOf(call: Call, command: Command, db: number): string | undefined
 }
 
 /** Describes the denied action, to complete the sentence "This user has no permissions to". Returns a byte string. */
-export function describeDenial(denial: Denial, needs: RequiredPermissions): string {
+export function describeDenial(denial: PermissionDenial, needs: RequiredPermissions): string {
   const object = deniedObject(denial, needs);
   if (denial.reason === 'command') return `run the '${object}' command`;
   if (denial.reason === 'database') return `access ${object === 'all' ? 'all databases' : `database ${object}`}`;
   if (denial.reason === 'channel' || denial.key !== undefined) return `access the '${object}' ${denial.reason}`;
-  const access = needs.everyKey === READ ? 'read' : needs.everyKey === WRITE ? 'write' : 'read and write';
+  const access =
+    needs.everyKey === KEY_READ_PERMISSION
+      ? 'read'
+      : needs.everyKey === KEY_WRITE_PERMISSION
+        ? 'write'
+        : 'read and write';
   return `${access} every key, as '${needs.command}' does`;
 }
 
-function deniedObject(denial: Denial, { command, bytes }: RequiredPermissions): string {
+function deniedObject(denial: PermissionDenial, { command, bytes }: RequiredPermissions): string {
   if (denial.reason === 'command') return command;
   if (denial.reason === 'database') return String(denial.database);
   if (denial.reason === 'channel') return denial.channel.slice(0, LOGGED_KEY_BYTES);

@@ -5,10 +5,10 @@ import { argText, type CommandArgs } from '../args.ts';
 import type { ChannelSpec, Command, KeySpec } from '../command.ts';
 import { keyIndexesOfSpec } from '../table/keys.ts';
 import { asciiLowerCase } from './command-catalog.ts';
-import type { RequiredChannel, RequiredKeyAccess, RequiredPermissions } from './rights.ts';
-import { READ, WRITE } from './user.ts';
+import type { RequiredChannelAccess, RequiredKeyAccess, RequiredPermissions } from './rights.ts';
+import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from './user.ts';
 
-const NO_CHANNELS: readonly RequiredChannel[] = [];
+const NO_CHANNELS: readonly RequiredChannelAccess[] = [];
 
 export class CommandPermissions implements RequiredPermissions {
   readonly command: string;
@@ -16,7 +16,7 @@ export class CommandPermissions implements RequiredPermissions {
   readonly bytes: Uint8Array;
   readonly keys: RequiredKeyAccess[] = [];
   readonly everyKey: number;
-  readonly channels: readonly RequiredChannel[];
+  readonly channels: readonly RequiredChannelAccess[];
   readonly #args: CommandArgs;
 
   /** Computes the permissions that a call needs. `db` is the database that is selected when the command runs. */
@@ -24,7 +24,7 @@ export class CommandPermissions implements RequiredPermissions {
     this.command = command.name;
     this.databases = command.databases?.(args, db) ?? (command.isRead || command.keySpecs.length > 0 ? [db] : []);
     this.bytes = args.bytes;
-    this.everyKey = command.everyKeyAccess ?? (command.patternRefusal?.(args) === undefined ? 0 : READ);
+    this.everyKey = command.everyKeyAccess ?? (command.patternRefusal?.(args) === undefined ? 0 : KEY_READ_PERMISSION);
     this.channels = channelsOf(command.channels, args);
     this.#args = args;
     for (const spec of command.keySpecs) {
@@ -40,7 +40,7 @@ export class CommandPermissions implements RequiredPermissions {
   }
 }
 
-function channelsOf(spec: ChannelSpec | undefined, args: CommandArgs): readonly RequiredChannel[] {
+function channelsOf(spec: ChannelSpec | undefined, args: CommandArgs): readonly RequiredChannelAccess[] {
   if (spec === undefined || spec.isExempt === true) return NO_CHANNELS;
   const length = spec.last < 0 ? args.count - 1 : Math.min(spec.last, args.count - 1);
   return Array.from({ length }, (_, at) => ({ name: argText(args, at + 1), isPattern: spec.kind === 'pattern' }));
@@ -49,8 +49,8 @@ function channelsOf(spec: ChannelSpec | undefined, args: CommandArgs): readonly 
 function accessOf({ flags }: KeySpec): number {
   let access = 0;
   for (const flag of flags) {
-    if (flag === 'access') access |= READ;
-    else if (flag === 'insert' || flag === 'update' || flag === 'delete') access |= WRITE;
+    if (flag === 'access') access |= KEY_READ_PERMISSION;
+    else if (flag === 'insert' || flag === 'update' || flag === 'delete') access |= KEY_WRITE_PERMISSION;
   }
   return access;
 }

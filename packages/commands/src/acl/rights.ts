@@ -2,19 +2,19 @@
 import { latin1Bytes } from '@torc/base/bytes';
 import { Glob } from '@torc/base/glob';
 import { type CommandCatalog, type CommandCatalogEntry, parentCommandOf } from './command-catalog.ts';
-import { ALL_KEYS, READ, type Selector, type User } from './user.ts';
+import { ALL_KEYS, KEY_READ_PERMISSION, type Selector, type User } from './user.ts';
 
 export interface RequiredKeyAccess {
   readonly start: number;
   readonly end: number;
   /**
-   * The access that the command needs to this key: `READ`, `WRITE` or both. 0 means that either permission suffices, as
-   * for a command that only tests whether the key exists.
+   * The access that the command needs to this key: `KEY_READ_PERMISSION`, `WRITE` or both. 0 means that either
+   * permission suffices, as for a command that only tests whether the key exists.
    */
   readonly access: number;
 }
 
-export interface RequiredChannel {
+export interface RequiredChannelAccess {
   /** The channel or pattern, as a byte string. */
   readonly name: string;
   /** A pattern is allowed only by a rule with exactly the same pattern, or by `&*`. */
@@ -32,14 +32,14 @@ export interface RequiredPermissions {
   readonly bytes: Uint8Array;
   readonly keys: readonly RequiredKeyAccess[];
   /**
-   * The access bits (`READ`, `WRITE`) that the command needs on every key, as FLUSHDB does; 0 if it needs no such
-   * access.
+   * The access bits (`KEY_READ_PERMISSION`, `WRITE`) that the command needs on every key, as FLUSHDB does; 0 if it
+   * needs no such access.
    */
   readonly everyKey: number;
-  readonly channels: readonly RequiredChannel[];
+  readonly channels: readonly RequiredChannelAccess[];
 }
 
-export type Denial =
+export type PermissionDenial =
   | { readonly reason: 'command' }
   | { readonly reason: 'database'; readonly database: number | 'all' }
   /** `key` is `undefined` if the command was denied because it needs access to all keys. */
@@ -47,10 +47,10 @@ export type Denial =
   /** `index` is the position of `channel` in `RequiredPermissions.channels`. */
   | { readonly reason: 'channel'; readonly channel: string; readonly index: number };
 
-export interface Account {
+export interface AclAccount {
   readonly name: string;
   user: User;
-  rights: Rights;
+  rights: CompiledAclRights;
 }
 
 export type KeyFilter = (bytes: Uint8Array, start: number, end: number) => boolean;
@@ -59,13 +59,13 @@ export type KeyFilter = (bytes: Uint8Array, start: number, end: number) => boole
  * Ranks an ACL denial by how many checks had passed before it. A user can have several permission sets (selectors). If
  * all of them deny a call, the denial with the highest rank is reported.
  */
-function rankOf(denial: Denial): number {
+function rankOf(denial: PermissionDenial): number {
   if (denial.reason === 'key') return denial.key?.start ?? 0;
   if (denial.reason === 'channel') return denial.index;
   return denial.reason === 'database' ? -1 : -2;
 }
 
-export class Rights {
+export class CompiledAclRights {
   /** Whether the user may do everything, so that access checks can be skipped. */
   readonly isUnlimited: boolean;
   /** Whether the user may run every command that names no channel. */
@@ -83,8 +83,8 @@ export class Rights {
   }
 
   /** Returns `undefined` if the call is allowed. */
-  denial(needs: RequiredPermissions): Denial | undefined {
-    let furthest: Denial | undefined;
+  denial(needs: RequiredPermissions): PermissionDenial | undefined {
+    let furthest: PermissionDenial | undefined;
     for (const selector of this.#selectors) {
       const denial = selector.denial(needs);
       if (denial === undefined) return undefined;
@@ -99,7 +99,7 @@ export class Rights {
   }
 
   /** Whether any selector allows the channel or pattern, whatever the command. */
-  hasChannel(channel: RequiredChannel): boolean {
+  hasChannel(channel: RequiredChannelAccess): boolean {
     return this.#selectors.some((selector) => selector.hasChannel(channel));
   }
 
@@ -109,8 +109,9 @@ export class Rights {
    */
   readable(database: number): KeyFilter | undefined {
     const selectors = this.#selectors.filter((selector) => selector.hasDatabase(database));
-    if (selectors.some((selector) => selector.hasEveryKey(READ))) return undefined;
-    return (bytes, start, end) => selectors.some((selector) => selector.hasKey(bytes, { start, end, access: READ }));
+    if (selectors.some((selector) => selector.hasEveryKey(KEY_READ_PERMISSION))) return undefined;
+    return (bytes, start, end) =>
+      selectors.some((selector) => selector.hasKey(bytes, { start, end, access: KEY_READ_PERMISSION }));
   }
 }
 
@@ -138,7 +139,7 @@ class SelectorRights {
     this.#channels = selector.channels.map((pattern) => new Glob(latin1Bytes(pattern)));
   }
 
-  denial(needs: RequiredPermissions): Denial | undefined {
+  denial(needs: RequiredPermissions): PermissionDenial | undefined {
     const verdict = this.#verdictOn(needs.command);
     if (verdict !== true && !verdict.some((word) => word === needs.firstArgument())) return { reason: 'command' };
     if (this.#selector.databases !== undefined) {
@@ -148,13 +149,13 @@ class SelectorRights {
     for (const key of needs.keys) if (!this.hasKey(needs.bytes, key)) return { reason: 'key', key };
     if (needs.everyKey !== 0 && !this.hasEveryKey(needs.everyKey)) return { reason: 'key', key: undefined };
     for (let index = 0; index < needs.channels.length; index += 1) {
-      const channel = needs.channels[index] as RequiredChannel;
+      const channel = needs.channels[index] as RequiredChannelAccess;
       if (!this.hasChannel(channel)) return { reason: 'channel', channel: channel.name, index };
     }
     return undefined;
   }
 
-  hasChannel({ name, isPattern }: RequiredChannel): boolean {
+  hasChannel({ name, isPattern }: RequiredChannelAccess): boolean {
     const { channels } = this.#selector;
     if (channels.includes('*')) return true;
     if (isPattern) return channels.includes(name);

@@ -7,12 +7,12 @@
 export const DEFAULT_USER = 'default';
 
 /** Bit flags for the access to a key. */
-export const READ = 1;
-export const WRITE = 2;
+export const KEY_READ_PERMISSION = 1;
+export const KEY_WRITE_PERMISSION = 2;
 
 export interface KeyPattern {
   readonly pattern: string;
-  /** `READ`, `WRITE`, or both. */
+  /** `KEY_READ_PERMISSION`, `KEY_WRITE_PERMISSION`, or both. */
   readonly access: number;
 }
 
@@ -42,7 +42,7 @@ export interface User {
 
 export const NO_RIGHTS: Selector = { keys: [], channels: [], databases: undefined, commands: ['-@all'] };
 
-export const NEW_USER: User = {
+export const NEW_USER_DEFAULTS: User = {
   isOn: false,
   isNopass: false,
   hashes: [],
@@ -51,11 +51,11 @@ export const NEW_USER: User = {
   selectors: [],
 };
 
-export const ALL_KEYS: KeyPattern = { pattern: '*', access: READ | WRITE };
+export const ALL_KEYS: KeyPattern = { pattern: '*', access: KEY_READ_PERMISSION | KEY_WRITE_PERMISSION };
 
 /** The initial state of the user `default`. */
 export const INITIAL_DEFAULT_USER: User = {
-  ...NEW_USER,
+  ...NEW_USER_DEFAULTS,
   isOn: true,
   isNopass: true,
   root: { keys: [ALL_KEYS], channels: ['*'], databases: undefined, commands: ['+@all'] },
@@ -82,13 +82,16 @@ export function userRules(user: User): string {
 
 function selectorRules(selector: Selector): string {
   const reset = selector.channels.includes('*') ? [] : ['resetchannels'];
-  const parts = [...keyRules(selector), ...reset, ...channelRules(selector), ...databaseRules(selector)];
+  const parts = [...formatKeyPatternRules(selector), ...reset, ...channelRules(selector), ...databaseRules(selector)];
   return [...parts, ...selector.commands].join(' ');
 }
 
-export function keyRules({ keys }: Selector): string[] {
-  const prefixOf = (access: number): string => (access === READ ? '%R' : '%W');
-  return keys.map(({ pattern, access }) => `${access === (READ | WRITE) ? '' : prefixOf(access)}~${pattern}`);
+export function formatKeyPatternRules({ keys }: Selector): string[] {
+  const prefixOf = (access: number): string => (access === KEY_READ_PERMISSION ? '%R' : '%W');
+  return keys.map(
+    ({ pattern, access }) =>
+      `${access === (KEY_READ_PERMISSION | KEY_WRITE_PERMISSION) ? '' : prefixOf(access)}~${pattern}`,
+  );
 }
 
 export function channelRules({ channels }: Selector): string[] {
@@ -108,10 +111,10 @@ export function databaseRules({ databases }: Selector): string[] {
 const BLANK = /[\0\t-\r ]/;
 
 /** Whether a word has a character that would split it in an ACL file. */
-export function hasSeparatorChar(word: string): boolean {
+export function hasAclFileSeparator(word: string): boolean {
   return BLANK.test(word);
 }
 
 export function isUserName(name: string): boolean {
-  return name !== '' && !hasSeparatorChar(name);
+  return name !== '' && !hasAclFileSeparator(name);
 }

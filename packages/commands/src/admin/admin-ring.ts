@@ -5,7 +5,7 @@ import type { RingApi } from '@torc/node/admin/ring-api';
 import type { Autoscaler } from '@torc/node/autoscale/autoscaler';
 import type { RingAccess } from '../ring-access.ts';
 
-export interface AdminRing extends RingAccess {
+export interface AdminRingAccess extends RingAccess {
   /** The address of a member, or `undefined` if it is unknown. */
   placeOf(node: string): MemberAddress | undefined;
   /** Set if the member was started with an autoscaling policy. */

@@ -4,10 +4,10 @@
  */
 import type { AdvertisedAddress, LocalEndpoint } from '@torc/base/address';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
-import type { Call, CommandServer } from '../call.ts';
+import type { Call, CommandServerServices } from '../call.ts';
 import type { CommandTable } from '../table/command-table.ts';
-import type { ContainerCommandRow, Row, Subcommand } from '../table/row.ts';
-import type { AdminRing } from './admin-ring.ts';
+import type { ContainerCommandRow, CommandTableRow, Subcommand } from '../table/row.ts';
+import type { AdminRingAccess } from './admin-ring.ts';
 import type { ClientAuthenticator } from './clients/client-authenticator.ts';
 import type { ClientInfo, ClientRegistry } from './clients/client-info.ts';
 import type { ClientPause } from './clients/client-pause.ts';
@@ -16,12 +16,17 @@ import type { Monitors } from './monitor/monitors.ts';
 import type { SentinelEventPublisher } from './sentinel/sentinel-event-publisher.ts';
 
 export type AdminCall = Call<AdminServer>;
-export type AdminCommandRow = Row<AdminServer>;
+export type AdminCommandRow = CommandTableRow<AdminServer>;
 export type AdminContainerCommand = ContainerCommandRow<AdminServer>;
 export type AdminSubcommand = Subcommand<AdminServer>;
 
-export interface AdminServer extends CommandServer, ServerSettings, ServerCounters, ClientConnections, ProcessInfo {
-  readonly ringHost: AdminRing | undefined;
+export interface AdminServer
+  extends CommandServerServices,
+    ServerSettings,
+    ServerCounters,
+    ClientConnections,
+    ProcessInfo {
+  readonly ringHost: AdminRingAccess | undefined;
   readonly table: CommandTable;
   readonly masterWatch: SentinelEventPublisher;
   readonly access: ClientAuthenticator;
@@ -30,7 +35,7 @@ export interface AdminServer extends CommandServer, ServerSettings, ServerCounte
   /** The encoding thresholds that CONFIG SET has changed. They have no effect. */
   readonly encodingThresholds: Map<string, number>;
   readonly monitors: Monitors;
-  readonly saves: Checkpoints;
+  readonly saves: SaveCheckpointControl;
   /** The days left until the node's certificates expire, or `undefined` if the node has no certificate. */
   certificateDays(): CertificateDaysLeft | undefined;
   /** Disk space used by the data directory. */
@@ -109,12 +114,15 @@ export interface ProcessInfo {
   cpuSeconds(): { readonly user: number; readonly system: number };
   /** The name, release and architecture of the operating system, and the word size. */
   platform(): { readonly os: string; readonly archBits: number };
-  /** Returns bytes from the operating system's generator. Unlike `CommandServer.random`, it is suitable for secrets. */
+  /**
+   * Returns bytes from the operating system's generator. Unlike `CommandServerServices.random`, it is suitable for
+   * secrets.
+   */
   secureRandomBytes(count: number): Uint8Array;
 }
 
 /** The checkpoints that SAVE and BGSAVE write into the data directory. */
-export interface Checkpoints {
+export interface SaveCheckpointControl {
   readonly isRunning: boolean;
   /** The time of the last successful save, or of the process start. */
   readonly lastMs: number;

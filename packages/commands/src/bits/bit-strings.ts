@@ -1,7 +1,7 @@
 /** Bit operations on byte strings. As in Redis, bit 0 is the most significant bit of the first byte. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { clampToSafe, type Int64, parseInt64 } from '../values/int64.ts';
+import { clampToSafeInteger, type Int64, parseInt64 } from '../values/int64.ts';
 
 /** Bit offsets must be below this limit, as in Redis. */
 const MAX_BITS: number = 2 ** 32;
@@ -15,7 +15,7 @@ export function parseBitOffsetArg(call: Call, arg: number, width = 0): number | 
   if (isField) start += 1;
   const offset = parseInt64(call.args.bytes, start, end);
   if (offset === undefined || offset < 0) return undefined;
-  const bit = clampToSafe(offset) * (isField ? width : 1);
+  const bit = clampToSafeInteger(offset) * (isField ? width : 1);
   return bit < MAX_BITS ? bit : undefined;
 }
 
@@ -67,17 +67,17 @@ export interface BitRange {
  * Converts a requested range, which may be in bytes and have negative offsets, to bit offsets within a string of
  * `bytes` bytes. Returns `undefined` if the range is empty.
  */
-export function bitRange(bytes: number, { start, end, inBits }: RequestedRange): BitRange | undefined {
+export function bitRange(bytes: number, { start, end, inBits }: BitOrByteRangeArgs): BitRange | undefined {
   const total = inBits ? bytes * 8 : bytes;
-  const from = clampToSafe(start);
-  const to = clampToSafe(end);
+  const from = clampToSafeInteger(start);
+  const to = clampToSafeInteger(end);
   const first = from < 0 ? Math.max(0, total + from) : from;
   const last = Math.min(total - 1, to < 0 ? Math.max(0, total + to) : to);
   if (first > last) return undefined;
   return inBits ? { first, last } : { first: first * 8, last: last * 8 + 7 };
 }
 
-export interface RequestedRange {
+export interface BitOrByteRangeArgs {
   readonly start: Int64;
   readonly end: Int64;
   readonly inBits: boolean;
@@ -87,7 +87,7 @@ export interface RequestedRange {
  * Parses start, end and unit from argument `from` on. A string result is an error reply. The order of the checks
  * follows Redis: BITPOS checks the unit before the end; BITCOUNT checks it last, and skips it for a reversed range.
  */
-export function parseRequestedRange(call: Call, from: number, unitFirst: boolean): RequestedRange | string {
+export function parseBitOrByteRangeArgs(call: Call, from: number, unitFirst: boolean): BitOrByteRangeArgs | string {
   const { count } = call.args;
   if (count > from + 3) return SYNTAX_ERROR;
   const start = call.int64(from);

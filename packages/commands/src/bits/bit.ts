@@ -2,11 +2,11 @@
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import { lookUpString } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import type { Row } from '../table/row.ts';
-import { zeroPaddedValue, readValueLength, rewriteValue } from '../values/rewrite.ts';
-import { parseRequestedRange, bitAt, parseBitOffsetArg, bitRange, countBits, findBit } from './bit-strings.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { zeroPaddedValue, readValueLength, replaceValueKeepingType } from '../values/rewrite.ts';
+import { parseBitOrByteRangeArgs, bitAt, parseBitOffsetArg, bitRange, countBits, findBit } from './bit-strings.ts';
 
-const getbit: Row = {
+const getbit: CommandTableRow = {
   name: 'getbit',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -21,7 +21,7 @@ const getbit: Row = {
   },
 };
 
-const setbit: Row = {
+const setbit: CommandTableRow = {
   name: 'setbit',
   hasShortReply: true,
   writes: true,
@@ -43,7 +43,7 @@ const setbit: Row = {
     if (at < before && old === on) return reply.integer(old);
     const value = zeroPaddedValue(call, Math.max(before, at + 1));
     if (old !== on) value[at] = (value[at] as number) ^ (0x80 >>> (bit % 8));
-    rewriteValue(call, value);
+    replaceValueKeepingType(call, value);
     notifyKeyspaceEvent(call, 'setbit', 1);
     reply.integer(old);
   },
@@ -51,7 +51,7 @@ const setbit: Row = {
 
 const ALL = { start: 0, end: -1, inBits: false };
 
-const bitcount: Row = {
+const bitcount: CommandTableRow = {
   name: 'bitcount',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -64,7 +64,7 @@ const bitcount: Row = {
     // If the key does not exist, reply 0 without validating the remaining arguments, as Redis does.
     if (!lookUpString(call, 1)) return reply.integer(0);
     if (args.count === 3) return reply.error(SYNTAX_ERROR);
-    const asked = args.count === 2 ? ALL : parseRequestedRange(call, 2, false);
+    const asked = args.count === 2 ? ALL : parseBitOrByteRangeArgs(call, 2, false);
     if (typeof asked === 'string') return reply.error(asked);
     const { start, end } = asked;
     if (start < 0 && end < 0 && start > end) return reply.integer(0);
@@ -73,7 +73,7 @@ const bitcount: Row = {
   },
 };
 
-const bitpos: Row = {
+const bitpos: CommandTableRow = {
   name: 'bitpos',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -87,7 +87,7 @@ const bitpos: Row = {
     if (bit === undefined) return reply.error(NOT_AN_INTEGER);
     if (bit !== 0 && bit !== 1) return reply.error('ERR The bit argument must be 1 or 0.');
     if (!lookUpString(call, 1)) return reply.integer(bit === 1 ? -1 : 0);
-    const asked = args.count === 3 ? ALL : parseRequestedRange(call, 3, true);
+    const asked = args.count === 3 ? ALL : parseBitOrByteRangeArgs(call, 3, true);
     if (typeof asked === 'string') return reply.error(asked);
     const bytes = view.valueEnd - view.valueStart;
     const range = bitRange(bytes, asked);
@@ -98,4 +98,4 @@ const bitpos: Row = {
   },
 };
 
-export const BIT_COMMANDS: readonly Row[] = [getbit, setbit, bitcount, bitpos];
+export const BIT_COMMANDS: readonly CommandTableRow[] = [getbit, setbit, bitcount, bitpos];

@@ -3,7 +3,7 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { bitAt, parseBitOffsetArg } from './bit-strings.ts';
 
 export type Overflow = 'wrap' | 'sat' | 'fail';
@@ -21,7 +21,7 @@ const BAD_TYPE = 'ERR Invalid bitfield type. Use something like i16 u8. Note tha
 const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
 
 /** Parses the operations from argument 2 on. A string result is an error reply. */
-export function* parseOperations(call: Call, readsOnly: boolean): SlicedWorkSteps<BitfieldOperation[] | string> {
+export function* parseOperations(call: Call, readsOnly: boolean): TimeSlicedSteps<BitfieldOperation[] | string> {
   const { count } = call.args;
   const steps: BitfieldOperation[] = [];
   let overflow: Overflow = 'wrap';
@@ -63,7 +63,7 @@ function parseOperation(call: Call, at: number, left: number, overflow: Overflow
 }
 
 /** Returns the value length that the steps' writes require, or 0 if they write nothing. */
-export function requiredLength(steps: readonly BitfieldOperation[]): number {
+export function byteLengthNeededForWrites(steps: readonly BitfieldOperation[]): number {
   let bytes = 0;
   for (const { kind, offset, width } of steps) {
     if (kind !== 'get') bytes = Math.max(bytes, Math.floor((offset + width - 1) / 8) + 1);
@@ -79,7 +79,7 @@ export function* applyOperations(
   reply: ReplyBuffer,
   bytes: Uint8Array,
   steps: readonly BitfieldOperation[],
-): SlicedWorkSteps<boolean> {
+): TimeSlicedSteps<boolean> {
   let isChanged = false;
   const pace = new YieldPacer();
   reply.array(steps.length);

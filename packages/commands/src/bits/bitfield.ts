@@ -1,15 +1,15 @@
 /** BITFIELD and BITFIELD_RO: read and modify integers of any bit width that are stored within a string value. */
-import { READ, WRITE } from '../acl/user.ts';
+import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from '../acl/user.ts';
 import { type CommandArgs, isKeywordArg } from '../args.ts';
 import type { Call } from '../call.ts';
 import { copyValue, countHitOrMiss, readString } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
-import { zeroPaddedValue, readValueLength, rewriteValue } from '../values/rewrite.ts';
-import { applyOperations, requiredLength, parseOperations } from './bitfield-operations.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { zeroPaddedValue, readValueLength, replaceValueKeepingType } from '../values/rewrite.ts';
+import { applyOperations, byteLengthNeededForWrites, parseOperations } from './bitfield-operations.ts';
 
-const bitfield: Row = {
+const bitfield: CommandTableRow = {
   name: 'bitfield',
   writes: true,
   flags: ['denyoom'],
@@ -24,14 +24,14 @@ const bitfield: Row = {
   syntax:
     'key [<GET encoding offset:integer | [OVERFLOW <WRAP | SAT | FAIL>] <SET encoding offset:integer value:integer | INCRBY encoding offset:integer increment:integer>> ...]',
   keyAccess: bitfieldAccess,
-  ...slicedHandler((call) => runFields(call, false)),
+  ...timeSlicedCommandHandler((call) => runFields(call, false)),
 };
 
-function* runFields(call: Call, isReadOnly: boolean): SlicedWorkSteps {
+function* runFields(call: Call, isReadOnly: boolean): TimeSlicedSteps {
   const { reply } = call;
   const steps = yield* parseOperations(call, isReadOnly);
   if (typeof steps === 'string') return reply.error(steps);
-  const length = requiredLength(steps);
+  const length = byteLengthNeededForWrites(steps);
   if (length === 0) {
     const stored = copyValue(call, 1);
     yield* applyOperations(reply, stored ?? new Uint8Array(0), steps);
@@ -42,18 +42,18 @@ function* runFields(call: Call, isReadOnly: boolean): SlicedWorkSteps {
   const value = zeroPaddedValue(call, Math.max(before, length));
   if (!(yield* applyOperations(reply, value, steps)) && length <= before) return;
   readString(call, 1);
-  rewriteValue(call, value);
+  replaceValueKeepingType(call, value);
   notifyKeyspaceEvent(call, 'setbit', 1);
 }
 
-const bitfieldRo: Row = {
+const bitfieldRo: CommandTableRow = {
   name: 'bitfield_ro',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO', 'access'] }],
   since: '6.0.0',
   summary: 'Reads integers of any width in a value.',
   syntax: 'key [{GET encoding offset:integer} ...]',
-  ...slicedHandler((call) => runFields(call, true)),
+  ...timeSlicedCommandHandler((call) => runFields(call, true)),
 };
 
 /**
@@ -62,10 +62,11 @@ const bitfieldRo: Row = {
 function bitfieldAccess(args: CommandArgs): number {
   for (let arg = 2; arg < args.count; ) {
     const words = isKeywordArg(args, arg, 'get') ? 3 : 2;
-    if ((words === 2 && !isKeywordArg(args, arg, 'overflow')) || arg + words > args.count) return READ | WRITE;
+    if ((words === 2 && !isKeywordArg(args, arg, 'overflow')) || arg + words > args.count)
+      return KEY_READ_PERMISSION | KEY_WRITE_PERMISSION;
     arg += words;
   }
-  return READ;
+  return KEY_READ_PERMISSION;
 }
 
-export const BITFIELD_COMMANDS: readonly Row[] = [bitfield, bitfieldRo];
+export const BITFIELD_COMMANDS: readonly CommandTableRow[] = [bitfield, bitfieldRo];

@@ -4,8 +4,8 @@ import type { Call } from '../call.ts';
 import { lookUpString, removeKey, writeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 
 const OPERATIONS = ['and', 'or', 'xor', 'not'] as const;
 type Operation = (typeof OPERATIONS)[number];
@@ -15,7 +15,7 @@ const STEP_BYTES: number = 64 * 1024;
 
 const NOTHING = new Uint8Array(0);
 
-export const bitop: Row = {
+export const bitop: CommandTableRow = {
   name: 'bitop',
   writes: true,
   flags: ['denyoom'],
@@ -27,7 +27,7 @@ export const bitop: Row = {
   summary: 'Combines values bit by bit into another key and returns its length.',
   complexity: 'O(N)',
   syntax: '<AND | OR | XOR | NOT> destkey:key key ...',
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { args, next, reply } = call;
     const operation = OPERATIONS.find((word) => call.isWord(1, word));
     if (operation === undefined) return reply.error(SYNTAX_ERROR);
@@ -48,7 +48,7 @@ export const bitop: Row = {
 };
 
 /** Shorter sources are padded with zeros to the length of the longest. At most two values are in memory at a time. */
-function* combineSources(call: Call, operation: Operation): SlicedWorkSteps<Uint8Array> {
+function* combineSources(call: Call, operation: Operation): TimeSlicedSteps<Uint8Array> {
   let result = copySource(call, 3);
   let { length } = result;
   if (operation === 'not') yield* combine(operation, result, result);
@@ -74,7 +74,7 @@ function copySource(call: Call, arg: number): Uint8Array {
 }
 
 /** Changes `into`, as far as both values reach. */
-function* combine(operation: Operation, into: Uint8Array, other: Uint8Array): SlicedWorkSteps {
+function* combine(operation: Operation, into: Uint8Array, other: Uint8Array): TimeSlicedSteps {
   const length = Math.min(into.length, other.length);
   for (let start = 0; start < length; start += STEP_BYTES) {
     if (start > 0) yield;

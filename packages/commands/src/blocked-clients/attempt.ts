@@ -2,12 +2,12 @@
 import { RoutedRequestWithCallback, type RequestOutcome } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
-import type { Command, CommandPreparation } from '../command.ts';
+import type { Command, AsyncPreparationResult } from '../command.ts';
 import { execute } from '../execute.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { encodeBlockingAttempt, durationUsOf } from '../routing/wire-format.ts';
+import { encodeBlockingAttempt, leaderExecutionTimeUsOf } from '../routing/wire-format.ts';
 import { appendBlockingRetryArgs } from '../routing/empty-attempt.ts';
-import { leaderReplyOrReconstructed } from '../routing/reply-from-leader-result.ts';
+import { replyFromLeaderOrRebuildIfLost } from '../routing/reply-from-leader-result.ts';
 import { recordWriteForWaitCommand } from '../routing/send.ts';
 import type { Session } from '../session.ts';
 
@@ -28,7 +28,7 @@ export function tryBlockingCommandLocally(
   call: Call,
   command: Command,
   onResult: BlockingAttemptCallback,
-  prepared?: CommandPreparation,
+  prepared?: AsyncPreparationResult,
 ): void {
   const { reply, server } = call;
   const beganMs = server.clock.monotonicMs();
@@ -49,7 +49,7 @@ function resumeLocally(
   call: Call,
   command: Command,
   onResult: BlockingAttemptCallback,
-  prepared: CommandPreparation,
+  prepared: AsyncPreparationResult,
 ): void {
   if (call.session.closing || call.ringHost !== undefined) onResult(undefined);
   else tryBlockingCommandLocally(call, command, onResult, prepared);
@@ -78,8 +78,8 @@ export function tryBlockingCommandAtLeader(
   const body = encodeBlockingAttempt(args, db, reply.protocol, origin.isWoken);
   const onEnd = (outcome: RequestOutcome): void => {
     if (writes) recordWriteForWaitCommand(session, rangeId, outcome);
-    const tookUs = outcome.outcome === 'answered' ? durationUsOf(outcome.reply) : 0;
-    onResult({ reply: leaderReplyOrReconstructed(command, { args }, outcome), waitBatch: 0, tookUs });
+    const tookUs = outcome.outcome === 'answered' ? leaderExecutionTimeUsOf(outcome.reply) : 0;
+    onResult({ reply: replyFromLeaderOrRebuildIfLost(command, { args }, outcome), waitBatch: 0, tookUs });
   };
   const head = { rangeId, body, writes, level: writes ? session.writeLevel : readLevel } as const;
   leaders.run(new RoutedRequestWithCallback(head, ring.monotonicMs() + ring.options.deadlineMs, onEnd));

@@ -9,16 +9,16 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import type { Timer } from '@torc/base/ports/clock';
-import { MAX_BLOCKING_WAIT_BYTES, type ClientWait } from '@torc/node/blocking/waits';
+import { MAX_BLOCKING_WAITS_MEMORY_BYTES, type ClientWait } from '@torc/node/blocking/waits';
 import { runInBackground } from '@torc/storage/background-errors';
 import { argsFromValues, type CommandArgs, copyArgs } from '../args.ts';
 import { awaitedKeys, type BlockingCommand, waitConditionOf } from '../blocking-specs/wait-condition.ts';
 import type { Call } from '../call.ts';
-import { encodeForwarded } from '../routing/wire-format.ts';
-import { isStillBlockedReply, blockingRetryArgsOf } from '../routing/empty-attempt.ts';
+import { encodeForwardedCommand } from '../routing/wire-format.ts';
+import { isStillBlockedReply, retryArgsOfStillBlockedReply } from '../routing/empty-attempt.ts';
 import { encodeErrorReply } from '../routing/reply-from-leader-result.ts';
 import { isError } from '../routing/reply-parsing.ts';
-import { CROSS_SLOT, routingErrorReply, SharedHashRangeFinder } from '../routing/shared-hash-range.ts';
+import { CROSS_SLOT, routingErrorReply, HashRangeOfKeysFinder } from '../routing/shared-hash-range.ts';
 import type { Session } from '../session.ts';
 import { MultiKeyReplyBuilder } from './multi-key-reply-builder.ts';
 import {
@@ -33,7 +33,7 @@ const MAX_KEYS = 1024;
 const MAX_ARGUMENT_BYTES: number = 1024 * 1024;
 
 const TOO_LARGE = `ERR a blocking command may have at most ${MAX_KEYS} keys and ${MAX_ARGUMENT_BYTES} bytes of arguments`;
-const TOO_MANY = `ERR the blocked clients of this node have used up their ${MAX_BLOCKING_WAIT_BYTES} bytes: wait for fewer keys, or on another node`;
+const TOO_MANY = `ERR the blocked clients of this node have used up their ${MAX_BLOCKING_WAITS_MEMORY_BYTES} bytes: wait for fewer keys, or on another node`;
 const STOPPED = 'UNAVAILABLE the node is stopping: the command took nothing; retry on another node, or later';
 
 const NULL_ARRAYS = { 2: asciiBytes('*-1\r\n'), 3: asciiBytes('_\r\n') };
@@ -135,7 +135,7 @@ export class BlockedCall {
       this.#begin(part);
       return tryBlockingCommandLocally(call, this.command, onResult);
     }
-    const place = new SharedHashRangeFinder(ringHost.leaders);
+    const place = new HashRangeOfKeysFinder(ringHost.leaders);
     place.addKeys(call, this.command);
     if (place.problem === CROSS_SLOT && this.command.blocking.forKey !== undefined) return this.#divide(part);
     const mayRedirect = this.#mayRedirect && !this.hasWaited && this.#parts.length === 1;
@@ -179,7 +179,7 @@ export class BlockedCall {
     if (this.#isSettled) return;
     if (result === undefined) part.isDue = true;
     else if (isStillBlockedReply(result.reply)) {
-      part.args = blockingRetryArgsOf(result.reply) ?? part.args;
+      part.args = retryArgsOfStillBlockedReply(result.reply) ?? part.args;
       if (this.hasWaited) this.#arm(part);
     } else if (isError(result.reply) || this.#parts.length === 1 || this.command.blocking.readsAllKeys !== true) {
       // Return the entries that earlier attempts have read. The client's next call will get the error.
@@ -205,7 +205,7 @@ export class BlockedCall {
     if (this.#lastReply !== undefined) return;
     // The body outlives the turn, so it must not keep a shared slab alive.
     part.wait ??= node.waits.open(
-      encodeForwarded(part.args, db, reply.protocol).slice(),
+      encodeForwardedCommand(part.args, db, reply.protocol).slice(),
       waitConditionOf(this.#call.nested(part.args, db), this.command),
       { woken: () => this.#onWoken(part), stopped: () => this.stop() },
     );

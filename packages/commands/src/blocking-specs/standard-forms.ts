@@ -1,6 +1,6 @@
 /** Declarations for the usual forms of blocking commands. */
 import type { CollectionType } from '@torc/base/record/value-type';
-import { type CommandArgs, parseInt64Arg, type ArgValues } from '../args.ts';
+import { type CommandArgs, parseInt64Arg, type CommandArgValues } from '../args.ts';
 import type { BlockingSpec } from '../command.ts';
 import { parseTimeoutArg } from './timeout.ts';
 
@@ -27,7 +27,7 @@ export function numKeysBlockingSpec(type: CollectionType): BlockingSpec {
   return {
     type,
     timeoutMs: (args) => parseTimeoutArg(args, 1),
-    forKey(args, arg): ArgValues {
+    forKey(args, arg): CommandArgValues {
       const options = sliceArgs(args, 3 + Number(parseInt64Arg(args, 2)));
       return [...sliceArgs(args, 0, 2), '1', ...sliceArgs(args, arg, arg + 1), ...options];
     },
@@ -35,6 +35,6 @@ export function numKeysBlockingSpec(type: CollectionType): BlockingSpec {
 }
 
 /** Describes `NAME source destination ... timeout`. */
-export function sourceKeyBlockingSpec(type: CollectionType): BlockingSpec {
+export function blockingSpecOnSourceKey(type: CollectionType): BlockingSpec {
   return { type, timeoutMs: (args) => parseTimeoutArg(args, args.count - 1), keys: () => [1] };
 }

@@ -10,7 +10,7 @@ export interface BlockingCommand extends Command {
   readonly blocking: BlockingSpec;
 }
 
-export function isBlocking(command: Command): command is BlockingCommand {
+export function isBlockingCommand(command: Command): command is BlockingCommand {
   return command.blocking !== undefined;
 }
 
@@ -20,7 +20,7 @@ export function awaitedKeys(command: BlockingCommand, args: CommandArgs): readon
 }
 
 /** Returns the timeout in ms, or 0 for none. Returns `undefined` if the call runs as an ordinary command. */
-export function timeoutOf(command: BlockingCommand, args: CommandArgs): number | undefined {
+export function blockingTimeoutMsOf(command: BlockingCommand, args: CommandArgs): number | undefined {
   try {
     return awaitedKeys(command, args).length === 0 ? undefined : command.blocking.timeoutMs(args);
   } catch (error) {

@@ -1,13 +1,13 @@
 /** The arguments and the reply that HSCAN, SSCAN and ZSCAN share. */
 import { Glob } from '@torc/base/glob';
-import type { FieldMap } from '@torc/collections/field-map';
+import type { FieldValueMap } from '@torc/collections/field-value-map';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import { parseCursorArg, DEFAULT_COUNT, MAX_COUNT } from '../keys/scan.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
-import { clampToSafe } from '../values/int64.ts';
-import { prependHeader } from './prepend-header.ts';
+import { parseCursorArg, DEFAULT_KEYS_PER_SCAN_PAGE, MAX_KEYS_PER_SCAN_PAGE } from '../keys/scan.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
+import { clampToSafeInteger } from '../values/int64.ts';
+import { prependReplyHeader } from './prepend-reply-header.ts';
 import { ENTRIES_PER_YIELD } from './unexpired-entries.ts';
 
 export const SCAN_SYNTAX = 'key cursor:integer [MATCH pattern:pattern] [COUNT count:integer]';
@@ -16,7 +16,12 @@ export const SCAN_SYNTAX = 'key cursor:integer [MATCH pattern:pattern] [COUNT co
  * Redis returns a collection in one page while it is in a compact encoding, and programs rely on that. These are its
  * default limits for those encodings.
  */
-export const COMPACT_LIMITS = { elements: 128, hashFields: 512, integers: 512, elementBytes: 64 } as const;
+export const REDIS_COMPACT_ENCODING_LIMITS = {
+  elements: 128,
+  hashFields: 512,
+  integers: 512,
+  elementBytes: 64,
+} as const;
 
 /** A scan that goes beyond COUNT checks after this many entries whether the collection is still compact. */
 const COMPACT_STEP = 16;
@@ -27,7 +32,7 @@ export class ElementScan {
   hasValues = true;
   readonly #call: Call;
   readonly #cursor: number;
-  #count = DEFAULT_COUNT;
+  #count = DEFAULT_KEYS_PER_SCAN_PAGE;
   #glob: Glob | undefined;
 
   constructor(call: Call) {
@@ -47,11 +52,11 @@ export class ElementScan {
    * true for every entry.
    */
   *replyPage(
-    map: Pick<FieldMap, 'scan' | 'field'>,
+    map: Pick<FieldValueMap, 'scan' | 'field'>,
     write: () => number,
     isCompact: () => boolean,
     acceptsNoValues = false,
-  ): SlicedWorkSteps {
+  ): TimeSlicedSteps {
     this.#parseOptions(acceptsNoValues);
     const glob = this.#glob;
     let length = 0;
@@ -68,7 +73,7 @@ export class ElementScan {
     }
     while (next !== 0 && goesOn) next = map.scan(next, COMPACT_STEP, visit);
     const { reply } = this.#call;
-    prependHeader(this.#call, () => {
+    prependReplyHeader(this.#call, () => {
       reply.array(2);
       reply.text(String(next));
       reply.array(length);
@@ -84,7 +89,7 @@ export class ElementScan {
         const count = call.int64(at);
         if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
         if (count < 1) throw new CommandAborted(SYNTAX_ERROR);
-        this.#count = Math.min(MAX_COUNT, clampToSafe(count));
+        this.#count = Math.min(MAX_KEYS_PER_SCAN_PAGE, clampToSafeInteger(count));
       } else if (hasOperand && call.isWord(at, 'match')) {
         at += 1;
         const glob = new Glob(call.copy(at));

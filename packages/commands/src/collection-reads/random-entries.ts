@@ -3,15 +3,15 @@ import { MAX_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { type Int64, INT64_MAX, INT64_MIN } from '../values/int64.ts';
-import type { RankedEntries, UnexpiredEntries } from './unexpired-entries.ts';
+import type { RankIndexedEntries, UnexpiredEntries } from './unexpired-entries.ts';
 
 /** The size of an empty bulk string. */
 const MIN_VALUE_BYTES = 6;
 
 /** Throws `ReplyTooLong` if `count` values cannot fit into a reply, however short they are. */
-export function requireReplyFits(count: number): void {
+export function requireCountWithinReplyLimit(count: number): void {
   if (count * MIN_VALUE_BYTES > MAX_REPLY_BYTES) throw new ReplyTooLong();
 }
 
@@ -28,14 +28,14 @@ export function parseRandomCountArg(call: Call, arg: number): Int64 {
  */
 export function* replyRandomEntries(
   call: Call,
-  entries: UnexpiredEntries<RankedEntries>,
+  entries: UnexpiredEntries<RankIndexedEntries>,
   count: number,
   width: number,
   write: () => void,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   const picks = count < 0 ? -count : Math.min(count, entries.count);
   if (entries.count === 0) return call.reply.array(0);
-  requireReplyFits(picks * width);
+  requireCountWithinReplyLimit(picks * width);
   call.reply.array(picks * width);
   const random = () => call.server.random();
   yield* count < 0 ? entries.pickRepeated(random, picks, write) : entries.pickDistinct(random, picks, write);
@@ -44,9 +44,9 @@ export function* replyRandomEntries(
 /** Replies with one entry, or with a null if there is none. */
 export function* replyRandomEntry(
   call: Call,
-  entries: UnexpiredEntries<RankedEntries>,
+  entries: UnexpiredEntries<RankIndexedEntries>,
   write: () => void,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   if (entries.count === 0) return call.reply.null();
   yield* entries.pickRepeated(() => call.server.random(), 1, write);
 }

@@ -1,13 +1,13 @@
 /** Walks and samples the entries of a collection, without the expired fields that a hash may still store. */
-import type { FieldMap } from '@torc/collections/field-map';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { FieldValueMap } from '@torc/collections/field-value-map';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
 /** The number of entries that a sliced command handles between two yields. */
 export const ENTRIES_PER_YIELD = 64;
 
-export type RankedEntries = Pick<FieldMap, 'cursor' | 'count'>;
+export type RankIndexedEntries = Pick<FieldValueMap, 'cursor' | 'count'>;
 
-export class UnexpiredEntries<Entries extends RankedEntries = FieldMap> {
+export class UnexpiredEntries<Entries extends RankIndexedEntries = FieldValueMap> {
   readonly map: Entries;
   readonly count: number;
   readonly #isHidden: (() => boolean) | undefined;
@@ -26,7 +26,7 @@ export class UnexpiredEntries<Entries extends RankedEntries = FieldMap> {
   }
 
   /** Calls `visit` with the map's cursor at each entry. */
-  *each(visit: () => void): SlicedWorkSteps {
+  *each(visit: () => void): TimeSlicedSteps {
     const { cursor } = this.map;
     for (let isAtEntry = cursor.seekRank(0); isAtEntry; isAtEntry = cursor.next()) {
       if (this.isVisible()) visit();
@@ -35,7 +35,7 @@ export class UnexpiredEntries<Entries extends RankedEntries = FieldMap> {
   }
 
   /** Visits `count` entries that are picked uniformly and independently. There must be a visible entry. */
-  *pickRepeated(random: () => number, count: number, visit: () => void): SlicedWorkSteps {
+  *pickRepeated(random: () => number, count: number, visit: () => void): TimeSlicedSteps {
     const { cursor } = this.map;
     if (this.#isHidden === undefined || count < this.count) return yield* this.#draw(random, count, visit);
     // With this many picks, one walk is cheaper than the draws that would hit hidden entries.
@@ -50,7 +50,7 @@ export class UnexpiredEntries<Entries extends RankedEntries = FieldMap> {
   }
 
   /** Visits a uniformly chosen subset of `count` entries, in the map's order. `count` is at most `this.count`. */
-  *pickDistinct(random: () => number, count: number, visit: () => void): SlicedWorkSteps {
+  *pickDistinct(random: () => number, count: number, visit: () => void): TimeSlicedSteps {
     if (2 * count > this.count) return yield* this.#select(random, count, visit);
     const { cursor } = this.map;
     const ranks = new Uint32Array(count);
@@ -66,7 +66,7 @@ export class UnexpiredEntries<Entries extends RankedEntries = FieldMap> {
     }
   }
 
-  *#draw(random: () => number, count: number, visit: () => void): SlicedWorkSteps {
+  *#draw(random: () => number, count: number, visit: () => void): TimeSlicedSteps {
     const { map } = this;
     for (let left = count; left > 0; ) {
       map.cursor.seekRank(Math.floor(random() * map.count));
@@ -79,7 +79,7 @@ export class UnexpiredEntries<Entries extends RankedEntries = FieldMap> {
   }
 
   /** Selection sampling: takes each entry with the probability (entries still wanted) / (entries left). */
-  #select(random: () => number, count: number, visit: () => void): SlicedWorkSteps {
+  #select(random: () => number, count: number, visit: () => void): TimeSlicedSteps {
     let wanted = count;
     let unseen = this.count;
     return this.each(() => {

@@ -4,9 +4,9 @@ import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { RING_ONLY_ERROR } from '../errors.ts';
 import { parseConsistencyLevelArg } from '../routing/levels.ts';
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 
-const torcLevel: Row = {
+const torcLevel: CommandTableRow = {
   name: 'torc.level',
   needsConnection: true,
   flags: ['fast'],
@@ -47,7 +47,7 @@ function setLevels(call: Call): string | undefined {
 /**
  * READONLY lets a node serve the connection's reads from its own replica, even if it is only a follower for the key.
  */
-const readonly: Row = {
+const readonly: CommandTableRow = {
   name: 'readonly',
   needsConnection: true,
   flags: ['loading', 'stale', 'fast'],
@@ -61,7 +61,7 @@ const readonly: Row = {
   },
 };
 
-const readwrite: Row = {
+const readwrite: CommandTableRow = {
   ...readonly,
   name: 'readwrite',
   summary: 'Cancels READONLY.',
@@ -72,7 +72,7 @@ const readwrite: Row = {
 };
 
 /** Clients send ASKING after an ASK redirection. */
-const asking: Row = {
+const asking: CommandTableRow = {
   name: 'asking',
   flags: ['fast'],
   group: 'cluster',
@@ -82,4 +82,4 @@ const asking: Row = {
   run: ({ reply }) => reply.ok(),
 };
 
-export const CONSISTENCY_LEVEL_COMMANDS: readonly Row[] = [torcLevel, readonly, readwrite, asking];
+export const CONSISTENCY_LEVEL_COMMANDS: readonly CommandTableRow[] = [torcLevel, readonly, readwrite, asking];

@@ -1,9 +1,9 @@
 /** PING, ECHO, SELECT and QUIT: the basic commands of a connection. */
 import { parseNumberArgs } from '../args.ts';
 import { wrongArity } from '../errors.ts';
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 
-const ping: Row = {
+const ping: CommandTableRow = {
   name: 'ping',
   flags: ['fast'],
   tips: ['request_policy:all_shards', 'response_policy:all_succeeded'],
@@ -20,7 +20,7 @@ const ping: Row = {
   },
 };
 
-const echo: Row = {
+const echo: CommandTableRow = {
   name: 'echo',
   flags: ['loading', 'stale', 'fast'],
   since: '1.0.0',
@@ -32,7 +32,7 @@ const echo: Row = {
   },
 };
 
-const select: Row = {
+const select: CommandTableRow = {
   name: 'select',
   needsConnection: true,
   flags: ['loading', 'stale', 'fast'],
@@ -49,7 +49,7 @@ const select: Row = {
   },
 };
 
-const quit: Row = {
+const quit: CommandTableRow = {
   name: 'quit',
   needsConnection: true,
   arity: -1,
@@ -64,4 +64,4 @@ const quit: Row = {
   },
 };
 
-export const PING_COMMANDS: readonly Row[] = [ping, echo, select, quit];
+export const PING_COMMANDS: readonly CommandTableRow[] = [ping, echo, select, quit];

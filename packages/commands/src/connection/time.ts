@@ -1,7 +1,7 @@
 /** TIME: returns the time of the clock that is used for key expiry. Unlike that clock, it advances during a script. */
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 
-export const time: Row = {
+export const time: CommandTableRow = {
   name: 'time',
   flags: ['loading', 'stale', 'fast'],
   tips: ['nondeterministic_output'],

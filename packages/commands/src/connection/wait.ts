@@ -2,8 +2,8 @@
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { RingAccess } from '../ring-access.ts';
-import type { Row } from '../table/row.ts';
-import { clampToSafe } from '../values/int64.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { clampToSafeInteger } from '../values/int64.ts';
 
 /**
  * The maximum timeout. It also applies to a timeout of 0 (forever), because a blocked connection does not detect that
@@ -16,7 +16,7 @@ interface Request {
   readonly timeoutMs: number;
 }
 
-export const wait: Row = {
+export const wait: CommandTableRow = {
   name: 'wait',
   flags: ['noscript'],
   group: 'generic',
@@ -66,7 +66,10 @@ function parse(call: Call): Request | string {
   if (followers === undefined) return NOT_AN_INTEGER;
   if (timeoutMs === undefined) return 'ERR timeout is not an integer or out of range';
   if (timeoutMs < 0) return 'ERR timeout is negative';
-  return { followers: clampToSafe(followers), timeoutMs: Math.min(clampToSafe(timeoutMs) || MAX_WAIT_MS, MAX_WAIT_MS) };
+  return {
+    followers: clampToSafeInteger(followers),
+    timeoutMs: Math.min(clampToSafeInteger(timeoutMs) || MAX_WAIT_MS, MAX_WAIT_MS),
+  };
 }
 
 /**

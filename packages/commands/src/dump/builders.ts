@@ -4,15 +4,15 @@
  */
 import type { Collection } from '@torc/collections/collection';
 import { ByteSpan } from '@torc/collections/pages/span';
-import type { CollectionTemplate } from '@torc/collections/template';
+import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import { Hash, EMPTY_HASH_TEMPLATE } from '@torc/collections/types/hash';
 import { EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
-import { MemberSet, EMPTY_SET_TEMPLATE } from '@torc/collections/types/set';
+import { SetCollection, EMPTY_SET_TEMPLATE } from '@torc/collections/types/set';
 import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/sorted-set';
 import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
 import { encodeEntry, encodedEntryBytes } from '@torc/collections/types/stream-entry';
 import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
-import { longOf, StreamId } from '@torc/collections/types/stream-id';
+import { integer64Of, StreamId } from '@torc/collections/types/stream-id';
 import type { CollectionType, CollectionItemsEvent, EntryId } from '@torc/rdb/events';
 import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -21,25 +21,26 @@ import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import { CommandAborted } from '../errors.ts';
 import { MAX_EXPIRY_MS } from '../hashes/field-options.ts';
 import { updateKeyExpiryFromFields } from '../hashes/hash-access.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
 export const BAD_FORMAT_ERROR = 'ERR Bad data format';
 
 export interface CollectionBuilder {
-  add(event: CollectionItemsEvent): SlicedWorkSteps;
+  add(event: CollectionItemsEvent): TimeSlicedSteps;
   /** Returns whether the key was written. */
   finish(): boolean;
 }
 
 export function newCollectionBuilder(call: Call, type: CollectionType, expiresAtMs: number): CollectionBuilder {
-  const create = (template: CollectionTemplate): Collection => newCollection(call, 1, { ...template, expiresAtMs });
+  const create = (template: EmptyCollectionTemplate): Collection =>
+    newCollection(call, 1, { ...template, expiresAtMs });
   switch (type) {
     case 'list': {
       const list = create(EMPTY_LIST_TEMPLATE);
       return elementBuilder(list, (element) => pushElement(list, 'right', checked(call, element)));
     }
     case 'set': {
-      const set = new MemberSet(create(EMPTY_SET_TEMPLATE));
+      const set = new SetCollection(create(EMPTY_SET_TEMPLATE));
       return elementBuilder(set.collection, (member) => requireValid(set.add(checked(call, member))));
     }
     case 'zset':
@@ -102,7 +103,7 @@ class StreamBuilder implements CollectionBuilder {
     this.#stream = stream;
   }
 
-  *add(event: CollectionItemsEvent): SlicedWorkSteps {
+  *add(event: CollectionItemsEvent): TimeSlicedSteps {
     const call = this.#call;
     const stream = this.#stream;
     // The reader emits a group before its consumers, and a consumer before its pending entries.
@@ -114,14 +115,14 @@ class StreamBuilder implements CollectionBuilder {
         stream.append(idOf(id), encodeEntry(joined, 0, encodedEntryBytes(joined, 0)));
       });
     } else if (event.kind === 'stream-state') {
-      stream.setLast(idOf(event.lastId), longOf(BigInt.asUintN(63, event.entriesAdded)));
+      stream.setLast(idOf(event.lastId), integer64Of(BigInt.asUintN(63, event.entriesAdded)));
       stream.setMaxDeleted(idOf(event.maxDeletedId));
     } else if (event.kind === 'group') {
       const name = checked(call, event.name);
       requireValid(StreamGroup.find(stream, name) === undefined);
       this.#group = StreamGroup.create(stream, name);
       this.#group.lastDeliveredId = idOf(event.lastDeliveredId);
-      if (event.entriesRead !== undefined) this.#group.entriesRead = longOf(BigInt.asUintN(63, event.entriesRead));
+      if (event.entriesRead !== undefined) this.#group.entriesRead = integer64Of(BigInt.asUintN(63, event.entriesRead));
       this.#group.save();
     } else if (event.kind === 'consumer') {
       const name = checked(call, event.name);
@@ -129,7 +130,12 @@ class StreamBuilder implements CollectionBuilder {
     } else if (event.kind === 'pending') {
       const owner = (this.#consumer as Consumer).number;
       yield* each(event.entries, ({ id, deliveredAtMs, deliveries }) => {
-        group.setPending({ id: idOf(id), owner, deliveredAtMs, deliveries: longOf(BigInt.asUintN(63, deliveries)) });
+        group.setPending({
+          id: idOf(id),
+          owner,
+          deliveredAtMs,
+          deliveries: integer64Of(BigInt.asUintN(63, deliveries)),
+        });
       });
     }
     yield;
@@ -140,7 +146,7 @@ class StreamBuilder implements CollectionBuilder {
   }
 }
 
-function* each<Item>(items: readonly Item[], add: (item: Item) => void): SlicedWorkSteps {
+function* each<Item>(items: readonly Item[], add: (item: Item) => void): TimeSlicedSteps {
   for (const [index, item] of items.entries()) {
     add(item);
     if (index % ENTRIES_PER_YIELD === ENTRIES_PER_YIELD - 1 || index === items.length - 1) yield;
@@ -159,5 +165,5 @@ function requireValid(condition: boolean): true {
 }
 
 function idOf({ ms, sequence }: EntryId): StreamId {
-  return new StreamId(longOf(ms), longOf(sequence));
+  return new StreamId(integer64Of(ms), integer64Of(sequence));
 }

@@ -3,20 +3,20 @@ import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { HASH } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { Hash } from '@torc/collections/types/hash';
-import { appendDumpTrailer, TRAILER_BYTES } from '@torc/rdb/payload';
+import { appendDumpTrailer, DUMP_TRAILER_BYTES } from '@torc/rdb/payload';
 import { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { argText, hasKeywordArg, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { openAnyCollection } from '../collection-access.ts';
+import { openCollectionOfAnyType } from '../collection-access.ts';
 import { hashFromCollection } from '../hashes/hash-access.ts';
 import { countHitOrMiss } from '../key-access.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
 import { localVersionsOfKey } from '../version-vectors/records.ts';
-import { writeSectionItems } from './sections.ts';
-import { ENTRIES_PER_NODE } from './stream-sections.ts';
-import { collectionSections, type DumpOptions, stringSections } from './value-sections.ts';
+import { writeRdbUpToSizeLimit } from './sections.ts';
+import { STREAM_ENTRIES_PER_RDB_NODE } from './stream-sections.ts';
+import { collectionToRdbSections, type DumpOptions, stringToRdbSections } from './value-sections.ts';
 
 /** The limit of one argument, so that RESTORE accepts every payload. */
 const MAX_PAYLOAD_BYTES: number = 17 * 1024 * 1024;
@@ -27,7 +27,7 @@ const PART_BYTES: number = 256 * 1024;
 /** 0, or the number of the next item and the version of the value. */
 const CURSOR = /^(?:0|([1-9]\d{0,14})-(.+))$/;
 
-const dump: Row = {
+const dump: CommandTableRow = {
   name: 'dump',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -38,41 +38,49 @@ const dump: Row = {
   syntax: 'key',
   opensCollections: true,
   needsFeature: FEATURE_COLLECTIONS,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { reply, view } = call;
-    const options = { nowMs: call.node.wallMs(), keepsFieldExpiries: true, entriesPerNode: ENTRIES_PER_NODE };
-    const collection = openAnyCollection(call, 1);
+    const options = {
+      nowMs: call.node.wallMs(),
+      keepsFieldExpiries: true,
+      entriesPerNode: STREAM_ENTRIES_PER_RDB_NODE,
+    };
+    const collection = openCollectionOfAnyType(call, 1);
     const { live } = view;
     countHitOrMiss(call, 1, live);
     if (!live) return reply.null();
     // The payload omits all expired fields, and counting them reports that.
     if (collection !== undefined && view.type === HASH) hashFromCollection(call, 1, collection, options.nowMs).count();
     const out = new RdbOutput();
-    const next = yield* serialize(call, collection, options, out, 0, MAX_PAYLOAD_BYTES - TRAILER_BYTES);
+    const next = yield* serialize(call, collection, options, out, 0, MAX_PAYLOAD_BYTES - DUMP_TRAILER_BYTES);
     if (next !== undefined) return reply.error(`ERR the payload exceeds ${MAX_PAYLOAD_BYTES} bytes: use torc export`);
     const payload = appendDumpTrailer(out);
     reply.bulk(payload, 0, payload.length);
   }),
 };
 
-const torcDump: Row = {
+const torcDump: CommandTableRow = {
   ...dump,
   name: 'torc.dump',
   since: '0.2.0',
   summary:
     'Returns a part of the DUMP payload without its trailer, for `torc export`: the next cursor, the bytes, the expiry time, the number of siblings, and the number of fields that expire. The first and last cursor is 0. The reply is nil if the key is missing, or has changed since the first part.',
   syntax: 'key cursor [FIELDEXPIRIES] [SMALLNODES]',
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { args, db, node, reply, view } = call;
     const cursor = CURSOR.exec(argText(args, 2));
     if (cursor === null) return reply.error('ERR invalid cursor');
     const keepsFieldExpiries = hasKeywordArg(args, 3, 'fieldexpiries');
     const hasSmallNodes = hasKeywordArg(args, 3, 'smallnodes');
     if (args.count !== 3 + Number(keepsFieldExpiries) + Number(hasSmallNodes)) return reply.error(SYNTAX_ERROR);
-    const options = { nowMs: node.wallMs(), keepsFieldExpiries, entriesPerNode: hasSmallNodes ? 1 : ENTRIES_PER_NODE };
+    const options = {
+      nowMs: node.wallMs(),
+      keepsFieldExpiries,
+      entriesPerNode: hasSmallNodes ? 1 : STREAM_ENTRIES_PER_RDB_NODE,
+    };
 
     const siblings = node.live(db, localVersionsOfKey(call));
-    const collection = openAnyCollection(call, 1);
+    const collection = openCollectionOfAnyType(call, 1);
     if (!view.live) return reply.null();
     const expiresAtMs = keyExpiryOf(view);
     const hash = collection !== undefined && view.type === HASH ? new Hash(collection, options.nowMs) : undefined;
@@ -91,7 +99,9 @@ const torcDump: Row = {
   }),
 };
 
-/** Serializes the value that was just read into `call.view`. For the last two parameters, see `writeSectionItems`. */
+/**
+ * Serializes the value that was just read into `call.view`. For the last two parameters, see `writeRdbUpToSizeLimit`.
+ */
 function* serialize(
   { view }: Call,
   collection: Collection | undefined,
@@ -99,13 +109,13 @@ function* serialize(
   out: RdbOutput,
   first: number,
   sizeBytes: number,
-): SlicedWorkSteps<number | undefined> {
+): TimeSlicedSteps<number | undefined> {
   if (collection !== undefined) {
-    return yield* writeSectionItems(collectionSections(collection, view.type, options), out, first, sizeBytes);
+    return yield* writeRdbUpToSizeLimit(collectionToRdbSections(collection, view.type, options), out, first, sizeBytes);
   }
   // The string is not copied, and would be invalid after a yield.
-  const steps = writeSectionItems(
-    stringSections(view.bytes.subarray(view.valueStart, view.valueEnd)),
+  const steps = writeRdbUpToSizeLimit(
+    stringToRdbSections(view.bytes.subarray(view.valueStart, view.valueEnd)),
     out,
     first,
     sizeBytes,
@@ -116,4 +126,4 @@ function* serialize(
   }
 }
 
-export const DUMP_COMMANDS: readonly Row[] = [dump, torcDump];
+export const DUMP_COMMANDS: readonly CommandTableRow[] = [dump, torcDump];

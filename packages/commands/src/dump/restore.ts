@@ -11,15 +11,15 @@ import { argBytes } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
 import { readKey, removeKey, writeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import { OK_REPLY, type Row } from '../table/row.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import { OK_REPLY, type CommandTableRow } from '../table/row.ts';
 import { invalidExpiryError, expiryTimeMsOf } from '../values/expiry.ts';
 import { BAD_FORMAT_ERROR, type CollectionBuilder, newCollectionBuilder } from './builders.ts';
 
 /** The input that is parsed between two yields. Compression can make it stand for 88 times as much. */
 const STEP_BYTES = 16 * 1024;
 
-export const restore: Row = {
+export const restore: CommandTableRow = {
   name: 'restore',
   writes: true,
   flags: ['denyoom'],
@@ -32,7 +32,7 @@ export const restore: Row = {
   opensCollections: true,
   needsFeature: FEATURE_COLLECTIONS,
   replyIfChanged: OK_REPLY,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { args, reply } = call;
     const options = parse(call);
     if (typeof options === 'string') return reply.error(options);
@@ -84,7 +84,7 @@ function* store(
   events: Iterable<KeyEvent | undefined>,
   expiresAtMs: number,
   existed: boolean,
-): SlicedWorkSteps<boolean> {
+): TimeSlicedSteps<boolean> {
   let builder: CollectionBuilder | undefined;
   for (const event of events) {
     if (event === undefined) yield;

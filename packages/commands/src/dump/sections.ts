@@ -5,27 +5,27 @@
 import type { Cursor } from '@torc/collections/tree/cursor';
 import type { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
-export interface DumpSection {
+export interface RdbValueSection {
   readonly count: number;
   /** Returns a function that writes the item `first`, and the following item at each further call. */
   from(first: number): (out: RdbOutput) => void;
 }
 
-export type DumpSections = Generator<DumpSection, void, void>;
+export type RdbValueSections = Generator<RdbValueSection, void, void>;
 
-export function singleItemSection(write: (out: RdbOutput) => void): DumpSection {
+export function rdbSectionOfOneWrite(write: (out: RdbOutput) => void): RdbValueSection {
   return { count: 1, from: () => write };
 }
 
 /** A section with an item for each of `count` consecutive ranks. `write` is called with the cursor at the item. */
-export function elementRangeSection(
+export function rdbSectionOfElements(
   cursor: Cursor,
   firstRank: number,
   count: number,
   write: (out: RdbOutput) => void,
-): DumpSection {
+): RdbValueSection {
   return {
     count,
     from(first) {
@@ -50,12 +50,12 @@ const STEP_BYTES: number = 64 * 1024;
  * If `first` is 0, the item that exceeds the size is taken back. An export reads the first parts of many keys at once,
  * so their size must not depend on that of an element. Item 0 is a header, which always fits.
  */
-export function* writeSectionItems(
-  sections: Iterable<DumpSection>,
+export function* writeRdbUpToSizeLimit(
+  sections: Iterable<RdbValueSection>,
   out: RdbOutput,
   first: number,
   sizeBytes: number,
-): SlicedWorkSteps<number | undefined> {
+): TimeSlicedSteps<number | undefined> {
   let sectionStart = 0;
   let steps = 0;
   for (const section of sections) {

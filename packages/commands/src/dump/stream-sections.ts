@@ -5,23 +5,23 @@ import { EntryReader } from '@torc/collections/types/stream-entry';
 import { StreamGroup } from '@torc/collections/types/stream-group';
 import type { StreamId } from '@torc/collections/types/stream-id';
 import type { StreamEntry } from '@torc/rdb/events';
-import { RDB_VALUE_TYPE, UNKNOWN_ENTRIES_READ } from '@torc/rdb/format';
+import { RDB_VALUE_TYPE, GROUP_ENTRIES_READ_UNKNOWN } from '@torc/rdb/format';
 import type { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { writeStreamNode } from '@torc/rdb/write/stream-node-writer';
 import { CommandAborted } from '../errors.ts';
-import { elementRangeSection, type DumpSections, singleItemSection } from './sections.ts';
+import { rdbSectionOfElements, type RdbValueSections, rdbSectionOfOneWrite } from './sections.ts';
 
 /** The number of nodes precedes them, so every node has the same number of entries, whatever their size. */
-export const ENTRIES_PER_NODE = 16;
+export const STREAM_ENTRIES_PER_RDB_NODE = 16;
 
 /** A single entry is always smaller. */
 const MAX_NODE_BYTES: number = 18 * 1024 * 1024;
 
-export function* streamSections(stream: Stream, entriesPerNode: number): DumpSections {
+export function* streamToRdbSections(stream: Stream, entriesPerNode: number): RdbValueSections {
   const { length } = stream;
   const nodeCount = Math.ceil(length / entriesPerNode);
   const groupCount = StreamGroup.count(stream);
-  yield singleItemSection((out) => {
+  yield rdbSectionOfOneWrite((out) => {
     out.u8(RDB_VALUE_TYPE.stream2);
     out.length(nodeCount);
   });
@@ -35,7 +35,7 @@ export function* streamSections(stream: Stream, entriesPerNode: number): DumpSec
       };
     },
   };
-  yield singleItemSection((out) => {
+  yield rdbSectionOfOneWrite((out) => {
     out.length(length);
     for (const id of [stream.lastId, stream.firstId, stream.maxDeletedId]) writeIdAsLengths(out, id);
     out.length(stream.entriesAdded);
@@ -69,32 +69,32 @@ function entryAt(cursor: Cursor): StreamEntry {
   return { id: { ms: BigInt(ms), sequence: BigInt(sequence) }, strings };
 }
 
-function* groupSections(group: StreamGroup): DumpSections {
+function* groupSections(group: StreamGroup): RdbValueSections {
   const pending = group.pendingRanks();
   const consumers = group.consumers();
   const cursor = group.cursorAt(pending.first);
-  yield singleItemSection((out) => {
+  yield rdbSectionOfOneWrite((out) => {
     out.string(group.name.view());
     writeIdAsLengths(out, group.lastDeliveredId);
-    out.length(group.entriesRead ?? UNKNOWN_ENTRIES_READ);
+    out.length(group.entriesRead ?? GROUP_ENTRIES_READ_UNKNOWN);
     out.length(pending.count);
   });
-  yield elementRangeSection(cursor, pending.first, pending.count, (out) => {
+  yield rdbSectionOfElements(cursor, pending.first, pending.count, (out) => {
     const { id, deliveredAtMs, deliveries } = group.pendingAt(cursor);
     writeIdAsBytes(out, id);
     out.timeMs(deliveredAtMs);
     out.length(deliveries);
   });
-  yield singleItemSection((out) => out.length(consumers.count));
+  yield rdbSectionOfOneWrite((out) => out.length(consumers.count));
   for (let index = 0; index < consumers.count; index += 1) {
     const consumer = group.consumerAt(consumers.first + index);
     const owned = group.pendingRanks(consumer);
-    yield singleItemSection((out) => {
+    yield rdbSectionOfOneWrite((out) => {
       out.string(consumer.name.view());
       out.timeMs(consumer.seenAtMs);
       out.length(owned.count);
     });
-    yield elementRangeSection(cursor, owned.first, owned.count, (out) => writeIdAsBytes(out, entryIdAt(cursor)));
+    yield rdbSectionOfElements(cursor, owned.first, owned.count, (out) => writeIdAsBytes(out, entryIdAt(cursor)));
   }
 }
 

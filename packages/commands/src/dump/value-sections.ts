@@ -3,12 +3,12 @@ import { HASH, LIST, SET, SORTED_SET } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { earliestFieldExpiry, Hash } from '@torc/collections/types/hash';
 import { ELEMENTS_TREE_INDEX } from '@torc/collections/types/list';
-import { MemberSet } from '@torc/collections/types/set';
+import { SetCollection } from '@torc/collections/types/set';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import { Stream } from '@torc/collections/types/stream';
 import { RDB_VALUE_TYPE } from '@torc/rdb/format';
-import { elementRangeSection, type DumpSection, type DumpSections, singleItemSection } from './sections.ts';
-import { streamSections } from './stream-sections.ts';
+import { rdbSectionOfElements, type RdbValueSection, type RdbValueSections, rdbSectionOfOneWrite } from './sections.ts';
+import { streamToRdbSections } from './stream-sections.ts';
 
 export interface DumpOptions {
   readonly nowMs: number;
@@ -19,7 +19,7 @@ export interface DumpOptions {
 
 const STRING_ITEM_BYTES: number = 64 * 1024;
 
-export function* stringSections(value: Uint8Array): DumpSections {
+export function* stringToRdbSections(value: Uint8Array): RdbValueSections {
   yield header(RDB_VALUE_TYPE.string, value.length);
   yield {
     count: Math.ceil(value.length / STRING_ITEM_BYTES),
@@ -30,45 +30,45 @@ export function* stringSections(value: Uint8Array): DumpSections {
   };
 }
 
-export function collectionSections(collection: Collection, type: number, options: DumpOptions): DumpSections {
+export function collectionToRdbSections(collection: Collection, type: number, options: DumpOptions): RdbValueSections {
   if (type === LIST) return listSections(collection);
-  if (type === SET) return setSections(new MemberSet(collection));
+  if (type === SET) return setSections(new SetCollection(collection));
   if (type === SORTED_SET) return sortedSetSections(new SortedSet(collection));
   if (type === HASH) return hashSections(new Hash(collection, options.nowMs), options.keepsFieldExpiries);
-  return streamSections(new Stream(collection), options.entriesPerNode);
+  return streamToRdbSections(new Stream(collection), options.entriesPerNode);
 }
 
-function* listSections(list: Collection): DumpSections {
+function* listSections(list: Collection): RdbValueSections {
   const elements = list.tree(ELEMENTS_TREE_INDEX);
   const cursor = elements.cursor();
   yield header(RDB_VALUE_TYPE.list, elements.count);
-  yield elementRangeSection(cursor, 0, elements.count, (out) => out.string(cursor.value().view()));
+  yield rdbSectionOfElements(cursor, 0, elements.count, (out) => out.string(cursor.value().view()));
 }
 
-function* setSections({ map }: MemberSet): DumpSections {
+function* setSections({ map }: SetCollection): RdbValueSections {
   yield header(RDB_VALUE_TYPE.set, map.count);
-  yield elementRangeSection(map.cursor, 0, map.count, (out) => out.string(map.field().view()));
+  yield rdbSectionOfElements(map.cursor, 0, map.count, (out) => out.string(map.field().view()));
 }
 
-function* sortedSetSections(set: SortedSet): DumpSections {
+function* sortedSetSections(set: SortedSet): RdbValueSections {
   yield header(RDB_VALUE_TYPE.zset, set.count);
-  yield elementRangeSection(set.cursor, 0, set.count, (out) => {
+  yield rdbSectionOfElements(set.cursor, 0, set.count, (out) => {
     const { member, score } = set.current();
     out.string(member.view());
     out.f64(score);
   });
 }
 
-function* hashSections(hash: Hash, keepsExpiries: boolean): DumpSections {
+function* hashSections(hash: Hash, keepsExpiries: boolean): RdbValueSections {
   const { map } = hash;
   const hasExpiries = keepsExpiries && hash.expiringCount() > 0;
   const earliestMs = earliestFieldExpiry(hash.collection);
-  yield singleItemSection((out) => {
+  yield rdbSectionOfOneWrite((out) => {
     out.u8(hasExpiries ? RDB_VALUE_TYPE.hashWithExpiries : RDB_VALUE_TYPE.hash);
     if (hasExpiries) out.timeMs(earliestMs);
     out.length(hash.count());
   });
-  yield elementRangeSection(map.cursor, 0, map.count, (out) => {
+  yield rdbSectionOfElements(map.cursor, 0, map.count, (out) => {
     const expiresAtMs = hash.expiryOf(map.field());
     if (expiresAtMs !== 0 && expiresAtMs <= hash.nowMs) return;
     if (hasExpiries) out.length(expiresAtMs === 0 ? 0 : expiresAtMs - earliestMs + 1);
@@ -77,8 +77,8 @@ function* hashSections(hash: Hash, keepsExpiries: boolean): DumpSections {
   });
 }
 
-function header(type: number, count: number): DumpSection {
-  return singleItemSection((out) => {
+function header(type: number, count: number): RdbValueSection {
+  return rdbSectionOfOneWrite((out) => {
     out.u8(type);
     out.length(count);
   });

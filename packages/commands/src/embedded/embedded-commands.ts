@@ -8,17 +8,17 @@ import type { Level } from '@torc/base/consistency-level';
 import { DEFAULT_RING_API_OPTIONS, RingApi } from '@torc/node/admin/ring-api';
 import type { Message } from '@torc/node/pubsub/message';
 import type { Reply } from '@torc/wire/resp/reply';
-import { argsFromValues, type ArgValues } from '../args.ts';
-import { type BlockingCommand, isBlocking, timeoutOf } from '../blocking-specs/wait-condition.ts';
+import { argsFromValues, type CommandArgValues } from '../args.ts';
+import { type BlockingCommand, isBlockingCommand, blockingTimeoutMsOf } from '../blocking-specs/wait-condition.ts';
 import { Call } from '../call.ts';
-import type { Command, CommandPreparation } from '../command.ts';
+import type { Command, AsyncPreparationResult } from '../command.ts';
 import { dispatch } from '../dispatch.ts';
 import { CommandAborted } from '../errors.ts';
 import { execute } from '../execute.ts';
 import { toReplyRenderer, type ReplyRenderer, renderException } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { forward } from '../routing/forward.ts';
-import { isForwarded } from '../routing/shared-hash-range.ts';
+import { mustRunOnKeyLeaders } from '../routing/shared-hash-range.ts';
 import { Session } from '../session.ts';
 import { BlockedCall } from '../blocked-clients/blocked-call.ts';
 import type { DecodingReplyBuffer } from './decoding-reply-buffer.ts';
@@ -69,7 +69,7 @@ export class EmbeddedCommands {
    * The result is a promise only if the command has to wait. If the node is killed meanwhile, that promise never
    * settles.
    */
-  ask(words: ArgValues, db: number, level: Level, caller: EmbeddedCaller): Reply | Promise<Reply> {
+  ask(words: CommandArgValues, db: number, level: Level, caller: EmbeddedCaller): Reply | Promise<Reply> {
     const args = argsFromValues(words, this.#reusableCall?.args);
     const call = (this.#reusableCall ??= new Call(this.#server, new Session(this.#reply), args));
     const { ringHost, session } = call;
@@ -80,11 +80,11 @@ export class EmbeddedCommands {
     call.begin();
     const command = dispatch(call, this.#server.table);
     if (command === undefined) return this.#reply.take();
-    if (isBlocking(command)) {
-      const timeoutMs = timeoutOf(command, args);
+    if (isBlockingCommand(command)) {
+      const timeoutMs = blockingTimeoutMsOf(command, args);
       if (timeoutMs !== undefined) return this.#block(call, command, timeoutMs, caller);
     }
-    const isRouted = command.publishes !== true && (command.onRing !== undefined || isForwarded(call, command));
+    const isRouted = command.publishes !== true && (command.onRing !== undefined || mustRunOnKeyLeaders(call, command));
     if (ringHost !== undefined && isRouted) return this.#runOnRing(call, command, ringHost, caller);
     return this.#run(call, command, caller, () => this.ask(words, db, level, caller));
   }
@@ -98,7 +98,7 @@ export class EmbeddedCommands {
     command: Command,
     caller: EmbeddedCaller,
     again: () => Reply | Promise<Reply>,
-    prepared?: CommandPreparation,
+    prepared?: AsyncPreparationResult,
   ): Reply | Promise<Reply> {
     call.failure = undefined;
     const waiting = execute(call, command, prepared);

@@ -2,9 +2,9 @@
 import { RingApi } from '@torc/node/admin/ring-api';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
-import { BatchWaiters } from '@torc/storage/commit-log/batch-waiters';
+import { BatchDurabilityWaiters } from '@torc/storage/commit-log/batch-durability-waiters';
 import { commandCatalogOf } from '../acl/command-catalog-of.ts';
-import type { CommandServer } from '../call.ts';
+import type { CommandServerServices } from '../call.ts';
 import { DATA_COMMANDS } from '../data-commands.ts';
 import { ScanCursors } from '../keys/scan-cursors.ts';
 import { ForwardedCommandRunner } from '../routing/forwarded-command-runner.ts';
@@ -12,10 +12,10 @@ import type { ScriptWorkers } from '../scripting/lua/bridge.ts';
 import { ScriptingState } from '../scripting/scripts.ts';
 import { CommandTable } from '../table/command-table.ts';
 
-export interface EmbeddedHost extends CommandServer {
+export interface EmbeddedHost extends CommandServerServices {
   readonly table: CommandTable;
   /** The commands that are waiting for a write batch. The node's listener reports durable and rejected batches here. */
-  readonly batches: BatchWaiters;
+  readonly batches: BatchDurabilityWaiters;
 }
 
 /** On a ring member, this also starts to run the commands that other nodes forward. */
@@ -28,7 +28,7 @@ export function startEmbeddedHost(node: TorcNode, { clock, random }: NodePorts, 
     clock,
     ringHost: member && { ring: new RingApi(member, clock), leaders: member.router },
     table,
-    batches: new BatchWaiters(),
+    batches: new BatchDurabilityWaiters(),
     scripts: new ScriptingState({ clock, keyLocks: node.keyLocks, catalog: () => commandCatalogOf(table), workers }),
     stats: { keyspaceHits: 0, keyspaceMisses: 0, mark: ignore, ran: ignore, rejected: ignore },
     scanCursors: new ScanCursors(node.identity.boot, node.identity.actor),

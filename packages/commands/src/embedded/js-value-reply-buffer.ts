@@ -10,7 +10,7 @@ import { MAX_REPLY_BYTES, ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { DEFAULT_REPLY_LIMITS, ReplyDecoder, type ReplyLimits } from '@torc/wire/resp/reply-decoder';
 
 /** The node itself limits the size and the nesting of a reply. */
-export const REPLY_LIMITS: ReplyLimits = {
+export const REPLY_DECODER_LIMITS: ReplyLimits = {
   ...DEFAULT_REPLY_LIMITS,
   lineBytes: MAX_REPLY_BYTES,
   items: MAX_REPLY_BYTES,
@@ -18,7 +18,7 @@ export const REPLY_LIMITS: ReplyLimits = {
 };
 
 export class JsValueReplyBuffer extends ReplyBuffer {
-  readonly #decoder = new ReplyDecoder(REPLY_LIMITS);
+  readonly #decoder = new ReplyDecoder(REPLY_DECODER_LIMITS);
   /** The arrays that are still being filled, innermost last. */
   readonly #open: { readonly items: Reply[]; readonly count: number }[] = [];
   #reply: Reply | undefined;

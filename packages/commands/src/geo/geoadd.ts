@@ -4,15 +4,15 @@ import { argLength, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argBytes } from '../collection-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { slicedHandler } from '../slicing/sliced.ts';
+import { timeSlicedCommandHandler } from '../slicing/sliced.ts';
 import { lookUpSortedSet } from '../sorted-sets/access.ts';
-import { ZaddOperation, CH, NX, parseOptionFlagArg, XX } from '../sorted-sets/zadd.ts';
-import type { Row } from '../table/row.ts';
+import { ZaddOperation, ZADD_FLAG_CH, ZADD_FLAG_NX, parseZaddFlagArg, ZADD_FLAG_XX } from '../sorted-sets/zadd.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { distanceMetres } from './area.ts';
 import { parsePositionArgs, replyDistance, replyPosition, UNIT_SYNTAX, parseUnitArgAsMetres } from './geo-values.ts';
 import { geohashText, type Position, positionOf, scoreOf } from './geohash.ts';
 
-const READS_MEMBERS: Pick<Row, 'since' | 'flags' | 'keySpecs' | 'complexity'> = {
+const READS_MEMBERS: Pick<CommandTableRow, 'since' | 'flags' | 'keySpecs' | 'complexity'> = {
   since: '3.2.0',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -25,7 +25,7 @@ export function memberPosition(call: Call, set: SortedSet | undefined, arg: numb
   return score === undefined ? undefined : positionOf(score);
 }
 
-const geoadd: Row = {
+const geoadd: CommandTableRow = {
   name: 'geoadd',
   since: '3.2.0',
   summary: 'Adds members with positions to a sorted set, or moves them.',
@@ -38,20 +38,21 @@ const geoadd: Row = {
     const { count } = call.args;
     let options = 0;
     let first = 2;
-    for (; (parseOptionFlagArg(call, first) & (NX | XX | CH)) !== 0; first += 1)
-      options |= parseOptionFlagArg(call, first);
+    for (; (parseZaddFlagArg(call, first) & (ZADD_FLAG_NX | ZADD_FLAG_XX | ZADD_FLAG_CH)) !== 0; first += 1)
+      options |= parseZaddFlagArg(call, first);
     const hasTriples = first < count && (count - first) % 3 === 0;
-    if (!hasTriples || (options & (NX | XX)) === (NX | XX)) return call.reply.error(SYNTAX_ERROR);
+    if (!hasTriples || (options & (ZADD_FLAG_NX | ZADD_FLAG_XX)) === (ZADD_FLAG_NX | ZADD_FLAG_XX))
+      return call.reply.error(SYNTAX_ERROR);
     new ZaddOperation(call, options, first, 3, (_, arg) => scoreOf(parsePositionArgs(call, arg))).run();
   },
 };
 
-const geopos: Row = {
+const geopos: CommandTableRow = {
   ...READS_MEMBERS,
   name: 'geopos',
   summary: 'Returns the longitudes and latitudes of members.',
   syntax: 'key [member ...]',
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { args, reply } = call;
     const set = lookUpSortedSet(call, 1);
     reply.array(args.count - 2);
@@ -65,12 +66,12 @@ const geopos: Row = {
   }),
 };
 
-const geohash: Row = {
+const geohash: CommandTableRow = {
   ...READS_MEMBERS,
   name: 'geohash',
   summary: 'Returns the positions of members as geohash strings.',
   syntax: 'key [member ...]',
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { args, reply } = call;
     const set = lookUpSortedSet(call, 1);
     reply.array(args.count - 2);
@@ -84,7 +85,7 @@ const geohash: Row = {
   }),
 };
 
-const geodist: Row = {
+const geodist: CommandTableRow = {
   ...READS_MEMBERS,
   name: 'geodist',
   summary: 'Returns the distance between two members.',
@@ -101,4 +102,4 @@ const geodist: Row = {
   },
 };
 
-export const GEOADD_COMMANDS: readonly Row[] = [geoadd, geopos, geohash, geodist];
+export const GEOADD_COMMANDS: readonly CommandTableRow[] = [geoadd, geopos, geohash, geodist];

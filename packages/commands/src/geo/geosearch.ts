@@ -4,12 +4,12 @@ import type { SortedSet } from '@torc/collections/types/sorted-set';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { type CommandArgs, isKeywordArg } from '../args.ts';
 import type { Call } from '../call.ts';
-import { replyWithBytes } from '../collection-access.ts';
+import { replyWithBulkString } from '../collection-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
+import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
 import { lookUpSortedSet, MEMBERS_PER_YIELD, storeSortedSet } from '../sorted-sets/access.ts';
-import { requireResultFits, mergeSortInSteps } from '../sorted-sets/sorting.ts';
-import type { Row } from '../table/row.ts';
+import { requireResultWithinMemoryLimit, mergeSortInSteps } from '../sorted-sets/sorting.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { coveringCells, distanceIfInsideArea } from './area.ts';
 import { replyDistance, replyPosition, UNIT_SYNTAX } from './geo-values.ts';
 import { positionOf, scoreRangeOf } from './geohash.ts';
@@ -44,7 +44,7 @@ function* matchesOf(set: SortedSet | undefined, query: SearchQuery): Generator<M
 }
 
 /** Returns the matches in the requested order, up to the requested count. */
-function* selectMatches(set: SortedSet | undefined, query: SearchQuery): SlicedWorkSteps<Match[]> {
+function* selectMatches(set: SortedSet | undefined, query: SearchQuery): TimeSlicedSteps<Match[]> {
   const { count, direction } = query;
   const compare = (a: Match, b: Match): number => direction * (a.distanceM - b.distanceM);
   let held: Match[] = [];
@@ -55,7 +55,7 @@ function* selectMatches(set: SortedSet | undefined, query: SearchQuery): SlicedW
       continue;
     }
     sizeBytes += match.member.length;
-    requireResultFits(held.length + 1, sizeBytes);
+    requireResultWithinMemoryLimit(held.length + 1, sizeBytes);
     // A span into a page would keep the whole page in memory.
     held.push({ ...match, member: match.member.copy() });
     if (held.length < 2 * count + SPARE_MATCHES) continue;
@@ -65,7 +65,7 @@ function* selectMatches(set: SortedSet | undefined, query: SearchQuery): SlicedW
   return direction === 0 ? held : (yield* mergeSortInSteps(held, compare)).slice(0, count);
 }
 
-function* storeMatches(set: SortedSet | undefined, query: SearchQuery, result: SortedSet): SlicedWorkSteps {
+function* storeMatches(set: SortedSet | undefined, query: SearchQuery, result: SortedSet): TimeSlicedSteps {
   const needsSorting = query.count < Infinity && !query.switches.has('any');
   const pace = new YieldPacer();
   for (const match of needsSorting ? yield* selectMatches(set, query) : matchesOf(set, query)) {
@@ -78,13 +78,13 @@ function* storeMatches(set: SortedSet | undefined, query: SearchQuery, result: S
 function replyMatch(reply: ReplyBuffer, query: SearchQuery, { member, score, distanceM }: Match): void {
   const { detailCount, switches } = query;
   if (detailCount > 0) reply.array(1 + detailCount);
-  replyWithBytes(reply, member);
+  replyWithBulkString(reply, member);
   if (switches.has('withdist')) replyDistance(reply, distanceM / query.unitM);
   if (switches.has('withhash')) reply.int64(Number.isSafeInteger(score) ? score : BigInt(Math.trunc(score)));
   if (switches.has('withcoord')) replyPosition(reply, positionOf(score));
 }
 
-function* search(call: Call, form: SearchCommand, acceptsStore: boolean): SlicedWorkSteps {
+function* search(call: Call, form: SearchCommand, acceptsStore: boolean): TimeSlicedSteps {
   const set = lookUpSortedSet(call, form === 'geosearchstore' ? 2 : 1);
   const query = new SearchQuery(call, set, form, acceptsStore);
   if (query.storeArg !== 0) {
@@ -121,7 +121,7 @@ const AREA =
   '<FROMMEMBER member | FROMLONLAT {longitude:double latitude:double}> ' +
   `<BYRADIUS radius:double <${UNIT_SYNTAX}> | BYBOX {width:double height:double} <${UNIT_SYNTAX}>>`;
 
-function radiusRows(form: 'georadius' | 'georadiusbymember'): Row[] {
+function radiusRows(form: 'georadius' | 'georadiusbymember'): CommandTableRow[] {
   const [centre, noun, first] =
     form === 'georadius' ? ['longitude:double latitude:double', 'position', 6] : ['member', 'member', 5];
   const syntax = `key ${centre} radius:double <${UNIT_SYNTAX}> ${DETAILS} ${ORDERING}`;
@@ -141,7 +141,7 @@ function radiusRows(form: 'georadius' | 'georadiusbymember'): Row[] {
       writes: true,
       flags: ['denyoom'],
       keySpecs: [SOURCE, ...destinations],
-      ...slicedHandler((call) => search(call, form, true)),
+      ...timeSlicedCommandHandler((call) => search(call, form, true)),
     },
     {
       name: `${form}_ro`,
@@ -151,12 +151,12 @@ function radiusRows(form: 'georadius' | 'georadiusbymember'): Row[] {
       syntax,
       flags: ['readonly'],
       keySpecs: [SOURCE],
-      ...slicedHandler((call) => search(call, form, false)),
+      ...timeSlicedCommandHandler((call) => search(call, form, false)),
     },
   ];
 }
 
-const geosearch: Row = {
+const geosearch: CommandTableRow = {
   name: 'geosearch',
   since: '6.2.0',
   summary: 'Returns the members within a circle or a box.',
@@ -164,10 +164,10 @@ const geosearch: Row = {
   syntax: `key ${AREA} ${ORDERING} ${DETAILS}`,
   flags: ['readonly'],
   keySpecs: [SOURCE],
-  ...slicedHandler((call) => search(call, 'geosearch', false)),
+  ...timeSlicedCommandHandler((call) => search(call, 'geosearch', false)),
 };
 
-const geosearchstore: Row = {
+const geosearchstore: CommandTableRow = {
   name: 'geosearchstore',
   since: '6.2.0',
   summary: 'Stores the members within a circle or a box in another key.',
@@ -176,10 +176,10 @@ const geosearchstore: Row = {
   writes: true,
   flags: ['denyoom'],
   keySpecs: [{ flags: ['OW', 'update'] }, { ...SOURCE, first: 2 }],
-  ...slicedHandler((call) => search(call, 'geosearchstore', false)),
+  ...timeSlicedCommandHandler((call) => search(call, 'geosearchstore', false)),
 };
 
-export const GEOSEARCH_COMMANDS: readonly Row[] = [
+export const GEOSEARCH_COMMANDS: readonly CommandTableRow[] = [
   ...radiusRows('georadius'),
   ...radiusRows('georadiusbymember'),
   geosearch,

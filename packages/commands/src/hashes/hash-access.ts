@@ -62,7 +62,7 @@ export function liveFields(hash: Hash): UnexpiredEntries {
 }
 
 /** Must follow the edits of every command. Reports the events, and deletes the key if no live field is left. */
-export function finishHashEdit(call: Call, hash: Hash, event: KeyEvent, secondEvent?: KeyEvent): void {
+export function notifyHashEditAndDeleteIfEmpty(call: Call, hash: Hash, event: KeyEvent, secondEvent?: KeyEvent): void {
   const { collection } = hash;
   if (collection.isNew) notifyKeyspaceEvent(call, 'new', 1);
   if (hash.deleteExpired(EXPIRED_PER_WRITE) > 0) notifyKeyspaceEvent(call, 'hexpired', 1);

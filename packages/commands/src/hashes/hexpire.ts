@@ -2,8 +2,8 @@
 import type { Call } from '../call.ts';
 import { argBytes } from '../collection-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import type { ExpiryOption } from '../values/expiry.ts';
 import {
   type ExpiryCondition,
@@ -12,7 +12,7 @@ import {
   parseFieldsClause,
   parseExpireOptions,
 } from './field-options.ts';
-import { finishHashEdit, lookUpHash, openHash } from './hash-access.ts';
+import { notifyHashEditAndDeleteIfEmpty, lookUpHash, openHash } from './hash-access.ts';
 
 const NO_FIELD = -2;
 const NO_EXPIRY = -1;
@@ -20,7 +20,7 @@ const CONDITION_FAILED = 0;
 const CHANGED = 1;
 const DELETED = 2;
 
-const hpersist: Row = {
+const hpersist: CommandTableRow = {
   name: 'hpersist',
   writes: true,
   flags: ['fast'],
@@ -29,7 +29,7 @@ const hpersist: Row = {
   summary: 'Removes the expiry of fields of a hash.',
   complexity: 'O(log N) per field',
   syntax: `key ${FIELDS_SYNTAX}`,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { reply } = call;
     const hash = openHash(call);
     const { first, end } = parseFieldsClause(call);
@@ -45,11 +45,11 @@ const hpersist: Row = {
       }
       if (pace.shouldYield(field.length)) yield;
     }
-    if (hash?.collection.isChanged === true) finishHashEdit(call, hash, 'hpersist');
+    if (hash?.collection.isChanged === true) notifyHashEditAndDeleteIfEmpty(call, hash, 'hpersist');
   }),
 };
 
-function expireRow(name: string, option: ExpiryOption): Row {
+function expireRow(name: string, option: ExpiryOption): CommandTableRow {
   const unit = option.startsWith('p') ? 'milliseconds' : 'seconds';
   const isAbsolute = option.endsWith('at');
   const time = isAbsolute ? `unix-time-${unit}:unix-time` : `${unit}:integer`;
@@ -59,12 +59,12 @@ function expireRow(name: string, option: ExpiryOption): Row {
     name,
     summary: `Sets the ${subject}, in ${unit}.`,
     syntax: `key ${time} [NX | XX | GT | LT] ${FIELDS_SYNTAX}`,
-    ...slicedHandler((call) => expireFields(call, option, name)),
+    ...timeSlicedCommandHandler((call) => expireFields(call, option, name)),
   };
 }
 
 /** A time in the past deletes the fields. */
-function* expireFields(call: Call, option: ExpiryOption, command: string): SlicedWorkSteps {
+function* expireFields(call: Call, option: ExpiryOption, command: string): TimeSlicedSteps {
   const { reply } = call;
   const hash = openHash(call);
   const expiresAtMs = parseFieldExpiryArg(call, 2, option, command);
@@ -85,7 +85,7 @@ function* expireFields(call: Call, option: ExpiryOption, command: string): Slice
     }
     if (pace.shouldYield(field.length)) yield;
   }
-  if (hash !== undefined && isChanged) finishHashEdit(call, hash, isPast ? 'hdel' : 'hexpire');
+  if (hash !== undefined && isChanged) notifyHashEditAndDeleteIfEmpty(call, hash, isPast ? 'hdel' : 'hexpire');
 }
 
 /** A field without an expiry counts as expiring later than any time. */
@@ -96,7 +96,7 @@ function holds(condition: ExpiryCondition | undefined, oldMs: number, newMs: num
   return condition === undefined || oldMs === 0 || newMs < oldMs;
 }
 
-function ttlRow(name: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 'epoch'): Row {
+function ttlRow(name: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 'epoch'): CommandTableRow {
   const subject = origin === 'now' ? 'time to live of fields of a hash' : 'Unix time at which fields of a hash expire';
   return {
     ...hpersist,
@@ -106,7 +106,7 @@ function ttlRow(name: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 
     keySpecs: [{ flags: ['RO', 'access'] }],
     tips: origin === 'now' ? ['nondeterministic_output'] : undefined,
     summary: `Returns the ${subject}, in ${unit}: -1 for no expiry, -2 for no field.`,
-    ...slicedHandler(function* (call) {
+    ...timeSlicedCommandHandler(function* (call) {
       const { reply } = call;
       const hash = lookUpHash(call);
       const { first, end } = parseFieldsClause(call);
@@ -127,7 +127,7 @@ function ttlRow(name: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 
   };
 }
 
-export const HEXPIRE_COMMANDS: readonly Row[] = [
+export const HEXPIRE_COMMANDS: readonly CommandTableRow[] = [
   expireRow('hexpire', 'ex'),
   expireRow('hpexpire', 'px'),
   expireRow('hexpireat', 'exat'),

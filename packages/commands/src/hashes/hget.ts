@@ -5,25 +5,25 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
 import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { argBytes, replyWithBytes } from '../collection-access.ts';
-import { COMPACT_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
+import { argBytes, replyWithBulkString } from '../collection-access.ts';
+import { REDIS_COMPACT_ENCODING_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
 import {
   parseRandomCountArg,
   replyRandomEntry,
   replyRandomEntries,
-  requireReplyFits,
+  requireCountWithinReplyLimit,
 } from '../collection-reads/random-entries.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
-import { clampToSafe, INT64_MAX } from '../values/int64.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { clampToSafeInteger, INT64_MAX } from '../values/int64.ts';
 import { liveFields, lookUpHash } from './hash-access.ts';
 
 export function replyValue(reply: ReplyBuffer, value: ByteSpan | undefined): void {
   if (value === undefined) reply.null();
-  else replyWithBytes(reply, value);
+  else replyWithBulkString(reply, value);
 }
 
-const hget: Row = {
+const hget: CommandTableRow = {
   name: 'hget',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -43,7 +43,7 @@ const VALUES: ArgumentBatches<Hash | undefined> = {
   },
 };
 
-const hmget: Row = {
+const hmget: CommandTableRow = {
   ...hget,
   name: 'hmget',
   summary: 'Returns the values of fields of a hash.',
@@ -56,7 +56,7 @@ const hmget: Row = {
   },
 };
 
-const hexists: Row = {
+const hexists: CommandTableRow = {
   ...hget,
   name: 'hexists',
   keySpecs: [{ flags: ['RO'] }],
@@ -64,7 +64,7 @@ const hexists: Row = {
   run: (call) => call.reply.integer(lookUpHash(call)?.has(argBytes(call, 2)) === true ? 1 : 0),
 };
 
-const hstrlen: Row = {
+const hstrlen: CommandTableRow = {
   ...hexists,
   name: 'hstrlen',
   since: '3.2.0',
@@ -72,7 +72,7 @@ const hstrlen: Row = {
   run: (call) => call.reply.integer(lookUpHash(call)?.get(argBytes(call, 2))?.length ?? 0),
 };
 
-const hlen: Row = {
+const hlen: CommandTableRow = {
   ...hexists,
   name: 'hlen',
   summary: 'Returns the number of fields of a hash.',
@@ -80,7 +80,7 @@ const hlen: Row = {
   run: (call) => call.reply.integer(lookUpHash(call)?.count() ?? 0),
 };
 
-function wholeHashRow(name: string, parts: 'fields' | 'values' | 'fields and values'): Row {
+function wholeHashRow(name: string, parts: 'fields' | 'values' | 'fields and values'): CommandTableRow {
   const [hasFields, hasValues] = [parts !== 'values', parts !== 'fields'];
   return {
     ...hget,
@@ -90,24 +90,24 @@ function wholeHashRow(name: string, parts: 'fields' | 'values' | 'fields and val
     summary: `Returns all ${parts} of a hash.`,
     complexity: 'O(N)',
     syntax: 'key',
-    ...slicedHandler(function* (call) {
+    ...timeSlicedCommandHandler(function* (call) {
       const { reply } = call;
       const hash = lookUpHash(call);
       const fields = hash === undefined ? undefined : liveFields(hash);
       const count = fields?.count ?? 0;
-      requireReplyFits(hasFields && hasValues ? 2 * count : count);
+      requireCountWithinReplyLimit(hasFields && hasValues ? 2 * count : count);
       if (hasFields && hasValues) reply.map(count);
       else reply.array(count);
       if (fields === undefined) return;
       yield* fields.each(() => {
-        if (hasFields) replyWithBytes(reply, fields.map.field());
-        if (hasValues) replyWithBytes(reply, fields.map.value());
+        if (hasFields) replyWithBulkString(reply, fields.map.field());
+        if (hasValues) replyWithBulkString(reply, fields.map.value());
       });
     }),
   };
 }
 
-const hscan: Row = {
+const hscan: CommandTableRow = {
   ...hget,
   name: 'hscan',
   flags: ['readonly'],
@@ -116,7 +116,7 @@ const hscan: Row = {
   summary: 'Returns a page of the fields and values of a hash, and the cursor for the next page.',
   complexity: 'O(log N + count)',
   syntax: `${SCAN_SYNTAX} [NOVALUES]`,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { reply } = call;
     const scan = new ElementScan(call);
     const hash = lookUpHash(call);
@@ -124,36 +124,36 @@ const hscan: Row = {
     const fields = liveFields(hash);
     const write = (): number => {
       if (!fields.isVisible()) return 0;
-      replyWithBytes(reply, hash.map.field());
+      replyWithBulkString(reply, hash.map.field());
       if (!scan.hasValues) return 1;
-      replyWithBytes(reply, hash.map.value());
+      replyWithBulkString(reply, hash.map.value());
       return 2;
     };
     const { map } = hash;
     const isCompact = (): boolean =>
-      map.count <= COMPACT_LIMITS.hashFields &&
-      Math.max(map.field().length, map.value().length) <= COMPACT_LIMITS.elementBytes;
+      map.count <= REDIS_COMPACT_ENCODING_LIMITS.hashFields &&
+      Math.max(map.field().length, map.value().length) <= REDIS_COMPACT_ENCODING_LIMITS.elementBytes;
     yield* scan.replyPage(map, write, isCompact, true);
   }),
 };
 
-const hrandfield: Row = {
+const hrandfield: CommandTableRow = {
   ...hscan,
   name: 'hrandfield',
   since: '6.2.0',
   summary: 'Returns random fields of a hash. With a negative count, they may repeat.',
   complexity: 'O(log N) per field',
   syntax: 'key [count:integer [WITHVALUES]]',
-  ...slicedHandler((call) => (call.args.count === 2 ? pickField(call) : pickFields(call))),
+  ...timeSlicedCommandHandler((call) => (call.args.count === 2 ? pickField(call) : pickFields(call))),
 };
 
-function* pickField(call: Call): SlicedWorkSteps {
+function* pickField(call: Call): TimeSlicedSteps {
   const hash = lookUpHash(call);
   if (hash === undefined) return call.reply.null();
-  yield* replyRandomEntry(call, liveFields(hash), () => replyWithBytes(call.reply, hash.map.field()));
+  yield* replyRandomEntry(call, liveFields(hash), () => replyWithBulkString(call.reply, hash.map.field()));
 }
 
-function* pickFields(call: Call): SlicedWorkSteps {
+function* pickFields(call: Call): TimeSlicedSteps {
   const { args, reply } = call;
   const count = parseRandomCountArg(call, 2);
   const hasValues = args.count > 3;
@@ -162,14 +162,14 @@ function* pickFields(call: Call): SlicedWorkSteps {
   const hash = lookUpHash(call);
   if (hash === undefined) return reply.array(0);
   const isNested = hasValues && reply.protocol === 3;
-  yield* replyRandomEntries(call, liveFields(hash), clampToSafe(count), hasValues && !isNested ? 2 : 1, () => {
+  yield* replyRandomEntries(call, liveFields(hash), clampToSafeInteger(count), hasValues && !isNested ? 2 : 1, () => {
     if (isNested) reply.array(2);
-    replyWithBytes(reply, hash.map.field());
-    if (hasValues) replyWithBytes(reply, hash.map.value());
+    replyWithBulkString(reply, hash.map.field());
+    if (hasValues) replyWithBulkString(reply, hash.map.value());
   });
 }
 
-export const HGET_COMMANDS: readonly Row[] = [
+export const HGET_COMMANDS: readonly CommandTableRow[] = [
   hget,
   hmget,
   hexists,

@@ -5,12 +5,12 @@ import type { Hash } from '@torc/collections/types/hash';
 import { NOT_AN_INTEGER } from '../args.ts';
 import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { argBytes, sizeCheckedArgBytes, replyWithBytes } from '../collection-access.ts';
+import { argBytes, argBytesWithinValueSizeLimit, replyWithBulkString } from '../collection-access.ts';
 import { CommandAborted, wrongArity } from '../errors.ts';
 import { addLongDouble, longDoubleText, parseLongDouble } from '../strings/long-double.ts';
-import { OK_REPLY, INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
+import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { addInt64, parseInt64 } from '../values/int64.ts';
-import { finishHashEdit, newHash, openHash } from './hash-access.ts';
+import { notifyHashEditAndDeleteIfEmpty, newHash, openHash } from './hash-access.ts';
 
 const ZERO = ByteSpan.of(asciiBytes('0'));
 
@@ -20,19 +20,19 @@ const HSET_PAIRS: ArgumentBatches<Hash> = {
   run(call, first, end, hash): number {
     let added = 0;
     for (let arg = first; arg < end; arg += 2) {
-      const field = sizeCheckedArgBytes(call, arg);
-      if (hash.set(field, sizeCheckedArgBytes(call, arg + 1))) added += 1;
+      const field = argBytesWithinValueSizeLimit(call, arg);
+      if (hash.set(field, argBytesWithinValueSizeLimit(call, arg + 1))) added += 1;
       else hash.setExpiry(field, 0);
     }
     return added;
   },
   finish(call, added, hash): void {
-    finishHashEdit(call, hash, 'hset');
+    notifyHashEditAndDeleteIfEmpty(call, hash, 'hset');
     call.reply.integer(added);
   },
 };
 
-const hset: Row = {
+const hset: CommandTableRow = {
   name: 'hset',
   writes: true,
   flags: ['denyoom', 'fast'],
@@ -47,12 +47,12 @@ const hset: Row = {
 const HMSET_PAIRS: ArgumentBatches<Hash> = {
   ...HSET_PAIRS,
   finish(call, _, hash): void {
-    finishHashEdit(call, hash, 'hset');
+    notifyHashEditAndDeleteIfEmpty(call, hash, 'hset');
     call.reply.ok();
   },
 };
 
-const hmset: Row = {
+const hmset: CommandTableRow = {
   ...hset,
   name: 'hmset',
   summary: 'Sets fields of a hash.',
@@ -60,12 +60,12 @@ const hmset: Row = {
   run: (call) => runInArgumentBatches(call, HMSET_PAIRS, openForPairs(call, hmset)),
 };
 
-function openForPairs(call: Call, command: Row): Hash {
+function openForPairs(call: Call, command: CommandTableRow): Hash {
   if (call.args.count % 2 !== 0) throw new CommandAborted(wrongArity(command));
   return openHash(call) ?? newHash(call);
 }
 
-const hsetnx: Row = {
+const hsetnx: CommandTableRow = {
   ...hset,
   name: 'hsetnx',
   keySpecs: [{ flags: ['RW', 'insert'] }],
@@ -75,10 +75,10 @@ const hsetnx: Row = {
   replyIfChanged: INTEGER_ONE_REPLY,
   run(call): void {
     const hash = openHash(call) ?? newHash(call);
-    const field = sizeCheckedArgBytes(call, 2);
+    const field = argBytesWithinValueSizeLimit(call, 2);
     if (hash.has(field)) return call.reply.integer(0);
-    hash.set(field, sizeCheckedArgBytes(call, 3));
-    finishHashEdit(call, hash, 'hset');
+    hash.set(field, argBytesWithinValueSizeLimit(call, 3));
+    notifyHashEditAndDeleteIfEmpty(call, hash, 'hset');
     call.reply.integer(1);
   },
 };
@@ -92,12 +92,12 @@ const DELETIONS: ArgumentBatches<Hash> = {
     return deleted;
   },
   finish(call, deleted, hash): void {
-    if (deleted > 0) finishHashEdit(call, hash, 'hdel');
+    if (deleted > 0) notifyHashEditAndDeleteIfEmpty(call, hash, 'hdel');
     call.reply.integer(deleted);
   },
 };
 
-const hdel: Row = {
+const hdel: CommandTableRow = {
   ...hset,
   name: 'hdel',
   flags: ['fast'],
@@ -111,7 +111,7 @@ const hdel: Row = {
   },
 };
 
-const hincrby: Row = {
+const hincrby: CommandTableRow = {
   ...hset,
   name: 'hincrby',
   hasShortReply: true,
@@ -124,19 +124,19 @@ const hincrby: Row = {
     const by = call.int64(3);
     if (by === undefined) return reply.error(NOT_AN_INTEGER);
     const hash = openHash(call) ?? newHash(call);
-    const field = sizeCheckedArgBytes(call, 2);
+    const field = argBytesWithinValueSizeLimit(call, 2);
     const { bytes, start, end } = hash.get(field) ?? ZERO;
     const value = parseInt64(bytes, start, end);
     if (value === undefined) return reply.error('ERR hash value is not an integer');
     const sum = addInt64(value, by);
     if (sum === undefined) return reply.error('ERR increment or decrement would overflow');
     hash.set(field, ByteSpan.of(asciiBytes(String(sum))));
-    finishHashEdit(call, hash, 'hincrby');
+    notifyHashEditAndDeleteIfEmpty(call, hash, 'hincrby');
     reply.int64(sum);
   },
 };
 
-const hincrbyfloat: Row = {
+const hincrbyfloat: CommandTableRow = {
   ...hincrby,
   name: 'hincrbyfloat',
   since: '2.6.0',
@@ -148,15 +148,15 @@ const hincrbyfloat: Row = {
     if (by === undefined) return reply.error('ERR value is not a valid float');
     if (by === 'infinite') return reply.error('ERR value is NaN or Infinity');
     const hash = openHash(call) ?? newHash(call);
-    const field = sizeCheckedArgBytes(call, 2);
+    const field = argBytesWithinValueSizeLimit(call, 2);
     const value = floatIn(hash.get(field) ?? ZERO);
     if (value === undefined) return reply.error('ERR hash value is not a float');
     const sum = value === 'infinite' ? undefined : addLongDouble(value, by);
     if (sum === undefined) return reply.error('ERR increment would produce NaN or Infinity');
     const text = ByteSpan.of(asciiBytes(longDoubleText(sum)));
     hash.set(field, text);
-    finishHashEdit(call, hash, 'hincrbyfloat');
-    replyWithBytes(reply, text);
+    notifyHashEditAndDeleteIfEmpty(call, hash, 'hincrbyfloat');
+    replyWithBulkString(reply, text);
   },
 };
 
@@ -164,4 +164,4 @@ function floatIn({ bytes, start, end }: ByteSpan): ReturnType<typeof parseLongDo
   return parseLongDouble(bytes, start, end);
 }
 
-export const HSET_COMMANDS: readonly Row[] = [hset, hmset, hsetnx, hdel, hincrby, hincrbyfloat];
+export const HSET_COMMANDS: readonly CommandTableRow[] = [hset, hmset, hsetnx, hdel, hincrby, hincrbyfloat];

@@ -1,18 +1,18 @@
 /** HSETEX, HGETEX and HGETDEL: access the values of fields, and change their lifetime in the same step. */
 import type { Hash } from '@torc/collections/types/hash';
 import type { Call } from '../call.ts';
-import { argBytes, sizeCheckedArgBytes } from '../collection-access.ts';
+import { argBytes, argBytesWithinValueSizeLimit } from '../collection-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import { INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { type GetSetExOptions, FIELDS_SYNTAX, parseFieldsClause, parseGetSetExOptions } from './field-options.ts';
-import { finishHashEdit, newHash, openHash } from './hash-access.ts';
+import { notifyHashEditAndDeleteIfEmpty, newHash, openHash } from './hash-access.ts';
 import { replyValue } from './hget.ts';
 
 const EXPIRY_SYNTAX =
   'EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time';
 
-const hsetex: Row = {
+const hsetex: CommandTableRow = {
   name: 'hsetex',
   writes: true,
   flags: ['denyoom', 'fast'],
@@ -22,7 +22,7 @@ const hsetex: Row = {
   complexity: 'O(log N) per field',
   syntax: `key [FNX | FXX] [${EXPIRY_SYNTAX} | KEEPTTL] FIELDS {numfields:integer {field value} ...}`,
   replyIfChanged: INTEGER_ONE_REPLY,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const options = parseGetSetExOptions(call, 'hsetex');
     const { fields, expiry } = options;
     const hash = openHash(call) ?? newHash(call);
@@ -30,20 +30,20 @@ const hsetex: Row = {
     const isPast = typeof expiry === 'number' && expiry <= hash.nowMs;
     const pace = new YieldPacer();
     for (let arg = fields.first; arg < fields.end; arg += 2) {
-      const field = sizeCheckedArgBytes(call, arg);
-      const value = sizeCheckedArgBytes(call, arg + 1);
+      const field = argBytesWithinValueSizeLimit(call, arg);
+      const value = argBytesWithinValueSizeLimit(call, arg + 1);
       hash.set(field, value);
       if (isPast) hash.delete(field);
       else if (expiry !== 'flag') hash.setExpiry(field, expiry ?? 0);
       if (pace.shouldYield(field.length + value.length)) yield;
     }
-    if (typeof expiry === 'number') finishHashEdit(call, hash, 'hset', isPast ? 'hdel' : 'hexpire');
-    else finishHashEdit(call, hash, 'hset');
+    if (typeof expiry === 'number') notifyHashEditAndDeleteIfEmpty(call, hash, 'hset', isPast ? 'hdel' : 'hexpire');
+    else notifyHashEditAndDeleteIfEmpty(call, hash, 'hset');
     call.reply.integer(1);
   }),
 };
 
-function* holds(call: Call, hash: Hash, { condition, fields }: GetSetExOptions): SlicedWorkSteps<boolean> {
+function* holds(call: Call, hash: Hash, { condition, fields }: GetSetExOptions): TimeSlicedSteps<boolean> {
   const pace = new YieldPacer();
   for (let arg = fields.first; arg < fields.end; arg += 2) {
     const field = argBytes(call, arg);
@@ -53,7 +53,7 @@ function* holds(call: Call, hash: Hash, { condition, fields }: GetSetExOptions):
   return true;
 }
 
-const hgetex: Row = {
+const hgetex: CommandTableRow = {
   name: 'hgetex',
   writes: true,
   flags: ['fast'],
@@ -62,7 +62,7 @@ const hgetex: Row = {
   summary: 'Returns the values of fields of a hash, and sets or removes their expiry.',
   complexity: 'O(log N) per field',
   syntax: `key [${EXPIRY_SYNTAX} | PERSIST] ${FIELDS_SYNTAX}`,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { reply } = call;
     const hash = openHash(call);
     const { fields, expiry } = parseGetSetExOptions(call, 'hgetex');
@@ -81,18 +81,18 @@ const hgetex: Row = {
       else hash.setExpiry(field, expiry === 'flag' ? 0 : expiry);
     }
     if (hash === undefined || !isChanged) return;
-    if (expiry === 'flag') finishHashEdit(call, hash, 'hpersist');
-    else finishHashEdit(call, hash, isPast ? 'hdel' : 'hexpire');
+    if (expiry === 'flag') notifyHashEditAndDeleteIfEmpty(call, hash, 'hpersist');
+    else notifyHashEditAndDeleteIfEmpty(call, hash, isPast ? 'hdel' : 'hexpire');
   }),
 };
 
-const hgetdel: Row = {
+const hgetdel: CommandTableRow = {
   ...hgetex,
   name: 'hgetdel',
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }],
   summary: 'Returns the values of fields of a hash, and deletes the fields.',
   syntax: `key ${FIELDS_SYNTAX}`,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { reply } = call;
     const hash = openHash(call);
     const { first, end } = parseFieldsClause(call);
@@ -105,8 +105,8 @@ const hgetdel: Row = {
       hash?.delete(field);
       if (pace.shouldYield(field.length + (value?.length ?? 0))) yield;
     }
-    if (hash?.collection.isChanged === true) finishHashEdit(call, hash, 'hdel');
+    if (hash?.collection.isChanged === true) notifyHashEditAndDeleteIfEmpty(call, hash, 'hdel');
   }),
 };
 
-export const HSETEX_COMMANDS: readonly Row[] = [hsetex, hgetex, hgetdel];
+export const HSETEX_COMMANDS: readonly CommandTableRow[] = [hsetex, hgetex, hgetdel];

@@ -10,7 +10,7 @@
  */
 import { asciiBytes, equalBytes, dataViewOf } from '@torc/base/bytes';
 import { CommandAborted } from '../errors.ts';
-import { REGISTER_COUNT, REGISTER_VALUE_COUNT } from './registers.ts';
+import { REGISTER_COUNT, DISTINCT_VALUES_PER_REGISTER } from './registers.ts';
 
 const MAGIC = asciiBytes('HYLL');
 const ENCODING_AT = 4;
@@ -42,7 +42,7 @@ export function isDense(value: Uint8Array): boolean {
   return value[ENCODING_AT] === DENSE;
 }
 
-export function cachedCount(value: Uint8Array): bigint | undefined {
+export function cachedCardinality(value: Uint8Array): bigint | undefined {
   const isOutdated = ((value[HEADER_BYTES - 1] as number) & OUTDATED) !== 0;
   return isOutdated ? undefined : dataViewOf(value).getBigUint64(COUNT_AT, true);
 }
@@ -51,7 +51,7 @@ export function denseRegister(value: Uint8Array, index: number): number {
   const bit = index * REGISTER_BITS;
   const at = HEADER_BYTES + (bit >>> 3);
   const following = (bit & 7) + REGISTER_BITS > 8 ? (value[at + 1] as number) : 0;
-  return (((value[at] as number) | (following << 8)) >>> (bit & 7)) & (REGISTER_VALUE_COUNT - 1);
+  return (((value[at] as number) | (following << 8)) >>> (bit & 7)) & (DISTINCT_VALUES_PER_REGISTER - 1);
 }
 
 /** Also marks the cached count as outdated. */
@@ -68,7 +68,7 @@ export function setDenseRegister(value: Uint8Array, index: number, register: num
 export function mergeRegisters(registers: Uint8Array, value: Uint8Array): void {
   if (isDense(value)) {
     for (let index = 0; index < REGISTER_COUNT; index += 1)
-      raiseRegister(registers, index, denseRegister(value, index));
+      raiseRegisterIfLower(registers, index, denseRegister(value, index));
     return;
   }
   let index = 0;
@@ -79,7 +79,7 @@ export function mergeRegisters(registers: Uint8Array, value: Uint8Array): void {
     else if (byte < VALUES) index += (((byte - LONG_ZEROS) << 8) | (value[at++] ?? 0)) + 1;
     else {
       const end = index + (byte % MAX_REPEATS) + 1;
-      for (; index < end; index += 1) raiseRegister(registers, index, ((byte - VALUES) >>> 2) + 1);
+      for (; index < end; index += 1) raiseRegisterIfLower(registers, index, ((byte - VALUES) >>> 2) + 1);
     }
   }
   if (index !== REGISTER_COUNT || at !== value.length) {
@@ -88,7 +88,7 @@ export function mergeRegisters(registers: Uint8Array, value: Uint8Array): void {
 }
 
 /** Returns whether the register was lower. An index beyond the last register changes nothing. */
-export function raiseRegister(registers: Uint8Array, index: number, register: number): boolean {
+export function raiseRegisterIfLower(registers: Uint8Array, index: number, register: number): boolean {
   const isLower = index < REGISTER_COUNT && (registers[index] as number) < register;
   if (isLower) registers[index] = register;
   return isLower;

@@ -6,21 +6,26 @@ import type { Call } from '../call.ts';
 import { lookUpString, readString } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { runWorkSteps, slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import { OK_REPLY, INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
+import { runTimeSlicedSteps, timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { INT64_MIN } from '../values/int64.ts';
-import { rewriteValue } from '../values/rewrite.ts';
+import { replaceValueKeepingType } from '../values/rewrite.ts';
 import {
-  cachedCount,
+  cachedCardinality,
   denseRegister,
   encodeRegisters,
   isDense,
   mergeRegisters,
-  raiseRegister,
+  raiseRegisterIfLower,
   requireHyperLogLog,
   setDenseRegister,
 } from './encoding.ts';
-import { estimateCardinality, registerUpdateOf, REGISTER_COUNT, REGISTER_VALUE_COUNT } from './registers.ts';
+import {
+  estimateCardinality,
+  hashToRegisterIndexAndValue,
+  REGISTER_COUNT,
+  DISTINCT_VALUES_PER_REGISTER,
+} from './registers.ts';
 
 /** All commands share these decoded registers, so none may keep them across a yield. */
 const REGISTERS = new Uint8Array(REGISTER_COUNT);
@@ -36,8 +41,8 @@ function viewedValue({ view }: Call): Uint8Array {
 type Observations = (offer: (index: number, register: number) => void) => void;
 
 function observe({ bytes, starts, ends }: CommandArgs, arg: number, offer: Parameters<Observations>[0]): void {
-  const observation = registerUpdateOf(bytes, starts[arg] as number, ends[arg] as number);
-  offer(Math.floor(observation / REGISTER_VALUE_COUNT), observation % REGISTER_VALUE_COUNT);
+  const observation = hashToRegisterIndexAndValue(bytes, starts[arg] as number, ends[arg] as number);
+  offer(Math.floor(observation / DISTINCT_VALUES_PER_REGISTER), observation % DISTINCT_VALUES_PER_REGISTER);
 }
 
 function addFew(call: Call): void {
@@ -47,10 +52,10 @@ function addFew(call: Call): void {
 }
 
 /** Collects the elements in registers of its own, so that it reads the key only after its last yield. */
-function* addMany(call: Call): SlicedWorkSteps {
+function* addMany(call: Call): TimeSlicedSteps {
   const { args } = call;
   const observed = new Uint8Array(REGISTER_COUNT);
-  const collect = (index: number, register: number): boolean => raiseRegister(observed, index, register);
+  const collect = (index: number, register: number): boolean => raiseRegisterIfLower(observed, index, register);
   const pace = new YieldPacer();
   for (let arg = 2; arg < args.count; arg += 1) {
     observe(args, arg, collect);
@@ -69,7 +74,7 @@ function add(call: Call, observations: Observations): void {
       ? addToDense(observations, stored)
       : addToSparse(call.args, observations, stored);
   if (value === undefined) return call.reply.integer(0);
-  rewriteValue(call, value);
+  replaceValueKeepingType(call, value);
   notifyKeyspaceEvent(call, 'pfadd', 1);
   call.reply.integer(1);
 }
@@ -93,13 +98,13 @@ function addToSparse(
   if (stored !== undefined && args.count > 2) mergeRegisters(REGISTERS, stored);
   let isChanged = stored === undefined;
   observations((index, register) => {
-    if (raiseRegister(REGISTERS, index, register)) isChanged = true;
+    if (raiseRegisterIfLower(REGISTERS, index, register)) isChanged = true;
   });
   return isChanged ? encodeRegisters(REGISTERS, true) : undefined;
 }
 
 /** Merges the values of all keys into `registers`, and returns whether any of them is dense. */
-function* mergeKeys(call: Call, registers: Uint8Array): SlicedWorkSteps<boolean> {
+function* mergeKeys(call: Call, registers: Uint8Array): TimeSlicedSteps<boolean> {
   let hasDense = false;
   const pace = new YieldPacer();
   for (let arg = 1; arg < call.args.count; arg += 1) {
@@ -118,13 +123,13 @@ function* mergeKeys(call: Call, registers: Uint8Array): SlicedWorkSteps<boolean>
 function countOne(call: Call): void {
   if (!lookUpString(call, 1)) return call.reply.integer(0);
   const value = viewedValue(call);
-  const cached = cachedCount(value);
+  const cached = cachedCardinality(value);
   if (cached !== undefined) return call.reply.int64(cached);
   mergeRegisters(REGISTERS.fill(0), value);
   replyEstimate(call, REGISTERS);
 }
 
-function* countUnion(call: Call): SlicedWorkSteps {
+function* countUnion(call: Call): TimeSlicedSteps {
   const registers = new Uint8Array(REGISTER_COUNT);
   yield* mergeKeys(call, registers);
   replyEstimate(call, registers);
@@ -136,7 +141,7 @@ function replyEstimate({ reply }: Call, registers: Uint8Array): void {
   reply.int64(count < 2 ** 63 ? BigInt(count) : INT64_MIN);
 }
 
-const pfadd: Row = {
+const pfadd: CommandTableRow = {
   name: 'pfadd',
   since: '2.8.9',
   summary: 'Adds elements to a HyperLogLog.',
@@ -147,10 +152,10 @@ const pfadd: Row = {
   keySpecs: [{ flags: ['RW', 'insert'] }],
   needsFeature: FEATURE_COLLECTIONS,
   replyIfChanged: INTEGER_ONE_REPLY,
-  run: (call) => (argsFitOneBatch(call.args) ? addFew(call) : runWorkSteps(call, addMany(call))),
+  run: (call) => (argsFitOneBatch(call.args) ? addFew(call) : runTimeSlicedSteps(call, addMany(call))),
 };
 
-const pfcount: Row = {
+const pfcount: CommandTableRow = {
   name: 'pfcount',
   since: '2.8.9',
   summary: 'Estimates the number of distinct elements in the union of HyperLogLogs.',
@@ -159,10 +164,10 @@ const pfcount: Row = {
   flags: ['readonly'],
   keySpecs: [{ flags: ['RW', 'access'], last: -1, notes: 'RW as in Redis, which caches the count in the value' }],
   needsFeature: FEATURE_COLLECTIONS,
-  run: (call) => (call.args.count === 2 ? countOne(call) : runWorkSteps(call, countUnion(call))),
+  run: (call) => (call.args.count === 2 ? countOne(call) : runTimeSlicedSteps(call, countUnion(call))),
 };
 
-const pfmerge: Row = {
+const pfmerge: CommandTableRow = {
   name: 'pfmerge',
   since: '2.8.9',
   summary: 'Adds the elements of HyperLogLogs to another one.',
@@ -173,14 +178,14 @@ const pfmerge: Row = {
   keySpecs: [{ flags: ['RW', 'access', 'insert'] }, { flags: ['RO', 'access'], first: 2, last: -1 }],
   needsFeature: FEATURE_COLLECTIONS,
   replyIfChanged: OK_REPLY,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const registers = new Uint8Array(REGISTER_COUNT);
     const hasDense = yield* mergeKeys(call, registers);
     readString(call, 1);
-    rewriteValue(call, encodeRegisters(registers, !hasDense));
+    replaceValueKeepingType(call, encodeRegisters(registers, !hasDense));
     notifyKeyspaceEvent(call, 'pfadd', 1);
     call.reply.ok();
   }),
 };
 
-export const HYPERLOGLOG_COMMANDS: readonly Row[] = [pfadd, pfcount, pfmerge];
+export const HYPERLOGLOG_COMMANDS: readonly CommandTableRow[] = [pfadd, pfcount, pfmerge];

@@ -8,18 +8,20 @@ import { murmurHash64A } from './murmur.ts';
 const INDEX_BITS = 14;
 export const REGISTER_COUNT: number = 2 ** INDEX_BITS;
 /** A stored register has six bits. */
-export const REGISTER_VALUE_COUNT = 64;
+export const DISTINCT_VALUES_PER_REGISTER = 64;
 
 const RUN_BITS = 64 - INDEX_BITS;
 const SEED = 0xadc83b19;
 const ALPHA: number = 0.5 / Math.LN2;
 
-/** Returns the register that an element selects, times `REGISTER_VALUE_COUNT`, plus the value that it offers. */
-export function registerUpdateOf(bytes: Uint8Array, start: number, end: number): number {
+/**
+ * Returns the register that an element selects, times `DISTINCT_VALUES_PER_REGISTER`, plus the value that it offers.
+ */
+export function hashToRegisterIndexAndValue(bytes: Uint8Array, start: number, end: number): number {
   const { high, low } = murmurHash64A(bytes, start, end, SEED);
   const rest = low >>> INDEX_BITS;
   const zeros = rest !== 0 ? trailingZeros(rest) : high !== 0 ? 32 - INDEX_BITS + trailingZeros(high) : RUN_BITS;
-  return (low & (REGISTER_COUNT - 1)) * REGISTER_VALUE_COUNT + zeros + 1;
+  return (low & (REGISTER_COUNT - 1)) * DISTINCT_VALUES_PER_REGISTER + zeros + 1;
 }
 
 function trailingZeros(word: number): number {
@@ -28,7 +30,7 @@ function trailingZeros(word: number): number {
 
 /** Estimates the number of distinct elements. The result is infinite if all registers are saturated. */
 export function estimateCardinality(registers: Uint8Array): number {
-  const histogram = new Uint16Array(REGISTER_VALUE_COUNT);
+  const histogram = new Uint16Array(DISTINCT_VALUES_PER_REGISTER);
   for (let index = 0; index < REGISTER_COUNT; index += 1) (histogram[registers[index] as number] as number) += 1;
   const shareOf = (value: number): number => (histogram[value] as number) / REGISTER_COUNT;
   let sum = REGISTER_COUNT * tau(1 - shareOf(RUN_BITS + 1));

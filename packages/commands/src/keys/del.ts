@@ -4,7 +4,7 @@ import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.
 import type { Call } from '../call.ts';
 import { lookUpKey, removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
+import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 
 const DELETIONS: ArgumentBatches = { first: 1, width: 1, run: deleteKeys, finish: replyCount };
 const LOOKUPS: ArgumentBatches = { first: 1, width: 1, run: countKeys, finish: replyCount };
@@ -29,7 +29,7 @@ function replyCount({ reply }: Call, count: number): void {
   reply.integer(count);
 }
 
-const del: Row = {
+const del: CommandTableRow = {
   name: 'del',
   writes: true,
   keySpecs: [{ flags: ['RM', 'delete'], last: -1 }],
@@ -45,7 +45,7 @@ const del: Row = {
   run: (call) => runInArgumentBatches(call, DELETIONS, undefined),
 };
 
-const unlink: Row = {
+const unlink: CommandTableRow = {
   ...del,
   name: 'unlink',
   flags: ['fast'],
@@ -54,7 +54,7 @@ const unlink: Row = {
   complexity: 'O(1)',
 };
 
-const exists: Row = {
+const exists: CommandTableRow = {
   name: 'exists',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO'], last: -1 }],
@@ -67,14 +67,14 @@ const exists: Row = {
   run: (call) => runInArgumentBatches(call, LOOKUPS, undefined),
 };
 
-const touch: Row = {
+const touch: CommandTableRow = {
   ...exists,
   name: 'touch',
   since: '3.2.1',
   summary: 'Counts the given keys that exist. Unlike Redis, Torc has no access times to update.',
 };
 
-const type: Row = {
+const type: CommandTableRow = {
   name: 'type',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO'] }],
@@ -86,4 +86,4 @@ const type: Row = {
   },
 };
 
-export const DEL_COMMANDS: readonly Row[] = [del, unlink, exists, touch, type];
+export const DEL_COMMANDS: readonly CommandTableRow[] = [del, unlink, exists, touch, type];

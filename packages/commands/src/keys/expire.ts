@@ -3,11 +3,11 @@ import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { readKey, removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
+import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { invalidExpiryError, type ExpiryOption, expiryTimeMsOf } from '../values/expiry.ts';
 import { keyExpiryOf, setKeyExpiry } from '../values/key-expiry.ts';
 
-function expireRow(name: string, since: string, option: ExpiryOption): Row {
+function expireRow(name: string, since: string, option: ExpiryOption): CommandTableRow {
   const unit = option.startsWith('p') ? 'milliseconds' : 'seconds';
   const isAbsolute = option.endsWith('at');
   return {
@@ -24,7 +24,7 @@ function expireRow(name: string, since: string, option: ExpiryOption): Row {
   };
 }
 
-const persist: Row = {
+const persist: CommandTableRow = {
   name: 'persist',
   writes: true,
   flags: ['fast'],
@@ -91,7 +91,7 @@ function parse(call: Call): Conditions | string {
   return found.gt && found.lt ? 'ERR GT and LT options at the same time are not compatible' : found;
 }
 
-export const EXPIRE_COMMANDS: readonly Row[] = [
+export const EXPIRE_COMMANDS: readonly CommandTableRow[] = [
   expireRow('expire', '1.0.0', 'ex'),
   expireRow('pexpire', '2.6.0', 'px'),
   expireRow('expireat', '1.2.0', 'exat'),

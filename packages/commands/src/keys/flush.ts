@@ -3,30 +3,30 @@
  * commands wait. In a sharded database they are deleted page by page while other commands run.
  */
 import { stripNothingWrittenClause, Refusal } from '@torc/base/errors';
-import { MAX_CHANGE_BYTES } from '@torc/node/store/running-command';
+import { MAX_BYTES_WRITTEN_PER_COMMAND } from '@torc/node/store/running-command';
 import type { EngineKey } from '@torc/storage/key';
-import { WRITE } from '../acl/user.ts';
+import { KEY_WRITE_PERMISSION } from '../acl/user.ts';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import { renderError, REJECTION_CODES, type ReplyRenderer } from '../render.ts';
+import { renderError, ERROR_PREFIX_BY_REJECTION_CODE, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { deleteViaLeaders } from './remove-keys.ts';
 import { scanRingKeys } from './walk.ts';
 import {
   runAtDatabaseLeader,
   databaseRoutingKey,
-  requireUnsharded,
+  requireUnshardedDatabase,
   keysSeenByTransaction,
-  wholeDatabaseCommand,
+  defineWholeDatabaseHandlers,
 } from './whole-database.ts';
 
-const flushing = wholeDatabaseCommand(flushInTransaction);
+const flushing = defineWholeDatabaseHandlers(flushInTransaction);
 
-const flushdb: Row = {
+const flushdb: CommandTableRow = {
   name: 'flushdb',
   writes: true,
   group: 'server',
@@ -36,7 +36,7 @@ const flushdb: Row = {
   summary: 'Deletes every key in the selected database.',
   complexity: 'O(N)',
   syntax: '[ASYNC | SYNC]',
-  everyKeyAccess: WRITE,
+  everyKeyAccess: KEY_WRITE_PERMISSION,
   databases: (_args, db) => [db],
   ...flushing,
   run(call): void {
@@ -48,7 +48,7 @@ const flushdb: Row = {
   onRing: (call, _ring, ringHost) => flushOnRing(call, ringHost, [call.db]),
 };
 
-const flushall: Row = {
+const flushall: CommandTableRow = {
   ...flushdb,
   name: 'flushall',
   summary: 'Deletes every key in all databases.',
@@ -67,19 +67,19 @@ const STRANDED =
 
 const INCOMPLETE = 'some keys may not have been deleted: flush again';
 
-const TOO_LARGE = `ERR inside a transaction or script, FLUSHDB may write at most ${MAX_CHANGE_BYTES} bytes: run it by itself; nothing was deleted`;
+const TOO_LARGE = `ERR inside a transaction or script, FLUSHDB may write at most ${MAX_BYTES_WRITTEN_PER_COMMAND} bytes: run it by itself; nothing was deleted`;
 
 function allDatabases({ node }: Call): number[] {
   return node.buckets.map(({ db }) => db);
 }
 
-function* flushInTransaction(call: Call): SlicedWorkSteps {
+function* flushInTransaction(call: Call): TimeSlicedSteps {
   const { db, keyspace, next, reply } = call;
   if (!hasValidMode(call)) return reply.error(SYNTAX_ERROR);
   const earlierBytes = keyspace.pendingBytes;
   const remove = ({ bytes, start, end }: EngineKey): boolean => {
     keyspace.write(db, bytes, start, end, next.deletion());
-    if (keyspace.pendingBytes - earlierBytes > MAX_CHANGE_BYTES) throw new CommandAborted(TOO_LARGE);
+    if (keyspace.pendingBytes - earlierBytes > MAX_BYTES_WRITTEN_PER_COMMAND) throw new CommandAborted(TOO_LARGE);
     return false;
   };
   yield* keysSeenByTransaction(call).list({ from: 0, maxKeys: Infinity, onExpired: remove }, remove);
@@ -89,7 +89,7 @@ function* flushInTransaction(call: Call): SlicedWorkSteps {
 async function flushLocally(call: Call, dbs: readonly number[]): Promise<ReplyRenderer> {
   const { server, node } = call;
   if (!hasValidMode(call)) return renderError(SYNTAX_ERROR);
-  requireUnsharded(call);
+  requireUnshardedDatabase(call);
   const refusedBefore = server.refusedBatches;
   const isComplete = await node.flushDatabases(dbs, call.ringHost === undefined ? undefined : call.origin.partition);
   // The deletes span several write batches, but the reply waits only for the last one. An earlier batch may have been
@@ -131,7 +131,7 @@ async function flushKeyByKey(call: Call, ringHost: RingAccess, db: number): Prom
     return problem !== undefined;
   };
   const failed = await scanRingKeys(call, ringHost.ring, { db, take });
-  return failed === undefined ? problem : `${REJECTION_CODES[failed.code]} ${failed.text}`;
+  return failed === undefined ? problem : `${ERROR_PREFIX_BY_REJECTION_CODE[failed.code]} ${failed.text}`;
 }
 
 function hasValidMode(call: Call): boolean {
@@ -139,4 +139,4 @@ function hasValidMode(call: Call): boolean {
   return count === 1 || (count === 2 && (call.isWord(1, 'async') || call.isWord(1, 'sync')));
 }
 
-export const FLUSH_COMMANDS: readonly Row[] = [flushdb, flushall];
+export const FLUSH_COMMANDS: readonly CommandTableRow[] = [flushdb, flushall];

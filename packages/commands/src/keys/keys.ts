@@ -5,22 +5,22 @@ import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call } from '../call.ts';
 import type { ReplyRenderer } from '../render.ts';
-import { nodeLocalKeyFilter } from '../routing/node-scan-slots.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
-import { asyncReplyHandlers, forEachReadableKey, MAX_RING_POSITION } from './walk.ts';
+import { ownSlotsKeyFilter } from '../routing/slots-scanned-by-this-node.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { defineAsyncCommandHandlers, forEachAclReadableKey, MAX_RING_POSITION } from './walk.ts';
 import {
   runAtDatabaseLeader,
   keysSeenByTransaction,
-  readableKeyFilter,
-  wholeDatabaseCommand,
+  aclReadableKeyFilter,
+  defineWholeDatabaseHandlers,
 } from './whole-database.ts';
 
 /** Limits for the reply of KEYS, which is held in memory. A larger result is an error. */
 const MAX_KEYS = 1_000_000;
 const MAX_BYTES: number = 16 * 1024 * 1024;
 
-const keys: Row = {
+const keys: CommandTableRow = {
   name: 'keys',
   flags: ['readonly'],
   categories: ['keyspace', 'dangerous'],
@@ -29,11 +29,11 @@ const keys: Row = {
   summary: 'Returns every key in the database that matches a pattern.',
   complexity: 'O(N)',
   syntax: 'pattern:pattern',
-  ...asyncReplyHandlers(async (call) => {
+  ...defineAsyncCommandHandlers(async (call) => {
     const matches = new Matches(call.copy(1));
-    return (await forEachReadableKey(call, {}, matches.add)) ?? matches.render;
+    return (await forEachAclReadableKey(call, {}, matches.add)) ?? matches.render;
   }),
-  ...wholeDatabaseCommand(function* (call): SlicedWorkSteps {
+  ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
     const matches = new Matches(call.copy(1));
     yield* keysSeenByTransaction(call).list({ from: 0, maxKeys: Infinity }, ifVisible(call, matches.add));
     matches.render(call.reply);
@@ -73,11 +73,11 @@ class Matches {
 }
 
 function ifVisible(call: Call, visit: KeyFilter): KeyVisitor {
-  const isVisible = readableKeyFilter(call);
+  const isVisible = aclReadableKeyFilter(call);
   return ({ bytes, start, end }) => isVisible?.(bytes, start, end) !== false && visit(bytes, start, end);
 }
 
-const dbsize: Row = {
+const dbsize: CommandTableRow = {
   name: 'dbsize',
   flags: ['readonly', 'fast'],
   group: 'server',
@@ -86,17 +86,17 @@ const dbsize: Row = {
   since: '1.0.0',
   summary:
     'Counts the keys in the database, including expired ones that are not deleted yet. A sharded database is scanned, and counts only live keys.',
-  ...wholeDatabaseCommand(countKeys),
+  ...defineWholeDatabaseHandlers(countKeys),
   comesAfterAll: true,
   async onRing(call, _ring, ringHost) {
     const { db } = call;
-    const isInScope = nodeLocalKeyFilter(ringHost, db)?.(0) ?? true;
+    const isInScope = ownSlotsKeyFilter(ringHost, db)?.(0) ?? true;
     const reply = isInScope ? await runAtDatabaseLeader(call, ringHost, db, 'DBSIZE') : undefined;
     return reply === undefined ? countByScan(call) : (into) => into.raw(reply);
   },
 };
 
-function* countKeys(call: Call): SlicedWorkSteps {
+function* countKeys(call: Call): TimeSlicedSteps {
   call.reply.integer(yield* keysSeenByTransaction(call).count());
 }
 
@@ -108,7 +108,7 @@ async function countByScan(call: Call): Promise<ReplyRenderer> {
     return false;
   };
   // Count all keys regardless of the user's ACL, as a standalone node does.
-  const failed = await forEachReadableKey(call, {}, counted, () => true);
+  const failed = await forEachAclReadableKey(call, {}, counted, () => true);
   return failed ?? ((reply) => reply.integer(count));
 }
 
@@ -118,20 +118,20 @@ async function countByScan(call: Call): Promise<ReplyRenderer> {
  */
 const MAX_PASSED = 16;
 
-const randomkey: Row = {
+const randomkey: CommandTableRow = {
   name: 'randomkey',
   flags: ['readonly'],
   tips: ['request_policy:all_shards', 'nondeterministic_output'],
   since: '1.0.0',
   summary: 'Returns a random key from the database.',
   // Keys are not chosen with equal probability, because that would require a full scan.
-  ...asyncReplyHandlers(async (call) => {
+  ...defineAsyncCommandHandlers(async (call) => {
     const pick = new RandomPick(call);
-    let failed = await forEachReadableKey(call, { from: pick.from }, pick.visit);
-    if (pick.key === undefined) failed ??= await forEachReadableKey(call, {}, pick.visit);
+    let failed = await forEachAclReadableKey(call, { from: pick.from }, pick.visit);
+    if (pick.key === undefined) failed ??= await forEachAclReadableKey(call, {}, pick.visit);
     return failed ?? ((reply) => reply.value(pick.key ?? null));
   }),
-  ...wholeDatabaseCommand(function* (call): SlicedWorkSteps {
+  ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
     const pick = new RandomPick(call);
     const visit = ifVisible(call, pick.visit);
     yield* keysSeenByTransaction(call).list({ from: pick.from, maxKeys: Infinity }, visit);
@@ -158,4 +158,4 @@ class RandomPick {
   };
 }
 
-export const KEYS_COMMANDS: readonly Row[] = [keys, dbsize, randomkey];
+export const KEYS_COMMANDS: readonly CommandTableRow[] = [keys, dbsize, randomkey];

@@ -4,7 +4,7 @@ import { HASH, LIST, SET, SORTED_SET, STRING } from '@torc/base/record/value-typ
 import { hashEncodingOf } from '@torc/collections/types/hash';
 import { setEncodingOf } from '@torc/collections/types/set';
 import type { Call } from '../call.ts';
-import { openAnyCollection } from '../collection-access.ts';
+import { openCollectionOfAnyType } from '../collection-access.ts';
 import { parseInt64 } from '../values/int64.ts';
 import { readKey, keyWriteStamp } from '../key-access.ts';
 import type { ContainerCommandRow } from '../table/row.ts';
@@ -66,7 +66,7 @@ export const object: ContainerCommandRow = {
 /** Without a leader the collection cannot be opened, and counts as large. */
 function collectionEncoding(call: Call): string {
   const { type } = call.view;
-  const collection = call.keyspace.mayBeStale ? undefined : openAnyCollection(call, 2);
+  const collection = call.keyspace.mayBeStale ? undefined : openCollectionOfAnyType(call, 2);
   if (type === HASH) return collection === undefined ? 'hashtable' : hashEncodingOf(collection);
   if (type === SET) return collection === undefined ? 'hashtable' : setEncodingOf(collection);
   if (type === SORTED_SET) return collection?.head.isHashed === false ? 'listpack' : 'skiplist';

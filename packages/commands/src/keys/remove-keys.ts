@@ -4,7 +4,7 @@ import { ringPositionOf } from '@torc/base/position';
 import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { encodeForwarded } from '../routing/wire-format.ts';
+import { encodeForwardedCommand } from '../routing/wire-format.ts';
 import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendCallToLeaders } from '../routing/send.ts';
@@ -35,7 +35,7 @@ export async function deleteViaLeaders(
   }
   let left = [...groups].map(([rangeId, group]) => ({
     rangeId,
-    body: encodeForwarded(argsFromValues(['UNLINK', ...group]), db, 2),
+    body: encodeForwardedCommand(argsFromValues(['UNLINK', ...group]), db, 2),
   }));
   let problem: string | undefined;
   for (let tries = 0; tries < MAX_TRIES && left.length > 0; tries += 1) {

@@ -8,14 +8,14 @@ import { reassignPagesToKey, copyPages } from '@torc/collections/copy';
 import type { EngineKey } from '@torc/storage/key';
 import { type CommandArgs, isKeywordArg, parseNumberArgs, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { argBytes, openAnyCollection } from '../collection-access.ts';
+import { argBytes, openCollectionOfAnyType } from '../collection-access.ts';
 import { lookUpKey, readKey, removeKey, writeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent, notifyIfNewKey, isNewKeyEventEnabled } from '../pubsub/notify.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { copyKeyArg } from '../table/keys.ts';
-import { OK_REPLY, INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
+import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 
-const rename: Row = {
+const rename: CommandTableRow = {
   name: 'rename',
   writes: true,
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }, { flags: ['OW', 'update'], first: 2 }],
@@ -23,7 +23,7 @@ const rename: Row = {
   summary: 'Renames a key, overwriting the destination.',
   syntax: 'key newkey:key',
   replyIfChanged: OK_REPLY,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { db, reply } = call;
     if (!readKey(call, 1)) return reply.error('ERR no such key');
     if (!isSameKey(call, 1, 2)) yield* copyKey(call, { arg: 1, db }, { arg: 2, db }, true);
@@ -31,14 +31,14 @@ const rename: Row = {
   }),
 };
 
-const renamenx: Row = {
+const renamenx: CommandTableRow = {
   ...rename,
   name: 'renamenx',
   flags: ['fast'],
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }, { flags: ['OW', 'insert'], first: 2 }],
   summary: 'Renames a key if the destination does not exist.',
   replyIfChanged: INTEGER_ONE_REPLY,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { db, reply } = call;
     if (!readKey(call, 1)) return reply.error('ERR no such key');
     if (readKey(call, 2)) return reply.integer(0);
@@ -47,7 +47,7 @@ const renamenx: Row = {
   }),
 };
 
-const copy: Row = {
+const copy: CommandTableRow = {
   name: 'copy',
   writes: true,
   flags: ['denyoom'],
@@ -62,7 +62,7 @@ const copy: Row = {
     const asked = parse(call);
     return placesIn(call, 2, typeof asked === 'string' ? call.db : asked.db);
   },
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { reply } = call;
     const asked = parse(call);
     if (typeof asked === 'string') return reply.error(asked);
@@ -100,7 +100,7 @@ function parse(call: Call): { readonly db: number; readonly replaces: boolean } 
   return { db, replaces };
 }
 
-const move: Row = {
+const move: CommandTableRow = {
   name: 'move',
   writes: true,
   flags: ['fast'],
@@ -114,7 +114,7 @@ const move: Row = {
     const to = call.database(2);
     return placesIn(call, 1, typeof to === 'number' ? to : call.db);
   },
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { db, reply } = call;
     const to = call.database(2);
     if (typeof to === 'string') return reply.error(to);
@@ -137,11 +137,11 @@ function isSameKey({ args }: Call, a: number, b: number): boolean {
 }
 
 /** Copies a key that exists, and deletes it if `removes`. */
-function* copyKey(call: Call, from: Place, to: Place, removes: boolean): SlicedWorkSteps {
+function* copyKey(call: Call, from: Place, to: Place, removes: boolean): TimeSlicedSteps {
   const { args, keyspace, next, view } = call;
   // As in Redis, the destination counts as a new key even if it replaces a value.
   const isNew = isNewKeyEventEnabled(call) && readKey(call, to.arg, to.db);
-  const source = openAnyCollection(call, from.arg, from.db);
+  const source = openCollectionOfAnyType(call, from.arg, from.db);
   const value = view.bytes.slice(view.valueStart, view.valueEnd);
   const { expiresAtMs, type } = view;
   if (isNew) notifyKeyspaceEvent(call, 'new', to.arg, to.db);
@@ -182,4 +182,4 @@ function placesIn(call: Call, arg: number, db: number): EngineKey[] {
   return [copyKeyArg(call.args, call.db, 1), copyKeyArg(call.args, db, arg)];
 }
 
-export const RENAME_COMMANDS: readonly Row[] = [rename, renamenx, copy, move];
+export const RENAME_COMMANDS: readonly CommandTableRow[] = [rename, renamenx, copy, move];

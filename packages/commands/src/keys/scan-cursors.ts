@@ -40,7 +40,7 @@ interface ResumePoint extends ScanResumePoint {
   readonly db: number;
 }
 
-export interface ScanStart {
+export interface ScanResumePosition {
   readonly position: number;
   readonly behind?: Uint8Array;
 }
@@ -63,7 +63,7 @@ export class ScanCursors {
   }
 
   /** Returns the point at which a cursor resumes, or `undefined` if it is past the last position. */
-  start(db: number, cursor: number): ScanStart | undefined {
+  start(db: number, cursor: number): ScanResumePosition | undefined {
     const position = Math.floor(cursor / TOKEN_RANGE);
     if (position >= POSITIONS) return undefined;
     const place = this.#resumePoints.get(cursor % TOKEN_RANGE);

@@ -1,55 +1,55 @@
 /** SCAN: returns a page of keys and the cursor of the next page. */
 import { Glob } from '@torc/base/glob';
-import { COLLECTION_PAGE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
-import type { KeyVisitor, NextPageStart } from '@torc/node/store/key-walk';
+import { COLLECTION_PAGE_VALUE_TYPE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
+import type { KeyVisitor, NextScanPageStart } from '@torc/node/store/key-walk';
 import type { KeyFilter } from '../acl/rights.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { renderError, renderRejection, type ReplyRenderer } from '../render.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
-import { clampToSafe } from '../values/int64.ts';
-import { asyncReplyHandlers, MAX_RING_POSITION } from './walk.ts';
-import { keysSeenByTransaction, readableKeyFilter, wholeDatabaseCommand } from './whole-database.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { clampToSafeInteger } from '../values/int64.ts';
+import { defineAsyncCommandHandlers, MAX_RING_POSITION } from './walk.ts';
+import { keysSeenByTransaction, aclReadableKeyFilter, defineWholeDatabaseHandlers } from './whole-database.ts';
 
 interface ScanOptions {
   readonly cursor: number;
   count: number;
   glob: Glob | undefined;
-  /** The wanted type. `COLLECTION_PAGE` stands for an unknown type name, because no key has it. */
+  /** The wanted type. `COLLECTION_PAGE_VALUE_TYPE` stands for an unknown type name, because no key has it. */
   type: ValueType | undefined;
   readonly isVisible: KeyFilter | undefined;
 }
 
-export const DEFAULT_COUNT = 10;
+export const DEFAULT_KEYS_PER_SCAN_PAGE = 10;
 
 /** The maximum number of live keys that one page examines. COUNT is only a hint, so larger values are clamped. */
-export const MAX_COUNT = 10_000;
+export const MAX_KEYS_PER_SCAN_PAGE = 10_000;
 
 /** A page ends after this many bytes of keys. */
 const MAX_BYTES: number = 1024 * 1024;
 
 const FORGOTTEN_CURSOR = 'ERR the scan cursor has expired, probably because the node restarted: start again';
 
-export const scan: Row = {
+export const scan: CommandTableRow = {
   name: 'scan',
   flags: ['readonly'],
   tips: ['nondeterministic_output', 'request_policy:special'],
   since: '2.8.0',
   summary: 'Returns a page of the keys in the database, and the cursor for the next page.',
   syntax: 'cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [TYPE type]',
-  ...asyncReplyHandlers((call) => scanPage(call, false)),
-  ...wholeDatabaseCommand(scanInTransaction),
+  ...defineAsyncCommandHandlers((call) => scanPage(call, false)),
+  ...defineWholeDatabaseHandlers(scanInTransaction),
 };
 
-export const torcScan: Row = {
+export const torcScan: CommandTableRow = {
   ...scan,
   name: 'torc.scan',
   coversDatabase: false,
   tips: ['nondeterministic_output'],
   since: '0.2.0',
   summary: 'Like SCAN, but covers the whole ring even with `--key-scope node`, and fails rather than repeat a key.',
-  ...asyncReplyHandlers((call) => scanPage(call, true)),
+  ...defineAsyncCommandHandlers((call) => scanPage(call, true)),
 };
 
 /** An exact scan covers the whole ring, and returns no key twice. */
@@ -87,7 +87,7 @@ async function localPage(call: Call, asked: ScanOptions): Promise<ReplyRenderer>
   return page(cursorAfter(server, db, await node.keys(db, range, collector(asked, keys))), keys);
 }
 
-function* scanInTransaction(call: Call): SlicedWorkSteps {
+function* scanInTransaction(call: Call): TimeSlicedSteps {
   const { db, reply, server } = call;
   const asked = parse(call);
   if (typeof asked === 'string') return reply.error(asked);
@@ -110,7 +110,7 @@ function collector(asked: ScanOptions, keys: Uint8Array[]): KeyVisitor {
   };
 }
 
-function cursorAfter({ scanCursors }: Call['server'], db: number, end: NextPageStart): number {
+function cursorAfter({ scanCursors }: Call['server'], db: number, end: NextScanPageStart): number {
   if (end === undefined) return 0;
   return 'place' in end ? scanCursors.atPlace(db, end.place) : scanCursors.atPosition(end.nextPosition);
 }
@@ -122,10 +122,10 @@ function parse(call: Call): ScanOptions | string {
   if (cursor === undefined) return 'ERR invalid cursor';
   const asked: ScanOptions = {
     cursor,
-    count: DEFAULT_COUNT,
+    count: DEFAULT_KEYS_PER_SCAN_PAGE,
     glob: undefined,
     type: undefined,
-    isVisible: readableKeyFilter(call),
+    isVisible: aclReadableKeyFilter(call),
   };
   for (let at = 2; at < args.count; at += 2) {
     if (at + 1 >= args.count) return SYNTAX_ERROR;
@@ -133,13 +133,13 @@ function parse(call: Call): ScanOptions | string {
       const count = call.int64(at + 1);
       if (count === undefined) return NOT_AN_INTEGER;
       if (count < 1) return SYNTAX_ERROR;
-      asked.count = Math.min(MAX_COUNT, clampToSafe(count));
+      asked.count = Math.min(MAX_KEYS_PER_SCAN_PAGE, clampToSafeInteger(count));
     } else if (call.isWord(at, 'match')) {
       const glob = new Glob(args.bytes.slice(args.starts[at + 1], args.ends[at + 1]));
       asked.glob = glob.isAll ? undefined : glob;
     } else if (call.isWord(at, 'type')) {
       const type = TYPE_NAMES.findIndex((name) => call.isWord(at + 1, name));
-      asked.type = type < 0 ? COLLECTION_PAGE : (type as ValueType);
+      asked.type = type < 0 ? COLLECTION_PAGE_VALUE_TYPE : (type as ValueType);
     } else return SYNTAX_ERROR;
   }
   return asked;

@@ -1,11 +1,11 @@
 /** SWAPDB: exchanges the keys of two databases of a standalone node. */
 import type { Bucket } from '@torc/node/bucket';
-import { READ, WRITE } from '../acl/user.ts';
+import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from '../acl/user.ts';
 import { parseNumberArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 
-export const swapdb: Row = {
+export const swapdb: CommandTableRow = {
   name: 'swapdb',
   writes: true,
   flags: ['fast'],
@@ -15,7 +15,7 @@ export const swapdb: Row = {
   summary: 'Swaps the keys of two databases atomically, up to 65,536 keys and 64 MiB. Not available on a ring.',
   complexity: 'O(N)',
   syntax: 'index1:integer index2:integer',
-  everyKeyAccess: READ | WRITE,
+  everyKeyAccess: KEY_READ_PERMISSION | KEY_WRITE_PERMISSION,
   databases: (args) => parseNumberArgs(args, 1, 2),
   begin: swap,
   run(call): void {

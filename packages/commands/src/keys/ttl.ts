@@ -1,9 +1,14 @@
 /** TTL and its variants. */
 import { lookUpKey } from '../key-access.ts';
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
 
-function ttlRow(name: string, since: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 'epoch'): Row {
+function ttlRow(
+  name: string,
+  since: string,
+  unit: 'seconds' | 'milliseconds',
+  origin: 'now' | 'epoch',
+): CommandTableRow {
   const what = origin === 'now' ? 'time to live of a key' : 'Unix time at which a key expires';
   return {
     name,
@@ -24,7 +29,7 @@ function ttlRow(name: string, since: string, unit: 'seconds' | 'milliseconds', o
   };
 }
 
-export const TTL_COMMANDS: readonly Row[] = [
+export const TTL_COMMANDS: readonly CommandTableRow[] = [
   ttlRow('ttl', '1.0.0', 'seconds', 'now'),
   ttlRow('pttl', '2.6.0', 'milliseconds', 'now'),
   ttlRow('expiretime', '7.0.0', 'seconds', 'epoch'),

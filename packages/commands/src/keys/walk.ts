@@ -1,12 +1,12 @@
 /** Iterates over the keys of a database, on a standalone node and on a ring. */
 import { ringPositionOf } from '@torc/base/position';
-import { firstCursorAtRingPosition, type Rejected, type RingApi } from '@torc/node/admin/ring-api';
+import { firstCursorAtRingPosition, type RejectedOutcome, type RingApi } from '@torc/node/admin/ring-api';
 import type { KeyFilter } from '../acl/rights.ts';
-import type { Call, CommandServer } from '../call.ts';
+import type { Call, CommandServerServices } from '../call.ts';
 import { renderRejection, type ReplyRenderer } from '../render.ts';
 import type { RingPositionFilter } from '../ring-access.ts';
-import { nodeLocalKeyFilter } from '../routing/node-scan-slots.ts';
-import type { Row } from '../table/row.ts';
+import { ownSlotsKeyFilter } from '../routing/slots-scanned-by-this-node.ts';
+import type { CommandTableRow } from '../table/row.ts';
 
 export const MAX_RING_POSITION = 0xffff_ffff;
 
@@ -14,9 +14,9 @@ export const MAX_RING_POSITION = 0xffff_ffff;
  * Builds the command table fields for a command that computes its reply asynchronously. The arguments are valid only
  * until the first `await` in `work`.
  */
-export function asyncReplyHandlers<Server extends CommandServer = CommandServer>(
+export function defineAsyncCommandHandlers<Server extends CommandServerServices = CommandServerServices>(
   work: (call: Call<Server>) => Promise<ReplyRenderer>,
-): Pick<Row<Server>, 'begin' | 'run' | 'onRing' | 'comesAfterAll'> {
+): Pick<CommandTableRow<Server>, 'begin' | 'run' | 'onRing' | 'comesAfterAll'> {
   return {
     begin: work,
     run: ({ reply, result }) => (result as ReplyRenderer)(reply),
@@ -30,7 +30,7 @@ export function asyncReplyHandlers<Server extends CommandServer = CommandServer>
  * during the callback. If no end position `to` is given, only the keys selected by `--key-scope` are visited. Resolves
  * with an error reply if the scan fails.
  */
-export async function forEachReadableKey(
+export async function forEachAclReadableKey(
   call: Call,
   { from = 0, to }: { readonly from?: number; readonly to?: number },
   visitor: KeyFilter,
@@ -46,7 +46,7 @@ export async function forEachReadableKey(
   }
   const take = (keys: readonly Uint8Array[]): boolean =>
     keys.some((key) => (to !== undefined && ringPositionOf(key, 0, key.length) > to) || visit(key, 0, key.length));
-  const isWanted = to === undefined ? nodeLocalKeyFilter(ringHost, db) : undefined;
+  const isWanted = to === undefined ? ownSlotsKeyFilter(ringHost, db) : undefined;
   const failed = await scanRingKeys(call, ringHost.ring, { db, from, isWanted, take });
   return failed && renderRejection(failed);
 }
@@ -56,12 +56,12 @@ const PAGE_KEYS = 1024;
 /** The time limit for one command's iteration over the keys. Published in `docs/reference/limits.md`. */
 const MAX_WALK_MS = 60_000;
 
-const TOO_LONG: Rejected = {
+const TOO_LONG: RejectedOutcome = {
   outcome: 'rejected',
   code: 'timed-out',
   text: `too many keys to scan within ${MAX_WALK_MS / 1000} s: use SCAN`,
 };
-const ENDED: Rejected = {
+const ENDED: RejectedOutcome = {
   outcome: 'rejected',
   code: 'stopped',
   text: 'the connection is closing or the node is stopping',
@@ -84,7 +84,7 @@ export async function scanRingKeys(
   call: Call,
   ring: RingApi,
   { db, from = 0, isWanted, take }: RingScanOptions,
-): Promise<Rejected | undefined> {
+): Promise<RejectedOutcome | undefined> {
   const level = call.session.readLevel;
   const endMs = ring.monotonicMs() + MAX_WALK_MS;
   let cursor = firstCursorAtRingPosition(from);

@@ -13,13 +13,13 @@ import { CommandAborted } from '../errors.ts';
 import type { ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { encodeWholeDatabaseCall } from '../routing/wire-format.ts';
-import { recordWholeDatabaseUse } from '../routing/multi-slot-use.ts';
+import { recordWholeDatabaseAsMultiSlot } from '../routing/multi-slot-use.ts';
 import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendCallToLeaders } from '../routing/send.ts';
-import { canRunWholeDatabaseAtLeader, isUnshardedDatabase, unroutableError } from '../routing/shared-hash-range.ts';
-import { runWorkSteps, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import { OK_REPLY, type Row } from '../table/row.ts';
+import { canForwardWholeDatabaseCommand, isUnshardedDatabase, unroutableError } from '../routing/shared-hash-range.ts';
+import { runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import { OK_REPLY, type CommandTableRow } from '../table/row.ts';
 
 const NO_NAME = new Uint8Array(0);
 
@@ -35,18 +35,18 @@ export function databaseRoutingKey(db: number): EngineKey {
  * Builds the fields of such a command. `steps` runs it inside a transaction or script, and elsewhere too unless the
  * command has a `begin`, which must resolve to its reply.
  */
-export function wholeDatabaseCommand(
-  steps: (call: Call) => SlicedWorkSteps,
-): Pick<Row, 'coversDatabase' | 'isHintable' | 'places' | 'run'> {
+export function defineWholeDatabaseHandlers(
+  steps: (call: Call) => TimeSlicedSteps,
+): Pick<CommandTableRow, 'coversDatabase' | 'isHintable' | 'places' | 'run'> {
   return {
     coversDatabase: true,
     isHintable: false,
     places: ({ db }) => [databaseRoutingKey(db)],
     run(call): void {
       if (call.result !== undefined) return (call.result as ReplyRenderer)(call.reply);
-      requireUnsharded(call);
-      if (call.keyspace.isAtomic || call.session.isScript) recordWholeDatabaseUse(call);
-      runWorkSteps(call, steps(call));
+      requireUnshardedDatabase(call);
+      if (call.keyspace.isAtomic || call.session.isScript) recordWholeDatabaseAsMultiSlot(call);
+      runTimeSlicedSteps(call, steps(call));
     },
   };
 }
@@ -58,7 +58,7 @@ export function keysSeenByTransaction(call: Call): TransactionKeys {
 }
 
 /** Like `Session.visibleKeys`, also if the command's user is that of a script or of a forwarded transaction. */
-export function readableKeyFilter({ db, origin, server, session }: Call): KeyFilter | undefined {
+export function aclReadableKeyFilter({ db, origin, server, session }: Call): KeyFilter | undefined {
   const { scriptContext } = origin;
   if (session.isScript) return session.account?.rights.readable(db);
   if (scriptContext === undefined) return session.visibleKeys(db);
@@ -66,7 +66,7 @@ export function readableKeyFilter({ db, origin, server, session }: Call): KeyFil
 }
 
 /** Aborts a forwarded command if its database has been sharded since it was sent. */
-export function requireUnsharded(call: Call): void {
+export function requireUnshardedDatabase(call: Call): void {
   const { db, ringHost } = call;
   if (ringHost !== undefined && !isUnshardedDatabase(call, db))
     throw new CommandAborted(unroutableError(ringHost.leaders, db));
@@ -83,7 +83,7 @@ export function runAtDatabaseLeader(
   name: 'DBSIZE' | 'FLUSHDB',
 ): Promise<Uint8Array | undefined> {
   const rangeId = ringHost.leaders.rangeIdAt(db, 0);
-  if (rangeId === undefined || !canRunWholeDatabaseAtLeader(call, db)) return Promise.resolve(undefined);
+  if (rangeId === undefined || !canForwardWholeDatabaseCommand(call, db)) return Promise.resolve(undefined);
   const request = { rangeId, body: encodeWholeDatabaseCall(argsFromValues([name]), db) };
   return new Promise((resolve) => {
     sendCallToLeaders(call, ringHost, [request], { writes: name === 'FLUSHDB' }, ([outcome]) =>

@@ -1,12 +1,12 @@
 /** LSET and LTRIM. */
 import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, removeElements } from '@torc/collections/types/list';
-import { deleteIfEmpty, sizeCheckedArgBytes, openCollection } from '../collection-access.ts';
+import { deleteIfEmpty, argBytesWithinValueSizeLimit, openCollection } from '../collection-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { OK_REPLY, type Row } from '../table/row.ts';
+import { OK_REPLY, type CommandTableRow } from '../table/row.ts';
 import { parseIntegerArg } from './list-args.ts';
 import { cursorAtIndex, resolveIndexRange } from './read.ts';
 
-const lset: Row = {
+const lset: CommandTableRow = {
   name: 'lset',
   since: '1.0.0',
   summary: 'Replaces the element at an index of a list.',
@@ -21,13 +21,13 @@ const lset: Row = {
     if (list === undefined) return call.reply.error('ERR no such key');
     const cursor = cursorAtIndex(list, parseIntegerArg(call, 2));
     if (cursor === undefined) return call.reply.error('ERR index out of range');
-    cursor.replace(sizeCheckedArgBytes(call, 3));
+    cursor.replace(argBytesWithinValueSizeLimit(call, 3));
     notifyKeyspaceEvent(call, 'lset', 1);
     call.reply.ok();
   },
 };
 
-const ltrim: Row = {
+const ltrim: CommandTableRow = {
   name: 'ltrim',
   since: '1.0.0',
   summary: 'Removes the elements of a list that are not between two indexes.',
@@ -51,4 +51,4 @@ const ltrim: Row = {
   },
 };
 
-export const LIST_EDIT_COMMANDS: readonly Row[] = [lset, ltrim];
+export const LIST_EDIT_COMMANDS: readonly CommandTableRow[] = [lset, ltrim];

@@ -1,17 +1,17 @@
 /** LMOVE and RPOPLPUSH, and their blocking forms. */
 import { LIST } from '@torc/base/record/value-type';
 import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, type ListEnd, pushElement } from '@torc/collections/types/list';
-import { sourceKeyBlockingSpec } from '../blocking-specs/standard-forms.ts';
+import { blockingSpecOnSourceKey } from '../blocking-specs/standard-forms.ts';
 import { parseTimeoutArg } from '../blocking-specs/timeout.ts';
 import type { Call } from '../call.ts';
 import {
   argBytes,
   notifyCollectionChange,
   openCollection,
-  openOrCreate,
-  replyWithBytes,
+  openOrCreateCollection,
+  replyWithBulkString,
 } from '../collection-access.ts';
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { parseListEndArg } from './list-args.ts';
 import { removePoppedElements } from './pop.ts';
 
@@ -21,12 +21,12 @@ function move(call: Call, from: ListEnd, to: ListEnd): void {
   const source = openCollection(call, SOURCE, EMPTY_LIST_TEMPLATE);
   if (source === undefined) return call.reply.null();
   const isRotation = argBytes(call, SOURCE).equals(argBytes(call, DESTINATION));
-  const destination = isRotation ? source : openOrCreate(call, DESTINATION, EMPTY_LIST_TEMPLATE);
+  const destination = isRotation ? source : openOrCreateCollection(call, DESTINATION, EMPTY_LIST_TEMPLATE);
   const elements = source.tree(ELEMENTS_TREE_INDEX);
   const cursor = elements.cursor();
   cursor.seekRank(from === 'left' ? 0 : elements.count - 1);
   const element = cursor.value();
-  replyWithBytes(call.reply, element);
+  replyWithBulkString(call.reply, element);
   pushElement(destination, to, isRotation ? element.copy() : element);
   notifyCollectionChange(call, to === 'left' ? 'lpush' : 'rpush', DESTINATION, destination);
   removePoppedElements(call, SOURCE, source, from, 1);
@@ -37,15 +37,15 @@ const MOVES = {
   writes: true,
   flags: ['denyoom'],
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }, { flags: ['RW', 'insert'], first: DESTINATION }],
-} satisfies Partial<Row>;
+} satisfies Partial<CommandTableRow>;
 
 const WAITS = {
   ...MOVES,
   flags: ['denyoom', 'noscript', 'blocking'],
-  blocking: sourceKeyBlockingSpec(LIST),
-} satisfies Partial<Row>;
+  blocking: blockingSpecOnSourceKey(LIST),
+} satisfies Partial<CommandTableRow>;
 
-const lmove: Row = {
+const lmove: CommandTableRow = {
   ...MOVES,
   name: 'lmove',
   since: '6.2.0',
@@ -54,7 +54,7 @@ const lmove: Row = {
   run: (call) => move(call, parseListEndArg(call, 3), parseListEndArg(call, 4)),
 };
 
-const rpoplpush: Row = {
+const rpoplpush: CommandTableRow = {
   ...MOVES,
   name: 'rpoplpush',
   since: '1.2.0',
@@ -63,7 +63,7 @@ const rpoplpush: Row = {
   run: (call) => move(call, 'right', 'left'),
 };
 
-const blmove: Row = {
+const blmove: CommandTableRow = {
   ...WAITS,
   name: 'blmove',
   since: '6.2.0',
@@ -76,7 +76,7 @@ const blmove: Row = {
   },
 };
 
-const brpoplpush: Row = {
+const brpoplpush: CommandTableRow = {
   ...WAITS,
   name: 'brpoplpush',
   since: '2.2.0',
@@ -88,4 +88,4 @@ const brpoplpush: Row = {
   },
 };
 
-export const LIST_MOVE_COMMANDS: readonly Row[] = [lmove, rpoplpush, blmove, brpoplpush];
+export const LIST_MOVE_COMMANDS: readonly CommandTableRow[] = [lmove, rpoplpush, blmove, brpoplpush];

@@ -6,12 +6,12 @@ import { SYNTAX_ERROR } from '../args.ts';
 import { numKeysBlockingSpec, keyListBlockingSpec } from '../blocking-specs/standard-forms.ts';
 import { parseTimeoutArg } from '../blocking-specs/timeout.ts';
 import type { Call } from '../call.ts';
-import { argBytes, deleteIfEmpty, openCollection, replyWithBytes } from '../collection-access.ts';
+import { argBytes, deleteIfEmpty, openCollection, replyWithBulkString } from '../collection-access.ts';
 import { CommandAborted, wrongArity } from '../errors.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { parseCountArg, parseListEndArg } from './list-args.ts';
 import { replyElements } from './read.ts';
 
@@ -28,18 +28,18 @@ function popOne(call: Call, arg: number, list: Collection, end: ListEnd): void {
   const elements = list.tree(ELEMENTS_TREE_INDEX);
   const cursor = elements.cursor();
   cursor.seekRank(end === 'left' ? 0 : elements.count - 1);
-  replyWithBytes(call.reply, cursor.value());
+  replyWithBulkString(call.reply, cursor.value());
   removePoppedElements(call, arg, list, end, 1);
 }
 
-function* popMany(call: Call, arg: number, list: Collection, end: ListEnd, maxCount: number): SlicedWorkSteps {
+function* popMany(call: Call, arg: number, list: Collection, end: ListEnd, maxCount: number): TimeSlicedSteps {
   const length = list.tree(ELEMENTS_TREE_INDEX).count;
   const count = Math.min(maxCount, length);
   yield* replyElements(call, list, end === 'left' ? 0 : length - 1, count, end === 'left');
   if (count > 0) removePoppedElements(call, arg, list, end, count);
 }
 
-function popRow(name: string, end: ListEnd): Row {
+function popRow(name: string, end: ListEnd): CommandTableRow {
   return {
     name,
     since: '1.0.0',
@@ -49,7 +49,7 @@ function popRow(name: string, end: ListEnd): Row {
     writes: true,
     flags: ['fast'],
     keySpecs: [{ flags: TAKES }],
-    ...slicedHandler(function* (call) {
+    ...timeSlicedCommandHandler(function* (call) {
       const { args, reply } = call;
       if (args.count > 3) return reply.error(wrongArity({ name }));
       const count =
@@ -62,7 +62,7 @@ function popRow(name: string, end: ListEnd): Row {
   };
 }
 
-function blockingPopRow(name: string, end: ListEnd): Row {
+function blockingPopRow(name: string, end: ListEnd): CommandTableRow {
   return {
     name,
     since: '2.0.0',
@@ -73,7 +73,7 @@ function blockingPopRow(name: string, end: ListEnd): Row {
     flags: ['noscript', 'blocking'],
     keySpecs: [{ flags: TAKES, last: -2 }],
     blocking: keyListBlockingSpec(LIST),
-    ...slicedHandler(function* (call) {
+    ...timeSlicedCommandHandler(function* (call) {
       const { args, reply } = call;
       parseTimeoutArg(args, args.count - 1);
       const pace = new YieldPacer();
@@ -82,7 +82,7 @@ function blockingPopRow(name: string, end: ListEnd): Row {
         const list = openCollection(call, arg, EMPTY_LIST_TEMPLATE);
         if (list === undefined) continue;
         reply.array(2);
-        replyWithBytes(reply, argBytes(call, arg));
+        replyWithBulkString(reply, argBytes(call, arg));
         return popOne(call, arg, list, end);
       }
       reply.nullArray();
@@ -91,7 +91,7 @@ function blockingPopRow(name: string, end: ListEnd): Row {
 }
 
 /** Runs LMPOP or BLMPOP. `numkeysAt` is the index of the argument that counts the keys. */
-function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): SlicedWorkSteps {
+function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): TimeSlicedSteps {
   const { args, reply } = call;
   const endArg = numkeysAt + 1 + parseCountArg(call, numkeysAt, 1, 'ERR numkeys should be greater than 0');
   if (endArg >= args.count) throw new CommandAborted(SYNTAX_ERROR);
@@ -106,13 +106,13 @@ function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): Slic
     const list = openCollection(call, arg, EMPTY_LIST_TEMPLATE);
     if (list === undefined) continue;
     reply.array(2);
-    replyWithBytes(reply, argBytes(call, arg));
+    replyWithBulkString(reply, argBytes(call, arg));
     return yield* popMany(call, arg, list, end, count);
   }
   reply.nullArray();
 }
 
-const lmpop: Row = {
+const lmpop: CommandTableRow = {
   name: 'lmpop',
   since: '7.0.0',
   summary: 'Removes and returns elements from the first list that has any.',
@@ -120,10 +120,10 @@ const lmpop: Row = {
   syntax: 'numkeys:integer key ... <LEFT | RIGHT> [COUNT count:integer]',
   writes: true,
   keySpecs: [{ flags: TAKES, countAt: 1 }],
-  ...slicedHandler((call) => popFromFirst(call, 1)),
+  ...timeSlicedCommandHandler((call) => popFromFirst(call, 1)),
 };
 
-const blmpop: Row = {
+const blmpop: CommandTableRow = {
   name: 'blmpop',
   since: '7.0.0',
   summary: 'Removes and returns elements from the first list that has any, or waits for some.',
@@ -133,10 +133,10 @@ const blmpop: Row = {
   flags: ['blocking'],
   keySpecs: [{ flags: TAKES, countAt: 2 }],
   blocking: numKeysBlockingSpec(LIST),
-  ...slicedHandler((call) => popFromFirst(call, 2, 1)),
+  ...timeSlicedCommandHandler((call) => popFromFirst(call, 2, 1)),
 };
 
-export const POP_COMMANDS: readonly Row[] = [
+export const POP_COMMANDS: readonly CommandTableRow[] = [
   popRow('lpop', 'left'),
   popRow('rpop', 'right'),
   blockingPopRow('blpop', 'left'),

@@ -2,16 +2,21 @@
 import type { Collection } from '@torc/collections/collection';
 import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, type ListEnd, pushElement } from '@torc/collections/types/list';
 import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
-import { sizeCheckedArgBytes, notifyCollectionChange, openCollection, openOrCreate } from '../collection-access.ts';
-import type { Row } from '../table/row.ts';
+import {
+  argBytesWithinValueSizeLimit,
+  notifyCollectionChange,
+  openCollection,
+  openOrCreateCollection,
+} from '../collection-access.ts';
+import type { CommandTableRow } from '../table/row.ts';
 
-function pushRow(name: string, since: string, end: ListEnd, creates: boolean): Row {
+function pushRow(name: string, since: string, end: ListEnd, creates: boolean): CommandTableRow {
   const event = end === 'left' ? 'lpush' : 'rpush';
   const pushes: ArgumentBatches<Collection> = {
     first: 2,
     width: 1,
     run(call, firstArg, endArg, list): number {
-      for (let arg = firstArg; arg < endArg; arg += 1) pushElement(list, end, sizeCheckedArgBytes(call, arg));
+      for (let arg = firstArg; arg < endArg; arg += 1) pushElement(list, end, argBytesWithinValueSizeLimit(call, arg));
       return endArg - firstArg;
     },
     finish(call, _, list): void {
@@ -29,14 +34,16 @@ function pushRow(name: string, since: string, end: ListEnd, creates: boolean): R
     flags: ['denyoom', 'fast'],
     keySpecs: [{ flags: ['RW', 'insert'] }],
     run(call): void {
-      const list = creates ? openOrCreate(call, 1, EMPTY_LIST_TEMPLATE) : openCollection(call, 1, EMPTY_LIST_TEMPLATE);
+      const list = creates
+        ? openOrCreateCollection(call, 1, EMPTY_LIST_TEMPLATE)
+        : openCollection(call, 1, EMPTY_LIST_TEMPLATE);
       if (list === undefined) call.reply.integer(0);
       else runInArgumentBatches(call, pushes, list);
     },
   };
 }
 
-export const PUSH_COMMANDS: readonly Row[] = [
+export const PUSH_COMMANDS: readonly CommandTableRow[] = [
   pushRow('lpush', '1.0.0', 'left', true),
   pushRow('rpush', '1.0.0', 'right', true),
   pushRow('lpushx', '2.2.0', 'left', false),

@@ -4,9 +4,9 @@ import type { Cursor } from '@torc/collections/tree/cursor';
 import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE } from '@torc/collections/types/list';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
-import { lookUpCollection, replyWithBytes } from '../collection-access.ts';
-import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { lookUpCollection, replyWithBulkString } from '../collection-access.ts';
+import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { ELEMENTS_PER_YIELD, parseIntegerArg } from './list-args.ts';
 
 /** Returns a cursor at an element, or `undefined` if there is none. A negative index counts from the right end. */
@@ -33,7 +33,7 @@ export function* replyElements(
   first: number,
   count: number,
   isForward: boolean,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   call.reply.array(count);
   const cursor = list.tree(ELEMENTS_TREE_INDEX).cursor();
   if (count > 0) cursor.seekRank(first);
@@ -46,14 +46,14 @@ export function* replyElements(
 /** Does not move beyond the last of the `left` elements, because that could read another page. */
 function replyStep(reply: ReplyBuffer, cursor: Cursor, left: number, isForward: boolean): void {
   for (let done = 1; done <= ELEMENTS_PER_YIELD; done += 1) {
-    replyWithBytes(reply, cursor.value());
+    replyWithBulkString(reply, cursor.value());
     if (done === left) return;
     if (isForward) cursor.next();
     else cursor.previous();
   }
 }
 
-const llen: Row = {
+const llen: CommandTableRow = {
   name: 'llen',
   since: '1.0.0',
   summary: 'Returns the length of a list.',
@@ -64,7 +64,7 @@ const llen: Row = {
     call.reply.integer(lookUpCollection(call, 1, EMPTY_LIST_TEMPLATE)?.tree(ELEMENTS_TREE_INDEX).count ?? 0),
 };
 
-const lindex: Row = {
+const lindex: CommandTableRow = {
   name: 'lindex',
   since: '1.0.0',
   summary: 'Returns the element at an index of a list.',
@@ -76,11 +76,11 @@ const lindex: Row = {
     const list = lookUpCollection(call, 1, EMPTY_LIST_TEMPLATE);
     const cursor = list && cursorAtIndex(list, parseIntegerArg(call, 2));
     if (cursor === undefined) call.reply.null();
-    else replyWithBytes(call.reply, cursor.value());
+    else replyWithBulkString(call.reply, cursor.value());
   },
 };
 
-const lrange: Row = {
+const lrange: CommandTableRow = {
   name: 'lrange',
   since: '1.0.0',
   summary: 'Returns the elements of a list between two indexes.',
@@ -88,7 +88,7 @@ const lrange: Row = {
   syntax: 'key start:integer stop:integer',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const start = parseIntegerArg(call, 2);
     const stop = parseIntegerArg(call, 3);
     const list = lookUpCollection(call, 1, EMPTY_LIST_TEMPLATE);
@@ -98,4 +98,4 @@ const lrange: Row = {
   }),
 };
 
-export const LIST_READ_COMMANDS: readonly Row[] = [llen, lindex, lrange];
+export const LIST_READ_COMMANDS: readonly CommandTableRow[] = [llen, lindex, lrange];

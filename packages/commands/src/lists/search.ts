@@ -7,15 +7,15 @@ import type { Call } from '../call.ts';
 import {
   argBytes,
   deleteIfEmpty,
-  sizeCheckedArgBytes,
+  argBytesWithinValueSizeLimit,
   lookUpCollection,
   openCollection,
 } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { parseCountArg, parseIntegerArg } from './list-args.ts';
 
 const ZERO_RANK =
@@ -46,7 +46,7 @@ class Search {
   }
 
   /** Moves to the next match, and returns whether there is one. */
-  *next(): SlicedWorkSteps<boolean> {
+  *next(): TimeSlicedSteps<boolean> {
     while (this.#left > 0) {
       if (this.#mustYield) yield;
       if (this.#step()) return true;
@@ -95,7 +95,7 @@ function positionOptions(call: Call): PositionOptions {
   return options;
 }
 
-const lpos: Row = {
+const lpos: CommandTableRow = {
   name: 'lpos',
   since: '6.0.6',
   summary: 'Returns the indexes at which a list has an element.',
@@ -103,7 +103,7 @@ const lpos: Row = {
   syntax: 'key element [RANK rank:integer] [COUNT num-matches:integer] [MAXLEN len:integer]',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { reply } = call;
     const { rank, count, maxLength } = positionOptions(call);
     const list = lookUpCollection(call, 1, EMPTY_LIST_TEMPLATE);
@@ -126,7 +126,7 @@ const lpos: Row = {
   }),
 };
 
-const linsert: Row = {
+const linsert: CommandTableRow = {
   name: 'linsert',
   since: '2.2.0',
   summary: 'Inserts an element before or after the first occurrence of another.',
@@ -135,7 +135,7 @@ const linsert: Row = {
   writes: true,
   flags: ['denyoom'],
   keySpecs: [{ flags: ['RW', 'insert'] }],
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const isAfter = call.isWord(2, 'after');
     if (!isAfter && !call.isWord(2, 'before')) return call.reply.error(SYNTAX_ERROR);
     const list = openCollection(call, 1, EMPTY_LIST_TEMPLATE);
@@ -143,13 +143,13 @@ const linsert: Row = {
     const search = new Search(list, argBytes(call, 3), true);
     if (!(yield* search.next())) return call.reply.integer(-1);
     const elements = list.tree(ELEMENTS_TREE_INDEX);
-    elements.insertAt(search.rank + Number(isAfter), EMPTY_SPAN, sizeCheckedArgBytes(call, 4));
+    elements.insertAt(search.rank + Number(isAfter), EMPTY_SPAN, argBytesWithinValueSizeLimit(call, 4));
     notifyKeyspaceEvent(call, 'linsert', 1);
     call.reply.integer(elements.count);
   }),
 };
 
-const lrem: Row = {
+const lrem: CommandTableRow = {
   name: 'lrem',
   since: '1.0.0',
   summary: 'Removes occurrences of an element from a list.',
@@ -157,7 +157,7 @@ const lrem: Row = {
   syntax: 'key count:integer element',
   writes: true,
   keySpecs: [{ flags: ['RW', 'delete'] }],
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const count = parseIntegerArg(call, 2);
     const list = openCollection(call, 1, EMPTY_LIST_TEMPLATE);
     if (list === undefined) return call.reply.integer(0);
@@ -173,4 +173,4 @@ const lrem: Row = {
   }),
 };
 
-export const LIST_SEARCH_COMMANDS: readonly Row[] = [lpos, linsert, lrem];
+export const LIST_SEARCH_COMMANDS: readonly CommandTableRow[] = [lpos, linsert, lrem];

@@ -1,5 +1,5 @@
 /** Reports a command's changes as keyspace notifications. */
-import { eventMessages, type KeyEvent, NEW_KEY_EVENT_FLAG } from '@torc/node/pubsub/keyspace-events';
+import { messagesForKeyspaceEvent, type KeyEvent, NEW_KEY_EVENT_FLAG } from '@torc/node/pubsub/keyspace-events';
 import { ReadView } from '@torc/node/store/views';
 import type { Call } from '../call.ts';
 
@@ -12,7 +12,7 @@ export function notifyKeyspaceEvent(call: Call, event: KeyEvent, arg: number, db
 }
 
 /** Reports that a value was set, and that it was given an expiry unless `expiresAtMs` is 0. */
-export function notifySetEvent(call: Call, arg: number, expiresAtMs = 0): void {
+export function notifySetAndExpireEvents(call: Call, arg: number, expiresAtMs = 0): void {
   notifyKeyspaceEvent(call, 'set', arg);
   if (expiresAtMs !== 0) notifyKeyspaceEvent(call, 'expire', arg);
 }
@@ -31,5 +31,6 @@ export function notifyIfNewKey(call: Call, arg: number, db: number = call.db): v
 
 function addEvent({ args, node, session }: Call, event: KeyEvent, arg: number, db: number): void {
   const key = args.bytes.subarray(args.starts[arg], args.ends[arg]);
-  for (const message of eventMessages(node.broker.eventClasses, event, db, key)) session.outbox.notify(message);
+  for (const message of messagesForKeyspaceEvent(node.broker.eventClasses, event, db, key))
+    session.outbox.notify(message);
 }

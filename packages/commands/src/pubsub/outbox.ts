@@ -10,7 +10,7 @@
  * Nested commands, such as those of a transaction, share the outbox of their session.
  */
 import { Refusal } from '@torc/base/errors';
-import { type Broker, MAX_HELD_EVENT_BYTES } from '@torc/node/pubsub/broker';
+import { type Broker, MAX_UNCOMMITTED_KEYSPACE_EVENT_BYTES } from '@torc/node/pubsub/broker';
 import { memoryBytesOf, type Message } from '@torc/node/pubsub/message';
 
 /** Limit on the messages of one command or transaction. Published in `docs/reference/limits.md`. */
@@ -26,7 +26,7 @@ interface Entry {
   readonly isEvent: boolean;
 }
 
-export class Outbox {
+export class PubSubOutbox {
   /** The number of messages and events. It can be used as a savepoint for `truncate`. */
   size = 0;
   /** The index of the running command within its transaction. */
@@ -48,7 +48,7 @@ export class Outbox {
    * Adds everything to another outbox, as that of its running command unless `keepsSteps` is set. Throws a `Refusal`,
    * and adds nothing, if that would be too much.
    */
-  copyTo(other: Outbox, keepsSteps = false): void {
+  copyTo(other: PubSubOutbox, keepsSteps = false): void {
     other.#requireRoom(this.messageBytes);
     for (const { message, isEvent } of this.#entries)
       other.#add(message, isEvent, keepsSteps ? message.step : other.step);
@@ -100,7 +100,7 @@ export class Outbox {
   }
 
   #add(message: Message, isEvent: boolean, step: number = this.step): void {
-    if (isEvent && this.#eventBytes >= MAX_HELD_EVENT_BYTES) {
+    if (isEvent && this.#eventBytes >= MAX_UNCOMMITTED_KEYSPACE_EVENT_BYTES) {
       this.#droppedEvents += 1;
       return;
     }

@@ -1,9 +1,9 @@
 /** PUBLISH and SPUBLISH. They only fill the session's outbox, which explains when a message is sent. */
 import { MAX_CHANNEL_BYTES, type Message } from '@torc/node/pubsub/message';
 import type { Call } from '../call.ts';
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 
-const publish: Row = {
+const publish: CommandTableRow = {
   name: 'publish',
   flags: ['pubsub', 'loading', 'stale', 'fast'],
   since: '2.0.0',
@@ -15,7 +15,7 @@ const publish: Row = {
   run: (call) => send(call, 'channel'),
 };
 
-const spublish: Row = {
+const spublish: CommandTableRow = {
   ...publish,
   name: 'spublish',
   since: '7.0.0',
@@ -38,4 +38,4 @@ function send(call: Call, kind: Message['kind']): void {
   reply.integer(subscriptions.receivers(message));
 }
 
-export const PUBLISH_COMMANDS: readonly Row[] = [publish, spublish];
+export const PUBLISH_COMMANDS: readonly CommandTableRow[] = [publish, spublish];

@@ -6,7 +6,7 @@ import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
 import { subcommandSyntaxError } from '../errors.ts';
-import { renderError, withHeldByteCount, type ReplyRenderer } from '../render.ts';
+import { renderError, withReplyMemoryAccounting, type ReplyRenderer } from '../render.ts';
 import type { ContainerCommandRow, Subcommand } from '../table/row.ts';
 
 /** The total number of subscribers of each topic that has any. */
@@ -77,7 +77,7 @@ function reporting(
     const totals = new Map<string, number>();
     for (const { name, count } of counts) totals.set(name, (totals.get(name) ?? 0) + count);
     const nameBytes = [...(query.names ?? totals.keys())].reduce((sum, { length }) => sum + length, 0);
-    return withHeldByteCount(nameBytes, (reply) => reply.value(format(totals, query)));
+    return withReplyMemoryAccounting(nameBytes, (reply) => reply.value(format(totals, query)));
   };
   return {
     run(call): void {

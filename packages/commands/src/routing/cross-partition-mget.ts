@@ -10,11 +10,11 @@ import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
-import { encodeForwarded } from './wire-format.ts';
+import { encodeForwardedCommand } from './wire-format.ts';
 import { encodeErrorReply, replyFromLeaderResult } from './reply-from-leader-result.ts';
 import { elementByteRanges, isErrorReplyBytes } from './reply-parsing.ts';
-import { sendRequests, type RequestSettings } from './send.ts';
-import { encodeArray, type CommandPart } from './split.ts';
+import { sendRequests, type ForwardedRequestSettings } from './send.ts';
+import { encodeArray, type PerLeaderCommandPart } from './split.ts';
 
 /**
  * Maximum number of keys in MGET's first batch of reads. `estimated` applies if an earlier MGET gave an estimate of the
@@ -50,12 +50,12 @@ export async function readAcrossPartitions(
   call: Call,
   args: CommandArgs,
   ringHost: RingAccess,
-  parts: readonly CommandPart[],
+  parts: readonly PerLeaderCommandPart[],
 ): Promise<readonly [Uint8Array, readonly RequestOutcome[]]> {
   const { db, session } = call;
   const { protocol } = call.reply;
   const deadlineMs = call.origin.deadlineMs ?? ringHost.ring.monotonicMs() + ringHost.ring.options.deadlineMs;
-  const terms: RequestSettings = { session, writes: false, level: session.readLevel, deadlineMs };
+  const terms: ForwardedRequestSettings = { session, writes: false, level: session.readLevel, deadlineMs };
   const left = parts.map(({ rangeId, picks = [] }) => ({ rangeId, picks }));
   const values = new Array<ByteRange>(args.count - 1);
   const all = held.get(ringHost) ?? { bytes: 0 };
@@ -66,7 +66,7 @@ export async function readAcrossPartitions(
       const wave = takeWave(left, size);
       const requests = wave.map(({ rangeId, picks }) => ({
         rangeId,
-        body: encodeForwarded(args, db, protocol, picks),
+        body: encodeForwardedCommand(args, db, protocol, picks),
       }));
       const outcomes = await new Promise<readonly RequestOutcome[]>((resolve) =>
         sendRequests(ringHost.leaders, terms, requests, resolve),

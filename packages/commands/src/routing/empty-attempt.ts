@@ -5,7 +5,7 @@
 import { argsFromValues, type CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { decodeArgs, encodeForwarded } from './wire-format.ts';
+import { decodeArgs, encodeForwardedCommand } from './wire-format.ts';
 
 const [DASH, UNDERSCORE, STAR, DOLLAR] = [0x2d, 0x5f, 0x2a, 0x24];
 
@@ -24,11 +24,11 @@ export function appendBlockingRetryArgs(call: Call, { blocking }: Command): void
   const { reply } = call;
   if (blocking?.resolve === undefined || call.origin.isWoken || !isStillBlockedReply(reply.bytes)) return;
   const words = call.node.withLoaded(() => blocking.resolve?.(call));
-  if (words !== undefined) reply.raw(encodeForwarded(argsFromValues(words), call.db, reply.protocol));
+  if (words !== undefined) reply.raw(encodeForwardedCommand(argsFromValues(words), call.db, reply.protocol));
 }
 
 /** Returns the arguments that an empty attempt has resolved, if any. */
-export function blockingRetryArgsOf(reply: Uint8Array): CommandArgs | undefined {
+export function retryArgsOfStillBlockedReply(reply: Uint8Array): CommandArgs | undefined {
   const start = nullBytes(reply);
   return start === reply.length ? undefined : decodeArgs(reply.slice(start));
 }

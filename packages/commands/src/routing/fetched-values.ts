@@ -7,16 +7,16 @@ import { ringPositionOf } from '@torc/base/position';
 import { argsFromValues, copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { withHeldByteCount, type ReplyRenderer } from '../render.ts';
+import { withReplyMemoryAccounting, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { runCommand } from '../run-command.ts';
 import { keyArguments } from '../table/keys.ts';
-import { encodeForwarded } from './wire-format.ts';
+import { encodeForwardedCommand } from './wire-format.ts';
 import { replyFromLeaderResult } from './reply-from-leader-result.ts';
 import { bulkStringOf, isError } from './reply-parsing.ts';
 import { type HashRangeRequest, sendCallToLeaders } from './send.ts';
 
-export function runOnFetchedValues(
+export function fetchKeysAndRunLocally(
   outer: Call,
   ringHost: RingAccess,
   command: Command,
@@ -28,7 +28,7 @@ export function runOnFetchedValues(
     const key = call.copy(arg);
     const rangeId = ringHost.leaders.rangeIdAt(call.db, ringPositionOf(key, 0, key.length));
     assert(rangeId !== undefined, 'the bucket exists');
-    return { rangeId, body: encodeForwarded(argsFromValues(['GET', key]), call.db, 2) };
+    return { rangeId, body: encodeForwardedCommand(argsFromValues(['GET', key]), call.db, 2) };
   });
   sendCallToLeaders(call, ringHost, requests, { writes: false }, (outcomes) => {
     const replies = outcomes.map(replyFromLeaderResult);
@@ -40,6 +40,6 @@ export function runOnFetchedValues(
       runCommand(call, command);
     };
     const heldBytes = replies.reduce((sum, { length }) => sum + length, 0);
-    settle(withHeldByteCount(heldBytes, run));
+    settle(withReplyMemoryAccounting(heldBytes, run));
   });
 }

@@ -6,33 +6,45 @@ import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import { type CommandArgs, copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { CallerSnapshot, Command, ForwardingContext, ReplySink } from '../command.ts';
+import type { CallArgsAndSession, Command, ForwardingContext, ReplySink } from '../command.ts';
 import { failureText } from '../errors.ts';
-import { renderError, withHeldByteCount, withPubSubMessages, type ReplyRenderer, renderException } from '../render.ts';
+import {
+  renderError,
+  withReplyMemoryAccounting,
+  withPubSubMessages,
+  type ReplyRenderer,
+  renderException,
+} from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
-import { onlyKeyArgument } from '../table/keys.ts';
-import { decodeArgs, encodeForwarded, hasPubSubMessages, replyOfResult, durationUsOf } from './wire-format.ts';
+import { singleKeyArgIndex } from '../table/keys.ts';
+import {
+  decodeArgs,
+  encodeForwardedCommand,
+  hasPubSubMessages,
+  replyBytesOfLeaderResult,
+  leaderExecutionTimeUsOf,
+} from './wire-format.ts';
 import { consistencyLevelOf } from './levels.ts';
-import { CROSS_SLOT, routingErrorReply, SharedHashRangeFinder, unroutableError } from './shared-hash-range.ts';
-import { leaderReplyOrReconstructed, messagesPublishedOnLeader } from './reply-from-leader-result.ts';
+import { CROSS_SLOT, routingErrorReply, HashRangeOfKeysFinder, unroutableError } from './shared-hash-range.ts';
+import { replyFromLeaderOrRebuildIfLost, messagesPublishedOnLeader } from './reply-from-leader-result.ts';
 import { readAcrossPartitions } from './cross-partition-mget.ts';
-import { runOnFetchedValues } from './fetched-values.ts';
+import { fetchKeysAndRunLocally } from './fetched-values.ts';
 import { isError } from './reply-parsing.ts';
 import { recordWriteForWaitCommand, sendCallToLeaders } from './send.ts';
-import { joinReplies, type CommandPart, splitByPartition } from './split.ts';
+import { joinReplies, type PerLeaderCommandPart, splitByPartition } from './split.ts';
 
 /** Returns the error reply that redirects the client to another node, or `undefined` to forward the command. */
-export type Redirect = (command: Command) => string | undefined;
+export type RedirectErrorCallback = (command: Command) => string | undefined;
 
 /** A command that runs on a single leader. Its arguments are kept encoded, and decoded only on demand. */
-class ForwardedCall extends RoutedRequest implements CallerSnapshot {
+class ForwardedCall extends RoutedRequest implements CallArgsAndSession {
   readonly #call: Call;
   readonly #command: Command;
   readonly #sink: ReplySink;
 
   constructor(call: Call, command: Command, rangeId: number, deadlineMs: number, sink: ReplySink, level?: Level) {
-    const body = encodeForwarded(call.args, call.db, call.reply.protocol);
+    const body = encodeForwardedCommand(call.args, call.db, call.reply.protocol);
     super({ rangeId, body, writes: command.writes, level: level ?? consistencyLevelOf(call, command) }, deadlineMs);
     this.#call = call;
     this.#command = command;
@@ -51,9 +63,11 @@ class ForwardedCall extends RoutedRequest implements CallerSnapshot {
     const command = this.#command;
     if (this.writes) recordWriteForWaitCommand(this.#call.session, this.rangeId, outcome);
     if (outcome.outcome === 'answered' && command.onLeaderReply === undefined && !hasPubSubMessages(outcome.reply)) {
-      this.#sink.settle(replyOfResult(outcome.reply), durationUsOf(outcome.reply), this);
+      this.#sink.settle(replyBytesOfLeaderResult(outcome.reply), leaderExecutionTimeUsOf(outcome.reply), this);
     } else
-      settleWith(this.#call, command, this, this.#sink, leaderReplyOrReconstructed(command, this, outcome), [outcome]);
+      settleWith(this.#call, command, this, this.#sink, replyFromLeaderOrRebuildIfLost(command, this, outcome), [
+        outcome,
+      ]);
   }
 }
 
@@ -62,7 +76,7 @@ export function forward(
   ringHost: RingAccess,
   command: Command,
   sink: ReplySink,
-  redirect?: Redirect,
+  redirect?: RedirectErrorCallback,
 ): void {
   const rangeId = command.forward === undefined ? rangeIdOfOnlyKey(call, ringHost, command) : undefined;
   if (rangeId === undefined) forwardSeveral(call, ringHost, command, sink, redirect);
@@ -74,7 +88,7 @@ export function targetHashRangeIdOf(call: Call, { leaders }: RingAccess, command
   if (command.forward !== undefined && command.script === undefined) return undefined;
   const whole = leaders.rangeIdAt(call.db, 0);
   if (whole === undefined || (isUnsharded(whole) && command.places === undefined)) return whole;
-  const place = new SharedHashRangeFinder(leaders);
+  const place = new HashRangeOfKeysFinder(leaders);
   place.addKeys(call, command);
   return place.problem === undefined ? place.rangeId : undefined;
 }
@@ -93,7 +107,7 @@ export function forwardToRingPosition(
 }
 
 function rangeIdOfOnlyKey({ args, db, keyspace }: Call, { leaders }: RingAccess, command: Command): number | undefined {
-  const arg = onlyKeyArgument(command, args);
+  const arg = singleKeyArgIndex(command, args);
   if (arg === 0) return undefined;
   return leaders.rangeIdAt(
     db,
@@ -107,7 +121,7 @@ function forwardWhole(
   command: Command,
   rangeId: number,
   sink: ReplySink,
-  redirect: Redirect | undefined,
+  redirect: RedirectErrorCallback | undefined,
 ): void {
   const moved = redirect?.(command);
   if (moved !== undefined) return sink.settle(renderError(moved), 0, snapshotCaller(call));
@@ -122,7 +136,7 @@ function forwardSeveral(
   ringHost: RingAccess,
   command: Command,
   sink: ReplySink,
-  redirect: Redirect | undefined,
+  redirect: RedirectErrorCallback | undefined,
 ): void {
   try {
     if (command.forward !== undefined) return command.forward(call, ringHost, { command, sink, redirect });
@@ -131,7 +145,7 @@ function forwardSeveral(
     const parts = splitByPartition(call, command, ringHost.leaders);
     if (typeof parts === 'string') {
       const readsValues = parts === CROSS_SLOT && command.acrossSlots === 'values';
-      if (readsValues) return runOnFetchedValues(call, ringHost, command, settle);
+      if (readsValues) return fetchKeysAndRunLocally(call, ringHost, command, settle);
       return settle(renderError(routingErrorReply(parts, call.db)));
     }
     const [only] = parts;
@@ -151,8 +165,8 @@ function forwardParts(
   call: Call,
   ringHost: RingAccess,
   command: Command,
-  parts: readonly CommandPart[],
-  caller: CallerSnapshot,
+  parts: readonly PerLeaderCommandPart[],
+  caller: CallArgsAndSession,
   sink: ReplySink,
 ): void {
   if (command.isRead && command.acrossSlots === 'list') {
@@ -164,35 +178,36 @@ function forwardParts(
   const { args, db, reply } = call;
   const requests = parts.map(({ rangeId, picks }) => ({
     rangeId,
-    body: encodeForwarded(args, db, reply.protocol, picks),
+    body: encodeForwardedCommand(args, db, reply.protocol, picks),
   }));
   sendCallToLeaders(call, ringHost, requests, command, (outcomes) => {
     const replies = outcomes.map((outcome, i) =>
       outcome.outcome === 'answered'
-        ? replyOfResult(outcome.reply).view()
-        : leaderReplyOrReconstructed(command, { args: decodeArgs(requests[i]?.body as Uint8Array) }, outcome),
+        ? replyBytesOfLeaderResult(outcome.reply).view()
+        : replyFromLeaderOrRebuildIfLost(command, { args: decodeArgs(requests[i]?.body as Uint8Array) }, outcome),
     );
     settleWith(call, command, caller, sink, joinReplies(command, caller.args, parts, replies), outcomes);
   });
 }
 
-export function snapshotCaller({ args, session }: Call): CallerSnapshot {
+export function snapshotCaller({ args, session }: Call): CallArgsAndSession {
   return { args: copyArgs(args), session };
 }
 
 function settleWith(
   call: Call,
   command: Command,
-  caller: CallerSnapshot,
+  caller: CallArgsAndSession,
   sink: ReplySink,
   reply: Uint8Array,
   outcomes: readonly RequestOutcome[],
 ): void {
   const render =
-    command.onLeaderReply?.(call, caller.args, reply) ?? withHeldByteCount(reply.length, (into) => into.raw(reply));
+    command.onLeaderReply?.(call, caller.args, reply) ??
+    withReplyMemoryAccounting(reply.length, (into) => into.raw(reply));
   let tookUs = 0;
   for (const one of outcomes) {
-    if (one.outcome === 'answered') tookUs = Math.max(tookUs, durationUsOf(one.reply));
+    if (one.outcome === 'answered') tookUs = Math.max(tookUs, leaderExecutionTimeUsOf(one.reply));
     else if (one.outcome !== 'done') render.hasFailed = true;
     else if (!isError(reply)) call.node.probe.reached('reply reconstructed');
   }

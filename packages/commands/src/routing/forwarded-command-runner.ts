@@ -9,11 +9,11 @@ import type { CommandResult, CommandRunner, RouterApi } from '@torc/node/request
 import type { Keyspace } from '@torc/node/store/keyspace';
 import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
-import type { ScriptAction } from '@torc/wire/peer/script-messages';
+import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { waitConditionOf, isBlocking } from '../blocking-specs/wait-condition.ts';
-import { Call, type CommandServer } from '../call.ts';
-import type { Command, CommandPreparation } from '../command.ts';
+import { waitConditionOf, isBlockingCommand } from '../blocking-specs/wait-condition.ts';
+import { Call, type CommandServerServices } from '../call.ts';
+import type { Command, AsyncPreparationResult } from '../command.ts';
 import { arityFits, dispatch } from '../dispatch.ts';
 import { execute } from '../execute.ts';
 import { loadKeys } from '../load-keys.ts';
@@ -25,14 +25,14 @@ import { MAX_FORWARDED_REPLY_BYTES, REPLY_TOO_LONG } from './forwarded-reply.ts'
 import {
   DecodedArgs,
   ForwardedCommandReader,
-  BLOCKING_FIRST_TRY_KIND,
-  encodeResult,
-  encodeResultWithMessages,
-  TRANSACTION_KIND,
-  BLOCKING_RETRY_KIND,
+  REQUEST_KIND_BLOCKING_FIRST_TRY,
+  encodeLeaderResult,
+  encodeLeaderResultWithPubSub,
+  REQUEST_KIND_TRANSACTION,
+  REQUEST_KIND_BLOCKING_RETRY,
 } from './wire-format.ts';
 import { appendBlockingRetryArgs } from './empty-attempt.ts';
-import { ScriptResendRequest } from './script-context.ts';
+import { ScriptResendNeededError } from './script-context.ts';
 import { unroutableError } from './shared-hash-range.ts';
 
 /** A reply buffer that has grown beyond this size is released. */
@@ -42,14 +42,14 @@ const KEEP_BYTES: number = 256 * 1024;
 const MAX_PRELOADED_KEYS = 16;
 
 export class ForwardedCommandRunner implements CommandRunner {
-  readonly #server: CommandServer;
+  readonly #server: CommandServerServices;
   readonly #table: CommandTable;
   readonly #args = new DecodedArgs();
   /**
    * The results of finished disk loads, keyed by the encoded command that needed them. A command that must load keys
    * from disk is run a second time when the load finishes, and finds the result here.
    */
-  readonly #prepared = new WeakMap<Uint8Array, CommandPreparation>();
+  readonly #prepared = new WeakMap<Uint8Array, AsyncPreparationResult>();
   readonly #skipsLayoutCheck: boolean;
   readonly #dropsLongReplies: boolean;
   /** The session in which the conditions of waiters are evaluated. It never gets a reply. */
@@ -60,7 +60,7 @@ export class ForwardedCommandRunner implements CommandRunner {
   /** Whether that body has a command that opens collections. */
   #opensCollections = false;
 
-  constructor(server: CommandServer, table: CommandTable) {
+  constructor(server: CommandServerServices, table: CommandTable) {
     this.#server = server;
     this.#table = table;
     this.#skipsLayoutCheck = server.node.probe.planted('leader-ignores-database-layout');
@@ -95,13 +95,13 @@ export class ForwardedCommandRunner implements CommandRunner {
     call.db = reader.varint();
     reader.args(args);
     const command = this.#table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
-    if (command === undefined || !isBlocking(command) || !arityFits(command, args.count)) {
+    if (command === undefined || !isBlockingCommand(command) || !arityFits(command, args.count)) {
       throw new CodecError('a waiter must have a blocking command');
     }
     return waitConditionOf(call, command);
   }
 
-  manageScripts(action: ScriptAction, source: Uint8Array): boolean {
+  manageScripts(action: ScriptSubcommand, source: Uint8Array): boolean {
     return this.#server.scripts.manage(action, source);
   }
 
@@ -126,7 +126,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     if (prepared !== undefined) this.#prepared.delete(body);
     const waiting = isAdmitted ? execute(call, command, prepared) : undefined;
     if (waiting !== undefined) return this.#remember(body, waiting);
-    if (isAdmitted && this.#kind === BLOCKING_FIRST_TRY_KIND) appendBlockingRetryArgs(call, command);
+    if (isAdmitted && this.#kind === REQUEST_KIND_BLOCKING_FIRST_TRY) appendBlockingRetryArgs(call, command);
     const { outbox } = call.session;
     const ranScript = call.origin.scriptContext !== undefined;
     const wantsResend = ranScript && writeResend(call, command);
@@ -142,7 +142,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     const tookUs = Math.max(0, Math.round((endedMs - beganMs) * 1000));
     if (reply.bytes.length > KEEP_BYTES) this.#call = this.#newCall();
     return {
-      reply: published ? encodeResultWithMessages(reply, tookUs, outbox.take()) : encodeResult(reply, tookUs),
+      reply: published ? encodeLeaderResultWithPubSub(reply, tookUs, outbox.take()) : encodeLeaderResult(reply, tookUs),
       endedMs,
       pendingBatch: call.waitBatch > node.agreedBatch ? call.waitBatch : 0,
       isReplyDerivable: !published && command?.writes === true && command.replyIfChanged(this.#args) !== undefined,
@@ -166,7 +166,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     return db === undefined;
   }
 
-  async #remember(body: Uint8Array, waiting: Promise<CommandPreparation>): Promise<void> {
+  async #remember(body: Uint8Array, waiting: Promise<AsyncPreparationResult>): Promise<void> {
     this.#prepared.set(body, await waiting);
   }
 
@@ -182,10 +182,10 @@ export class ForwardedCommandRunner implements CommandRunner {
       const reader = new ForwardedCommandReader(body);
       call.reply.protocol = reader.protocol;
       call.origin.scriptContext = reader.context;
-      call.origin.isWoken = reader.kind === BLOCKING_RETRY_KIND;
+      call.origin.isWoken = reader.kind === REQUEST_KIND_BLOCKING_RETRY;
       this.#kind = reader.kind;
-      if (reader.kind === TRANSACTION_KIND) return this.#decodeTransaction(reader);
-      if (reader.kind > BLOCKING_RETRY_KIND) throw new CodecError('unknown kind of command');
+      if (reader.kind === REQUEST_KIND_TRANSACTION) return this.#decodeTransaction(reader);
+      if (reader.kind > REQUEST_KIND_BLOCKING_RETRY) throw new CodecError('unknown kind of command');
       call.db = reader.varint();
       reader.args(this.#args);
     } catch (error) {
@@ -227,7 +227,7 @@ export class ForwardedCommandRunner implements CommandRunner {
 
 /** If a script asks to be sent again, replaces its error reply with that request, and returns true. */
 function writeResend({ failure, reply }: Call, command: Command | undefined): boolean {
-  if (!(failure instanceof ScriptResendRequest) || command?.script === undefined) return false;
+  if (!(failure instanceof ScriptResendNeededError) || command?.script === undefined) return false;
   reply.end = 0;
   reply.raw(asciiBytes(failure.message));
   return true;
@@ -246,6 +246,6 @@ function laterReply(heldBy: NonNullable<Call['heldBy']>, protocol: 2 | 3, tookUs
   return (actors) => {
     later.end = 0;
     heldBy(later, actors);
-    return encodeResult(later, tookUs);
+    return encodeLeaderResult(later, tookUs);
   };
 }

@@ -3,7 +3,7 @@ import { type Level, LevelError, parseLevel } from '@torc/node/admin/ring-api';
 import { optionValueIndex, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { isAdvertisedMasterAt } from './slot-map.ts';
+import { isAdvertisedMasterOfPosition } from './slot-map.ts';
 
 type LevelOrError = Level | { readonly problem: string };
 
@@ -31,14 +31,14 @@ export function explicitConsistencyLevelOf(call: Call, { optionsAt }: Pick<Comma
 export function readConsistencyLevelFor(call: Call, position: number): Level {
   const { readLevel, readsFromReplica: readsCopies, isReadLevelExplicit } = call.session;
   if (!readsCopies || isReadLevelExplicit || call.ringHost === undefined) return readLevel;
-  return isAdvertisedMasterAt(call.ringHost, call.db, position) ? readLevel : 'one';
+  return isAdvertisedMasterOfPosition(call.ringHost, call.db, position) ? readLevel : 'one';
 }
 
 /** Parses an optional `LEVEL level` between `arg` and `count`. Default: the call's read level. */
 export function parseConsistencyOption(call: Call, arg: number, count: number = call.args.count): LevelOrError {
   if (count === arg) return call.session.readLevel;
   return count === arg + 2 && call.isWord(arg, 'level')
-    ? parseSatisfiableLevelArg(call, arg + 1)
+    ? parseSatisfiableConsistencyArg(call, arg + 1)
     : { problem: SYNTAX_ERROR };
 }
 
@@ -53,7 +53,7 @@ export function achievedConsistency(call: Call, arg: number): 'linearizable' | '
 }
 
 /** Like `parseConsistencyLevelArg`, but a standalone node also rejects a level that needs more than one replica. */
-export function parseSatisfiableLevelArg(call: Call, arg: number): LevelOrError {
+export function parseSatisfiableConsistencyArg(call: Call, arg: number): LevelOrError {
   const level = parseConsistencyLevelArg(call, arg);
   const reason = typeof level === 'object' ? undefined : call.node.impossible(level);
   return reason === undefined ? level : { problem: `LEVEL ${reason}` };

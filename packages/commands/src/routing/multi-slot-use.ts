@@ -7,10 +7,16 @@ import { latin1Bytes, printableText } from '@torc/base/bytes';
 import { hashTagPrefixLength, ringPositionOf, slotOf } from '@torc/base/position';
 import type { MultiSlotUsageKind } from '@torc/node/databases/multi-slot-usage-record';
 import type { CommandArgs } from '../args.ts';
-import { isBlocking, timeoutOf } from '../blocking-specs/wait-condition.ts';
+import { isBlockingCommand, blockingTimeoutMsOf } from '../blocking-specs/wait-condition.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { FIRST_SCRIPT_KEY, hasSeveralKeys, keyArguments, MAX_INSPECTED_KEYS, onlyKeyArgument } from '../table/keys.ts';
+import {
+  FIRST_SCRIPT_KEY_ARG_INDEX,
+  mayHaveSeveralKeys,
+  keyArguments,
+  MAX_KEYS_EXTRACTED_PER_COMMAND,
+  singleKeyArgIndex,
+} from '../table/keys.ts';
 import type { Transaction } from '../transaction.ts';
 import { isUnshardedDatabase } from './shared-hash-range.ts';
 
@@ -23,13 +29,13 @@ interface RunningScript {
   readonly keyCount: number;
 }
 
-/** Call before a command runs. The commands of a script are examined by `ScriptSlotTracker` instead. */
-export function recordMultiSlotUse(call: Call, command: Command): void {
+/** Call before a command runs. The commands of a script are examined by `ScriptCrossSlotTracker` instead. */
+export function recordIfKeysSpanSlots(call: Call, command: Command): void {
   const { args, db, session } = call;
   if (session.isScript) return;
   if (command.runsQueue === true) return recordTransaction(call, session.transaction);
   // WATCH matters only as part of its transaction.
-  if (command.skipsQueue === true || !hasSeveralKeys(command, args) || onlyKeyArgument(command, args) > 0) return;
+  if (command.skipsQueue === true || !mayHaveSeveralKeys(command, args) || singleKeyArgIndex(command, args) > 0) return;
   if (haveOneTagPrefix(command, args)) return;
   const isSplit = command.acrossSlots !== undefined || waitsForEachKey(command, args);
   const kind = isSplit ? 'loses-atomicity' : 'fails';
@@ -40,12 +46,12 @@ export function recordMultiSlotUse(call: Call, command: Command): void {
 }
 
 /** Records a pattern of SORT that may name keys of other slots. */
-export function recordSortPattern({ db, node }: Call, pattern: string): void {
+export function recordCrossSlotSortPattern({ db, node }: Call, pattern: string): void {
   if (node.uses.wants(db, 'fails')) node.uses.note(db, 'fails', `SORT with pattern ${quoted(latin1Bytes(pattern))}`);
 }
 
 /** Records a command on all keys that is part of a transaction or script. */
-export function recordWholeDatabaseUse(call: Call): void {
+export function recordWholeDatabaseAsMultiSlot(call: Call): void {
   const { db, node, session } = call;
   const name = call.text(0).toUpperCase();
   // A sharded database runs a queued DBSIZE after the rest of its transaction.
@@ -54,27 +60,27 @@ export function recordWholeDatabaseUse(call: Call): void {
 }
 
 /** Examines the commands of one script, whose keys must all be in one slot even if it has not declared them. */
-export class ScriptSlotTracker {
+export class ScriptCrossSlotTracker {
   readonly #script: RunningScript;
   /** Undefined until a script without declared keys uses its first key. */
   #slot: number | undefined;
   #isNoted = false;
 
   /** `call` is that of the script. Returns `undefined` if the script need not be examined. */
-  static of(call: Call, script: RunningScript): ScriptSlotTracker | undefined {
-    return isWanted(call, call.db, 'fails') ? new ScriptSlotTracker(call, script) : undefined;
+  static of(call: Call, script: RunningScript): ScriptCrossSlotTracker | undefined {
+    return isWanted(call, call.db, 'fails') ? new ScriptCrossSlotTracker(call, script) : undefined;
   }
 
   private constructor({ args, transaction }: Call, script: RunningScript) {
     this.#script = script;
-    if (script.keyCount > 0) this.#slot = slotAt(args, FIRST_SCRIPT_KEY);
+    if (script.keyCount > 0) this.#slot = slotAt(args, FIRST_SCRIPT_KEY_ARG_INDEX);
     // A transaction is routed before it runs, so its scripts cannot move to the slot of their first key.
     else if (transaction !== undefined) this.#slot = 0;
   }
 
   add(call: Call, command: Command): void {
     const { args } = call;
-    const only = onlyKeyArgument(command, args);
+    const only = singleKeyArgIndex(command, args);
     if (only > 0) this.#addKey(call, command, only);
     else for (const arg of keyArguments(command, args)) this.#addKey(call, command, arg);
   }
@@ -137,7 +143,11 @@ function haveOneTagPrefix({ keySpecs }: Command, { bytes, starts, ends, count }:
   const { first, last, step } = spec;
   const from = starts[first] as number;
   const length = hashTagPrefixLength(bytes, from, ends[first] as number);
-  const lastArg = Math.min(last < 0 ? count + last : first + last, count - 1, first + (MAX_INSPECTED_KEYS - 1) * step);
+  const lastArg = Math.min(
+    last < 0 ? count + last : first + last,
+    count - 1,
+    first + (MAX_KEYS_EXTRACTED_PER_COMMAND - 1) * step,
+  );
   for (let arg = first + step; arg <= lastArg; arg += step) {
     const start = starts[arg] as number;
     if ((ends[arg] as number) - start < length) return false;
@@ -147,10 +157,14 @@ function haveOneTagPrefix({ keySpecs }: Command, { bytes, starts, ends, count }:
 }
 
 function waitsForEachKey(command: Command, args: CommandArgs): boolean {
-  return isBlocking(command) && command.blocking.forKey !== undefined && timeoutOf(command, args) !== undefined;
+  return (
+    isBlockingCommand(command) &&
+    command.blocking.forKey !== undefined &&
+    blockingTimeoutMsOf(command, args) !== undefined
+  );
 }
 
-/** Looks for a key whose slot differs from that of the first key, among at most `MAX_INSPECTED_KEYS`. */
+/** Looks for a key whose slot differs from that of the first key, among at most `MAX_KEYS_EXTRACTED_PER_COMMAND`. */
 class SlotComparison {
   /** Names the two keys, once they are found. */
   differing: string | undefined;
@@ -159,7 +173,7 @@ class SlotComparison {
   #count = 0;
 
   get isDone(): boolean {
-    return this.differing !== undefined || this.#count >= MAX_INSPECTED_KEYS;
+    return this.differing !== undefined || this.#count >= MAX_KEYS_EXTRACTED_PER_COMMAND;
   }
 
   addKeys(command: Command, args: CommandArgs): void {

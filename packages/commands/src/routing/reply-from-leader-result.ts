@@ -5,13 +5,13 @@ import type { RequestOutcome } from '@torc/node/request';
 import { type CommandArgs, optionValueIndex } from '../args.ts';
 import type { Command } from '../command.ts';
 import type { PublishedMessage } from '../pubsub/outbox.ts';
-import { REJECTION_CODES } from '../render.ts';
-import { pubSubMessagesOf, replyOfResult } from './wire-format.ts';
+import { ERROR_PREFIX_BY_REJECTION_CODE } from '../render.ts';
+import { pubSubMessagesOf, replyBytesOfLeaderResult } from './wire-format.ts';
 
 const LOST = 'UNKNOWN the command was applied exactly once, but its reply was lost in a failover';
 
 /** Like `replyFromLeaderResult`, but reconstructs a reply that was lost in a failover, if the command allows it. */
-export function leaderReplyOrReconstructed(
+export function replyFromLeaderOrRebuildIfLost(
   command: Command,
   call: { readonly args: CommandArgs },
   outcome: RequestOutcome,
@@ -24,10 +24,10 @@ export function leaderReplyOrReconstructed(
 }
 
 export function replyFromLeaderResult(outcome: RequestOutcome): Uint8Array {
-  if (outcome.outcome === 'answered') return replyOfResult(outcome.reply).view();
+  if (outcome.outcome === 'answered') return replyBytesOfLeaderResult(outcome.reply).view();
   if (outcome.outcome === 'done') return encodeErrorReply(LOST);
   if (outcome.outcome === 'unknown') return encodeErrorReply(`UNKNOWN ${outcome.text}`);
-  return encodeErrorReply(`${REJECTION_CODES[outcome.code]} ${outcome.text}`);
+  return encodeErrorReply(`${ERROR_PREFIX_BY_REJECTION_CODE[outcome.code]} ${outcome.text}`);
 }
 
 /** The messages that the command published on its leader. They are lost if its reply is. */

@@ -12,7 +12,7 @@ import type { ByteWriter } from '@torc/base/byte-writer';
 import { latin1Text } from '@torc/base/bytes';
 import { CommandAborted } from '../errors.ts';
 
-export interface ScriptContext {
+export interface ForwardedScriptContext {
   /** A ring position in the slot that the scripts may use. */
   readonly position: number;
   /** Whether `position` is only a guess, because the script declares no keys. */
@@ -35,20 +35,22 @@ export interface ForwardedScriptSource {
 const IS_GUESS = 1;
 const IS_SCRIPT_IMPLIED = 2;
 
-/** The first byte of a `ScriptResendRequest` reply. No RESP reply starts with it, so a script cannot imitate one. */
+/**
+ * The first byte of a `ScriptResendNeededError` reply. No RESP reply starts with it, so a script cannot imitate one.
+ */
 export const RESEND_REQUEST_PREFIX = '?';
 
 /**
  * A leader has not run a script, and wants the command again: with the script's `source`, or at the leader of another
  * ring position.
  */
-export class ScriptResendRequest extends CommandAborted {
+export class ScriptResendNeededError extends CommandAborted {
   constructor(wanted: 'source' | number) {
     super(`${RESEND_REQUEST_PREFIX}${wanted}\r\n`);
   }
 }
 
-export function writeContext(writer: ByteWriter, context: ScriptContext): void {
+export function encodeForwardedScriptContext(writer: ByteWriter, context: ForwardedScriptContext): void {
   const { position, isGuess, isScriptImplied, user, programs } = context;
   writer.varint(position);
   writer.varint((isGuess ? IS_GUESS : 0) | (isScriptImplied ? IS_SCRIPT_IMPLIED : 0));
@@ -61,7 +63,7 @@ export function writeContext(writer: ByteWriter, context: ScriptContext): void {
   }
 }
 
-export function readContext(reader: ByteReader, bytes: Uint8Array): ScriptContext {
+export function decodeForwardedScriptContext(reader: ByteReader, bytes: Uint8Array): ForwardedScriptContext {
   const position = reader.varint();
   const flags = reader.varint();
   const user = readString(reader, bytes);

@@ -2,7 +2,7 @@
 import {
   RoutedRequestWithCallback,
   type RouterApi,
-  type RoutedRequestFields,
+  type RoutedRequestInit,
   type RequestOutcome,
 } from '@torc/node/request';
 import type { Call } from '../call.ts';
@@ -31,7 +31,7 @@ export function sendCallToLeaders(
 }
 
 /** The settings of a forwarded command. If the command is split among several leaders, every request uses them. */
-export interface RequestSettings extends Pick<RoutedRequestFields, 'writes' | 'level'> {
+export interface ForwardedRequestSettings extends Pick<RoutedRequestInit, 'writes' | 'level'> {
   readonly session: Session;
   readonly deadlineMs: number;
 }
@@ -42,7 +42,7 @@ export interface RequestSettings extends Pick<RoutedRequestFields, 'writes' | 'l
  */
 export function sendRequests(
   leaders: RouterApi,
-  { session, writes, level, deadlineMs }: RequestSettings,
+  { session, writes, level, deadlineMs }: ForwardedRequestSettings,
   requests: readonly HashRangeRequest[],
   ended: (outcomes: readonly RequestOutcome[]) => void,
 ): void {

@@ -4,7 +4,7 @@ import { slotOf } from '@torc/base/position';
 import { isUnsharded, type RouterApi } from '@torc/node/request';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { keyArguments, onlyKeyArgument } from '../table/keys.ts';
+import { keyArguments, singleKeyArgIndex } from '../table/keys.ts';
 
 /** Clients receive this text through `routingErrorReply`. */
 export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot: give them the same hash tag";
@@ -13,13 +13,13 @@ export const CROSS_DATABASE =
   'CROSSSLOT an unsharded database is stored apart from all others, so one command or transaction cannot use both: keep its keys in one database';
 
 /** Adds the second remedy to an error about keys in different slots. */
-export function withUnshardedDatabaseAdvice(error: string, db: number): string {
+export function appendUnshardHintToError(error: string, db: number): string {
   return `${error}, or make this an unsharded database with torc db unshard ${db}`;
 }
 
-/** The error reply for a `SharedHashRangeFinder.problem` of a command in this database. */
+/** The error reply for a `HashRangeOfKeysFinder.problem` of a command in this database. */
 export function routingErrorReply(problem: string, db: number): string {
-  return problem === CROSS_SLOT ? withUnshardedDatabaseAdvice(problem, db) : problem;
+  return problem === CROSS_SLOT ? appendUnshardHintToError(problem, db) : problem;
 }
 
 /** The error reply for a database that does not exist, or whose layout is changing. */
@@ -37,14 +37,14 @@ export function isUnshardedDatabase({ ringHost }: Call, db: number): boolean {
 }
 
 /** Like `isUnshardedDatabase`, but false while a member cannot run the commands that cover a whole database. */
-export function canRunWholeDatabaseAtLeader(call: Call, db: number): boolean {
+export function canForwardWholeDatabaseCommand(call: Call, db: number): boolean {
   return (
     isUnshardedDatabase(call, db) && call.ringHost?.ring.memberWithout(FEATURE_DATABASE_WIDE_COMMANDS) === undefined
   );
 }
 
 /** Whether this call must run on the leaders of its keys. */
-export function isForwarded(call: Call, command: Command): boolean {
+export function mustRunOnKeyLeaders(call: Call, command: Command): boolean {
   if (call.ringHost === undefined || command.onRing !== undefined) return false;
   return command.isForwarded?.(call) ?? (command.keys[0] > 0 || keyArguments(command, call.args).length > 0);
 }
@@ -53,7 +53,7 @@ export function isForwarded(call: Call, command: Command): boolean {
  * Finds the hash range of the one partition that contains all given keys. In a sharded database the keys must
  * also share a slot, because keys in different slots may be separated when partitions split.
  */
-export class SharedHashRangeFinder {
+export class HashRangeOfKeysFinder {
   rangeId: number | undefined;
   /** The error reply if the keys are not all in one slot and partition. */
   problem: string | undefined;
@@ -87,7 +87,7 @@ export class SharedHashRangeFinder {
       for (const { bucket, position } of command.places(call)) this.addPosition(bucket, position);
       return;
     }
-    const only = onlyKeyArgument(command, args);
+    const only = singleKeyArgIndex(command, args);
     if (only > 0) return this.#addArgument(call, only);
     for (const arg of keyArguments(command, args)) {
       this.#addArgument(call, arg);

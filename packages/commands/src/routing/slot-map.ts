@@ -6,7 +6,7 @@
 import type { SlotRange } from '@torc/node/admin/ring-api';
 import type { RingAccess } from '../ring-access.ts';
 
-export const POSITIONS_PER_SLOT: number = 2 ** 18;
+export const RING_POSITIONS_PER_SLOT: number = 2 ** 18;
 
 type SlotHost = Pick<RingAccess, 'leaders' | 'ring'>;
 
@@ -27,7 +27,7 @@ export function slotRangesOf(ringHost: SlotHost, db: number): readonly SlotRange
 }
 
 /** Whether this node is advertised to Redis Cluster clients as the master of the keys at a hash position. */
-export function isAdvertisedMasterAt(ringHost: SlotHost, db: number, position: number): boolean {
+export function isAdvertisedMasterOfPosition(ringHost: SlotHost, db: number, position: number): boolean {
   const { leaders, ring } = ringHost;
   const partition = leaders.partitionAt(db, position);
   if (partition === undefined) return false;
@@ -69,9 +69,9 @@ function masterOf({ leaders, ring }: SlotHost, partition: number, replicas: read
 function* partitionsOf({ leaders, ring }: SlotHost, db: number): Iterable<SlotRange & { readonly partition: number }> {
   for (const { from, to, replicas } of ring.slots(db)) {
     for (let first = from; first <= to; ) {
-      const partition = leaders.partitionAt(db, first * POSITIONS_PER_SLOT);
+      const partition = leaders.partitionAt(db, first * RING_POSITIONS_PER_SLOT);
       let next = first + 1;
-      while (next <= to && leaders.partitionAt(db, next * POSITIONS_PER_SLOT) === partition) next += 1;
+      while (next <= to && leaders.partitionAt(db, next * RING_POSITIONS_PER_SLOT) === partition) next += 1;
       if (partition !== undefined) yield { from: first, to: next - 1, replicas, partition };
       first = next;
     }

@@ -13,11 +13,11 @@ import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { keyArguments } from '../table/keys.ts';
-import { SharedHashRangeFinder, CROSS_SLOT } from './shared-hash-range.ts';
+import { HashRangeOfKeysFinder, CROSS_SLOT } from './shared-hash-range.ts';
 import { elementByteRanges, isError, firstLineOf } from './reply-parsing.ts';
 
 /** The portion of a multi-key command that is sent to one leader. */
-export interface CommandPart {
+export interface PerLeaderCommandPart {
   readonly rangeId: number;
   /** The indexes of this part's arguments, or `undefined` for all. */
   readonly picks: number[] | undefined;
@@ -30,9 +30,13 @@ const SHOWN_BYTES = 64;
 /**
  * Splits a call into parts, or returns an error reply. Throws a `Refusal` if one invalid key fails the whole command.
  */
-export function splitByPartition(call: Call, command: Command, leaders: RouterApi): readonly CommandPart[] | string {
+export function splitByPartition(
+  call: Call,
+  command: Command,
+  leaders: RouterApi,
+): readonly PerLeaderCommandPart[] | string {
   const { args, db } = call;
-  const place = new SharedHashRangeFinder(leaders);
+  const place = new HashRangeOfKeysFinder(leaders);
   place.addKeys(call, command);
   const { rangeId, problem } = place;
   if (rangeId === undefined) return problem ?? CROSS_SLOT;
@@ -56,7 +60,7 @@ export function splitByPartition(call: Call, command: Command, leaders: RouterAp
 export function joinReplies(
   command: Command,
   args: CommandArgs,
-  parts: readonly CommandPart[],
+  parts: readonly PerLeaderCommandPart[],
   replies: readonly Uint8Array[],
 ): Uint8Array {
   const [only] = replies;
@@ -71,7 +75,7 @@ export function joinReplies(
 /** Merges the array replies from several partitions into one array, ordered like the keys of the original command. */
 function list(
   { keys: [, , step] }: Command,
-  parts: readonly CommandPart[],
+  parts: readonly PerLeaderCommandPart[],
   replies: readonly Uint8Array[],
 ): Uint8Array {
   const inOrder: ByteRange[] = [];
@@ -95,7 +99,7 @@ export function encodeArray(elements: readonly ByteRange[]): Uint8Array {
 function failure(
   command: Command,
   args: CommandArgs,
-  parts: readonly CommandPart[],
+  parts: readonly PerLeaderCommandPart[],
   replies: readonly Uint8Array[],
 ): Uint8Array {
   const failures = replies.flatMap((reply, i) => {

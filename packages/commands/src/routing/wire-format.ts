@@ -27,7 +27,11 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { CommandArgs } from '../args.ts';
 import type { PublishedMessage } from '../pubsub/outbox.ts';
 import type { WatchedKey } from '../transaction.ts';
-import { readContext, type ScriptContext, writeContext } from './script-context.ts';
+import {
+  decodeForwardedScriptContext,
+  type ForwardedScriptContext,
+  encodeForwardedScriptContext,
+} from './script-context.ts';
 
 const VERSION = 1;
 
@@ -51,12 +55,18 @@ const REDIS_8_SCRIPT_VERSION = 5;
  */
 const WHOLE_DATABASE_VERSION = 6;
 
-const NO_CONTEXT: ScriptContext = { position: 0, isGuess: false, isScriptImplied: false, user: '', programs: [] };
+const NO_CONTEXT: ForwardedScriptContext = {
+  position: 0,
+  isGuess: false,
+  isScriptImplied: false,
+  user: '',
+  programs: [],
+};
 
-export const COMMAND_KIND = 0;
-export const TRANSACTION_KIND = 1;
-export const BLOCKING_FIRST_TRY_KIND = 2;
-export const BLOCKING_RETRY_KIND = 3;
+export const REQUEST_KIND_COMMAND = 0;
+export const REQUEST_KIND_TRANSACTION = 1;
+export const REQUEST_KIND_BLOCKING_FIRST_TRY = 2;
+export const REQUEST_KIND_BLOCKING_RETRY = 3;
 
 const RESP3 = 0x80;
 
@@ -81,35 +91,50 @@ export class DecodedArgs implements CommandArgs {
 }
 
 /** Encodes a command for forwarding. If `picks` is given, only the arguments at those indexes are included. */
-export function encodeForwarded(args: CommandArgs, db: number, protocol: 2 | 3, picks?: readonly number[]): Uint8Array {
+export function encodeForwardedCommand(
+  args: CommandArgs,
+  db: number,
+  protocol: 2 | 3,
+  picks?: readonly number[],
+): Uint8Array {
   const body = allocateSlabBytes(HEAD_BYTES + varintBytes(db) + argsBytes(args, picks));
   body[0] = VERSION;
-  body[1] = kindByte(COMMAND_KIND, protocol);
+  body[1] = kindByte(REQUEST_KIND_COMMAND, protocol);
   writeArgs(body, writeVarint(body, HEAD_BYTES, db), args, picks);
   return body;
 }
 
-/** Like `encodeForwarded`, for an attempt of a blocking command. See `CallOrigin.isWoken` and `empty-attempt.ts`. */
+/**
+ * Like `encodeForwardedCommand`, for an attempt of a blocking command. See `CallOrigin.isWoken` and `empty-attempt.ts`.
+ */
 export function encodeBlockingAttempt(args: CommandArgs, db: number, protocol: 2 | 3, isWoken: boolean): Uint8Array {
-  const body = encodeForwarded(args, db, protocol);
-  body[1] = kindByte(isWoken ? BLOCKING_RETRY_KIND : BLOCKING_FIRST_TRY_KIND, protocol);
+  const body = encodeForwardedCommand(args, db, protocol);
+  body[1] = kindByte(isWoken ? REQUEST_KIND_BLOCKING_RETRY : REQUEST_KIND_BLOCKING_FIRST_TRY, protocol);
   return body;
 }
 
-/** Like `encodeForwarded`, for a command that runs a script. */
-export function encodeScriptCall(args: CommandArgs, db: number, protocol: 2 | 3, context: ScriptContext): Uint8Array {
+/** Like `encodeForwardedCommand`, for a command that runs a script. */
+export function encodeScriptCall(
+  args: CommandArgs,
+  db: number,
+  protocol: 2 | 3,
+  context: ForwardedScriptContext,
+): Uint8Array {
   const bytes = argsBytes(args, undefined);
   const writer = new ByteWriter(allocateSlabBytes(CONTEXT_BYTES + context.user.length + bytes));
   writer.u8(SCRIPT_VERSION);
-  writer.u8(kindByte(COMMAND_KIND, protocol));
-  writeContext(writer, context);
+  writer.u8(kindByte(REQUEST_KIND_COMMAND, protocol));
+  encodeForwardedScriptContext(writer, context);
   writer.varint(db);
   const at = writer.grow(bytes);
   writeArgs(writer.bytes, at, args, undefined);
   return writer.written;
 }
 
-/** Like `encodeForwarded`, for a command that covers a whole unsharded database and needs no check of permissions. */
+/**
+ * Like `encodeForwardedCommand`, for a command that covers a whole unsharded database and needs no check of
+ * permissions.
+ */
 export function encodeWholeDatabaseCall(args: CommandArgs, db: number): Uint8Array {
   const body = encodeScriptCall(args, db, 2, NO_CONTEXT);
   body[0] = WHOLE_DATABASE_VERSION;
@@ -130,15 +155,15 @@ export function encodeTransaction(
   watched: readonly WatchedKey[],
   commands: readonly TransactionCommand[],
   protocol: 2 | 3,
-  context?: ScriptContext,
+  context?: ForwardedScriptContext,
 ): Uint8Array {
   let maxBytes = HEAD_BYTES + 3 * MAX_VARINT_BYTES;
   for (const { key } of watched) maxBytes += key.end - key.start + 4 * MAX_VARINT_BYTES;
   for (const { args, picks } of commands) maxBytes += argsBytes(args, picks) + MAX_VARINT_BYTES;
   const writer = new ByteWriter(allocateSlabBytes(maxBytes));
   writer.u8(transactionVersion(commands, context !== undefined));
-  writer.u8(kindByte(TRANSACTION_KIND, protocol));
-  if (context !== undefined) writeContext(writer, context);
+  writer.u8(kindByte(REQUEST_KIND_TRANSACTION, protocol));
+  if (context !== undefined) encodeForwardedScriptContext(writer, context);
   writer.varint(watched.length);
   for (const { key, stamp, wasLive } of watched) {
     writer.varint(key.bucket);
@@ -201,7 +226,7 @@ function writeArgs(into: Uint8Array, start: number, args: CommandArgs, picks: re
 export class ForwardedCommandReader extends ByteReader {
   readonly kind: number;
   readonly protocol: 2 | 3;
-  readonly context: ScriptContext | undefined;
+  readonly context: ForwardedScriptContext | undefined;
 
   constructor(bytes: Uint8Array) {
     super('a forwarded command', bytes);
@@ -211,7 +236,7 @@ export class ForwardedCommandReader extends ByteReader {
     this.protocol = head >= RESP3 ? 3 : 2;
     this.kind = head & ~RESP3;
     const hasScripts = version === SCRIPT_VERSION || version >= REDIS_8_SCRIPT_VERSION;
-    this.context = hasScripts ? readContext(this, bytes) : undefined;
+    this.context = hasScripts ? decodeForwardedScriptContext(this, bytes) : undefined;
   }
 
   watched(): WatchedKey {
@@ -251,14 +276,14 @@ export function decodeArgs(body: Uint8Array): CommandArgs {
   return args;
 }
 
-export function encodeResult(reply: ReplyBuffer, tookUs: number): ByteRange {
+export function encodeLeaderResult(reply: ReplyBuffer, tookUs: number): ByteRange {
   const result = reply.copyFrom(0, TIME_BYTES);
   result.words.setUint32(result.end - TIME_BYTES, Math.min(tookUs, MAX_TIME_US), true);
   return result;
 }
 
-/** Like `encodeResult`, for a command that has published messages. */
-export function encodeResultWithMessages(
+/** Like `encodeLeaderResult`, for a command that has published messages. */
+export function encodeLeaderResultWithPubSub(
   reply: ReplyBuffer,
   tookUs: number,
   messages: readonly PublishedMessage[],
@@ -277,7 +302,7 @@ export function hasPubSubMessages({ bytes, start, end }: ByteRange): boolean {
   return end - start > TIME_BYTES + SIZE_BYTES && (bytes[end - 1] as number) >= HAS_MESSAGES;
 }
 
-export function replyOfResult(result: ByteRange): ByteRange {
+export function replyBytesOfLeaderResult(result: ByteRange): ByteRange {
   const { bytes, words, start, end } = result;
   const messageBytes = hasPubSubMessages(result)
     ? SIZE_BYTES + words.getUint32(end - TIME_BYTES - SIZE_BYTES, true)
@@ -289,12 +314,12 @@ export function replyOfResult(result: ByteRange): ByteRange {
 export function pubSubMessagesOf(result: ByteRange): PublishedMessage[] {
   if (!hasPubSubMessages(result)) return [];
   const end = result.end - TIME_BYTES - SIZE_BYTES;
-  const reader = new ByteReader('the messages of a result', result.bytes, replyOfResult(result).end, end);
+  const reader = new ByteReader('the messages of a result', result.bytes, replyBytesOfLeaderResult(result).end, end);
   const steps = Array.from({ length: reader.varint() }, () => reader.varint());
   const { messages } = readMessagesAndSubscriberCounts(result.bytes.subarray(reader.at, end));
   return messages.map((message, at) => ({ ...message, step: steps[at] ?? 0 }));
 }
 
-export function durationUsOf({ words, start, end }: ByteRange): number {
+export function leaderExecutionTimeUsOf({ words, start, end }: ByteRange): number {
   return end - start < TIME_BYTES ? 0 : words.getUint32(end - TIME_BYTES, true) & MAX_TIME_US;
 }

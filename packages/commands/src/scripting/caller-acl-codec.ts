@@ -3,8 +3,8 @@
  * and without passwords, because the leader may not know the user yet, and an embedded node knows no users at all.
  */
 import type { CommandCatalog } from '../acl/command-catalog.ts';
-import { type Account, Rights } from '../acl/rights.ts';
-import { type KeyPattern, NEW_USER, type Selector } from '../acl/user.ts';
+import { type AclAccount, CompiledAclRights } from '../acl/rights.ts';
+import { type KeyPattern, NEW_USER_DEFAULTS, type Selector } from '../acl/user.ts';
 import { isListOf, isText, parseJson } from './json-checks.ts';
 
 /** The number of callers whose compiled rules a leader keeps. */
@@ -12,28 +12,28 @@ const MAX_ACCOUNTS = 256;
 
 export class CallerAclCodec {
   readonly #catalog: () => CommandCatalog;
-  readonly #texts = new WeakMap<Rights, string>();
-  readonly #accounts = new Map<string, Account>();
+  readonly #texts = new WeakMap<CompiledAclRights, string>();
+  readonly #accounts = new Map<string, AclAccount>();
 
   constructor(catalog: () => CommandCatalog) {
     this.#catalog = catalog;
   }
 
-  encode({ name, rights, user }: Account): string {
+  encode({ name, rights, user }: AclAccount): string {
     let text = this.#texts.get(rights);
     if (text === undefined) this.#texts.set(rights, (text = JSON.stringify([name, user.root, ...user.selectors])));
     return text;
   }
 
   /** Returns an account without any permissions if the text is malformed. */
-  decode(text: string): Account {
+  decode(text: string): AclAccount {
     const known = this.#accounts.get(text);
     if (known !== undefined) return known;
     const parsed = parseJson(text);
     const [name, ...rules] = Array.isArray(parsed) ? (parsed as unknown[]) : [];
-    const [root = NEW_USER.root, ...selectors] = isListOf(rules, isSelector) ? rules : [];
-    const user = { ...NEW_USER, root, selectors };
-    const account = { name: isText(name) ? name : '', user, rights: new Rights(user, this.#catalog()) };
+    const [root = NEW_USER_DEFAULTS.root, ...selectors] = isListOf(rules, isSelector) ? rules : [];
+    const user = { ...NEW_USER_DEFAULTS, root, selectors };
+    const account = { name: isText(name) ? name : '', user, rights: new CompiledAclRights(user, this.#catalog()) };
     if (this.#accounts.size >= MAX_ACCOUNTS) this.#accounts.clear();
     this.#accounts.set(text, account);
     return account;

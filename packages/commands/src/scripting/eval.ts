@@ -1,7 +1,7 @@
 /** EVAL, EVALSHA and FCALL, and their read-only forms (`docs/internals/scripts.md`). */
 import { FEATURE_SCRIPTS } from '@torc/base/ports/transport';
 import { copyArgs, parseInt64Arg } from '../args.ts';
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { forwardScript } from './forward-script.ts';
 import { runScriptOnMainThread } from './inline-run.ts';
 import type { ScriptCommand } from './invocation.ts';
@@ -10,7 +10,7 @@ import { runInWorker } from './worker-run.ts';
 
 const SYNTAX = { source: 'script', sha: 'sha1', function: 'function' } as const;
 
-function scriptRow(name: string, since: string, script: keyof typeof SYNTAX, summary: string): Row {
+function scriptRow(name: string, since: string, script: keyof typeof SYNTAX, summary: string): CommandTableRow {
   const writes = !name.endsWith('_ro');
   const command: ScriptCommand = { script, writes };
   const assumed = writes ? 'RW and UPDATE' : 'RO and ACCESS';
@@ -48,7 +48,7 @@ function scriptRow(name: string, since: string, script: keyof typeof SYNTAX, sum
   };
 }
 
-export const EVAL_COMMANDS: readonly Row[] = [
+export const EVAL_COMMANDS: readonly CommandTableRow[] = [
   scriptRow('eval', '2.6.0', 'source', 'Runs a Lua script atomically.'),
   scriptRow('eval_ro', '7.0.0', 'source', 'Runs a Lua script that only reads.'),
   scriptRow('evalsha', '2.6.0', 'sha', 'Runs a cached Lua script atomically.'),

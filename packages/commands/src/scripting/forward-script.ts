@@ -6,28 +6,32 @@
  * declared keys is first sent to the leader of slot 0, and again to the right leader if it uses a key of another slot.
  * In both cases the first attempt has written nothing.
  */
-import { type RouterApi, type RoutedRequestFields, type RequestOutcome, RoutedRequest } from '@torc/node/request';
+import { type RouterApi, type RoutedRequestInit, type RequestOutcome, RoutedRequest } from '@torc/node/request';
 import { argText, type CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { CallerSnapshot, Command, ForwardingContext, ReplySink } from '../command.ts';
-import { renderError, withHeldByteCount, withPubSubMessages, type ReplyRenderer } from '../render.ts';
+import type { CallArgsAndSession, Command, ForwardingContext, ReplySink } from '../command.ts';
+import { renderError, withReplyMemoryAccounting, withPubSubMessages, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import {
   decodeArgs,
   ForwardedCommandReader,
   hasPubSubMessages,
-  replyOfResult,
+  replyBytesOfLeaderResult,
   encodeScriptCall,
-  durationUsOf,
+  leaderExecutionTimeUsOf,
 } from '../routing/wire-format.ts';
 import { snapshotCaller } from '../routing/forward.ts';
 import { messagesPublishedOnLeader, replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { firstLineOf } from '../routing/reply-parsing.ts';
-import { type ForwardedScriptSource, RESEND_REQUEST_PREFIX, type ScriptContext } from '../routing/script-context.ts';
+import {
+  type ForwardedScriptSource,
+  RESEND_REQUEST_PREFIX,
+  type ForwardedScriptContext,
+} from '../routing/script-context.ts';
 import { recordWriteForWaitCommand } from '../routing/send.ts';
-import { routingErrorReply, SharedHashRangeFinder, unroutableError } from '../routing/shared-hash-range.ts';
+import { routingErrorReply, HashRangeOfKeysFinder, unroutableError } from '../routing/shared-hash-range.ts';
 import type { Session } from '../session.ts';
-import type { QueuedCall } from '../table/keys.ts';
+import type { QueuedTransactionCall } from '../table/keys.ts';
 import { type ResolvedScript, resolveScript } from './invocation.ts';
 import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
 import { scriptAclAccountOf } from './script-command-runner.ts';
@@ -41,7 +45,7 @@ export function forwardScript(
 ): void {
   const { args, db, session } = call;
   const script = resolveScript(call, command);
-  const place = new SharedHashRangeFinder(leaders);
+  const place = new HashRangeOfKeysFinder(leaders);
   place.addKeys(call, command);
   const refusal = place.problem ?? (script.keyCount > 0 ? redirect?.(command) : undefined);
   const rangeId = place.rangeId ?? leaders.rangeIdAt(db, place.position);
@@ -72,7 +76,10 @@ export function forwardScript(
  * a transaction cannot be sent again after its first commands have run. A command that covers a whole database needs
  * the context too, for the caller's permissions.
  */
-export function scriptContextOfQueue(queue: readonly QueuedCall[], position: number): ScriptContext | undefined {
+export function scriptContextOfTransaction(
+  queue: readonly QueuedTransactionCall[],
+  position: number,
+): ForwardedScriptContext | undefined {
   const scripts = queue.filter(({ command }) => command.script !== undefined);
   const first = scripts[0] ?? queue.find(({ command }) => command.coversDatabase === true);
   if (first === undefined) return undefined;
@@ -125,10 +132,10 @@ interface Sender {
 }
 
 /** One attempt to run a script at a leader. Its arguments are kept encoded, and decoded only on demand. */
-class ForwardedScript extends RoutedRequest implements CallerSnapshot {
+class ForwardedScript extends RoutedRequest implements CallArgsAndSession {
   readonly #sender: Sender;
 
-  constructor(head: RoutedRequestFields, deadlineMs: number, sender: Sender) {
+  constructor(head: RoutedRequestInit, deadlineMs: number, sender: Sender) {
     super(head, deadlineMs);
     this.#sender = sender;
   }
@@ -151,16 +158,16 @@ class ForwardedScript extends RoutedRequest implements CallerSnapshot {
     }
     if (this.writes) recordWriteForWaitCommand(session, this.rangeId, outcome);
     if (outcome.outcome === 'answered' && !hasPubSubMessages(outcome.reply)) {
-      sink.settle(replyOfResult(outcome.reply), durationUsOf(outcome.reply), this);
+      sink.settle(replyBytesOfLeaderResult(outcome.reply), leaderExecutionTimeUsOf(outcome.reply), this);
     } else this.#settleWithRender(outcome);
   }
 
   #settleWithRender(outcome: RequestOutcome): void {
     const { session, sink } = this.#sender;
     const reply = replyFromLeaderResult(outcome);
-    const render: ReplyRenderer = withHeldByteCount(reply.length, (into) => into.raw(reply));
+    const render: ReplyRenderer = withReplyMemoryAccounting(reply.length, (into) => into.raw(reply));
     render.hasFailed = outcome.outcome !== 'answered';
-    const tookUs = outcome.outcome === 'answered' ? durationUsOf(outcome.reply) : 0;
+    const tookUs = outcome.outcome === 'answered' ? leaderExecutionTimeUsOf(outcome.reply) : 0;
     sink.settle(withPubSubMessages(render, session.outbox, messagesPublishedOnLeader(outcome)), tookUs, this);
   }
 
@@ -169,7 +176,7 @@ class ForwardedScript extends RoutedRequest implements CallerSnapshot {
     const { leaders, script, sink } = this.#sender;
     const reader = new ForwardedCommandReader(this.body);
     const db = reader.varint();
-    const context = amended(reader.context as ScriptContext, wanted, script);
+    const context = amended(reader.context as ForwardedScriptContext, wanted, script);
     const rangeId = context && leaders.rangeIdAt(db, context.position);
     if (context === undefined || rangeId === undefined) {
       const problem =
@@ -185,7 +192,11 @@ class ForwardedScript extends RoutedRequest implements CallerSnapshot {
 }
 
 /** Returns the context with the source or the position that a leader wants, or `undefined` if it already had that. */
-function amended(context: ScriptContext, wanted: string, script: ResolvedScript): ScriptContext | undefined {
+function amended(
+  context: ForwardedScriptContext,
+  wanted: string,
+  script: ResolvedScript,
+): ForwardedScriptContext | undefined {
   if (wanted !== 'source')
     return context.isGuess ? { ...context, position: Number(wanted) >>> 0, isGuess: false } : undefined;
   const lacksSource = context.isScriptImplied || (context.programs[0]?.source === '' && script.program.source !== '');

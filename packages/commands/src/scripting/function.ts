@@ -14,7 +14,7 @@ import type { ContainerCommandRow, Subcommand } from '../table/row.ts';
 import { scriptSourceArg } from './invocation.ts';
 import type { Library, RestorePolicy } from './libraries.ts';
 import type { LibraryEntry } from './libraries-document.ts';
-import { decodePayload, encodePayload } from './libraries-payload.ts';
+import { decodeFunctionDumpPayload, encodeFunctionDumpPayload } from './libraries-payload.ts';
 import { hasValidFlushMode, kill } from './script.ts';
 import type { RunningFunction } from './scripts.ts';
 
@@ -67,7 +67,8 @@ export const functionCommand: ContainerCommandRow = {
     dump: {
       summary: 'Returns all libraries as a payload for FUNCTION RESTORE.',
       complexity: 'O(N)',
-      run: ({ reply, server }) => reply.value(encodePayload(server.scripts.libraries.all.map(({ source }) => source))),
+      run: ({ reply, server }) =>
+        reply.value(encodeFunctionDumpPayload(server.scripts.libraries.all.map(({ source }) => source))),
     },
     restore: {
       flags: ['denyoom', 'noscript'],
@@ -134,7 +135,7 @@ async function restore(call: Call): Promise<ReplyRenderer> {
   }
   const libraries = new Map<string, Library>();
   let turnBeganAt = scripts.interpreter.work;
-  for (const source of decodePayload(call.copy(2))) {
+  for (const source of decodeFunctionDumpPayload(call.copy(2))) {
     const { name, functions } = scripts.describe(source);
     if (libraries.has(name)) throw new CommandAborted(`ERR Library '${name}' already exists`);
     libraries.set(name, { name, source, functions });

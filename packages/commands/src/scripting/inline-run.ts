@@ -4,12 +4,12 @@
  */
 import { LimitError } from '@torc/lua/runtime/errors';
 import type { Call } from '../call.ts';
-import { RESTART_IN_SLICES } from '../restart.ts';
+import { RESTART_AS_LONG_RUNNING } from '../restart.ts';
 import { runCommand } from '../run-command.ts';
-import { spendWorkBudget, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';
+import { spendEventLoopTurnBudget, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';
 import { invocationOf, type ResolvedScript, resolveScript, type ScriptCommand } from './invocation.ts';
-import type { CommandRequest, ScriptHost } from './lua/bridge.ts';
-import { scriptLimitError, ScriptCommandRunner } from './script-command-runner.ts';
+import type { ScriptCommandRequest, ScriptHost } from './lua/bridge.ts';
+import { scriptLimitExceededError, ScriptCommandRunner } from './script-command-runner.ts';
 
 /**
  * A script on the main thread also ends after this many steps. This is the only limit for a script that cannot move to
@@ -31,8 +31,8 @@ export function runScriptOnMainThread(call: Call, command: ScriptCommand): void 
     if (!(error instanceof LimitError)) throw error;
     // A worker has a far larger stack, and can tell live memory from garbage.
     throw (error.limit === 'depth' || error.limit === 'memory') && allowance.mayMove
-      ? RESTART_IN_SLICES
-      : scriptLimitError(error.message);
+      ? RESTART_AS_LONG_RUNNING
+      : scriptLimitExceededError(error.message);
   } finally {
     call.node.workBudget.end();
     if (call.transaction !== undefined) call.transaction.scriptSteps += interpreter.work - workBefore;
@@ -41,7 +41,7 @@ export function runScriptOnMainThread(call: Call, command: ScriptCommand): void 
 
 function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): void {
   const { node, reply, server } = call;
-  if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw RESTART_IN_SLICES;
+  if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw RESTART_AS_LONG_RUNNING;
   const commands = new ScriptCommandRunner(call, script);
   commands.call.slicing.mayRunLong = allowance.mayMove;
   const host = new InlineHost(commands, allowance);
@@ -68,11 +68,11 @@ class Allowance {
 
   checkSteps(steps: number): void {
     const total = steps + (this.#call.transaction?.scriptSteps ?? 0);
-    if (total > MAX_INLINE_STEPS) throw this.mayMove ? RESTART_IN_SLICES : scriptLimitError(CANNOT_MOVE);
+    if (total > MAX_INLINE_STEPS) throw this.mayMove ? RESTART_AS_LONG_RUNNING : scriptLimitExceededError(CANNOT_MOVE);
   }
 
   spend(units: number): void {
-    if (this.mayMove) spendWorkBudget(this.#call, units);
+    if (this.mayMove) spendEventLoopTurnBudget(this.#call, units);
   }
 }
 
@@ -85,7 +85,7 @@ class InlineHost implements ScriptHost {
     this.#allowance = allowance;
   }
 
-  serve(request: CommandRequest): Uint8Array {
+  serve(request: ScriptCommandRequest): Uint8Array {
     const commands = this.#commands;
     this.#allowance.spend(1);
     const command = commands.begin(request);

@@ -4,11 +4,11 @@ import { argText, type CommandArgs, NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
-import { ScriptResendRequest } from '../routing/script-context.ts';
-import { FIRST_SCRIPT_KEY } from '../table/keys.ts';
-import type { Invocation, Program } from './lua/bridge.ts';
+import { ScriptResendNeededError } from '../routing/script-context.ts';
+import { FIRST_SCRIPT_KEY_ARG_INDEX } from '../table/keys.ts';
+import type { Invocation, LuaProgramSource } from './lua/bridge.ts';
 import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
-import { SHA_CHARS } from './script-cache.ts';
+import { SHA1_HEX_LENGTH } from './script-cache.ts';
 
 export type ScriptCommand = Pick<Command, 'script' | 'writes'>;
 
@@ -22,7 +22,7 @@ const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 /** Throws a `CommandAborted` with Redis's error reply if the call is invalid. The checks are in Redis's order. */
 export function resolveScript(call: Call, { script, writes }: ScriptCommand): ResolvedScript {
   const { starts, ends } = call.args;
-  if (script === 'sha' && (ends[1] as number) - (starts[1] as number) !== SHA_CHARS)
+  if (script === 'sha' && (ends[1] as number) - (starts[1] as number) !== SHA1_HEX_LENGTH)
     throw new CommandAborted(NO_SCRIPT);
   const name = script === 'sha' ? '' : scriptSourceArg(call, 1);
   const { scripts } = call.server;
@@ -44,11 +44,11 @@ export function resolveScript(call: Call, { script, writes }: ScriptCommand): Re
 
 export function invocationOf(call: Call, { program, functionName, keyCount }: ResolvedScript): Invocation {
   const { args, reply, server } = call;
-  const firstArg = FIRST_SCRIPT_KEY + keyCount;
+  const firstArg = FIRST_SCRIPT_KEY_ARG_INDEX + keyCount;
   return {
     program,
     functionName,
-    keys: textsOf(args, FIRST_SCRIPT_KEY, firstArg),
+    keys: textsOf(args, FIRST_SCRIPT_KEY_ARG_INDEX, firstArg),
     args: textsOf(args, firstArg, args.count),
     protocol: reply.protocol,
     randomState: Math.floor(server.random() * 2 ** 48),
@@ -73,11 +73,11 @@ function keyCountOf(call: Call, notANumber: string): number {
   const count = call.int64(2);
   if (count === undefined) throw new CommandAborted(notANumber);
   if (count < 0) throw new CommandAborted("ERR Number of keys can't be negative");
-  if (count <= call.args.count - FIRST_SCRIPT_KEY) return Number(count);
+  if (count <= call.args.count - FIRST_SCRIPT_KEY_ARG_INDEX) return Number(count);
   throw new CommandAborted("ERR Number of keys can't be greater than number of args");
 }
 
-function cachedScript(call: Call): Program {
+function cachedScript(call: Call): LuaProgramSource {
   const { args, server } = call;
   const { scriptContext } = call.origin;
   const mayUseCache = scriptContext === undefined || scriptContext.isScriptImplied;
@@ -85,10 +85,10 @@ function cachedScript(call: Call): Program {
     ? server.scripts.cache.findAt(args.bytes, args.starts[1] as number)
     : sent(call, 'sha', argText(args, 1).toLowerCase());
   if (program !== undefined) return program;
-  throw scriptContext?.isScriptImplied === true ? new ScriptResendRequest('source') : new CommandAborted(NO_SCRIPT);
+  throw scriptContext?.isScriptImplied === true ? new ScriptResendNeededError('source') : new CommandAborted(NO_SCRIPT);
 }
 
-function libraryOf(call: Call, name: string): Program {
+function libraryOf(call: Call, name: string): LuaProgramSource {
   const program =
     call.origin.scriptContext === undefined ? call.server.scripts.libraries.find(name) : sent(call, 'name', name);
   if (program === undefined) throw new CommandAborted('ERR Function not found');
@@ -96,10 +96,10 @@ function libraryOf(call: Call, name: string): Program {
 }
 
 /**
- * On a leader, returns the program that the forwarding node has found. Throws a `ScriptResendRequest` if its source is
- * needed.
+ * On a leader, returns the program that the forwarding node has found. Throws a `ScriptResendNeededError` if its source
+ * is needed.
  */
-function sent({ origin, server }: Call, field: 'name' | 'sha', wanted: string): Program | undefined {
+function sent({ origin, server }: Call, field: 'name' | 'sha', wanted: string): LuaProgramSource | undefined {
   const { scriptContext } = origin;
   const { cache } = server.scripts;
   const named = scriptContext?.programs.find((one) => one[field] === wanted);
@@ -109,7 +109,7 @@ function sent({ origin, server }: Call, field: 'name' | 'sha', wanted: string): 
   // A transaction always carries its sources. If several functions share a library, only the first entry has it.
   const source = scriptContext?.programs.find(({ sha }) => sha === named.sha)?.source ?? '';
   const program = cache.programOf(source);
-  if (program.sha !== named.sha) throw new ScriptResendRequest('source');
+  if (program.sha !== named.sha) throw new ScriptResendNeededError('source');
   cache.add(program, 'eval');
   return program;
 }

@@ -23,12 +23,12 @@ export interface LibraryEntry {
 }
 
 /** The entries, sorted by name. */
-export type LibrariesDocument = readonly LibraryEntry[];
+export type SortedFunctionLibraries = readonly LibraryEntry[];
 
 const HEAD = 'torc functions 1\n';
 
 /** Returns `own` itself if `other` has nothing newer. */
-export function mergeLibraries(own: LibrariesDocument, other: LibrariesDocument): LibrariesDocument {
+export function mergeLibraries(own: SortedFunctionLibraries, other: SortedFunctionLibraries): SortedFunctionLibraries {
   const entries = new Map(own.map((entry) => [entry.name, entry]));
   const newer = other.filter((entry) => wins(entry, entries.get(entry.name)));
   if (newer.length === 0) return own;
@@ -43,13 +43,13 @@ function wins(entry: LibraryEntry, over: LibraryEntry | undefined): boolean {
 }
 
 /** Equal documents have equal bytes. */
-export function encodeLibraries(document: LibrariesDocument): Uint8Array {
+export function encodeLibraries(document: SortedFunctionLibraries): Uint8Array {
   const fields = ['name', 'stamp', 'source', 'functions', 'description', 'flags'];
   return latin1Bytes(HEAD + document.map((entry) => `${JSON.stringify(entry, fields)}\n`).join(''));
 }
 
 /** Throws a `CodecError` if the bytes are malformed. */
-export function decodeLibraries(bytes: Uint8Array): LibrariesDocument {
+export function decodeLibraries(bytes: Uint8Array): SortedFunctionLibraries {
   const text = latin1Text(bytes);
   if (!text.startsWith(HEAD) || !text.endsWith('\n'))
     throw new CodecError('not a version 1 list of function libraries');
@@ -60,7 +60,7 @@ export function decodeLibraries(bytes: Uint8Array): LibrariesDocument {
   return entries;
 }
 
-function isSorted(entries: LibrariesDocument): boolean {
+function isSorted(entries: SortedFunctionLibraries): boolean {
   return entries.every(({ name }, at) => name > (entries[at - 1]?.name ?? ''));
 }
 

@@ -6,7 +6,7 @@ import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { OPCODE } from '@torc/rdb/format';
 import { parseDumpPayload, appendDumpTrailer } from '@torc/rdb/payload';
-import { RdbInput, OVERSIZED_STRING } from '@torc/rdb/read/input';
+import { RdbInput, OVERSIZED_STRING_SENTINEL } from '@torc/rdb/read/input';
 import { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { CommandAborted } from '../errors.ts';
 import { LIBRARIES_TOO_LARGE, MAX_LIBRARIES_BYTES } from './libraries.ts';
@@ -14,7 +14,7 @@ import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
 
 const MALFORMED = 'ERR the payload has a malformed library';
 
-export function encodePayload(sources: readonly string[]): Uint8Array {
+export function encodeFunctionDumpPayload(sources: readonly string[]): Uint8Array {
   const out = new RdbOutput(1024);
   for (const source of sources) {
     out.u8(OPCODE.library);
@@ -24,7 +24,7 @@ export function encodePayload(sources: readonly string[]): Uint8Array {
 }
 
 /** Yields the sources one by one. Throws a `CommandAborted` if the payload is invalid or exceeds a limit. */
-export function* decodePayload(bytes: Uint8Array): Generator<string, void, void> {
+export function* decodeFunctionDumpPayload(bytes: Uint8Array): Generator<string, void, void> {
   if (bytes.length > MAX_LIBRARIES_BYTES) throw new CommandAborted(LIBRARIES_TOO_LARGE);
   const payload = parseDumpPayload(bytes);
   if (payload === undefined) throw new CommandAborted('ERR DUMP payload version or checksum are wrong');
@@ -44,7 +44,7 @@ function readSource(input: RdbInput): Uint8Array {
   try {
     const source = input.tryString();
     if (source === undefined) throw new CommandAborted(MALFORMED);
-    if (source === OVERSIZED_STRING)
+    if (source === OVERSIZED_STRING_SENTINEL)
       throw new CommandAborted(`ERR a library may have at most ${MAX_SOURCE_BYTES} bytes`);
     return source;
   } catch (error) {

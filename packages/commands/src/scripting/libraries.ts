@@ -12,11 +12,11 @@ import { CommandAborted } from '../errors.ts';
 import {
   decodeLibraries,
   encodeLibraries,
-  type LibrariesDocument,
+  type SortedFunctionLibraries,
   type LibraryEntry,
   mergeLibraries,
 } from './libraries-document.ts';
-import type { Program } from './lua/bridge.ts';
+import type { LuaProgramSource } from './lua/bridge.ts';
 
 /** The maximum size of all libraries, with tombstones. Published in `docs/reference/limits.md`. */
 export const MAX_LIBRARIES_BYTES: number = 4 * 1024 * 1024;
@@ -28,7 +28,7 @@ const NOT_CONFIRMED =
 
 export interface LibrariesOptions {
   readonly wallMs: () => number;
-  readonly stored?: LibrariesDocument | undefined;
+  readonly stored?: SortedFunctionLibraries | undefined;
   /** Resolves when the encoded libraries are durable. If omitted, they are kept only in memory. */
   readonly write?: (bytes: Uint8Array) => Promise<void>;
 }
@@ -43,10 +43,10 @@ type Exchange = Pick<SharedDocumentExchange, 'caughtUp' | 'readMajority' | 'writ
 export class Libraries implements SharedDocumentReplica {
   bytes: Uint8Array;
   readonly #parts: LibrariesOptions;
-  #document: LibrariesDocument;
+  #document: SortedFunctionLibraries;
   /** Maps the name of each function, in lower case, to its library. */
   #owners = new Map<string, LibraryEntry>();
-  readonly #programs = new WeakMap<LibraryEntry, Program>();
+  readonly #programs = new WeakMap<LibraryEntry, LuaProgramSource>();
   #exchange: Exchange | undefined;
   #last: Promise<unknown> = Promise.resolve();
 
@@ -58,7 +58,7 @@ export class Libraries implements SharedDocumentReplica {
   }
 
   /** The libraries that exist, sorted by name. */
-  get all(): LibrariesDocument {
+  get all(): SortedFunctionLibraries {
     return this.#document.filter(({ source }) => source !== '');
   }
 
@@ -69,7 +69,7 @@ export class Libraries implements SharedDocumentReplica {
   }
 
   /** Returns the library that has this function. */
-  find(functionName: string): Program | undefined {
+  find(functionName: string): LuaProgramSource | undefined {
     const entry = this.#owners.get(functionName.toLowerCase());
     if (entry === undefined) return undefined;
     if (!this.#programs.has(entry)) this.#programs.set(entry, { sha: sha1Hex(entry.source), source: entry.source });
@@ -140,7 +140,7 @@ export class Libraries implements SharedDocumentReplica {
     if ((await this.#exchange?.writeMajority()) === false) throw new CommandAborted(NOT_CONFIRMED);
   }
 
-  async #adopt(document: LibrariesDocument): Promise<void> {
+  async #adopt(document: SortedFunctionLibraries): Promise<void> {
     if (document === this.#document) return;
     const bytes = encodeLibraries(document);
     await this.#parts.write?.(bytes);

@@ -5,50 +5,50 @@
  */
 import { latin1Text } from '@torc/base/bytes';
 import { sha1Hex } from '@torc/base/sha1';
-import type { Program } from './lua/bridge.ts';
+import type { LuaProgramSource } from './lua/bridge.ts';
 
 /** Published in `docs/reference/limits.md`. */
 const MAX_BYTES = 32 * 1024 * 1024;
 const MAX_SCRIPTS = 10_000;
 
-export const SHA_CHARS = 40;
+export const SHA1_HEX_LENGTH = 40;
 const RECENT_SLOTS = 256;
 
 export class ScriptCache {
   /** The total size of the sources. */
   sizeBytes = 0;
-  readonly #evaluated = new Map<string, Program>();
-  readonly #loaded = new Map<string, Program>();
+  readonly #evaluated = new Map<string, LuaProgramSource>();
+  readonly #loaded = new Map<string, LuaProgramSource>();
   /** Saves hashing the source at each EVAL. */
-  readonly #bySource = new Map<string, Program>();
+  readonly #bySource = new Map<string, LuaProgramSource>();
   /** Programs that `findAt` has found, indexed by a hash of their SHA-1. It saves creating a string at each EVALSHA. */
-  readonly #recent = Array.from<Program | undefined>({ length: RECENT_SLOTS });
+  readonly #recent = Array.from<LuaProgramSource | undefined>({ length: RECENT_SLOTS });
 
   get count(): number {
     return this.#evaluated.size + this.#loaded.size;
   }
 
   /** `sha` must be in lower case. */
-  find(sha: string): Program | undefined {
+  find(sha: string): LuaProgramSource | undefined {
     return this.#loaded.get(sha) ?? this.#evaluated.get(sha);
   }
 
   /** Looks up the script whose hexadecimal SHA-1, in upper or lower case, begins at `bytes[start]`. */
-  findAt(bytes: Uint8Array, start: number): Program | undefined {
+  findAt(bytes: Uint8Array, start: number): LuaProgramSource | undefined {
     let hash = 0;
     for (let i = 0; i < 4; i += 1) hash = hash * 31 + (bytes[start + i] as number);
     const slot = hash % RECENT_SLOTS;
     const recent = this.#recent[slot];
     if (recent !== undefined && isAt(recent.sha, bytes, start)) return recent;
-    return (this.#recent[slot] = this.find(latin1Text(bytes, start, start + SHA_CHARS).toLowerCase()));
+    return (this.#recent[slot] = this.find(latin1Text(bytes, start, start + SHA1_HEX_LENGTH).toLowerCase()));
   }
 
   /** Returns the program with this source, without adding it. */
-  programOf(source: string): Program {
+  programOf(source: string): LuaProgramSource {
     return this.#bySource.get(source) ?? { sha: sha1Hex(source), source };
   }
 
-  add(program: Program, from: 'eval' | 'load'): void {
+  add(program: LuaProgramSource, from: 'eval' | 'load'): void {
     const { sha, source } = program;
     if (this.#loaded.has(sha) || (from === 'eval' && this.#evaluated.has(sha))) return;
     this.#remove(this.#evaluated.get(sha));
@@ -66,7 +66,7 @@ export class ScriptCache {
     this.sizeBytes = 0;
   }
 
-  #remove(program: Program | undefined): void {
+  #remove(program: LuaProgramSource | undefined): void {
     if (program === undefined) return;
     this.#evaluated.delete(program.sha);
     this.#loaded.delete(program.sha);
@@ -77,6 +77,6 @@ export class ScriptCache {
 }
 
 function isAt(sha: string, bytes: Uint8Array, start: number): boolean {
-  for (let i = 0; i < SHA_CHARS; i += 1) if (sha.charCodeAt(i) !== bytes[start + i]) return false;
+  for (let i = 0; i < SHA1_HEX_LENGTH; i += 1) if (sha.charCodeAt(i) !== bytes[start + i]) return false;
   return true;
 }

@@ -6,26 +6,26 @@
  * serve the command, or the script has written too much, the script is aborted and all its writes are dropped.
  */
 import { ChangesTooLarge, DamageError, DiskError } from '@torc/base/errors';
-import { MAX_CHANGE_BYTES } from '@torc/node/store/running-command';
+import { MAX_BYTES_WRITTEN_PER_COMMAND } from '@torc/node/store/running-command';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { checkAndLogDenial } from '../acl/access-check.ts';
 import { CommandPermissions } from '../acl/command-permissions.ts';
-import type { Account, Denial } from '../acl/rights.ts';
+import type { AclAccount, PermissionDenial } from '../acl/rights.ts';
 import { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
-import { CommandAborted, failureText, isNodeRejectingWrites, upgradeNeededError } from '../errors.ts';
-import { conflictingCommandLock, conflictingFlushLock } from '../locked-keys.ts';
+import { CommandAborted, failureText, isNodeRejectingWrites, memberNeedsUpgradeError } from '../errors.ts';
+import { lockConflictingWithWrites, conflictingFlushLock } from '../locked-keys.ts';
 import { RESTART_KEY_LOCKED } from '../restart.ts';
-import { ScriptSlotTracker } from '../routing/multi-slot-use.ts';
+import { ScriptCrossSlotTracker } from '../routing/multi-slot-use.ts';
 import { isUnshardedDatabase } from '../routing/shared-hash-range.ts';
 import { Session } from '../session.ts';
 import type { ResolvedScript } from './invocation.ts';
-import type { CommandRequest } from './lua/bridge.ts';
+import type { ScriptCommandRequest } from './lua/bridge.ts';
 import { ScriptArgs } from './script-args.ts';
 import { type ScriptKeyScope, scriptKeyScopeOf } from './script-key-scope.ts';
 
-const DENIALS: Readonly<Record<Denial['reason'], string>> = {
+const DENIALS: Readonly<Record<PermissionDenial['reason'], string>> = {
   command: "can't run this command or subcommand",
   key: "can't access at least one of the keys mentioned in the command arguments",
   channel: "can't publish to the channel mentioned in the command",
@@ -35,7 +35,7 @@ const DENIALS: Readonly<Record<Denial['reason'], string>> = {
 const NO_WORDS: readonly string[] = [];
 
 /** The error reply for a script that has exceeded a limit. */
-export function scriptLimitError(problem: string): CommandAborted {
+export function scriptLimitExceededError(problem: string): CommandAborted {
   return new CommandAborted(`ERR ${problem}; the script was stopped, and nothing was written`);
 }
 
@@ -54,7 +54,7 @@ export class ScriptCommandRunner {
   readonly reply: ReplyBuffer;
   readonly #outer: Call;
   readonly #scope: ScriptKeyScope | undefined;
-  readonly #use: ScriptSlotTracker | undefined;
+  readonly #use: ScriptCrossSlotTracker | undefined;
   readonly #isReadOnly: boolean;
   /** The size of the writes that earlier commands of the script's transaction have buffered. */
   readonly #earlierBytes: number;
@@ -70,7 +70,7 @@ export class ScriptCommandRunner {
     this.#outer = outer;
     this.call = call;
     this.#scope = scriptKeyScopeOf(outer);
-    this.#use = ScriptSlotTracker.of(outer, script);
+    this.#use = ScriptCrossSlotTracker.of(outer, script);
     this.#isReadOnly = script.isReadOnly;
     this.#earlierBytes = outer.keyspace.pendingBytes;
   }
@@ -79,7 +79,7 @@ export class ScriptCommandRunner {
    * Returns the command of a request. The caller must run it on `call`, and then call `end`. Returns `undefined` if the
    * reply is in `reply` already. Throws a `CommandAborted` or a `CommandRestartSignal`.
    */
-  begin({ kind, words, protocol }: CommandRequest): Command | undefined {
+  begin({ kind, words, protocol }: ScriptCommandRequest): Command | undefined {
     const { call } = this;
     const { reply, server } = call;
     reply.end = 0;
@@ -108,8 +108,9 @@ export class ScriptCommandRunner {
     const { call } = this;
     const { failure, keyspace } = call;
     const writtenBytes = command.writes ? keyspace.pendingBytes - this.#earlierBytes : 0;
-    if (writtenBytes > MAX_CHANGE_BYTES) throw scriptLimitError(`the script wrote more than ${MAX_CHANGE_BYTES} bytes`);
-    if (command.writes && failure instanceof ChangesTooLarge) throw scriptLimitError(failure.limit);
+    if (writtenBytes > MAX_BYTES_WRITTEN_PER_COMMAND)
+      throw scriptLimitExceededError(`the script wrote more than ${MAX_BYTES_WRITTEN_PER_COMMAND} bytes`);
+    if (command.writes && failure instanceof ChangesTooLarge) throw scriptLimitExceededError(failure.limit);
     if (failure !== undefined && isNodeFailure(failure)) throw new CommandAborted(failureText(failure));
     if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;
     call.server.onScriptCommand(command, call);
@@ -154,17 +155,17 @@ export class ScriptCommandRunner {
     const { call } = this;
     const feature = command.needsFeature?.(call.args);
     const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
-    if (outdated !== undefined) throw new CommandAborted(upgradeNeededError(command, outdated));
+    if (outdated !== undefined) throw new CommandAborted(memberNeedsUpgradeError(command, outdated));
     this.#scope?.require(call, command);
     this.#use?.add(call, command);
     const mayWait = call.node.keyLocks.any && this.#outer.transaction?.isRepeatable !== false;
-    if (mayWait && (conflictingFlushLock(call) ?? conflictingCommandLock(call, command)) !== undefined)
+    if (mayWait && (conflictingFlushLock(call) ?? lockConflictingWithWrites(call, command)) !== undefined)
       throw RESTART_KEY_LOCKED;
   }
 }
 
 /** Returns the account whose rules apply to a script, or `undefined` if its caller may do everything. */
-export function scriptAclAccountOf({ origin, server, session }: Call): Account | undefined {
+export function scriptAclAccountOf({ origin, server, session }: Call): AclAccount | undefined {
   const { scriptContext } = origin;
   if (scriptContext === undefined) return session.needsAclCheck ? session.account : undefined;
   return scriptContext.user === '' ? undefined : server.scripts.callers.decode(scriptContext.user);

@@ -1,14 +1,14 @@
 /** The keys that a script may use on a ring: those of one slot, or of one unsharded database. */
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import { isUnsharded, type RouterApi } from '@torc/node/request';
-import type { KeyLockScope } from '@torc/node/store/key-lock';
+import type { LockedKeySet } from '@torc/node/store/key-lock';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
-import { ScriptResendRequest } from '../routing/script-context.ts';
-import { withUnshardedDatabaseAdvice, CROSS_DATABASE, unroutableError } from '../routing/shared-hash-range.ts';
-import { keyArguments, onlyKeyArgument } from '../table/keys.ts';
+import { ScriptResendNeededError } from '../routing/script-context.ts';
+import { appendUnshardHintToError, CROSS_DATABASE, unroutableError } from '../routing/shared-hash-range.ts';
+import { keyArguments, singleKeyArgIndex } from '../table/keys.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT the script used a key of another slot, so nothing was written: give its keys the same hash tag';
@@ -24,17 +24,17 @@ export function scriptKeyScopeOf({ origin, ringHost }: Call): ScriptKeyScope | u
 }
 
 /** The keys that a long script locks. */
-export function keysLockedByScript(call: Call): KeyLockScope {
+export function keysLockedByScript(call: Call): LockedKeySet {
   return scriptKeyScopeOf(call) ?? { covers: () => true };
 }
 
-export class ScriptKeyScope implements KeyLockScope {
+export class ScriptKeyScope implements LockedKeySet {
   readonly partition: number;
   readonly #leaders: RouterApi;
   readonly #position: number;
   readonly #isGuess: boolean;
 
-  /** For `position` and `isGuess`, see `ScriptContext`. */
+  /** For `position` and `isGuess`, see `ForwardedScriptContext`. */
   constructor(leaders: RouterApi, partition: number, position: number, isGuess: boolean) {
     this.partition = partition;
     this.#leaders = leaders;
@@ -55,7 +55,7 @@ export class ScriptKeyScope implements KeyLockScope {
       for (const { bucket, position } of command.places(call)) this.#requireKey(bucket, position);
       return;
     }
-    const only = onlyKeyArgument(command, args);
+    const only = singleKeyArgIndex(command, args);
     if (only > 0) this.#requireKey(db, positionAt(args, only));
     else for (const arg of keyArguments(command, args)) this.#requireKey(db, positionAt(args, arg));
   }
@@ -66,8 +66,8 @@ export class ScriptKeyScope implements KeyLockScope {
     if (!this.covers(bucket, this.#position)) throw new CommandAborted(CROSS_DATABASE);
     if (!leaders.admits(this.partition, bucket)) throw new CommandAborted(unroutableError(leaders, bucket));
     throw this.#isGuess
-      ? new ScriptResendRequest(position)
-      : new CommandAborted(withUnshardedDatabaseAdvice(OTHER_SLOT, bucket));
+      ? new ScriptResendNeededError(position)
+      : new CommandAborted(appendUnshardHintToError(OTHER_SLOT, bucket));
   }
 }
 

@@ -1,6 +1,6 @@
 /** SCRIPT: manages the script cache, and kills long scripts. On a ring it does so on all nodes that can be reached. */
 import { FEATURE_SCRIPTS } from '@torc/base/ports/transport';
-import type { ScriptAction } from '@torc/wire/peer/script-messages';
+import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
@@ -77,7 +77,7 @@ export function hasValidFlushMode(call: Call): boolean {
 
 /** Builds a subcommand from `runHere`, which does this node's part and returns a function that makes the reply. */
 function onAllNodes(
-  action: ScriptAction,
+  action: ScriptSubcommand,
   runHere: (call: Call) => (hasKilledElsewhere: boolean) => ReplyRenderer,
 ): Pick<Subcommand, 'run' | 'onRing'> {
   return {

@@ -2,13 +2,13 @@
 import { latin1Text } from '@torc/base/bytes';
 import type { Clock } from '@torc/base/ports/clock';
 import type { KeyLocks } from '@torc/node/store/key-locks';
-import type { ScriptAction } from '@torc/wire/peer/script-messages';
+import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
 import type { CommandCatalog } from '../acl/command-catalog.ts';
 import type { CommandArgs } from '../args.ts';
 import { CommandAborted } from '../errors.ts';
 import { CallerAclCodec } from './caller-acl-codec.ts';
 import { Libraries } from './libraries.ts';
-import type { Program, ScriptWorkers } from './lua/bridge.ts';
+import type { LuaProgramSource, ScriptWorkers } from './lua/bridge.ts';
 import { Interpreter, MAX_SOURCE_BYTES } from './lua/interpreter.ts';
 import type { FunctionInfo } from './lua/registration.ts';
 import { libraryName, ProgramError } from './lua/shebang.ts';
@@ -55,7 +55,7 @@ export class ScriptingState {
   }
 
   /** Compiles a script, and adds it to the cache. */
-  add(source: string, from: 'eval' | 'load'): Program {
+  add(source: string, from: 'eval' | 'load'): LuaProgramSource {
     const program = this.cache.programOf(source);
     this.flagsOf(program, undefined);
     this.cache.add(program, from);
@@ -63,7 +63,7 @@ export class ScriptingState {
   }
 
   /** Returns the flags of a function, or those of a script. A script without a shebang has none: `undefined`. */
-  flagsOf(program: Program, functionName: string | undefined): readonly string[] | undefined {
+  flagsOf(program: LuaProgramSource, functionName: string | undefined): readonly string[] | undefined {
     try {
       if (functionName === undefined) return this.interpreter.flagsOf(program);
       return this.interpreter.functionsOf(program).get(functionName.toLowerCase())?.flags ?? [];
@@ -86,7 +86,7 @@ export class ScriptingState {
    * Does this node's part of SCRIPT LOAD, FLUSH or KILL, and returns whether it killed a script. A source is compiled
    * only when it is first used.
    */
-  manage(action: ScriptAction, source: Uint8Array): boolean {
+  manage(action: ScriptSubcommand, source: Uint8Array): boolean {
     if (action === 'kill') return this.#keyLocks.killScripts();
     if (action === 'flush') this.cache.clear();
     else if (source.length <= MAX_SOURCE_BYTES) this.cache.add(this.cache.programOf(latin1Text(source)), 'load');

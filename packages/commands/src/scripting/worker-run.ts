@@ -5,8 +5,8 @@
 import { assert } from '@torc/base/assert';
 import type { LongRunningCommandContext } from '../command.ts';
 import { invocationOf, resolveScript, type ScriptCommand } from './invocation.ts';
-import type { WorkerRun } from './lua/bridge.ts';
-import { scriptLimitError, ScriptCommandRunner } from './script-command-runner.ts';
+import type { WorkerScriptExecution } from './lua/bridge.ts';
+import { scriptLimitExceededError, ScriptCommandRunner } from './script-command-runner.ts';
 
 /** Runs the script whose arguments are in `run.call`, and appends its reply. If it throws, its writes are dropped. */
 export async function runInWorker(run: LongRunningCommandContext, command: ScriptCommand): Promise<void> {
@@ -39,7 +39,7 @@ export async function runInWorker(run: LongRunningCommandContext, command: Scrip
 
 async function serve(
   run: LongRunningCommandContext,
-  worker: WorkerRun,
+  worker: WorkerScriptExecution,
   commands: ScriptCommandRunner,
 ): Promise<Uint8Array> {
   const { reply } = commands;
@@ -47,7 +47,7 @@ async function serve(
     run.requireLock();
     assert(step !== undefined, 'a worker is stopped only when its key lock ends');
     if (step.kind === 'reply') return step.reply;
-    if (step.kind === 'limit') throw scriptLimitError(step.problem);
+    if (step.kind === 'limit') throw scriptLimitExceededError(step.problem);
     const command = commands.begin(step);
     if (command === undefined) continue;
     await run.nested(commands.call, command);

@@ -1,20 +1,20 @@
 /** Intersections, unions and differences of sets. They walk one source at a time, and probe the others. */
 import type { ByteSpan } from '@torc/collections/pages/span';
-import type { MemberSet } from '@torc/collections/types/set';
+import type { SetCollection } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { openSourceCollections, replyWithBytes } from '../collection-access.ts';
-import { prependHeader } from '../collection-reads/prepend-header.ts';
+import { openSourceCollections, replyWithBulkString } from '../collection-access.ts';
+import { prependReplyHeader } from '../collection-reads/prepend-reply-header.ts';
 import { readKey, removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
-import { clampToSafe } from '../values/int64.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { clampToSafeInteger } from '../values/int64.ts';
 import { DeduplicatingReplyWriter } from './deduplicating-reply-writer.ts';
 import { lookUpSet, newSet } from './set-access.ts';
 
-type Sources = readonly (MemberSet | undefined)[];
+type Sources = readonly (SetCollection | undefined)[];
 type Emit = (member: ByteSpan) => void;
 
 interface Operation {
@@ -23,22 +23,22 @@ interface Operation {
   readonly complexity: string;
   /** Whether `walk` may emit a member more than once. */
   readonly repeats: boolean;
-  readonly walk: (sources: Sources, emit: Emit) => SlicedWorkSteps;
+  readonly walk: (sources: Sources, emit: Emit) => TimeSlicedSteps;
 }
 
-function* intersect(sources: Sources, emit: Emit, limit = Infinity): SlicedWorkSteps {
+function* intersect(sources: Sources, emit: Emit, limit = Infinity): TimeSlicedSteps {
   const sets = sources.filter((set) => set !== undefined);
   if (sets.length < sources.length) return;
   const [smallest, ...others] = sets.sort((a, b) => a.count - b.count);
-  yield* filter(smallest as MemberSet, others, true, emit, limit);
+  yield* filter(smallest as SetCollection, others, true, emit, limit);
 }
 
-function* subtract([first, ...others]: Sources, emit: Emit): SlicedWorkSteps {
+function* subtract([first, ...others]: Sources, emit: Emit): TimeSlicedSteps {
   const sets = others.filter((set) => set !== undefined);
   if (first !== undefined) yield* filter(first, sets, false, emit, Infinity);
 }
 
-function* unite(sources: Sources, emit: Emit): SlicedWorkSteps {
+function* unite(sources: Sources, emit: Emit): TimeSlicedSteps {
   for (const set of sources) {
     if (set === undefined) continue;
     yield* filter(set, [], true, emit, Infinity);
@@ -48,18 +48,18 @@ function* unite(sources: Sources, emit: Emit): SlicedWorkSteps {
 
 /** Emits up to `limit` members of a set: those that are in all `others` if `isIn`, else those that are in none. */
 function* filter(
-  { map }: MemberSet,
-  others: readonly MemberSet[],
+  { map }: SetCollection,
+  others: readonly SetCollection[],
   isIn: boolean,
   emit: Emit,
   limit: number,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   const pace = new YieldPacer();
   let left = limit;
   for (let isAtEntry = map.cursor.seekRank(0); isAtEntry && left > 0; isAtEntry = map.cursor.next()) {
     const member = map.field();
     let passed = 0;
-    for (; passed < others.length && (others[passed] as MemberSet).has(member) === isIn; passed += 1) {
+    for (; passed < others.length && (others[passed] as SetCollection).has(member) === isIn; passed += 1) {
       if (pace.shouldYield(member.length)) yield;
     }
     if (passed === others.length) {
@@ -70,11 +70,11 @@ function* filter(
   }
 }
 
-function lookUpSources(call: Call, first: number, end: number = call.args.count): SlicedWorkSteps<Sources> {
+function lookUpSources(call: Call, first: number, end: number = call.args.count): TimeSlicedSteps<Sources> {
   return openSourceCollections(first, end, (arg) => lookUpSet(call, arg));
 }
 
-function replyRow({ name, result, complexity, repeats, walk }: Operation): Row {
+function replyRow({ name, result, complexity, repeats, walk }: Operation): CommandTableRow {
   return {
     name,
     flags: ['readonly'],
@@ -84,20 +84,20 @@ function replyRow({ name, result, complexity, repeats, walk }: Operation): Row {
     summary: `Returns ${result}.`,
     complexity,
     syntax: 'key ...',
-    ...slicedHandler(function* (call) {
+    ...timeSlicedCommandHandler(function* (call) {
       const distinct = repeats ? new DeduplicatingReplyWriter(call) : undefined;
       let count = 0;
       yield* walk(yield* lookUpSources(call, 1), (member) => {
-        if (distinct === undefined) replyWithBytes(call.reply, member);
+        if (distinct === undefined) replyWithBulkString(call.reply, member);
         else distinct.add(member);
         count += 1;
       });
-      prependHeader(call, () => call.reply.set(distinct?.count ?? count));
+      prependReplyHeader(call, () => call.reply.set(distinct?.count ?? count));
     }),
   };
 }
 
-function storeRow({ name, result, complexity, walk }: Operation): Row {
+function storeRow({ name, result, complexity, walk }: Operation): CommandTableRow {
   return {
     name: `${name}store`,
     writes: true,
@@ -107,7 +107,7 @@ function storeRow({ name, result, complexity, walk }: Operation): Row {
     summary: `Stores ${result}, and returns their number.`,
     complexity,
     syntax: 'destination:key key ...',
-    ...slicedHandler(function* (call) {
+    ...timeSlicedCommandHandler(function* (call) {
       const sources = yield* lookUpSources(call, 2);
       const isNew = !readKey(call, 1);
       const destination = newSet(call, 1);
@@ -123,7 +123,7 @@ function storeRow({ name, result, complexity, walk }: Operation): Row {
 
 const PROBING = 'O(N * M log N) for M sets';
 
-const sintercard: Row = {
+const sintercard: CommandTableRow = {
   name: 'sintercard',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
@@ -131,7 +131,7 @@ const sintercard: Row = {
   summary: 'Returns the number of members that are in all given sets.',
   complexity: PROBING,
   syntax: 'numkeys:integer key ... [LIMIT limit:integer]',
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { args, reply } = call;
     const keyCount = call.int64(1);
     if (keyCount === undefined || keyCount < 1) return reply.error('ERR numkeys should be greater than 0');
@@ -142,7 +142,7 @@ const sintercard: Row = {
       if (at + 1 >= args.count || !call.isWord(at, 'limit')) return reply.error(SYNTAX_ERROR);
       const value = call.int64(at + 1);
       if (value === undefined || value < 0) return reply.error("ERR LIMIT can't be negative");
-      limit = value === 0 ? Infinity : clampToSafe(value);
+      limit = value === 0 ? Infinity : clampToSafeInteger(value);
     }
     let count = 0;
     yield* intersect(yield* lookUpSources(call, 2, end), () => (count += 1), limit);
@@ -174,7 +174,7 @@ const OPERATIONS: readonly Operation[] = [
   },
 ];
 
-export const SET_ALGEBRA_COMMANDS: readonly Row[] = [
+export const SET_ALGEBRA_COMMANDS: readonly CommandTableRow[] = [
   ...OPERATIONS.map(replyRow),
   ...OPERATIONS.map(storeRow),
   sintercard,

@@ -6,7 +6,7 @@ import { equalBytes } from '@torc/base/bytes';
 import { halfSipHash13 } from '@torc/base/hash';
 import type { ByteSpan } from '@torc/collections/pages/span';
 import type { Call } from '../call.ts';
-import { replyWithBytes } from '../collection-access.ts';
+import { replyWithBulkString } from '../collection-access.ts';
 
 const FIRST_SLOTS = 16;
 const MAX_LOAD = 0.75;
@@ -30,7 +30,7 @@ export class DeduplicatingReplyWriter {
   add(member: ByteSpan): void {
     const { reply, replyBegin } = this.#call;
     const start = reply.end;
-    replyWithBytes(reply, member);
+    replyWithBulkString(reply, member);
     const { bytes, end } = reply;
     const hash = halfSipHash13(bytes, start, end, this.#seed0, this.#seed1) | 0;
     const mask = this.#offsets.length - 1;

@@ -1,30 +1,30 @@
 /** The commands that add and remove the members of a set. */
-import type { MemberSet } from '@torc/collections/types/set';
+import type { SetCollection } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
 import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import {
   argBytes,
   deleteIfEmpty,
-  sizeCheckedArgBytes,
+  argBytesWithinValueSizeLimit,
   notifyCollectionChange,
-  replyWithBytes,
+  replyWithBulkString,
 } from '../collection-access.ts';
-import { requireReplyFits } from '../collection-reads/random-entries.ts';
+import { requireCountWithinReplyLimit } from '../collection-reads/random-entries.ts';
 import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import { removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import { INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { newSet, openSet } from './set-access.ts';
 import { replyMembers } from './smembers.ts';
 
-const ADDITIONS: ArgumentBatches<MemberSet> = {
+const ADDITIONS: ArgumentBatches<SetCollection> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {
     let added = 0;
-    for (let arg = first; arg < end; arg += 1) if (set.add(sizeCheckedArgBytes(call, arg))) added += 1;
+    for (let arg = first; arg < end; arg += 1) if (set.add(argBytesWithinValueSizeLimit(call, arg))) added += 1;
     return added;
   },
   finish(call, added, set): void {
@@ -33,7 +33,7 @@ const ADDITIONS: ArgumentBatches<MemberSet> = {
   },
 };
 
-const sadd: Row = {
+const sadd: CommandTableRow = {
   name: 'sadd',
   writes: true,
   flags: ['denyoom', 'fast'],
@@ -45,7 +45,7 @@ const sadd: Row = {
   run: (call) => runInArgumentBatches(call, ADDITIONS, openSet(call, 1) ?? newSet(call, 1)),
 };
 
-const REMOVALS: ArgumentBatches<MemberSet> = {
+const REMOVALS: ArgumentBatches<SetCollection> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {
@@ -59,7 +59,7 @@ const REMOVALS: ArgumentBatches<MemberSet> = {
   },
 };
 
-const srem: Row = {
+const srem: CommandTableRow = {
   ...sadd,
   name: 'srem',
   flags: ['fast'],
@@ -72,7 +72,7 @@ const srem: Row = {
   },
 };
 
-const smove: Row = {
+const smove: CommandTableRow = {
   ...srem,
   name: 'smove',
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }, { flags: ['RW', 'insert'], first: 2 }],
@@ -95,14 +95,14 @@ const smove: Row = {
   },
 };
 
-const spop: Row = {
+const spop: CommandTableRow = {
   ...srem,
   name: 'spop',
   keySpecs: [{ flags: ['RW', 'access', 'delete'] }],
   tips: ['nondeterministic_output'],
   summary: 'Removes and returns random members of a set.',
   syntax: 'key [count:integer]',
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     if (call.args.count > 3) return call.reply.error(SYNTAX_ERROR);
     if (call.args.count === 3) return yield* popMany(call);
     const set = openSet(call, 1);
@@ -112,7 +112,7 @@ const spop: Row = {
   }),
 };
 
-function* popMany(call: Call): SlicedWorkSteps {
+function* popMany(call: Call): TimeSlicedSteps {
   const { reply } = call;
   const count = call.int64(2);
   if (count === undefined || count < 0) return reply.error('ERR value is out of range, must be positive');
@@ -124,7 +124,7 @@ function* popMany(call: Call): SlicedWorkSteps {
     if (removeKey(call, 1)) notifyKeyspaceEvent(call, 'del', 1);
     return;
   }
-  requireReplyFits(Number(count));
+  requireCountWithinReplyLimit(Number(count));
   reply.set(Number(count));
   for (let popped = 1; popped <= count; popped += 1) {
     popMember(call, set);
@@ -133,15 +133,15 @@ function* popMany(call: Call): SlicedWorkSteps {
   notifyKeyspaceEvent(call, 'spop', 1);
 }
 
-function popMember({ reply, server }: Call, { map }: MemberSet): void {
+function popMember({ reply, server }: Call, { map }: SetCollection): void {
   map.cursor.seekRank(Math.floor(server.random() * map.count));
-  replyWithBytes(reply, map.field());
+  replyWithBulkString(reply, map.field());
   map.remove();
 }
 
-function finishRemoval(call: Call, set: MemberSet, event: 'srem' | 'spop'): void {
+function finishRemoval(call: Call, set: SetCollection, event: 'srem' | 'spop'): void {
   notifyKeyspaceEvent(call, event, 1);
   deleteIfEmpty(call, 1, set.collection);
 }
 
-export const SADD_COMMANDS: readonly Row[] = [sadd, srem, smove, spop];
+export const SADD_COMMANDS: readonly CommandTableRow[] = [sadd, srem, smove, spop];

@@ -1,24 +1,24 @@
 /** The commands that read one set. */
-import type { MemberSet } from '@torc/collections/types/set';
+import type { SetCollection } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
 import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { argBytes, replyWithBytes } from '../collection-access.ts';
-import { COMPACT_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
+import { argBytes, replyWithBulkString } from '../collection-access.ts';
+import { REDIS_COMPACT_ENCODING_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
 import {
   parseRandomCountArg,
   replyRandomEntry,
   replyRandomEntries,
-  requireReplyFits,
+  requireCountWithinReplyLimit,
 } from '../collection-reads/random-entries.ts';
 import { UnexpiredEntries } from '../collection-reads/unexpired-entries.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
-import { clampToSafe } from '../values/int64.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { clampToSafeInteger } from '../values/int64.ts';
 import { parseInt64 } from '../values/int64.ts';
 import { lookUpSet } from './set-access.ts';
 
-const scard: Row = {
+const scard: CommandTableRow = {
   name: 'scard',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO'] }],
@@ -28,7 +28,7 @@ const scard: Row = {
   run: (call) => call.reply.integer(lookUpSet(call, 1)?.count ?? 0),
 };
 
-const sismember: Row = {
+const sismember: CommandTableRow = {
   ...scard,
   name: 'sismember',
   summary: 'Returns whether a set has a member.',
@@ -37,7 +37,7 @@ const sismember: Row = {
   run: (call) => call.reply.integer(lookUpSet(call, 1)?.has(argBytes(call, 2)) === true ? 1 : 0),
 };
 
-const MEMBERSHIPS: ArgumentBatches<MemberSet | undefined> = {
+const MEMBERSHIPS: ArgumentBatches<SetCollection | undefined> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {
@@ -46,7 +46,7 @@ const MEMBERSHIPS: ArgumentBatches<MemberSet | undefined> = {
   },
 };
 
-const smismember: Row = {
+const smismember: CommandTableRow = {
   ...scard,
   name: 'smismember',
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -61,7 +61,7 @@ const smismember: Row = {
   },
 };
 
-const smembers: Row = {
+const smembers: CommandTableRow = {
   ...scard,
   name: 'smembers',
   flags: ['readonly'],
@@ -69,41 +69,41 @@ const smembers: Row = {
   tips: ['nondeterministic_output_order'],
   summary: 'Returns all members of a set.',
   complexity: 'O(N)',
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const set = lookUpSet(call, 1);
     if (set === undefined) call.reply.set(0);
     else yield* replyMembers(call, set);
   }),
 };
 
-export function replyMembers({ reply }: Call, { map }: MemberSet): SlicedWorkSteps {
-  requireReplyFits(map.count);
+export function replyMembers({ reply }: Call, { map }: SetCollection): TimeSlicedSteps {
+  requireCountWithinReplyLimit(map.count);
   reply.set(map.count);
-  return new UnexpiredEntries(map).each(() => replyWithBytes(reply, map.field()));
+  return new UnexpiredEntries(map).each(() => replyWithBulkString(reply, map.field()));
 }
 
-const srandmember: Row = {
+const srandmember: CommandTableRow = {
   ...smembers,
   name: 'srandmember',
   tips: ['nondeterministic_output'],
   summary: 'Returns random members of a set. With a negative count, they may repeat.',
   complexity: 'O(log N) per member',
   syntax: 'key [count:integer]',
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { args, reply } = call;
     if (args.count > 3) return reply.error(SYNTAX_ERROR);
-    const count = args.count === 3 ? clampToSafe(parseRandomCountArg(call, 2)) : undefined;
+    const count = args.count === 3 ? clampToSafeInteger(parseRandomCountArg(call, 2)) : undefined;
     const map = lookUpSet(call, 1)?.map;
     if (map === undefined) return count === undefined ? reply.null() : reply.array(0);
     const members = new UnexpiredEntries(map);
-    const write = () => replyWithBytes(reply, map.field());
+    const write = () => replyWithBulkString(reply, map.field());
     yield* count === undefined
       ? replyRandomEntry(call, members, write)
       : replyRandomEntries(call, members, count, 1, write);
   }),
 };
 
-const sscan: Row = {
+const sscan: CommandTableRow = {
   name: 'sscan',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -112,20 +112,28 @@ const sscan: Row = {
   summary: 'Returns a page of the members of a set, and the cursor for the next page.',
   complexity: 'O(log N + count)',
   syntax: SCAN_SYNTAX,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const scan = new ElementScan(call);
     const map = lookUpSet(call, 1)?.map;
     if (map === undefined) return scan.replyEmpty();
     const write = (): number => {
-      replyWithBytes(call.reply, map.field());
+      replyWithBulkString(call.reply, map.field());
       return 1;
     };
     yield* scan.replyPage(map, write, () => {
       const { bytes, start, end } = map.field();
-      if (map.count <= COMPACT_LIMITS.elements) return end - start <= COMPACT_LIMITS.elementBytes;
-      return map.count <= COMPACT_LIMITS.integers && parseInt64(bytes, start, end) !== undefined;
+      if (map.count <= REDIS_COMPACT_ENCODING_LIMITS.elements)
+        return end - start <= REDIS_COMPACT_ENCODING_LIMITS.elementBytes;
+      return map.count <= REDIS_COMPACT_ENCODING_LIMITS.integers && parseInt64(bytes, start, end) !== undefined;
     });
   }),
 };
 
-export const SMEMBERS_COMMANDS: readonly Row[] = [scard, sismember, smismember, smembers, srandmember, sscan];
+export const SMEMBERS_COMMANDS: readonly CommandTableRow[] = [
+  scard,
+  sismember,
+  smismember,
+  smembers,
+  srandmember,
+  sscan,
+];

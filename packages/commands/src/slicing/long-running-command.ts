@@ -6,19 +6,19 @@
  * loaded, and that execution applies the writes and writes the reply. Only this last entry carries the command's
  * request id, so a run that a failover interrupts starts anew, and a script can always be killed.
  */
-import { LOCK_ENDED, KeyLockSlicer } from '@torc/node/store/key-lock-slicer';
+import { KEY_LOCK_ENDED_ERROR, KeyLockTimeSlicer } from '@torc/node/store/key-lock-time-slicer';
 import type { KeyLock, KeyLockEndReason } from '@torc/node/store/key-lock';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from '../call.ts';
-import type { Command, LongRunningCommandContext, LongRunningWork, CommandPreparation } from '../command.ts';
+import type { Command, LongRunningCommandContext, LongRunningCommandWork, AsyncPreparationResult } from '../command.ts';
 import { CommandAborted, failureText, isNodeRejectingWrites } from '../errors.ts';
 import { holdReplyUntilWriteCommits } from '../key-access.ts';
 import { loadKeys } from '../load-keys.ts';
-import { RETRY_COMMAND } from '../restart.ts';
-import { requireForwardableReply } from '../routing/forwarded-reply.ts';
-import { replyWithFailure, runOrThrow } from '../run-command.ts';
+import { RETRY_COMMAND_AFTER_WAIT } from '../restart.ts';
+import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
+import { replyWithFailure, runCommandOrThrow } from '../run-command.ts';
 import { commandKeysUpToLimit } from '../table/keys.ts';
-import type { SlicedWorkSteps } from './sliced.ts';
+import type { TimeSlicedSteps } from './sliced.ts';
 
 /** Published in `docs/reference/limits.md`. */
 const MAX_SCRIPT_MS = 60_000;
@@ -35,11 +35,11 @@ const END_REPLIES: Readonly<Partial<Record<KeyLockEndReason, string>>> = {
 export class LongRunningCommand implements LongRunningCommandContext {
   readonly call: Call;
   readonly lock: KeyLock;
-  readonly #work: LongRunningWork;
-  readonly #slicer: KeyLockSlicer;
+  readonly #work: LongRunningCommandWork;
+  readonly #slicer: KeyLockTimeSlicer;
   readonly #keepsKilledWrites: boolean;
 
-  constructor(outer: Call, work: LongRunningWork) {
+  constructor(outer: Call, work: LongRunningCommandWork) {
     const { node, origin, ringHost } = outer;
     const { scope, isReadOnly = false } = work;
     this.#work = work;
@@ -50,12 +50,12 @@ export class LongRunningCommand implements LongRunningCommandContext {
     });
     this.call = outer.detached(outer.args);
     this.call.keyspace = this.lock.keyspace;
-    this.#slicer = new KeyLockSlicer(node, outer.server.clock, this.lock);
+    this.#slicer = new KeyLockTimeSlicer(node, outer.server.clock, this.lock);
     this.#keepsKilledWrites = node.probe.planted('killed-script-leaves-writes');
     node.probe.reached(this.lock.isExclusive ? 'script: runs in a worker' : 'command: runs in slices');
   }
 
-  async complete(): Promise<CommandPreparation> {
+  async complete(): Promise<AsyncPreparationResult> {
     const { lock } = this;
     const { clock } = this.call.server;
     // Let the abandoned execution end first.
@@ -71,7 +71,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
     } catch (error) {
       const { isValid } = lock;
       lock.close('released');
-      if (error !== LOCK_ENDED && failureText(error) === undefined) throw error;
+      if (error !== KEY_LOCK_ENDED_ERROR && failureText(error) === undefined) throw error;
       return isValid ? { failure: error as Error } : this.#interrupted();
     } finally {
       limit?.cancel();
@@ -81,7 +81,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
   async command(command: Command): Promise<void> {
     this.#slicer.storePagesEarly();
     await this.#execute(this.call, command);
-    if (command.opensCollections === true && command.writes) requireForwardableReply(this.call);
+    if (command.opensCollections === true && command.writes) requireForwardedReplySizeLimit(this.call);
   }
 
   async nested(call: Call, command: Command): Promise<void> {
@@ -98,7 +98,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
     }
   }
 
-  steps(steps: SlicedWorkSteps): Promise<void> {
+  steps(steps: TimeSlicedSteps): Promise<void> {
     return this.#slicer.run(steps);
   }
 
@@ -111,8 +111,8 @@ export class LongRunningCommand implements LongRunningCommandContext {
     if (this.#slicer.isSliceOver) await this.#slicer.pause();
     const { outbox } = call.session;
     const { size } = outbox;
-    const begin = (): SlicedWorkSteps | undefined => this.#slicer.slice(() => deferredSteps(call, command));
-    let rest: SlicedWorkSteps | undefined;
+    const begin = (): TimeSlicedSteps | undefined => this.#slicer.slice(() => deferredSteps(call, command));
+    let rest: TimeSlicedSteps | undefined;
     try {
       rest = begin();
     } catch (error) {
@@ -125,9 +125,9 @@ export class LongRunningCommand implements LongRunningCommandContext {
     if (rest !== undefined) await this.steps(rest);
   }
 
-  #interrupted(): CommandPreparation {
+  #interrupted(): AsyncPreparationResult {
     const text = END_REPLIES[this.lock.end ?? 'outdated'];
-    if (text === undefined) return RETRY_COMMAND;
+    if (text === undefined) return RETRY_COMMAND_AFTER_WAIT;
     if (!this.#keepsKilledWrites) return { failure: new CommandAborted(text) };
     this.lock.end = undefined;
     this.call.reply.end = 0;
@@ -157,11 +157,11 @@ export class LongRunningCommand implements LongRunningCommandContext {
 }
 
 /** Starts a command. Returns its generator, or `undefined` if it has ended without one. */
-function deferredSteps(call: Call, command: Command): SlicedWorkSteps | undefined {
-  let steps: SlicedWorkSteps | undefined;
+function deferredSteps(call: Call, command: Command): TimeSlicedSteps | undefined {
+  let steps: TimeSlicedSteps | undefined;
   call.slicing.deferSteps = (deferred) => (steps = deferred);
   try {
-    runOrThrow(call, command);
+    runCommandOrThrow(call, command);
   } finally {
     call.slicing.deferSteps = undefined;
   }

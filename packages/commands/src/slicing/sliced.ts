@@ -8,11 +8,11 @@
  * `call.view` or shared buffers.
  */
 import type { Call } from '../call.ts';
-import { RESTART_IN_SLICES, RESTART_NEXT_TURN } from '../restart.ts';
-import { MAX_INSPECTED_KEYS } from '../table/keys.ts';
-import type { Row } from '../table/row.ts';
+import { RESTART_AS_LONG_RUNNING, RESTART_NEXT_EVENT_LOOP_TURN } from '../restart.ts';
+import { MAX_KEYS_EXTRACTED_PER_COMMAND } from '../table/keys.ts';
+import type { CommandTableRow } from '../table/row.ts';
 
-export type SlicedWorkSteps<Result = void> = Generator<void, Result, void>;
+export type TimeSlicedSteps<Result = void> = Generator<void, Result, void>;
 
 /** A command that reads more pages, yields more often, or buffers more changes runs in slices. */
 const MAX_INLINE_PAGES = 1024;
@@ -20,7 +20,7 @@ const MAX_INLINE_YIELDS = 1024;
 const MAX_INLINE_BYTES: number = 2 * 1024 * 1024;
 
 /** A command or transaction with more arguments runs long: it may have too many keys to load from disk in advance. */
-export const MAX_INLINE_ARGUMENTS: number = MAX_INSPECTED_KEYS;
+export const MAX_ARGS_BEFORE_TIME_SLICING: number = MAX_KEYS_EXTRACTED_PER_COMMAND;
 
 /** The cost of the work between two yields, in the units of `WorkBudget`. */
 export const WORK_UNITS_PER_YIELD = 4;
@@ -28,12 +28,12 @@ export const WORK_UNITS_PER_YIELD = 4;
 /** The same cost as a size, for `announceBusy`. */
 const YIELD_BYTES = 4096;
 
-export function slicedHandler(steps: (call: Call) => SlicedWorkSteps): Pick<Row, 'run'> {
-  return { run: (call) => runWorkSteps(call, steps(call)) };
+export function timeSlicedCommandHandler(steps: (call: Call) => TimeSlicedSteps): Pick<CommandTableRow, 'run'> {
+  return { run: (call) => runTimeSlicedSteps(call, steps(call)) };
 }
 
 /** Runs a generator as the last action of a command. It runs to its end unless the call may run long. */
-export function runWorkSteps(call: Call, steps: SlicedWorkSteps): void {
+export function runTimeSlicedSteps(call: Call, steps: TimeSlicedSteps): void {
   if (call.slicing.deferSteps !== undefined) return call.slicing.deferSteps(steps);
   const { node } = call;
   if (call.slicing.mayRunLong && call.keyspace === node.keyspace) return runWithinBudget(call, steps);
@@ -42,32 +42,32 @@ export function runWorkSteps(call: Call, steps: SlicedWorkSteps): void {
 }
 
 /** Counts work of the current run. Throws a `CommandRestartSignal` if the run must not go on in this turn. */
-export function spendWorkBudget({ node }: Call, units: number): void {
+export function spendEventLoopTurnBudget({ node }: Call, units: number): void {
   const verdict = node.workBudget.spend(units);
-  if (verdict !== 'within') throw verdict === 'long' ? RESTART_IN_SLICES : RESTART_NEXT_TURN;
+  if (verdict !== 'within') throw verdict === 'long' ? RESTART_AS_LONG_RUNNING : RESTART_NEXT_EVENT_LOOP_TURN;
 }
 
-function runWithinBudget(call: Call, steps: SlicedWorkSteps): void {
+function runWithinBudget(call: Call, steps: TimeSlicedSteps): void {
   const { keyspace, node } = call;
-  if (call.args.count > MAX_INLINE_ARGUMENTS) throw RESTART_IN_SLICES;
+  if (call.args.count > MAX_ARGS_BEFORE_TIME_SLICING) throw RESTART_AS_LONG_RUNNING;
   const pagesBefore = node.pageLookups;
   const bytesBefore = keyspace.pendingBytes;
   if (steps.next().done === true) return;
-  if (node.probe.cruel('command-runs-long')) throw RESTART_IN_SLICES;
+  if (node.probe.cruel('command-runs-long')) throw RESTART_AS_LONG_RUNNING;
   node.workBudget.begin();
   try {
     let countedPages = pagesBefore;
     let yields = 0;
     do {
       const { pageLookups } = node;
-      spendWorkBudget(call, WORK_UNITS_PER_YIELD + pageLookups - countedPages);
+      spendEventLoopTurnBudget(call, WORK_UNITS_PER_YIELD + pageLookups - countedPages);
       countedPages = pageLookups;
       yields += 1;
       const isLong =
         yields > MAX_INLINE_YIELDS ||
         pageLookups - pagesBefore > MAX_INLINE_PAGES ||
         keyspace.pendingBytes - bytesBefore > MAX_INLINE_BYTES;
-      if (isLong) throw RESTART_IN_SLICES;
+      if (isLong) throw RESTART_AS_LONG_RUNNING;
     } while (steps.next().done !== true);
   } finally {
     node.workBudget.end();

@@ -2,17 +2,21 @@
 import { MAX_KEY_LOCKS } from '@torc/node/store/key-locks';
 import { copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { Command, LongRunningWork, CommandPreparation } from '../command.ts';
+import type { Command, LongRunningCommandWork, AsyncPreparationResult } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
-import { sharedKeyLocksOf } from '../locked-keys.ts';
-import { RETRY_IN_SLICES } from '../restart.ts';
+import { sharedLocksOnCommandKeys } from '../locked-keys.ts';
+import { RETRY_AS_LONG_RUNNING } from '../restart.ts';
 import { commandKeysUpToLimit } from '../table/keys.ts';
 import { LongRunningCommand } from './long-running-command.ts';
 
 const TOO_MANY = `BUSY ${MAX_KEY_LOCKS} long scripts are running on this node: wait, or end them with SCRIPT KILL`;
 
 /** `hasWaited` says that the command has already waited for its lock, and so keeps its place in the queue. */
-export function startLongRunningCommand(call: Call, command: Command, hasWaited: boolean): Promise<CommandPreparation> {
+export function startLongRunningCommand(
+  call: Call,
+  command: Command,
+  hasWaited: boolean,
+): Promise<AsyncPreparationResult> {
   const { node } = call;
   const work = command.longWork?.(call) ?? commandWork(call, command);
   const isExclusive = work.scope !== undefined;
@@ -20,15 +24,15 @@ export function startLongRunningCommand(call: Call, command: Command, hasWaited:
   // A lock that writes would outdate this run, and a write that waits must not be overtaken.
   const wait =
     node.keyLocks.waitForVacancy(isExclusive, hasWaited) ??
-    sharedKeyLocksOf(call, command).find(({ isReadOnly, isAwaited }) => !isReadOnly || isAwaited)?.waited;
-  if (wait !== undefined) return wait.then(() => RETRY_IN_SLICES);
+    sharedLocksOnCommandKeys(call, command).find(({ isReadOnly, isAwaited }) => !isReadOnly || isAwaited)?.waited;
+  if (wait !== undefined) return wait.then(() => RETRY_AS_LONG_RUNNING);
   const run = new LongRunningCommand(call, work);
   // Other runs that are woken in this turn must already find the keys locked.
   if (!isExclusive) for (const key of commandKeysUpToLimit(command, call)) run.lock.include(key);
   return node.whileOpen(run.complete());
 }
 
-function commandWork(outer: Call, command: Command): LongRunningWork {
+function commandWork(outer: Call, command: Command): LongRunningCommandWork {
   const args = copyArgs(outer.args);
   return {
     isReadOnly: !command.writes,

@@ -8,12 +8,12 @@ import { HASH, STRING } from '@torc/base/record/value-type';
 import { ByteSpan } from '@torc/collections/pages/span';
 import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
-import { argBytes, openAnyCollection } from '../collection-access.ts';
+import { argBytes, openCollectionOfAnyType } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
 import { hashFromCollection } from '../hashes/hash-access.ts';
 import { countHitOrMiss } from '../key-access.ts';
-import { recordSortPattern } from '../routing/multi-slot-use.ts';
-import { isUnshardedDatabase, withUnshardedDatabaseAdvice } from '../routing/shared-hash-range.ts';
+import { recordCrossSlotSortPattern } from '../routing/multi-slot-use.ts';
+import { isUnshardedDatabase, appendUnshardHintToError } from '../routing/shared-hash-range.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT a BY or GET pattern may name keys of other slots: put the hash tag of the sorted key before its *';
@@ -39,9 +39,8 @@ export class KeyPattern {
     this.#suffix = pattern.slice(star + 1, hasField ? arrow : undefined);
     this.#field = hasField ? ByteSpan.of(latin1Bytes(pattern.slice(arrow + 2))) : undefined;
     if (!staysInSlot(call, this.#prefix)) {
-      if (!isUnshardedDatabase(call, call.db))
-        throw new CommandAborted(withUnshardedDatabaseAdvice(OTHER_SLOT, call.db));
-      recordSortPattern(call, pattern);
+      if (!isUnshardedDatabase(call, call.db)) throw new CommandAborted(appendUnshardHintToError(OTHER_SLOT, call.db));
+      recordCrossSlotSortPattern(call, pattern);
     }
     this.#lookup = call.nested(call.args, call.db);
   }
@@ -54,7 +53,7 @@ export class KeyPattern {
     if (this.#prefix.length + element.length + this.#suffix.length > call.node.limits.keyBytes) return undefined;
     lookup.args = argsFromValues([latin1Bytes(this.#prefix + element + this.#suffix)]);
     const nowMs = call.node.wallMs();
-    const collection = openAnyCollection(lookup, 0);
+    const collection = openCollectionOfAnyType(lookup, 0);
     const { live, type, bytes, valueStart, valueEnd } = lookup.view;
     call.waitBatch = Math.max(call.waitBatch, lookup.waitBatch);
     countHitOrMiss(lookup, 0, live);

@@ -1,11 +1,11 @@
 /** A stable sort that can be spread over many event-loop turns. */
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
 /** The number of items that are merged between two yields. */
 const STEP_ITEMS = 1024;
 
 /** Returns the sorted items. It overwrites `items`. */
-export function* mergeSort<Item>(items: Item[], compare: (a: Item, b: Item) => number): SlicedWorkSteps<Item[]> {
+export function* mergeSort<Item>(items: Item[], compare: (a: Item, b: Item) => number): TimeSlicedSteps<Item[]> {
   const { length } = items;
   let from = items;
   let to = items.slice();

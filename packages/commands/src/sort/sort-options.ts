@@ -1,6 +1,6 @@
 /** The options of SORT and SORT_RO. Routing and ACL checks also parse them, so an error is a value. */
 import { argText, type CommandArgs, parseInt64Arg, isKeywordArg, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
-import { clampToSafe } from '../values/int64.ts';
+import { clampToSafeInteger } from '../values/int64.ts';
 
 export class SortOptions {
   /** The reply to the first invalid option. */
@@ -30,7 +30,7 @@ export class SortOptions {
     if (left >= 2 && isKeywordArg(args, at, 'limit')) {
       const [offset, count] = [parseInt64Arg(args, at + 1), parseInt64Arg(args, at + 2)];
       if (offset === undefined || count === undefined) this.error ??= NOT_AN_INTEGER;
-      else [this.offset, this.count] = [Math.max(0, clampToSafe(offset)), clampToSafe(count)];
+      else [this.offset, this.count] = [Math.max(0, clampToSafeInteger(offset)), clampToSafeInteger(count)];
       return 2;
     }
     if (left >= 1 && this.#takeWithOperand(args, at, mayStore)) return 1;

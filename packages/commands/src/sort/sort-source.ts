@@ -3,10 +3,10 @@ import { LIST, SET, SORTED_SET } from '@torc/base/record/value-type';
 import type { ByteSpan } from '@torc/collections/pages/span';
 import type { Cursor } from '@torc/collections/tree/cursor';
 import { ELEMENTS_TREE_INDEX } from '@torc/collections/types/list';
-import { MemberSet } from '@torc/collections/types/set';
+import { SetCollection } from '@torc/collections/types/set';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import type { Call } from '../call.ts';
-import { openAnyCollection } from '../collection-access.ts';
+import { openCollectionOfAnyType } from '../collection-access.ts';
 import { CommandAborted, WRONG_TYPE } from '../errors.ts';
 import { countHitOrMiss } from '../key-access.ts';
 
@@ -20,7 +20,7 @@ export interface SortSource {
 
 /** Opens the key in argument 1. Returns `undefined` if it has no value. */
 export function openSortSource(call: Call): SortSource | undefined {
-  const collection = openAnyCollection(call, 1);
+  const collection = openCollectionOfAnyType(call, 1);
   const { live, type } = call.view;
   countHitOrMiss(call, 1, live);
   if (!live) return undefined;
@@ -30,7 +30,7 @@ export function openSortSource(call: Call): SortSource | undefined {
     return { count: tree.count, isOrdered: true, readFrom: (rank) => reader(cursor, rank, () => cursor.value()) };
   }
   if (collection !== undefined && type === SET) {
-    const { map } = new MemberSet(collection);
+    const { map } = new SetCollection(collection);
     return { count: map.count, isOrdered: false, readFrom: (rank) => reader(map.cursor, rank, () => map.field()) };
   }
   if (collection === undefined || type !== SORTED_SET) throw new CommandAborted(WRONG_TYPE);

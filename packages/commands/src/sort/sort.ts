@@ -10,8 +10,8 @@ import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import { readKey, removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { SortOptions } from './sort-options.ts';
 import { openSortSource } from './sort-source.ts';
 import { Sorter } from './sorter.ts';
@@ -26,7 +26,7 @@ const READ_KEYS = [
 const SYNTAX =
   'key [BY pattern:pattern] [LIMIT {offset:integer count:integer}] [GET pattern:pattern] ... [ASC | DESC] [ALPHA]';
 
-function sharedTraits(mayStore: boolean): Omit<Row, 'name' | 'since' | 'summary'> {
+function sharedTraits(mayStore: boolean): Omit<CommandTableRow, 'name' | 'since' | 'summary'> {
   return {
     categories: ['set', 'sortedset', 'list', 'dangerous'],
     complexity: 'O(N log N)',
@@ -38,11 +38,11 @@ function sharedTraits(mayStore: boolean): Omit<Row, 'name' | 'since' | 'summary'
       const option = new SortOptions(args, mayStore).patternOption;
       return option && `ERR ${option} option of SORT denied due to insufficient ACL permissions.`;
     },
-    ...slicedHandler((call) => runSort(call, new SortOptions(call.args, mayStore))),
+    ...timeSlicedCommandHandler((call) => runSort(call, new SortOptions(call.args, mayStore))),
   };
 }
 
-const sort: Row = {
+const sort: CommandTableRow = {
   ...sharedTraits(true),
   name: 'sort',
   writes: true,
@@ -53,7 +53,7 @@ const sort: Row = {
   syntax: `${SYNTAX} [STORE destination:key]`,
 };
 
-const sortRo: Row = {
+const sortRo: CommandTableRow = {
   ...sharedTraits(false),
   name: 'sort_ro',
   flags: ['readonly'],
@@ -68,7 +68,7 @@ function destinationArgs(args: CommandArgs): number[] {
   return storeArg === undefined ? [] : [storeArg];
 }
 
-function* runSort(call: Call, options: SortOptions): SlicedWorkSteps {
+function* runSort(call: Call, options: SortOptions): TimeSlicedSteps {
   if (options.error !== undefined) return call.reply.error(options.error);
   const sorter = new Sorter(call, options);
   const source = openSortSource(call);
@@ -76,7 +76,7 @@ function* runSort(call: Call, options: SortOptions): SlicedWorkSteps {
   yield* options.storeArg === undefined ? replyValues(call, values) : storeValues(call, options.storeArg, values);
 }
 
-function* replyValues({ reply }: Call, values: Values): SlicedWorkSteps {
+function* replyValues({ reply }: Call, values: Values): TimeSlicedSteps {
   reply.array(values.length);
   for (const [index, value] of values.entries()) {
     if (value === undefined) reply.null();
@@ -86,7 +86,7 @@ function* replyValues({ reply }: Call, values: Values): SlicedWorkSteps {
 }
 
 /** A missing value is stored as an empty string. */
-function* storeValues(call: Call, arg: number, values: Values): SlicedWorkSteps {
+function* storeValues(call: Call, arg: number, values: Values): TimeSlicedSteps {
   if (values.length === 0) {
     if (removeKey(call, arg)) notifyKeyspaceEvent(call, 'del', arg);
     return call.reply.integer(0);
@@ -103,4 +103,4 @@ function* storeValues(call: Call, arg: number, values: Values): SlicedWorkSteps 
   call.reply.integer(values.length);
 }
 
-export const SORT_COMMANDS: readonly Row[] = [sort, sortRo];
+export const SORT_COMMANDS: readonly CommandTableRow[] = [sort, sortRo];

@@ -2,7 +2,7 @@
 import type { Call } from '../call.ts';
 import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import { CommandAborted } from '../errors.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { KeyPattern, bytesAsText } from './key-pattern.ts';
 import { mergeSort } from './merge-sort.ts';
 import type { SortOptions } from './sort-options.ts';
@@ -38,7 +38,7 @@ export class Sorter {
   }
 
   /** Returns the elements, or the values of the GET patterns for each. `undefined` stands for a missing value. */
-  *result(source: SortSource): SlicedWorkSteps<readonly (string | undefined)[]> {
+  *result(source: SortSource): TimeSlicedSteps<readonly (string | undefined)[]> {
     const elements = yield* this.#selected(source);
     if (this.#gets.length === 0) return elements;
     this.#use(elements.length * this.#gets.length * ITEM_BYTES);
@@ -53,7 +53,7 @@ export class Sorter {
   }
 
   /** Returns the elements within the LIMIT, in their final order. */
-  *#selected(source: SortSource): SlicedWorkSteps<string[]> {
+  *#selected(source: SortSource): TimeSlicedSteps<string[]> {
     const { count: limit, isAlphabetic, isDescending, offset, sorts } = this.#options;
     const first = Math.min(offset, source.count);
     const count = Math.min(limit < 0 ? Infinity : limit, source.count - first);
@@ -66,7 +66,7 @@ export class Sorter {
     return (yield* this.#load(source, source.count - first - count, count)).reverse();
   }
 
-  *#load(source: SortSource, first: number, count: number): SlicedWorkSteps<string[]> {
+  *#load(source: SortSource, first: number, count: number): TimeSlicedSteps<string[]> {
     this.#use(count * ITEM_BYTES);
     const elements: string[] = [];
     for (const next = source.readFrom(first); elements.length < count; ) {
@@ -78,7 +78,7 @@ export class Sorter {
     return elements;
   }
 
-  *#weigh(elements: readonly string[], isAlphabetic: boolean): SlicedWorkSteps<Item[]> {
+  *#weigh(elements: readonly string[], isAlphabetic: boolean): TimeSlicedSteps<Item[]> {
     const by = this.#by;
     if (by !== undefined) this.#use(elements.length * ITEM_BYTES);
     const items: Item[] = [];

@@ -2,10 +2,10 @@
 import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/sorted-set';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import type { Call } from '../call.ts';
-import { lookUpCollection, newCollection, openAnyCollection, openCollection } from '../collection-access.ts';
+import { lookUpCollection, newCollection, openCollectionOfAnyType, openCollection } from '../collection-access.ts';
 import { removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
 /** The number of members that a long command handles between two yields. */
 export const MEMBERS_PER_YIELD = 64;
@@ -33,9 +33,9 @@ export function* storeSortedSet(
   call: Call,
   arg: number,
   event: KeyEvent,
-  fill: (result: SortedSet) => SlicedWorkSteps,
-): SlicedWorkSteps {
-  openAnyCollection(call, arg);
+  fill: (result: SortedSet) => TimeSlicedSteps,
+): TimeSlicedSteps {
+  openCollectionOfAnyType(call, arg);
   const existed = call.view.live;
   const result = newSortedSet(call, arg);
   yield* fill(result);

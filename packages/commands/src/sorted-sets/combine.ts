@@ -1,9 +1,9 @@
 /** Computes unions, intersections and differences of sorted sets and sets, by walking some and probing the others. */
 import type { Collection } from '@torc/collections/collection';
 import type { ByteSpan } from '@torc/collections/pages/span';
-import { MemberSet } from '@torc/collections/types/set';
+import { SetCollection } from '@torc/collections/types/set';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
 /** The part of `SortedSet` that an input needs. */
 export interface SetOperationInput {
@@ -33,8 +33,8 @@ export interface SetOperationRequest {
 }
 
 /** Presents a set as a sorted set whose scores are all 1. */
-export function plainSetAsInput(collection: Collection): SetOperationInput {
-  const set = new MemberSet(collection);
+export function unsortedSetAsOperationInput(collection: Collection): SetOperationInput {
+  const set = new SetCollection(collection);
   const { map } = set;
   return {
     count: set.count,
@@ -56,7 +56,7 @@ export function plainSetAsInput(collection: Collection): SetOperationInput {
   };
 }
 
-export function* union({ inputs, aggregate }: SetOperationRequest, result: SetOperationOutput): SlicedWorkSteps {
+export function* union({ inputs, aggregate }: SetOperationRequest, result: SetOperationOutput): TimeSlicedSteps {
   const pace = new YieldPacer();
   for (const { source, weight } of smallestFirst(inputs)) {
     for (const members = source?.from(0); members?.next() === true; ) {
@@ -73,7 +73,7 @@ export function* union({ inputs, aggregate }: SetOperationRequest, result: SetOp
 export function* intersection(
   { inputs, aggregate, limit }: SetOperationRequest,
   result: SetOperationOutput,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   const [{ source, weight }, ...others] = smallestFirst(inputs) as [WeightedInput, ...WeightedInput[]];
   const pace = new YieldPacer();
   for (const members = source?.from(0); result.count < limit && members?.next() === true; ) {
@@ -90,7 +90,7 @@ export function* intersection(
   }
 }
 
-export function* difference({ inputs }: SetOperationRequest, result: SetOperationOutput): SlicedWorkSteps {
+export function* difference({ inputs }: SetOperationRequest, result: SetOperationOutput): TimeSlicedSteps {
   const [first, ...rest] = inputs.map(({ source }) => source);
   const others = rest.filter((source) => source !== undefined);
   const pace = new YieldPacer();

@@ -2,26 +2,26 @@
 import type { ByteSpan } from '@torc/collections/pages/span';
 import type { MemberCursor, SortedSet } from '@torc/collections/types/sorted-set';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { replyWithBytes } from '../collection-access.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import { replyWithBulkString } from '../collection-access.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { MEMBERS_PER_YIELD, type RankRange } from './access.ts';
 import { replyScore } from './scores.ts';
 
 /** With `flat`, members and scores alternate in one array. With `pairs`, each member has its own array. */
-export type ReplyLayout = 'members' | 'flat' | 'pairs';
+export type MemberScoreLayout = 'members' | 'flat' | 'pairs';
 
-export function replyLayoutOf(reply: ReplyBuffer, withScores: boolean): ReplyLayout {
+export function memberScoreLayoutOf(reply: ReplyBuffer, withScores: boolean): MemberScoreLayout {
   if (!withScores) return 'members';
   return reply.protocol === 3 ? 'pairs' : 'flat';
 }
 
-export function writeMembersHeader(reply: ReplyBuffer, layout: ReplyLayout, count: number): void {
+export function writeMemberArrayHeader(reply: ReplyBuffer, layout: MemberScoreLayout, count: number): void {
   reply.array(layout === 'flat' ? 2 * count : count);
 }
 
-export function replyMember(reply: ReplyBuffer, layout: ReplyLayout, member: ByteSpan, score: number): void {
+export function replyMember(reply: ReplyBuffer, layout: MemberScoreLayout, member: ByteSpan, score: number): void {
   if (layout === 'pairs') reply.array(2);
-  replyWithBytes(reply, member);
+  replyWithBulkString(reply, member);
   if (layout !== 'members') replyScore(reply, score);
 }
 
@@ -32,14 +32,14 @@ export function cursorOverRanks(set: SortedSet, { first, count }: RankRange, isR
 
 export function* replyMembers(
   reply: ReplyBuffer,
-  layout: ReplyLayout,
+  layout: MemberScoreLayout,
   members: MemberCursor,
   count: number,
-): SlicedWorkSteps {
-  writeMembersHeader(reply, layout, count);
+): TimeSlicedSteps {
+  writeMemberArrayHeader(reply, layout, count);
   for (let done = 1; done <= count; done += 1) {
     members.next();
-    if (layout === 'members') replyWithBytes(reply, members.member);
+    if (layout === 'members') replyWithBulkString(reply, members.member);
     else replyMember(reply, layout, members.member, members.score);
     if (done % MEMBERS_PER_YIELD === 0) yield;
   }

@@ -4,7 +4,7 @@ import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argBytes } from '../collection-access.ts';
-import { clampToSafe } from '../values/int64.ts';
+import { clampToSafeInteger } from '../values/int64.ts';
 import type { RankRange } from './access.ts';
 import { type ScoreBound, parseScoreBoundArg } from './scores.ts';
 
@@ -17,7 +17,7 @@ interface LexRange {
   readonly max: LexBound;
 }
 
-export type Range =
+export type RankScoreOrLexRange =
   | { readonly by: 'rank'; readonly start: number; readonly stop: number }
   | { readonly by: 'score'; readonly min: ScoreBound; readonly max: ScoreBound }
   | LexRange;
@@ -29,16 +29,21 @@ export interface RangeOrderAndLimit {
   readonly limit: number;
 }
 
-export const WHOLE_RANGE: RangeOrderAndLimit = { isReverse: false, offset: 0, limit: -1 };
+export const ASCENDING_WITHOUT_LIMIT: RangeOrderAndLimit = { isReverse: false, offset: 0, limit: -1 };
 const NO_RANKS: RankRange = { first: 0, count: 0 };
 
 /** Parses the arguments `arg` and `arg + 1`. A string result is the error reply. */
-export function parseRangeArgs(call: Call, arg: number, by: Range['by'], isReverse = false): Range | string {
+export function parseRangeArgs(
+  call: Call,
+  arg: number,
+  by: RankScoreOrLexRange['by'],
+  isReverse = false,
+): RankScoreOrLexRange | string {
   if (by === 'rank') {
     const start = call.int64(arg);
     const stop = call.int64(arg + 1);
     if (start === undefined || stop === undefined) return NOT_AN_INTEGER;
-    return { by, start: clampToSafe(start), stop: clampToSafe(stop) };
+    return { by, start: clampToSafeInteger(start), stop: clampToSafeInteger(stop) };
   }
   const minArg = isReverse ? arg + 1 : arg;
   const maxArg = isReverse ? arg : arg + 1;
@@ -60,7 +65,7 @@ function lexBoundOf(text: ByteSpan): LexBound | undefined {
   return isSingleChar && (mark === '-' || mark === '+') ? mark : undefined;
 }
 
-export function ranksOf(set: SortedSet, range: Range, window: RangeOrderAndLimit): RankRange {
+export function resolveRangeToRanks(set: SortedSet, range: RankScoreOrLexRange, window: RangeOrderAndLimit): RankRange {
   if (range.by === 'lex') return lexRanks(set, range, window);
   if (range.by === 'score') {
     const { min, max } = range;

@@ -1,5 +1,5 @@
 /** Lists the commands on sorted sets. */
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { ZADD_COMMANDS } from './zadd.ts';
 import { ZCOUNT_COMMANDS } from './zcount.ts';
 import { ZPOP_COMMANDS } from './zpop.ts';
@@ -9,7 +9,7 @@ import { zscan } from './zscan.ts';
 import { ZSCORE_COMMANDS } from './zscore.ts';
 import { ZUNION_COMMANDS } from './zunion.ts';
 
-export const SORTED_SET_COMMANDS: readonly Row[] = [
+export const SORTED_SET_COMMANDS: readonly CommandTableRow[] = [
   ...ZADD_COMMANDS,
   ...ZCOUNT_COMMANDS,
   ...ZPOP_COMMANDS,

@@ -1,7 +1,7 @@
 /** Sorts the results that ZUNION, GEOSEARCH and similar commands hold in memory, and limits their size. */
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { CommandAborted } from '../errors.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
 const MAX_HELD_MEMBERS = 500_000;
 
@@ -9,7 +9,7 @@ const MAX_HELD_MEMBERS = 500_000;
 const RUN_LENGTH = 256;
 
 /** Aborts the command if a result of `count` members with `sizeBytes` in all is too large to hold. */
-export function requireResultFits(count: number, sizeBytes: number): void {
+export function requireResultWithinMemoryLimit(count: number, sizeBytes: number): void {
   if (count <= MAX_HELD_MEMBERS && sizeBytes <= MAX_REPLY_BYTES) return;
   throw new CommandAborted(
     `ERR the result exceeds ${MAX_HELD_MEMBERS} members or ${MAX_REPLY_BYTES} bytes: store all of it in a key, and read that in ranges`,
@@ -20,7 +20,7 @@ export function requireResultFits(count: number, sizeBytes: number): void {
 export function* mergeSortInSteps<Item>(
   items: readonly Item[],
   compare: (a: Item, b: Item) => number,
-): SlicedWorkSteps<Item[]> {
+): TimeSlicedSteps<Item[]> {
   if (items.length <= RUN_LENGTH) return items.toSorted(compare);
   const middle = items.length >>> 1;
   const left = yield* mergeSortInSteps(items.slice(0, middle), compare);

@@ -8,18 +8,18 @@ import {
   runInArgumentBatches,
 } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { argBytes, deleteIfEmpty, sizeCheckedArgBytes, notifyCollectionChange } from '../collection-access.ts';
+import { argBytes, deleteIfEmpty, argBytesWithinValueSizeLimit, notifyCollectionChange } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { runWorkSteps, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { newSortedSet, openSortedSet } from './access.ts';
 import { parseFloatArg, NOT_A_FLOAT, replyScore } from './scores.ts';
 
 /** The options of ZADD. Each is the bit flag at its index in `OPTION_WORDS`. */
-export const NX = 1;
-export const XX = 2;
-export const CH = 4;
+export const ZADD_FLAG_NX = 1;
+export const ZADD_FLAG_XX = 2;
+export const ZADD_FLAG_CH = 4;
 const GT = 8;
 const LT = 16;
 const INCR = 32;
@@ -28,7 +28,7 @@ const OPTION_WORDS = ['nx', 'xx', 'ch', 'gt', 'lt', 'incr'] as const;
 const LAST_DIGIT = 0x39;
 
 /** Returns the flag of the option in an argument, or 0 if it is not an option. */
-export function parseOptionFlagArg(call: Call, arg: number): number {
+export function parseZaddFlagArg(call: Call, arg: number): number {
   const { bytes, starts, count } = call.args;
   if (arg >= count || (bytes[starts[arg] as number] as number) <= LAST_DIGIT) return 0;
   const index = OPTION_WORDS.findIndex((word) => call.isWord(arg, word));
@@ -39,7 +39,7 @@ function parseAndAdd(call: Call, impliedOptions: number): void {
   const { args, reply } = call;
   let options = impliedOptions;
   let first = 2;
-  for (let flag = parseOptionFlagArg(call, first); flag !== 0; flag = parseOptionFlagArg(call, first)) {
+  for (let flag = parseZaddFlagArg(call, first); flag !== 0; flag = parseZaddFlagArg(call, first)) {
     options |= flag;
     first += 1;
   }
@@ -56,8 +56,9 @@ function scoreAt({ args }: Call, arg: number): number {
 
 function optionsError(options: number, restCount: number): string | undefined {
   if (restCount === 0 || restCount % 2 !== 0) return SYNTAX_ERROR;
-  if ((options & (NX | XX)) === (NX | XX)) return 'ERR XX and NX options at the same time are not compatible';
-  const exclusive = options & (NX | GT | LT);
+  if ((options & (ZADD_FLAG_NX | ZADD_FLAG_XX)) === (ZADD_FLAG_NX | ZADD_FLAG_XX))
+    return 'ERR XX and NX options at the same time are not compatible';
+  const exclusive = options & (ZADD_FLAG_NX | GT | LT);
   if ((exclusive & (exclusive - 1)) !== 0) return 'ERR GT, LT, and/or NX options at the same time are not compatible';
   if ((options & INCR) !== 0 && restCount > 2) return 'ERR INCR option supports a single increment-element pair';
   return undefined;
@@ -88,14 +89,14 @@ export class ZaddOperation {
   /** It must be the last action of the command. */
   run(): void {
     const { args } = this.#call;
-    if (!argsFitOneBatch(args)) return runWorkSteps(this.#call, this.#steps());
+    if (!argsFitOneBatch(args)) return runTimeSlicedSteps(this.#call, this.#steps());
     this.#parse(this.first, args.count);
     const set = this.#open();
     this.#put(set, this.first, args.count);
     this.#finish(set);
   }
 
-  *#steps(): SlicedWorkSteps {
+  *#steps(): TimeSlicedSteps {
     const { args } = this.#call;
     yield* forEachArgumentBatch(args, this, (first, end) => this.#parse(first, end));
     const set = this.#open();
@@ -114,7 +115,7 @@ export class ZaddOperation {
   #put(set: SortedSet, first: number, end: number): void {
     const { width } = this;
     for (let arg = first; arg < end; arg += width) {
-      const member = sizeCheckedArgBytes(this.#call, arg + width - 1);
+      const member = argBytesWithinValueSizeLimit(this.#call, arg + width - 1);
       const old = set.score(member);
       const score = nextScore(this.#options, old, this.#scores[(arg - this.first) / width] as number);
       this.#lastScore = score;
@@ -130,21 +131,21 @@ export class ZaddOperation {
     const isIncrement = (this.#options & INCR) !== 0;
     if (this.#changed > 0) notifyCollectionChange(call, isIncrement ? 'zincr' : 'zadd', 1, collection);
     if (isIncrement) replyScore(call.reply, this.#lastScore);
-    else call.reply.integer((this.#options & CH) === 0 ? this.#added : this.#changed);
+    else call.reply.integer((this.#options & ZADD_FLAG_CH) === 0 ? this.#added : this.#changed);
   }
 }
 
 /** Returns `undefined` if an option forbids the change. */
 function nextScore(options: number, old: number | undefined, given: number): number | undefined {
-  if (old === undefined) return (options & XX) === 0 ? given : undefined;
-  if ((options & NX) !== 0) return undefined;
+  if (old === undefined) return (options & ZADD_FLAG_XX) === 0 ? given : undefined;
+  if ((options & ZADD_FLAG_NX) !== 0) return undefined;
   const score = (options & INCR) === 0 ? given : old + given;
   if (Number.isNaN(score)) throw new CommandAborted('ERR resulting score is not a number (NaN)');
   if ((options & GT) !== 0 && score <= old) return undefined;
   return (options & LT) !== 0 && score >= old ? undefined : score;
 }
 
-const zadd: Row = {
+const zadd: CommandTableRow = {
   name: 'zadd',
   writes: true,
   flags: ['denyoom', 'fast'],
@@ -156,7 +157,7 @@ const zadd: Row = {
   run: (call) => parseAndAdd(call, 0),
 };
 
-const zincrby: Row = {
+const zincrby: CommandTableRow = {
   name: 'zincrby',
   hasShortReply: true,
   writes: true,
@@ -186,7 +187,7 @@ const REMOVALS: ArgumentBatches<SortedSet> = {
   },
 };
 
-const zrem: Row = {
+const zrem: CommandTableRow = {
   name: 'zrem',
   writes: true,
   flags: ['fast'],
@@ -202,4 +203,4 @@ const zrem: Row = {
   },
 };
 
-export const ZADD_COMMANDS: readonly Row[] = [zadd, zincrby, zrem];
+export const ZADD_COMMANDS: readonly CommandTableRow[] = [zadd, zincrby, zrem];

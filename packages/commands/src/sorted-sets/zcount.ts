@@ -1,7 +1,7 @@
 /** Counts or removes a range without visiting its members: ZCOUNT, ZLEXCOUNT and the ZREMRANGEBY commands. */
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { lookUpSortedSet, openSortedSet, removeRanks } from './access.ts';
-import { type Range, parseRangeArgs, ranksOf, WHOLE_RANGE } from './ranges.ts';
+import { type RankScoreOrLexRange, parseRangeArgs, resolveRangeToRanks, ASCENDING_WITHOUT_LIMIT } from './ranges.ts';
 
 const RANGES = {
   rank: { noun: 'ranks', syntax: 'key start:integer stop:integer' },
@@ -9,7 +9,7 @@ const RANGES = {
   lex: { noun: 'names', syntax: 'key min max' },
 } as const;
 
-function countRow(name: string, by: Range['by'], since: string): Row {
+function countRow(name: string, by: RankScoreOrLexRange['by'], since: string): CommandTableRow {
   return {
     name,
     flags: ['readonly', 'fast'],
@@ -22,12 +22,12 @@ function countRow(name: string, by: Range['by'], since: string): Row {
       const range = parseRangeArgs(call, 2, by);
       if (typeof range === 'string') return call.reply.error(range);
       const set = lookUpSortedSet(call, 1);
-      call.reply.integer(set === undefined ? 0 : ranksOf(set, range, WHOLE_RANGE).count);
+      call.reply.integer(set === undefined ? 0 : resolveRangeToRanks(set, range, ASCENDING_WITHOUT_LIMIT).count);
     },
   };
 }
 
-function removalRow(by: Range['by'], since: string): Row {
+function removalRow(by: RankScoreOrLexRange['by'], since: string): CommandTableRow {
   const name = `zremrangeby${by}` as const;
   return {
     name,
@@ -42,14 +42,14 @@ function removalRow(by: Range['by'], since: string): Row {
       if (typeof range === 'string') return call.reply.error(range);
       const set = openSortedSet(call, 1);
       if (set === undefined) return call.reply.integer(0);
-      const ranks = ranksOf(set, range, WHOLE_RANGE);
+      const ranks = resolveRangeToRanks(set, range, ASCENDING_WITHOUT_LIMIT);
       if (ranks.count > 0) removeRanks(call, 1, name, set, ranks);
       call.reply.integer(ranks.count);
     },
   };
 }
 
-export const ZCOUNT_COMMANDS: readonly Row[] = [
+export const ZCOUNT_COMMANDS: readonly CommandTableRow[] = [
   countRow('zcount', 'score', '2.0.0'),
   countRow('zlexcount', 'lex', '2.8.9'),
   removalRow('rank', '2.0.0'),

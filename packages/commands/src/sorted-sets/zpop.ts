@@ -5,20 +5,20 @@ import { SYNTAX_ERROR } from '../args.ts';
 import { numKeysBlockingSpec, keyListBlockingSpec } from '../blocking-specs/standard-forms.ts';
 import { parseTimeoutArg } from '../blocking-specs/timeout.ts';
 import type { Call } from '../call.ts';
-import { argBytes, deleteIfEmpty, replyWithBytes } from '../collection-access.ts';
+import { argBytes, deleteIfEmpty, replyWithBulkString } from '../collection-access.ts';
 import { parseCountArg } from '../lists/list-args.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { openSortedSet, removeRanks } from './access.ts';
 import {
   cursorOverRanks,
-  type ReplyLayout,
-  replyLayoutOf,
+  type MemberScoreLayout,
+  memberScoreLayoutOf,
   replyMember,
   replyMembers,
-  writeMembersHeader,
+  writeMemberArrayHeader,
 } from './member-replies.ts';
 
 type End = 'min' | 'max';
@@ -28,7 +28,7 @@ const EVENTS = { min: 'zpopmin', max: 'zpopmax' } as const;
 const SCORES = { min: 'lowest', max: 'highest' } as const;
 const TAKES = ['RW', 'access', 'delete'];
 
-function popOne(call: Call, arg: number, set: SortedSet, end: End, layout: ReplyLayout): void {
+function popOne(call: Call, arg: number, set: SortedSet, end: End, layout: MemberScoreLayout): void {
   const { member, score } = set.at(end === 'min' ? 0 : set.count - 1);
   replyMember(call.reply, layout, member, score);
   set.removeCurrent();
@@ -41,12 +41,12 @@ function* popMany(
   arg: number,
   set: SortedSet,
   end: End,
-  layout: ReplyLayout,
+  layout: MemberScoreLayout,
   maxCount: number,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   const count = Math.min(maxCount, set.count);
   if (count === 1) {
-    writeMembersHeader(call.reply, layout, 1);
+    writeMemberArrayHeader(call.reply, layout, 1);
     return popOne(call, arg, set, end, layout);
   }
   const ranks = { first: end === 'min' ? 0 : set.count - count, count };
@@ -54,7 +54,7 @@ function* popMany(
   if (count > 0) removeRanks(call, arg, EVENTS[end], set, ranks);
 }
 
-function popRow(end: End): Row {
+function popRow(end: End): CommandTableRow {
   return {
     name: `zpop${end}`,
     since: '5.0.0',
@@ -64,19 +64,19 @@ function popRow(end: End): Row {
     writes: true,
     flags: ['fast'],
     keySpecs: [{ flags: TAKES }],
-    ...slicedHandler(function* (call): SlicedWorkSteps {
+    ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
       const { args, reply } = call;
       if (args.count > 3) return reply.error(SYNTAX_ERROR);
       const hasCount = args.count === 3;
       const count = hasCount ? parseCountArg(call, 2, 0, 'ERR value is out of range, must be positive') : 1;
       const set = openSortedSet(call, 1);
       if (set === undefined) return reply.array(0);
-      yield* popMany(call, 1, set, end, hasCount ? replyLayoutOf(reply, true) : 'flat', count);
+      yield* popMany(call, 1, set, end, hasCount ? memberScoreLayoutOf(reply, true) : 'flat', count);
     }),
   };
 }
 
-function blockingPopRow(end: End): Row {
+function blockingPopRow(end: End): CommandTableRow {
   return {
     name: `bzpop${end}`,
     since: '5.0.0',
@@ -87,7 +87,7 @@ function blockingPopRow(end: End): Row {
     flags: ['noscript', 'blocking', 'fast'],
     keySpecs: [{ flags: TAKES, last: -2 }],
     blocking: keyListBlockingSpec(SORTED_SET),
-    ...slicedHandler(function* (call) {
+    ...timeSlicedCommandHandler(function* (call) {
       const { args, reply } = call;
       parseTimeoutArg(args, args.count - 1);
       const pace = new YieldPacer();
@@ -96,7 +96,7 @@ function blockingPopRow(end: End): Row {
         const set = openSortedSet(call, arg);
         if (set === undefined) continue;
         reply.array(3);
-        replyWithBytes(reply, argBytes(call, arg));
+        replyWithBulkString(reply, argBytes(call, arg));
         return popOne(call, arg, set, end, 'flat');
       }
       reply.nullArray();
@@ -105,7 +105,7 @@ function blockingPopRow(end: End): Row {
 }
 
 /** Runs ZMPOP or BZMPOP. `numkeysAt` is the index of the argument that counts the keys. */
-function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): SlicedWorkSteps {
+function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): TimeSlicedSteps {
   const { args, reply } = call;
   const endArg = numkeysAt + 1 + parseCountArg(call, numkeysAt, 1, 'ERR numkeys should be greater than 0');
   const end = endArg < args.count ? ENDS.find((word) => call.isWord(endArg, word)) : undefined;
@@ -120,13 +120,13 @@ function* popFromFirst(call: Call, numkeysAt: number, timeoutArg?: number): Slic
     const set = openSortedSet(call, arg);
     if (set === undefined) continue;
     reply.array(2);
-    replyWithBytes(reply, argBytes(call, arg));
+    replyWithBulkString(reply, argBytes(call, arg));
     return yield* popMany(call, arg, set, end, 'pairs', count);
   }
   reply.nullArray();
 }
 
-const zmpop: Row = {
+const zmpop: CommandTableRow = {
   name: 'zmpop',
   since: '7.0.0',
   summary: 'Removes and returns members from the first sorted set that has any.',
@@ -134,10 +134,10 @@ const zmpop: Row = {
   syntax: 'numkeys:integer key ... <MIN | MAX> [COUNT count:integer]',
   writes: true,
   keySpecs: [{ flags: TAKES, countAt: 1 }],
-  ...slicedHandler((call) => popFromFirst(call, 1)),
+  ...timeSlicedCommandHandler((call) => popFromFirst(call, 1)),
 };
 
-const bzmpop: Row = {
+const bzmpop: CommandTableRow = {
   name: 'bzmpop',
   since: '7.0.0',
   summary: 'Removes and returns members from the first sorted set that has any, or waits for some.',
@@ -147,7 +147,12 @@ const bzmpop: Row = {
   flags: ['blocking'],
   keySpecs: [{ flags: TAKES, countAt: 2 }],
   blocking: numKeysBlockingSpec(SORTED_SET),
-  ...slicedHandler((call) => popFromFirst(call, 2, 1)),
+  ...timeSlicedCommandHandler((call) => popFromFirst(call, 2, 1)),
 };
 
-export const ZPOP_COMMANDS: readonly Row[] = [...ENDS.map(popRow), ...ENDS.map(blockingPopRow), zmpop, bzmpop];
+export const ZPOP_COMMANDS: readonly CommandTableRow[] = [
+  ...ENDS.map(popRow),
+  ...ENDS.map(blockingPopRow),
+  zmpop,
+  bzmpop,
+];

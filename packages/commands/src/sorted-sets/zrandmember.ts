@@ -1,22 +1,22 @@
 /** ZRANDMEMBER. */
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { replyWithBytes } from '../collection-access.ts';
+import { replyWithBulkString } from '../collection-access.ts';
 import { parseRandomCountArg, replyRandomEntry, replyRandomEntries } from '../collection-reads/random-entries.ts';
 import { UnexpiredEntries } from '../collection-reads/unexpired-entries.ts';
-import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
-import { clampToSafe, INT64_MAX } from '../values/int64.ts';
+import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { clampToSafeInteger, INT64_MAX } from '../values/int64.ts';
 import { lookUpSortedSet } from './access.ts';
-import { replyLayoutOf, replyMember } from './member-replies.ts';
+import { memberScoreLayoutOf, replyMember } from './member-replies.ts';
 
-function* pickMember(call: Call): SlicedWorkSteps {
+function* pickMember(call: Call): TimeSlicedSteps {
   const set = lookUpSortedSet(call, 1);
   if (set === undefined) return call.reply.null();
-  yield* replyRandomEntry(call, new UnexpiredEntries(set), () => replyWithBytes(call.reply, set.current().member));
+  yield* replyRandomEntry(call, new UnexpiredEntries(set), () => replyWithBulkString(call.reply, set.current().member));
 }
 
-function* pickMembers(call: Call): SlicedWorkSteps {
+function* pickMembers(call: Call): TimeSlicedSteps {
   const { args, reply } = call;
   const count = parseRandomCountArg(call, 2);
   const withScores = args.count > 3;
@@ -25,14 +25,20 @@ function* pickMembers(call: Call): SlicedWorkSteps {
   if (withScores && isHuge) return reply.error('ERR value is out of range');
   const set = lookUpSortedSet(call, 1);
   if (set === undefined) return reply.array(0);
-  const layout = replyLayoutOf(reply, withScores);
-  yield* replyRandomEntries(call, new UnexpiredEntries(set), clampToSafe(count), layout === 'flat' ? 2 : 1, () => {
-    const { member, score } = set.current();
-    replyMember(reply, layout, member, score);
-  });
+  const layout = memberScoreLayoutOf(reply, withScores);
+  yield* replyRandomEntries(
+    call,
+    new UnexpiredEntries(set),
+    clampToSafeInteger(count),
+    layout === 'flat' ? 2 : 1,
+    () => {
+      const { member, score } = set.current();
+      replyMember(reply, layout, member, score);
+    },
+  );
 }
 
-export const zrandmember: Row = {
+export const zrandmember: CommandTableRow = {
   name: 'zrandmember',
   since: '6.2.0',
   summary: 'Returns random members of a sorted set. With a negative count, they may repeat.',
@@ -41,5 +47,5 @@ export const zrandmember: Row = {
   flags: ['readonly'],
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...slicedHandler((call) => (call.args.count === 2 ? pickMember(call) : pickMembers(call))),
+  ...timeSlicedCommandHandler((call) => (call.args.count === 2 ? pickMember(call) : pickMembers(call))),
 };

@@ -2,22 +2,22 @@
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
-import { clampToSafe } from '../values/int64.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { clampToSafeInteger } from '../values/int64.ts';
 import { lookUpSortedSet, storeSortedSet } from './access.ts';
-import { cursorOverRanks, replyLayoutOf, replyMembers } from './member-replies.ts';
-import { type Range, parseRangeArgs, ranksOf, type RangeOrderAndLimit } from './ranges.ts';
+import { cursorOverRanks, memberScoreLayoutOf, replyMembers } from './member-replies.ts';
+import { type RankScoreOrLexRange, parseRangeArgs, resolveRangeToRanks, type RangeOrderAndLimit } from './ranges.ts';
 
 /** The settings that a command's name implies. If one is `undefined`, an option may choose it. */
 interface Form {
-  readonly by: Range['by'] | undefined;
+  readonly by: RankScoreOrLexRange['by'] | undefined;
   readonly isReverse: boolean | undefined;
   readonly isStore: boolean;
 }
 
 interface Query extends RangeOrderAndLimit {
-  readonly range: Range;
+  readonly range: RankScoreOrLexRange;
   readonly withScores: boolean;
 }
 
@@ -38,8 +38,8 @@ function parseQuery(call: Call, form: Form): Query | string {
       const askedOffset = call.int64(arg + 1);
       const askedLimit = call.int64(arg + 2);
       if (askedOffset === undefined || askedLimit === undefined) return NOT_AN_INTEGER;
-      offset = clampToSafe(askedOffset);
-      limit = clampToSafe(askedLimit);
+      offset = clampToSafeInteger(askedOffset);
+      limit = clampToSafeInteger(askedLimit);
       arg += 2;
     } else return SYNTAX_ERROR;
   }
@@ -53,22 +53,25 @@ function parseQuery(call: Call, form: Form): Query | string {
   return typeof range === 'string' ? range : { range, withScores, isReverse, offset, limit };
 }
 
-function reading(by?: Range['by'], isReverse?: boolean): Pick<Row, 'flags' | 'keySpecs' | 'complexity' | 'run'> {
+function reading(
+  by?: RankScoreOrLexRange['by'],
+  isReverse?: boolean,
+): Pick<CommandTableRow, 'flags' | 'keySpecs' | 'complexity' | 'run'> {
   const form = { by, isReverse, isStore: false };
   return {
     flags: ['readonly'],
     keySpecs: [{ flags: ['RO', 'access'] }],
     complexity: 'O(log N + M) for M returned members',
-    ...slicedHandler(function* (call): SlicedWorkSteps {
+    ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
       const { reply } = call;
       const query = parseQuery(call, form);
       if (typeof query === 'string') return reply.error(query);
       const set = lookUpSortedSet(call, 1);
       if (set === undefined) return reply.array(0);
-      const ranks = ranksOf(set, query.range, query);
+      const ranks = resolveRangeToRanks(set, query.range, query);
       yield* replyMembers(
         reply,
-        replyLayoutOf(reply, query.withScores),
+        memberScoreLayoutOf(reply, query.withScores),
         cursorOverRanks(set, ranks, query.isReverse),
         ranks.count,
       );
@@ -78,7 +81,7 @@ function reading(by?: Range['by'], isReverse?: boolean): Pick<Row, 'flags' | 'ke
 
 const LIMIT = '[LIMIT {offset:integer count:integer}]';
 
-const zrangestore: Row = {
+const zrangestore: CommandTableRow = {
   name: 'zrangestore',
   writes: true,
   flags: ['denyoom'],
@@ -87,13 +90,13 @@ const zrangestore: Row = {
   summary: 'Stores a range of a sorted set in another key.',
   complexity: 'O(log N + M log M) for M stored members',
   syntax: `dst:key src:key min max [BYSCORE | BYLEX] [REV] ${LIMIT}`,
-  ...slicedHandler(function* (call): SlicedWorkSteps {
+  ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
     const query = parseQuery(call, { by: undefined, isReverse: undefined, isStore: true });
     if (typeof query === 'string') return call.reply.error(query);
     const source = lookUpSortedSet(call, 2);
-    yield* storeSortedSet(call, 1, 'zrangestore', function* (result): SlicedWorkSteps {
+    yield* storeSortedSet(call, 1, 'zrangestore', function* (result): TimeSlicedSteps {
       if (source === undefined) return;
-      const { first, count } = ranksOf(source, query.range, query);
+      const { first, count } = resolveRangeToRanks(source, query.range, query);
       const pace = new YieldPacer();
       for (const members = source.from(first); result.count < count && members.next(); ) {
         const { member, score } = members;
@@ -104,7 +107,7 @@ const zrangestore: Row = {
   }),
 };
 
-export const ZRANGE_COMMANDS: readonly Row[] = [
+export const ZRANGE_COMMANDS: readonly CommandTableRow[] = [
   {
     name: 'zrange',
     since: '1.2.0',

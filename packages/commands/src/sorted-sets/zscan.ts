@@ -1,13 +1,13 @@
 /** ZSCAN. */
 import { EMPTY_SPAN } from '@torc/collections/pages/span';
-import { replyWithBytes } from '../collection-access.ts';
-import { COMPACT_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
-import { slicedHandler } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { replyWithBulkString } from '../collection-access.ts';
+import { REDIS_COMPACT_ENCODING_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
+import { timeSlicedCommandHandler } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { lookUpSortedSet } from './access.ts';
 import { scoreText } from './scores.ts';
 
-export const zscan: Row = {
+export const zscan: CommandTableRow = {
   name: 'zscan',
   since: '2.8.0',
   summary: 'Iterates over the members and scores of a sorted set.',
@@ -16,7 +16,7 @@ export const zscan: Row = {
   flags: ['readonly'],
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const scan = new ElementScan(call);
     const set = lookUpSortedSet(call, 1);
     if (set === undefined) return scan.replyEmpty();
@@ -30,14 +30,16 @@ export const zscan: Row = {
         }),
     };
     const write = (): number => {
-      replyWithBytes(call.reply, current.member);
+      replyWithBulkString(call.reply, current.member);
       call.reply.byteString(scoreText(current.score));
       return 2;
     };
     yield* scan.replyPage(
       members,
       write,
-      () => set.count <= COMPACT_LIMITS.elements && current.member.length <= COMPACT_LIMITS.elementBytes,
+      () =>
+        set.count <= REDIS_COMPACT_ENCODING_LIMITS.elements &&
+        current.member.length <= REDIS_COMPACT_ENCODING_LIMITS.elementBytes,
     );
   }),
 };

@@ -5,13 +5,16 @@ import { SYNTAX_ERROR } from '../args.ts';
 import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import { argBytes } from '../collection-access.ts';
 import { wrongArity } from '../errors.ts';
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { lookUpSortedSet } from './access.ts';
 import { replyScore } from './scores.ts';
 
-const READS_MEMBERS: Partial<Row> = { flags: ['readonly', 'fast'], keySpecs: [{ flags: ['RO', 'access'] }] };
+const READS_MEMBERS: Partial<CommandTableRow> = {
+  flags: ['readonly', 'fast'],
+  keySpecs: [{ flags: ['RO', 'access'] }],
+};
 
-const zcard: Row = {
+const zcard: CommandTableRow = {
   name: 'zcard',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO'] }],
@@ -21,7 +24,7 @@ const zcard: Row = {
   run: (call) => call.reply.integer(lookUpSortedSet(call, 1)?.count ?? 0),
 };
 
-const zscore: Row = {
+const zscore: CommandTableRow = {
   ...READS_MEMBERS,
   name: 'zscore',
   since: '1.2.0',
@@ -40,7 +43,7 @@ const SCORES: ArgumentBatches<SortedSet | undefined> = {
   },
 };
 
-const zmscore: Row = {
+const zmscore: CommandTableRow = {
   ...READS_MEMBERS,
   name: 'zmscore',
   since: '6.2.0',
@@ -54,7 +57,7 @@ const zmscore: Row = {
   },
 };
 
-function rankRow(name: string, isReverse: boolean): Row {
+function rankRow(name: string, isReverse: boolean): CommandTableRow {
   return {
     ...READS_MEMBERS,
     name,
@@ -78,7 +81,7 @@ function rankRow(name: string, isReverse: boolean): Row {
   };
 }
 
-export const ZSCORE_COMMANDS: readonly Row[] = [
+export const ZSCORE_COMMANDS: readonly CommandTableRow[] = [
   zcard,
   zscore,
   zmscore,

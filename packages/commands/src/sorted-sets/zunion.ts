@@ -5,12 +5,12 @@ import type { ByteSpan } from '@torc/collections/pages/span';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { openAnyCollection, openSourceCollections } from '../collection-access.ts';
+import { openCollectionOfAnyType, openSourceCollections } from '../collection-access.ts';
 import { CommandAborted, WRONG_TYPE } from '../errors.ts';
 import { countHitOrMiss } from '../key-access.ts';
 import { parseCountArg } from '../lists/list-args.ts';
-import { type SlicedWorkSteps, slicedHandler } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { MEMBERS_PER_YIELD, storeSortedSet } from './access.ts';
 import {
   type SetOperationRequest,
@@ -18,12 +18,12 @@ import {
   intersection,
   type SetOperationOutput,
   type SetOperationInput,
-  plainSetAsInput,
+  unsortedSetAsOperationInput,
   union,
 } from './combine.ts';
-import { replyLayoutOf, writeMembersHeader } from './member-replies.ts';
+import { memberScoreLayoutOf, writeMemberArrayHeader } from './member-replies.ts';
 import { parseFloatArg, replyScore } from './scores.ts';
-import { requireResultFits, mergeSortInSteps } from './sorting.ts';
+import { requireResultWithinMemoryLimit, mergeSortInSteps } from './sorting.ts';
 
 const AGGREGATES = ['sum', 'min', 'max'] as const;
 const WEIGHING = ' [WEIGHTS weight:double ...] [AGGREGATE <SUM | MIN | MAX>]';
@@ -44,7 +44,7 @@ interface Request extends SetOperationRequest {
 }
 
 /** Opens the sources, and then parses the options: Redis reports errors in this order. */
-function* parseRequest(call: Call, operation: Operation, form: Form): SlicedWorkSteps<Request> {
+function* parseRequest(call: Call, operation: Operation, form: Form): TimeSlicedSteps<Request> {
   const { count } = call.args;
   const firstKey = form === 'store' ? 3 : 2;
   const sources = yield* lookUpSources(call, firstKey, operation + form);
@@ -72,18 +72,18 @@ function* parseRequest(call: Call, operation: Operation, form: Form): SlicedWork
   return { inputs, aggregate, withScores, limit: limit === 0 ? Infinity : limit };
 }
 
-function lookUpSources(call: Call, firstKey: number, name: string): SlicedWorkSteps<(SetOperationInput | undefined)[]> {
+function lookUpSources(call: Call, firstKey: number, name: string): TimeSlicedSteps<(SetOperationInput | undefined)[]> {
   const count = call.int64(firstKey - 1);
   if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
   if (count < 1) throw new CommandAborted(`ERR at least 1 input key is needed for '${name}' command`);
   if (count > call.args.count - firstKey) throw new CommandAborted(SYNTAX_ERROR);
   return openSourceCollections(firstKey, firstKey + Number(count), (arg) => {
-    const collection = openAnyCollection(call, arg);
+    const collection = openCollectionOfAnyType(call, arg);
     const { live, type } = call.view;
     countHitOrMiss(call, arg, live);
     if (!live) return undefined;
     if (collection === undefined || (type !== SET && type !== SORTED_SET)) throw new CommandAborted(WRONG_TYPE);
-    return type === SET ? plainSetAsInput(collection) : new SortedSet(collection);
+    return type === SET ? unsortedSetAsOperationInput(collection) : new SortedSet(collection);
   });
 }
 
@@ -116,7 +116,7 @@ class HeldResult implements SetOperationOutput {
     if (held !== undefined) held.score = score;
     else {
       this.#sizeBytes += name.length;
-      requireResultFits(this.count + 1, this.#sizeBytes);
+      requireResultWithinMemoryLimit(this.count + 1, this.#sizeBytes);
       const added = { name, score };
       this.#byName.set(name, added);
       this.members.push(added);
@@ -133,7 +133,7 @@ function compareMembers(a: HeldMember, b: HeldMember): number {
   return (a.score === b.score ? a.name < b.name : a.score < b.score) ? -1 : 1;
 }
 
-function readingRow(name: Operation): Row {
+function readingRow(name: Operation): CommandTableRow {
   const { combine, noun, options } = OPERATIONS[name];
   return {
     name,
@@ -143,14 +143,14 @@ function readingRow(name: Operation): Row {
     syntax: `numkeys:integer key ...${options} [WITHSCORES]`,
     flags: ['readonly'],
     keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
-    ...slicedHandler(function* (call): SlicedWorkSteps {
+    ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
       const { reply } = call;
       const request = yield* parseRequest(call, name, '');
       const result = new HeldResult();
       yield* combine(request, result);
       const members = yield* mergeSortInSteps(result.members, compareMembers);
-      const layout = replyLayoutOf(reply, request.withScores);
-      writeMembersHeader(reply, layout, members.length);
+      const layout = memberScoreLayoutOf(reply, request.withScores);
+      writeMemberArrayHeader(reply, layout, members.length);
       for (const [index, member] of members.entries()) {
         if (layout === 'pairs') reply.array(2);
         reply.byteString(member.name);
@@ -161,7 +161,7 @@ function readingRow(name: Operation): Row {
   };
 }
 
-function storingRow(operation: Operation): Row {
+function storingRow(operation: Operation): CommandTableRow {
   const { combine, noun, options, storeSince } = OPERATIONS[operation];
   const name = `${operation}store` as const;
   return {
@@ -173,14 +173,14 @@ function storingRow(operation: Operation): Row {
     writes: true,
     flags: ['denyoom'],
     keySpecs: [{ flags: ['OW', 'update'] }, { flags: ['RO', 'access'], countAt: 2 }],
-    ...slicedHandler(function* (call): SlicedWorkSteps {
+    ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
       const request = yield* parseRequest(call, operation, 'store');
       yield* storeSortedSet(call, 1, name, (result) => combine(request, result));
     }),
   };
 }
 
-const zintercard: Row = {
+const zintercard: CommandTableRow = {
   name: 'zintercard',
   since: '7.0.0',
   summary: 'Counts the members of the intersection of sorted sets.',
@@ -188,7 +188,7 @@ const zintercard: Row = {
   syntax: 'numkeys:integer key ... [LIMIT limit:integer]',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
-  ...slicedHandler(function* (call): SlicedWorkSteps {
+  ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
     const counter = {
       count: 0,
       score: (): undefined => undefined,
@@ -201,7 +201,7 @@ const zintercard: Row = {
   }),
 };
 
-export const ZUNION_COMMANDS: readonly Row[] = [
+export const ZUNION_COMMANDS: readonly CommandTableRow[] = [
   ...(['zunion', 'zinter', 'zdiff'] as const).flatMap((operation) => [readingRow(operation), storingRow(operation)]),
   zintercard,
 ];

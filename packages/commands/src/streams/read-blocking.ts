@@ -1,6 +1,6 @@
 /** The parts of a blocking declaration that XREAD and XREADGROUP share. */
 import { STREAM } from '@torc/base/record/value-type';
-import type { ArgValues } from '../args.ts';
+import type { CommandArgValues } from '../args.ts';
 import { sliceArgs } from '../blocking-specs/standard-forms.ts';
 import type { BlockingSpec } from '../command.ts';
 import type { Call } from '../call.ts';
@@ -14,7 +14,7 @@ export function streamReadBlockingSpec(hasGroup: boolean): BlockingSpec {
     type: STREAM,
     readsAllKeys: true,
     timeoutMs: (args) => parseReadOptions(args, hasGroup).timeoutMs,
-    forKey(args, arg): ArgValues {
+    forKey(args, arg): CommandArgValues {
       const { firstKey, keyCount } = parseReadOptions(args, hasGroup);
       const id = arg + keyCount;
       return [...sliceArgs(args, 0, firstKey), ...sliceArgs(args, arg, arg + 1), ...sliceArgs(args, id, id + 1)];
@@ -23,6 +23,6 @@ export function streamReadBlockingSpec(hasGroup: boolean): BlockingSpec {
 }
 
 /** The maximum number of entries that this run may return from each stream. */
-export function entryLimitOf({ origin }: Call, { limit }: ReadOptions): number {
+export function maxEntriesPerStreamOf({ origin }: Call, { limit }: ReadOptions): number {
   return origin.isWoken && limit === Infinity ? WOKEN_LIMIT : limit;
 }

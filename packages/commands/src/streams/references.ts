@@ -11,20 +11,20 @@ import { StreamGroup } from '@torc/collections/types/stream-group';
 import { MAX_ID, type StreamId } from '@torc/collections/types/stream-id';
 import { type CommandArgs, isKeywordArg } from '../args.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
 const POLICIES = ['keepref', 'delref', 'acked'] as const;
-export type GroupReferencePolicy = (typeof POLICIES)[number];
+export type EntryDeletionPolicy = (typeof POLICIES)[number];
 
-export const POLICY_SYNTAX = '[KEEPREF | DELREF | ACKED]';
+export const ENTRY_DELETION_POLICY_SYNTAX = '[KEEPREF | DELREF | ACKED]';
 
-export function parseReferencePolicyArg(args: CommandArgs, arg: number): GroupReferencePolicy | undefined {
+export function parseEntryDeletionPolicyArg(args: CommandArgs, arg: number): EntryDeletionPolicy | undefined {
   for (const policy of POLICIES) if (isKeywordArg(args, arg, policy)) return policy;
   return undefined;
 }
 
 /** Searches all groups of a stream. There may be any number of them, so each method can yield between two groups. */
-export class ConsumerGroupReferences {
+export class GroupsReferringToEntryFinder {
   readonly #stream: Stream;
   readonly #groupCount: number;
   readonly #pace = new YieldPacer();
@@ -39,7 +39,7 @@ export class ConsumerGroupReferences {
   }
 
   /** Returns the greatest ID that every group has read. */
-  *lastReadByAll(): SlicedWorkSteps<StreamId> {
+  *lastReadByAll(): TimeSlicedSteps<StreamId> {
     let last = MAX_ID;
     for (let rank = 0; rank < this.#groupCount; rank += 1) {
       const { lastDeliveredId } = StreamGroup.at(this.#stream, rank);
@@ -49,7 +49,7 @@ export class ConsumerGroupReferences {
     return last;
   }
 
-  *isReferenced(id: StreamId): SlicedWorkSteps<boolean> {
+  *isReferenced(id: StreamId): TimeSlicedSteps<boolean> {
     for (let rank = 0; rank < this.#groupCount; rank += 1) {
       if (this.#pace.shouldYield(0)) yield;
       const group = StreamGroup.at(this.#stream, rank);
@@ -58,7 +58,7 @@ export class ConsumerGroupReferences {
     return false;
   }
 
-  *removePending(id: StreamId): SlicedWorkSteps {
+  *removePending(id: StreamId): TimeSlicedSteps {
     for (let rank = 0; rank < this.#groupCount; rank += 1) {
       StreamGroup.at(this.#stream, rank).removePending(id);
       if (this.#pace.shouldYield(0)) yield;
@@ -66,7 +66,7 @@ export class ConsumerGroupReferences {
   }
 
   /** Like `removePending`, for the stream's entries up to `last`. Entries that were deleted earlier stay pending. */
-  *removePendingThrough(last: StreamId): SlicedWorkSteps {
+  *removePendingThrough(last: StreamId): TimeSlicedSteps {
     const stream = this.#stream;
     const { firstId } = stream;
     for (let rank = 0; rank < this.#groupCount; rank += 1) {

@@ -2,7 +2,7 @@
 import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
 import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
 import type { Call } from '../call.ts';
-import { argBytes, sizeCheckedArgBytes, lookUpCollection, openCollection } from '../collection-access.ts';
+import { argBytes, argBytesWithinValueSizeLimit, lookUpCollection, openCollection } from '../collection-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { abortCommand } from './stream-args.ts';
 
@@ -39,7 +39,7 @@ export function requireGroup(call: Call): StreamGroup {
 }
 
 /** Returns the group of `NAME SUBCOMMAND key group ...`. */
-export function requireSubcommandGroup(call: Call, stream: Stream): StreamGroup {
+export function requireConsumerGroupOfSubcommand(call: Call, stream: Stream): StreamGroup {
   return (
     findGroup(call, stream, 3) ??
     abortCommand(`NOGROUP No such consumer group '${call.text(3)}' for key name '${call.text(2)}'`)
@@ -47,7 +47,7 @@ export function requireSubcommandGroup(call: Call, stream: Stream): StreamGroup 
 }
 
 export function createConsumer(call: Call, group: StreamGroup, keyArg: number, nameArg: number): Consumer {
-  const consumer = group.addConsumer(sizeCheckedArgBytes(call, nameArg), call.node.wallMs());
+  const consumer = group.addConsumer(argBytesWithinValueSizeLimit(call, nameArg), call.node.wallMs());
   notifyKeyspaceEvent(call, 'xgroup-createconsumer', keyArg);
   return consumer;
 }

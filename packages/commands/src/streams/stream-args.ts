@@ -1,8 +1,8 @@
 /** Parses the IDs and integers of stream commands. An invalid argument aborts the command. */
-import { type Long, longOf, MAX_ID, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
+import { type Integer64, integer64Of, MAX_ID, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
 import { argText, type CommandArgs, parseInt64Arg, NOT_AN_INTEGER } from '../args.ts';
 import { CommandAborted } from '../errors.ts';
-import { clampToSafe } from '../values/int64.ts';
+import { clampToSafeInteger } from '../values/int64.ts';
 
 const INVALID_ID = 'ERR Invalid stream ID specified as stream command argument';
 
@@ -17,26 +17,26 @@ export function abortCommand(error: string): never {
 }
 
 /** Whether an argument consists of this one character. */
-export function isCharArg({ bytes, starts, ends }: CommandArgs, arg: number, symbol: string): boolean {
+export function argEqualsChar({ bytes, starts, ends }: CommandArgs, arg: number, symbol: string): boolean {
   const start = starts[arg] as number;
   return ends[arg] === start + 1 && bytes[start] === symbol.charCodeAt(0);
 }
 
-export function parseLongArg(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): Long {
+export function parseLongArg(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): Integer64 {
   const value = parseInt64Arg(args, arg) ?? abortCommand(error);
-  return typeof value === 'number' ? value : longOf(value);
+  return typeof value === 'number' ? value : integer64Of(value);
 }
 
 /** Like `parseLongArg`, for a count or a time, where the nearest safe integer has the same effect. */
 export function parseSafeIntegerArg(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): number {
-  return clampToSafe(parseInt64Arg(args, arg) ?? abortCommand(error));
+  return clampToSafeInteger(parseInt64Arg(args, arg) ?? abortCommand(error));
 }
 
 /** Parses `ms` or `ms-sequence`, after the argument's first `skipBytes`. */
 export function parseId(
   args: CommandArgs,
   arg: number,
-  defaultSequence: Long = 0,
+  defaultSequence: Integer64 = 0,
   skipBytes = 0,
 ): StreamId | undefined {
   const { bytes } = args;
@@ -55,7 +55,7 @@ export function parseIdArg(args: CommandArgs, arg: number): StreamId {
 }
 
 /** Returns the milliseconds of an argument of the form `ms-*`, or `undefined` for any other. */
-export function parseWildcardId(args: CommandArgs, arg: number): Long | undefined {
+export function parseWildcardId(args: CommandArgs, arg: number): Integer64 | undefined {
   const start = args.starts[arg] as number;
   const dash = (args.ends[arg] as number) - 2;
   const isOpen = dash > start && dash + 2 - start <= MAX_ID_CHARS && args.bytes[dash + 1] === 0x2a;
@@ -63,14 +63,14 @@ export function parseWildcardId(args: CommandArgs, arg: number): Long | undefine
 }
 
 /** Like `parseIdArg`, and accepts `-` and `+` for the smallest and the greatest ID. */
-export function parseIdOrBoundArg(args: CommandArgs, arg: number, defaultSequence: Long = 0): StreamId {
-  if (isCharArg(args, arg, '-')) return ZERO_ID;
-  return isCharArg(args, arg, '+') ? MAX_ID : (parseId(args, arg, defaultSequence) ?? abortCommand(INVALID_ID));
+export function parseIdOrMinMaxArg(args: CommandArgs, arg: number, defaultSequence: Integer64 = 0): StreamId {
+  if (argEqualsChar(args, arg, '-')) return ZERO_ID;
+  return argEqualsChar(args, arg, '+') ? MAX_ID : (parseId(args, arg, defaultSequence) ?? abortCommand(INVALID_ID));
 }
 
 /** Returns the first ID of an interval. A leading `(` excludes the given ID. */
 export function parseStartIdArg(args: CommandArgs, arg: number): StreamId {
-  if (!isExclusive(args, arg)) return parseIdOrBoundArg(args, arg);
+  if (!isExclusive(args, arg)) return parseIdOrMinMaxArg(args, arg);
   return (
     (parseId(args, arg, 0, 1) ?? abortCommand(INVALID_ID)).next() ??
     abortCommand('ERR invalid start ID for the interval')
@@ -79,7 +79,7 @@ export function parseStartIdArg(args: CommandArgs, arg: number): StreamId {
 
 /** Returns the last ID of an interval. */
 export function parseEndIdArg(args: CommandArgs, arg: number): StreamId {
-  if (!isExclusive(args, arg)) return parseIdOrBoundArg(args, arg, MAX_U64);
+  if (!isExclusive(args, arg)) return parseIdOrMinMaxArg(args, arg, MAX_U64);
   const excluded = parseId(args, arg, MAX_U64, 1) ?? abortCommand(INVALID_ID);
   return excluded.previous() ?? abortCommand('ERR invalid end ID for the interval');
 }
@@ -90,7 +90,7 @@ function isExclusive({ bytes, starts, ends }: CommandArgs, arg: number): boolean
 }
 
 /** Parses the bytes from `start` to `end`, which lie in argument `arg`, as an unsigned 64-bit integer. */
-function parsePart(args: CommandArgs, arg: number, start: number, end: number): Long | undefined {
+function parsePart(args: CommandArgs, arg: number, start: number, end: number): Integer64 | undefined {
   let value = 0;
   let at = start;
   for (; at < end; at += 1) {
@@ -104,7 +104,7 @@ function parsePart(args: CommandArgs, arg: number, start: number, end: number): 
 }
 
 /** Accepts long numbers, and like Redis also leading white space and a plus. */
-function parseUnusualPart(text: string): Long | undefined {
+function parseUnusualPart(text: string): Integer64 | undefined {
   const digits = /^[ \t-\r]*(?:\+|-(?=0+$))?(\d+)$/.exec(text)?.[1];
-  return digits === undefined || BigInt(digits) > MAX_U64 ? undefined : longOf(BigInt(digits));
+  return digits === undefined || BigInt(digits) > MAX_U64 ? undefined : integer64Of(BigInt(digits));
 }

@@ -1,5 +1,5 @@
 /** Lists the commands on streams. */
-import type { ContainerCommandRow, Row } from '../table/row.ts';
+import type { ContainerCommandRow, CommandTableRow } from '../table/row.ts';
 import { XADD_COMMANDS } from './xadd.ts';
 import { XCLAIM_COMMANDS } from './xclaim.ts';
 import { XDELEX_COMMANDS } from './xdelex.ts';
@@ -10,7 +10,7 @@ import { XRANGE_COMMANDS } from './xrange.ts';
 import { xread } from './xread.ts';
 import { XREADGROUP_COMMANDS } from './xreadgroup.ts';
 
-export const STREAM_COMMANDS: readonly (Row | ContainerCommandRow)[] = [
+export const STREAM_COMMANDS: readonly (CommandTableRow | ContainerCommandRow)[] = [
   ...XADD_COMMANDS,
   ...XDELEX_COMMANDS,
   ...XRANGE_COMMANDS,

@@ -5,7 +5,7 @@ import { EntryReader } from '@torc/collections/types/stream-entry';
 import type { StreamId } from '@torc/collections/types/stream-id';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
 /** Room for two safe integers and a dash. */
 const ID_TEXT = new Uint8Array(33);
@@ -51,7 +51,7 @@ export function* replyEntries(
   first: number,
   count: number,
   isReversed = false,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   reply.array(count);
   if (count === 0) return;
   const cursor = stream.cursorAt(first);

@@ -2,9 +2,9 @@
 import { entryIdAt, type Stream } from '@torc/collections/types/stream';
 import type { StreamId } from '@torc/collections/types/stream-id';
 import { type CommandArgs, isKeywordArg } from '../args.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
-import { parseReferencePolicyArg, type GroupReferencePolicy, ConsumerGroupReferences } from './references.ts';
-import { abortCommand, parseSafeIntegerArg, parseIdArg, isCharArg } from './stream-args.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
+import { parseEntryDeletionPolicyArg, type EntryDeletionPolicy, GroupsReferringToEntryFinder } from './references.ts';
+import { abortCommand, parseSafeIntegerArg, parseIdArg, argEqualsChar } from './stream-args.ts';
 
 /**
  * `~` leaves a surplus that has fewer entries and fewer bytes than a block, as Redis does with its default settings.
@@ -19,12 +19,12 @@ export class TrimOptions {
   #threshold: number | StreamId | undefined;
   #isApproximate = false;
   #limit: number | undefined;
-  #policy: GroupReferencePolicy | undefined;
+  #policy: EntryDeletionPolicy | undefined;
 
   /** Parses the option at `arg`, and returns the index after it. Returns `arg` if there is no such option. */
   parse(args: CommandArgs, arg: number): number {
     if (this.#policy === undefined) {
-      this.#policy = parseReferencePolicyArg(args, arg);
+      this.#policy = parseEntryDeletionPolicyArg(args, arg);
       if (this.#policy !== undefined) return arg + 1;
     }
     if (arg + 1 === args.count) return arg;
@@ -60,11 +60,11 @@ export class TrimOptions {
   }
 
   /** Like `apply`, and follows the policy for references. */
-  *applyInSteps(stream: Stream): SlicedWorkSteps<number> {
+  *applyInSteps(stream: Stream): TimeSlicedSteps<number> {
     if (!this.involvesGroups) return this.apply(stream);
     const count = this.#removable(stream);
     if (count === 0) return 0;
-    const references = new ConsumerGroupReferences(stream);
+    const references = new GroupsReferringToEntryFinder(stream);
     if (this.#policy === 'acked' && references.hasGroups) {
       // To reach a length, newer entries are removed in place of those that must stay.
       const candidates = typeof this.#threshold === 'number' ? stream.length : this.#surplus(stream);
@@ -96,8 +96,8 @@ export class TrimOptions {
       abortCommand('ERR syntax error, MAXLEN and MINID options at the same time are not compatible');
     }
     const hasRoom = first + 1 < args.count;
-    this.#isApproximate = hasRoom && isCharArg(args, first, '~');
-    const arg = this.#isApproximate || (hasRoom && isCharArg(args, first, '=')) ? first + 1 : first;
+    this.#isApproximate = hasRoom && argEqualsChar(args, first, '~');
+    const arg = this.#isApproximate || (hasRoom && argEqualsChar(args, first, '=')) ? first + 1 : first;
     this.#threshold = isLength ? parseSafeIntegerArg(args, arg) : parseIdArg(args, arg);
     if (typeof this.#threshold === 'number' && this.#threshold < 0)
       abortCommand('ERR The MAXLEN argument must be >= 0.');
@@ -106,16 +106,16 @@ export class TrimOptions {
 }
 
 /** Whether the options of XADD or XTRIM name a policy for references. It accepts any arguments. */
-export function hasReferencePolicy(args: CommandArgs): boolean {
+export function hasEntryDeletionPolicy(args: CommandArgs): boolean {
   let arg = 2;
-  while (arg + 1 < args.count && !isCharArg(args, arg, '*')) {
+  while (arg + 1 < args.count && !argEqualsChar(args, arg, '*')) {
     if (isKeywordArg(args, arg, 'maxlen') || isKeywordArg(args, arg, 'minid')) {
-      arg += isCharArg(args, arg + 1, '~') || isCharArg(args, arg + 1, '=') ? 3 : 2;
+      arg += argEqualsChar(args, arg + 1, '~') || argEqualsChar(args, arg + 1, '=') ? 3 : 2;
     } else if (isKeywordArg(args, arg, 'limit')) arg += 2;
     else if (isKeywordArg(args, arg, 'nomkstream')) arg += 1;
     else break;
   }
-  return arg < args.count && parseReferencePolicyArg(args, arg) !== undefined;
+  return arg < args.count && parseEntryDeletionPolicyArg(args, arg) !== undefined;
 }
 
 /** Whether `count` entries from rank `first` on have at least `BLOCK_BYTES`. */
@@ -132,10 +132,10 @@ function fillsBlock(stream: Stream, first: number, count: number): boolean {
 /** Removes up to `maxCount` of the oldest `candidates` entries, and skips referenced ones. Returns their number. */
 function* removeUnreferenced(
   stream: Stream,
-  references: ConsumerGroupReferences,
+  references: GroupsReferringToEntryFinder,
   candidates: number,
   maxCount: number,
-): SlicedWorkSteps<number> {
+): TimeSlicedSteps<number> {
   const end = Math.min(candidates, stream.countThrough(yield* references.lastReadByAll()));
   let removed = 0;
   // Adjacent entries are removed together, which detaches whole pages. The pending run starts at rank `kept`.

@@ -2,30 +2,30 @@
 import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
 import { encodeEntry, encodedEntryBytes } from '@torc/collections/types/stream-entry';
-import { type Long, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
+import { type Integer64, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
 import { type CommandArgs, SYNTAX_ERROR } from '../args.ts';
 import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
-import { sizeCheckedArgBytes, newCollection, notifyCollectionChange } from '../collection-access.ts';
+import { argBytesWithinValueSizeLimit, newCollection, notifyCollectionChange } from '../collection-access.ts';
 import { wrongArity } from '../errors.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { runWorkSteps, slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
-import { POLICY_SYNTAX } from './references.ts';
+import { runTimeSlicedSteps, timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { ENTRY_DELETION_POLICY_SYNTAX } from './references.ts';
 import { NO_SUCH_KEY, openStream } from './stream-access.ts';
-import { abortCommand, parseIdArg, isCharArg, parseLongArg, parseWildcardId } from './stream-args.ts';
+import { abortCommand, parseIdArg, argEqualsChar, parseLongArg, parseWildcardId } from './stream-args.ts';
 import { replyId } from './stream-reply.ts';
-import { hasReferencePolicy, TrimOptions } from './trimming.ts';
+import { hasEntryDeletionPolicy, TrimOptions } from './trimming.ts';
 
 const TRIMMING = '<MAXLEN | MINID> [= | ~] threshold [LIMIT count:integer]';
 const NOT_ABOVE_LAST = 'ERR The ID specified in XADD is equal or smaller than the target stream top item';
 
-const xadd: Row = {
+const xadd: CommandTableRow = {
   name: 'xadd',
   since: '5.0.0',
   summary: 'Appends an entry to a stream, and returns its ID.',
   complexity: 'O(log N)',
-  syntax: `key [NOMKSTREAM] ${POLICY_SYNTAX} [${TRIMMING}] <* | id> {field value} ...`,
+  syntax: `key [NOMKSTREAM] ${ENTRY_DELETION_POLICY_SYNTAX} [${TRIMMING}] <* | id> {field value} ...`,
   writes: true,
   flags: ['denyoom', 'fast'],
   tips: ['nondeterministic_output'],
@@ -35,9 +35,9 @@ const xadd: Row = {
     const { args, reply } = call;
     const trimming = new TrimOptions();
     let mayCreate = true;
-    let wanted: StreamId | Long | undefined;
+    let wanted: StreamId | Integer64 | undefined;
     let arg = 2;
-    while (wanted === undefined && arg < args.count && !isCharArg(args, arg, '*')) {
+    while (wanted === undefined && arg < args.count && !argEqualsChar(args, arg, '*')) {
       const isNoCreate = call.isWord(arg, 'nomkstream');
       const next = isNoCreate ? arg + 1 : trimming.parse(args, arg);
       if (isNoCreate) mayCreate = false;
@@ -56,25 +56,25 @@ const xadd: Row = {
     const id = nextId(stream.lastId, wanted, call.node.wallMs());
     const sizeBytes = encodedEntryBytes(args, first);
     if (sizeBytes > call.node.limits.valueBytes)
-      for (let at = first; at < args.count; at += 1) sizeCheckedArgBytes(call, at);
+      for (let at = first; at < args.count; at += 1) argBytesWithinValueSizeLimit(call, at);
     stream.append(id, encodeEntry(args, first, sizeBytes));
     notifyCollectionChange(call, 'xadd', 1, stream.collection);
     replyId(reply, id);
-    if (trimming.involvesGroups) runWorkSteps(call, trim(call, trimming, stream));
+    if (trimming.involvesGroups) runTimeSlicedSteps(call, trim(call, trimming, stream));
     else if (trimming.apply(stream) > 0) notifyKeyspaceEvent(call, 'xtrim', 1);
   },
 };
 
 function needsFeature(args: CommandArgs): string {
-  return hasReferencePolicy(args) ? FEATURE_REDIS_8_COMMANDS : FEATURE_COLLECTIONS;
+  return hasEntryDeletionPolicy(args) ? FEATURE_REDIS_8_COMMANDS : FEATURE_COLLECTIONS;
 }
 
-function* trim(call: Call, trimming: TrimOptions, stream: Stream): SlicedWorkSteps {
+function* trim(call: Call, trimming: TrimOptions, stream: Stream): TimeSlicedSteps {
   if ((yield* trimming.applyInSteps(stream)) > 0) notifyKeyspaceEvent(call, 'xtrim', 1);
 }
 
 /** `wanted` is a whole ID, only its milliseconds, or nothing. If the clock is behind, the last ID is incremented. */
-function nextId(last: StreamId, wanted: StreamId | Long | undefined, nowMs: number): StreamId {
+function nextId(last: StreamId, wanted: StreamId | Integer64 | undefined, nowMs: number): StreamId {
   if (last.isMax) abortCommand('ERR The stream has exhausted the last possible ID, unable to add more items');
   if (wanted === undefined) return nowMs > last.ms ? new StreamId(nowMs, 0) : (last.next() as StreamId);
   if (wanted === last.ms && last.sequence !== MAX_U64) return last.next() as StreamId;
@@ -82,17 +82,17 @@ function nextId(last: StreamId, wanted: StreamId | Long | undefined, nowMs: numb
   return id.compare(last) > 0 ? id : abortCommand(NOT_ABOVE_LAST);
 }
 
-const xtrim: Row = {
+const xtrim: CommandTableRow = {
   name: 'xtrim',
   since: '5.0.0',
   summary: 'Removes the oldest entries of a stream.',
   complexity: 'O(log N); with DELREF or ACKED, per entry and group',
-  syntax: `key ${TRIMMING} ${POLICY_SYNTAX}`,
+  syntax: `key ${TRIMMING} ${ENTRY_DELETION_POLICY_SYNTAX}`,
   writes: true,
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'delete'] }],
   needsFeature,
-  ...slicedHandler(function* (call): SlicedWorkSteps {
+  ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
     const trimming = new TrimOptions();
     for (let arg = 2; arg < call.args.count; ) {
       const next = trimming.parse(call.args, arg);
@@ -122,7 +122,7 @@ const DELETIONS: ArgumentBatches<Stream> = {
   },
 };
 
-const xdel: Row = {
+const xdel: CommandTableRow = {
   name: 'xdel',
   since: '5.0.0',
   summary: 'Deletes entries of a stream by their IDs.',
@@ -138,7 +138,7 @@ const xdel: Row = {
   },
 };
 
-const xsetid: Row = {
+const xsetid: CommandTableRow = {
   name: 'xsetid',
   since: '5.0.0',
   summary: 'Sets the last ID and the counters of a stream.',
@@ -150,7 +150,7 @@ const xsetid: Row = {
   run(call): void {
     const { args } = call;
     const id = parseIdArg(args, 2);
-    let added: Long | undefined;
+    let added: Integer64 | undefined;
     let maxDeleted = ZERO_ID;
     for (let arg = 3; arg < args.count; arg += 2) {
       if (arg + 1 === args.count) abortCommand(SYNTAX_ERROR);
@@ -178,4 +178,4 @@ const xsetid: Row = {
   },
 };
 
-export const XADD_COMMANDS: readonly Row[] = [xadd, xdel, xsetid, xtrim];
+export const XADD_COMMANDS: readonly CommandTableRow[] = [xadd, xdel, xsetid, xtrim];

@@ -1,11 +1,11 @@
 /** XCLAIM and XAUTOCLAIM: hand pending entries to another consumer. */
 import type { Consumer, PendingStreamEntry, StreamGroup } from '@torc/collections/types/stream-group';
-import { addLong, type Long, type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
+import { addInteger64, type Integer64, type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
 import { parseInt64Arg, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { INT64_MAX } from '../values/int64.ts';
 import { requireGroup, touchConsumer, ENTRIES_PER_YIELD } from './stream-access.ts';
 import {
@@ -28,7 +28,7 @@ class Claims {
   isIdOnly = false;
   deliveredAtMs: number;
   /** The number of deliveries to record. If it is negative, the claim counts as one more. */
-  deliveries: Long = -1;
+  deliveries: Integer64 = -1;
   readonly ids: StreamId[] = [];
   readonly nowMs: number;
   readonly #call: Call;
@@ -49,15 +49,15 @@ class Claims {
     if (Math.max(0, this.nowMs - deliveredAtMs) >= this.#minIdleMs) this.take(id, deliveries);
   }
 
-  take(id: StreamId, formerDeliveries: Long): void {
+  take(id: StreamId, formerDeliveries: Integer64): void {
     this.#consumer ??= touchConsumer(this.#call, this.#group, 1, 3, false);
-    const deliveries = this.deliveries >= 0 ? this.deliveries : addLong(formerDeliveries, this.isIdOnly ? 0 : 1);
+    const deliveries = this.deliveries >= 0 ? this.deliveries : addInteger64(formerDeliveries, this.isIdOnly ? 0 : 1);
     this.#group.setPending({ id, owner: this.#consumer.number, deliveredAtMs: this.deliveredAtMs, deliveries });
     this.ids.push(id);
   }
 
   /** Records the attempt of a consumer that got nothing, and writes the claimed entries. */
-  *finish(): SlicedWorkSteps {
+  *finish(): TimeSlicedSteps {
     const { reply } = this.#call;
     this.#consumer ??= touchConsumer(this.#call, this.#group, 1, 3, true);
     reply.array(this.ids.length);
@@ -71,7 +71,7 @@ class Claims {
   }
 }
 
-const xclaim: Row = {
+const xclaim: CommandTableRow = {
   name: 'xclaim',
   hasShortReply: false,
   since: '5.0.0',
@@ -84,10 +84,10 @@ const xclaim: Row = {
   isQuick: false,
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'update'] }],
-  ...slicedHandler(claim),
+  ...timeSlicedCommandHandler(claim),
 };
 
-function* claim(call: Call): SlicedWorkSteps {
+function* claim(call: Call): TimeSlicedSteps {
   const { args } = call;
   const group = requireGroup(call);
   const claims = new Claims(call, group, parseSafeIntegerArg(args, 4, 'ERR Invalid min-idle-time argument for XCLAIM'));
@@ -136,7 +136,7 @@ function parseClaimOptions(call: Call, first: number, claims: Claims): { isForce
   return { isForced, lastId };
 }
 
-const xautoclaim: Row = {
+const xautoclaim: CommandTableRow = {
   name: 'xautoclaim',
   hasShortReply: false,
   since: '6.2.0',
@@ -148,10 +148,10 @@ const xautoclaim: Row = {
   isQuick: false,
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'delete'] }],
-  ...slicedHandler(autoClaim),
+  ...timeSlicedCommandHandler(autoClaim),
 };
 
-function* autoClaim(call: Call): SlicedWorkSteps {
+function* autoClaim(call: Call): TimeSlicedSteps {
   const { args, reply } = call;
   const minIdleMs = parseSafeIntegerArg(args, 4, 'ERR Invalid min-idle-time argument for XAUTOCLAIM');
   const start = parseStartIdArg(args, 5);
@@ -196,4 +196,4 @@ function parseAutoClaimOptions(call: Call): { limit: number; isIdOnly: boolean }
   return options;
 }
 
-export const XCLAIM_COMMANDS: readonly Row[] = [xautoclaim, xclaim];
+export const XCLAIM_COMMANDS: readonly CommandTableRow[] = [xautoclaim, xclaim];

@@ -5,13 +5,13 @@ import type { StreamGroup } from '@torc/collections/types/stream-group';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import {
-  POLICY_SYNTAX,
-  parseReferencePolicyArg,
-  type GroupReferencePolicy,
-  ConsumerGroupReferences,
+  ENTRY_DELETION_POLICY_SYNTAX,
+  parseEntryDeletionPolicyArg,
+  type EntryDeletionPolicy,
+  GroupsReferringToEntryFinder,
 } from './references.ts';
 import { findGroup, lookUpStream, openStream, ENTRIES_PER_YIELD } from './stream-access.ts';
 import { abortCommand, parseSafeIntegerArg, parseIdArg } from './stream-args.ts';
@@ -23,7 +23,7 @@ const STILL_REFERENCED = 2;
 
 const INVALID_COUNT = 'ERR Number of IDs must be a positive integer';
 
-const SHARED: Partial<Row> = {
+const SHARED: Partial<CommandTableRow> = {
   complexity: 'O(log N) per ID; with DELREF or ACKED, per ID and group',
   writes: true,
   flags: ['fast'],
@@ -32,34 +32,34 @@ const SHARED: Partial<Row> = {
 };
 
 interface Deletion {
-  readonly policy: GroupReferencePolicy;
+  readonly policy: EntryDeletionPolicy;
   /** The index of the first ID among the arguments. */
   readonly first: number;
   readonly count: number;
 }
 
-const xdelex: Row = {
+const xdelex: CommandTableRow = {
   ...SHARED,
   name: 'xdelex',
   since: '8.2.0',
   summary: 'Deletes entries of a stream. Returns for each ID 1 (deleted), -1 (not found) or 2 (still referenced).',
-  syntax: `key ${POLICY_SYNTAX} IDS {numids:integer id ...}`,
+  syntax: `key ${ENTRY_DELETION_POLICY_SYNTAX} IDS {numids:integer id ...}`,
   keySpecs: [{ flags: ['RW', 'delete'] }],
-  ...slicedHandler((call) => {
+  ...timeSlicedCommandHandler((call) => {
     const stream = openStream(call, 1);
     const deletion = parseDeletion(call, 2);
     return stream === undefined ? replyNotFound(call, deletion) : deleteEntries(call, deletion, stream);
   }),
 };
 
-const xackdel: Row = {
+const xackdel: CommandTableRow = {
   ...SHARED,
   name: 'xackdel',
   since: '8.2.0',
   summary: 'Acknowledges pending entries of a group, and deletes them like XDELEX.',
-  syntax: `key group ${POLICY_SYNTAX} IDS {numids:integer id ...}`,
+  syntax: `key group ${ENTRY_DELETION_POLICY_SYNTAX} IDS {numids:integer id ...}`,
   keySpecs: [{ flags: ['RW', 'update', 'delete'] }],
-  ...slicedHandler((call) => {
+  ...timeSlicedCommandHandler((call) => {
     const group = findGroup(call, lookUpStream(call, 1), 2);
     const deletion = parseDeletion(call, 3);
     return group === undefined ? replyNotFound(call, deletion) : deleteEntries(call, deletion, group.stream, group);
@@ -72,9 +72,9 @@ function* deleteEntries(
   { policy, first, count }: Deletion,
   stream: Stream,
   group?: StreamGroup,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   const { args, reply } = call;
-  const references = new ConsumerGroupReferences(stream);
+  const references = new GroupsReferringToEntryFinder(stream);
   const { length } = stream;
   reply.array(count);
   for (let index = 0; index < count; index += 1) {
@@ -91,7 +91,7 @@ function* deleteEntries(
   if (stream.length < length) notifyKeyspaceEvent(call, 'xdel', 1);
 }
 
-function* replyNotFound({ reply }: Call, { count }: Deletion): SlicedWorkSteps {
+function* replyNotFound({ reply }: Call, { count }: Deletion): TimeSlicedSteps {
   reply.array(count);
   for (let done = 1; done <= count; done += 1) {
     reply.integer(NOT_FOUND);
@@ -102,7 +102,7 @@ function* replyNotFound({ reply }: Call, { count }: Deletion): SlicedWorkSteps {
 /** The policy may precede or follow the IDs. */
 function parseDeletion(call: Call, firstOption: number): Deletion {
   const { args } = call;
-  let policy: GroupReferencePolicy | undefined;
+  let policy: EntryDeletionPolicy | undefined;
   let first = 0;
   let count = 0;
   for (let arg = firstOption; arg < args.count; ) {
@@ -113,11 +113,12 @@ function parseDeletion(call: Call, firstOption: number): Deletion {
       if (count > args.count - first) abortCommand('ERR The `numids` parameter must match the number of arguments');
       arg = first + count;
     } else {
-      policy = (policy === undefined ? parseReferencePolicyArg(args, arg) : undefined) ?? abortCommand(SYNTAX_ERROR);
+      policy =
+        (policy === undefined ? parseEntryDeletionPolicyArg(args, arg) : undefined) ?? abortCommand(SYNTAX_ERROR);
       arg += 1;
     }
   }
   return { policy: policy ?? 'keepref', first, count };
 }
 
-export const XDELEX_COMMANDS: readonly Row[] = [xackdel, xdelex];
+export const XDELEX_COMMANDS: readonly CommandTableRow[] = [xackdel, xdelex];

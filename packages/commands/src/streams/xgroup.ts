@@ -1,15 +1,21 @@
 /** XGROUP: creates and removes the consumer groups of a stream, and their consumers. */
 import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
 import { StreamGroup } from '@torc/collections/types/stream-group';
-import { type Long, ZERO_ID } from '@torc/collections/types/stream-id';
+import { type Integer64, ZERO_ID } from '@torc/collections/types/stream-id';
 import type { Call } from '../call.ts';
-import { argBytes, sizeCheckedArgBytes, newCollection, notifyCollectionChange } from '../collection-access.ts';
+import { argBytes, argBytesWithinValueSizeLimit, newCollection, notifyCollectionChange } from '../collection-access.ts';
 import { subcommandSyntaxError } from '../errors.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { ContainerCommandRow } from '../table/row.ts';
-import { createConsumer, findGroup, openStream, requireSubcommandGroup, ENTRIES_PER_YIELD } from './stream-access.ts';
-import { abortCommand, parseIdArg, isCharArg, parseLongArg, parseIdOrBoundArg } from './stream-args.ts';
+import {
+  createConsumer,
+  findGroup,
+  openStream,
+  requireConsumerGroupOfSubcommand,
+  ENTRIES_PER_YIELD,
+} from './stream-access.ts';
+import { abortCommand, parseIdArg, argEqualsChar, parseLongArg, parseIdOrMinMaxArg } from './stream-args.ts';
 
 const NEEDS_KEY =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.';
@@ -35,7 +41,7 @@ export const xgroup: ContainerCommandRow = {
       flags: ['denyoom'],
       keySpecs: [{ flags: ['RW', 'insert'], first: 2 }],
       run(call): void {
-        const group = requireSubcommandGroup(call, requireStream(call));
+        const group = requireConsumerGroupOfSubcommand(call, requireStream(call));
         const isNew = group.consumer(argBytes(call, 4)) === undefined;
         if (isNew) createConsumer(call, group, 2, 4);
         call.reply.integer(Number(isNew));
@@ -46,7 +52,7 @@ export const xgroup: ContainerCommandRow = {
       complexity: 'O(log N) per pending entry',
       syntax: 'key group consumer',
       keySpecs: [{ flags: ['RW', 'delete'], first: 2 }],
-      ...slicedHandler(deleteConsumer),
+      ...timeSlicedCommandHandler(deleteConsumer),
     },
     destroy: {
       summary: 'Removes a group with its consumers and pending entries.',
@@ -74,10 +80,10 @@ function create(call: Call): void {
   const { entriesRead, makesStream } = parseOptions(call, true);
   const existing = makesStream ? openStream(call, 2) : requireStream(call);
   if (args.count > 8) abortCommand(subcommandSyntaxError(args, 'XGROUP'));
-  const id = isCharArg(args, 4, '$') ? (existing?.lastId ?? ZERO_ID) : parseIdArg(args, 4);
+  const id = argEqualsChar(args, 4, '$') ? (existing?.lastId ?? ZERO_ID) : parseIdArg(args, 4);
   if (findGroup(call, existing, 3) !== undefined) abortCommand('BUSYGROUP Consumer Group name already exists');
   const stream = existing ?? new Stream(newCollection(call, 2, EMPTY_STREAM_TEMPLATE));
-  const group = StreamGroup.create(stream, sizeCheckedArgBytes(call, 3));
+  const group = StreamGroup.create(stream, argBytesWithinValueSizeLimit(call, 3));
   group.lastDeliveredId = id;
   group.entriesRead = atMostAdded(entriesRead, stream);
   group.save();
@@ -88,17 +94,17 @@ function create(call: Call): void {
 function setId(call: Call): void {
   const { args } = call;
   const { entriesRead } = parseOptions(call, false);
-  const group = requireSubcommandGroup(call, requireStream(call));
+  const group = requireConsumerGroupOfSubcommand(call, requireStream(call));
   if (args.count > 7) abortCommand(subcommandSyntaxError(args, 'XGROUP'));
-  group.lastDeliveredId = isCharArg(args, 4, '$') ? group.stream.lastId : parseIdOrBoundArg(args, 4);
+  group.lastDeliveredId = argEqualsChar(args, 4, '$') ? group.stream.lastId : parseIdOrMinMaxArg(args, 4);
   group.entriesRead = atMostAdded(entriesRead, group.stream);
   group.save();
   notifyKeyspaceEvent(call, 'xgroup-setid', 2);
   call.reply.ok();
 }
 
-function* deleteConsumer(call: Call): SlicedWorkSteps {
-  const group = requireSubcommandGroup(call, requireStream(call));
+function* deleteConsumer(call: Call): TimeSlicedSteps {
+  const group = requireConsumerGroupOfSubcommand(call, requireStream(call));
   const consumer = group.consumer(argBytes(call, 4));
   if (consumer === undefined) return call.reply.integer(0);
   const { count } = group.pendingRanks(consumer);
@@ -108,7 +114,7 @@ function* deleteConsumer(call: Call): SlicedWorkSteps {
   call.reply.integer(count);
 }
 
-function atMostAdded(entriesRead: Long | undefined, { entriesAdded }: Stream): Long | undefined {
+function atMostAdded(entriesRead: Integer64 | undefined, { entriesAdded }: Stream): Integer64 | undefined {
   return entriesRead !== undefined && entriesRead > entriesAdded ? entriesAdded : entriesRead;
 }
 
@@ -116,9 +122,9 @@ function requireStream(call: Call): Stream {
   return openStream(call, 2) ?? abortCommand(NEEDS_KEY);
 }
 
-function parseOptions(call: Call, isCreate: boolean): { entriesRead: Long | undefined; makesStream: boolean } {
+function parseOptions(call: Call, isCreate: boolean): { entriesRead: Integer64 | undefined; makesStream: boolean } {
   const { args } = call;
-  let entriesRead: Long = -1;
+  let entriesRead: Integer64 = -1;
   let makesStream = false;
   for (let arg = 5; arg < args.count; arg += 1) {
     if (isCreate && call.isWord(arg, 'mkstream')) makesStream = true;

@@ -1,18 +1,18 @@
 /** XINFO: describes a stream, its groups and their consumers. */
 import { entryIdAt, type Stream } from '@torc/collections/types/stream';
 import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
-import type { Long } from '@torc/collections/types/stream-id';
+import type { Integer64 } from '@torc/collections/types/stream-id';
 import { ConsumerGroupLag } from '@torc/collections/types/consumer-group-lag';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
-import { replyWithBytes } from '../collection-access.ts';
+import { replyWithBulkString } from '../collection-access.ts';
 import { subcommandSyntaxError } from '../errors.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { ContainerCommandRow } from '../table/row.ts';
-import { lookUpStream, NO_SUCH_KEY, requireSubcommandGroup } from './stream-access.ts';
+import { lookUpStream, NO_SUCH_KEY, requireConsumerGroupOfSubcommand } from './stream-access.ts';
 import { abortCommand, parseSafeIntegerArg } from './stream-args.ts';
 import { replyEntries, replyEntry, replyId } from './stream-reply.ts';
-import { visitPending } from './xpending.ts';
+import { visitPendingEntries } from './xpending.ts';
 
 const DEFAULT_FULL_COUNT = 10;
 /** There is no radix tree, but clients expect its sizes. They are those of a tree with this many entries per key. */
@@ -30,19 +30,19 @@ export const xinfo: ContainerCommandRow = {
       complexity: 'O(log N) per consumer',
       syntax: 'key group',
       tips: ['nondeterministic_output'],
-      ...slicedHandler(listConsumers),
+      ...timeSlicedCommandHandler(listConsumers),
     },
     groups: {
       summary: 'Lists the groups of a stream.',
       complexity: 'O(log N) per group',
       syntax: 'key',
-      ...slicedHandler(listGroups),
+      ...timeSlicedCommandHandler(listGroups),
     },
     stream: {
       summary: 'Describes a stream. FULL adds entries, groups, consumers and pending entries.',
       complexity: 'O(log N) per item of the reply',
       syntax: 'key [FULL [COUNT count:integer]]',
-      ...slicedHandler(describeStream),
+      ...timeSlicedCommandHandler(describeStream),
     },
   },
 };
@@ -57,23 +57,23 @@ function field(reply: ReplyBuffer, name: string): ReplyBuffer {
   return reply;
 }
 
-function* listConsumers(call: Call): SlicedWorkSteps {
+function* listConsumers(call: Call): TimeSlicedSteps {
   const { reply } = call;
-  const group = requireSubcommandGroup(call, requireStream(call));
+  const group = requireConsumerGroupOfSubcommand(call, requireStream(call));
   const { first, count } = group.consumers();
   const nowMs = call.node.wallMs();
   reply.array(count);
   for (let rank = first; rank < first + count; rank += 1) {
     const consumer = group.consumerAt(rank);
     reply.map(3);
-    replyWithBytes(field(reply, 'name'), consumer.name);
+    replyWithBulkString(field(reply, 'name'), consumer.name);
     field(reply, 'pending').integer(group.pendingRanks(consumer).count);
     field(reply, 'idle').integer(Math.max(0, nowMs - consumer.seenAtMs));
     yield;
   }
 }
 
-function* listGroups(call: Call): SlicedWorkSteps {
+function* listGroups(call: Call): TimeSlicedSteps {
   const { reply } = call;
   const stream = requireStream(call);
   const progress = new ConsumerGroupLag(stream);
@@ -82,7 +82,7 @@ function* listGroups(call: Call): SlicedWorkSteps {
   for (let rank = 0; rank < count; rank += 1) {
     const group = StreamGroup.at(stream, rank);
     reply.map(6);
-    replyWithBytes(field(reply, 'name'), group.name);
+    replyWithBulkString(field(reply, 'name'), group.name);
     field(reply, 'consumers').integer(group.consumers().count);
     field(reply, 'pending').integer(group.pendingRanks().count);
     writeProgress(reply, group, progress);
@@ -96,12 +96,12 @@ function writeProgress(reply: ReplyBuffer, group: StreamGroup, progress: Consume
   writeIfKnown(field(reply, 'lag'), progress.lag(group));
 }
 
-function writeIfKnown(reply: ReplyBuffer, value: Long | undefined): void {
+function writeIfKnown(reply: ReplyBuffer, value: Integer64 | undefined): void {
   if (value === undefined) reply.null();
   else reply.int64(value);
 }
 
-function* describeStream(call: Call): SlicedWorkSteps {
+function* describeStream(call: Call): TimeSlicedSteps {
   const { reply } = call;
   const stream = requireStream(call);
   const limit = fullLimit(call);
@@ -150,9 +150,9 @@ function* writeGroup(
   group: StreamGroup,
   progress: ConsumerGroupLag,
   limit: number,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   reply.map(7);
-  replyWithBytes(field(reply, 'name'), group.name);
+  replyWithBulkString(field(reply, 'name'), group.name);
   writeProgress(reply, group, progress);
   yield* writePending(reply, group, undefined, limit);
   const { first, count } = group.consumers();
@@ -160,7 +160,7 @@ function* writeGroup(
   for (let rank = first; rank < first + count; rank += 1) {
     const consumer = group.consumerAt(rank);
     reply.map(4);
-    replyWithBytes(field(reply, 'name'), consumer.name);
+    replyWithBulkString(field(reply, 'name'), consumer.name);
     field(reply, 'seen-time').integer(consumer.seenAtMs);
     yield* writePending(reply, group, consumer, limit);
   }
@@ -172,15 +172,15 @@ function* writePending(
   group: StreamGroup,
   consumer: Consumer | undefined,
   limit: number,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   const { first, count } = group.pendingRanks(consumer);
   const listed = Math.min(count, limit);
   field(reply, 'pel-count').integer(count);
   field(reply, 'pending').array(listed);
-  yield* visitPending(group, { first, count: listed }, (pending) => {
+  yield* visitPendingEntries(group, { first, count: listed }, (pending) => {
     reply.array(consumer === undefined ? 4 : 3);
     replyId(reply, pending.id);
-    if (consumer === undefined) replyWithBytes(reply, group.ownerName(pending));
+    if (consumer === undefined) replyWithBulkString(reply, group.ownerName(pending));
     reply.integer(pending.deliveredAtMs);
     reply.int64(pending.deliveries);
     return true;

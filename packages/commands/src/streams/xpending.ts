@@ -1,16 +1,16 @@
 /** XPENDING: lists the entries that a group has delivered, and that have not been acknowledged. */
 import { entryIdAt } from '@torc/collections/types/stream';
-import type { PendingStreamEntry, RankRange, StreamGroup } from '@torc/collections/types/stream-group';
+import type { PendingStreamEntry, TreeRankRange, StreamGroup } from '@torc/collections/types/stream-group';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { argBytes, replyWithBytes } from '../collection-access.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { argBytes, replyWithBulkString } from '../collection-access.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { requireGroup, ENTRIES_PER_YIELD } from './stream-access.ts';
 import { abortCommand, parseSafeIntegerArg, parseEndIdArg, parseStartIdArg } from './stream-args.ts';
 import { replyId } from './stream-reply.ts';
 
-export const xpending: Row = {
+export const xpending: CommandTableRow = {
   name: 'xpending',
   since: '5.0.0',
   summary: 'Returns a summary or a range of the pending entries of a group.',
@@ -19,15 +19,15 @@ export const xpending: Row = {
   flags: ['readonly'],
   tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RO', 'access'] }],
-  ...slicedHandler((call) => (call.args.count === 3 ? summarize(call) : list(call))),
+  ...timeSlicedCommandHandler((call) => (call.args.count === 3 ? summarize(call) : list(call))),
 };
 
 /** Visits the pending entries with these ranks, until `visit` returns false. */
-export function* visitPending(
+export function* visitPendingEntries(
   group: StreamGroup,
-  { first, count }: RankRange,
+  { first, count }: TreeRankRange,
   visit: (pending: PendingStreamEntry) => boolean,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   const cursor = group.cursorAt(first);
   for (let done = 1; done <= count && visit(group.pendingAt(cursor)); done += 1) {
     cursor.next();
@@ -35,7 +35,7 @@ export function* visitPending(
   }
 }
 
-function* summarize(call: Call): SlicedWorkSteps {
+function* summarize(call: Call): TimeSlicedSteps {
   const { reply } = call;
   const group = requireGroup(call);
   const { first, count } = group.pendingRanks();
@@ -57,7 +57,7 @@ function* summarize(call: Call): SlicedWorkSteps {
     if (own > 0) {
       listed += 1;
       reply.array(2);
-      replyWithBytes(reply, consumer.name);
+      replyWithBulkString(reply, consumer.name);
       reply.text(String(own));
     }
     yield;
@@ -65,7 +65,7 @@ function* summarize(call: Call): SlicedWorkSteps {
   insertArrayHeader(call, listAt, listed);
 }
 
-function* list(call: Call): SlicedWorkSteps {
+function* list(call: Call): TimeSlicedSteps {
   const { args, reply } = call;
   if (args.count < 6 || args.count > 9) abortCommand(SYNTAX_ERROR);
   const hasIdle = call.isWord(3, 'idle');
@@ -81,12 +81,12 @@ function* list(call: Call): SlicedWorkSteps {
   const nowMs = call.node.wallMs();
   const listAt = reply.end;
   let listed = 0;
-  yield* visitPending(group, group.pendingRanks(consumer, start, end), (pending) => {
+  yield* visitPendingEntries(group, group.pendingRanks(consumer, start, end), (pending) => {
     const idleMs = Math.max(0, nowMs - pending.deliveredAtMs);
     if (idleMs < minIdleMs) return true;
     reply.array(4);
     replyId(reply, pending.id);
-    replyWithBytes(reply, consumer?.name ?? group.ownerName(pending));
+    replyWithBulkString(reply, consumer?.name ?? group.ownerName(pending));
     reply.integer(idleMs);
     reply.int64(pending.deliveries);
     listed += 1;

@@ -1,13 +1,13 @@
 /** XLEN, XRANGE and XREVRANGE. */
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { lookUpStream } from './stream-access.ts';
 import { abortCommand, parseSafeIntegerArg, parseEndIdArg, parseStartIdArg } from './stream-args.ts';
 import { replyEntries } from './stream-reply.ts';
 
-const xlen: Row = {
+const xlen: CommandTableRow = {
   name: 'xlen',
   since: '5.0.0',
   summary: 'Returns the number of entries in a stream.',
@@ -17,7 +17,7 @@ const xlen: Row = {
   run: (call) => call.reply.integer(lookUpStream(call, 1)?.length ?? 0),
 };
 
-function rangeRow(name: string, isReversed: boolean): Row {
+function rangeRow(name: string, isReversed: boolean): CommandTableRow {
   return {
     name,
     since: '5.0.0',
@@ -26,11 +26,11 @@ function rangeRow(name: string, isReversed: boolean): Row {
     syntax: `key ${isReversed ? 'end start' : 'start end'} [COUNT count:integer]`,
     flags: ['readonly'],
     keySpecs: [{ flags: ['RO', 'access'] }],
-    ...slicedHandler((call) => range(call, isReversed)),
+    ...timeSlicedCommandHandler((call) => range(call, isReversed)),
   };
 }
 
-function* range(call: Call, isReversed: boolean): SlicedWorkSteps {
+function* range(call: Call, isReversed: boolean): TimeSlicedSteps {
   const { args, reply } = call;
   const start = parseStartIdArg(args, isReversed ? 3 : 2);
   const end = parseEndIdArg(args, isReversed ? 2 : 3);
@@ -50,4 +50,8 @@ function* range(call: Call, isReversed: boolean): SlicedWorkSteps {
   yield* replyEntries(reply, stream, isReversed ? to - 1 : from, count, isReversed);
 }
 
-export const XRANGE_COMMANDS: readonly Row[] = [xlen, rangeRow('xrange', false), rangeRow('xrevrange', true)];
+export const XRANGE_COMMANDS: readonly CommandTableRow[] = [
+  xlen,
+  rangeRow('xrange', false),
+  rangeRow('xrevrange', true),
+];

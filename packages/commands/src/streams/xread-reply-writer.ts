@@ -1,6 +1,6 @@
 /** The reply of XREAD and XREADGROUP: the streams that have entries, as a map in RESP3 and as pairs in RESP2. */
 import type { Call } from '../call.ts';
-import { argBytes, replyWithBytes } from '../collection-access.ts';
+import { argBytes, replyWithBulkString } from '../collection-access.ts';
 
 export class XreadReplyWriter {
   readonly #call: Call;
@@ -21,7 +21,7 @@ export class XreadReplyWriter {
     const { reply } = this.#call;
     this.#count += 1;
     if (reply.protocol === 2) reply.array(2);
-    replyWithBytes(reply, argBytes(this.#call, arg));
+    replyWithBulkString(reply, argBytes(this.#call, arg));
   }
 
   finish(): void {

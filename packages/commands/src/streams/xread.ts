@@ -3,21 +3,21 @@ import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/
 import { STREAM } from '@torc/base/record/value-type';
 import { entryIdAt, Stream } from '@torc/collections/types/stream';
 import { type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
-import type { CommandArgs, ArgValues } from '../args.ts';
+import type { CommandArgs, CommandArgValues } from '../args.ts';
 import { sliceArgs } from '../blocking-specs/standard-forms.ts';
 import type { Call } from '../call.ts';
-import { openAnyCollection } from '../collection-access.ts';
+import { openCollectionOfAnyType } from '../collection-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
-import { streamReadBlockingSpec, entryLimitOf } from './read-blocking.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { streamReadBlockingSpec, maxEntriesPerStreamOf } from './read-blocking.ts';
 import { parseReadOptions, streamKeys } from './read-options.ts';
 import { XreadReplyWriter } from './xread-reply-writer.ts';
 import { lookUpStream, openStream } from './stream-access.ts';
-import { abortCommand, parseIdArg, isCharArg } from './stream-args.ts';
+import { abortCommand, parseIdArg, argEqualsChar } from './stream-args.ts';
 import { replyEntries } from './stream-reply.ts';
 
-export const xread: Row = {
+export const xread: CommandTableRow = {
   name: 'xread',
   since: '5.0.0',
   summary: 'Returns the entries of streams after the given IDs, or the last one for `+`. With BLOCK, waits for one.',
@@ -27,10 +27,10 @@ export const xread: Row = {
   keySpecs: [{ flags: ['RO', 'access'], keyword: 'STREAMS', last: -1, limit: 2, find: streamKeys }],
   needsFeature: (args) => (readsLastEntry(args) ? FEATURE_REDIS_8_COMMANDS : FEATURE_COLLECTIONS),
   blocking: { ...streamReadBlockingSpec(false), isReady, resolve },
-  ...slicedHandler(read),
+  ...timeSlicedCommandHandler(read),
 };
 
-function* read(call: Call): SlicedWorkSteps {
+function* read(call: Call): TimeSlicedSteps {
   const options = parseReadOptions(call.args, false);
   const { firstKey, keyCount } = options;
   const reply = new XreadReplyWriter(call, keyCount);
@@ -44,30 +44,35 @@ function* read(call: Call): SlicedWorkSteps {
     const first = stream.countThrough(after);
     if (first === stream.length) continue;
     reply.addKey(arg);
-    yield* replyEntries(call.reply, stream, first, Math.min(stream.length - first, entryLimitOf(call, options)));
+    yield* replyEntries(
+      call.reply,
+      stream,
+      first,
+      Math.min(stream.length - first, maxEntriesPerStreamOf(call, options)),
+    );
     yield;
   }
   reply.finish();
 }
 
 function afterId({ args }: Call, stream: Stream | undefined, arg: number): StreamId {
-  if (isCharArg(args, arg, '>')) {
+  if (argEqualsChar(args, arg, '>')) {
     abortCommand(
       'ERR The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> option.',
     );
   }
-  if (isCharArg(args, arg, '$')) return stream?.lastId ?? ZERO_ID;
-  if (!isCharArg(args, arg, '+')) return parseIdArg(args, arg);
+  if (argEqualsChar(args, arg, '$')) return stream?.lastId ?? ZERO_ID;
+  if (!argEqualsChar(args, arg, '+')) return parseIdArg(args, arg);
   return stream === undefined || stream.length < 2 ? ZERO_ID : entryIdAt(stream.cursorAt(stream.length - 2));
 }
 
 function readsLastEntry(args: CommandArgs): boolean {
   const keys = streamKeys(args);
-  return keys.some((arg) => isCharArg(args, arg + keys.length, '+'));
+  return keys.some((arg) => argEqualsChar(args, arg + keys.length, '+'));
 }
 
 function openIfStream(call: Call, arg: number): Stream | undefined {
-  const collection = openAnyCollection(call, arg);
+  const collection = openCollectionOfAnyType(call, arg);
   return collection !== undefined && call.view.type === STREAM ? new Stream(collection) : undefined;
 }
 
@@ -78,12 +83,12 @@ function isReady(call: Call, arg: number): boolean {
 }
 
 /** Replaces each `$` with the last ID, so that a later run returns the entries that were added meanwhile. */
-function resolve(call: Call): ArgValues | undefined {
+function resolve(call: Call): CommandArgValues | undefined {
   const { args } = call;
   const { firstKey, keyCount } = parseReadOptions(args, false);
   let words: (string | Uint8Array)[] | undefined;
   for (let arg = firstKey + keyCount; arg < args.count; arg += 1) {
-    if (!isCharArg(args, arg, '$')) continue;
+    if (!argEqualsChar(args, arg, '$')) continue;
     words ??= sliceArgs(args);
     words[arg] = afterId(call, openStream(call, arg - keyCount), arg).toString();
   }

@@ -1,21 +1,21 @@
 /** XREADGROUP and XACK: deliver entries to the consumers of a group, and acknowledge them. */
 import { STREAM } from '@torc/base/record/value-type';
 import { entryIdAt } from '@torc/collections/types/stream';
-import type { Consumer, RankRange, StreamGroup } from '@torc/collections/types/stream-group';
-import { addLong, type StreamId } from '@torc/collections/types/stream-id';
+import type { Consumer, TreeRankRange, StreamGroup } from '@torc/collections/types/stream-group';
+import { addInteger64, type StreamId } from '@torc/collections/types/stream-id';
 import { ConsumerGroupLag } from '@torc/collections/types/consumer-group-lag';
 import { argText } from '../args.ts';
 import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { readKey } from '../key-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import type { Row } from '../table/row.ts';
-import { streamReadBlockingSpec, entryLimitOf } from './read-blocking.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { streamReadBlockingSpec, maxEntriesPerStreamOf } from './read-blocking.ts';
 import { parseReadOptions, type ReadOptions, streamKeys } from './read-options.ts';
 import { XreadReplyWriter } from './xread-reply-writer.ts';
 import { findGroup, lookUpStream, noGroupError, openStream, touchConsumer } from './stream-access.ts';
-import { abortCommand, parseIdArg, isCharArg } from './stream-args.ts';
+import { abortCommand, parseIdArg, argEqualsChar } from './stream-args.ts';
 import { replyEntry } from './stream-reply.ts';
 
 interface Source {
@@ -24,7 +24,7 @@ interface Source {
   readonly after: StreamId | undefined;
 }
 
-const xreadgroup: Row = {
+const xreadgroup: CommandTableRow = {
   name: 'xreadgroup',
   since: '5.0.0',
   summary: 'Delivers new or pending entries to a consumer of a group. With BLOCK, waits for a new one.',
@@ -34,14 +34,14 @@ const xreadgroup: Row = {
   flags: ['blocking'],
   keySpecs: [{ flags: ['RO', 'access'], keyword: 'STREAMS', first: 4, last: -1, limit: 2, find: streamKeys }],
   blocking: { ...streamReadBlockingSpec(true), isReady },
-  ...slicedHandler(read),
+  ...timeSlicedCommandHandler(read),
 };
 
-function* read(call: Call): SlicedWorkSteps {
+function* read(call: Call): TimeSlicedSteps {
   const options = parseReadOptions(call.args, true);
   const pace = new YieldPacer();
   const sources = yield* openSources(call, options, pace);
-  const limit = entryLimitOf(call, options);
+  const limit = maxEntriesPerStreamOf(call, options);
   const reply = new XreadReplyWriter(call, sources.length);
   for (const [index, { group, after }] of sources.entries()) {
     if (pace.shouldYield(0)) yield;
@@ -66,7 +66,7 @@ function* openSources(
   call: Call,
   { firstKey, keyCount, groupArg }: ReadOptions,
   pace: YieldPacer,
-): SlicedWorkSteps<Source[]> {
+): TimeSlicedSteps<Source[]> {
   const { args } = call;
   const opened = keyCount > 1 ? new Map<string, StreamGroup>() : undefined;
   const sources: Source[] = [];
@@ -75,8 +75,8 @@ function* openSources(
     const group = opened?.get(name) ?? openGroup(call, arg, groupArg);
     opened?.set(name, group);
     const idAtArg = arg + keyCount;
-    for (const symbol of '$+') if (isCharArg(args, idAtArg, symbol)) abortCommand(meaningless(symbol));
-    sources.push({ group, after: isCharArg(args, idAtArg, '>') ? undefined : parseIdArg(args, idAtArg) });
+    for (const symbol of '$+') if (argEqualsChar(args, idAtArg, symbol)) abortCommand(meaningless(symbol));
+    sources.push({ group, after: argEqualsChar(args, idAtArg, '>') ? undefined : parseIdArg(args, idAtArg) });
     if (pace.shouldYield(0)) yield;
   }
   return sources;
@@ -101,9 +101,9 @@ function* deliver(
   call: Call,
   group: StreamGroup,
   owner: Consumer | undefined,
-  { first, count }: RankRange,
+  { first, count }: TreeRankRange,
   pace: YieldPacer,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   const { reply } = call;
   const progress = new ConsumerGroupLag(group.stream);
   const deliveredAtMs = call.node.wallMs();
@@ -132,7 +132,7 @@ function* redeliver(
   after: StreamId,
   limit: number,
   pace: YieldPacer,
-): SlicedWorkSteps {
+): TimeSlicedSteps {
   const from = after.next();
   if (from === undefined) return reply.array(0);
   const ranks = group.pendingRanks(consumer, from);
@@ -143,7 +143,7 @@ function* redeliver(
     const { id, owner, deliveries } = group.pendingAt(group.cursorAt(ranks.first + done - 1));
     const entry = group.stream.get(id);
     replyEntry(reply, id, entry);
-    if (entry !== undefined) group.setPending({ id, owner, deliveredAtMs, deliveries: addLong(deliveries, 1) });
+    if (entry !== undefined) group.setPending({ id, owner, deliveredAtMs, deliveries: addInteger64(deliveries, 1) });
     if (pace.shouldYield(entry?.length ?? 0)) yield;
   }
 }
@@ -167,7 +167,7 @@ const ACKNOWLEDGEMENTS: ArgumentBatches<StreamGroup> = {
   },
 };
 
-const xack: Row = {
+const xack: CommandTableRow = {
   name: 'xack',
   since: '5.0.0',
   summary: 'Removes entries from the pending entries of a group.',
@@ -183,4 +183,4 @@ const xack: Row = {
   },
 };
 
-export const XREADGROUP_COMMANDS: readonly Row[] = [xack, xreadgroup];
+export const XREADGROUP_COMMANDS: readonly CommandTableRow[] = [xack, xreadgroup];

@@ -8,13 +8,13 @@ import type { ReadView } from '@torc/node/store/views';
 import { argText, type CommandArgs, isKeywordArg } from '../args.ts';
 import { requireString } from '../key-access.ts';
 
-export type Comparison = 'ifeq' | 'ifne' | 'ifdeq' | 'ifdne';
+export type ValueComparisonOption = 'ifeq' | 'ifne' | 'ifdeq' | 'ifdne';
 
 const DIGEST_CHARS = 16;
 
 export const BAD_DIGEST: string = `ERR must be exactly ${DIGEST_CHARS} hexadecimal characters`;
 
-export function parseComparisonArg(args: CommandArgs, arg: number): Comparison | undefined {
+export function parseValueComparisonArg(args: CommandArgs, arg: number): ValueComparisonOption | undefined {
   if (isKeywordArg(args, arg, 'ifeq')) return 'ifeq';
   if (isKeywordArg(args, arg, 'ifne')) return 'ifne';
   if (isKeywordArg(args, arg, 'ifdeq')) return 'ifdeq';
@@ -22,8 +22,9 @@ export function parseComparisonArg(args: CommandArgs, arg: number): Comparison |
 }
 
 /** Whether the arguments from index `first` on contain a comparison that is followed by an operand. */
-export function hasComparison(args: CommandArgs, first: number): boolean {
-  for (let arg = first; arg + 1 < args.count; arg += 1) if (parseComparisonArg(args, arg) !== undefined) return true;
+export function hasValueComparisonOption(args: CommandArgs, first: number): boolean {
+  for (let arg = first; arg + 1 < args.count; arg += 1)
+    if (parseValueComparisonArg(args, arg) !== undefined) return true;
   return false;
 }
 
@@ -31,14 +32,18 @@ export function hasComparison(args: CommandArgs, first: number): boolean {
  * Whether the comparison needs a digest, and its operand has the wrong length for one. Redis checks only the length,
  * and reports `BAD_DIGEST` only if the key exists.
  */
-export function hasBadDigest(comparison: Comparison, { starts, ends }: CommandArgs, operandArg: number): boolean {
+export function hasBadDigest(
+  comparison: ValueComparisonOption,
+  { starts, ends }: CommandArgs,
+  operandArg: number,
+): boolean {
   return usesDigest(comparison) && (ends[operandArg] as number) - (starts[operandArg] as number) !== DIGEST_CHARS;
 }
 
 /** Whether the key that was read into `current` satisfies the comparison. A missing key differs from every operand. */
-export function passesComparison(
+export function passesValueComparison(
   current: ReadView,
-  comparison: Comparison,
+  comparison: ValueComparisonOption,
   args: CommandArgs,
   operandArg: number,
 ): boolean {
@@ -52,7 +57,7 @@ export function digestOf({ bytes, valueStart, valueEnd }: Pick<ReadView, 'bytes'
   return xxh3(bytes, valueStart, valueEnd).toString(16).padStart(DIGEST_CHARS, '0');
 }
 
-function usesDigest(comparison: Comparison): boolean {
+function usesDigest(comparison: ValueComparisonOption): boolean {
   return comparison === 'ifdeq' || comparison === 'ifdne';
 }
 

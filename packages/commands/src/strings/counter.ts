@@ -5,15 +5,21 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { DECISION_KEEP_VALUE, readString, requireString, updateKey, DECISION_WRITE_VALUE } from '../key-access.ts';
+import {
+  CONDITIONAL_WRITE_SKIP,
+  readString,
+  requireString,
+  updateKey,
+  CONDITIONAL_WRITE_APPLY,
+} from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { addInt64, type Int64, INT64_MIN, parseInt64 } from '../values/int64.ts';
-import { rewriteValue } from '../values/rewrite.ts';
+import { replaceValueKeepingType } from '../values/rewrite.ts';
 import { addLongDouble, longDoubleText, parseLongDouble } from './long-double.ts';
 
 /** `sign` selects increment or decrement. `amount` is the name of the step argument; without it, the step is 1. */
-function counterRow(name: string, sign: 1 | -1, amount?: string): Row {
+function counterRow(name: string, sign: 1 | -1, amount?: string): CommandTableRow {
   return {
     name,
     writes: true,
@@ -36,7 +42,7 @@ function counterRow(name: string, sign: 1 | -1, amount?: string): Row {
 const NOTHING = { mantissa: 0n, exponent: 0 };
 
 /** INCRBYFLOAT is implemented so that its results match, digit for digit, those of Redis on x86. */
-const incrbyfloat: Row = {
+const incrbyfloat: CommandTableRow = {
   ...counterRow('incrbyfloat', 1),
   since: '2.6.0',
   summary: 'Increments a floating-point number.',
@@ -49,7 +55,7 @@ const incrbyfloat: Row = {
     const sum = value === 'infinite' || by === 'infinite' ? undefined : addLongDouble(value, by);
     if (sum === undefined) return reply.error('ERR increment would produce NaN or Infinity');
     const text = asciiBytes(longDoubleText(sum));
-    rewriteValue(call, text);
+    replaceValueKeepingType(call, text);
     notifyKeyspaceEvent(call, 'incrbyfloat', 1);
     reply.value(text);
   },
@@ -68,9 +74,9 @@ function addToCounter(call: Call, by: Int64): void {
     const value = current.live ? parseInt64(bytes, valueStart, valueEnd) : 0;
     isNumber = value !== undefined;
     sum = value === undefined ? undefined : addInt64(value, by);
-    if (sum === undefined) return DECISION_KEEP_VALUE;
+    if (sum === undefined) return CONDITIONAL_WRITE_SKIP;
     next.value(DIGITS, 0, writeDecimal(sum), current.live ? current.expiresAtMs : 0);
-    return DECISION_WRITE_VALUE;
+    return CONDITIONAL_WRITE_APPLY;
   });
   if (!wrote) return call.reply.error(isNumber ? 'ERR increment or decrement would overflow' : NOT_AN_INTEGER);
   notifyKeyspaceEvent(call, 'incrby', 1);
@@ -95,7 +101,7 @@ function writeDecimal(value: Int64): number {
   return digits;
 }
 
-export const COUNTER_COMMANDS: readonly Row[] = [
+export const COUNTER_COMMANDS: readonly CommandTableRow[] = [
   counterRow('incr', 1),
   counterRow('decr', -1),
   counterRow('incrby', 1, 'increment'),

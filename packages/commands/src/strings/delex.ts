@@ -6,10 +6,16 @@ import type { Call } from '../call.ts';
 import { wrongArity } from '../errors.ts';
 import { readKey, removeKey, writeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
-import { BAD_DIGEST, type Comparison, parseComparisonArg, hasBadDigest, passesComparison } from './comparison.ts';
+import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
+import {
+  BAD_DIGEST,
+  type ValueComparisonOption,
+  parseValueComparisonArg,
+  hasBadDigest,
+  passesValueComparison,
+} from './comparison.ts';
 
-const delex: Row = {
+const delex: CommandTableRow = {
   name: 'delex',
   writes: true,
   flags: ['fast'],
@@ -28,7 +34,7 @@ const delex: Row = {
     // As in Redis, the condition is validated only if the key exists.
     if (!readKey(call, 1)) return reply.integer(0);
     if (call.view.type !== STRING) return reply.error('ERR Key should be of string type if conditions are specified');
-    const comparison = parseComparisonArg(args, 2);
+    const comparison = parseValueComparisonArg(args, 2);
     if (comparison === undefined) return reply.error('ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE');
     if (hasBadDigest(comparison, args, 3)) return reply.error(BAD_DIGEST);
     answer(call, deleteIf(call, comparison, 3));
@@ -39,7 +45,7 @@ function isUnconditional({ count }: CommandArgs): boolean {
   return count === 2;
 }
 
-const delifeq: Row = {
+const delifeq: CommandTableRow = {
   name: 'delifeq',
   writes: true,
   flags: ['fast'],
@@ -55,8 +61,8 @@ const delifeq: Row = {
 };
 
 /** Deletes the key in argument 1, which the caller must just have read, if it satisfies the comparison. */
-function deleteIf(call: Call, comparison: Comparison, operandArg: number): boolean {
-  if (!passesComparison(call.view, comparison, call.args, operandArg)) return false;
+function deleteIf(call: Call, comparison: ValueComparisonOption, operandArg: number): boolean {
+  if (!passesValueComparison(call.view, comparison, call.args, operandArg)) return false;
   call.next.deletion();
   writeKey(call, 1);
   return true;
@@ -67,4 +73,4 @@ function answer(call: Call, wasDeleted: boolean): void {
   call.reply.integer(wasDeleted ? 1 : 0);
 }
 
-export const DELEX_COMMANDS: readonly Row[] = [delex, delifeq];
+export const DELEX_COMMANDS: readonly CommandTableRow[] = [delex, delifeq];

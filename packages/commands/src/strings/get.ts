@@ -8,20 +8,20 @@ import type { Call } from '../call.ts';
 import {
   copyValue,
   countHitOrMiss,
-  DECISION_KEEP_VALUE,
+  CONDITIONAL_WRITE_SKIP,
   lookUpKey,
   lookUpString,
   readKey,
   requireString,
   updateKey,
-  DECISION_WRITE_VALUE,
+  CONDITIONAL_WRITE_APPLY,
 } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { digestOf } from './comparison.ts';
 import { StringOptions } from './string-options.ts';
 
-const get: Row = {
+const get: CommandTableRow = {
   name: 'get',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -35,7 +35,7 @@ const get: Row = {
   },
 };
 
-const getdel: Row = {
+const getdel: CommandTableRow = {
   name: 'getdel',
   writes: true,
   flags: ['fast'],
@@ -48,10 +48,10 @@ const getdel: Row = {
     let old: Uint8Array | undefined;
     updateKey(call, 1, (current, next) => {
       requireString(current);
-      if (!current.live) return DECISION_KEEP_VALUE;
+      if (!current.live) return CONDITIONAL_WRITE_SKIP;
       old = current.bytes.slice(current.valueStart, current.valueEnd);
       next.deletion();
-      return DECISION_WRITE_VALUE;
+      return CONDITIONAL_WRITE_APPLY;
     });
     if (old !== undefined) notifyKeyspaceEvent(call, 'del', 1);
     countHitOrMiss(call, 1, old !== undefined);
@@ -63,7 +63,7 @@ const getdel: Row = {
 /** One parser for GETEX's options is shared by all calls. This is safe because each call uses it synchronously. */
 const options = new StringOptions();
 
-const getex: Row = {
+const getex: CommandTableRow = {
   name: 'getex',
   writes: true,
   flags: ['fast'],
@@ -91,15 +91,15 @@ function renew(call: Call, value: Uint8Array, expiresAtMs: number): void {
   const wrote = updateKey(call, 1, (current, next) => {
     // Write nothing if the key is missing, or if it has no expiry and none is being set. Setting an expiry equal to the
     // current one does count as a write, as it does with EXPIRE.
-    if (!current.live || (expiresAtMs === 0 && current.expiresAtMs === 0)) return DECISION_KEEP_VALUE;
+    if (!current.live || (expiresAtMs === 0 && current.expiresAtMs === 0)) return CONDITIONAL_WRITE_SKIP;
     if (isOver) next.deletion();
     else next.value(value, 0, value.length, expiresAtMs).fromStored(value.length);
-    return DECISION_WRITE_VALUE;
+    return CONDITIONAL_WRITE_APPLY;
   });
   if (wrote) notifyKeyspaceEvent(call, isOver ? 'del' : expiresAtMs === 0 ? 'persist' : 'expire', 1);
 }
 
-const strlen: Row = {
+const strlen: CommandTableRow = {
   name: 'strlen',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO'] }],
@@ -112,7 +112,7 @@ const strlen: Row = {
   },
 };
 
-const digest: Row = {
+const digest: CommandTableRow = {
   name: 'digest',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -135,7 +135,7 @@ const ELEMENT_BYTES = 24;
  */
 const LARGE_BYTES = 64 * 1024;
 
-const mget: Row = {
+const mget: CommandTableRow = {
   name: 'mget',
   flags: ['readonly', 'fast'],
   keySpecs: [{ flags: ['RO', 'access'], last: -1 }],
@@ -182,4 +182,4 @@ function sizeOf(call: Call, first: number, end: number): number {
   return bytes;
 }
 
-export const GET_COMMANDS: readonly Row[] = [digest, get, getdel, getex, mget, strlen];
+export const GET_COMMANDS: readonly CommandTableRow[] = [digest, get, getdel, getex, mget, strlen];

@@ -3,8 +3,8 @@ import { STRING } from '@torc/base/record/value-type';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { lookUpValue, readKey } from '../key-access.ts';
-import type { Row } from '../table/row.ts';
-import { clampToSafe } from '../values/int64.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { clampToSafeInteger } from '../values/int64.ts';
 import { commonSubsequence, type CommonSubsequence, lcsCellCount, MAX_LCS_CELLS } from './longest-subsequence.ts';
 
 interface LcsOptions {
@@ -14,7 +14,7 @@ interface LcsOptions {
   minMatchLength: number;
 }
 
-export const lcs: Row = {
+export const lcs: CommandTableRow = {
   name: 'lcs',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'], last: 1 }],
@@ -53,7 +53,7 @@ function parse(call: Call): LcsOptions | string {
       at += 1;
       const minMatchLength = call.int64(at);
       if (minMatchLength === undefined) return NOT_AN_INTEGER;
-      asked.minMatchLength = Math.max(0, clampToSafe(minMatchLength));
+      asked.minMatchLength = Math.max(0, clampToSafeInteger(minMatchLength));
     } else return SYNTAX_ERROR;
   }
   if (asked.length && asked.positions) {

@@ -7,15 +7,15 @@ import { argLength, type CommandArgs, hasKeywordArg, parseInt64Arg, SYNTAX_ERROR
 import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { wrongArity } from '../errors.ts';
-import { readKey, requireSizeLimits, writeKeyFromArg } from '../key-access.ts';
-import { notifyKeyspaceEvent, notifySetEvent } from '../pubsub/notify.ts';
+import { readKey, requireKeyAndValueSizeLimits, setKeyToArgValue } from '../key-access.ts';
+import { notifyKeyspaceEvent, notifySetAndExpireEvents } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
-import { slicedHandler, type SlicedWorkSteps } from '../slicing/sliced.ts';
-import { INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
+import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
 import { StringOptions } from './string-options.ts';
 
-const mset: Row = {
+const mset: CommandTableRow = {
   name: 'mset',
   writes: true,
   flags: ['denyoom'],
@@ -38,14 +38,14 @@ const PAIRS: ArgumentBatches = { first: 1, width: 2, run: writePairs, finish: ({
 
 function writePairs(call: Call, first: number, end: number): number {
   for (let at = first; at < end; at += 2) {
-    writeKeyFromArg(call, at, at + 1);
+    setKeyToArgValue(call, at, at + 1);
     notifyKeyspaceEvent(call, 'set', at);
   }
   return (end - first) / 2;
 }
 
 /** Whether the keys of the pairs from `first` up to `end` all have a value if `isPresent`, and else all have none. */
-function* areAll(call: Call, first: number, end: number, isPresent: boolean): SlicedWorkSteps<boolean> {
+function* areAll(call: Call, first: number, end: number, isPresent: boolean): TimeSlicedSteps<boolean> {
   const pace = new YieldPacer();
   for (let at = first; at < end; at += 2) {
     if (readKey(call, at) !== isPresent) return false;
@@ -57,11 +57,11 @@ function* areAll(call: Call, first: number, end: number, isPresent: boolean): Sl
 function requirePairSizes(call: Call): void {
   const { args } = call;
   for (let at = 1; at < args.count; at += 2) {
-    requireSizeLimits(call, at, argLength(args, at + 1));
+    requireKeyAndValueSizeLimits(call, at, argLength(args, at + 1));
   }
 }
 
-const msetnx: Row = {
+const msetnx: CommandTableRow = {
   ...mset,
   name: 'msetnx',
   keySpecs: [{ flags: ['OW', 'insert'], last: -1, step: 2 }],
@@ -70,7 +70,7 @@ const msetnx: Row = {
   isBlind: false,
   acrossSlots: undefined,
   replyIfChanged: INTEGER_ONE_REPLY,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { args, reply } = call;
     if (args.count % 2 === 0) return reply.error(wrongArity(msetnx));
     if (!(yield* areAll(call, 1, args.count, false))) return reply.integer(0);
@@ -88,7 +88,7 @@ const options = new StringOptions();
 
 const MAX_NUMKEYS = 2 ** 31 - 1;
 
-const msetex: Row = {
+const msetex: CommandTableRow = {
   name: 'msetex',
   writes: true,
   flags: ['denyoom'],
@@ -104,7 +104,7 @@ const msetex: Row = {
   isHintable: ignoresStoredValues,
   isSeparable: ignoresStoredValues,
   replyIfChanged: INTEGER_ONE_REPLY,
-  ...slicedHandler(function* (call) {
+  ...timeSlicedCommandHandler(function* (call) {
     const { args, reply, view } = call;
     const end = endOfPairs(args);
     if (end === undefined) return reply.error('ERR invalid numkeys value');
@@ -116,8 +116,8 @@ const msetex: Row = {
     if (condition !== undefined && !(yield* areAll(call, 2, end, condition === 'present'))) return reply.integer(0);
     const pace = new YieldPacer();
     for (let at = 2; at < end; at += 2) {
-      writeKeyFromArg(call, at, at + 1, keepsExpiry && readKey(call, at) ? keyExpiryOf(view) : expiresAtMs);
-      notifySetEvent(call, at, expiresAtMs);
+      setKeyToArgValue(call, at, at + 1, keepsExpiry && readKey(call, at) ? keyExpiryOf(view) : expiresAtMs);
+      notifySetAndExpireEvents(call, at, expiresAtMs);
       if (pace.shouldYield(argLength(args, at + 1))) yield;
     }
     reply.integer(1);
@@ -134,4 +134,4 @@ function ignoresStoredValues(args: CommandArgs): boolean {
   return !hasKeywordArg(args, endOfPairs(args) ?? args.count, 'nx', 'xx', 'keepttl');
 }
 
-export const MSET_COMMANDS: readonly Row[] = [mset, msetex, msetnx];
+export const MSET_COMMANDS: readonly CommandTableRow[] = [mset, msetex, msetnx];

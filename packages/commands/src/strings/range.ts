@@ -3,11 +3,11 @@ import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { lookUpString } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import type { Row } from '../table/row.ts';
-import { clampToSafe } from '../values/int64.ts';
-import { zeroPaddedValue, readValueLength, rewriteValue } from '../values/rewrite.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { clampToSafeInteger } from '../values/int64.ts';
+import { zeroPaddedValue, readValueLength, replaceValueKeepingType } from '../values/rewrite.ts';
 
-const getrange: Row = {
+const getrange: CommandTableRow = {
   name: 'getrange',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -18,7 +18,7 @@ const getrange: Row = {
   run: answerRange,
 };
 
-const substr: Row = {
+const substr: CommandTableRow = {
   ...getrange,
   name: 'substr',
   since: '1.0.0',
@@ -29,7 +29,7 @@ const substr: Row = {
 const REDIS_MAX_BYTES = 512 * 1024 * 1024;
 
 /** SETRANGE pads a shorter value with zeros. */
-const setrange: Row = {
+const setrange: CommandTableRow = {
   name: 'setrange',
   writes: true,
   flags: ['denyoom'],
@@ -42,7 +42,7 @@ const setrange: Row = {
     const offset = call.int64(2);
     if (offset === undefined) return reply.error(NOT_AN_INTEGER);
     if (offset < 0) return reply.error('ERR offset is out of range');
-    const at = clampToSafe(offset);
+    const at = clampToSafeInteger(offset);
     const part = args.bytes.subarray(args.starts[3], args.ends[3]);
     const before = readValueLength(call);
     if (part.length === 0) return reply.integer(before);
@@ -54,7 +54,7 @@ const setrange: Row = {
   },
 };
 
-const append: Row = {
+const append: CommandTableRow = {
   name: 'append',
   writes: true,
   flags: ['denyoom', 'fast'],
@@ -77,7 +77,7 @@ const append: Row = {
 function writePart(call: Call, part: Uint8Array, at: number, before: number): void {
   const value = zeroPaddedValue(call, Math.max(before, at + part.length));
   value.set(part, at);
-  rewriteValue(call, value);
+  replaceValueKeepingType(call, value);
   call.reply.integer(value.length);
 }
 
@@ -90,8 +90,8 @@ function answerRange(call: Call): void {
   if (!lookUpString(call, 1)) return reply.bulk(view.bytes, 0, 0);
   const length = view.valueEnd - view.valueStart;
   if (first < 0 && last < 0 && first > last) return reply.bulk(view.bytes, 0, 0);
-  let from = clampToSafe(first);
-  let to = clampToSafe(last);
+  let from = clampToSafeInteger(first);
+  let to = clampToSafeInteger(last);
   if (from < 0) from = Math.max(0, length + from);
   if (to < 0) to = Math.max(0, length + to);
   to = Math.min(to, length - 1);
@@ -99,4 +99,4 @@ function answerRange(call: Call): void {
   reply.bulk(view.bytes, view.valueStart + from, view.valueStart + to + 1);
 }
 
-export const STRING_RANGE_COMMANDS: readonly Row[] = [getrange, substr, setrange, append];
+export const STRING_RANGE_COMMANDS: readonly CommandTableRow[] = [getrange, substr, setrange, append];

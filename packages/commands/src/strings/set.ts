@@ -1,27 +1,27 @@
 /** SET and its older forms: commands that replace one whole value. */
 import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
-import { READ, WRITE as WRITE_ACCESS } from '../acl/user.ts';
+import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION as WRITE_ACCESS } from '../acl/user.ts';
 import { hasKeywordArg, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import {
-  DECISION_KEEP_VALUE,
+  CONDITIONAL_WRITE_SKIP,
   lookUpValue,
   readKey,
   updateKey,
-  DECISION_WRITE_VALUE,
-  writeKeyFromArg,
+  CONDITIONAL_WRITE_APPLY,
+  setKeyToArgValue,
 } from '../key-access.ts';
-import { notifySetEvent } from '../pubsub/notify.ts';
-import { OK_REPLY, INTEGER_ONE_REPLY, type Row } from '../table/row.ts';
-import { invalidExpiryError, type ExpiryOption, positiveExpiryTimeMs } from '../values/expiry.ts';
+import { notifySetAndExpireEvents } from '../pubsub/notify.ts';
+import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
+import { invalidExpiryError, type ExpiryOption, expiryTimeMsIfAmountPositive } from '../values/expiry.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
-import { BAD_DIGEST, hasBadDigest, hasComparison, passesComparison } from './comparison.ts';
+import { BAD_DIGEST, hasBadDigest, hasValueComparisonOption, passesValueComparison } from './comparison.ts';
 import { StringOptions } from './string-options.ts';
 
 /** One parser for SET's options is shared by all calls. This is safe because each call uses it synchronously. */
 const options = new StringOptions();
 
-const set: Row = {
+const set: CommandTableRow = {
   name: 'set',
   writes: true,
   flags: ['denyoom'],
@@ -34,15 +34,15 @@ const set: Row = {
   syntax:
     'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ digest | IFDNE digest] [GET] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
   isQuick: true,
-  needsFeature: (args) => (hasComparison(args, 3) ? FEATURE_CONDITIONAL_WRITES : undefined),
-  isBlind: (args) => !hasKeywordArg(args, 3, 'nx', 'xx', 'get', 'keepttl') && !hasComparison(args, 3),
+  needsFeature: (args) => (hasValueComparisonOption(args, 3) ? FEATURE_CONDITIONAL_WRITES : undefined),
+  isBlind: (args) => !hasKeywordArg(args, 3, 'nx', 'xx', 'get', 'keepttl') && !hasValueComparisonOption(args, 3),
   replyIfChanged: (args) => (hasKeywordArg(args, 3, 'get') ? undefined : OK_REPLY),
-  keyAccess: (args) => (hasKeywordArg(args, 3, 'get') ? READ | WRITE_ACCESS : WRITE_ACCESS),
+  keyAccess: (args) => (hasKeywordArg(args, 3, 'get') ? KEY_READ_PERMISSION | WRITE_ACCESS : WRITE_ACCESS),
   run(call): void {
     const { args, reply } = call;
     if (args.count === 3) {
-      writeKeyFromArg(call, 1, 2);
-      notifySetEvent(call, 1);
+      setKeyToArgValue(call, 1, 2);
+      notifySetAndExpireEvents(call, 1);
       return reply.ok();
     }
     if (!options.parse(call, 3, 'set')) return reply.error(SYNTAX_ERROR);
@@ -56,8 +56,8 @@ function perform(call: Call, expiresAtMs: number): void {
   const { args, reply } = call;
   const { returnsOld: answersOld, comparison, condition, keepsExpiry, operandArg } = options;
   if (!answersOld && !keepsExpiry && condition === undefined && comparison === undefined) {
-    writeKeyFromArg(call, 1, 2, expiresAtMs);
-    notifySetEvent(call, 1, expiresAtMs);
+    setKeyToArgValue(call, 1, 2, expiresAtMs);
+    notifySetAndExpireEvents(call, 1, expiresAtMs);
     return reply.ok();
   }
   // As in Redis, a malformed digest is an error only if it would be compared: the key exists, and NX is not given.
@@ -65,20 +65,20 @@ function perform(call: Call, expiresAtMs: number): void {
   if (isMalformed && condition !== 'absent' && readKey(call, 1)) return reply.error(BAD_DIGEST);
   const old = answersOld ? lookUpValue(call, 1) : undefined;
   const wrote = updateKey(call, 1, (current, next) => {
-    if (condition !== undefined && current.live !== (condition === 'present')) return DECISION_KEEP_VALUE;
-    if (comparison !== undefined && !passesComparison(current, comparison, args, operandArg))
-      return DECISION_KEEP_VALUE;
+    if (condition !== undefined && current.live !== (condition === 'present')) return CONDITIONAL_WRITE_SKIP;
+    if (comparison !== undefined && !passesValueComparison(current, comparison, args, operandArg))
+      return CONDITIONAL_WRITE_SKIP;
     const kept = current.live ? keyExpiryOf(current) : 0;
     next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, keepsExpiry ? kept : expiresAtMs);
-    return DECISION_WRITE_VALUE;
+    return CONDITIONAL_WRITE_APPLY;
   });
-  if (wrote) notifySetEvent(call, 1, expiresAtMs);
+  if (wrote) notifySetAndExpireEvents(call, 1, expiresAtMs);
   if (old !== undefined) reply.bulk(old, 0, old.length);
   else if (wrote && !answersOld) reply.ok();
   else reply.null();
 }
 
-const setnx: Row = {
+const setnx: CommandTableRow = {
   name: 'setnx',
   writes: true,
   flags: ['denyoom', 'fast'],
@@ -90,16 +90,16 @@ const setnx: Row = {
   run(call): void {
     const { args, reply } = call;
     const wrote = updateKey(call, 1, (current, next) => {
-      if (current.live) return DECISION_KEEP_VALUE;
+      if (current.live) return CONDITIONAL_WRITE_SKIP;
       next.value(args.bytes, args.starts[2] as number, args.ends[2] as number, 0);
-      return DECISION_WRITE_VALUE;
+      return CONDITIONAL_WRITE_APPLY;
     });
-    if (wrote) notifySetEvent(call, 1);
+    if (wrote) notifySetAndExpireEvents(call, 1);
     reply.integer(wrote ? 1 : 0);
   },
 };
 
-const setex: Row = {
+const setex: CommandTableRow = {
   name: 'setex',
   writes: true,
   flags: ['denyoom'],
@@ -111,7 +111,7 @@ const setex: Row = {
   run: (call) => setExpiring(call, 'ex', 'setex'),
 };
 
-const psetex: Row = {
+const psetex: CommandTableRow = {
   ...setex,
   name: 'psetex',
   since: '2.6.0',
@@ -123,14 +123,14 @@ const psetex: Row = {
 function setExpiring(call: Call, unit: ExpiryOption, name: string): void {
   const amount = call.int64(2);
   if (amount === undefined) return call.reply.error(NOT_AN_INTEGER);
-  const expiresAtMs = positiveExpiryTimeMs(unit, amount, call.node.wallMs());
+  const expiresAtMs = expiryTimeMsIfAmountPositive(unit, amount, call.node.wallMs());
   if (expiresAtMs === undefined) return call.reply.error(invalidExpiryError(name));
-  writeKeyFromArg(call, 1, 3, expiresAtMs);
-  notifySetEvent(call, 1, expiresAtMs);
+  setKeyToArgValue(call, 1, 3, expiresAtMs);
+  notifySetAndExpireEvents(call, 1, expiresAtMs);
   call.reply.ok();
 }
 
-const getset: Row = {
+const getset: CommandTableRow = {
   name: 'getset',
   writes: true,
   flags: ['denyoom', 'fast'],
@@ -141,11 +141,11 @@ const getset: Row = {
   run(call): void {
     const { reply } = call;
     const old = lookUpValue(call, 1);
-    writeKeyFromArg(call, 1, 2);
-    notifySetEvent(call, 1);
+    setKeyToArgValue(call, 1, 2);
+    notifySetAndExpireEvents(call, 1);
     if (old === undefined) reply.null();
     else reply.bulk(old, 0, old.length);
   },
 };
 
-export const SET_COMMANDS: readonly Row[] = [set, setnx, setex, psetex, getset];
+export const SET_COMMANDS: readonly CommandTableRow[] = [set, setnx, setex, psetex, getset];

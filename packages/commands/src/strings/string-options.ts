@@ -1,12 +1,12 @@
 /** The options that SET, MSETEX and GETEX share, with Redis's rules for combining and repeating them. */
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { invalidExpiryError, expiryOption, type ExpiryOption, positiveExpiryTimeMs } from '../values/expiry.ts';
-import { type Comparison, parseComparisonArg } from './comparison.ts';
+import { invalidExpiryError, expiryOption, type ExpiryOption, expiryTimeMsIfAmountPositive } from '../values/expiry.ts';
+import { type ValueComparisonOption, parseValueComparisonArg } from './comparison.ts';
 
 export class StringOptions {
   condition: 'absent' | 'present' | undefined;
-  comparison: Comparison | undefined;
+  comparison: ValueComparisonOption | undefined;
   /** Index of the argument with the value or digest that `comparison` compares with. */
   operandArg = 0;
   returnsOld = false;
@@ -43,7 +43,7 @@ export class StringOptions {
 
   /** Redis rejects a comparison after NX or XX, but accepts the opposite order. Both conditions must then hold. */
   #takeComparison({ args }: Call, at: number): boolean {
-    const comparison = parseComparisonArg(args, at);
+    const comparison = parseValueComparisonArg(args, at);
     if (comparison === undefined || at + 1 >= args.count || this.condition !== undefined) return false;
     if (this.comparison !== undefined && this.comparison !== comparison) return false;
     this.comparison = comparison;
@@ -71,6 +71,6 @@ export class StringOptions {
     if (this.unit === undefined) return 0;
     const amount = call.int64(this.amountArg);
     if (amount === undefined) return NOT_AN_INTEGER;
-    return positiveExpiryTimeMs(this.unit, amount, call.node.wallMs()) ?? invalidExpiryError(command);
+    return expiryTimeMsIfAmountPositive(this.unit, amount, call.node.wallMs()) ?? invalidExpiryError(command);
   }
 }

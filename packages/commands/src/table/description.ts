@@ -1,5 +1,5 @@
 /** Formats a command for COMMAND and COMMAND DOCS, with the same structure and order as Redis 7.0. */
-import { StatusLine, type ReplyValue } from '@torc/wire/resp/reply-buffer';
+import { SimpleStringReply, type ReplyValue } from '@torc/wire/resp/reply-buffer';
 import type { Command, KeySpec } from '../command.ts';
 import { parseSyntax, type SyntaxArgument } from './syntax.ts';
 
@@ -65,7 +65,7 @@ export function describeCommand(command: Command): ReplyValue {
 }
 
 export function simpleStringSetReply(words: readonly string[]): ReplyValue {
-  return new Set(words.map((word) => new StatusLine(word)));
+  return new Set(words.map((word) => new SimpleStringReply(word)));
 }
 
 function describeKeys({ flags, first, last, step, countAt, find, keyword, limit = 0, notes }: KeySpec): ReplyValue {
@@ -88,14 +88,14 @@ function describeKeys({ flags, first, last, step, countAt, find, keyword, limit 
 }
 
 /** The entry that follows a command's name in the reply to COMMAND DOCS. */
-export function documentCommand({ summary, since, group, complexity, syntax, subcommands }: Command): ReplyValue {
+export function commandDocsReply({ summary, since, group, complexity, syntax, subcommands }: Command): ReplyValue {
   return {
     summary,
     since,
     group,
     complexity,
     arguments: documentArguments(parseSyntax(syntax)),
-    subcommands: subcommands && new Map(subcommands.map((row) => [row.name, documentCommand(row)])),
+    subcommands: subcommands && new Map(subcommands.map((row) => [row.name, commandDocsReply(row)])),
   };
 }
 

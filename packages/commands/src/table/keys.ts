@@ -7,10 +7,10 @@ import type { Call } from '../call.ts';
 import type { Command, KeySpec } from '../command.ts';
 
 /** The index of a script's first key, after its name and `numkeys`. */
-export const FIRST_SCRIPT_KEY = 3;
+export const FIRST_SCRIPT_KEY_ARG_INDEX = 3;
 
 /** Copying this many keys takes a few milliseconds. It exceeds the number of values that Lua's `unpack` returns. */
-export const MAX_INSPECTED_KEYS = 8192;
+export const MAX_KEYS_EXTRACTED_PER_COMMAND = 8192;
 
 /** Returns the indexes of the key arguments. */
 export function keyArguments({ keySpecs }: Command, args: CommandArgs): number[] {
@@ -39,19 +39,19 @@ export function keyIndexesOfSpec(
 }
 
 /** Returns false if a call with these arguments certainly has at most one key, and true otherwise. */
-export function hasSeveralKeys({ hasMovableKeys, keys, places }: Command, args: CommandArgs): boolean {
+export function mayHaveSeveralKeys({ hasMovableKeys, keys, places }: Command, args: CommandArgs): boolean {
   if (places !== undefined) return true;
   const { 0: first, 1: last, 2: step } = keys;
   return (first !== 0 && (last < 0 ? args.count + last : last) >= first + step) || hasMovableKeys;
 }
 
 /** Returns the index of a call's only key argument. Returns 0 if the call has no key, or may have several. */
-export function onlyKeyArgument(command: Command, args: CommandArgs): number {
+export function singleKeyArgIndex(command: Command, args: CommandArgs): number {
   const first = command.keys[0];
   if (command.isSimple) return first;
   if (command.script !== undefined)
-    return args.count > FIRST_SCRIPT_KEY && parseInt64Arg(args, 2) === 1 ? FIRST_SCRIPT_KEY : 0;
-  return first < args.count && !hasSeveralKeys(command, args) ? first : 0;
+    return args.count > FIRST_SCRIPT_KEY_ARG_INDEX && parseInt64Arg(args, 2) === 1 ? FIRST_SCRIPT_KEY_ARG_INDEX : 0;
+  return first < args.count && !mayHaveSeveralKeys(command, args) ? first : 0;
 }
 
 /** Copies of all keys of a call. */
@@ -60,7 +60,11 @@ export function commandKeys(command: Command, call: Call): EngineKey[] {
 }
 
 /** Copies of a call's first keys, for checks and loads that need not be complete. */
-export function commandKeysUpToLimit(command: Command, call: Call, limit: number = MAX_INSPECTED_KEYS): EngineKey[] {
+export function commandKeysUpToLimit(
+  command: Command,
+  call: Call,
+  limit: number = MAX_KEYS_EXTRACTED_PER_COMMAND,
+): EngineKey[] {
   const { args, db } = call;
   if (command.runsQueue === true) return firstQueuedKeys(call, limit);
   if (command.places !== undefined) return command.places(call).slice(0, limit);
@@ -71,7 +75,7 @@ export function commandKeysUpToLimit(command: Command, call: Call, limit: number
 
 function firstQueuedKeys(outer: Call, limit: number): EngineKey[] {
   const keys = (outer.session.transaction?.watched ?? []).slice(0, limit).map(({ key }) => key);
-  for (const { call, command } of queuedCalls(outer, limit)) {
+  for (const { call, command } of queuedTransactionCalls(outer, limit)) {
     if (keys.length >= limit) break;
     for (const key of commandKeysUpToLimit(command, call, limit - keys.length)) keys.push(key);
   }
@@ -85,7 +89,7 @@ export function copyKeyArg(args: CommandArgs, db: number, arg: number): EngineKe
 }
 
 export function keyHashes(command: Command, args: CommandArgs, db: number): KeyHashes {
-  const only = onlyKeyArgument(command, args);
+  const only = singleKeyArgIndex(command, args);
   if (only > 0) return keyHash(args, db, only);
   const hashes = new Set<number>();
   for (const arg of keyArguments(command, args)) hashes.add(keyHash(args, db, arg));
@@ -96,7 +100,7 @@ function keyHash({ bytes, starts, ends }: CommandArgs, db: number, arg: number):
   return hash32(bytes, starts[arg] as number, ends[arg] as number, db) | 0;
 }
 
-export interface QueuedCall {
+export interface QueuedTransactionCall {
   readonly command: Command;
   readonly call: Call;
 }
@@ -105,7 +109,7 @@ export interface QueuedCall {
  * Returns a call for each command that is queued in the connection's transaction. Each call has the database in which
  * its command will run, taking earlier queued SELECT commands into account.
  */
-export function queuedCalls(outer: Call, limit?: number): QueuedCall[] {
+export function queuedTransactionCalls(outer: Call, limit?: number): QueuedTransactionCall[] {
   let { db } = outer;
   return (outer.session.transaction?.queue ?? []).slice(0, limit).map((queued) => {
     const call = outer.nested(queued.args, queued.db ?? db);

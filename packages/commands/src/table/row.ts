@@ -1,12 +1,12 @@
 /**
- * Defines `Row`, the short form in which source files declare commands. The function `defineCommandGroup` expands such
- * declarations into complete commands by adding defaults and derived fields.
+ * Defines `CommandTableRow`, the short form in which source files declare commands. The function `defineCommandGroup`
+ * expands such declarations into complete commands by adding defaults and derived fields.
  */
 import { assert } from '@torc/base/assert';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
-import type { CommandServer } from '../call.ts';
+import type { CommandServerServices } from '../call.ts';
 import type {
-  AccessTraits,
+  CommandSecurityTraits,
   AclCategory,
   Command,
   CommandHandlers,
@@ -24,14 +24,14 @@ import { arityOf, helpLines } from './syntax.ts';
 type CallTraits = 'isBlind' | 'isHintable' | 'isSeparable' | 'hasShortReply' | 'comesAfterAll';
 
 /** Specify `arity` only if Redis reports a different arity than the syntax implies. */
-interface Declaration<Server extends CommandServer>
+interface Declaration<Server extends CommandServerServices>
   extends Partial<Omit<CommandInfo, 'name' | 'keySpecs'>>,
     Partial<CommandHandlers<Server>>,
     Omit<RoutingTraits, CallTraits | 'replyIfChanged' | 'needsFeature'>,
     Partial<Record<CallTraits, boolean | ArgsPredicate>>,
     TransactionTraits,
     PubSubTraits,
-    AccessTraits {
+    CommandSecurityTraits {
   readonly summary: string;
   /** The command's key specifications. One that gives no positions covers only argument 1. */
   readonly keySpecs?: readonly (Pick<KeySpec, 'flags'> & Partial<KeySpec>)[];
@@ -41,13 +41,15 @@ interface Declaration<Server extends CommandServer>
   readonly needsConnection?: boolean;
 }
 
-export type Subcommand<Server extends CommandServer = CommandServer> = Declaration<Server> &
+export type Subcommand<Server extends CommandServerServices = CommandServerServices> = Declaration<Server> &
   Pick<CommandHandlers<Server>, 'run'>;
 
-export type Row<Server extends CommandServer = CommandServer> = Subcommand<Server> & Pick<Command, 'name' | 'since'>;
+export type CommandTableRow<Server extends CommandServerServices = CommandServerServices> = Subcommand<Server> &
+  Pick<Command, 'name' | 'since'>;
 
 /** A command with subcommands, which inherit its version, group and categories. Its HELP is generated. */
-export interface ContainerCommandRow<Server extends CommandServer = CommandServer> extends Declaration<Server> {
+export interface ContainerCommandRow<Server extends CommandServerServices = CommandServerServices>
+  extends Declaration<Server> {
   readonly name: string;
   readonly since: string;
   readonly subcommands: Readonly<Record<string, Subcommand<Server>>>;
@@ -89,18 +91,18 @@ const COLLECTION_GROUPS: readonly CommandGroup[] = ['geo', 'hash', 'list', 'set'
  * Builds commands from their declarations, with `group` as the default group. A command that needs a particular
  * `Server` type must be added only to that server's table.
  */
-export function defineCommandGroup<Server extends CommandServer>(
+export function defineCommandGroup<Server extends CommandServerServices>(
   group: CommandGroup,
-  rows: readonly (Row<Server> | ContainerCommandRow<Server>)[],
+  rows: readonly (CommandTableRow<Server> | ContainerCommandRow<Server>)[],
 ): Command[] {
-  return (rows as readonly unknown[] as readonly (Row | ContainerCommandRow)[]).map((row) =>
+  return (rows as readonly unknown[] as readonly (CommandTableRow | ContainerCommandRow)[]).map((row) =>
     'subcommands' in row ? container(row, row.group ?? group) : command(row, row.group ?? group),
   );
 }
 
 function container(row: ContainerCommandRow, group: CommandGroup): Command {
   const { name, since, categories = GROUP_CATEGORIES[group], shared } = row;
-  const help: Row = {
+  const help: CommandTableRow = {
     name: 'help',
     flags: ['loading', 'stale'],
     since: row.helpSince,
@@ -111,13 +113,13 @@ function container(row: ContainerCommandRow, group: CommandGroup): Command {
   const subcommands: Command[] = [...rows, help]
     .map((one) => command({ categories, ...one, name: `${name}|${one.name}` }, group))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
-  const run: Row['run'] = ({ reply }) => reply.error(wrongArity(row));
+  const run: CommandTableRow['run'] = ({ reply }) => reply.error(wrongArity(row));
   return command({ arity: -2, categories: [], complexity: 'Depends on subcommand', run, ...row }, group, subcommands);
 }
 
 /** Sets every field in one order, so that all commands share one hidden class and property access stays fast. */
 // oxlint-disable-next-line max-lines-per-function -- one object literal must set every field
-function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]): Command {
+function command(row: CommandTableRow, group: CommandGroup, subcommands?: readonly Command[]): Command {
   const isCollectionGroup = COLLECTION_GROUPS.includes(group);
   const { name, writes = false, acrossSlots, opensCollections = isCollectionGroup } = row;
   const needsFeature = row.needsFeature ?? (isCollectionGroup ? FEATURE_COLLECTIONS : undefined);
@@ -188,7 +190,7 @@ function command(row: Row, group: CommandGroup, subcommands?: readonly Command[]
   };
 }
 
-function keysOf(row: Row): Pick<Command, 'keySpecs' | 'keys' | 'flags'> & { readonly hasOneKey: boolean } {
+function keysOf(row: CommandTableRow): Pick<Command, 'keySpecs' | 'keys' | 'flags'> & { readonly hasOneKey: boolean } {
   const keySpecs = (row.keySpecs ?? []).map((spec) => ({ first: (spec.countAt ?? 0) + 1, last: 0, step: 1, ...spec }));
   const fixed = keySpecs.filter(({ countAt, find }) => countAt === undefined && find === undefined);
   const isMovable = fixed.length < keySpecs.length;
@@ -202,7 +204,7 @@ function traitOf(trait: boolean | ArgsPredicate): ArgsPredicate {
   return typeof trait === 'function' ? trait : () => trait;
 }
 
-function replyIfChangedOf({ replyIfChanged }: Row, isBlind: ArgsPredicate): Command['replyIfChanged'] {
+function replyIfChangedOf({ replyIfChanged }: CommandTableRow, isBlind: ArgsPredicate): Command['replyIfChanged'] {
   if (typeof replyIfChanged === 'function') return replyIfChanged;
   return (args) => replyIfChanged ?? (isBlind(args) ? OK_REPLY : undefined);
 }

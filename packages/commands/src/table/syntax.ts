@@ -9,7 +9,7 @@
  * An upper-case word is a literal. A name without a type is a string, or a key if the name begins with `key`. A suffix
  * that is not a known type is part of the name, as in `ip:port`.
  */
-import { type ReplyValue, StatusLine } from '@torc/wire/resp/reply-buffer';
+import { type ReplyValue, SimpleStringReply } from '@torc/wire/resp/reply-buffer';
 import type { Command } from '../command.ts';
 
 /** The types of arguments that redis-cli knows. It prints a warning for any other. */
@@ -127,7 +127,7 @@ export function helpLines(
     const word = name.slice(container.length + 1).toUpperCase();
     lines.push(`${word} ${stripTypeAnnotations(syntax)}`.trimEnd(), `    ${summary}`);
   }
-  return lines.map((line) => new StatusLine(line));
+  return lines.map((line) => new SimpleStringReply(line));
 }
 
 /** Removes the type annotations, which only COMMAND DOCS needs, for display. */

@@ -10,19 +10,19 @@ import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { EXEC_ABORT, refusalReply } from '../errors.ts';
 import { holdReplyUntilWriteCommits } from '../key-access.ts';
-import { CommandRestartSignal, RESTART_IN_SLICES } from '../restart.ts';
+import { CommandRestartSignal, RESTART_AS_LONG_RUNNING } from '../restart.ts';
 import { runCommand, runQueuedCommand } from '../run-command.ts';
 import { isSafeToRerun } from '../scripting/script-command-runner.ts';
-import { MAX_INLINE_ARGUMENTS, spendWorkBudget } from '../slicing/sliced.ts';
-import { commandKeys, queuedCalls } from '../table/keys.ts';
-import type { Row } from '../table/row.ts';
+import { MAX_ARGS_BEFORE_TIME_SLICING, spendEventLoopTurnBudget } from '../slicing/sliced.ts';
+import { commandKeys, queuedTransactionCalls } from '../table/keys.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { Transaction } from '../transaction.ts';
 import { forwardExec } from './forward-exec.ts';
 import { longRunningTransaction } from './long-exec.ts';
-import { beginQueuedCommand, enterTransaction, MAX_REPLY_BYTES } from './queued-command.ts';
+import { beginQueuedCommand, markCallAsInTransaction, MAX_REPLY_BYTES } from './queued-command.ts';
 import { hasWatchedKeyChanged } from './watch.ts';
 
-const multi: Row = {
+const multi: CommandTableRow = {
   name: 'multi',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   since: '1.2.0',
@@ -36,7 +36,7 @@ const multi: Row = {
   },
 };
 
-const discard: Row = {
+const discard: CommandTableRow = {
   ...multi,
   name: 'discard',
   since: '2.0.0',
@@ -49,7 +49,7 @@ const discard: Row = {
   },
 };
 
-const exec: Row = {
+const exec: CommandTableRow = {
   name: 'exec',
   flags: ['noscript', 'loading', 'stale', 'skip_slowlog'],
   since: '1.2.0',
@@ -68,8 +68,8 @@ const exec: Row = {
     const { keyspace, node, reply, session, view } = call;
     const { transaction } = session;
     if (transaction?.isOpen !== true) return reply.error('ERR EXEC without MULTI');
-    if (!transaction.hasFailed && transaction.size > MAX_INLINE_ARGUMENTS && mayRunLong(call, transaction)) {
-      throw RESTART_IN_SLICES;
+    if (!transaction.hasFailed && transaction.size > MAX_ARGS_BEFORE_TIME_SLICING && mayRunLong(call, transaction)) {
+      throw RESTART_AS_LONG_RUNNING;
     }
     // Read all of the transaction's keys first. If a key must be loaded from disk, EXEC is abandoned and run again.
     // That must happen before any queued command runs, because commands such as CONFIG SET cannot be undone.
@@ -91,7 +91,10 @@ const exec: Row = {
 
 function transactionKeys(call: Call): EngineKey[] {
   const watched = call.session.transaction?.watched ?? [];
-  return [...watched.map(({ key }) => key), ...queuedCalls(call).flatMap((one) => commandKeys(one.command, one.call))];
+  return [
+    ...watched.map(({ key }) => key),
+    ...queuedTransactionCalls(call).flatMap((one) => commandKeys(one.command, one.call)),
+  ];
 }
 
 function mayRunLong(call: Call, { queue }: Transaction<Command>): boolean {
@@ -127,12 +130,12 @@ function runQueue(outer: Call, transaction: Transaction<Command>): void {
   const full = reply.end + MAX_REPLY_BYTES;
   const call = outer.nested(outer.args, outer.db);
   call.slicing.mayRunLong = mayRunLong(outer, transaction);
-  enterTransaction(call, transaction);
+  markCallAsInTransaction(call, transaction);
   for (const [step, queued] of queue.entries()) {
     const { command } = queued;
     if (!beginQueuedCommand(call, queued, step, full)) continue;
     if (command.readsEngine === true && keyspace.applyPending()) outer.waitBatch = node.engine.openBatch;
-    if (call.slicing.mayRunLong) spendWorkBudget(call, 1);
+    if (call.slicing.mayRunLong) spendEventLoopTurnBudget(call, 1);
     if (step < transaction.countedCommands) runCommand(call, command);
     else {
       runQueuedCommand(call, command);
@@ -142,4 +145,4 @@ function runQueue(outer: Call, transaction: Transaction<Command>): void {
   outer.waitBatch = Math.max(outer.waitBatch, call.waitBatch);
 }
 
-export const EXEC_COMMANDS: readonly Row[] = [multi, exec, discard];
+export const EXEC_COMMANDS: readonly CommandTableRow[] = [multi, exec, discard];

@@ -19,16 +19,22 @@ import type { ForwardingContext } from '../command.ts';
 import { EXEC_ABORT } from '../errors.ts';
 import { runQueuedCommand } from '../run-command.ts';
 import type { PublishedMessage } from '../pubsub/outbox.ts';
-import { renderError, withHeldByteCount, withPubSubMessages, type ReplyRenderer, renderException } from '../render.ts';
+import {
+  renderError,
+  withReplyMemoryAccounting,
+  withPubSubMessages,
+  type ReplyRenderer,
+  renderException,
+} from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { type TransactionCommand, encodeTransaction } from '../routing/wire-format.ts';
 import { snapshotCaller } from '../routing/forward.ts';
 import {
-  SharedHashRangeFinder,
+  HashRangeOfKeysFinder,
   CROSS_SLOT,
-  canRunWholeDatabaseAtLeader,
-  isForwarded,
-  withUnshardedDatabaseAdvice,
+  canForwardWholeDatabaseCommand,
+  mustRunOnKeyLeaders,
+  appendUnshardHintToError,
 } from '../routing/shared-hash-range.ts';
 import {
   encodeErrorReply,
@@ -37,9 +43,9 @@ import {
 } from '../routing/reply-from-leader-result.ts';
 import { elementsOf, isArray, isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendCallToLeaders } from '../routing/send.ts';
-import { joinReplies, type CommandPart, splitByPartition } from '../routing/split.ts';
-import { scriptContextOfQueue } from '../scripting/forward-script.ts';
-import { type QueuedCall, queuedCalls } from '../table/keys.ts';
+import { joinReplies, type PerLeaderCommandPart, splitByPartition } from '../routing/split.ts';
+import { scriptContextOfTransaction } from '../scripting/forward-script.ts';
+import { type QueuedTransactionCall, queuedTransactionCalls } from '../table/keys.ts';
 import { OK_REPLY } from '../table/row.ts';
 import type { WatchedKey } from '../transaction.ts';
 
@@ -48,12 +54,12 @@ const NOT_PUBLISHED = 'ERR the message was not sent, because a part of the trans
 const NO_SINGLE_LEADER = `${EXEC_ABORT}ERR a queued command uses all keys of a database that has since been sharded, or a member runs an earlier release`;
 
 /** A command of the transaction that is forwarded to the leaders of its keys. */
-interface Step extends QueuedCall {
+interface Step extends QueuedTransactionCall {
   /**
    * The command split by partition, because its keys may have different leaders. `indexes[i]` is the position of
    * `parts[i]` among the commands sent to the same leader.
    */
-  parts: readonly CommandPart[];
+  parts: readonly PerLeaderCommandPart[];
   readonly indexes: number[];
 }
 
@@ -78,7 +84,7 @@ class ForwardedExec {
   readonly #ringHost: RingAccess;
   readonly #settle: (render: ReplyRenderer) => void;
   readonly #watched: readonly WatchedKey[];
-  readonly #queue: readonly (Step | QueuedCall)[];
+  readonly #queue: readonly (Step | QueuedTransactionCall)[];
   readonly #steps: readonly Step[];
   /** A ring position in the transaction's slot. */
   #position = 0;
@@ -88,7 +94,9 @@ class ForwardedExec {
     this.#ringHost = ringHost;
     this.#settle = settle;
     this.#watched = call.session.transaction?.watched ?? [];
-    this.#queue = queuedCalls(call).map((one) => (runsAtLeader(one) ? { ...one, parts: [], indexes: [] } : one));
+    this.#queue = queuedTransactionCalls(call).map((one) =>
+      runsAtLeader(one) ? { ...one, parts: [], indexes: [] } : one,
+    );
     this.#steps = this.#queue.filter((one) => 'parts' in one);
     call.session.transaction = undefined;
     if (call.node.probe.planted('message-leaves-before-commit')) this.#publishEarly();
@@ -97,7 +105,7 @@ class ForwardedExec {
   start(): void {
     if (this.#queue.some(lacksLeader)) return this.#settle(renderError(NO_SINGLE_LEADER));
     const steps = this.#steps;
-    const place = new SharedHashRangeFinder(this.#ringHost.leaders);
+    const place = new HashRangeOfKeysFinder(this.#ringHost.leaders);
     for (const { key } of this.#watched) place.addPosition(key.bucket, key.position);
     for (const { call, command } of steps) place.addKeys(call, command);
     // A script without declared keys runs with the other commands, or in slot 0 if they have no keys either.
@@ -112,7 +120,7 @@ class ForwardedExec {
       if (isArray(reply) && steps.length < this.#queue.length) {
         return this.#answerLater(new Map([[rangeId, leaderResultOf(reply, outcome as RequestOutcome, steps.length)]]));
       }
-      const render = withHeldByteCount(reply.length, (into) => into.raw(reply));
+      const render = withReplyMemoryAccounting(reply.length, (into) => into.raw(reply));
       render.hasFailed = isError(reply);
       this.#settle(
         withPubSubMessages(render, this.#call.session.outbox, messagesPublishedOnLeader(outcome as RequestOutcome)),
@@ -124,7 +132,7 @@ class ForwardedExec {
     const { leaders, multiOverSlots } = this.#ringHost;
     const { db } = this.#steps[0]?.call ?? this.#call;
     const refused = renderError(
-      problem === CROSS_SLOT ? `${withUnshardedDatabaseAdvice(problem, db)}; the transaction was not run` : problem,
+      problem === CROSS_SLOT ? `${appendUnshardHintToError(problem, db)}; the transaction was not run` : problem,
     );
     const isAllowed = multiOverSlots !== 'refuse' && this.#watched.length === 0;
     const isSeparable = this.#steps.every(({ call, command }) => command.isSeparable(call.args));
@@ -146,7 +154,7 @@ class ForwardedExec {
 
   #send(groups: ReadonlyMap<number, TransactionCommand[]>, ended: (outcomes: readonly RequestOutcome[]) => void): void {
     const { protocol } = this.#call.reply;
-    const context = scriptContextOfQueue(this.#steps, this.#position);
+    const context = scriptContextOfTransaction(this.#steps, this.#position);
     const requests = [...groups].map(([rangeId, group]) => ({
       rangeId,
       body: encodeTransaction(this.#watched, group, protocol, context),
@@ -180,7 +188,7 @@ class ForwardedExec {
       renders.push(withPubSubMessages(render, call.session.outbox, messages));
     }
     const bytes = renders.reduce((sum, { heldBytes = 0 }) => sum + heldBytes, 0);
-    return withHeldByteCount(bytes, (into) => {
+    return withReplyMemoryAccounting(bytes, (into) => {
       into.array(renders.length);
       for (const render of renders) render(into);
     });
@@ -190,7 +198,7 @@ class ForwardedExec {
    * Runs a queued command that has no keys on this node. A command that involves the whole ring starts immediately. Any
    * other command runs later, when its reply is due to be written.
    */
-  #runHere({ call, command }: QueuedCall): ReplyRenderer | Promise<ReplyRenderer> {
+  #runHere({ call, command }: QueuedTransactionCall): ReplyRenderer | Promise<ReplyRenderer> {
     if (command.onRing !== undefined) return command.onRing(call, this.#ringHost.ring, this.#ringHost);
     return () => {
       call.begin();
@@ -207,13 +215,17 @@ class ForwardedExec {
   }
 }
 
-function runsAtLeader({ call, command }: QueuedCall): boolean {
-  return command.coversDatabase === true ? canRunWholeDatabaseAtLeader(call, call.db) : isForwarded(call, command);
+function runsAtLeader({ call, command }: QueuedTransactionCall): boolean {
+  return command.coversDatabase === true
+    ? canForwardWholeDatabaseCommand(call, call.db)
+    : mustRunOnKeyLeaders(call, command);
 }
 
 /** Whether the command could be queued only because its database had one leader, and that is no longer true. */
-function lacksLeader({ call, command }: QueuedCall): boolean {
-  return command.coversDatabase === true && command.begin !== undefined && !canRunWholeDatabaseAtLeader(call, call.db);
+function lacksLeader({ call, command }: QueuedTransactionCall): boolean {
+  return (
+    command.coversDatabase === true && command.begin !== undefined && !canForwardWholeDatabaseCommand(call, call.db)
+  );
 }
 
 /** Groups the commands by hash range, keeping the order of the queue. */

@@ -1,16 +1,16 @@
 /** Runs the queue of a transaction as a long run (`slicing/long-running-command.ts`). */
 import type { Call } from '../call.ts';
-import type { Command, LongRunningCommandContext, LongRunningWork } from '../command.ts';
+import type { Command, LongRunningCommandContext, LongRunningCommandWork } from '../command.ts';
 import { failureText, isNodeRejectingWrites } from '../errors.ts';
 import { replyWithFailure } from '../run-command.ts';
 import { keysLockedByScript } from '../scripting/script-key-scope.ts';
 import { runInWorker } from '../scripting/worker-run.ts';
-import type { SlicedWorkSteps } from '../slicing/sliced.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { Transaction } from '../transaction.ts';
-import { beginQueuedCommand, enterTransaction, MAX_REPLY_BYTES } from './queued-command.ts';
+import { beginQueuedCommand, markCallAsInTransaction, MAX_REPLY_BYTES } from './queued-command.ts';
 import { hasWatchedKeyChanged } from './watch.ts';
 
-export function longRunningTransaction(outer: Call): LongRunningWork {
+export function longRunningTransaction(outer: Call): LongRunningCommandWork {
   const transaction = outer.session.transaction ?? new Transaction<Command>();
   const hasScripts = transaction.queue.some(({ command }) => command.script !== undefined);
   const coversDatabase = transaction.queue.some(({ command }) => command.coversDatabase === true);
@@ -31,7 +31,7 @@ async function runQueue(run: LongRunningCommandContext, transaction: Transaction
   const { stats } = call.server;
   let isChanged = false;
   // Reading the watched keys again also adds them to the lock.
-  function* checkWatched(): SlicedWorkSteps {
+  function* checkWatched(): TimeSlicedSteps {
     for (const watched of transaction.watched) {
       isChanged ||= hasWatchedKeyChanged(call, watched);
       yield;
@@ -41,7 +41,7 @@ async function runQueue(run: LongRunningCommandContext, transaction: Transaction
   if (isChanged) return call.reply.nullArray();
   if (queue.some(({ command }) => command.needsRoom)) call.node.engine.admit(false);
   call.reply.array(queue.length);
-  enterTransaction(call, transaction);
+  markCallAsInTransaction(call, transaction);
   for (const [step, queued] of queue.entries()) {
     const { command } = queued;
     if (!beginQueuedCommand(call, queued, step, MAX_REPLY_BYTES)) continue;

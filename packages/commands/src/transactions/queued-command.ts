@@ -8,7 +8,7 @@ import type { QueuedCommand, Transaction } from '../transaction.ts';
 export const MAX_REPLY_BYTES: number = 15 * 1024 * 1024;
 
 /** Marks `call` as the context of a transaction's queued commands, whether they run in one turn or in slices. */
-export function enterTransaction(call: Call, { queue }: Transaction<Command>): void {
+export function markCallAsInTransaction(call: Call, { queue }: Transaction<Command>): void {
   call.transaction = { isRepeatable: queue.every(({ command }) => isSafeToRerun(call, command)), scriptSteps: 0 };
 }
 

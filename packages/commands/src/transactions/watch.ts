@@ -11,12 +11,12 @@ import type { ReplyRenderer } from '../render.ts';
 import { elementsOf, isError, firstLineOf } from '../routing/reply-parsing.ts';
 import type { Session } from '../session.ts';
 import { copyKeyArg } from '../table/keys.ts';
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 import { MAX_QUEUED_BYTES, MAX_WATCHED_KEYS, Transaction, type WatchedKey } from '../transaction.ts';
 
 const TOO_MANY = `ERR too many watched keys: the limit is ${MAX_WATCHED_KEYS} keys and ${MAX_QUEUED_BYTES} bytes per connection`;
 
-const watch: Row = {
+const watch: CommandTableRow = {
   name: 'watch',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   keySpecs: [{ flags: ['RO'], last: -1 }],
@@ -70,7 +70,7 @@ function remember(session: Session, keys: readonly WatchedKey[]): ReplyRenderer 
   return (reply) => reply.ok();
 }
 
-const unwatch: Row = {
+const unwatch: CommandTableRow = {
   name: 'unwatch',
   flags: ['noscript', 'loading', 'stale', 'fast', 'allow_busy'],
   since: '2.2.0',
@@ -82,4 +82,4 @@ const unwatch: Row = {
   },
 };
 
-export const WATCH_COMMANDS: readonly Row[] = [watch, unwatch];
+export const WATCH_COMMANDS: readonly CommandTableRow[] = [watch, unwatch];

@@ -48,7 +48,7 @@ export function addInt64(a: Int64, b: Int64): Int64 | undefined {
 }
 
 /** The nearest safe integer. */
-export function clampToSafe(value: Int64): number {
+export function clampToSafeInteger(value: Int64): number {
   if (typeof value === 'number') return value;
   if (value > BigInt(Number.MAX_SAFE_INTEGER)) return Number.MAX_SAFE_INTEGER;
   return value < -BigInt(Number.MAX_SAFE_INTEGER) ? -Number.MAX_SAFE_INTEGER : Number(value);

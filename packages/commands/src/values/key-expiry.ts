@@ -6,7 +6,7 @@ import { HASH } from '@torc/base/record/value-type';
 import { hashKeyExpiry, setHashKeyExpiry } from '@torc/collections/types/hash-lifetime';
 import type { ReadView } from '@torc/node/store/views';
 import type { Call } from '../call.ts';
-import { rewriteValue } from './rewrite.ts';
+import { replaceValueKeepingType } from './rewrite.ts';
 
 /** Returns 0 if the key has no expiry. It must have a value. */
 export function keyExpiryOf({ type, bytes, valueStart, expiresAtMs }: ReadView): number {
@@ -17,5 +17,5 @@ export function keyExpiryOf({ type, bytes, valueStart, expiresAtMs }: ReadView):
 export function setKeyExpiry(call: Call, expiresAtMs: number): void {
   const { bytes, valueStart, valueEnd, type } = call.view;
   const value = bytes.slice(valueStart, valueEnd);
-  rewriteValue(call, value, type === HASH ? setHashKeyExpiry(value, expiresAtMs) : expiresAtMs);
+  replaceValueKeepingType(call, value, type === HASH ? setHashKeyExpiry(value, expiresAtMs) : expiresAtMs);
 }

@@ -2,7 +2,7 @@
 import { copyBytes } from '@torc/base/bytes';
 import { STRING } from '@torc/base/record/value-type';
 import type { Call } from '../call.ts';
-import { readString, requireSizeLimits, writeKey } from '../key-access.ts';
+import { readString, requireKeyAndValueSizeLimits, writeKey } from '../key-access.ts';
 
 /** Reads the key in argument 1, and returns the length of its value, or 0 if it has none. */
 export function readValueLength(call: Call): number {
@@ -12,7 +12,7 @@ export function readValueLength(call: Call): number {
 /** A copy of the value that was just read, padded with zeros to `length`. */
 export function zeroPaddedValue(call: Call, length: number): Uint8Array {
   const { view } = call;
-  requireSizeLimits(call, 1, length, storedLength(call));
+  requireKeyAndValueSizeLimits(call, 1, length, storedLength(call));
   const value = new Uint8Array(length);
   if (view.live) copyBytes(view.bytes, view.valueStart, view.valueEnd, value, 0);
   return value;
@@ -22,7 +22,7 @@ export function zeroPaddedValue(call: Call, length: number): Uint8Array {
  * Replaces the value of the key in argument 1, which the caller must just have read. The key keeps its type, and its
  * expiry unless `expiresAtMs` is given.
  */
-export function rewriteValue(call: Call, value: Uint8Array, expiresAtMs?: number): void {
+export function replaceValueKeepingType(call: Call, value: Uint8Array, expiresAtMs?: number): void {
   const { next, view } = call;
   next.value(value, 0, value.length, expiresAtMs ?? (view.live ? view.expiresAtMs : 0));
   next.fromStored(storedLength(call)).typed(view.live ? view.type : STRING);

@@ -20,6 +20,6 @@ export function dotText(node: TorcNode, dot: Dot): string {
  * Converts numeric node ids to member names, for the reply field `homes`, which lists a key's replicas. Returns an
  * empty list on a standalone node.
  */
-export function memberNames(node: TorcNode, actors: readonly number[]): string[] {
+export function nodeIdsToMemberNames(node: TorcNode, actors: readonly number[]): string[] {
   return node.member === undefined ? [] : actors.map((actor) => node.nameOf(actor));
 }

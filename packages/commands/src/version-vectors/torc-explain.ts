@@ -4,9 +4,9 @@ import type { TorcNode } from '@torc/node/node';
 import { EngineKey } from '@torc/storage/key';
 import { renderError } from '../render.ts';
 import { parseConsistencyOption } from '../routing/levels.ts';
-import type { Row } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 
-export const torcExplain: Row = {
+export const torcExplain: CommandTableRow = {
   name: 'torc.explain',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],

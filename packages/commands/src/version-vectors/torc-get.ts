@@ -7,10 +7,10 @@ import { decodeHex, encodeHex, operationIdText } from '@torc/base/hex';
 import { encodeVector } from '@torc/base/record/vector-codec';
 import { parseConsistencyOption, achievedConsistency } from '../routing/levels.ts';
 import { requireString } from '../key-access.ts';
-import type { Row } from '../table/row.ts';
-import { dotText, memberNames, localVersionsOfKey } from './records.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { dotText, nodeIdsToMemberNames, localVersionsOfKey } from './records.ts';
 
-const torcGet: Row = {
+const torcGet: CommandTableRow = {
   name: 'torc.get',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -35,7 +35,7 @@ const torcGet: Row = {
   },
 };
 
-const torcSiblings: Row = {
+const torcSiblings: CommandTableRow = {
   name: 'torc.siblings',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -64,7 +64,7 @@ const torcSiblings: Row = {
 
 const HEX = /^0x([\da-f]+)$/i;
 
-const torcResolve: Row = {
+const torcResolve: CommandTableRow = {
   name: 'torc.resolve',
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
@@ -84,7 +84,7 @@ const torcResolve: Row = {
     );
     const outcome = found === undefined ? 'not-seen' : 'applied';
     const dot = found === undefined ? null : dotText(node, found.dot);
-    call.heldBy = (into, actors) => into.value({ outcome, dot, homes: memberNames(node, actors) });
+    call.heldBy = (into, actors) => into.value({ outcome, dot, homes: nodeIdsToMemberNames(node, actors) });
     call.heldBy(reply, [node.identity.actor]);
   },
 };
@@ -95,4 +95,4 @@ function idBytes(text: Uint8Array): Uint8Array {
   return (digits === undefined ? undefined : decodeHex(digits)) ?? text;
 }
 
-export const VERSION_READ_COMMANDS: readonly Row[] = [torcGet, torcSiblings, torcResolve];
+export const VERSION_READ_COMMANDS: readonly CommandTableRow[] = [torcGet, torcSiblings, torcResolve];

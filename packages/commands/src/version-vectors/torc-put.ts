@@ -11,15 +11,15 @@ import { MAX_CLOCK_SKEW_MS } from '@torc/node/peers/receive-message';
 import { argText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { readKey, holdReplyUntilWriteCommits } from '../key-access.ts';
-import { notifyIfNewKey, notifySetEvent, isNewKeyEventEnabled } from '../pubsub/notify.ts';
-import { achievedConsistency, parseSatisfiableLevelArg } from '../routing/levels.ts';
-import type { Row } from '../table/row.ts';
-import { expiryOption, positiveExpiryTimeMs } from '../values/expiry.ts';
-import { dotText, memberNames, localVersionsOfKey } from './records.ts';
+import { notifyIfNewKey, notifySetAndExpireEvents, isNewKeyEventEnabled } from '../pubsub/notify.ts';
+import { achievedConsistency, parseSatisfiableConsistencyArg } from '../routing/levels.ts';
+import type { CommandTableRow } from '../table/row.ts';
+import { expiryOption, expiryTimeMsIfAmountPositive } from '../values/expiry.ts';
+import { dotText, nodeIdsToMemberNames, localVersionsOfKey } from './records.ts';
 
 const CONTEXT_AHEAD = `ERR the context is ahead of this node's clock by more than ${MAX_CLOCK_SKEW_MS / 1000} s: pass the context that TORC.GET returned, and check the clocks`;
 
-export const torcPut: Row = {
+export const torcPut: CommandTableRow = {
   name: 'torc.put',
   writes: true,
   flags: ['denyoom'],
@@ -44,14 +44,14 @@ export const torcPut: Row = {
     if (isNewKeyEventEnabled(call)) notifyIfNewKey(call, 1);
     keyspace.write(db, args.bytes, args.starts[1] as number, args.ends[1] as number, next, context);
     holdReplyUntilWriteCommits(call);
-    notifySetEvent(call, 1, expiresAtMs);
+    notifySetAndExpireEvents(call, 1, expiresAtMs);
     const { actor } = node.identity;
     const dot = dotText(node, { actor, stamp: keyspace.lastStamp });
     call.heldBy = (into, actors) => {
       // Write the map field by field: this is the library's hot path, and passing a whole map to `into.value` would
       // allocate for each field.
       into.map(met === undefined ? 2 : 3);
-      for (const item of ['dot', dot, 'homes', memberNames(node, actors)]) into.value(item);
+      for (const item of ['dot', dot, 'homes', nodeIdsToMemberNames(node, actors)]) into.value(item);
       if (met !== undefined) for (const item of ['met', met]) into.text(item);
     };
     call.heldBy(reply, [actor]);
@@ -96,14 +96,14 @@ function readOption(call: Call, arg: number): Option {
     return { id };
   }
   if (call.isWord(arg, 'level')) {
-    const level = parseSatisfiableLevelArg(call, arg + 1);
+    const level = parseSatisfiableConsistencyArg(call, arg + 1);
     return typeof level === 'object' ? level : { level };
   }
   const expiry = expiryOption(call, arg);
   if (expiry === undefined) return { problem: SYNTAX_ERROR };
   const amount = call.int64(arg + 1);
   if (amount === undefined) return { problem: NOT_AN_INTEGER };
-  const expiresAtMs = positiveExpiryTimeMs(expiry, amount, call.node.wallMs());
+  const expiresAtMs = expiryTimeMsIfAmountPositive(expiry, amount, call.node.wallMs());
   return expiresAtMs === undefined ? { problem: "ERR invalid expire time in 'torc.put' command" } : { expiresAtMs };
 }
 

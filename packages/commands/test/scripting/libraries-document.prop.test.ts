@@ -7,11 +7,11 @@ import { SimRandom } from '@torc/sim/random';
 import {
   decodeLibraries,
   encodeLibraries,
-  type LibrariesDocument,
+  type SortedFunctionLibraries,
   mergeLibraries,
 } from '../../src/scripting/libraries-document.ts';
 
-function change(random: SimRandom): LibrariesDocument {
+function change(random: SimRandom): SortedFunctionLibraries {
   const source = random.pick(['', 'a', 'b\n"\xff']);
   const functions = source === '' ? [] : [{ name: 'f', description: source === 'a' ? undefined : source, flags: [] }];
   return [{ name: random.pick(['x', 'y', 'z']), stamp: random.below(3), source, functions }];

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { OPCODE } from '@torc/rdb/format';
 import { appendDumpTrailer } from '@torc/rdb/payload';
 import { RdbOutput } from '@torc/rdb/write/rdb-output';
-import { decodePayload, encodePayload } from '../../src/scripting/libraries-payload.ts';
+import { decodeFunctionDumpPayload, encodeFunctionDumpPayload } from '../../src/scripting/libraries-payload.ts';
 
 function sealed(...bytes: number[]): Uint8Array {
   const out = new RdbOutput(64);
@@ -14,17 +14,23 @@ function sealed(...bytes: number[]): Uint8Array {
 
 test('encoding and decoding a payload preserves every byte of its sources', () => {
   const sources = ['\0\xff', 'x'.repeat(256 * 1024)];
-  assert.deepEqual([...decodePayload(encodePayload(sources))], sources);
+  assert.deepEqual([...decodeFunctionDumpPayload(encodeFunctionDumpPayload(sources))], sources);
 });
 
 test('a source that is truncated or has an unknown encoding gives an error reply', () => {
   for (const rest of [[], [5, 0x61], [0xff]]) {
-    assert.throws(() => [...decodePayload(sealed(OPCODE.library, ...rest))], /^CommandAborted: ERR .*malformed/);
+    assert.throws(
+      () => [...decodeFunctionDumpPayload(sealed(OPCODE.library, ...rest))],
+      /^CommandAborted: ERR .*malformed/,
+    );
   }
 });
 
 test('a FUNCTION RESTORE payload is rejected if one library, or their total, is over the size limit', () => {
-  assert.throws(() => [...decodePayload(encodePayload(['x'.repeat(256 * 1024 + 1)]))], /at most 262144 bytes/);
+  assert.throws(
+    () => [...decodeFunctionDumpPayload(encodeFunctionDumpPayload(['x'.repeat(256 * 1024 + 1)]))],
+    /at most 262144 bytes/,
+  );
   const many = Array.from({ length: 17 }, () => 'x'.repeat(256 * 1024));
-  assert.throws(() => [...decodePayload(encodePayload(many))], /must not exceed 4194304 bytes/);
+  assert.throws(() => [...decodeFunctionDumpPayload(encodeFunctionDumpPayload(many))], /must not exceed 4194304 bytes/);
 });

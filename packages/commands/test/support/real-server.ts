@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
-import { encode } from '@torc/testkit/clients/raw-client';
-import { type ReplyTree, TreeReader } from '@torc/testkit/clients/reply-tree';
+import { encodeCommandAsResp } from '@torc/testkit/clients/raw-client';
+import { type ReplyTree, ReplyTreeReader } from '@torc/testkit/clients/reply-tree';
 import { until } from '@torc/testkit/until';
 import type { TestConnection, TestServer } from './replay.ts';
 
@@ -16,7 +16,7 @@ export function realServer(port: number): TestServer {
 class RealConnection implements TestConnection {
   readonly #port: number;
   readonly #socket: Socket;
-  readonly #reader = new TreeReader();
+  readonly #reader = new ReplyTreeReader();
 
   constructor(port: number) {
     this.#port = port;
@@ -54,7 +54,7 @@ class RealConnection implements TestConnection {
 
   async #isBlocked(): Promise<boolean> {
     const observer = new RealConnection(this.#port);
-    observer.send(encode(['CLIENT', 'LIST']));
+    observer.send(encodeCommandAsResp(['CLIENT', 'LIST']));
     const { text } = await observer.receive();
     await observer.close();
     assert(text !== undefined);

@@ -1,6 +1,6 @@
 /** Sends the requests of a transcript's case to a server, simulated or real, and compares the replies. */
 import assert from 'node:assert/strict';
-import { encode } from '@torc/testkit/clients/raw-client';
+import { encodeCommandAsResp } from '@torc/testkit/clients/raw-client';
 import type { ReplyTree } from '@torc/testkit/clients/reply-tree';
 import type { Exchange, TranscriptCase } from '@torc/testkit/clients/transcript';
 import { applyFilter, argumentsOf, formatReply, matchesReply } from './cli-text.ts';
@@ -68,13 +68,13 @@ function resetRequestsFor(exchanges: readonly Exchange[]): string[] {
 }
 
 async function prepare(connection: TestConnection, request: string): Promise<void> {
-  connection.send(encode(argumentsOf(request)));
+  connection.send(encodeCommandAsResp(argumentsOf(request)));
   const { kind, text } = await connection.receive();
   assert.notEqual(kind, '-', `${request} failed: ${text}`);
 }
 
 async function replyTo(connection: TestConnection, { request, reply, filter }: Exchange): Promise<string> {
-  if (request !== '') connection.send(encode(argumentsOf(request)));
+  if (request !== '') connection.send(encodeCommandAsResp(argumentsOf(request)));
   const received = await (reply === BLOCKED ? connection.receiveUnlessBlocked() : connection.receive());
   return received === undefined ? BLOCKED : formatReply(applyFilter(filter, received));
 }

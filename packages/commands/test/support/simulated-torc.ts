@@ -11,7 +11,7 @@ import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { RespServer } from '@torc/server/resp/resp-server';
 import { SimClock } from '@torc/sim/clock';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
-import { SimSocket } from '@torc/sim/cluster/member-server';
+import { SimSocket } from '@torc/sim/cluster/member-resp-server';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { SimNetwork } from '@torc/sim/network/network';
 import { SimProbe } from '@torc/sim/probe';
@@ -19,7 +19,7 @@ import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
 import { SimScriptWorkers } from '@torc/sim/script-workers';
-import { type ReplyTree, TreeReader } from '@torc/testkit/clients/reply-tree';
+import { type ReplyTree, ReplyTreeReader } from '@torc/testkit/clients/reply-tree';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { TestConnection, TestServer } from './replay.ts';
 
@@ -69,7 +69,7 @@ export class SimulatedTorc implements TestServer {
   connect(): TestConnection {
     const scheduler = this.#scheduler;
     const { server, clock } = this.#nodes[this.#setup.entryNode] as RunningNode;
-    const reader = new TreeReader();
+    const reader = new ReplyTreeReader();
     const socket = new SimSocket(clock, (bytes) => reader.push(Buffer.from(bytes)));
     let isClosed = false;
     server.accept(socket as unknown as Socket);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { addInt64, clampToSafe, INT64_MAX, INT64_MIN, parseInt64 } from '../../src/values/int64.ts';
+import { addInt64, clampToSafeInteger, INT64_MAX, INT64_MIN, parseInt64 } from '../../src/values/int64.ts';
 
 const bytesOf = (text: string): Uint8Array => Buffer.from(`<${text}>`, 'latin1');
 const parse = (text: string): number | bigint | undefined => {
@@ -51,8 +51,8 @@ test('addition is exact, and returns undefined on overflow', () => {
 });
 
 test('clampToSafe clamps to the range of safe integers', () => {
-  assert.equal(clampToSafe(INT64_MAX), Number.MAX_SAFE_INTEGER);
-  assert.equal(clampToSafe(INT64_MIN), -Number.MAX_SAFE_INTEGER);
-  assert.equal(clampToSafe(1_000_000_000_000_000n), 1e15);
-  assert.equal(clampToSafe(-7), -7);
+  assert.equal(clampToSafeInteger(INT64_MAX), Number.MAX_SAFE_INTEGER);
+  assert.equal(clampToSafeInteger(INT64_MIN), -Number.MAX_SAFE_INTEGER);
+  assert.equal(clampToSafeInteger(1_000_000_000_000_000n), 1e15);
+  assert.equal(clampToSafeInteger(-7), -7);
 });

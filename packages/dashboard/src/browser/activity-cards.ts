@@ -4,15 +4,15 @@ import type {
   AutoscalerStatus,
   HotKey,
   DatabaseAndKey,
-  ShardingFinding,
+  ShardingIncompatibilityFinding,
   SlowCommand,
   DashboardSnapshot,
   BackgroundTask,
 } from '../model.ts';
-import { horizontalBar, card, htmlElement, emptyNote, bidiIsolatedText, type View } from './elements.ts';
+import { horizontalBar, card, htmlElement, emptyStateNote, bidiIsolatedText, type View } from './elements.ts';
 import { timeOfDayText, latencyText, rateText } from './formatting.ts';
 
-const EFFECTS: Readonly<Record<ShardingFinding['effect'], string>> = {
+const EFFECTS: Readonly<Record<ShardingIncompatibilityFinding['effect'], string>> = {
   fails: 'commands would fail',
   'loses-atomicity': 'commands would lose atomicity',
   unknown: 'unknown, because earlier uses were not recorded',
@@ -109,7 +109,7 @@ function decisionList({ isConfigured, decisions }: AutoscalerStatus): View {
   );
 }
 
-function findingList(findings: readonly ShardingFinding[], nowMs: number): View {
+function findingList(findings: readonly ShardingIncompatibilityFinding[], nowMs: number): View {
   const rows = findings.map(({ databases, effect, timeMs, example }) =>
     htmlElement(
       'li',
@@ -125,9 +125,9 @@ function findingList(findings: readonly ShardingFinding[], nowMs: number): View 
 }
 
 function list(rows: View[], emptyText: string): View {
-  return rows.length === 0 ? emptyNote(emptyText) : htmlElement('ul', 'rows', rows);
+  return rows.length === 0 ? emptyStateNote(emptyText) : htmlElement('ul', 'rows', rows);
 }
 
 function denied(command: string): View {
-  return emptyNote(`This user may not run ${command}.`);
+  return emptyStateNote(`This user may not run ${command}.`);
 }

@@ -1,20 +1,20 @@
 /** The sentence at the top of the page. It is the node's own, unless the page has lost the node. */
 import { durationText } from '@torc/base/quantity-text';
 import { useEffect, useMemo } from 'preact/hooks';
-import type { StatusHeadline } from '../model.ts';
+import type { ClusterStatusHeadline } from '../model.ts';
 import { htmlElement, type View } from './elements.ts';
 import { timeOfDayText } from './formatting.ts';
-import type { FeedState } from './use-feed.ts';
+import type { DashboardFeedState } from './use-feed.ts';
 
 /** The SVG path of each status icon, so that the status is not conveyed by colour alone. */
-const SYMBOLS: Readonly<Record<StatusHeadline['tone'], string>> = {
+const SYMBOLS: Readonly<Record<ClusterStatusHeadline['tone'], string>> = {
   ok: 'M7 12.5l3.4 3.4L17 8.8',
   busy: 'M12 6.5V12l3.6 2.2',
   warning: 'M12 6.5v6.5M12 17.3v.2',
   critical: 'M8 8l8 8M16 8l-8 8',
 };
 
-export function Banner({ feed }: { readonly feed: FeedState }): View {
+export function Banner({ feed }: { readonly feed: DashboardFeedState }): View {
   const { tone, sentence, advice, more } = headlineOf(feed);
   // Screen readers announce a new situation, but not each step of its counters.
   const announcement = useMemo(() => sentence, [sentence.replaceAll(/\b\d[\d,]*/g, '')]);
@@ -48,7 +48,7 @@ function withCommands(text: string): View[] {
   return parts.map((part, at) => (at % 2 === 0 ? part : htmlElement('code', '', part)));
 }
 
-function headlineOf({ update, outage }: FeedState): StatusHeadline {
+function headlineOf({ update, outage }: DashboardFeedState): ClusterStatusHeadline {
   const snapshot = update?.snapshot;
   if (outage?.refusal !== undefined) {
     return { tone: 'warning', sentence: 'The node refuses this page.', advice: outage.refusal.message, more: [] };

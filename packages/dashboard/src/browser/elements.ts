@@ -30,7 +30,7 @@ export function bidiIsolatedText(text: string): View {
   return htmlElement('bdi', 'user-text', text);
 }
 
-export function emptyNote(text: string): View {
+export function emptyStateNote(text: string): View {
   return htmlElement('p', 'empty', text);
 }
 

@@ -7,7 +7,7 @@ import {
   card,
   type Column,
   htmlElement,
-  emptyNote,
+  emptyStateNote,
   errorNote,
   scrollableRegion,
   select,
@@ -59,7 +59,7 @@ export function KeyBrowser({ client, databases, onLocate }: KeyBrowserProps): Vi
   const list = reply && keyList(reply, chosen?.db === db ? chosen.key : undefined, (key) => setChosen({ db, key }));
   const value = chosen
     ? h(ValueView, { key: JSON.stringify(chosen), client, name: chosen, round, onLocate })
-    : htmlElement('div', 'value unchosen', emptyNote('Choose a key to see its value.'));
+    : htmlElement('div', 'value unchosen', emptyStateNote('Choose a key to see its value.'));
   return card(
     'keys',
     'Keys',
@@ -81,7 +81,7 @@ function globOf(pattern: string): string {
 
 function keyList({ keys, cursor }: KeyPage, chosen: string | undefined, choose: (key: string) => void): View {
   if (keys.length === 0)
-    return emptyNote(cursor === null ? 'No keys were found.' : 'No match so far. Next searches on.');
+    return emptyStateNote(cursor === null ? 'No keys were found.' : 'No match so far. Next searches on.');
   const columns: Column<KeyMetadata>[] = [
     {
       title: 'Key',

@@ -9,7 +9,7 @@ import { htmlElement, type View } from './elements.ts';
 import { KeyBrowser } from './key-browser.ts';
 import type { NodeClient } from './node-client.ts';
 import { RingCard } from './ring-card.ts';
-import { type FeedState, useFeed } from './use-feed.ts';
+import { type DashboardFeedState, useFeed } from './use-feed.ts';
 
 export interface LivePageProps {
   readonly client: NodeClient;
@@ -50,7 +50,7 @@ export function LivePage({ client, action, onDenied }: LivePageProps): View {
   ];
 }
 
-function topBar({ update, outage }: FeedState, action: LivePageProps['action']): View {
+function topBar({ update, outage }: DashboardFeedState, action: LivePageProps['action']): View {
   const snapshot = update?.snapshot;
   const isLive = update !== undefined && outage === undefined;
   const place = snapshot?.partitions === 0 ? 'standalone node' : `seen from ${snapshot?.self}`;

@@ -5,7 +5,7 @@ import type {
   KeyPage,
   KeyQuery,
   KeyReplicas,
-  FeedUpdate,
+  DashboardFeedEvent,
   ValuePage,
   ValueQuery,
 } from '../model.ts';
@@ -21,7 +21,7 @@ export class HttpError extends Error {
 }
 
 /** The request and the reply of each query. */
-export interface QueryTypesByName {
+export interface RequestAndReplyByQueryName {
   readonly keys: [KeyQuery, KeyPage];
   readonly value: [ValueQuery, ValuePage];
   readonly replicas: [DatabaseAndKey, KeyReplicas];
@@ -44,23 +44,23 @@ export class NodeClient {
     return (await (await this.#fetch('access', {})).json()) as SignInPolicy;
   }
 
-  async query<Name extends keyof QueryTypesByName>(
+  async query<Name extends keyof RequestAndReplyByQueryName>(
     name: Name,
-    request: QueryTypesByName[Name][0],
-  ): Promise<QueryTypesByName[Name][1]> {
+    request: RequestAndReplyByQueryName[Name][0],
+  ): Promise<RequestAndReplyByQueryName[Name][1]> {
     const response = await this.#fetch(name, { method: 'POST', body: JSON.stringify(request) });
-    return (await response.json()) as QueryTypesByName[Name][1];
+    return (await response.json()) as RequestAndReplyByQueryName[Name][1];
   }
 
   /** Reads the feed until it ends. `EventSource` is not used, because it cannot send credentials in a header. */
-  async follow(signal: AbortSignal, onUpdate: (update: FeedUpdate) => void): Promise<void> {
+  async follow(signal: AbortSignal, onUpdate: (update: DashboardFeedEvent) => void): Promise<void> {
     const { body } = await this.#fetch('feed', { signal });
     const reader = body?.pipeThrough(new TextDecoderStream()).getReader();
     let unfinished = '';
     for (let chunk = await reader?.read(); chunk?.done === false; chunk = await reader?.read()) {
       const events = (unfinished + chunk.value).split('\n\n');
       unfinished = events.pop() ?? '';
-      for (const event of events) onUpdate(JSON.parse(event.slice('data: '.length)) as FeedUpdate);
+      for (const event of events) onUpdate(JSON.parse(event.slice('data: '.length)) as DashboardFeedEvent);
     }
   }
 

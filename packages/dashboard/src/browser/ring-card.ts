@@ -1,6 +1,6 @@
 /** The ring: its picture, a table of its nodes, and the lookup of a key's replicas. */
 import { sizeText } from '@torc/base/quantity-text';
-import type { DatabaseAndKey, KeyReplicas, NodeState, NodeView, Replica, DashboardSnapshot } from '../model.ts';
+import type { DatabaseAndKey, KeyReplicas, NodeState, NodeSummary, Replica, DashboardSnapshot } from '../model.ts';
 import {
   card,
   type Column,
@@ -84,9 +84,9 @@ export function RingCard({ client, snapshot, databases, lookup, onLookup }: Ring
   );
 }
 
-function nodeColumns({ nodes, partitions }: DashboardSnapshot): Column<NodeView>[] {
+function nodeColumns({ nodes, partitions }: DashboardSnapshot): Column<NodeSummary>[] {
   const replicas = nodes.reduce((sum, node) => sum + node.replicas, 0);
-  const placement: Column<NodeView>[] = [
+  const placement: Column<NodeSummary>[] = [
     { title: 'Share', class: 'number wide', cell: (node) => percentText(node.replicas / replicas) },
     { title: 'Leads', class: 'number', cell: (node) => node.leads },
   ];

@@ -2,7 +2,7 @@
  * Draws the ring. The outer band gives each node an arc for its share of the replicas, with a thin line for its load.
  * The inner band is the hash space, coloured by leader. Angles are in turns, clockwise from the top.
  */
-import type { KeyReplicas, NodeView, Replica, DashboardSnapshot } from '../model.ts';
+import type { KeyReplicas, NodeSummary, Replica, DashboardSnapshot } from '../model.ts';
 import { htmlElement, type View } from './elements.ts';
 import { rateText } from './formatting.ts';
 
@@ -16,7 +16,7 @@ const COLOURS = 8;
 const CHARACTER_WIDTH = 7.5;
 
 interface Arc {
-  readonly node: NodeView;
+  readonly node: NodeSummary;
   readonly index: number;
   readonly from: number;
   readonly to: number;
@@ -43,10 +43,10 @@ export function ringPicture(snapshot: DashboardSnapshot, found: KeyReplicas | un
   );
 }
 
-function arcsOf(nodes: readonly NodeView[]): Arc[] {
+function arcsOf(nodes: readonly NodeSummary[]): Arc[] {
   const replicas = nodes.reduce((sum, node) => sum + node.replicas, 0);
   // A node without replicas, such as one that is joining, still gets room for its name.
-  const weightOf = (node: NodeView): number => Math.max(node.replicas, replicas / nodes.length / 5);
+  const weightOf = (node: NodeSummary): number => Math.max(node.replicas, replicas / nodes.length / 5);
   const total = nodes.reduce((sum, node) => sum + weightOf(node), 0);
   const gap = Math.min(0.004, 0.04 / nodes.length);
   let end = 0;
@@ -96,7 +96,7 @@ function nodeArc({ node, index, from, to }: Arc, replica: Replica | undefined): 
 }
 
 /** The possible labels of an arc, longest first. */
-function labelsOf({ name, state, load }: NodeView, replica: Replica | undefined): string[] {
+function labelsOf({ name, state, load }: NodeSummary, replica: Replica | undefined): string[] {
   // The last digits of a stamp are enough to see whether replicas agree.
   const stamp = replica && /^\S+:\d*(\d{5}) /.exec(replica.held)?.[1];
   const rate = load && `${rateText(load.commandsPerSecond)}/s`;
@@ -104,7 +104,7 @@ function labelsOf({ name, state, load }: NodeView, replica: Replica | undefined)
   return [...details.flatMap((detail) => (detail ? [`${name} · ${detail}`] : [])), name, `…${name.slice(-4)}`];
 }
 
-function centre(nodes: readonly NodeView[], up: number): View {
+function centre(nodes: readonly NodeSummary[], up: number): View {
   const commands = nodes.reduce((sum, { load }) => sum + (load?.commandsPerSecond ?? 0), 0);
   return htmlElement(
     'g',

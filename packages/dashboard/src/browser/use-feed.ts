@@ -1,6 +1,6 @@
 /** Follows the node's feed while the page is visible, and reconnects when it ends or falls silent. */
 import { useEffect, useState } from 'preact/hooks';
-import { CHART_HISTORY_MS, type ChartSample, type FeedUpdate } from '../model.ts';
+import { CHART_HISTORY_MS, type ChartSample, type DashboardFeedEvent } from '../model.ts';
 import { type NodeClient, HttpError } from './node-client.ts';
 
 const RETRY_MS = 1000;
@@ -8,15 +8,15 @@ const RETRY_MS = 1000;
 /** Longer than the node's longest poll interval plus the time for which it waits for a member. */
 const SILENCE_MS = 8000;
 
-export interface FeedState {
-  readonly update?: FeedUpdate;
+export interface DashboardFeedState {
+  readonly update?: DashboardFeedEvent;
   readonly samples: readonly ChartSample[];
   /** Present while there is no feed. `refusal` is the node's reason, if it answered. */
   readonly outage?: { readonly forMs: number; readonly refusal: HttpError | undefined };
 }
 
-export function useFeed(client: NodeClient): FeedState {
-  const [state, setState] = useState<FeedState>({ samples: [] });
+export function useFeed(client: NodeClient): DashboardFeedState {
+  const [state, setState] = useState<DashboardFeedState>({ samples: [] });
   const isVisible = useVisibility();
   useEffect(() => {
     const stop = new AbortController();
@@ -29,7 +29,7 @@ export function useFeed(client: NodeClient): FeedState {
 async function keepFollowing(
   client: NodeClient,
   stop: AbortSignal,
-  change: (next: (state: FeedState) => FeedState) => void,
+  change: (next: (state: DashboardFeedState) => DashboardFeedState) => void,
 ): Promise<void> {
   let heardMs = performance.now();
   while (!stop.aborted) {
@@ -46,7 +46,7 @@ async function keepFollowing(
 async function followOnce(
   client: NodeClient,
   stop: AbortSignal,
-  onUpdate: (update: FeedUpdate) => void,
+  onUpdate: (update: DashboardFeedEvent) => void,
 ): Promise<HttpError | undefined> {
   const attempt = new AbortController();
   const abort = (): void => attempt.abort();

@@ -1,7 +1,7 @@
 /** Hooks that send a query to the node whenever its request changes. */
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { htmlElement, type View } from './elements.ts';
-import { failureText, type NodeClient, type QueryTypesByName } from './node-client.ts';
+import { failureText, type NodeClient, type RequestAndReplyByQueryName } from './node-client.ts';
 
 /** Typing faster than this sends only the last request. */
 const DEBOUNCE_MS = 120;
@@ -13,20 +13,20 @@ export interface QueryResult<Reply> {
 }
 
 /** A null request sends nothing. A change of `round` sends the same request again. */
-export function useQuery<Name extends keyof QueryTypesByName>(
+export function useQuery<Name extends keyof RequestAndReplyByQueryName>(
   client: NodeClient,
   name: Name,
-  request: QueryTypesByName[Name][0] | null,
+  request: RequestAndReplyByQueryName[Name][0] | null,
   round: number,
-): QueryResult<QueryTypesByName[Name][1]> {
-  const [answer, setAnswer] = useState<QueryResult<QueryTypesByName[Name][1]>>({});
+): QueryResult<RequestAndReplyByQueryName[Name][1]> {
+  const [answer, setAnswer] = useState<QueryResult<RequestAndReplyByQueryName[Name][1]>>({});
   const text = JSON.stringify(request);
   const wanted = useRef(text);
   wanted.current = text;
   useEffect(() => {
     if (request === null) return setAnswer({});
     // The answer of an earlier round still counts, or a query that takes longer than a round would never be shown.
-    const show = (next: QueryResult<QueryTypesByName[Name][1]>): void => {
+    const show = (next: QueryResult<RequestAndReplyByQueryName[Name][1]>): void => {
       if (wanted.current === text) setAnswer(next);
     };
     const timer = setTimeout(() => {

@@ -2,7 +2,15 @@
 import { sizeText } from '@torc/base/quantity-text';
 import { useEffect, useRef } from 'preact/hooks';
 import type { DatabaseAndKey, ValuePage } from '../model.ts';
-import { htmlElement, emptyNote, errorNote, scrollableRegion, table, bidiIsolatedText, type View } from './elements.ts';
+import {
+  htmlElement,
+  emptyStateNote,
+  errorNote,
+  scrollableRegion,
+  table,
+  bidiIsolatedText,
+  type View,
+} from './elements.ts';
 import { expiryText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
 import type { NodeClient } from './node-client.ts';
 import { usePaging, useQuery } from './use-query.ts';
@@ -35,7 +43,7 @@ export function ValueView({ client, name, round, onLocate }: ValueViewProps): Vi
     error !== undefined && errorNote(error),
     reply &&
       (reply.type === 'none'
-        ? emptyNote('The key no longer exists.')
+        ? emptyStateNote('The key no longer exists.')
         : [facts(reply), scrollableRegion('Value', content(reply))]),
     paging.buttons(reply?.cursor ?? null),
   );

@@ -5,13 +5,13 @@ import type { Assignment, Expression, VariableReference, AssignmentTarget, Varia
 import { compileExpressionList } from './calls.ts';
 import {
   NORMAL_COMPLETION,
-  sourceSiteOf,
+  operationSourceLocationOf,
   type Compiler,
   type CompiledExpression,
   type CompiledStatement,
 } from './code.ts';
 import { assignTableElement } from './tables.ts';
-import { compileUpvalueBoxLookup, declareLocal, isBoxed, isReadLate } from './variables.ts';
+import { compileUpvalueBoxLookup, declareLocal, isBoxedVariable, mustReadAfterLaterOperands } from './variables.ts';
 
 /** The target of an assignment. Its table and key are evaluated before the values, and are `nil` for a variable. */
 interface Place {
@@ -28,7 +28,7 @@ export function compileLocal(
   const [variable, value] = [variables[0], values[0]];
   if (variable !== undefined && value !== undefined && variables.length === 1 && values.length === 1) {
     const valueOf = compiler.expression(value);
-    if (!isBoxed(variable)) return writeSlot(variable.slot, valueOf);
+    if (!isBoxedVariable(variable)) return writeSlot(variable.slot, valueOf);
     return (frame) => {
       frame.slots[variable.slot] = new UpvalueBox(valueOf(frame));
       return NORMAL_COMPLETION;
@@ -88,20 +88,21 @@ function compilePlace(
   laterTargets: readonly AssignmentTarget[],
 ): Place {
   if (target.kind === 'variable') {
-    const boxOf = isBoxed(target.variable) ? compileUpvalueBoxLookup(target) : undefined;
+    const boxOf = isBoxedVariable(target.variable) ? compileUpvalueBoxLookup(target) : undefined;
     const write: Place['write'] = (frame, _object, _key, value) => {
       if (boxOf === undefined) frame.slots[target.variable.slot] = value;
       else boxOf(frame).value = value;
     };
     return { objectOf: () => undefined, keyOf: () => undefined, write };
   }
-  const site = sourceSiteOf(compiler, line, target.kind === 'index' ? [target.object] : []);
+  const site = operationSourceLocationOf(compiler, line, target.kind === 'index' ? [target.object] : []);
   const write: Place['write'] = (frame, object, key, value) => assignTableElement(frame, site, object, key, value);
   if (target.kind === 'global') return { objectOf: (frame) => frame.runtime.globals, keyOf: () => target.name, write };
   const [objectOf, keyOf] = [compiler.expression(target.object), compiler.expression(target.key)];
   // Lua does copy a variable that the statement itself is about to assign.
   const isLate = (node: Expression): boolean =>
-    isReadLate(node) && !laterTargets.some((later) => later.kind === 'variable' && later.variable === node.variable);
+    mustReadAfterLaterOperands(node) &&
+    !laterTargets.some((later) => later.kind === 'variable' && later.variable === node.variable);
   const [isObjectLate, isKeyLate] = [isLate(target.object), isLate(target.key)];
   if (!isObjectLate && !isKeyLate) return { objectOf, keyOf, write };
   const writeLate: Place['write'] = (frame, object, key, value) =>
@@ -110,7 +111,7 @@ function compilePlace(
 }
 
 function writeVariable(target: VariableReference, valueOf: CompiledExpression): CompiledStatement {
-  if (!isBoxed(target.variable)) return writeSlot(target.variable.slot, valueOf);
+  if (!isBoxedVariable(target.variable)) return writeSlot(target.variable.slot, valueOf);
   const boxOf = compileUpvalueBoxLookup(target);
   return (frame) => {
     boxOf(frame).value = valueOf(frame);

@@ -1,15 +1,15 @@
 /** Compiles calls, `return` statements and lists of expressions, which are the places that handle multiple values. */
-import type { Frame, SourceSite } from '../runtime/frame.ts';
+import type { Frame, OperationSourceLocation } from '../runtime/frame.ts';
 import { firstResultOf, isResultList, NO_VALUES, type CallResults, type Value } from '../runtime/values.ts';
 import type { Call, Expression } from '../syntax/tree.ts';
 import { LuaClosure } from './closure.ts';
-import { describeExpression, variableOrFieldNameOf, RETURN, sourceSiteOf, TAIL_CALL } from './code.ts';
+import { describeExpression, variableOrFieldNameOf, RETURN, operationSourceLocationOf, TAIL_CALL } from './code.ts';
 import type {
   Compiler,
   Completion,
   CompiledExpression,
   CompiledMultiValue,
-  CompiledList,
+  CompiledExpressionList,
   CompiledStatement,
 } from './code.ts';
 import { FieldInlineCache } from './field-inline-cache.ts';
@@ -22,7 +22,7 @@ export function compileMultiValue(compiler: Compiler, node: Expression): Compile
 }
 
 /** Compiles a list, in which the last expression contributes all of its values. */
-export function compileExpressionList(compiler: Compiler, nodes: readonly Expression[]): CompiledList {
+export function compileExpressionList(compiler: Compiler, nodes: readonly Expression[]): CompiledExpressionList {
   const last = nodes.at(-1);
   const restOf = last === undefined ? undefined : compileMultiValue(compiler, last);
   const items = (restOf === undefined ? nodes : nodes.slice(0, -1)).map((node) => compiler.expression(node));
@@ -41,7 +41,7 @@ export function compileExpressionList(compiler: Compiler, nodes: readonly Expres
   };
 }
 
-function fixedList(items: readonly CompiledExpression[]): CompiledList {
+function fixedList(items: readonly CompiledExpression[]): CompiledExpressionList {
   const [a, b, c, d] = items;
   if (a === undefined) return () => [];
   if (b === undefined) return (frame) => [a(frame)];
@@ -83,11 +83,11 @@ export function compileReturn(compiler: Compiler, nodes: readonly Expression[]):
 function compileCallWith<T>(
   compiler: Compiler,
   node: Call,
-  finish: (frame: Frame, site: SourceSite, callee: Value, args: Value[]) => T,
+  finish: (frame: Frame, site: OperationSourceLocation, callee: Value, args: Value[]) => T,
 ): (frame: Frame) => T {
   const { calleeOf, argsOf, site } = compileCallParts(compiler, node);
   if (node.method === undefined) return (frame) => finish(frame, site, calleeOf(frame), argsOf(frame));
-  const reader = new FieldInlineCache(node.method, sourceSiteOf(compiler, node.line, [node.callee]));
+  const reader = new FieldInlineCache(node.method, operationSourceLocationOf(compiler, node.line, [node.callee]));
   return (frame) => {
     const object = calleeOf(frame);
     const method = reader.read(frame, object);
@@ -100,7 +100,7 @@ function compileCallWith<T>(
 function compileCallParts(
   compiler: Compiler,
   node: Call,
-): { calleeOf: CompiledExpression; argsOf: CompiledList; site: SourceSite } {
+): { calleeOf: CompiledExpression; argsOf: CompiledExpressionList; site: OperationSourceLocation } {
   const { callee, method, args, line } = node;
   const isMethodCall = method !== undefined;
   const operands = [isMethodCall ? `method '${method}'` : describeExpression(callee)];
@@ -118,16 +118,16 @@ function compileCallParts(
   };
 }
 
-function call(frame: Frame, site: SourceSite, callee: Value, args: Value[]): CallResults {
+function call(frame: Frame, site: OperationSourceLocation, callee: Value, args: Value[]): CallResults {
   frame.site = site;
   return callee instanceof LuaClosure ? callee.invoke(args) : frame.runtime.callAtSite(callee, args);
 }
 
-function callForValue(frame: Frame, site: SourceSite, callee: Value, args: Value[]): Value {
+function callForValue(frame: Frame, site: OperationSourceLocation, callee: Value, args: Value[]): Value {
   return firstResultOf(call(frame, site, callee, args));
 }
 
-function tailCall(frame: Frame, site: SourceSite, callee: Value, args: Value[]): Completion {
+function tailCall(frame: Frame, site: OperationSourceLocation, callee: Value, args: Value[]): Completion {
   if (callee instanceof LuaClosure) {
     frame.tailCallee = callee;
     frame.results = args;

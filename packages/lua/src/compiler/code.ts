@@ -1,5 +1,5 @@
 /** The kinds of closure that the compiler produces, and what the parts of the compiler need from each other. */
-import type { Frame, SourceSite } from '../runtime/frame.ts';
+import type { Frame, OperationSourceLocation } from '../runtime/frame.ts';
 import type { CallResults, Value } from '../runtime/values.ts';
 import type { Block, Expression } from '../syntax/tree.ts';
 
@@ -10,7 +10,7 @@ export type CompiledExpression = (frame: Frame) => Value;
 export type CompiledMultiValue = (frame: Frame) => CallResults;
 
 /** Evaluates a list of expressions to a new array. */
-export type CompiledList = (frame: Frame) => Value[];
+export type CompiledExpressionList = (frame: Frame) => Value[];
 
 export const NORMAL_COMPLETION = 0;
 export const BREAK = 1;
@@ -31,7 +31,11 @@ export interface Compiler {
 }
 
 /** Returns the site of an operation other than a call. */
-export function sourceSiteOf(compiler: Compiler, line: number, operands: readonly Expression[]): SourceSite {
+export function operationSourceLocationOf(
+  compiler: Compiler,
+  line: number,
+  operands: readonly Expression[],
+): OperationSourceLocation {
   return {
     chunk: compiler.chunk,
     line,

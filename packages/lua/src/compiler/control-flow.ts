@@ -1,10 +1,10 @@
 /** Compiles blocks, conditionals and loops. Every iteration of a loop spends steps. */
-import type { Frame, SourceSite } from '../runtime/frame.ts';
+import type { Frame, OperationSourceLocation } from '../runtime/frame.ts';
 import { toNumber } from '../runtime/operators.ts';
 import { isTruthy, resultListOf, type Value } from '../runtime/values.ts';
 import type { Block, IfClause, Expression, GenericFor, NumericFor, Variable } from '../syntax/tree.ts';
 import { compileExpressionList } from './calls.ts';
-import { BREAK, NORMAL_COMPLETION, sourceSiteOf, type Compiler, type CompiledStatement } from './code.ts';
+import { BREAK, NORMAL_COMPLETION, operationSourceLocationOf, type Compiler, type CompiledStatement } from './code.ts';
 import { declareLocal } from './variables.ts';
 
 export function sequenceStatements(statements: readonly CompiledStatement[]): CompiledStatement {
@@ -77,7 +77,7 @@ export function compileNumericFor(compiler: Compiler, node: NumericFor): Compile
   const limitOf = compiler.expression(node.limit);
   const stepOf = compiler.expression(node.step);
   const execute = compiler.block(node.body);
-  const site = sourceSiteOf(compiler, node.line, []);
+  const site = operationSourceLocationOf(compiler, node.line, []);
   const { variable } = node;
   const { steps } = node.body;
   return (frame) => {
@@ -98,7 +98,7 @@ export function compileNumericFor(compiler: Compiler, node: NumericFor): Compile
   };
 }
 
-function loopNumber(frame: Frame, site: SourceSite, value: Value, role: string): number {
+function loopNumber(frame: Frame, site: OperationSourceLocation, value: Value, role: string): number {
   const number = toNumber(frame.runtime, value);
   if (number !== undefined) return number;
   frame.site = site;
@@ -111,7 +111,10 @@ export function compileGenericFor(
 ): CompiledStatement {
   const valuesOf = compileExpressionList(compiler, values);
   const execute = compiler.block(body);
-  const site: SourceSite = { ...sourceSiteOf(compiler, line, []), calleeName: '(for generator)' };
+  const site: OperationSourceLocation = {
+    ...operationSourceLocationOf(compiler, line, []),
+    calleeName: '(for generator)',
+  };
   const steps = body.steps + (variables.length >>> 2);
   return (frame) => {
     const { runtime } = frame;

@@ -2,17 +2,17 @@
  * Reads a field with a constant name at one site. It remembers the position at which it last found the name, because
  * the tables that reach a site usually have the same keys in the same order. That makes `redis.call` two array reads.
  */
-import type { Frame, SourceSite } from '../runtime/frame.ts';
+import type { Frame, OperationSourceLocation } from '../runtime/frame.ts';
 import { index } from '../runtime/operators.ts';
 import { LuaTable } from '../runtime/table.ts';
 import type { Value } from '../runtime/values.ts';
 
 export class FieldInlineCache {
   #name: string;
-  readonly #site: SourceSite;
+  readonly #site: OperationSourceLocation;
   #position = 0;
 
-  constructor(name: string, site: SourceSite) {
+  constructor(name: string, site: OperationSourceLocation) {
     this.#name = name;
     this.#site = site;
   }

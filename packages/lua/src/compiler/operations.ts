@@ -2,20 +2,20 @@
  * Compiles unary and binary operators. Each operator has a closure of its own, which handles the common operand types
  * inline. One closure that took the operation as a parameter would add an indirect call to every evaluation.
  */
-import type { Frame, SourceSite } from '../runtime/frame.ts';
+import type { Frame, OperationSourceLocation } from '../runtime/frame.ts';
 import { arithmetic, concatenate, lessOrEqual, lessThan, modulo, power, tablesEqual } from '../runtime/operators.ts';
 import type { ArithmeticMetamethod } from '../runtime/operators.ts';
 import { LuaTable } from '../runtime/table.ts';
 import { isTruthy, type Value } from '../runtime/values.ts';
 import type { Binary, Concatenation, Unary } from '../syntax/tree.ts';
 import { compileExpressionList } from './calls.ts';
-import { shortStringConstantOf, sourceSiteOf, type Compiler, type CompiledExpression } from './code.ts';
+import { shortStringConstantOf, operationSourceLocationOf, type Compiler, type CompiledExpression } from './code.ts';
 import { compileOperands, compileUnmeteredVariableRead } from './variables.ts';
 
 const BINARY: Readonly<
   Record<
     Binary['operator'],
-    (left: CompiledExpression, right: CompiledExpression, site: SourceSite) => CompiledExpression
+    (left: CompiledExpression, right: CompiledExpression, site: OperationSourceLocation) => CompiledExpression
   >
 > = {
   '+': (left, right, site) => (frame) => {
@@ -89,7 +89,7 @@ const BINARY: Readonly<
 };
 
 export function compileBinary(compiler: Compiler, { operator, left, right, line }: Binary): CompiledExpression {
-  const site = sourceSiteOf(compiler, line, [left, right]);
+  const site = operationSourceLocationOf(compiler, line, [left, right]);
   const operation = BINARY[operator];
   if (operator === 'and' || operator === 'or') {
     return operation(compiler.expression(left), compiler.expression(right), site);
@@ -107,7 +107,7 @@ export function compileUnary(compiler: Compiler, { operator, operand, line }: Un
   const isLengthOfVariable = operator === '#' && operand.kind === 'variable';
   const valueOf = isLengthOfVariable ? compileUnmeteredVariableRead(operand) : compiler.expression(operand);
   if (operator === 'not') return (frame) => !isTruthy(valueOf(frame));
-  const site = sourceSiteOf(compiler, line, [operand]);
+  const site = operationSourceLocationOf(compiler, line, [operand]);
   if (operator === '-') {
     return (frame) => {
       const value = valueOf(frame);
@@ -128,7 +128,7 @@ export function compileConcatenation(compiler: Compiler, { operands, line }: Con
     compiler,
     operands.map((inner) => ({ kind: 'parenthesized', inner })),
   );
-  const site = sourceSiteOf(compiler, line, operands);
+  const site = operationSourceLocationOf(compiler, line, operands);
   return (frame) => {
     const values = operandsOf(frame);
     frame.site = site;
@@ -136,12 +136,18 @@ export function compileConcatenation(compiler: Compiler, { operands, line }: Con
   };
 }
 
-function calculate(frame: Frame, site: SourceSite, event: ArithmeticMetamethod, a: Value, b: Value): Value {
+function calculate(
+  frame: Frame,
+  site: OperationSourceLocation,
+  event: ArithmeticMetamethod,
+  a: Value,
+  b: Value,
+): Value {
   frame.site = site;
   return arithmetic(frame.runtime, event, a, b);
 }
 
-function equals(frame: Frame, site: SourceSite, a: Value, b: Value): boolean {
+function equals(frame: Frame, site: OperationSourceLocation, a: Value, b: Value): boolean {
   frame.runtime.spendOnScan(b);
   if (a === b) return true;
   if (!(a instanceof LuaTable && b instanceof LuaTable)) return false;

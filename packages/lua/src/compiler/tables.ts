@@ -1,12 +1,12 @@
 /** Compiles table constructors, and reads and writes of fields and globals. */
-import type { Frame, SourceSite } from '../runtime/frame.ts';
+import type { Frame, OperationSourceLocation } from '../runtime/frame.ts';
 import { assignIndex, index, tableAssignmentError } from '../runtime/operators.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from '../runtime/table.ts';
 import { tableLiteralCapacity, roundUpToPowerOfTwo } from '../runtime/table-sizes.ts';
 import { resultListOf, type Value } from '../runtime/values.ts';
 import type { Global, IndexExpression, TableConstructor } from '../syntax/tree.ts';
 import { compileMultiValue, compileExpressionList } from './calls.ts';
-import { shortStringConstantOf, sourceSiteOf, type Compiler, type CompiledExpression } from './code.ts';
+import { shortStringConstantOf, operationSourceLocationOf, type Compiler, type CompiledExpression } from './code.ts';
 import { FieldInlineCache } from './field-inline-cache.ts';
 import { compileOperands } from './variables.ts';
 
@@ -14,12 +14,12 @@ import { compileOperands } from './variables.ts';
 const ITEMS_PER_BATCH = 50;
 
 export function compileGlobal(compiler: Compiler, node: Global): CompiledExpression {
-  const reader = new FieldInlineCache(node.name, sourceSiteOf(compiler, node.line, []));
+  const reader = new FieldInlineCache(node.name, operationSourceLocationOf(compiler, node.line, []));
   return (frame) => reader.read(frame, frame.runtime.globals);
 }
 
 export function compileIndex(compiler: Compiler, node: IndexExpression): CompiledExpression {
-  const site = sourceSiteOf(compiler, node.line, [node.object]);
+  const site = operationSourceLocationOf(compiler, node.line, [node.object]);
   const name = shortStringConstantOf(node.key);
   if (name !== undefined) {
     const [reader, tableOf] = [new FieldInlineCache(name, site), compiler.expression(node.object)];
@@ -39,7 +39,13 @@ export function compileIndex(compiler: Compiler, node: IndexExpression): Compile
   };
 }
 
-export function assignTableElement(frame: Frame, site: SourceSite, object: Value, key: Value, value: Value): void {
+export function assignTableElement(
+  frame: Frame,
+  site: OperationSourceLocation,
+  object: Value,
+  key: Value,
+  value: Value,
+): void {
   if (object instanceof LuaTable && object.metatable === undefined && tableAssignmentError(object, key) === undefined) {
     frame.runtime.store(object, key, value);
   } else {
@@ -73,7 +79,7 @@ function compileTableWithKeys(compiler: Compiler, node: TableConstructor): Compi
     const [keyOf, valueOf] = compileOperands(compiler, key, value);
     return { keyOf, valueOf };
   });
-  const site = sourceSiteOf(compiler, node.line, []);
+  const site = operationSourceLocationOf(compiler, node.line, []);
   const arraySize = reservedArraySize(node);
   const nodeCount = roundUpToPowerOfTwo(tableLiteralCapacity(fields.filter(({ keyOf }) => keyOf !== undefined).length));
   const hasItems = node.fields.some(({ key }) => key === undefined);

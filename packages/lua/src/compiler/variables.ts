@@ -4,13 +4,13 @@
  * variable.
  */
 import { UpvalueBox, type Frame } from '../runtime/frame.ts';
-import { concatenate, toTextMetered } from '../runtime/operators.ts';
+import { concatenate, toTextSpendingCpuSteps } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Value } from '../runtime/values.ts';
 import type { StringAppendStatement, Expression, VariableReference, Variable } from '../syntax/tree.ts';
 import {
   NORMAL_COMPLETION,
-  sourceSiteOf,
+  operationSourceLocationOf,
   type Compiler,
   type CompiledExpression,
   type CompiledStatement,
@@ -23,12 +23,12 @@ import {
 const LINK_BYTES = 32;
 const MAX_SPARE_LINK_BYTES = 1024 * 1024;
 
-export function isBoxed(variable: Variable): boolean {
+export function isBoxedVariable(variable: Variable): boolean {
   return variable.isCaptured || variable.isAppendedTo;
 }
 
 export function declareLocal(frame: Frame, variable: Variable, value: Value): void {
-  frame.slots[variable.slot] = isBoxed(variable) ? new UpvalueBox(value) : value;
+  frame.slots[variable.slot] = isBoxedVariable(variable) ? new UpvalueBox(value) : value;
 }
 
 /** Compiles the lookup of a boxed variable's box. */
@@ -54,7 +54,7 @@ export function compileVariableRead(node: VariableReference): CompiledExpression
 export function compileUnmeteredVariableRead({ variable, upvalue }: VariableReference): CompiledExpression {
   const { slot } = variable;
   if (upvalue !== undefined) return (frame) => (frame.upvalues[upvalue] as UpvalueBox).value;
-  if (isBoxed(variable)) return (frame) => (frame.slots[slot] as UpvalueBox).value;
+  if (isBoxedVariable(variable)) return (frame) => (frame.slots[slot] as UpvalueBox).value;
   return (frame) => frame.slots[slot] as Value;
 }
 
@@ -62,7 +62,7 @@ export function compileUnmeteredVariableRead({ variable, upvalue }: VariableRefe
  * Whether an operand must be read after the operands that follow it. Lua does not copy a local variable that is an
  * operand, so the operation sees the value that a call in a later operand has assigned, as in `t[n] = nextItem()`.
  */
-export function isReadLate(node: Expression): node is VariableReference {
+export function mustReadAfterLaterOperands(node: Expression): node is VariableReference {
   return node.kind === 'variable' && node.upvalue === undefined && node.variable.isCaptured;
 }
 
@@ -73,7 +73,8 @@ export function compileOperands(
   second: Expression,
 ): [CompiledExpression, CompiledExpression] {
   const [firstOf, secondOf] = [compiler.expression(first), compiler.expression(second)];
-  if (!isReadLate(first) || second.kind === 'constant' || second.kind === 'variable') return [firstOf, secondOf];
+  if (!mustReadAfterLaterOperands(first) || second.kind === 'constant' || second.kind === 'variable')
+    return [firstOf, secondOf];
   let pending: Value;
   return [
     (frame) => {
@@ -96,15 +97,15 @@ export function compileOperands(
 export function compileStringAppend(compiler: Compiler, { target, value }: StringAppendStatement): CompiledStatement {
   const boxOf = compileUpvalueBoxLookup(target);
   const suffixes = value.operands.slice(1).map((operand) => compiler.expression(operand));
-  const site = sourceSiteOf(compiler, value.line, value.operands);
+  const site = operationSourceLocationOf(compiler, value.line, value.operands);
   return (frame) => {
     const { runtime } = frame;
     const box = boxOf(frame);
     const operands = [box.value];
     for (const suffix of suffixes) operands.push(suffix(frame));
-    let text = toTextMetered(runtime, operands[0]);
+    let text = toTextSpendingCpuSteps(runtime, operands[0]);
     for (let at = 1; at < operands.length && text !== undefined; at += 1) {
-      const suffix = toTextMetered(runtime, operands[at]);
+      const suffix = toTextSpendingCpuSteps(runtime, operands[at]);
       text = suffix === undefined ? undefined : text + runtime.counted(suffix);
     }
     if (text === undefined) {

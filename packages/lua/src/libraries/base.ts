@@ -4,7 +4,7 @@
 import { parseInteger } from '../numbers/parse.ts';
 import { LuaError } from '../runtime/errors.ts';
 import { HostFunction, MAX_RESULTS, type Arguments, type LibraryMembers } from '../runtime/host-function.ts';
-import { toTextMetered, toNumber, toText } from '../runtime/operators.ts';
+import { toTextSpendingCpuSteps, toNumber, toText } from '../runtime/operators.ts';
 import { errorLocationPrefix, type Runtime } from '../runtime/runtime.ts';
 import { LuaTable } from '../runtime/table.ts';
 import {
@@ -181,7 +181,8 @@ function tonumber(args: Arguments, runtime: Runtime): Value {
 
 function tostring(value: Value, runtime: Runtime, addresses: Addresses): Value {
   if (typeof value === 'string') return value;
-  if (typeof value !== 'object') return runtime.counted(toTextMetered(runtime, value) ?? String(value ?? 'nil'));
+  if (typeof value !== 'object')
+    return runtime.counted(toTextSpendingCpuSteps(runtime, value) ?? String(value ?? 'nil'));
   if (value instanceof Userdata) return value.text;
   const handler = runtime.metamethod(value, '__tostring');
   if (handler !== undefined) return firstResultOf(runtime.call(handler, [value]));

@@ -5,7 +5,7 @@ import { baseLibrary } from './base.ts';
 import { BIT_LIBRARY } from './bit.ts';
 import { cjsonLibrary } from './cjson/library.ts';
 import { CMSGPACK_LIBRARY } from './cmsgpack.ts';
-import { LOAD_FUNCTIONS } from './load.ts';
+import { CHUNK_LOADING_FUNCTIONS } from './load.ts';
 import { mathLibrary, type Rand48 } from './math.ts';
 import { stringLibrary } from './string/library.ts';
 import { STRUCT_LIBRARY } from './struct.ts';
@@ -27,7 +27,7 @@ export function installLibraries(runtime: Runtime, generator: Rand48): void {
     struct: createLibrary(runtime, STRUCT_LIBRARY),
     coroutine: createLibrary(runtime, Object.fromEntries(COROUTINE_FUNCTIONS.map((name) => [name, refuseCoroutine]))),
   };
-  createLibrary(runtime, { ...baseLibrary(runtime), ...LOAD_FUNCTIONS, ...libraries, _G: globals }, globals);
+  createLibrary(runtime, { ...baseLibrary(runtime), ...CHUNK_LOADING_FUNCTIONS, ...libraries, _G: globals }, globals);
   createLibrary(runtime, { __index: string }, runtime.stringMetatable);
   globals.metatable = createLibrary(runtime, { __index: refuseUnknownGlobal });
 }

@@ -3,12 +3,12 @@ import { LuaClosure } from '../compiler/closure.ts';
 import { checkSourceSize, compile } from '../compiler/compile.ts';
 import { LuaError } from '../runtime/errors.ts';
 import type { Arguments, LibraryMembers } from '../runtime/host-function.ts';
-import { toTextMetered } from '../runtime/operators.ts';
+import { toTextSpendingCpuSteps } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { firstResultOf, type CallResults } from '../runtime/values.ts';
 import { StringBuilder } from './string-builder.ts';
 
-export const LOAD_FUNCTIONS: LibraryMembers = { loadstring, load };
+export const CHUNK_LOADING_FUNCTIONS: LibraryMembers = { loadstring, load };
 
 /** The lengths to which Lua shortens the name of a chunk in error messages. */
 const MAX_NAME_LENGTH = 59;
@@ -27,7 +27,7 @@ function load(args: Arguments, runtime: Runtime): CallResults {
     for (;;) {
       const value = firstResultOf(runtime.call(reader, []));
       if (value === undefined || value === '') return text.finish();
-      const piece = toTextMetered(runtime, value);
+      const piece = toTextSpendingCpuSteps(runtime, value);
       if (piece === undefined) throw runtime.error('reader function must return a string');
       text.add(piece);
       checkSourceSize(text.length);

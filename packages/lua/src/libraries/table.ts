@@ -1,6 +1,6 @@
 /** The `table` library (Lua 5.1 manual, section 5.5), with the functions of Lua 5.0 that Redis still has. */
 import type { Arguments, LibraryMembers } from '../runtime/host-function.ts';
-import { toTextMetered } from '../runtime/operators.ts';
+import { toTextSpendingCpuSteps } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { firstResultOf, NO_VALUES, typeName, type CallResults } from '../runtime/values.ts';
 import { forEachEntry, nextOccupiedTableSlot, rawSet } from './raw-access.ts';
@@ -30,7 +30,7 @@ function concat(args: Arguments, runtime: Runtime): string {
   const result = new StringBuilder(runtime);
   for (let index = first; index <= last; index += 1) {
     const value = table.get(index);
-    const text = toTextMetered(runtime, value);
+    const text = toTextSpendingCpuSteps(runtime, value);
     if (text === undefined) {
       throw runtime.error(`invalid value (${typeName(value)}) at index ${index} in table for 'concat'`);
     }

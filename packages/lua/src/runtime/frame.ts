@@ -4,7 +4,7 @@ import type { Runtime } from './runtime.ts';
 import { NO_VALUES, type CallResults, type Value } from './values.ts';
 
 /** An operation in the source text that can fail or call a function. */
-export interface SourceSite extends Position {
+export interface OperationSourceLocation extends Position {
   /** Describes each operand for error messages, as in `local 'x'`, if it has a name. */
   readonly operands: readonly (string | undefined)[];
   /** The name under which a function is called here, or `?`. */
@@ -32,7 +32,7 @@ export class Frame {
   /** The local variables. The compiler knows which slots hold a `UpvalueBox`. */
   readonly slots: (Value | UpvalueBox)[];
   /** The latest operation that could fail or call. It stays `undefined` in the frame of a host function. */
-  site: SourceSite | undefined = undefined;
+  site: OperationSourceLocation | undefined = undefined;
   varargs: readonly Value[] = NO_VALUES;
   /** The values of the `return` statement, or the arguments of the tail call. */
   results: CallResults = NO_VALUES;

@@ -29,7 +29,7 @@ export function hashOf(key: unknown, serial: number): number {
   return (numberBits.getInt32(0) + numberBits.getInt32(4)) | 0;
 }
 
-export class HashLayout {
+export class TableHashNodeLayout {
   /** The entry in each node, or `NO_ENTRY`. */
   entries: number[];
   /** The node of each entry. It is -1 for an entry that waits for `resize`. */

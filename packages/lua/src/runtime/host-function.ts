@@ -1,6 +1,6 @@
 /** Functions that are written in TypeScript and called from Lua, and the checks of their arguments. */
 import type { LuaError } from './errors.ts';
-import { toTextMetered, toNumber } from './operators.ts';
+import { toTextSpendingCpuSteps, toNumber } from './operators.ts';
 import type { Runtime } from './runtime.ts';
 import { LuaTable } from './table.ts';
 import { LuaFunction, typeName, type CallResults, type Value } from './values.ts';
@@ -54,7 +54,7 @@ export class Arguments {
 
   string(at: number, fallback?: string): string {
     const value = this.values[at];
-    const text = value === undefined ? fallback : toTextMetered(this.#runtime, value);
+    const text = value === undefined ? fallback : toTextSpendingCpuSteps(this.#runtime, value);
     if (text === undefined) throw this.typeError(at, 'string');
     return text;
   }

@@ -28,7 +28,7 @@ export function toText(value: Value): string | undefined {
 }
 
 /** Like `toText`, and spends the steps for formatting a number. */
-export function toTextMetered(runtime: Runtime, value: Value): string | undefined {
+export function toTextSpendingCpuSteps(runtime: Runtime, value: Value): string | undefined {
   if (typeof value === 'string') return value;
   if (typeof value !== 'number') return undefined;
   runtime.spendOnFormat(value);
@@ -129,8 +129,8 @@ export function concatenate(runtime: Runtime, operands: readonly Value[]): Value
   let isNewString = false;
   for (let at = operands.length - 2; at >= 0; at -= 1) {
     const left = operands[at];
-    const a = toTextMetered(runtime, left);
-    const b = toTextMetered(runtime, right);
+    const a = toTextSpendingCpuSteps(runtime, left);
+    const b = toTextSpendingCpuSteps(runtime, right);
     if (a !== undefined && b !== undefined) {
       // A measurement would miss the part that is already joined, so the whole must fit.
       runtime.checkFits(a.length + b.length);

@@ -3,7 +3,7 @@
  * use it to raise errors, call Lua functions and count what they allocate.
  */
 import { LimitError, LuaError } from './errors.ts';
-import { Frame, type UpvalueBox, type SourceSite } from './frame.ts';
+import { Frame, type UpvalueBox, type OperationSourceLocation } from './frame.ts';
 import { ResourceMeter, type ResourceBudget } from './meter.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from './table.ts';
 import { LuaFunction, typeName, type CallResults, type Value } from './values.ts';
@@ -124,7 +124,7 @@ export class Runtime extends ResourceMeter {
   }
 
   /** Returns the position at a level of the call stack, where 1 is the caller of the running host function. */
-  siteAt(level: number): SourceSite | undefined {
+  siteAt(level: number): OperationSourceLocation | undefined {
     let frame: Frame | undefined = this.frame;
     let remaining = level - 1;
     for (; remaining > 0 && frame !== undefined; frame = frame.parent) {
@@ -140,6 +140,6 @@ export function stackOverflowError(): LimitError {
   return new LimitError('depth', 'stack overflow: the script nests its calls too deeply');
 }
 
-export function errorLocationPrefix(site: SourceSite | undefined): string {
+export function errorLocationPrefix(site: OperationSourceLocation | undefined): string {
   return site === undefined ? '' : `${site.chunk}:${site.line}: `;
 }

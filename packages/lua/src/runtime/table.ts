@@ -6,12 +6,12 @@
  *    for example when they encode a table to look for a member that they have stored.
  * 2. The hash part is two parallel arrays. A `Map` indexes them once they are too long to scan. Keys never become
  *    JavaScript property names, so `__proto__` is a key like any other.
- * 3. The order of the hash part is a `HashLayout`. Most tables are never traversed, so it is computed only on demand,
- *    by replaying the insertions. Any change that a replay could not reproduce computes it first.
+ * 3. The order of the hash part is a `TableHashNodeLayout`. Most tables are never traversed, so it is computed only on
+ *    demand, by replaying the insertions. Any change that a replay could not reproduce computes it first.
  * 4. Removing a key only sets its value to `nil`. Positions change only when a key is added, so a traversal may remove
  *    keys, as Lua allows.
  */
-import { HashLayout, hashOf, NO_ENTRY } from './hash-layout.ts';
+import { TableHashNodeLayout, hashOf, NO_ENTRY } from './hash-layout.ts';
 import { RehashKeyCounter, roundUpToPowerOfTwo } from './table-sizes.ts';
 import type { Value } from './values.ts';
 
@@ -44,7 +44,7 @@ export class LuaTable {
   #sequenceLength: number;
   /** The number of keys that the hash part has room for. Without a layout, it is the number before the replay. */
   #nodeCount: number;
-  #layout: HashLayout | undefined = undefined;
+  #layout: TableHashNodeLayout | undefined = undefined;
   #entries: Map<Value, number> | undefined = undefined;
 
   /** The table takes ownership of `array`. By default it has the sizes that appending these values would give it. */
@@ -220,15 +220,15 @@ export class LuaTable {
     layout.resize(nodeCount);
   }
 
-  #ensureLayout(): HashLayout {
+  #ensureLayout(): TableHashNodeLayout {
     return this.#layout ?? this.#replay();
   }
 
   /** Takes time in proportion to the insertions, which have spent steps already. */
-  #replay(): HashLayout {
+  #replay(): TableHashNodeLayout {
     if (this.keys === EMPTY) [this.keys, this.values] = [[], []];
     const { keys } = this;
-    const layout = new HashLayout(keys, this.#nodeCount);
+    const layout = new TableHashNodeLayout(keys, this.#nodeCount);
     for (let entry = 0; entry < keys.length; entry += 1) {
       if (entry === layout.entries.length) layout.resize(roundUpToPowerOfTwo(entry + 1));
       layout.add(hashOf(keys[entry], entry));

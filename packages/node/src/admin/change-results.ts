@@ -1,18 +1,23 @@
 /** The results of membership and topology changes. They are plain JSON, and their field names are public. */
 import type { ChangePlan } from '@torc/cluster/moves/change-plan';
-import { type ChangeRequest, type JoiningNode, type RefusalCode, ChangeRefusal } from '@torc/cluster/moves/requests';
+import {
+  type MemberChangeRequest,
+  type JoiningNode,
+  type RefusalCode,
+  ChangeRefusal,
+} from '@torc/cluster/moves/requests';
 import type { MemberChange } from '@torc/cluster/topology/member-change';
 import { TopologyError } from '@torc/cluster/topology/topology';
 
-export type { ChangePlan, ChangeRequest, JoiningNode };
+export type { ChangePlan, MemberChangeRequest, JoiningNode };
 
-export interface RefusedChange {
+export interface RefusedTopologyChange {
   readonly refused: RefusalCode;
   /** The reason for the rejection, with advice on what to do instead. */
   readonly message: string;
 }
 
-export interface ChangeStatus {
+export interface MembershipChangeStatus {
   readonly id: number;
   readonly kind: MemberChange['kind'];
   readonly node: string | null;
@@ -41,18 +46,18 @@ export interface JoinAdmission {
   /** The encoded topology. */
   readonly topology: Uint8Array;
   /** The change that adds the node. Null if that change has ended, or the node is an original member. */
-  readonly change: ChangeStatus | null;
+  readonly change: MembershipChangeStatus | null;
 }
 
-export interface ChangeOptions {
+export interface MembershipChangeOptions {
   /** Addresses by member name. They are stored for members that have no address in the topology yet. */
   readonly addresses?: Readonly<Record<string, string>>;
   /** Free disk space of the joining node. */
   readonly freeBytes?: number;
 }
 
-/** Runs `work`, and converts a `TopologyError` into a `RefusedChange` result. */
-export async function catchTopologyError<T>(work: () => Promise<T>): Promise<T | RefusedChange> {
+/** Runs `work`, and converts a `TopologyError` into a `RefusedTopologyChange` result. */
+export async function catchTopologyError<T>(work: () => Promise<T>): Promise<T | RefusedTopologyChange> {
   try {
     return await work();
   } catch (error) {

@@ -1,10 +1,16 @@
 /** Compares the replicas of one partition, and returns plain data for `torc verify` and `torc repair` to print. */
 import { encodeHex } from '@torc/base/hex';
 import type { KeyDifference } from '@torc/cluster/merkle/key-differences';
-import { readKeyBucket, databaseOf, EngineKey, isCollectionPageBucket, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import {
+  readBucketFromKeyPrefix,
+  databaseOfBucket,
+  EngineKey,
+  isCollectionPageBucket,
+  KEY_PREFIX_BYTES,
+} from '@torc/storage/key';
 import type { FollowerComparisonVerdict } from '../anti-entropy/anti-entropy.ts';
 import { Partitions } from '../replication/partitions.ts';
-import type { Member } from '../member.ts';
+import type { RingMember } from '../member.ts';
 import { collectionIdOfPage, numberOfPage } from '../store/collections/page-key.ts';
 
 /** Maximum number of differing keys, and of pages, reported per follower. */
@@ -23,7 +29,7 @@ export interface DifferingCollectionPage extends Pick<KeyDifference, 'lacking'> 
   readonly page: number;
 }
 
-export interface FollowerReport {
+export interface FollowerComparisonReport {
   readonly node: string;
   readonly verdict: FollowerComparisonVerdict['verdict'];
   /** The number of Merkle leaves that differ, and a sample of the differing keys. */
@@ -33,23 +39,23 @@ export interface FollowerReport {
   readonly pages?: readonly DifferingCollectionPage[];
 }
 
-export interface PartitionReport {
+export interface PartitionComparisonReport {
   /** Whether this node leads the partition. If it does not, no replicas were compared. */
   readonly isLeader: boolean;
-  readonly followers: readonly FollowerReport[];
+  readonly followers: readonly FollowerComparisonReport[];
 }
 
 /** Resolves to `undefined` if the ring has no such partition. */
 export async function comparePartition(
-  { leaders, node, ring }: Member,
+  { leaders, node, ring }: RingMember,
   placementClass: string,
   index: number,
   aim: 'verify' | 'repair',
-): Promise<PartitionReport | undefined> {
+): Promise<PartitionComparisonReport | undefined> {
   const partition = new Partitions(ring.topology).numberAt(placementClass, index);
   if (partition === undefined) return undefined;
   const verdicts = await leaders.antiEntropy.check(partition, aim, 'urgent');
-  const followers = (verdicts ?? []).map((one): FollowerReport => {
+  const followers = (verdicts ?? []).map((one): FollowerComparisonReport => {
     const { leaves, keys } = one.verdict === 'differs' ? one : { leaves: 0, keys: [] };
     const pages = keys.filter(isPage).slice(0, MAX_REPORTED_KEYS).map(differingPageOf);
     return {
@@ -67,15 +73,15 @@ export async function comparePartition(
 }
 
 function differingKeyOf({ key, lacking }: KeyDifference): DifferingKey {
-  return { db: readKeyBucket(key, 0), key: encodeHex(key.subarray(KEY_PREFIX_BYTES)), lacking };
+  return { db: readBucketFromKeyPrefix(key, 0), key: encodeHex(key.subarray(KEY_PREFIX_BYTES)), lacking };
 }
 
 function isPage({ key }: KeyDifference): boolean {
-  return isCollectionPageBucket(readKeyBucket(key, 0));
+  return isCollectionPageBucket(readBucketFromKeyPrefix(key, 0));
 }
 
 function differingPageOf({ key, lacking }: KeyDifference): DifferingCollectionPage {
   const page = new EngineKey().pointAtEncoded(key, 0, key.length);
   const { actor, stamp } = collectionIdOfPage(page);
-  return { db: databaseOf(page.bucket), collection: `${actor}:${stamp}`, page: numberOfPage(page), lacking };
+  return { db: databaseOfBucket(page.bucket), collection: `${actor}:${stamp}`, page: numberOfPage(page), lacking };
 }

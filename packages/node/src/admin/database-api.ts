@@ -1,41 +1,41 @@
 /** Implements `torc db`: lists the databases, and changes their layout. The field names are public. */
 import type { Clock } from '@torc/base/ports/clock';
-import { canChangeLayoutWithoutCopying, withLayoutRequests } from '@torc/cluster/moves/layout-steps';
+import { canChangeLayoutWithoutCopying, withLayoutChangeRequests } from '@torc/cluster/moves/layout-steps';
 import { ChangeRefusal } from '@torc/cluster/moves/requests';
 import {
-  closedDatabasesOf,
-  hasUnshardedClass,
-  type Layout,
-  layoutOf,
+  databasesClosedForLayoutChange,
+  hasUnshardedPlacementClass,
+  type ShardingLayout,
+  databaseLayoutOf,
   unshardedDatabases,
 } from '@torc/cluster/topology/database-layout';
-import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import {
   AUTO_SHARDED_DATABASE,
   isShardOnGrowthEnabled,
-  withPinnedLayout,
+  withShardOnGrowthDisabled,
 } from '@torc/cluster/topology/shard-on-growth';
 import { placementClassNamed, type Bucket } from '@torc/cluster/topology/topology';
-import type { DatabaseReport } from '../databases/database-survey.ts';
+import type { MemberDatabaseStatsReport } from '../databases/database-survey.ts';
 import { storedDatabaseSize } from '../databases/stored-databases.ts';
 import type { DatabaseMultiSlotUsage } from '../databases/multi-slot-usage-record.ts';
-import type { Member } from '../member.ts';
-import type { TopologyChange } from '../membership/topology-changes.ts';
+import type { RingMember } from '../member.ts';
+import type { TopologyChange } from '../membership/topology-change-proposer.ts';
 import type { TorcNode } from '../node.ts';
 import { sleep } from '../time/sleep.ts';
-import { type RefusedChange, catchTopologyError } from './change-results.ts';
+import { type RefusedTopologyChange, catchTopologyError } from './change-results.ts';
 import type { MembershipApi } from './membership-api.ts';
-import { LayoutChange, DatabaseNotEmpty } from './layout-change.ts';
+import { EmptyDatabaseLayoutChange, DatabaseNotEmpty } from './empty-database-layout-change.ts';
 import { type LayoutChangeStatus, layoutChangesOf, type MemberDiskSpace, requireDiskSpace } from './layout-requests.ts';
 
-export { DATABASE_LAYOUTS, type Layout } from '@torc/cluster/topology/database-layout';
+export { DATABASE_LAYOUTS, type ShardingLayout } from '@torc/cluster/topology/database-layout';
 export { placementClassIndexOf, indexInPlacementClass } from '@torc/cluster/ring/partition-number';
 export { MIN_FORMAT_FOR_LAYOUT_CHANGES, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
 
 export interface DatabaseStatus {
   readonly db: number;
   readonly name: string;
-  readonly layout: Layout;
+  readonly layout: ShardingLayout;
   /** Whether the database rejects commands, because a change of its layout has not finished. */
   readonly isClosed: boolean;
   /**
@@ -66,15 +66,15 @@ export interface LayoutStatus {
 const IN_PLACE_MS = 3000;
 const POLL_MS = 20;
 
-const BUSY: RefusedChange = { refused: 'unavailable', message: 'another layout change is running: try again' };
+const BUSY: RefusedTopologyChange = { refused: 'unavailable', message: 'another layout change is running: try again' };
 
 export class DatabaseApi {
-  readonly #member: Member;
+  readonly #member: RingMember;
   readonly #membership: MembershipApi;
   readonly #clock: Clock;
   #isChanging = false;
 
-  constructor(member: Member, growth: MembershipApi, clock: Clock) {
+  constructor(member: RingMember, growth: MembershipApi, clock: Clock) {
     this.#member = member;
     this.#membership = growth;
     this.#clock = clock;
@@ -82,7 +82,7 @@ export class DatabaseApi {
 
   /** Whether no database of this ring is, or ever was, unsharded. */
   get isAlwaysSharded(): boolean {
-    return !hasUnshardedClass(this.#member.ring.topology);
+    return !hasUnshardedPlacementClass(this.#member.ring.topology);
   }
 
   async list(): Promise<DatabaseStatus[]> {
@@ -98,7 +98,7 @@ export class DatabaseApi {
    * Changes the layout, and resolves to the new list. Empty databases have the layout by then. For the others, the list
    * may show a change that goes on in the background.
    */
-  setLayout(databases: readonly number[], layout: Layout): Promise<DatabaseStatus[] | RefusedChange> {
+  setLayout(databases: readonly number[], layout: ShardingLayout): Promise<DatabaseStatus[] | RefusedTopologyChange> {
     if (this.#isChanging) return Promise.resolve(BUSY);
     this.#isChanging = true;
     return catchTopologyError(async () => {
@@ -106,7 +106,7 @@ export class DatabaseApi {
       if (!wasEmpty) await this.#request(databases, layout);
       await this.#pin(databases);
       const { topology } = this.#member.ring;
-      if (!wasEmpty && layoutRequestsOf(topology).every((one) => canChangeLayoutWithoutCopying(topology, one)))
+      if (!wasEmpty && layoutChangeRequestsOf(topology).every((one) => canChangeLayoutWithoutCopying(topology, one)))
         await this.#waitForChanges(databases, IN_PLACE_MS);
       return this.list();
     }).finally(() => {
@@ -120,26 +120,26 @@ export class DatabaseApi {
    */
   changeLayout(
     databases: readonly number[],
-    layout: Layout,
+    layout: ShardingLayout,
     timeoutMs: number,
-  ): Promise<'done' | 'pending' | RefusedChange> {
+  ): Promise<'done' | 'pending' | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       await this.#request(databases, layout);
       if (!(await this.#waitForChanges(databases, timeoutMs))) return 'pending';
-      if (databases.every((db) => layoutOf(this.#member.ring.topology, db) === layout)) return 'done';
+      if (databases.every((db) => databaseLayoutOf(this.#member.ring.topology, db) === layout)) return 'done';
       throw new ChangeRefusal('unavailable', 'the layout change was cancelled by another request');
     });
   }
 
   /** Cancels the changes of databases that still have their old layout, and resolves to the new list. */
-  cancel(databases: readonly number[]): Promise<DatabaseStatus[] | RefusedChange> {
+  cancel(databases: readonly number[]): Promise<DatabaseStatus[] | RefusedTopologyChange> {
     return catchTopologyError(async () => {
-      const requests = layoutRequestsOf(this.#member.ring.topology).filter(({ db }) => databases.includes(db));
+      const requests = layoutChangeRequestsOf(this.#member.ring.topology).filter(({ db }) => databases.includes(db));
       if (requests.length === 0) throw new ChangeRefusal('unknown', 'none of these databases is changing its layout');
-      const former = requests.map(({ db }) => ({ db, layout: layoutOf(this.#member.ring.topology, db) }));
+      const former = requests.map(({ db }) => ({ db, layout: databaseLayoutOf(this.#member.ring.topology, db) }));
       await this.#edit((now) => {
-        const switched = requests.find(({ db, layout }) => layoutOf(now, db) === layout);
-        if (switched === undefined) return withLayoutRequests(now, former);
+        const switched = requests.find(({ db, layout }) => databaseLayoutOf(now, db) === layout);
+        if (switched === undefined) return withLayoutChangeRequests(now, former);
         const undo = `torc db ${switched.layout === 'sharded' ? 'unshard' : 'shard'} ${switched.db}`;
         throw new ChangeRefusal(
           'invalid',
@@ -151,9 +151,9 @@ export class DatabaseApi {
   }
 
   /** Resolves to false, with the layouts unchanged, if a database has keys or an unfinished change. */
-  async #changeIfEmpty(databases: readonly number[], layout: Layout): Promise<boolean> {
+  async #changeIfEmpty(databases: readonly number[], layout: ShardingLayout): Promise<boolean> {
     const change = (some: readonly number[]): Promise<void> =>
-      new LayoutChange(this.#member, this.#membership, this.#clock, some, layout).run();
+      new EmptyDatabaseLayoutChange(this.#member, this.#membership, this.#clock, some, layout).run();
     const changing = this.#withOtherLayout(databases, layout);
     const stored = [...(await this.#reports()).values()].flatMap((report) => report.stored);
     if (this.#isPending(databases) || stored.some(({ db, keys }) => keys > 0 && changing.includes(db))) {
@@ -173,10 +173,10 @@ export class DatabaseApi {
   /** An operator's choice for database 0 replaces the rule that shards it when the ring grows. */
   async #pin(databases: readonly number[]): Promise<void> {
     const applies = databases.includes(AUTO_SHARDED_DATABASE) && isShardOnGrowthEnabled(this.#member.ring.topology);
-    if (applies) await this.#edit(withPinnedLayout);
+    if (applies) await this.#edit(withShardOnGrowthDisabled);
   }
 
-  async #request(databases: readonly number[], layout: Layout): Promise<void> {
+  async #request(databases: readonly number[], layout: ShardingLayout): Promise<void> {
     const { layouts, ring } = this.#member;
     const changing = this.#withOtherLayout(databases, layout);
     if (changing.length === 0 && !this.#isPending(databases)) return;
@@ -184,7 +184,7 @@ export class DatabaseApi {
       throw new ChangeRefusal('unavailable', layouts.unavailableReason);
     if (layout === 'unsharded') requireDiskSpace(ring.topology, changing, await this.#spaces());
     const requests = databases.map((db) => ({ db, layout }));
-    await this.#edit((now) => withLayoutRequests(now, requests));
+    await this.#edit((now) => withLayoutChangeRequests(now, requests));
   }
 
   /** Resolves to whether the changes of these databases have ended in time. */
@@ -197,12 +197,12 @@ export class DatabaseApi {
     return true;
   }
 
-  #withOtherLayout(databases: readonly number[], layout: Layout): number[] {
-    return databases.filter((db) => layoutOf(this.#member.ring.topology, db) !== layout);
+  #withOtherLayout(databases: readonly number[], layout: ShardingLayout): number[] {
+    return databases.filter((db) => databaseLayoutOf(this.#member.ring.topology, db) !== layout);
   }
 
   #isPending(databases: readonly number[]): boolean {
-    return layoutRequestsOf(this.#member.ring.topology).some(({ db }) => databases.includes(db));
+    return layoutChangeRequestsOf(this.#member.ring.topology).some(({ db }) => databases.includes(db));
   }
 
   async #edit(change: TopologyChange): Promise<void> {
@@ -210,7 +210,7 @@ export class DatabaseApi {
     if (refusal !== undefined) throw new ChangeRefusal(refusal.refused, refusal.message);
   }
 
-  async #reports(): Promise<Map<number, DatabaseReport>> {
+  async #reports(): Promise<Map<number, MemberDatabaseStatsReport>> {
     const answers = [...(await this.#member.databases.collect())];
     return new Map(answers.flatMap(([actor, one]) => (typeof one === 'string' ? [] : [[actor, one] as const])));
   }
@@ -222,10 +222,13 @@ export class DatabaseApi {
     );
   }
 
-  #statusOf({ db, name, placementClass }: Bucket, reports: ReadonlyMap<number, DatabaseReport>): DatabaseStatus {
+  #statusOf(
+    { db, name, placementClass }: Bucket,
+    reports: ReadonlyMap<number, MemberDatabaseStatsReport>,
+  ): DatabaseStatus {
     const { ring, router } = this.#member;
     const { topology } = ring;
-    const layout = layoutOf(topology, db);
+    const layout = databaseLayoutOf(topology, db);
     const ofClass = placementClassNamed(topology, placementClass).placements;
     const placements = layout === 'unsharded' ? ofClass.slice(db, db + 1) : ofClass;
     const holders = placements.flatMap(({ replicas }) => replicas.filter(({ actor }) => reports.has(actor)));
@@ -239,7 +242,7 @@ export class DatabaseApi {
       db,
       name,
       layout,
-      isClosed: closedDatabasesOf(topology)?.databases.includes(db) === true,
+      isClosed: databasesClosedForLayoutChange(topology)?.databases.includes(db) === true,
       keys: perReplica('keys'),
       bytes: perReplica('bytes'),
       leader: leader === undefined ? null : ring.nameOf(leader),
@@ -248,9 +251,9 @@ export class DatabaseApi {
   }
 }
 
-export function layoutStatus({ databases, heat, node, ring: { topology } }: Member): LayoutStatus {
+export function layoutStatus({ databases, heat, node, ring: { topology } }: RingMember): LayoutStatus {
   return {
-    closed: closedDatabasesOf(topology)?.databases ?? [],
+    closed: databasesClosedForLayoutChange(topology)?.databases ?? [],
     unsharded: unshardedDatabases(topology).map((db) => ({ db, bytes: storedDatabaseSize(node.engine, db).bytes })),
     freeBytes: databases.freeBytes ?? null,
     accesses: heat.survey.databaseAccesses(),

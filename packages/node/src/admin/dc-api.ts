@@ -11,10 +11,15 @@ import {
 import { ChangeRefusal } from '@torc/cluster/moves/requests';
 import { type DcOutOfServiceState, outOfServiceDcs } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
-import type { Member } from '../member.ts';
-import { ProposedChange, requestOriginOf } from './proposed-change.ts';
+import type { RingMember } from '../member.ts';
+import { ProposedMembershipChange, requestOriginOf } from './proposed-membership-change.ts';
 import type { MembershipApi } from './membership-api.ts';
-import { type ChangePlan, type ChangeStatus, type RefusedChange, catchTopologyError } from './change-results.ts';
+import {
+  type ChangePlan,
+  type MembershipChangeStatus,
+  type RefusedTopologyChange,
+  catchTopologyError,
+} from './change-results.ts';
 
 export { DC_ACTIONS, type DcAction } from '@torc/cluster/moves/dc-requests';
 
@@ -27,7 +32,7 @@ export interface DcStatus {
   readonly replicas: number;
 }
 
-export interface DcPlan extends ChangePlan {
+export interface DatacenterChangePlan extends ChangePlan {
   /**
    * The replication factor of each placement class (a group of databases with the same replication settings), before
    * and after the change.
@@ -56,11 +61,11 @@ interface RingSurvey {
 }
 
 export class DcApi {
-  readonly #member: Member;
+  readonly #member: RingMember;
   readonly #membership: MembershipApi;
   readonly #clock: Clock;
 
-  constructor(member: Member, growth: MembershipApi, clock: Clock) {
+  constructor(member: RingMember, growth: MembershipApi, clock: Clock) {
     this.#member = member;
     this.#membership = growth;
     this.#clock = clock;
@@ -86,7 +91,7 @@ export class DcApi {
   }
 
   /** Computes the effect of a request without applying it. */
-  plan(request: DcRequest): Promise<DcPlan | RefusedChange> {
+  plan(request: DcRequest): Promise<DatacenterChangePlan | RefusedTopologyChange> {
     return catchTopologyError(async () => this.#planOf(request, await this.#survey(request)));
   }
 
@@ -94,7 +99,7 @@ export class DcApi {
    * Applies a change to a data centre's status, and resolves once the new topology is agreed. If fencing the data
    * centre may lose writes, the request is rejected unless `acceptsLoss` is set.
    */
-  apply(request: DcRequest, acceptsLoss = false): Promise<ChangeStatus | RefusedChange> {
+  apply(request: DcRequest, acceptsLoss = false): Promise<MembershipChangeStatus | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const { changes, ring } = this.#member;
       const survey = await this.#survey(request);
@@ -110,16 +115,19 @@ export class DcApi {
       }
       const origin = requestOriginOf(ring, this.#clock, survey.diskUsages);
       const replicaBytes = replicaBytesOf(ring.topology, survey.diskUsages);
-      const asked = new ProposedChange(ring.topology, origin, { kind: 'rebalance', node: '' });
+      const asked = new ProposedMembershipChange(ring.topology, origin, { kind: 'rebalance', node: '' });
       const refusal = await this.#membership.edit(
         asked.idempotent((now) => startDcChange(allowed(now), request, origin, replicaBytes)),
         request.action === 'fence' ? origin.silent : [],
       );
-      return refusal ?? (this.#membership.list().find(({ id }) => id === asked.idIn(ring.topology)) as ChangeStatus);
+      return (
+        refusal ??
+        (this.#membership.list().find(({ id }) => id === asked.idIn(ring.topology)) as MembershipChangeStatus)
+      );
     });
   }
 
-  #planOf(request: DcRequest, { gone, sound, diskUsages }: RingSurvey): DcPlan {
+  #planOf(request: DcRequest, { gone, sound, diskUsages }: RingSurvey): DatacenterChangePlan {
     const last = this.#member.ring.topology;
     const { topology, changed, atRisk, stranded } = planDcChange(last, request, sound);
     const plan = planChange(topology, DC_REBALANCE_REQUEST, diskUsages);

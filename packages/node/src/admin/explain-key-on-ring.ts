@@ -8,14 +8,14 @@ import { quorumRequirementsOf, isQuorumMet } from '@torc/cluster/quorum/requirem
 import { levelText, NAMED_LEVELS, type Level } from '@torc/base/consistency-level';
 import type { PlacedReplica } from '@torc/cluster/topology/topology';
 import { fetchRecord } from '../peers/fetch-record.ts';
-import type { Member } from '../member.ts';
+import type { RingMember } from '../member.ts';
 import type { KeyLocation } from '../membership/ring-view.ts';
-import { confirmLeader } from '../scan/key-lister.ts';
+import { confirmPartitionHasLeader } from '../scan/key-lister.ts';
 import { formatSiblingValue } from './format-sibling-value.ts';
 
 /** Returns lines of the form `name: text`, like `explainKey`. */
 export async function explainKeyOnRing(
-  member: Member,
+  member: RingMember,
   bucket: number,
   key: Uint8Array,
   level: Level,
@@ -38,7 +38,7 @@ export async function explainKeyOnRing(
   const { leaders, router } = member;
   const led = leaders.partitions.at(bucket, position) ?? 0;
   // If this node has no replica of the partition, it must send a request to find out which node is the leader.
-  if (!leaders.hasCompleteReplica(led)) await confirmLeader(member, led, deadlineMs);
+  if (!leaders.hasCompleteReplica(led)) await confirmPartitionHasLeader(member, led, deadlineMs);
   const leader = router.leaderOf(led) ?? router.routes.to(led);
   const term = leaders.leadership?.termOf(led);
   const termText = term === undefined ? '' : `, term ${term.placement}.${term.count}`;
@@ -57,7 +57,7 @@ export async function explainKeyOnRing(
  * that those replicas satisfy.
  */
 function ledReadLines(
-  member: Member,
+  member: RingMember,
   { placement }: KeyLocation,
   level: Level,
   leader: number | undefined,
@@ -84,7 +84,7 @@ function ledReadLines(
  * Formats the line that describes one replica. The line uses the words `seat` for a replica and `filling` for
  * rebuilding. These words and the label `homes` are part of the public reply format, and must not change.
  */
-function replicaLine({ ring, peers }: Member, replica: PlacedReplica, at: number, held: string): string {
+function replicaLine({ ring, peers }: RingMember, replica: PlacedReplica, at: number, held: string): string {
   const { actor, rebuilding } = replica;
   const found = ring.member(actor);
   const isHere = actor === ring.actor;
@@ -95,7 +95,7 @@ function replicaLine({ ring, peers }: Member, replica: PlacedReplica, at: number
 
 /** Describes one replica's record, or the reason why it could not be read. */
 async function heldAt(
-  member: Member,
+  member: RingMember,
   location: KeyLocation,
   { actor }: PlacedReplica,
   key: Uint8Array,
@@ -117,12 +117,12 @@ async function heldAt(
   }
 }
 
-function recordText(member: Member, record: TorcRecord | undefined): string {
+function recordText(member: RingMember, record: TorcRecord | undefined): string {
   if (record === undefined) return 'no record';
   const versions = record.siblings.map((sibling) => `${dotText(member, sibling.dot)} ${formatSiblingValue(sibling)}`);
   return versions.join('; ');
 }
 
-function dotText({ ring }: Member, { actor, stamp }: Dot): string {
+function dotText({ ring }: RingMember, { actor, stamp }: Dot): string {
   return `${ring.member(actor)?.id ?? actor}:${stamp}`;
 }

@@ -5,13 +5,13 @@
 import { planChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import type { NewMember } from '@torc/cluster/topology/edits';
 import { firstTopology } from '../membership/first-topology.ts';
-import { type ChangePlan, type JoiningNode, type RefusedChange, catchTopologyError } from './change-results.ts';
+import { type ChangePlan, type JoiningNode, type RefusedTopologyChange, catchTopologyError } from './change-results.ts';
 
 /** Plans the addition of `joiner` to a hypothetical ring that consists of `founder` only. */
 export function planAddingNodeToStandalone(
   founder: NewMember & DiskUsage,
   joiner: JoiningNode & Pick<DiskUsage, 'freeBytes'>,
-): Promise<ChangePlan | RefusedChange> {
+): Promise<ChangePlan | RefusedTopologyChange> {
   return catchTopologyError(() => {
     const { id, host, rack, dc, weight, storedBytes, freeBytes } = founder;
     const { freeBytes: joinerFreeBytes, ...node } = joiner;

@@ -1,6 +1,6 @@
 /** The hints that a member holds, grouped by the leader that they are waiting for. The field names are public. */
 import { groupBy } from '@torc/base/group-by';
-import type { Member } from '../member.ts';
+import type { RingMember } from '../member.ts';
 
 export interface WaitingHints {
   /** The leader's name, or null if no leader is reachable. */
@@ -12,7 +12,11 @@ export interface WaitingHints {
   readonly oldestMs: number;
 }
 
-export function waitingHints({ leaders, ring, router }: Pick<Member, 'leaders' | 'ring' | 'router'>): WaitingHints[] {
+export function waitingHints({
+  leaders,
+  ring,
+  router,
+}: Pick<RingMember, 'leaders' | 'ring' | 'router'>): WaitingHints[] {
   const byLeader = groupBy(leaders.hints.held, ({ partition }) => {
     const leader = router.routes.to(partition);
     return leader === undefined ? null : (ring.member(leader)?.id ?? null);

@@ -1,19 +1,19 @@
 /** Checks requests to change the layout of databases with data, and reports the progress of such changes. */
 import { requiredFreeBytes } from '@torc/cluster/moves/change-plan';
-import { currentLayoutRequest, nextLayoutStep, layoutProgressOf } from '@torc/cluster/moves/layout-steps';
+import { activeLayoutChangeRequest, nextLayoutStep, layoutProgressOf } from '@torc/cluster/moves/layout-steps';
 import { ChangeRefusal } from '@torc/cluster/moves/requests';
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
-import { closedDatabasesOf, type Layout } from '@torc/cluster/topology/database-layout';
-import { placementClassOfDatabase, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { databasesClosedForLayoutChange, type ShardingLayout } from '@torc/cluster/topology/database-layout';
+import { placementClassOfDatabase, layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { placementClassNamed, type Topology, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
-import type { Member } from '../member.ts';
+import type { RingMember } from '../member.ts';
 
 const MIB = 1024 * 1024;
 
 /** The field names are public. */
 export interface LayoutChangeStatus {
   /** The requested layout. */
-  readonly layout: Layout;
+  readonly layout: ShardingLayout;
   /** Of the database's `partitions` hash ranges, `placed` are on the members that the requested layout needs. */
   readonly placed: number;
   readonly partitions: number;
@@ -22,18 +22,18 @@ export interface LayoutChangeStatus {
 }
 
 /** Returns the unfinished changes, by database. */
-export async function layoutChangesOf({ layouts, ring }: Member): Promise<Map<number, LayoutChangeStatus>> {
+export async function layoutChangesOf({ layouts, ring }: RingMember): Promise<Map<number, LayoutChangeStatus>> {
   const { topology } = ring;
-  const current = currentLayoutRequest(topology);
+  const current = activeLayoutChangeRequest(topology);
   if (current === undefined) return new Map();
   const step = nextLayoutStep(topology);
   const obstacle =
-    closedDatabasesOf(topology) !== undefined
+    databasesClosedForLayoutChange(topology) !== undefined
       ? 'an interrupted change has left databases closed: repeat that command'
       : (layouts.unavailableReason ??
         (step === undefined || step.kind === 'edit' ? undefined : await layouts.check(step)));
   return new Map(
-    layoutRequestsOf(topology).map((request) => [
+    layoutChangeRequestsOf(topology).map((request) => [
       request.db,
       {
         layout: request.layout,

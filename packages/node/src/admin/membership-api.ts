@@ -6,16 +6,16 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import { withTargetPlacement } from '@torc/cluster/moves/target-placement';
-import { withLayoutRequests } from '@torc/cluster/moves/layout-steps';
-import { openChanges } from '@torc/cluster/moves/open-changes';
+import { withLayoutChangeRequests } from '@torc/cluster/moves/layout-steps';
+import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import {
-  type RequestOrigin,
+  type ChangeRequestOrigin,
   cancelChange,
   ChangeRefusal,
   pauseChange,
   startChange,
 } from '@torc/cluster/moves/requests';
-import { layoutOf, unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { databaseLayoutOf, unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { labelOf, withLabel } from '@torc/cluster/topology/labels';
 import { AUTO_SHARDED_DATABASE, isShardOnGrowthEnabled } from '@torc/cluster/topology/shard-on-growth';
@@ -26,20 +26,20 @@ import {
   MIN_FORMAT_FOR_MEMBER_CHANGES,
   usesTopologyVoting,
 } from '@torc/cluster/topology/topology';
-import type { Member } from '../member.ts';
-import type { TopologyChange } from '../membership/topology-changes.ts';
+import type { RingMember } from '../member.ts';
+import type { TopologyChange } from '../membership/topology-change-proposer.ts';
 import { MIN_FORMAT_FOR_REPLICA_MOVES } from '../moves/replica-mover.ts';
 import { sleep } from '../time/sleep.ts';
-import { ProposedChange, requestOriginOf } from './proposed-change.ts';
+import { ProposedMembershipChange, requestOriginOf } from './proposed-membership-change.ts';
 import { membershipChangeStatus } from './membership-change-status.ts';
 import {
   type JoinAdmission,
-  type ChangeOptions,
+  type MembershipChangeOptions,
   type ChangePlan,
-  type ChangeRequest,
-  type ChangeStatus,
+  type MemberChangeRequest,
+  type MembershipChangeStatus,
   type JoiningNode,
-  type RefusedChange,
+  type RefusedTopologyChange,
   catchTopologyError,
 } from './change-results.ts';
 import {
@@ -66,10 +66,10 @@ const NO_MAJORITY =
   'timed out waiting for a majority of the voters; the change may still take effect: check torc status and torc moves, then try again';
 
 export class MembershipApi {
-  readonly #member: Member;
+  readonly #member: RingMember;
   readonly #clock: Clock;
 
-  constructor(member: Member, clock: Clock) {
+  constructor(member: RingMember, clock: Clock) {
     this.#member = member;
     this.#clock = clock;
   }
@@ -94,12 +94,15 @@ export class MembershipApi {
   }
 
   /** All open changes and the most recently ended ones, oldest first. */
-  list(): ChangeStatus[] {
+  list(): MembershipChangeStatus[] {
     return (this.#member.ring.topology.changes ?? []).map((change) => membershipChangeStatus(this.#member, change));
   }
 
   /** A dry run of `apply`, which rejects the same requests. */
-  plan(request: ChangeRequest, options: ChangeOptions = {}): Promise<ChangePlan | RefusedChange> {
+  plan(
+    request: MemberChangeRequest,
+    options: MembershipChangeOptions = {},
+  ): Promise<ChangePlan | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const diskUsages = await this.#prepare(request, options);
       return planChangeWithSharding(
@@ -115,7 +118,10 @@ export class MembershipApi {
    * Requests a membership change. Resolves once the members that vote on the topology have agreed to it. Replicas are
    * moved afterwards.
    */
-  apply(request: ChangeRequest, options: ChangeOptions = {}): Promise<ChangeStatus | RefusedChange> {
+  apply(
+    request: MemberChangeRequest,
+    options: MembershipChangeOptions = {},
+  ): Promise<MembershipChangeStatus | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const { ring } = this.#member;
       const diskUsages = await this.#prepare(request, options);
@@ -125,7 +131,7 @@ export class MembershipApi {
       const origin = requestOriginOf(ring, this.#clock, diskUsages);
       const replicaBytes = replicaBytesOf(ring.topology, diskUsages);
       const node = request.kind === 'add' ? request.node.id : request.kind === 'rebalance' ? '' : request.node;
-      const asked = new ProposedChange(ring.topology, origin, { kind: request.kind, node });
+      const asked = new ProposedMembershipChange(ring.topology, origin, { kind: request.kind, node });
       await this.#proposeWithRetries(
         asked.idempotent((now) => startChange(withAddresses(now, options), request, origin, replicaBytes)),
       );
@@ -142,8 +148,8 @@ export class MembershipApi {
    */
   async admit(
     node: JoiningNode,
-    options: ChangeOptions & { readonly replaces?: string } = {},
-  ): Promise<JoinAdmission | RefusedChange> {
+    options: MembershipChangeOptions & { readonly replaces?: string } = {},
+  ): Promise<JoinAdmission | RefusedTopologyChange> {
     const { replaces } = options;
     const known = this.#admission(node, replaces);
     if (known !== undefined) return known;
@@ -162,16 +168,16 @@ export class MembershipApi {
   }
 
   /** Stops starting new replica moves for this change. Moves in progress are completed. */
-  pause(id: number): Promise<ChangeStatus | RefusedChange> {
+  pause(id: number): Promise<MembershipChangeStatus | RefusedTopologyChange> {
     return this.#edit(id, (now, origin) => pauseChange(now, id, true, origin));
   }
 
-  resume(id: number): Promise<ChangeStatus | RefusedChange> {
+  resume(id: number): Promise<MembershipChangeStatus | RefusedTopologyChange> {
     return this.#edit(id, (now, origin) => pauseChange(now, id, false, origin));
   }
 
   /** Restores the members' previous states and weights, and moves replicas back. A node being added is removed. */
-  cancel(id: number): Promise<ChangeStatus | RefusedChange> {
+  cancel(id: number): Promise<MembershipChangeStatus | RefusedTopologyChange> {
     return this.#edit(id, (now, origin) => cancelChange(now, id, origin));
   }
 
@@ -191,7 +197,7 @@ export class MembershipApi {
     key: string,
     value: string | undefined,
     expected?: { readonly value: string | undefined },
-  ): Promise<RefusedChange | undefined> {
+  ): Promise<RefusedTopologyChange | undefined> {
     return this.edit((now) => {
       const found = labelOf(now, key);
       if (found === value) return undefined;
@@ -204,7 +210,7 @@ export class MembershipApi {
   }
 
   /** Writes the members' addresses into the topology, unless it has them already. */
-  storeAddresses(options: ChangeOptions): Promise<RefusedChange | undefined> {
+  storeAddresses(options: MembershipChangeOptions): Promise<RefusedTopologyChange | undefined> {
     return this.edit((now) =>
       now.members.every(({ address }) => address !== undefined)
         ? undefined
@@ -213,7 +219,7 @@ export class MembershipApi {
   }
 
   /** Upgrades the topology to the format that allows membership changes, and changes nothing else. */
-  allowChanges(): Promise<RefusedChange | undefined> {
+  allowChanges(): Promise<RefusedTopologyChange | undefined> {
     return catchTopologyError(async () => {
       await this.#awaitFormatUpgrade(() => []);
       await this.#proposeWithRetries((now) =>
@@ -226,7 +232,7 @@ export class MembershipApi {
   /**
    * Proposes an edit, upgrading the topology format if needed. `change` must be idempotent, because it may be retried.
    */
-  edit(change: TopologyChange, excused: readonly string[] = []): Promise<RefusedChange | undefined> {
+  edit(change: TopologyChange, excused: readonly string[] = []): Promise<RefusedTopologyChange | undefined> {
     return catchTopologyError(async () => {
       await this.#awaitFormatUpgrade(() => [...excused, ...this.#allowedDown(undefined)]);
       await this.#proposeWithRetries((now) => change(withTargetPlacement(now)));
@@ -234,21 +240,21 @@ export class MembershipApi {
     });
   }
 
-  #decideSharding({ kind }: ChangeRequest): Promise<ShardOnGrowthDecision> {
+  #decideSharding({ kind }: MemberChangeRequest): Promise<ShardOnGrowthDecision> {
     return kind === 'add' ? decideShardOnGrowth(this.#member, 1) : Promise.resolve(DECISION_NOT_TO_SHARD);
   }
 
   #requestSharding(): Promise<void> {
     const requests = [{ db: AUTO_SHARDED_DATABASE, layout: 'sharded' }] as const;
     return this.#proposeWithRetries((now) =>
-      isShardOnGrowthEnabled(now) ? withLayoutRequests(now, requests) : undefined,
+      isShardOnGrowthEnabled(now) ? withLayoutChangeRequests(now, requests) : undefined,
     );
   }
 
   async #shardFirst(): Promise<void> {
     await this.#requestSharding();
     const deadlineMs = this.#clock.monotonicMs() + SHARDING_MS;
-    const isSharded = (): boolean => layoutOf(this.#member.ring.topology, AUTO_SHARDED_DATABASE) === 'sharded';
+    const isSharded = (): boolean => databaseLayoutOf(this.#member.ring.topology, AUTO_SHARDED_DATABASE) === 'sharded';
     while (
       !isSharded() &&
       this.#member.layouts.unavailableReason === undefined &&
@@ -258,8 +264,8 @@ export class MembershipApi {
 
   #edit(
     id: number,
-    change: (now: Topology, origin: RequestOrigin) => Topology | undefined,
-  ): Promise<ChangeStatus | RefusedChange> {
+    change: (now: Topology, origin: ChangeRequestOrigin) => Topology | undefined,
+  ): Promise<MembershipChangeStatus | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const diskUsages = await this.#diskUsages();
       const origin = requestOriginOf(this.#member.ring, this.#clock, diskUsages);
@@ -279,7 +285,7 @@ export class MembershipApi {
     const isSame = member?.host === node.host && member.rack === node.rack && member.dc === node.dc;
     if (!isSame || member.state !== 'active' || memberNamed(topology, replaces ?? '')?.state === 'active')
       return undefined;
-    const change = openChanges(topology).findLast(
+    const change = unfinishedMemberChanges(topology).findLast(
       (one) => (one.kind === 'add' ? one.node : one.replacement) === node.id,
     );
     return {
@@ -289,7 +295,7 @@ export class MembershipApi {
     };
   }
 
-  #statusOf(id: number): ChangeStatus {
+  #statusOf(id: number): MembershipChangeStatus {
     const change = this.#member.ring.topology.changes?.find((one) => one.id === id);
     if (change === undefined)
       throw new ChangeRefusal(
@@ -299,7 +305,10 @@ export class MembershipApi {
     return membershipChangeStatus(this.#member, change);
   }
 
-  async #prepare(request: ChangeRequest, { freeBytes }: ChangeOptions): Promise<Map<string, DiskUsage>> {
+  async #prepare(
+    request: MemberChangeRequest,
+    { freeBytes }: MembershipChangeOptions,
+  ): Promise<Map<string, DiskUsage>> {
     const leaves = request.kind === 'remove' || request.kind === 'replace';
     await this.#awaitFormatUpgrade(() => (leaves ? this.#allowedDown(request.node) : []));
     const diskUsages = await this.#diskUsages();
@@ -377,7 +386,7 @@ export class MembershipApi {
   }
 }
 
-function withAddresses(topology: Topology, { addresses = {} }: ChangeOptions): Topology {
+function withAddresses(topology: Topology, { addresses = {} }: MembershipChangeOptions): Topology {
   const members = topology.members.map((member) => {
     const address = member.address ?? (Object.hasOwn(addresses, member.id) ? addresses[member.id] : undefined);
     return address === undefined ? member : { ...member, address };
@@ -391,7 +400,7 @@ function withAddresses(topology: Topology, { addresses = {} }: ChangeOptions): T
  * down.
  */
 async function requireUpgradableFormat(
-  { gossip, mover, peers, ring }: Member,
+  { gossip, mover, peers, ring }: RingMember,
   excused: readonly string[],
 ): Promise<void> {
   const { topology } = ring;

@@ -1,18 +1,18 @@
 /** Computes the progress of a membership change from one member's topology and failure detector. */
 import { requiredFreeBytes } from '@torc/cluster/moves/change-plan';
-import { leavingMemberOf, type RemainingMoves, remainingMovesOf } from '@torc/cluster/moves/open-changes';
-import { isUnfinished, type MemberChange } from '@torc/cluster/topology/member-change';
+import { leavingMemberOf, type RemainingMoves, remainingMovesOf } from '@torc/cluster/moves/unfinished-member-changes';
+import { isMemberChangeUnfinished, type MemberChange } from '@torc/cluster/topology/member-change';
 import { holdsReplicas } from '@torc/cluster/topology/topology';
-import type { Member } from '../member.ts';
-import type { ChangeStatus } from './change-results.ts';
+import type { RingMember } from '../member.ts';
+import type { MembershipChangeStatus } from './change-results.ts';
 
-type View = Pick<Member, 'gossip' | 'mover' | 'ring'>;
+type View = Pick<RingMember, 'gossip' | 'mover' | 'ring'>;
 
-export function membershipChangeStatus(view: View, change: MemberChange): ChangeStatus {
+export function membershipChangeStatus(view: View, change: MemberChange): MembershipChangeStatus {
   const { topology } = view.ring;
   const { id, kind, node, replacement, weight, state, by, replicas, bytes, log } = change;
   const down = new Set(topology.members.map(({ actor }) => actor).filter((actor) => view.mover.isDown(actor)));
-  const remainder = isUnfinished(change) ? remainingMovesOf(topology, change, down) : undefined;
+  const remainder = isMemberChangeUnfinished(change) ? remainingMovesOf(topology, change, down) : undefined;
   // Cap the remaining replicas at this change's planned total, because a later change may have added moves.
   const replicasLeft = Math.min(remainder?.replicas ?? 0, replicas);
   return {
@@ -24,7 +24,7 @@ export function membershipChangeStatus(view: View, change: MemberChange): Change
     state,
     by,
     beganMs: log[0]?.wallMs ?? 0,
-    endedMs: isUnfinished(change) ? null : (log.at(-1)?.wallMs ?? 0),
+    endedMs: isMemberChangeUnfinished(change) ? null : (log.at(-1)?.wallMs ?? 0),
     replicas,
     replicasLeft,
     bytes,

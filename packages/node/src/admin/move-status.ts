@@ -2,7 +2,7 @@
  * Reports the replicas that are not on their planned nodes, according to one member's view of the topology. The field
  * names are part of the public API.
  */
-import type { Member } from '../member.ts';
+import type { RingMember } from '../member.ts';
 
 export interface MoveStatus {
   /** Partitions with one replica more than planned, because one is being copied or is about to be dropped. */
@@ -28,7 +28,7 @@ export function moveStatus({
   mover,
   ring,
   router,
-}: Pick<Member, 'leaders' | 'mover' | 'ring' | 'router'>): MoveStatus {
+}: Pick<RingMember, 'leaders' | 'mover' | 'ring' | 'router'>): MoveStatus {
   const { targetPlacement } = mover;
   const { classes } = ring.topology;
   const [displaced, spares] = [new Map<string, number>(), new Map<string, number>()];

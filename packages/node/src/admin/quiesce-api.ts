@@ -5,10 +5,10 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { requireMember } from '@torc/cluster/moves/requests';
 import { quiescedMembersOf, withMemberQuiesced } from '@torc/cluster/topology/out-of-service';
-import type { Member } from '../member.ts';
+import type { RingMember } from '../member.ts';
 import type { MembershipApi } from './membership-api.ts';
-import { type RefusedChange, catchTopologyError } from './change-results.ts';
-import { keepsMajority, surveyReplicasOf } from './replica-survey.ts';
+import { type RefusedTopologyChange, catchTopologyError } from './change-results.ts';
+import { keepsMajorityWithoutLeavingReplicas, surveyReplicasOf } from './replica-survey.ts';
 
 /**
  * Maximum time for which a member can be quiesced, that is, kept from leading partitions. A quiesced member that is
@@ -30,18 +30,18 @@ export interface QuiesceStatus {
 }
 
 export class QuiesceApi {
-  readonly #member: Member;
+  readonly #member: RingMember;
   readonly #membership: MembershipApi;
   readonly #clock: Clock;
 
-  constructor(member: Member, growth: MembershipApi, clock: Clock) {
+  constructor(member: RingMember, growth: MembershipApi, clock: Clock) {
     this.#member = member;
     this.#membership = growth;
     this.#clock = clock;
   }
 
   /** Quiesces a member for `forMs` from now. A value of 0 ends quiescing. */
-  async set(name: string, forMs: number): Promise<QuiesceStatus | RefusedChange> {
+  async set(name: string, forMs: number): Promise<QuiesceStatus | RefusedTopologyChange> {
     const wallMs = this.#clock.wallMs();
     const refusal = await this.#membership.edit((now) =>
       withMemberQuiesced(now, requireMember(now, name).actor, wallMs + forMs, wallMs),
@@ -50,7 +50,7 @@ export class QuiesceApi {
   }
 
   /** Queries the leaders for the member's current state. */
-  status(name: string): Promise<QuiesceStatus | RefusedChange> {
+  status(name: string): Promise<QuiesceStatus | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const { topology } = this.#member.ring;
       const { actor } = requireMember(topology, name);
@@ -58,7 +58,7 @@ export class QuiesceApi {
       const held = await surveyReplicasOf(this.#member, actor);
       const leads = held.filter(({ leader }) => leader === actor).length;
       const needed = held.filter(
-        (one) => !keepsMajority(one, (other) => other === actor || quiesced.has(other)),
+        (one) => !keepsMajorityWithoutLeavingReplicas(one, (other) => other === actor || quiesced.has(other)),
       ).length;
       return { node: name, untilMs: quiesced.get(actor) ?? null, leads, needed };
     });

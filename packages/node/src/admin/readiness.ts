@@ -1,13 +1,13 @@
 /** Conditions for the readiness of a member after its start. */
 import type { PlacedReplica } from '@torc/cluster/topology/topology';
-import type { Member } from '../member.ts';
+import type { RingMember } from '../member.ts';
 import { canElectLeader } from '../peers/reachable.ts';
 
 /**
  * Whether the member is ready to serve commands. Its peers must have confirmed that its disk can be trusted, and it
  * must be able to route to a leader in every partition that has a majority.
  */
-export function canServe(member: Member): boolean {
+export function canServeCommands(member: RingMember): boolean {
   const { peers, recoveryStatus, router } = member;
   if (recoveryStatus.state !== 'sound') return false;
   // A partition without a majority does not make this member unready. Its reads can still use any replica, and its
@@ -19,7 +19,7 @@ export function canServe(member: Member): boolean {
 }
 
 /** Whether this member routes each partition's commands to the partition's preferred leader, its first replica. */
-export function usesPreferredLeaders(member: Member): boolean {
+export function usesPreferredLeaders(member: RingMember): boolean {
   return everyPartition(member, (partition, [first]) => member.router.routes.to(partition) === first?.actor);
 }
 
@@ -27,15 +27,15 @@ export function usesPreferredLeaders(member: Member): boolean {
  * Whether the member can serve, is connected to the named members, and has brought those members up to date in every
  * partition that it leads.
  */
-export function isInSyncWith(member: Member, names: readonly string[]): boolean {
+export function isInSyncWithMembers(member: RingMember, names: readonly string[]): boolean {
   const { leaders, peers, ring } = member;
   const others = ring.topology.members.filter(({ actor, id }) => actor !== ring.actor && names.includes(id));
   const { behind } = leaders.overview;
-  return others.every(({ actor }) => peers.isConnected(actor) && !behind.has(actor)) && canServe(member);
+  return others.every(({ actor }) => peers.isConnected(actor) && !behind.has(actor)) && canServeCommands(member);
 }
 
 function everyPartition(
-  { leaders, ring }: Member,
+  { leaders, ring }: RingMember,
   holds: (partition: number, replicas: readonly PlacedReplica[]) => boolean,
 ): boolean {
   return ring.topology.classes.every(({ name, placements }) => {

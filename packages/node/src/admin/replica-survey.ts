@@ -1,7 +1,7 @@
 /** Queries the leaders for the current state of the partitions in which a member has a voting replica. */
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { Partitions } from '../replication/partitions.ts';
-import type { Member } from '../member.ts';
+import type { RingMember } from '../member.ts';
 
 /** The state of one partition's replicas, which are identified by numeric node id. */
 export interface SurveyedPartition {
@@ -14,7 +14,7 @@ export interface SurveyedPartition {
   readonly leader: number | undefined;
 }
 
-export async function surveyReplicasOf({ mover, ring }: Member, actor: number): Promise<SurveyedPartition[]> {
+export async function surveyReplicasOf({ mover, ring }: RingMember, actor: number): Promise<SurveyedPartition[]> {
   const partitions = new Partitions(ring.topology);
   const held = [...partitions.all()]
     .map(({ partition }) => partition)
@@ -44,7 +44,10 @@ export function isMajority(replicas: readonly number[], { counted }: SurveyedPar
 }
 
 /** Whether a majority is caught up without the replicas that `isLeaving` selects. */
-export function keepsMajority(partition: SurveyedPartition, isLeaving: (actor: number) => boolean): boolean {
+export function keepsMajorityWithoutLeavingReplicas(
+  partition: SurveyedPartition,
+  isLeaving: (actor: number) => boolean,
+): boolean {
   return isMajority(
     partition.caughtUp.filter((one) => !isLeaving(one)),
     partition,

@@ -5,26 +5,26 @@ import { levelText, LevelError, parseLevel, type Level } from '@torc/base/consis
 import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember, PlacedReplica, Topology } from '@torc/cluster/topology/topology';
 import type { ScalableRing } from '../autoscale/scalable-ring.ts';
-import type { Member } from '../member.ts';
+import type { RingMember } from '../member.ts';
 import type { GossipStats } from '../membership/gossip-host.ts';
-import type { Rejected } from '../outcome.ts';
+import type { RejectedOutcome } from '../outcome.ts';
 import type { PeerLinkStats } from '../peers/peers.ts';
-import type { Recovery } from '../replication/recovery/recovery.ts';
+import type { ReplicaRecovery } from '../replication/recovery/replica-recovery.ts';
 import { WaitCommandReplicaCounter } from './wait-command-replica-counter.ts';
 import { DatabaseApi } from './database-api.ts';
 import { DcApi } from './dc-api.ts';
 import { MembershipApi } from './membership-api.ts';
-import type { ChangeStatus } from './change-results.ts';
+import type { MembershipChangeStatus } from './change-results.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
 import { QuiesceApi } from './quiesce-api.ts';
-import { canServe, isInSyncWith, usesPreferredLeaders } from './readiness.ts';
+import { canServeCommands, isInSyncWithMembers, usesPreferredLeaders } from './readiness.ts';
 import type { RequestCounts } from '../routing/request-counts.ts';
 import { firstCursorAtRingPosition } from '../scan/cursor.ts';
 import type { ScannedKeys } from '../scan/ring-scan.ts';
 import type { RecoveryState } from '../store/recovery-status.ts';
-import type { ComparisonStats } from '../anti-entropy/anti-entropy.ts';
-import { comparePartition, type PartitionReport } from './compare-partition.ts';
+import type { ReplicaComparisonStats } from '../anti-entropy/anti-entropy.ts';
+import { comparePartition, type PartitionComparisonReport } from './compare-partition.ts';
 import { explainKeyOnRing } from './explain-key-on-ring.ts';
 import {
   leaderStatus,
@@ -41,7 +41,7 @@ import { slotRanges, type SlotRange, type LocalKeyFilter, localKeyFilter } from 
 import { TopologyApi } from './topology-api.ts';
 
 export { firstCursorAtRingPosition, levelText, LevelError, parseLevel };
-export type { LocalKeyFilter, Level, Rejected, SlotRange, Topology };
+export type { LocalKeyFilter, Level, RejectedOutcome, SlotRange, Topology };
 
 /**
  * Maximum time that a new member waits for leadership to move to the preferred replicas before it reports `isJoined`.
@@ -70,9 +70,9 @@ export interface RingStats {
   /** Tombstones older than this time (ms since 1970) may be purged. 0 means that none may. */
   readonly horizonMs: number;
   readonly leaders: LeaderStatus;
-  readonly comparisons: ComparisonStats;
+  readonly comparisons: ReplicaComparisonStats;
   readonly moves: MoveStatus;
-  readonly changes: readonly ChangeStatus[];
+  readonly changes: readonly MembershipChangeStatus[];
 }
 
 export class RingApi {
@@ -84,14 +84,14 @@ export class RingApi {
   readonly databases: DatabaseApi;
   readonly scaled: ScalableRing;
   readonly replicaCounter: WaitCommandReplicaCounter;
-  readonly #member: Member;
+  readonly #member: RingMember;
   readonly #clock: Clock;
   #hasServed = false;
   #syncedMs: number | undefined;
   /** The members that are quiesced, with their end times. Cached per topology, because it is used on the read path. */
   #quiesced: { readonly topology: Topology; readonly untilMs: ReadonlyMap<number, number> } | undefined;
 
-  constructor(member: Member, clock: Clock, options: RingApiOptions = DEFAULT_RING_API_OPTIONS) {
+  constructor(member: RingMember, clock: Clock, options: RingApiOptions = DEFAULT_RING_API_OPTIONS) {
     this.#member = member;
     this.#clock = clock;
     this.options = options;
@@ -115,7 +115,7 @@ export class RingApi {
     level: Level,
     isWanted?: (position: number) => boolean,
     type?: ValueType,
-  ): Promise<ScannedKeys | Rejected> {
+  ): Promise<ScannedKeys | RejectedOutcome> {
     return this.#member.scans.page({ bucket, cursor, count, level, isWanted, type, deadlineMs: this.#deadlineMs() });
   }
 
@@ -125,7 +125,11 @@ export class RingApi {
   }
 
   /** Compares a partition that this node leads with its followers. Resolves to `undefined` if it does not exist. */
-  compare(placementClass: string, index: number, aim: 'verify' | 'repair'): Promise<PartitionReport | undefined> {
+  compare(
+    placementClass: string,
+    index: number,
+    aim: 'verify' | 'repair',
+  ): Promise<PartitionComparisonReport | undefined> {
     return comparePartition(this.#member, placementClass, index, aim);
   }
 
@@ -139,16 +143,16 @@ export class RingApi {
     return this.#member.leaders.antiEntropy.queued;
   }
 
-  get reports(): Member['reports'] {
+  get reports(): RingMember['reports'] {
     return this.#member.reports;
   }
 
   /** The operations that the CLI command `torc recover` uses to recover partitions that cannot elect a leader. */
-  get recovery(): Pick<Recovery, 'reports' | 'recover'> {
+  get recovery(): Pick<ReplicaRecovery, 'reports' | 'recover'> {
     return this.#member.leaders.recovery;
   }
 
-  get scripts(): Pick<Member['scripts'], 'send'> {
+  get scripts(): Pick<RingMember['scripts'], 'send'> {
     return this.#member.scripts;
   }
 
@@ -217,7 +221,7 @@ export class RingApi {
    * leader. It becomes false when the node is about to be removed.
    */
   get isReady(): boolean {
-    this.#hasServed ||= canServe(this.#member);
+    this.#hasServed ||= canServeCommands(this.#member);
     return this.#hasServed && this.recoveryStatus === 'sound' && !this.growth.isDraining;
   }
 
@@ -235,7 +239,7 @@ export class RingApi {
    */
   get isJoined(): boolean {
     const names = this.members.map(({ id }) => id);
-    if (!this.isReady || !isInSyncWith(this.#member, names)) return false;
+    if (!this.isReady || !isInSyncWithMembers(this.#member, names)) return false;
     this.#syncedMs ??= this.monotonicMs();
     // In a new ring, also wait until each partition is led by its preferred leader, for at most `BALANCE_MS`. Otherwise
     // the first clients would cache a slot map that is about to change.

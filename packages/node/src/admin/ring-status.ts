@@ -6,7 +6,7 @@ import { ELECTION_CAUSES } from '@torc/cluster/replication/election/election-cau
 import { type DcOutOfServiceState, outOfServiceDcs, quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Topology } from '@torc/cluster/topology/topology';
-import type { Member } from '../member.ts';
+import type { RingMember } from '../member.ts';
 import type { GossipStatus } from '../membership/gossip-host.ts';
 import { type LayoutStatus, layoutStatus } from './database-api.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
@@ -108,7 +108,7 @@ export interface RingStatus {
   readonly databases?: LayoutStatus;
 }
 
-export function ringStatus(member: Member): RingStatus {
+export function ringStatus(member: RingMember): RingStatus {
   const { leaders, recoveryStatus, ring, router } = member;
   const { clusterId, epoch, classes, partitionBits } = ring.topology;
   const leadersOf = (placementClass: string, partitions: number): readonly number[] | undefined => {
@@ -139,7 +139,7 @@ export function ringStatus(member: Member): RingStatus {
 }
 
 /** Adds to each member whether it is quiesced, and whether its data centre is out of service. */
-function withServiceStates({ node, ring }: Member, members: readonly MemberStatus[]): MemberStatus[] {
+function withServiceStates({ node, ring }: RingMember, members: readonly MemberStatus[]): MemberStatus[] {
   const [quiesced, dcsOut] = [quiescedMembersOf(ring.topology, node.wallMs()), outOfServiceDcs(ring.topology)];
   return members.map((status) => {
     const [quiescedUntilMs, dcState] = [quiesced.get(status.actor), dcsOut.get(status.dc)];
@@ -147,7 +147,7 @@ function withServiceStates({ node, ring }: Member, members: readonly MemberStatu
   });
 }
 
-export function leaderStatus({ leaders, ring, router }: Member): LeaderStatus {
+export function leaderStatus({ leaders, ring, router }: RingMember): LeaderStatus {
   const { antiEntropy, hintCount, overview } = leaders;
   const { behind, follows, appends, leaderless, leads, missed } = overview;
   const named = (counts: ReadonlyMap<number, number>): Record<string, number> =>
@@ -168,7 +168,7 @@ export function leaderStatus({ leaders, ring, router }: Member): LeaderStatus {
 }
 
 /** Returns the status of each member. It runs at every metrics scrape, so it iterates over the placements only once. */
-export function memberStatuses({ gossip, ring, peers }: Pick<Member, 'gossip' | 'ring' | 'peers'>): MemberStatus[] {
+export function memberStatuses({ gossip, ring, peers }: Pick<RingMember, 'gossip' | 'ring' | 'peers'>): MemberStatus[] {
   const { members } = ring.topology;
   const held = replicaCountsOf(ring.topology);
   return members.map(({ id, actor, host, rack, dc, weight, state }) => ({

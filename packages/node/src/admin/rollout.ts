@@ -5,7 +5,7 @@
  * Both checks ignore partitions whose majority is down. Otherwise an outage would block the very restarts that might
  * end it. It would also keep clients away from members that can still serve other partitions.
  */
-import { isMajority, keepsMajority, type SurveyedPartition } from './replica-survey.ts';
+import { isMajority, keepsMajorityWithoutLeavingReplicas, type SurveyedPartition } from './replica-survey.ts';
 
 /**
  * The smallest replica count at which a partition keeps its majority when one replica stops. With fewer replicas, every
@@ -34,7 +34,7 @@ export function rolloutStatus(
   const needed = available.filter(
     (partition) =>
       partition.counted.length >= MIN_REPLICAS_TO_SPARE_ONE &&
-      !keepsMajority(partition, (one) => one === actor || quiesced.has(one)),
+      !keepsMajorityWithoutLeavingReplicas(partition, (one) => one === actor || quiesced.has(one)),
   );
   // If none of the member's partitions has a majority, the member has no way to verify that its data is up to date. In
   // that case, count it as behind in all of its partitions.

@@ -2,11 +2,11 @@
 import type { ClusterLoadMetrics, UnshardedDatabaseLoad } from '@torc/cluster/autoscale/decide';
 import { spreadViolationOnRemoval } from '@torc/cluster/autoscale/spread-violation';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
-import { isLayoutPinned } from '@torc/cluster/topology/shard-on-growth';
-import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
-import type { DatabaseReport, NoReportReason } from '../databases/database-survey.ts';
-import { shardingSafety } from '../databases/sharding-safety.ts';
-import type { Member } from '../member.ts';
+import { isLayoutChangeManualOnly } from '@torc/cluster/topology/shard-on-growth';
+import { layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
+import type { MemberDatabaseStatsReport, NoReportReason } from '../databases/database-survey.ts';
+import { assessShardingSafety } from '../databases/sharding-safety.ts';
+import type { RingMember } from '../member.ts';
 import type { DatabaseApi } from './database-api.ts';
 import type { MembershipApi } from './membership-api.ts';
 import { type LoadSurvey, type MemberLoad, ringHeat } from '../balancing/load-survey.ts';
@@ -20,10 +20,10 @@ export class ScalableRingAdapter implements ScalableRing {
   readonly #ring: RingView;
   readonly #survey: LoadSurvey;
   readonly #membership: MembershipApi;
-  readonly #member: Member;
+  readonly #member: RingMember;
   readonly #databases: DatabaseApi;
 
-  constructor(member: Member, growth: MembershipApi, databases: DatabaseApi) {
+  constructor(member: RingMember, growth: MembershipApi, databases: DatabaseApi) {
     this.#ring = member.ring;
     this.#survey = member.heat.survey;
     this.#membership = growth;
@@ -60,7 +60,7 @@ export class ScalableRingAdapter implements ScalableRing {
     const { classes, epoch } = this.#ring.topology;
     const isChanging =
       this.#membership.list().some(({ endedMs }) => endedMs === null) ||
-      layoutRequestsOf(this.#ring.topology).length > 0;
+      layoutChangeRequestsOf(this.#ring.topology).length > 0;
     const areWhole = classes.every(({ placements }) =>
       placements.every(({ replicas }) => replicas.every(({ rebuilding }) => !rebuilding)),
     );
@@ -94,7 +94,7 @@ export class ScalableRingAdapter implements ScalableRing {
 
   async shard(db: number): Promise<string | undefined> {
     // The warnings are not passed on, because they quote keys and decisions are logged.
-    const { isSafe } = await shardingSafety(this.#member.node, db);
+    const { isSafe } = await assessShardingSafety(this.#member.node, db);
     if (!isSafe) return 'the members have not confirmed that it is safe: see torc db';
     const change = await this.#databases.changeLayout([db], 'sharded', 0);
     return typeof change === 'string' ? undefined : change.message;
@@ -103,9 +103,9 @@ export class ScalableRingAdapter implements ScalableRing {
 
 /** `loads` and `reports` are keyed by numeric node id. */
 function unshardedLoads(
-  { node, ring: { topology }, router }: Member,
+  { node, ring: { topology }, router }: RingMember,
   loads: ReadonlyMap<number, MemberLoad>,
-  reports: ReadonlyMap<number, DatabaseReport | NoReportReason>,
+  reports: ReadonlyMap<number, MemberDatabaseStatsReport | NoReportReason>,
 ): UnshardedDatabaseLoad[] {
   const heat = ringHeat(loads.values());
   const allHeat = totalHeat([...loads.values()]);
@@ -122,7 +122,7 @@ function unshardedLoads(
       copies: topology.classes[0]?.replicaCount ?? 0,
       accesses: thousandths((heat.get(router.partitionAt(db, 0) ?? -1) ?? 0) / allHeat),
       disk: thousandths(Math.max(0, ...disks)),
-      obstacle: isLayoutPinned(topology, db) ? 'pinned' : isUnsafe ? verdict : null,
+      obstacle: isLayoutChangeManualOnly(topology, db) ? 'pinned' : isUnsafe ? verdict : null,
     };
   });
   return all.filter(({ accesses, disk }) => accesses > 0 || disk > 0);

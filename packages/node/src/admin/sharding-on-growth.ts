@@ -1,14 +1,14 @@
 /** Decides whether the addition of a node shards database 0 first, and shows that in the addition's plan. */
-import { FEATURE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { FEATURE_DATABASE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { type ChangePlan, planChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
-import { layoutOf, withLayout } from '@torc/cluster/topology/database-layout';
-import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { databaseLayoutOf, withLayout } from '@torc/cluster/topology/database-layout';
+import { layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { AUTO_SHARDED_DATABASE as DB, isShardOnGrowthEnabled } from '@torc/cluster/topology/shard-on-growth';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { shardingSafety } from '../databases/sharding-safety.ts';
+import { assessShardingSafety } from '../databases/sharding-safety.ts';
 import { shardingMayBreakClients } from '../databases/multi-slot-usage-record.ts';
-import type { Member } from '../member.ts';
-import type { ChangeRequest } from './change-results.ts';
+import type { RingMember } from '../member.ts';
+import type { MemberChangeRequest } from './change-results.ts';
 
 export interface ShardOnGrowthDecision {
   readonly shards: boolean;
@@ -21,9 +21,9 @@ export const DECISION_NOT_TO_SHARD: ShardOnGrowthDecision = { shards: false, not
 const SHARDS = `database ${DB} is sharded first, so that it spreads over all nodes. Its transactions and scripts then need their keys in one hash slot. To keep it on one set of nodes, run torc db unshard ${DB} before this change`;
 
 /** `added` is the number of members that the ring is about to gain. */
-export async function decideShardOnGrowth(member: Member, added: number): Promise<ShardOnGrowthDecision> {
+export async function decideShardOnGrowth(member: RingMember, added: number): Promise<ShardOnGrowthDecision> {
   if (!exceedsReplicaCount(member.ring.topology, added)) return DECISION_NOT_TO_SHARD;
-  const { warnings } = await shardingSafety(member.node, DB);
+  const { warnings } = await assessShardingSafety(member.node, DB);
   const obstacle = obstacleOf(member);
   if (obstacle === undefined) return { shards: true, notes: [SHARDS, ...warnings] };
   const stays = `database ${DB} stays unsharded, and gains nothing from the new node: ${obstacle}. You can shard it later with torc db shard ${DB}`;
@@ -36,9 +36,11 @@ export function mayShardOnNextJoin(topology: Topology): boolean {
 }
 
 /** A member that is down is no obstacle. The change waits for it, and the leader then checks the uses again. */
-function obstacleOf({ node, peers, ring }: Member): string | undefined {
+function obstacleOf({ node, peers, ring }: RingMember): string | undefined {
   if (!isShardOnGrowthEnabled(ring.topology)) return 'its layout is pinned';
-  const old = ring.others.find((actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_LAYOUT_CHANGES));
+  const old = ring.others.find(
+    (actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_DATABASE_LAYOUT_CHANGES),
+  );
   if (old !== undefined) return `${ring.nameOf(old)} runs an older release`;
   return shardingMayBreakClients(node.uses.of(DB)) ? 'sharding it may break its programs' : undefined;
 }
@@ -47,7 +49,7 @@ function obstacleOf({ node, peers, ring }: Member): string | undefined {
 export function planChangeWithSharding(
   { shards, notes }: ShardOnGrowthDecision,
   topology: Topology,
-  request: ChangeRequest,
+  request: MemberChangeRequest,
   diskUsages: ReadonlyMap<string, DiskUsage>,
 ): ChangePlan {
   const plan = shards
@@ -59,8 +61,10 @@ export function planChangeWithSharding(
 /** Whether database 0 is unsharded and not changing, and the ring would have more members than replicas. */
 function exceedsReplicaCount(topology: Topology, added: number): boolean {
   const members = topology.members.filter(({ state }) => state !== 'leaving').length + added;
-  const isChanging = layoutRequestsOf(topology).some(({ db }) => db === DB);
-  return layoutOf(topology, DB) === 'unsharded' && !isChanging && members > (topology.classes[0]?.replicaCount ?? 0);
+  const isChanging = layoutChangeRequestsOf(topology).some(({ db }) => db === DB);
+  return (
+    databaseLayoutOf(topology, DB) === 'unsharded' && !isChanging && members > (topology.classes[0]?.replicaCount ?? 0)
+  );
 }
 
 function countedAsSharded(diskUsages: ReadonlyMap<string, DiskUsage>): Map<string, DiskUsage> {

@@ -5,7 +5,7 @@
 import { SLOT_COUNT } from '@torc/base/position';
 import {
   placementClassNamed,
-  partitionIndexAt,
+  partitionIndexAtRingPosition,
   type Topology,
   UNSHARDED_PLACEMENT_CLASS,
 } from '@torc/cluster/topology/topology';
@@ -49,7 +49,7 @@ export function localKeyFilter(topology: Topology, actor: number): LocalKeyFilte
     const bucket = topology.buckets.find((one) => one.db === db);
     if (bucket === undefined) return false;
     const placement = placementClassNamed(topology, bucket.placementClass).placements[
-      partitionIndexAt(topology, bucket, position)
+      partitionIndexAtRingPosition(topology, bucket, position)
     ];
     return placement?.replicas.some((replica) => replica.actor === actor) === true;
   };

@@ -1,7 +1,7 @@
 /** Implements `torc topology`. The field names are public: they appear in its JSON. */
 import type { VoterRecoveryPlan } from '@torc/cluster/agreement/voter-recovery';
 import { usesTopologyVoting, memberOf, type Topology } from '@torc/cluster/topology/topology';
-import type { Member } from '../member.ts';
+import type { RingMember } from '../member.ts';
 
 export interface TopologyHistory {
   readonly epoch: number;
@@ -20,7 +20,7 @@ export interface TopologyHistory {
   }[];
 }
 
-export interface VotersReport {
+export interface VoterRecoveryReport {
   readonly epoch: number;
   readonly verdict: VoterRecoveryPlan['verdict'];
   readonly voters: readonly string[];
@@ -34,9 +34,9 @@ export interface VotersReport {
 }
 
 export class TopologyApi {
-  readonly #member: Member;
+  readonly #member: RingMember;
 
-  constructor(member: Member) {
+  constructor(member: RingMember) {
     this.#member = member;
   }
 
@@ -48,7 +48,7 @@ export class TopologyApi {
   }
 
   /** Queries every member. Resolves to `undefined` if the topology keeps changing during the query. */
-  async voters(): Promise<VotersReport | undefined> {
+  async voters(): Promise<VoterRecoveryReport | undefined> {
     const { changes } = this.#member;
     const plan = await changes.plan();
     if (plan === undefined) return undefined;

@@ -9,7 +9,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import { partitionOfHashRange } from '@torc/cluster/ring/doubling';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { RoutedRequestWithCallback, type RequestOutcome } from '../request.ts';
-import type { Member } from '../member.ts';
+import type { RingMember } from '../member.ts';
 import { sleep } from '../time/sleep.ts';
 
 /** Timeout for one query. Cancellation is checked between queries. */
@@ -28,10 +28,10 @@ export interface ReplicaWaitOptions {
 }
 
 export class WaitCommandReplicaCounter {
-  readonly #member: Member;
+  readonly #member: RingMember;
   readonly #clock: Clock;
 
-  constructor(member: Member, clock: Clock) {
+  constructor(member: RingMember, clock: Clock) {
     this.#member = member;
     this.#clock = clock;
   }

@@ -11,8 +11,8 @@ import { runInBackground } from '@torc/storage/background-errors';
 import { CatchUpMerkleComparer } from './catch-up.ts';
 import { DigestReader } from './digests.ts';
 import { FollowerMerkleTrees } from './follower-merkle-trees.ts';
-import { KnownDifferences } from './known-differences.ts';
-import { LeaderMerkleTrees, type LeaderMerkleTreesParts, type ComparisonUrgency } from './leader-merkle-trees.ts';
+import { KnownFollowerDifferences } from './known-follower-differences.ts';
+import { LeaderMerkleTrees, type LeaderMerkleTreesDeps, type ReplicaComparisonUrgency } from './leader-merkle-trees.ts';
 
 /** Duration of one background pass over all partitions. */
 const ROUND_MS = 24 * 3_600_000;
@@ -26,7 +26,7 @@ const SIMULATED_PAUSE_MS = 2000;
 /** Interval for polling whether a repair has finished. */
 const REPAIR_POLL_MS = 1000;
 
-export interface AntiEntropyParts extends LeaderMerkleTreesParts {
+export interface AntiEntropyDeps extends LeaderMerkleTreesDeps {
   wake(): void;
 }
 
@@ -44,15 +44,15 @@ export type FollowerComparisonVerdict =
       readonly keys: readonly KeyDifference[];
     };
 
-export interface ComparisonStats extends Readonly<Record<FollowerComparisonVerdict['verdict'], number>> {
+export interface ReplicaComparisonStats extends Readonly<Record<FollowerComparisonVerdict['verdict'], number>> {
   readonly last?: { readonly partition: number; readonly follower: number; readonly leaves: number };
 }
 
 export class AntiEntropy {
   readonly follower: FollowerMerkleTrees;
-  readonly differences: KnownDifferences;
+  readonly differences: KnownFollowerDifferences;
   /** Counts of comparisons by result since the node started, excluding those made for catch-up. */
-  figures: ComparisonStats = { equal: 0, differs: 0, unknown: 0 };
+  figures: ReplicaComparisonStats = { equal: 0, differs: 0, unknown: 0 };
   /** Partitions that are to be compared and repaired as soon as possible. */
   readonly #due = new Set<number>();
   /**
@@ -60,7 +60,7 @@ export class AntiEntropy {
    * worked.
    */
   readonly #confirmations = new Map<number, Timer>();
-  readonly #parts: AntiEntropyParts;
+  readonly #deps: AntiEntropyDeps;
   readonly #digests: DigestReader;
   readonly #trees: LeaderMerkleTrees;
   readonly #catchUp: CatchUpMerkleComparer;
@@ -73,24 +73,24 @@ export class AntiEntropy {
   #timer: Timer | undefined;
   #isClosed = false;
 
-  constructor(parts: AntiEntropyParts) {
-    this.#parts = parts;
-    this.#digests = new DigestReader(parts.node);
-    this.differences = new KnownDifferences(parts.node.identity.actor, () => parts.partitions());
-    this.follower = new FollowerMerkleTrees(parts, this.#digests, (partition) => this.differences.forget(partition));
-    this.#trees = new LeaderMerkleTrees(parts, this.#digests);
-    this.#catchUp = new CatchUpMerkleComparer(parts, this.#trees, () => parts.wake());
-    this.#comparesOften = parts.node.ports.probe.cruel('trees-compared-often');
-    this.#step = parts.random.uint32();
+  constructor(deps: AntiEntropyDeps) {
+    this.#deps = deps;
+    this.#digests = new DigestReader(deps.node);
+    this.differences = new KnownFollowerDifferences(deps.node.identity.actor, () => deps.partitions());
+    this.follower = new FollowerMerkleTrees(deps, this.#digests, (partition) => this.differences.forget(partition));
+    this.#trees = new LeaderMerkleTrees(deps, this.#digests);
+    this.#catchUp = new CatchUpMerkleComparer(deps, this.#trees, () => deps.wake());
+    this.#comparesOften = deps.node.ports.probe.cruel('trees-compared-often');
+    this.#step = deps.random.uint32();
     for (const kind of ['build-tree', 'open-tree', 'digest-keys', 'digest-ranges'] as const) {
-      parts.peers.handlers.onRequest(kind, (from, request) => this.follower.serve(from, request));
+      deps.peers.handlers.onRequest(kind, (from, request) => this.follower.serve(from, request));
     }
   }
 
   /** Schedules the next background comparison. */
   begin(): void {
-    const { clock } = this.#parts.node.ports;
-    const all = [...this.#parts.partitions().all()];
+    const { clock } = this.#deps.node.ports;
+    const all = [...this.#deps.partitions().all()];
     this.#step += 1;
     const partition = all[this.#step % all.length]?.partition;
     if (partition === undefined || this.#isClosed) return;
@@ -107,14 +107,14 @@ export class AntiEntropy {
   async check(
     partition: number,
     aim: 'verify' | 'repair',
-    urgency: ComparisonUrgency,
+    urgency: ReplicaComparisonUrgency,
   ): Promise<FollowerComparisonVerdict[] | undefined> {
     // Let the caller finish first. A comparison commits the storage engine's open write batch, which must not happen in
     // the middle of the command that called this method.
     await Promise.resolve();
-    if (this.#isClosed || this.#parts.leadership()?.canRun(partition) !== true) return undefined;
-    const { actor } = this.#parts.node.identity;
-    const followers = this.#parts
+    if (this.#isClosed || this.#deps.leadership()?.canRun(partition) !== true) return undefined;
+    const { actor } = this.#deps.node.identity;
+    const followers = this.#deps
       .partitions()
       .countedOf(partition)
       .filter((one) => one !== actor);
@@ -130,8 +130,8 @@ export class AntiEntropy {
       // If a majority agrees with the leader, replace the follower's data instead of merging it. The follower may have
       // missed a delete whose tombstone has been purged, and a merge would undo that delete.
       const isOutvoted = verdicts.filter(({ verdict }) => verdict === 'equal').length + 1 > (verdicts.length + 1) / 2;
-      this.#parts.leadership()?.maintenance.repair(partition, first.follower, isOutvoted ? 'replace' : 'merge');
-      this.#parts.wake();
+      this.#deps.leadership()?.maintenance.repair(partition, first.follower, isOutvoted ? 'replace' : 'merge');
+      this.#deps.wake();
       this.#confirmRepair(partition, first.follower);
     }
     return verdicts;
@@ -145,11 +145,11 @@ export class AntiEntropy {
   /** Queues all partitions that this node leads for immediate comparison and repair. Returns the queue length. */
   repairAll(): number {
     const isRunning = this.#due.size > 0;
-    for (const { partition } of this.#parts.partitions().all()) {
-      if (this.#parts.leadership()?.canRun(partition) === true) this.#due.add(partition);
+    for (const { partition } of this.#deps.partitions().all()) {
+      if (this.#deps.leadership()?.canRun(partition) === true) this.#due.add(partition);
     }
     const { size } = this.#due;
-    if (!isRunning) void runInBackground(this.#parts.node.ports.clock, this.#repairDue());
+    if (!isRunning) void runInBackground(this.#deps.node.ports.clock, this.#repairDue());
     return size;
   }
 
@@ -165,11 +165,11 @@ export class AntiEntropy {
    * clears the reported difference from the node's status.
    */
   #confirmRepair(partition: number, follower: number): void {
-    const { clock } = this.#parts.node.ports;
+    const { clock } = this.#deps.node.ports;
     if (this.#isClosed) return;
     const poll = (): void => {
       this.#confirmations.delete(partition);
-      const leadership = this.#parts.leadership();
+      const leadership = this.#deps.leadership();
       if (!this.differences.has(partition)) return;
       if (
         leadership?.canRun(partition) === true &&
@@ -196,7 +196,7 @@ export class AntiEntropy {
   ): Promise<FollowerComparisonVerdict> {
     const verdict = leaves === undefined ? 'unknown' : leaves.length === 0 ? 'equal' : 'differs';
     this.figures = { ...this.figures, [verdict]: this.figures[verdict] + 1 };
-    this.#parts.node.ports.probe.reached(`trees: ${verdict}`);
+    this.#deps.node.ports.probe.reached(`trees: ${verdict}`);
     if (leaves === undefined) return { follower, verdict: 'unknown' };
     if (verdict === 'equal') this.differences.remove(partition, follower);
     if (verdict !== 'differs') return { follower, verdict };

@@ -6,7 +6,7 @@
 import type { ReplicaComparison } from '@torc/cluster/replication/changes';
 import { ALL_RANGES_DIFFER } from '@torc/cluster/replication/protocol-context';
 import { PerFollowerJobQueues } from '../pacing/per-follower-job-queues.ts';
-import type { LeaderMerkleTrees, LeaderMerkleTreesParts } from './leader-merkle-trees.ts';
+import type { LeaderMerkleTrees, LeaderMerkleTreesDeps } from './leader-merkle-trees.ts';
 
 /** Concurrent comparisons for each follower: enough to hide the round trips. */
 const MAX_AT_ONCE = 4;
@@ -18,16 +18,16 @@ const MAX_AT_ONCE = 4;
 const SMALL_BYTES = 32 * 1024;
 
 export class CatchUpMerkleComparer {
-  readonly #parts: LeaderMerkleTreesParts;
+  readonly #deps: LeaderMerkleTreesDeps;
   readonly #trees: LeaderMerkleTrees;
   readonly #onDone: () => void;
   readonly #queues: PerFollowerJobQueues;
 
-  constructor(parts: LeaderMerkleTreesParts, trees: LeaderMerkleTrees, onDone: () => void) {
-    this.#parts = parts;
+  constructor(deps: LeaderMerkleTreesDeps, trees: LeaderMerkleTrees, onDone: () => void) {
+    this.#deps = deps;
     this.#trees = trees;
     this.#onDone = onDone;
-    this.#queues = new PerFollowerJobQueues(parts.node.ports.clock, MAX_AT_ONCE);
+    this.#queues = new PerFollowerJobQueues(deps.node.ports.clock, MAX_AT_ONCE);
   }
 
   /**
@@ -36,21 +36,21 @@ export class CatchUpMerkleComparer {
    * a log batch before it returns.
    */
   compare(partition: number, follower: number): ReplicaComparison {
-    if (!this.#parts.peers.isConnected(follower) || this.#isSmall(partition)) return ALL_RANGES_DIFFER;
+    if (!this.#deps.peers.isConnected(follower) || this.#isSmall(partition)) return ALL_RANGES_DIFFER;
     const comparison: { differing: ReplicaComparison['differing'] } = { differing: undefined };
     this.#queues.add(follower, partition, async () => {
       const ranges = await this.#trees.rangesToCopy(partition, follower);
       comparison.differing = ranges ?? 'all';
-      if (ranges !== undefined) this.#parts.node.ports.probe.reached('trees: a copy has only what differs');
+      if (ranges !== undefined) this.#deps.node.ports.probe.reached('trees: a copy has only what differs');
       this.#onDone();
     });
     return comparison;
   }
 
   #isSmall(partition: number): boolean {
-    const { engine, ports } = this.#parts.node;
+    const { engine, ports } = this.#deps.node;
     const sizeBytes = engine.parts.versionSet.liveBytes + engine.parts.memtables.usedBytes;
-    const { bits } = this.#parts.partitions().shareOf(partition);
+    const { bits } = this.#deps.partitions().shareOf(partition);
     return sizeBytes < SMALL_BYTES * 2 ** bits && !ports.probe.cruel('trees-for-small-copies');
   }
 }

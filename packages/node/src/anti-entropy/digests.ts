@@ -2,8 +2,8 @@
  * Computes digests of a replica's records, as a Merkle tree, per range or per key. Trees are built on demand, so they
  * add no cost to writes, and no stored tree can disagree with the records.
  *
- * Each call takes its snapshot synchronously, and reads it in time slices (`pacing/pacer.ts`). It resolves to
- * `undefined` if the records cannot be read, because a block is damaged or the node is stopping.
+ * Each call takes its snapshot synchronously, and reads it in time slices (`pacing/background-work-pacer.ts`). It
+ * resolves to `undefined` if the records cannot be read, because a block is damaged or the node is stopping.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { KeyDigest, KeyDigests } from '@torc/cluster/merkle/key-differences';
@@ -14,9 +14,9 @@ import type { KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { NodeParts } from '../node-parts.ts';
-import { BACKGROUND_SLICE_MS } from '../pacing/pacer.ts';
-import type { WorkKind } from '../pacing/shares.ts';
-import { enclosingRangeOf, isCursorBelowBound } from '../store/ranges.ts';
+import { BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
+import type { BackgroundWorkKind } from '../pacing/shares.ts';
+import { enclosingKeyRangeOf, isCursorKeyBelowUpperBound } from '../store/ranges.ts';
 import { isAbsent } from '../store/absent-record.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 
@@ -119,7 +119,7 @@ export class DigestReader {
     const range = { from: bounds[0] as Uint8Array, to: bounds.at(-1) as Uint8Array };
     let at = 0;
     const isRead = await this.#read([range], options, ({ cursor }, digest) => {
-      while (!isCursorBelowBound(cursor, bounds[at + 1])) at += 1;
+      while (!isCursorKeyBelowUpperBound(cursor, bounds[at + 1])) at += 1;
       digests[at]?.add(digest);
       return true;
     });
@@ -152,11 +152,11 @@ export class DigestReader {
     await pacer.slice(kind);
     let [beganMs, sizeBytes] = [ports.clock.monotonicMs(), 0];
     if (this.#isClosed) return false;
-    const walk = new RecordWalk(engine, snapshot, enclosingRangeOf(ranges), engine.parts.blocks.uncached);
+    const walk = new RecordWalk(engine, snapshot, enclosingKeyRangeOf(ranges), engine.parts.blocks.uncached);
     let more = await walk.begin();
     for (const { from, to } of ranges) {
-      if (more && isCursorBelowBound(walk.cursor, from)) more = await walk.seek(from);
-      for (; more && isCursorBelowBound(walk.cursor, to); more = walk.nextNow() ?? (await walk.next())) {
+      if (more && isCursorKeyBelowUpperBound(walk.cursor, from)) more = await walk.seek(from);
+      for (; more && isCursorKeyBelowUpperBound(walk.cursor, to); more = walk.nextNow() ?? (await walk.next())) {
         const { recordBytes, recordStart, recordEnd } = walk.cursor;
         const isNone = isAbsent(recordBytes, recordStart) || isPurgeable(recordBytes, recordStart, recordEnd, rule);
         if (!isNone && !visit(walk, this.#digestAt(walk, options))) return true;
@@ -199,7 +199,7 @@ function sizeAt({ keyStart, keyEnd, recordStart, recordEnd }: Cursor): number {
   return keyEnd - keyStart + recordEnd - recordStart;
 }
 
-function kindOf({ isCaughtUp, isUrgent }: DigestOptions): WorkKind {
+function kindOf({ isCaughtUp, isUrgent }: DigestOptions): BackgroundWorkKind {
   if (!isCaughtUp) return 'catch-up';
   return isUrgent ? 'repair' : 'daily-repair';
 }

@@ -17,7 +17,7 @@ import type {
 } from '@torc/wire/peer/merkle-messages';
 import { type ReplyBody, refusalReply } from '../peers/peer-request.ts';
 import type { DigestReader } from './digests.ts';
-import { rangesOfLeaves, type ReplicaParts } from './replica-parts.ts';
+import { rangesOfLeaves, type ReplicaDeps } from './replica-parts.ts';
 
 /** Trees kept per leader. A leader compares only a few partitions at a time, so older trees are no longer needed. */
 const MAX_KEPT = 16;
@@ -29,7 +29,7 @@ const NOT_FOLLOWING = refusalReply(
 const UNREADABLE = refusalReply('damaged', 'the records of this replica cannot be read');
 
 export class FollowerMerkleTrees {
-  readonly #parts: ReplicaParts;
+  readonly #deps: ReplicaDeps;
   readonly #digests: DigestReader;
   readonly #onCompared: (partition: number) => void;
   /**
@@ -39,9 +39,9 @@ export class FollowerMerkleTrees {
   readonly #recentTrees = new Map<number, Map<number, MerkleTree>>();
 
   /** `onCompared` is called when a leader compares one of this node's caught-up replicas. */
-  constructor(parts: ReplicaParts, digests: DigestReader, onCompared: (partition: number) => void) {
+  constructor(deps: ReplicaDeps, digests: DigestReader, onCompared: (partition: number) => void) {
     this.#onCompared = onCompared;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#digests = digests;
   }
 
@@ -56,7 +56,7 @@ export class FollowerMerkleTrees {
   }
 
   async #build(from: number, request: BuildMerkleTreeRequest): Promise<ReplyBody> {
-    const partitions = this.#parts.partitions();
+    const partitions = this.#deps.partitions();
     const { partition, key0 } = request;
     const tree = await this.#digests.tree(partitions.rangesOf(partition), partitions.shareOf(partition).bits, request);
     if (tree === undefined) return UNREADABLE;
@@ -81,14 +81,14 @@ export class FollowerMerkleTrees {
     const { leaves, partition } = request;
     if (!leaves.every(isLeaf))
       return refusalReply('bad-message', 'the request asks for the keys of a Merkle tree node that is not a leaf');
-    const listed = await this.#digests.keys(rangesOfLeaves(leaves, this.#parts.partitions(), partition), request);
+    const listed = await this.#digests.keys(rangesOfLeaves(leaves, this.#deps.partitions(), partition), request);
     if (listed === undefined) return UNREADABLE;
     return this.#follows(request) ? { kind: 'key-digests', ...listed } : NOT_FOLLOWING;
   }
 
   async #digestRanges(request: RangeDigestsRequest): Promise<ReplyBody> {
     const { bounds, partition } = request;
-    const ranges = this.#parts.partitions().rangesOf(partition);
+    const ranges = this.#deps.partitions().rangesOf(partition);
     if (!ranges.some((range) => isDivision(bounds, range)))
       return refusalReply('bad-message', 'the key ranges to compare are out of order, or outside the partition');
     const digests = await this.#digests.between(bounds, request);
@@ -97,11 +97,11 @@ export class FollowerMerkleTrees {
   }
 
   #follows({ partition, term, isCaughtUp, horizon }: MerkleTreeScope): boolean {
-    const leadership = this.#parts.leadership();
+    const leadership = this.#deps.leadership();
     if (leadership?.maintenance.following(partition, term) !== (isCaughtUp ? 'replicating' : 'copying')) return false;
     // Decline the comparison if this replica's cutoff for purging tombstones is later than the leader's. This replica
     // may already have purged tombstones that the leader's Merkle tree includes, so the trees would differ.
-    return !this.#parts.mayLoseRecords(partition) && (!isCaughtUp || leadership.horizonOf(partition) <= horizon);
+    return !this.#deps.mayLoseRecords(partition) && (!isCaughtUp || leadership.horizonOf(partition) <= horizon);
   }
 }
 

@@ -21,7 +21,7 @@ export const MERKLE_LEAF_SIZE_LIMITS: MerkleLeafSizeLimits = { largeBytes: 1024 
 /** Sizes with which the simulator's small data sets have large leaves. */
 export const SIMULATOR_LEAF_SIZE_LIMITS: MerkleLeafSizeLimits = { largeBytes: 256, rangeBytes: 100 };
 
-export interface LeafComparison {
+export interface MerkleLeafComparisonContext {
   readonly digests: DigestReader;
   readonly subject: MerkleTreeScope;
   readonly rangeBytes: number;
@@ -30,7 +30,10 @@ export interface LeafComparison {
 }
 
 /** Returns the differing parts of a leaf in key order, or `undefined` if it could not be compared. */
-export async function differingRangesOf(leaf: KeyRange, comparison: LeafComparison): Promise<KeyRange[] | undefined> {
+export async function differingRangesOf(
+  leaf: KeyRange,
+  comparison: MerkleLeafComparisonContext,
+): Promise<KeyRange[] | undefined> {
   const { digests, subject, rangeBytes } = comparison;
   const to = leaf.to as Uint8Array;
   const parts: KeyRange[] = [];

@@ -14,7 +14,7 @@ import type { MerkleTree } from '@torc/cluster/merkle/tree';
 import { compareKeys, type KeyRange } from '@torc/storage/key';
 import type { MerkleTreeScope } from '@torc/wire/peer/merkle-messages';
 import type { RequestBody, NoReplyReason, PeerReply } from '../peers/peer-request.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { DigestReader } from './digests.ts';
 import {
   differingRangesOf,
@@ -22,7 +22,7 @@ import {
   type MerkleLeafSizeLimits,
   SIMULATOR_LEAF_SIZE_LIMITS,
 } from './large-leaves.ts';
-import { rangesOfLeaves, type ReplicaParts } from './replica-parts.ts';
+import { rangesOfLeaves, type ReplicaDeps } from './replica-parts.ts';
 
 /**
  * Timeout for a follower to read and hash a whole partition. It need not detect a failed follower, because an
@@ -34,16 +34,16 @@ const OPEN_MS = 10_000;
 /** Maximum number of mismatched Merkle tree leaves for which the individual differing keys are listed. */
 const NAMED_LEAVES = 64;
 
-export type LeaderMerkleTreesParts = ReplicaParts & Dependencies<'node' | 'peers' | 'random'>;
+export type LeaderMerkleTreesDeps = ReplicaDeps & PickNodeDependencies<'node' | 'peers' | 'random'>;
 
 /** A comparison is `urgent` if an operator is waiting for it. */
-export type ComparisonUrgency = 'urgent' | 'background';
+export type ReplicaComparisonUrgency = 'urgent' | 'background';
 
 /**
  * Why two replicas are compared. `copy` finds the data to send to a follower that is being rebuilt. `urgent` and
  * `background` verify a follower that is up to date.
  */
-type Purpose = 'copy' | ComparisonUrgency;
+type Purpose = 'copy' | ReplicaComparisonUrgency;
 
 interface Compared {
   readonly tree: MerkleTree | undefined;
@@ -51,13 +51,13 @@ interface Compared {
 }
 
 export class LeaderMerkleTrees {
-  readonly #parts: LeaderMerkleTreesParts;
+  readonly #deps: LeaderMerkleTreesDeps;
   readonly #digests: DigestReader;
   readonly #asksLate: boolean;
   readonly #leafSizes: MerkleLeafSizeLimits;
 
-  constructor(parts: LeaderMerkleTreesParts, digests: DigestReader) {
-    this.#parts = parts;
+  constructor(parts: LeaderMerkleTreesDeps, digests: DigestReader) {
+    this.#deps = parts;
     this.#digests = digests;
     this.#asksLate = parts.node.ports.probe.planted('trees-at-different-positions');
     this.#leafSizes = parts.node.ports.probe.cruel('tiny-merkle-leaves')
@@ -69,7 +69,7 @@ export class LeaderMerkleTrees {
   async leaves(
     partition: number,
     followers: readonly number[],
-    urgency: ComparisonUrgency,
+    urgency: ReplicaComparisonUrgency,
   ): Promise<(number[] | undefined)[]> {
     const subject = this.#subjectNow(partition, urgency);
     return subject === undefined ? followers.map(() => undefined) : (await this.#compare(subject, followers)).leaves;
@@ -82,9 +82,9 @@ export class LeaderMerkleTrees {
     const { tree, leaves: found } = await this.#compare(subject, [follower]);
     const [leaves] = found;
     if (tree === undefined || leaves === undefined) return undefined;
-    const partitions = this.#parts.partitions();
+    const partitions = this.#deps.partitions();
     const { largeBytes, rangeBytes } = this.#leafSizes;
-    const canDivide = this.#parts.peers.hasFeature(follower, FEATURE_COLLECTIONS);
+    const canDivide = this.#deps.peers.hasFeature(follower, FEATURE_COLLECTIONS);
     const whole = new Set(leaves);
     const parts: KeyRange[][] = [];
     const ask = (bounds: readonly Uint8Array[]): Promise<PeerReply | NoReplyReason> =>
@@ -93,7 +93,7 @@ export class LeaderMerkleTrees {
       const [range] = rangesOfLeaves([leaf], partitions, partition) as [KeyRange];
       const differing = await differingRangesOf(range, { digests: this.#digests, subject, rangeBytes, ask });
       if (differing === undefined) break;
-      this.#parts.node.ports.probe.reached('trees: a large leaf is compared by ranges');
+      this.#deps.node.ports.probe.reached('trees: a large leaf is compared by ranges');
       whole.delete(leaf);
       parts.push(differing);
     }
@@ -104,7 +104,7 @@ export class LeaderMerkleTrees {
 
   async #compare(subject: MerkleTreeScope, followers: readonly number[]): Promise<Compared> {
     const { partition } = subject;
-    const partitions = this.#parts.partitions();
+    const partitions = this.#deps.partitions();
     const own = this.#digests.tree(partitions.rangesOf(partition), partitions.shareOf(partition).bits, subject);
     if (this.#asksLate) await own;
     const roots = followers.map((follower) => this.#begin(follower, { kind: 'build-tree', ...subject }));
@@ -124,7 +124,7 @@ export class LeaderMerkleTrees {
     if (subject === undefined) return undefined;
     const leaves = all.slice(0, NAMED_LEAVES);
     const [own, reply] = await Promise.all([
-      this.#digests.keys(rangesOfLeaves(leaves, this.#parts.partitions(), partition), subject),
+      this.#digests.keys(rangesOfLeaves(leaves, this.#deps.partitions(), partition), subject),
       this.#begin(follower, { kind: 'digest-keys', ...subject, leaves }),
     ]);
     if (own === undefined || typeof reply === 'string' || reply.kind !== 'key-digests') return undefined;
@@ -136,12 +136,12 @@ export class LeaderMerkleTrees {
    * `undefined` if this node is not the partition's leader.
    */
   #subjectNow(partition: number, purpose: Purpose): MerkleTreeScope | undefined {
-    const { node, random } = this.#parts;
-    if (this.#parts.leadership() === undefined) return undefined;
+    const { node, random } = this.#deps;
+    if (this.#deps.leadership() === undefined) return undefined;
     node.engine.commitNow();
-    const leadership = this.#parts.leadership();
+    const leadership = this.#deps.leadership();
     const term = leadership?.termOf(partition);
-    if (term?.node !== node.identity.actor || this.#parts.mayLoseRecords(partition)) return undefined;
+    if (term?.node !== node.identity.actor || this.#deps.mayLoseRecords(partition)) return undefined;
     const isCaughtUp = purpose !== 'copy';
     // Choose the timestamp below which tombstones are left out of the comparison. For a replica that is being rebuilt,
     // all tombstones are compared. For a caught-up follower, tombstones old enough to purge are left out, because the
@@ -153,7 +153,7 @@ export class LeaderMerkleTrees {
 
   #begin(follower: number, ask: RequestBody & MerkleTreeScope): Promise<PeerReply | NoReplyReason> {
     const isCaughtUp =
-      this.#parts.leadership()?.maintenance.caughtUpFollowers(ask.partition).includes(follower) === true;
+      this.#deps.leadership()?.maintenance.caughtUpFollowers(ask.partition).includes(follower) === true;
     return isCaughtUp === ask.isCaughtUp ? this.#ask(follower, ask, READ_MS) : Promise.resolve('unreachable');
   }
 
@@ -171,13 +171,13 @@ export class LeaderMerkleTrees {
         reply = await this.#ask(follower, { kind: 'open-tree', key0, nodes }, OPEN_MS);
         continue;
       }
-      const termNow = this.#parts.leadership()?.termOf(partition);
+      const termNow = this.#deps.leadership()?.termOf(partition);
       return termNow !== undefined && compareTerms(termNow, term) === 0 ? descent.leaves : undefined;
     }
     return undefined;
   }
 
   #ask(follower: number, ask: RequestBody, withinMs: number): Promise<PeerReply | NoReplyReason> {
-    return this.#parts.peers.ask(follower, ask, this.#parts.node.ports.clock.monotonicMs() + withinMs);
+    return this.#deps.peers.ask(follower, ask, this.#deps.node.ports.clock.monotonicMs() + withinMs);
   }
 }

@@ -2,10 +2,10 @@
 import type { Leadership } from '@torc/cluster/leadership';
 import { hashRangesOf } from '@torc/cluster/merkle/tree';
 import type { KeyRange } from '@torc/storage/key';
-import { positionRange } from '../store/ranges.ts';
+import { keyRangeOfRingPositions } from '../store/ranges.ts';
 
 /** The part of `replication/partitions.ts` that comparisons use. */
-export interface Partitions {
+export interface PartitionsToCompare {
   readonly bits: number;
   all(): Iterable<{ readonly partition: number }>;
   shareOf(partition: number): { readonly bits: number; readonly index: number };
@@ -13,8 +13,8 @@ export interface Partitions {
   rangesOf(partition: number): KeyRange[];
 }
 
-export interface ReplicaParts {
-  partitions(): Partitions;
+export interface ReplicaDeps {
+  partitions(): PartitionsToCompare;
   /**
    * The replication protocol. Undefined after `close`, and from when a full disk rolls a log batch back until the
    * protocol restarts.
@@ -28,7 +28,13 @@ export interface ReplicaParts {
 }
 
 /** The key ranges covered by the given leaves of a partition's Merkle tree. */
-export function rangesOfLeaves(leaves: readonly number[], partitions: Partitions, partition: number): KeyRange[] {
+export function rangesOfLeaves(
+  leaves: readonly number[],
+  partitions: PartitionsToCompare,
+  partition: number,
+): KeyRange[] {
   const { bits, index } = partitions.shareOf(partition);
-  return hashRangesOf(leaves, bits, index).map(({ bucket, first, last }) => positionRange(bucket, first, last));
+  return hashRangesOf(leaves, bits, index).map(({ bucket, first, last }) =>
+    keyRangeOfRingPositions(bucket, first, last),
+  );
 }

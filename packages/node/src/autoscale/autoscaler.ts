@@ -17,7 +17,13 @@ import {
 } from '@torc/cluster/autoscale/decide';
 import type { Policy } from '@torc/cluster/autoscale/policy';
 import { runInBackground } from '@torc/storage/background-errors';
-import { nextManagedNode, managedNodesAmong, type ManagedNode, type NodeProvider, ProviderError } from './provider.ts';
+import {
+  nextNodeToProvision,
+  managedNodesAmong,
+  type ManagedNode,
+  type NodeProvider,
+  ProviderError,
+} from './provider.ts';
 import type { ScalableRing, RingSnapshot } from './scalable-ring.ts';
 
 export { formatLoadSignal } from '@torc/cluster/autoscale/decide';
@@ -31,7 +37,7 @@ const KEPT_DECISIONS = 64;
 const RETRY_INTERVALS = 6;
 
 /** A scaling decision with its inputs and outcome. The field names are part of the public output. */
-export interface DecisionRecord extends ScalingDecision {
+export interface ScalingDecisionRecord extends ScalingDecision {
   readonly timeMs: number;
   readonly inputs: ClusterLoadMetrics;
   /** Set unless the action is `hold`. `advised` means that no provider is configured, so nothing was done. */
@@ -45,7 +51,7 @@ interface OwnStatus {
   readonly policy: Policy;
   readonly advises: boolean;
   /** The recent scaling decisions. A decision that repeats the previous one is omitted, unless it is the latest. */
-  readonly decisions: readonly DecisionRecord[];
+  readonly decisions: readonly ScalingDecisionRecord[];
 }
 
 /** The reply to TORC.AUTOSCALE. */
@@ -60,11 +66,11 @@ export interface AutoscaleStatus {
 export interface AutoscalerListener {
   tookOver(from: string | undefined): void;
   /** `isNews` is true if the decision differs from the previous one, or started an action. */
-  decided(record: DecisionRecord, isNews: boolean): void;
+  decided(record: ScalingDecisionRecord, isNews: boolean): void;
   failed(problem: string): void;
 }
 
-export interface AutoscalerParts {
+export interface AutoscalerDeps {
   readonly clock: Clock;
   readonly ring: ScalableRing;
   readonly policy: Policy;
@@ -90,12 +96,12 @@ interface NonMember {
   attempts: number;
 }
 
-type Outcome = Pick<DecisionRecord, 'outcome' | 'node' | 'problem'>;
+type Outcome = Pick<ScalingDecisionRecord, 'outcome' | 'node' | 'problem'>;
 
 export class Autoscaler {
-  readonly #parts: AutoscalerParts;
-  readonly #decisions: DecisionRecord[] = [];
-  #latest: DecisionRecord | undefined;
+  readonly #deps: AutoscalerDeps;
+  readonly #decisions: ScalingDecisionRecord[] = [];
+  #latest: ScalingDecisionRecord | undefined;
   /** The state carried between decisions. Undefined while this member is not the active autoscaler. */
   #memory: AutoscalerState | undefined;
   #members: readonly string[] = [];
@@ -113,12 +119,12 @@ export class Autoscaler {
   #timer: Timer | undefined;
   #isClosed = false;
 
-  constructor(parts: AutoscalerParts) {
-    this.#parts = parts;
+  constructor(deps: AutoscalerDeps) {
+    this.#deps = deps;
   }
 
   get status(): OwnStatus {
-    const { policy, provider } = this.#parts;
+    const { policy, provider } = this.#deps;
     const decisions = [...new Set([...this.#decisions, ...(this.#latest === undefined ? [] : [this.#latest])])];
     return { policy, advises: provider === undefined, decisions };
   }
@@ -129,7 +135,7 @@ export class Autoscaler {
   }
 
   begin(): void {
-    const { clock, policy } = this.#parts;
+    const { clock, policy } = this.#deps;
     if (this.#isClosed) return;
     this.#timer = clock.setTimer(policy.everyMs, () => {
       const round = (this.#isActive ? this.#scale() : this.#standBy()).finally(() => this.begin());
@@ -144,11 +150,11 @@ export class Autoscaler {
 
   /** Whether this member is the active autoscaler. Check again after every `await`. */
   get #isActive(): boolean {
-    return !this.#isClosed && this.#parts.ring.activeAutoscaler === this.#parts.ring.self;
+    return !this.#isClosed && this.#deps.ring.activeAutoscaler === this.#deps.ring.self;
   }
 
   async #standBy(): Promise<void> {
-    const { clock, policy, ring } = this.#parts;
+    const { clock, policy, ring } = this.#deps;
     const { activeAutoscaler } = ring;
     this.#memory = undefined;
     const isMember = activeAutoscaler !== undefined && ring.members.includes(activeAutoscaler);
@@ -171,12 +177,12 @@ export class Autoscaler {
   }
 
   #reportTakeOver(): void {
-    if (this.#claim !== undefined) this.#parts.listener.tookOver(this.#claim.from);
+    if (this.#claim !== undefined) this.#deps.listener.tookOver(this.#claim.from);
     this.#claim = undefined;
   }
 
   async #scale(): Promise<void> {
-    const { clock, policy, ring } = this.#parts;
+    const { clock, policy, ring } = this.#deps;
     const before = this.#memory ?? this.#beginTerm();
     const snapshot = await ring.observe();
     if (!this.#isActive) return;
@@ -191,13 +197,14 @@ export class Autoscaler {
   }
 
   #beginTerm(): AutoscalerState {
-    const { clock, joinTimeoutMs, provider, ring } = this.#parts;
+    const { clock, joinTimeoutMs, provider, ring } = this.#deps;
     const nowMs = clock.monotonicMs();
     this.#reportTakeOver();
     this.#unresponsive = undefined;
     this.#members = ring.members;
     this.#nonMembers.clear();
-    if (provider !== undefined) this.#watch(nextManagedNode(ring.members, provider), 'unknown', nowMs + joinTimeoutMs);
+    if (provider !== undefined)
+      this.#watch(nextNodeToProvision(ring.members, provider), 'unknown', nowMs + joinTimeoutMs);
     return initialAutoscalerState(nowMs);
   }
 
@@ -206,7 +213,7 @@ export class Autoscaler {
   }
 
   async #stopNonMembers({ isUnanimous }: RingSnapshot): Promise<void> {
-    const { clock, joinTimeoutMs, provider, ring } = this.#parts;
+    const { clock, joinTimeoutMs, provider, ring } = this.#deps;
     if (provider === undefined) return;
     const { members } = ring;
     const gone = this.#members.filter((name) => !members.includes(name));
@@ -229,7 +236,7 @@ export class Autoscaler {
   }
 
   async #act({ action, db }: ScalingDecision): Promise<Outcome> {
-    const { clock, policy, provider } = this.#parts;
+    const { clock, policy, provider } = this.#deps;
     if (action === 'hold') return {};
     if (provider === undefined) return { outcome: 'advised' };
     if (this.#refused?.action === action && clock.monotonicMs() < this.#refused.untilMs) return this.#refused.outcome;
@@ -244,7 +251,7 @@ export class Autoscaler {
   }
 
   async #shard(db: number): Promise<Outcome> {
-    const { clock, ring } = this.#parts;
+    const { clock, ring } = this.#deps;
     const problem = await ring.shard(db);
     if (problem !== undefined) return { outcome: 'refused', problem };
     // The change may end before the next observation, and the load that was measured before it is obsolete.
@@ -253,8 +260,8 @@ export class Autoscaler {
   }
 
   async #add(provider: NodeProvider): Promise<Outcome> {
-    const { clock, joinTimeoutMs, ring } = this.#parts;
-    const node = nextManagedNode(ring.members, provider);
+    const { clock, joinTimeoutMs, ring } = this.#deps;
+    const node = nextNodeToProvision(ring.members, provider);
     const problem = await problemOf(provider.start(node));
     // Track the node even if starting it failed, because the provider may have partly created it.
     this.#watch(node, problem === undefined ? 'joins' : 'unknown', clock.monotonicMs() + joinTimeoutMs);
@@ -262,7 +269,7 @@ export class Autoscaler {
   }
 
   async #remove(provider: NodeProvider): Promise<Outcome> {
-    const { ring } = this.#parts;
+    const { ring } = this.#deps;
     const node = managedNodesAmong(ring.members, provider).at(-1);
     if (node === undefined) {
       return {
@@ -275,18 +282,18 @@ export class Autoscaler {
     return outcomeOf(node, problem ?? (await ring.remove(node.name)));
   }
 
-  #record(record: DecisionRecord): void {
+  #record(record: ScalingDecisionRecord): void {
     const last = this.#latest;
     const isSame = last?.reason === record.reason && last.outcome === record.outcome && last.problem === record.problem;
     const isNews = !isSame || record.outcome === 'begun';
     this.#latest = record;
     if (isNews && this.#decisions.push(record) > KEPT_DECISIONS) this.#decisions.shift();
     if (record.outcome === 'begun') this.#lastProblem = undefined;
-    this.#parts.listener.decided(record, isNews);
+    this.#deps.listener.decided(record, isNews);
   }
 
   #fail(problem: string): void {
-    if (problem !== this.#lastProblem) this.#parts.listener.failed(problem);
+    if (problem !== this.#lastProblem) this.#deps.listener.failed(problem);
     this.#lastProblem = problem;
   }
 }

@@ -35,7 +35,7 @@ export function managedNodesAmong(members: readonly string[], { prefix, firstNum
     .sort((a, b) => a.number - b.number);
 }
 
-export function nextManagedNode(members: readonly string[], naming: Naming): ManagedNode {
+export function nextNodeToProvision(members: readonly string[], naming: Naming): ManagedNode {
   const number = (managedNodesAmong(members, naming).at(-1)?.number ?? naming.firstNumber - 1) + 1;
   return { name: `${naming.prefix}${number}`, number };
 }

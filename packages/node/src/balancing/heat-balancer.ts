@@ -18,9 +18,15 @@ import { runInBackground } from '@torc/storage/background-errors';
 import type { AssignLeadersMessage } from '@torc/wire/peer/load-messages';
 import { Partitions } from '../replication/partitions.ts';
 import type { GossipHost } from '../membership/gossip-host.ts';
-import type { TopologyChanges } from '../membership/topology-changes.ts';
-import type { StampSource } from '../time/stamp-source.ts';
-import { type LoadSurveyParts, type LoadSource, LoadSurvey, type MemberLoad, ringHeat } from './load-survey.ts';
+import type { TopologyChangeProposer } from '../membership/topology-change-proposer.ts';
+import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
+import {
+  type LoadSurveyDeps,
+  type LocalLoadMetricsSource,
+  LoadSurvey,
+  type MemberLoad,
+  ringHeat,
+} from './load-survey.ts';
 
 const ROUND_MS = 5000;
 const HOLDS_ROUNDS = 3;
@@ -31,15 +37,15 @@ const HOLDS_ROUNDS = 3;
  */
 const CLIENTS_LEARN_MS = 8000;
 
-export interface HeatBalancerParts extends LoadSurveyParts {
-  readonly stamps: StampSource;
+export interface HeatBalancerDeps extends LoadSurveyDeps {
+  readonly stamps: HybridTimestampSource;
   readonly gossip: Pick<GossipHost, 'statusOf'>;
-  readonly changes: TopologyChanges;
+  readonly changes: TopologyChangeProposer;
 }
 
 export class HeatBalancer {
   readonly survey: LoadSurvey;
-  readonly #parts: HeatBalancerParts;
+  readonly #deps: HeatBalancerDeps;
   #steering: LeaderOverrides = NO_LEADER_OVERRIDES;
   #roundsLeft = 0;
   /**
@@ -50,16 +56,16 @@ export class HeatBalancer {
   #timer: Timer | undefined;
   #isClosed = false;
 
-  constructor(parts: HeatBalancerParts) {
-    this.#parts = parts;
-    this.survey = new LoadSurvey(parts);
-    parts.peers.handlers.onMessage('steer', (_from, message) => this.#onSteer(message));
-    let bits = parts.ring.topology.partitionBits;
+  constructor(deps: HeatBalancerDeps) {
+    this.#deps = deps;
+    this.survey = new LoadSurvey(deps);
+    deps.peers.handlers.onMessage('steer', (_from, message) => this.#onSteer(message));
+    let bits = deps.ring.topology.partitionBits;
     // When partitions split, discard the leader assignments made by load balancing. They refer to the old partition
     // numbers.
-    parts.ring.onChange(() => {
-      if (bits !== parts.ring.topology.partitionBits) this.#use(NO_LEADER_OVERRIDES);
-      bits = parts.ring.topology.partitionBits;
+    deps.ring.onChange(() => {
+      if (bits !== deps.ring.topology.partitionBits) this.#use(NO_LEADER_OVERRIDES);
+      bits = deps.ring.topology.partitionBits;
     });
   }
 
@@ -72,7 +78,7 @@ export class HeatBalancer {
    * Starts balancing leadership by load. Until a server calls this, the member reports no load, and ignores the leader
    * assignments that other members announce.
    */
-  begin(source: LoadSource): void {
+  begin(source: LocalLoadMetricsSource): void {
     this.survey.source = source;
     this.#scheduleRound();
   }
@@ -84,7 +90,7 @@ export class HeatBalancer {
   }
 
   #scheduleRound(): void {
-    const { changes, clock } = this.#parts;
+    const { changes, clock } = this.#deps;
     this.#timer = clock.setTimer(ROUND_MS, () => {
       this.#scheduleRound();
       this.#roundsLeft -= 1;
@@ -95,13 +101,13 @@ export class HeatBalancer {
   }
 
   #onSteer({ leaders }: Pick<AssignLeadersMessage, 'leaders'>): void {
-    if (this.#timer === undefined || this.#parts.leaderPlacement === 'spread') return;
+    if (this.#timer === undefined || this.#deps.leaderPlacement === 'spread') return;
     this.#roundsLeft = HOLDS_ROUNDS;
     this.#use(new Map(leaders.map(({ partition, node }) => [partition, node])));
   }
 
   #use(steering: LeaderOverrides): void {
-    const { affinity, clock, leaders } = this.#parts;
+    const { affinity, clock, leaders } = this.#deps;
     if (this.#movesAny(steering)) affinity.pause(clock.monotonicMs() + CLIENTS_LEARN_MS);
     this.#steering = steering;
     if (leaders.trusted !== undefined) leaders.trusted.handOvers.leaderOverrides = steering;
@@ -112,7 +118,7 @@ export class HeatBalancer {
   }
 
   #hasLoad(): boolean {
-    const { clock, gossip, ring } = this.#parts;
+    const { clock, gossip, ring } = this.#deps;
     const { others } = ring;
     const own = this.survey.source?.meter.commandsPerSecond(clock.monotonicMs()) ?? 0;
     const all = others.reduce((sum, actor) => sum + (gossip.statusOf(actor).facts?.commandsPerSecond ?? 0), own);
@@ -120,7 +126,7 @@ export class HeatBalancer {
   }
 
   async #round(): Promise<void> {
-    const { peers, ring, stamps } = this.#parts;
+    const { peers, ring, stamps } = this.#deps;
     const loads = await this.survey.all();
     if (this.#isClosed) return;
     const steering = this.#plan(loads);
@@ -134,7 +140,7 @@ export class HeatBalancer {
   }
 
   #plan(loads: ReadonlyMap<number, MemberLoad>): LeaderOverrides {
-    const { ring } = this.#parts;
+    const { ring } = this.#deps;
     const { members } = ring.topology;
     if ([...loads.values()].some(({ refusesSteering }) => refusesSteering)) return NO_LEADER_OVERRIDES;
     // Give no partitions to a member that currently leads none. Such a member has just started, is about to stop, or

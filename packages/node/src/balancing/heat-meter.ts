@@ -36,9 +36,9 @@ export interface SampledKey {
 }
 
 /** Accesses per second, by kind. */
-export type AccessRates = Record<AccessKind, number>;
+export type AccessesPerSecondByKind = Record<AccessKind, number>;
 
-export interface SlotHeat extends AccessRates {
+export interface SlotHeat extends AccessesPerSecondByKind {
   readonly db: number;
   readonly slot: number;
 }
@@ -156,7 +156,7 @@ export class HeatMeter {
   }
 }
 
-interface PartitionHeat extends AccessRates {
+interface PartitionHeat extends AccessesPerSecondByKind {
   readonly partition: number;
 }
 
@@ -172,6 +172,6 @@ export function partitionHeat(slots: Iterable<SlotHeat>, leaders: Pick<RouterApi
     sum.read += read;
     sum.copy += copy;
   }
-  const total = ({ write, read, copy }: AccessRates): number => write + read + copy;
+  const total = ({ write, read, copy }: AccessesPerSecondByKind): number => write + read + copy;
   return [...sums.values()].sort((a, b) => total(b) - total(a) || a.partition - b.partition);
 }

@@ -16,7 +16,7 @@ import type { RingView } from '../membership/ring-view.ts';
  */
 const CHECK_MS = 1000;
 
-export interface LeaderAffinityParts {
+export interface LeaderAffinityDeps {
   readonly clock: Clock;
   readonly ring: Pick<RingView, 'actor' | 'dcOf' | 'topology'>;
   readonly leaderPlacement: LeaderPlacementPolicy;
@@ -29,14 +29,14 @@ interface ClientCounts {
 
 export class LeaderAffinity {
   readonly #colocation: LeaderColocation;
-  readonly #parts: LeaderAffinityParts;
+  readonly #deps: LeaderAffinityDeps;
   readonly #writeOrigins: WriteOriginTracker;
   #lastCheck: { readonly topology: Topology; readonly leadership: Leadership; readonly atMs: number } | undefined;
   #ownWrites = 0;
 
-  constructor(parts: LeaderAffinityParts) {
-    const { ring } = parts;
-    this.#parts = parts;
+  constructor(deps: LeaderAffinityDeps) {
+    const { ring } = deps;
+    this.#deps = deps;
     this.#colocation = new LeaderColocation(ring.actor);
     this.#writeOrigins = new WriteOriginTracker(ring.dcOf(ring.actor));
   }
@@ -57,11 +57,11 @@ export class LeaderAffinity {
   /** Counts commands that a peer forwarded to this node. */
   served(peer: number, commands: number, writes: number): void {
     this.#colocation.served(peer, commands);
-    this.#writeOrigins.countWrites(this.#parts.ring.dcOf(peer), writes);
+    this.#writeOrigins.countWrites(this.#deps.ring.dcOf(peer), writes);
   }
 
   tick(leadership: Leadership, counts: ClientCounts, leadsAny: boolean, nowMs: number): void {
-    const { leaderPlacement } = this.#parts;
+    const { leaderPlacement } = this.#deps;
     this.#avoid(leadership, nowMs);
     if (leaderPlacement === 'spread' || !this.#colocation.isDue(nowMs)) return;
     const { read, write } = counts.routes;
@@ -72,7 +72,7 @@ export class LeaderAffinity {
   }
 
   #avoid(leadership: Leadership, nowMs: number): void {
-    const { clock, ring } = this.#parts;
+    const { clock, ring } = this.#deps;
     const last = this.#lastCheck;
     if (last?.topology === ring.topology && last.leadership === leadership && nowMs < last.atMs + CHECK_MS) return;
     this.#lastCheck = { topology: ring.topology, leadership, atMs: nowMs };
@@ -80,7 +80,7 @@ export class LeaderAffinity {
   }
 
   #writingNodes({ hints }: Leadership, ownWrites: number): ReadonlySet<number> | undefined {
-    const { ring } = this.#parts;
+    const { ring } = this.#deps;
     this.#writeOrigins.countWrites(ring.dcOf(ring.actor), ownWrites - this.#ownWrites);
     this.#ownWrites = ownWrites;
     for (const [giver, count] of hints.merged) this.#writeOrigins.countWrites(ring.dcOf(giver), count);

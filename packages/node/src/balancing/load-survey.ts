@@ -2,11 +2,11 @@
 import type { Disk } from '@torc/base/ports/disk';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { LoadMetricsReply } from '@torc/wire/peer/load-messages';
-import { freeBytesOf } from '../free-bytes.ts';
+import { freeDiskBytesOf } from '../free-bytes.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { LeaderPlacementPolicy } from '../request.ts';
 import { refusalReply } from '../peers/peer-request.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import { type HeatMeter, partitionHeat } from './heat-meter.ts';
 import type { LeaderAffinity } from './leader-affinity.ts';
 
@@ -17,7 +17,7 @@ const NOT_SERVING = refusalReply('stopped', 'this node has no load to report: it
 export type MemberLoad = Omit<LoadMetricsReply, 'id' | 'stamp'>;
 
 /** The load figures that the server supplies, because the node cannot measure them itself. */
-export interface LoadSource {
+export interface LocalLoadMetricsSource {
   readonly meter: HeatMeter;
   readonly canAutoscale: boolean;
   /**
@@ -26,7 +26,7 @@ export interface LoadSource {
   readonly loop: { readonly share: number; close(): void };
 }
 
-export interface LoadSurveyParts extends Dependencies<'clock' | 'engine' | 'ring' | 'peers'> {
+export interface LoadSurveyDeps extends PickNodeDependencies<'clock' | 'engine' | 'ring' | 'peers'> {
   readonly disk: Pick<Disk, 'freeBytes'>;
   readonly leaders: ReplicationHost;
   readonly affinity: LeaderAffinity;
@@ -35,17 +35,17 @@ export interface LoadSurveyParts extends Dependencies<'clock' | 'engine' | 'ring
 
 export class LoadSurvey {
   /** Supplies this node's load measurements. Until it is set, peers' requests for the load are declined. */
-  source: LoadSource | undefined;
-  readonly #parts: LoadSurveyParts;
+  source: LocalLoadMetricsSource | undefined;
+  readonly #deps: LoadSurveyDeps;
 
-  constructor(parts: LoadSurveyParts) {
-    this.#parts = parts;
-    parts.peers.handlers.onRequest('ask-load', () => this.#own() ?? NOT_SERVING);
+  constructor(deps: LoadSurveyDeps) {
+    this.#deps = deps;
+    deps.peers.handlers.onRequest('ask-load', () => this.#own() ?? NOT_SERVING);
   }
 
   /** Fetches one member's load. Resolves to `undefined` if the member does not reply in time. */
   async of(actor: number): Promise<MemberLoad | undefined> {
-    const { clock, peers, ring } = this.#parts;
+    const { clock, peers, ring } = this.#deps;
     if (actor === ring.actor) return this.#own();
     if (peers.isDown(actor)) return undefined;
     const answer = await peers.ask(actor, { kind: 'ask-load' }, clock.monotonicMs() + ANSWER_MS);
@@ -54,20 +54,20 @@ export class LoadSurvey {
 
   /** The load of each member that replies, by node id. */
   async all(): Promise<ReadonlyMap<number, MemberLoad>> {
-    const { members } = this.#parts.ring.topology;
+    const { members } = this.#deps.ring.topology;
     const answers = await Promise.all(members.map(async ({ actor }) => ({ actor, load: await this.of(actor) })));
     return new Map(answers.flatMap(({ actor, load }) => (load === undefined ? [] : [[actor, load] as const])));
   }
 
   /** The key accesses per second of this member's clients, by database. */
   databaseAccesses(): { readonly db: number; readonly perSecond: number }[] {
-    const rates = this.source?.meter.databases(this.#parts.clock.monotonicMs()) ?? [];
+    const rates = this.source?.meter.databases(this.#deps.clock.monotonicMs()) ?? [];
     return [...rates].map(([db, perSecond]) => ({ db, perSecond: Math.round(perSecond) }));
   }
 
   #own(): MemberLoad | undefined {
     if (this.source === undefined) return undefined;
-    const { affinity, clock, engine, leaderPlacement, leaders, ring } = this.#parts;
+    const { affinity, clock, engine, leaderPlacement, leaders, ring } = this.#deps;
     const { canAutoscale, meter } = this.source;
     const nowMs = clock.monotonicMs();
     const { behind, leaderless, leads } = leaders.overview;
@@ -83,7 +83,7 @@ export class LoadSurvey {
       dataBytes: engine.parts.versionSet.liveBytes,
       // If the free space cannot be read, report it as unlimited. A failing disk must not look full to the autoscaler,
       // because adding nodes would not fix it.
-      freeBytes: freeBytesOf(this.#parts.disk) ?? Number.MAX_SAFE_INTEGER,
+      freeBytes: freeDiskBytesOf(this.#deps.disk) ?? Number.MAX_SAFE_INTEGER,
       leads,
       lagging: [...behind.values()].reduce((sum, count) => sum + count, leaders.trusted === undefined ? 1 : leaderless),
       refusesSteering: leaderPlacement === 'spread' || affinity.colocatedAt !== undefined,

@@ -63,7 +63,7 @@ interface Queue {
   readonly reserved: Waiter[];
 }
 
-export interface WaitersParts {
+export interface WaitersDeps {
   readonly clock: Clock;
   readonly engine: Pick<Engine, 'withLoaded'>;
   readonly recordStore: RecordStore;
@@ -72,7 +72,7 @@ export interface WaitersParts {
 export class Waiters {
   /** Whether `serve` has work to do. */
   isDue = false;
-  readonly #parts: WaitersParts;
+  readonly #deps: WaitersDeps;
   /** The queues by the hash of their key. */
   readonly #queues = new Map<number, Queue[]>();
   readonly #changed = new Set<Queue>();
@@ -81,12 +81,12 @@ export class Waiters {
   /** Whether `serve` is running, or will run at the end of the turn. */
   #isBusy = false;
   readonly #onWrite = (key: EngineKey): void => {
-    const queues = this.#queues.get(this.#parts.recordStore.hashOf(key));
+    const queues = this.#queues.get(this.#deps.recordStore.hashOf(key));
     if (queues !== undefined) for (const queue of queues) this.#examineSoon(queue);
   };
 
-  constructor(parts: WaitersParts) {
-    this.#parts = parts;
+  constructor(deps: WaitersDeps) {
+    this.#deps = deps;
   }
 
   /** Registers a waiter, or lets a registered one be woken again. If a key is ready, it is woken after this call. */
@@ -135,7 +135,7 @@ export class Waiters {
       }
     } finally {
       this.#isBusy = this.#changed.size > 0;
-      if (this.#isBusy) this.#parts.clock.onTurnEnd(this.#resume);
+      if (this.#isBusy) this.#deps.clock.onTurnEnd(this.#resume);
     }
   }
 
@@ -176,7 +176,7 @@ export class Waiters {
 
   #reserve(waiter: Waiter, queue: Queue): void {
     queue.reserved.push(waiter);
-    waiter.reservation = { queue, timer: this.#parts.clock.setTimer(RESERVED_MS, () => this.#release(waiter)) };
+    waiter.reservation = { queue, timer: this.#deps.clock.setTimer(RESERVED_MS, () => this.#release(waiter)) };
   }
 
   #release(waiter: Waiter): void {
@@ -190,12 +190,12 @@ export class Waiters {
 
   /** Returns `undefined` for a waiter without a condition of its own. */
   #isReady({ interest: { isReady } }: Waiter, index: number): boolean | undefined {
-    return isReady && this.#parts.engine.withLoaded(() => isReady(index));
+    return isReady && this.#deps.engine.withLoaded(() => isReady(index));
   }
 
   /** The key has just been written or read, so its head is nearly always in memory. */
   #elementsOf({ key, type }: Queue): number {
-    const { engine, recordStore } = this.#parts;
+    const { engine, recordStore } = this.#deps;
     const view = this.#view;
     try {
       return engine.withLoaded(() =>
@@ -214,11 +214,11 @@ export class Waiters {
     this.isDue = true;
     // A microtask precedes the end of the turn, so a take shares the log batch of the write that woke it.
     const served = Promise.resolve().then(() => this.serve());
-    void runInBackground(this.#parts.clock, served);
+    void runInBackground(this.#deps.clock, served);
   }
 
   #queueOf(key: EngineKey, type: CollectionType): Queue {
-    const { recordStore } = this.#parts;
+    const { recordStore } = this.#deps;
     const hash = recordStore.hashOf(key);
     const queues = this.#queues.get(hash) ?? [];
     let queue = queues.find((one) => one.type === type && isSameKey(one.key, key));
@@ -229,7 +229,7 @@ export class Waiters {
   }
 
   #drop(queue: Queue): void {
-    const { recordStore } = this.#parts;
+    const { recordStore } = this.#deps;
     const hash = recordStore.hashOf(queue.key);
     const others = (this.#queues.get(hash) ?? []).filter((one) => one !== queue);
     if (others.length > 0) this.#queues.set(hash, others);

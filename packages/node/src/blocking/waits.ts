@@ -18,7 +18,7 @@ export const WAIT_RENEWAL_INTERVAL_MS = 1000;
 export const LEADER_CHECK_INTERVAL_MS = 100;
 
 /** The memory of all waits of a node. Published in `docs/reference/limits.md`. */
-export const MAX_BLOCKING_WAIT_BYTES: number = 64 * 1024 * 1024;
+export const MAX_BLOCKING_WAITS_MEMORY_BYTES: number = 64 * 1024 * 1024;
 
 /** An estimate of the memory that a wait takes for each key, besides the key's bytes. */
 const KEY_OVERHEAD_BYTES = 512;
@@ -70,7 +70,7 @@ export interface BlockingWaitTransport {
   end(at: number, wait: BlockingWaitRequest): void;
 }
 
-export interface ClientWaitsParts {
+export interface ClientWaitsDeps {
   readonly clock: Clock;
   readonly probe: Probe;
   readonly actor: number;
@@ -81,16 +81,16 @@ export class ClientWaits {
   /** Set when the node becomes a ring member. */
   link: BlockingWaitTransport | undefined;
   isStopped = false;
-  readonly #parts: ClientWaitsParts;
+  readonly #deps: ClientWaitsDeps;
   readonly #waits = new Map<number, ClientWait>();
   readonly #skipsRenewal: boolean;
   #count = 0;
   #heldBytes = 0;
   #timer: Timer | undefined;
 
-  constructor(parts: ClientWaitsParts) {
-    this.#parts = parts;
-    this.#skipsRenewal = parts.probe.planted('waiter-not-renewed');
+  constructor(deps: ClientWaitsDeps) {
+    this.#deps = deps;
+    this.#skipsRenewal = deps.probe.planted('waiter-not-renewed');
   }
 
   /**
@@ -99,7 +99,7 @@ export class ClientWaits {
    */
   open(body: Uint8Array, interest: WaitCondition, owner: BlockingWaitOwner): ClientWait | undefined {
     const wait = new ClientWait({ wait: this.#count + 1, since: this.link?.stamp() ?? 0, body }, interest, owner);
-    if (this.#heldBytes + sizeOf(wait) > MAX_BLOCKING_WAIT_BYTES) return undefined;
+    if (this.#heldBytes + sizeOf(wait) > MAX_BLOCKING_WAITS_MEMORY_BYTES) return undefined;
     this.#count += 1;
     this.#heldBytes += sizeOf(wait);
     this.#waits.set(wait.wait, wait);
@@ -109,7 +109,7 @@ export class ClientWaits {
 
   arm(wait: ClientWait): void {
     wait.isArmed = true;
-    this.#register(wait, this.#leaderOf(wait), this.#parts.clock.monotonicMs());
+    this.#register(wait, this.#leaderOf(wait), this.#deps.clock.monotonicMs());
   }
 
   end(wait: ClientWait): void {
@@ -138,7 +138,7 @@ export class ClientWaits {
   }
 
   #leaderOf({ waiter }: ClientWait): ReturnType<BlockingWaitTransport['leaderOf']> {
-    return this.link === undefined ? this.#parts.actor : this.link.leaderOf(waiter.interest.keys);
+    return this.link === undefined ? this.#deps.actor : this.link.leaderOf(waiter.interest.keys);
   }
 
   #register(wait: ClientWait, leader: ReturnType<BlockingWaitTransport['leaderOf']>, nowMs: number): void {
@@ -146,26 +146,26 @@ export class ClientWaits {
     if (typeof leader !== 'number') return;
     wait.at = leader;
     wait.renewedMs = nowMs;
-    if (leader === this.#parts.actor) this.#parts.waiters.arm(wait.waiter);
+    if (leader === this.#deps.actor) this.#deps.waiters.arm(wait.waiter);
     else this.link?.register(leader, wait);
   }
 
   #withdraw(wait: ClientWait): void {
-    if (wait.at === this.#parts.actor) this.#parts.waiters.remove(wait.waiter);
+    if (wait.at === this.#deps.actor) this.#deps.waiters.remove(wait.waiter);
     else if (wait.at !== undefined) this.link?.end(wait.at, wait);
     wait.at = undefined;
   }
 
   #checkLater(): void {
     if (this.#waits.size === 0 || this.#skipsRenewal) return;
-    this.#timer ??= this.#parts.clock.setTimer(
+    this.#timer ??= this.#deps.clock.setTimer(
       this.link === undefined ? WAIT_RENEWAL_INTERVAL_MS : LEADER_CHECK_INTERVAL_MS,
       () => this.#check(),
     );
   }
 
   #check(): void {
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     this.#timer = undefined;
     for (const wait of Array.from(this.#waits.values())) {
       if (!wait.isArmed) continue;

@@ -3,7 +3,7 @@
  * collections, for as long as nothing but their frees is written.
  */
 import { DamageError } from '@torc/base/errors';
-import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { Engine } from '@torc/storage/engine';
 import { collectionPageBucketOf } from '@torc/storage/key';
@@ -15,7 +15,7 @@ import {
   PageKey,
   keyRangeOfCollectionPages,
 } from '../store/collections/page-key.ts';
-import { bucketRange, isCursorBelowBound } from '../store/ranges.ts';
+import { keyRangeOfBucket, isCursorKeyBelowUpperBound } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 
 /** Records read for one list. It bounds the entry that frees them to about 25 KiB. */
@@ -60,11 +60,12 @@ export class CollectionPageLister {
     const end = keyAfterCollectionPages(key);
     const pages = [];
     let more = await walk.seek(encodedPageKey(key));
-    for (let left = LISTED_RECORDS; more && isCursorBelowBound(walk.cursor, end); left -= 1) {
+    for (let left = LISTED_RECORDS; more && isCursorKeyBelowUpperBound(walk.cursor, end); left -= 1) {
       const number = numberOfPage(walk.key);
       if (left === 0) return { pages, nextPage: number };
       const { recordBytes, recordStart, recordEnd } = walk.cursor;
-      if (!winnerIsTombstone(recordBytes, recordStart)) pages.push({ number, storedBytes: recordEnd - recordStart });
+      if (!winningSiblingIsTombstone(recordBytes, recordStart))
+        pages.push({ number, storedBytes: recordEnd - recordStart });
       more = walk.nextNow() ?? (await walk.next());
     }
     return { pages, nextPage: undefined };
@@ -85,7 +86,7 @@ export class CollectionPageLister {
     if (this.#open?.db === db && this.#currentAt === engine.publishedRecords) return this.#open.walk;
     this.close();
     const view = engine.snapshots.takeUncommitted();
-    this.#open = { db, view, walk: new RecordWalk(engine, view, bucketRange(collectionPageBucketOf(db))) };
+    this.#open = { db, view, walk: new RecordWalk(engine, view, keyRangeOfBucket(collectionPageBucketOf(db))) };
     this.#currentAt = engine.publishedRecords;
     return this.#open.walk;
   }

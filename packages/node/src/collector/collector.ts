@@ -15,11 +15,11 @@ import { type KeyRange, collectionPageBucketOf } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Bucket } from '../bucket.ts';
 import { standaloneExpirySweepScope } from '../expiry/expiry-sweep-scope.ts';
-import { type Pacer, BACKGROUND_SLICE_MS } from '../pacing/pacer.ts';
+import { type BackgroundWorkPacer, BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
 import type { GarbageEntry, GarbageQueue } from '../store/collections/garbage-queue.ts';
 import { sleep } from '../time/sleep.ts';
 import { type PageCollectorScope, standalonePageCollectorScope } from './page-collector-scope.ts';
-import { PageCollectorStep, type PageCollectorStepResult, type PageCollectorStepParts } from './page-collector-step.ts';
+import { PageCollectorStep, type PageCollectorStepResult, type PageCollectorStepDeps } from './page-collector-step.ts';
 import { discardDamagedPages } from './damaged-pages.ts';
 import { OwnerPageSweep } from './owner-page-sweep.ts';
 
@@ -45,11 +45,14 @@ export interface PageCollectorStats {
   readonly queuedCollections: number;
 }
 
-type CollectorParts = PageCollectorStepParts & { readonly pacer: Pacer; readonly buckets: readonly Bucket[] };
+type CollectorDeps = PageCollectorStepDeps & {
+  readonly pacer: BackgroundWorkPacer;
+  readonly buckets: readonly Bucket[];
+};
 
 export class PageGarbageCollector {
   readonly garbage: GarbageQueue;
-  readonly #parts: CollectorParts;
+  readonly #deps: CollectorDeps;
   readonly #step: PageCollectorStep;
   readonly #sweep: OwnerPageSweep;
   readonly #skipsSweeps: boolean;
@@ -63,16 +66,16 @@ export class PageGarbageCollector {
   /** The part of `GarbageQueue.createdPages` for which the collector owes no more work. */
   #matchedPages = 0;
 
-  constructor(parts: CollectorParts) {
-    this.#parts = parts;
-    this.#scope = standalonePageCollectorScope(parts.buckets, standaloneExpirySweepScope(parts.engine, parts.expirer));
-    this.garbage = parts.recordStore.garbage;
+  constructor(deps: CollectorDeps) {
+    this.#deps = deps;
+    this.#scope = standalonePageCollectorScope(deps.buckets, standaloneExpirySweepScope(deps.engine, deps.expirer));
+    this.garbage = deps.recordStore.garbage;
     this.garbage.onAdd = () => this.#wake();
     this.garbage.onNewId = () => this.#scheduleSweep();
-    parts.keyLocks.onAbandoned = (db, id) => this.garbage.add(db, id);
-    this.#step = new PageCollectorStep(parts, () => (this.#isClosed() ? undefined : this.#scope));
-    this.#sweep = new OwnerPageSweep(parts.engine, this.garbage);
-    this.#skipsSweeps = parts.ports.probe.planted('collector-does-not-sweep');
+    deps.keyLocks.onAbandoned = (db, id) => this.garbage.add(db, id);
+    this.#step = new PageCollectorStep(deps, () => (this.#isClosed() ? undefined : this.#scope));
+    this.#sweep = new OwnerPageSweep(deps.engine, this.garbage);
+    this.#skipsSweeps = deps.ports.probe.planted('collector-does-not-sweep');
   }
 
   /** Whether nothing is queued, and no sweep is due. */
@@ -118,21 +121,21 @@ export class PageGarbageCollector {
   /** The periodic sweep runs only while there are pages, so that a node without any needs no timer. */
   #scheduleSweep(): void {
     if (this.#sweepTimer !== undefined || this.#isClosed()) return;
-    this.#sweepTimer = this.#parts.ports.clock.setTimer(SWEEP_INTERVAL_MS, () => {
+    this.#sweepTimer = this.#deps.ports.clock.setTimer(SWEEP_INTERVAL_MS, () => {
       this.#sweepTimer = undefined;
       this.sweepSoon();
     });
   }
 
   #hasPages(): boolean {
-    const { buckets, engine } = this.#parts;
+    const { buckets, engine } = this.#deps;
     return buckets.some(({ db }) => engine.valueCount(collectionPageBucketOf(db)) > 0);
   }
 
   #wake(): void {
     const { hasOverflowed, size } = this.garbage;
     if (this.#state !== 'idle' || (size === 0 && !hasOverflowed && !this.#sweep.isDue)) return;
-    const { clock } = this.#parts.ports;
+    const { clock } = this.#deps.ports;
     this.#state = 'busy';
     this.#matchedPages = this.garbage.createdPages;
     this.#roundTimer = clock.setTimer(this.#hasFailed ? RETRY_MS : DELAY_MS, () => {
@@ -141,7 +144,7 @@ export class PageGarbageCollector {
   }
 
   async #runRound(): Promise<void> {
-    const { pacer, ports } = this.#parts;
+    const { pacer, ports } = this.#deps;
     this.#hasFailed = false;
     this.#slice = { beganMs: ports.clock.monotonicMs(), work: 0 };
     try {
@@ -188,7 +191,7 @@ export class PageGarbageCollector {
   async #afterFailure(entry: GarbageEntry, error: unknown): Promise<PageCollectorStepResult> {
     if (!(error instanceof DamageError) || this.#scope.hasReplicas || this.#isClosed()) throw error;
     this.#step.lister.close();
-    return (await discardDamagedPages(this.#parts, entry, error, () => this.#isClosed())) ? 'more' : 'done';
+    return (await discardDamagedPages(this.#deps, entry, error, () => this.#isClosed())) ? 'more' : 'done';
   }
 
   async #attempt<T>(work: () => Promise<T>): Promise<T | 'done' | 'later'> {
@@ -206,13 +209,13 @@ export class PageGarbageCollector {
 
   /** On a full disk the memtables cannot be flushed, so the collector does not wait for that. */
   #mustWait(): boolean {
-    const { engine } = this.#parts;
+    const { engine } = this.#deps;
     return this.#hasFailed || (engine.isFull ? engine.isOverHardLimit : engine.isMemoryFull);
   }
 
   /** Counts the work of a step, and waits for the next time slice when the current one is used up. */
   async #pace(work: number): Promise<void> {
-    const { engine, pacer, ports } = this.#parts;
+    const { engine, pacer, ports } = this.#deps;
     const { clock, probe } = ports;
     const slice = this.#slice;
     slice.work += work;

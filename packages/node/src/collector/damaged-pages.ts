@@ -7,47 +7,47 @@
  * no head has the collection's id. A head can get an id only from another head, so that state is final.
  */
 import { DamageError } from '@torc/base/errors';
-import { winnerType, winnerValueOffset } from '@torc/base/record/encoded-record';
+import { winningSiblingType, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
 import { readCollectionId } from '@torc/collections/pages/head';
-import { type CollectionId, OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
-import { discardDamageWithin, markDamage } from '@torc/storage/maintenance/damage';
+import { type CollectionId, COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
+import { discardDamagedRangesWithin, markDamage } from '@torc/storage/maintenance/damage';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import { type GarbageEntry, isCollectionHead } from '../store/collections/garbage-queue.ts';
 import { keyRangeOfCollectionPages } from '../store/collections/page-key.ts';
-import { bucketRange } from '../store/ranges.ts';
+import { keyRangeOfBucket } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
-import type { PageCollectorStepParts } from './page-collector-step.ts';
+import type { PageCollectorStepDeps } from './page-collector-step.ts';
 
 /** Records between yields to the event loop. */
 const PAUSE_EVERY = 512;
 
-type Parts = Pick<PageCollectorStepParts, 'engine' | 'keyLocks' | 'recordStore'>;
+type Deps = Pick<PageCollectorStepDeps, 'engine' | 'keyLocks' | 'recordStore'>;
 
 /** Handles the error of a step on `garbage`. Resolves to whether another step may get further. */
 export async function discardDamagedPages(
-  parts: Parts,
+  deps: Deps,
   garbage: GarbageEntry,
   error: DamageError,
   isClosed: () => boolean,
 ): Promise<boolean> {
-  const { engine, keyLocks } = parts;
+  const { engine, keyLocks } = deps;
   const { db, id } = garbage;
   await markDamage(engine, error);
   if (isClosed() || keyLocks.building.has(id.stamp)) return false;
   engine.commitOrThrow();
-  const owner = ownerOf(parts, garbage);
-  const mayHaveHead = owner === undefined ? await anyHeadHas(parts, garbage, isClosed) : headHas(parts, owner, id);
+  const owner = ownerOf(deps, garbage);
+  const mayHaveHead = owner === undefined ? await anyHeadHas(deps, garbage, isClosed) : headHas(deps, owner, id);
   if (mayHaveHead || isClosed()) return false;
   garbage.hasNoHead ||= owner === undefined;
-  return discardDamageWithin(engine, keyRangeOfCollectionPages(db, id));
+  return discardDamagedRangesWithin(engine, keyRangeOfCollectionPages(db, id));
 }
 
 /** Returns the key that the owner page names, or `undefined` if that page is missing or damaged. */
-function ownerOf({ engine, recordStore }: Parts, { db, id }: GarbageEntry): EngineKey | undefined {
+function ownerOf({ engine, recordStore }: Deps, { db, id }: GarbageEntry): EngineKey | undefined {
   try {
-    const page = engine.withLoaded(() => recordStore.pages.read(db, id, OWNER_KEY_PAGE_NUMBER, true));
+    const page = engine.withLoaded(() => recordStore.pages.read(db, id, COLLECTION_OWNER_KEY_PAGE_NUMBER, true));
     return page && new EngineKey().pointAt(db, page.bytes, page.start + 1, page.end);
   } catch (error) {
     if (!(error instanceof DamageError)) throw error;
@@ -55,19 +55,19 @@ function ownerOf({ engine, recordStore }: Parts, { db, id }: GarbageEntry): Engi
   }
 }
 
-function headHas({ engine }: Parts, key: EngineKey, id: CollectionId): boolean {
+function headHas({ engine }: Deps, key: EngineKey, id: CollectionId): boolean {
   const view = new RecordView();
   return engine.withLoaded(() => engine.read(key, view)) && hasId(view.bytes, view.start, id);
 }
 
 /** Searches the whole database. Rejects with a `DamageError` if some of its keys cannot be read. */
-async function anyHeadHas({ engine }: Parts, { db, id }: GarbageEntry, isClosed: () => boolean): Promise<boolean> {
+async function anyHeadHas({ engine }: Deps, { db, id }: GarbageEntry, isClosed: () => boolean): Promise<boolean> {
   const snapshot = engine.snapshots.take();
   try {
     const walk = new RecordWalk(
       engine,
       snapshot,
-      bucketRange(db),
+      keyRangeOfBucket(db),
       new ScanBlockSource(engine.parts.blocks, engine.parts.compressor),
     );
     let count = 0;
@@ -83,8 +83,8 @@ async function anyHeadHas({ engine }: Parts, { db, id }: GarbageEntry, isClosed:
 }
 
 function hasId(record: Uint8Array, start: number, { actor, stamp }: CollectionId): boolean {
-  const found = isCollectionHead(winnerType(record, start))
-    ? readCollectionId(record, winnerValueOffset(record, start))
+  const found = isCollectionHead(winningSiblingType(record, start))
+    ? readCollectionId(record, winningSiblingValueOffset(record, start))
     : undefined;
   return found?.stamp === stamp && found.actor === actor;
 }

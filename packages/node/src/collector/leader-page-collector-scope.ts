@@ -5,17 +5,17 @@ import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { Router } from '../routing/router.ts';
 import type { PageCollectorScope } from './page-collector-scope.ts';
 
-interface LeaderParts {
+interface LeaderDeps {
   readonly leaders: ReplicationHost;
   readonly router: Router;
 }
 
 export function leaderPageCollectorScope(
   actor: number,
-  parts: LeaderParts,
+  deps: LeaderDeps,
   expiry: ExpirySweepScope,
 ): PageCollectorScope {
-  const { leaders, router } = parts;
+  const { leaders, router } = deps;
   const leads = (partition: number): boolean => leaders.trusted?.leaderOf(partition) === actor;
   return {
     hasReplicas: true,

@@ -3,12 +3,12 @@
  * collection, the owner page, and seeks over the others.
  */
 import { DamageError } from '@torc/base/errors';
-import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import type { Engine } from '@torc/storage/engine';
 import {
-  readKeyBucket,
+  readBucketFromKeyPrefix,
   compareKeys,
-  databaseOf,
+  databaseOfBucket,
   isCollectionPageBucket,
   KEY_PREFIX_BYTES,
   type KeyRange,
@@ -41,7 +41,7 @@ export class OwnerPageSweep {
   /** Schedules those of the ranges that may contain pages. */
   add(ranges: readonly KeyRange[]): void {
     for (const range of ranges) {
-      const bucket = readKeyBucket(range.from, 0);
+      const bucket = readBucketFromKeyPrefix(range.from, 0);
       if (!isCollectionPageBucket(bucket) || this.#engine.valueCount(bucket) === 0) continue;
       const from = Uint8Array.from({ length: KEY_PREFIX_BYTES }, (_, at) => range.from[at] ?? 0);
       this.#waiting.set(keyPrefixAsNumber(from, 0), { ...range, from });
@@ -63,10 +63,10 @@ export class OwnerPageSweep {
   }
 
   async #visit(walk: RecordWalk, range: KeyRange): Promise<void> {
-    const db = databaseOf(readKeyBucket(range.from, 0));
+    const db = databaseOfBucket(readBucketFromKeyPrefix(range.from, 0));
     let more = await walk.begin();
     for (let left = STEP_RECORDS; more && left > 0; left -= 1) {
-      const isFreed = winnerIsTombstone(walk.recordBytes, walk.recordStart);
+      const isFreed = winningSiblingIsTombstone(walk.recordBytes, walk.recordStart);
       // Behind a freed owner page there are normally only freed pages. If a repair has restored one of them, it can be
       // freed only in an empty database (`page-collector-step.ts`), so it is looked for only there.
       const readsAll = isFreed && this.#engine.valueCount(db) === 0;
@@ -75,7 +75,7 @@ export class OwnerPageSweep {
       this.#current = { ...range, from };
       more = await (readsAll ? walk.next() : walk.seek(from));
     }
-    if (!more || this.#engine.valueCount(readKeyBucket(range.from, 0)) === 0) this.#current = undefined;
+    if (!more || this.#engine.valueCount(readBucketFromKeyPrefix(range.from, 0)) === 0) this.#current = undefined;
   }
 
   #takeWaiting(): KeyRange | undefined {

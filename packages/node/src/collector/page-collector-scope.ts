@@ -2,7 +2,7 @@
 import { type KeyRange, collectionPageBucketOf } from '@torc/storage/key';
 import type { Bucket } from '../bucket.ts';
 import type { ExpirySweepScope } from '../expiry/expiry-sweep-scope.ts';
-import { bucketRange } from '../store/ranges.ts';
+import { keyRangeOfBucket } from '../store/ranges.ts';
 
 export interface PageCollectorScope extends Pick<ExpirySweepScope, 'confirmTime'> {
   /** Whether damaged pages can be rebuilt from other nodes. */
@@ -24,7 +24,7 @@ export function standalonePageCollectorScope(buckets: readonly Bucket[], expiry:
   return {
     hasReplicas: false,
     confirmTime: (ownMs) => expiry.confirmTime(ownMs),
-    ranges: () => buckets.map(({ db }) => bucketRange(collectionPageBucketOf(db))),
+    ranges: () => buckets.map(({ db }) => keyRangeOfBucket(collectionPageBucketOf(db))),
     termAt: () => term,
     isSamePartition: () => true,
     write: (_db, _position, work) => work(),

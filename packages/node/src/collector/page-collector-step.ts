@@ -7,14 +7,19 @@
  * 3. The owner page is freed last, so a sweep finds every unfinished collection.
  * 4. Nothing is written for an id that a long command is building.
  * 5. Replacing a head ends the locks that can see it, so a deleted collection is freed regardless of locks. A live one
- *    is shared with them (`key-lock-arbiter.ts`).
+ *    is shared with them (`collector-key-lock-arbiter.ts`).
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Probe } from '@torc/base/ports/probe';
-import { winnerExpiresAtMs, winnerStamp, winnerType, winnerValueOffset } from '@torc/base/record/encoded-record';
+import {
+  winningSiblingExpiresAtMs,
+  winningSiblingStamp,
+  winningSiblingType,
+  winningSiblingValueOffset,
+} from '@torc/base/record/encoded-record';
 import type { ValueType } from '@torc/base/record/value-type';
 import { readCollectionId } from '@torc/collections/pages/head';
-import { OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
+import { COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
@@ -26,14 +31,14 @@ import type { RecordStore } from '../store/record-store.ts';
 import { ReadView } from '../store/views.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import type { PageCollectorScope } from './page-collector-scope.ts';
-import { KeyLockArbiter } from './key-lock-arbiter.ts';
-import { earliestExpiryMs, expireSomeElements, freeSomeDetachedTreeNodes } from './type-cleanup.ts';
+import { CollectorKeyLockArbiter } from './collector-key-lock-arbiter.ts';
+import { earliestElementExpiryMs, expireSomeElements, freeSomeDetachedTreeNodes } from './type-cleanup.ts';
 import { CollectionPageLister } from './collection-page-lister.ts';
 
 /** `more`: the step made progress, and another is needed. `later`: the step could not run now. */
 export type PageCollectorStepResult = 'done' | 'more' | 'later';
 
-export interface PageCollectorStepParts {
+export interface PageCollectorStepDeps {
   readonly ports: { readonly clock: Clock; readonly probe: Probe };
   readonly clock: ExpiryClock;
   readonly engine: Engine;
@@ -69,10 +74,10 @@ export class PageCollectorStep {
   /** The number of pages freed since the node started. */
   freedPages = 0;
   readonly lister: CollectionPageLister;
-  readonly #parts: PageCollectorStepParts;
+  readonly #deps: PageCollectorStepDeps;
   readonly #scope: () => PageCollectorScope | undefined;
   readonly #bugs: Record<'trustsQueue' | 'ignoresLocks' | 'leavesExpiredHead', boolean>;
-  readonly #turns = new KeyLockArbiter();
+  readonly #turns = new CollectorKeyLockArbiter();
   readonly #record = new RecordView();
   readonly #head = new ReadView();
   /** The key of the head that the step has read last. */
@@ -80,11 +85,11 @@ export class PageCollectorStep {
   #confirmed = { wallMs: 0, atMs: Number.NEGATIVE_INFINITY };
 
   /** `scope` returns `undefined` once the collector is closed. */
-  constructor(parts: PageCollectorStepParts, scope: () => PageCollectorScope | undefined) {
-    const { probe } = parts.ports;
-    this.#parts = parts;
+  constructor(deps: PageCollectorStepDeps, scope: () => PageCollectorScope | undefined) {
+    const { probe } = deps.ports;
+    this.#deps = deps;
     this.#scope = scope;
-    this.lister = new CollectionPageLister(parts.engine);
+    this.lister = new CollectionPageLister(deps.engine);
     this.#bugs = {
       trustsQueue: probe.planted('collector-trusts-queue'),
       ignoresLocks: probe.planted('collector-ignores-hold'),
@@ -100,19 +105,19 @@ export class PageCollectorStep {
       return 'key' in found ? this.#maintain(garbage, found) : this.#freePages(garbage, found);
     });
     if (end !== NEEDS_TIME) return end;
-    const wallMs = (await this.#scope()?.confirmTime(this.#parts.clock.wallMs())) ?? 0;
-    this.#confirmed = { wallMs, atMs: this.#parts.ports.clock.monotonicMs() };
+    const wallMs = (await this.#scope()?.confirmTime(this.#deps.clock.wallMs())) ?? 0;
+    this.#confirmed = { wallMs, atMs: this.#deps.ports.clock.monotonicMs() };
     return 'more';
   }
 
   #inspect({ db, id, hasNoHead = false }: GarbageEntry): Dead | Owned | 'done' | 'later' {
-    const { engine, keyLocks, recordStore } = this.#parts;
+    const { engine, keyLocks, recordStore } = this.#deps;
     const scope = this.#scope();
     const term = scope?.termAt(db, id.position) ?? 'elsewhere';
     if (scope === undefined || term === 'elsewhere') return 'done';
     if (term === 'later') return 'later';
     if (keyLocks.building.has(id.stamp) && !this.#bugs.ignoresLocks) return 'done';
-    const owner = recordStore.pages.read(db, id, OWNER_KEY_PAGE_NUMBER, true);
+    const owner = recordStore.pages.read(db, id, COLLECTION_OWNER_KEY_PAGE_NUMBER, true);
     // Without the owner page the head cannot be found, so only an empty database proves that there is none.
     if (owner === undefined) return hasNoHead || engine.valueCount(db) === 0 ? { term, ownerBytes: 0 } : 'done';
     const dead = { term, ownerBytes: owner.length };
@@ -122,27 +127,33 @@ export class PageCollectorStep {
     this.#headKey = key;
     const isFound = engine.read(key, this.#record);
     const { bytes, start } = this.#record;
-    if (!isFound || !isCollectionHead(winnerType(bytes, start))) return dead;
-    const headId = readCollectionId(bytes, winnerValueOffset(bytes, start));
+    if (!isFound || !isCollectionHead(winningSiblingType(bytes, start))) return dead;
+    const headId = readCollectionId(bytes, winningSiblingValueOffset(bytes, start));
     if (headId?.stamp !== id.stamp || headId.actor !== id.actor) return dead;
-    const expiresAtMs = winnerExpiresAtMs(bytes, start);
+    const expiresAtMs = winningSiblingExpiresAtMs(bytes, start);
     if (this.#bugs.leavesExpiredHead && recordStore.hasExpired(expiresAtMs)) return dead;
-    return { key, type: winnerType(bytes, start), stamp: winnerStamp(bytes, start), expiresAtMs };
+    return { key, type: winningSiblingType(bytes, start), stamp: winningSiblingStamp(bytes, start), expiresAtMs };
   }
 
   #mustWaitForLocks(garbage: GarbageEntry, key: EngineKey): boolean {
-    const { keyLocks, ports } = this.#parts;
+    const { keyLocks, ports } = this.#deps;
     return !this.#bugs.ignoresLocks && !this.#turns.mayWrite(garbage, keyLocks.on(key), ports.clock.monotonicMs());
   }
 
   async #freePages(garbage: GarbageEntry, { term, ownerBytes }: Dead): Promise<PageCollectorStepResult> {
-    const { engine, ports, recordStore } = this.#parts;
+    const { engine, ports, recordStore } = this.#deps;
     const { db, id, progress } = garbage;
     const { refusedBatches } = engine;
     const resumes = progress?.term === term && progress.refusedBatches === refusedBatches;
-    const { pages, nextPage } = await this.lister.list(db, id, resumes ? progress.nextPage : OWNER_KEY_PAGE_NUMBER + 1);
+    const { pages, nextPage } = await this.lister.list(
+      db,
+      id,
+      resumes ? progress.nextPage : COLLECTION_OWNER_KEY_PAGE_NUMBER + 1,
+    );
     const owner =
-      nextPage === undefined && ownerBytes > 0 ? [{ number: OWNER_KEY_PAGE_NUMBER, storedBytes: ownerBytes }] : [];
+      nextPage === undefined && ownerBytes > 0
+        ? [{ number: COLLECTION_OWNER_KEY_PAGE_NUMBER, storedBytes: ownerBytes }]
+        : [];
     return this.#withLoads((): PageCollectorStepResult => {
       const found = this.#inspect(garbage);
       if (typeof found === 'string') return found;
@@ -166,7 +177,7 @@ export class PageCollectorStep {
     garbage: GarbageEntry,
     { key, type, stamp, expiresAtMs }: Owned,
   ): PageCollectorStepResult | typeof NEEDS_TIME {
-    const { expirer, ports, recordStore } = this.#parts;
+    const { expirer, ports, recordStore } = this.#deps;
     const cutoffMs = this.#confirmed.wallMs;
     const writes = recordStore.writeSet();
     if (recordStore.hasExpired(expiresAtMs) || !writes.read(key, this.#head)) {
@@ -186,7 +197,7 @@ export class PageCollectorStep {
       ports.probe.reached('collector: detached pages freed');
       return 'more';
     }
-    const earliestMs = earliestExpiryMs(type, collection);
+    const earliestMs = earliestElementExpiryMs(type, collection);
     if (!recordStore.hasExpired(earliestMs)) return 'done';
     if (earliestMs > cutoffMs) return this.#mayConfirm() ? NEEDS_TIME : 'done';
     if (this.#mustWaitForLocks(garbage, key)) return 'later';
@@ -197,7 +208,7 @@ export class PageCollectorStep {
   }
 
   #mayConfirm(): boolean {
-    return this.#parts.ports.clock.monotonicMs() - this.#confirmed.atMs >= CONFIRM_INTERVAL_MS;
+    return this.#deps.ports.clock.monotonicMs() - this.#confirmed.atMs >= CONFIRM_INTERVAL_MS;
   }
 
   #write({ db, id }: GarbageEntry, work: () => void): void {
@@ -206,7 +217,7 @@ export class PageCollectorStep {
 
   /** Repeats `work` until the records that it reads are in memory. It must write nothing before its last read. */
   async #withLoads<T>(work: () => T | Promise<T>): Promise<T> {
-    const { engine, recordStore } = this.#parts;
+    const { engine, recordStore } = this.#deps;
     for (let loads = 0; loads < MAX_LOADS; loads += 1) {
       try {
         return await work();

@@ -2,7 +2,7 @@
 import { HASH, SORTED_SET, type ValueType } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { earliestFieldExpiry, expireFields } from '@torc/collections/types/hash';
-import { freeDetachedMembers } from '@torc/collections/types/sorted-set';
+import { freeMembersOfDetachedSubtree } from '@torc/collections/types/sorted-set';
 
 /** Detached nodes freed in one entry. A leaf of a sorted set also costs an index lookup for each of its members. */
 const STEP_NODES = 32;
@@ -10,12 +10,12 @@ const STEP_NODES = 32;
 const STEP_FIELDS = 32;
 
 export function freeSomeDetachedTreeNodes(type: ValueType, collection: Collection): void {
-  if (type === SORTED_SET) return freeDetachedMembers(collection);
+  if (type === SORTED_SET) return freeMembersOfDetachedSubtree(collection);
   for (let left = STEP_NODES; left > 0 && collection.hasDetached; left -= 1) collection.freeDetached();
 }
 
 /** Returns the earliest expiry of any element, or 0 if there is none. */
-export function earliestExpiryMs(type: ValueType, collection: Collection): number {
+export function earliestElementExpiryMs(type: ValueType, collection: Collection): number {
   return type === HASH ? earliestFieldExpiry(collection) : 0;
 }
 

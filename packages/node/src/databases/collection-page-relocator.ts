@@ -10,9 +10,14 @@
  */
 import { DamageError } from '@torc/base/errors';
 import { slotOf } from '@torc/base/position';
-import { winnerIsTombstone, winnerType, winnerValueOffset, winnerValueLength } from '@torc/base/record/encoded-record';
+import {
+  winningSiblingIsTombstone,
+  winningSiblingType,
+  winningSiblingValueOffset,
+  winningSiblingValueLength,
+} from '@torc/base/record/encoded-record';
 import { readCollectionId } from '@torc/collections/pages/head';
-import { type CollectionId, OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
+import { type CollectionId, COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import { handleBackgroundError } from '@torc/storage/background-errors';
@@ -20,10 +25,10 @@ import type { ReplicationHost } from '../replication/replication-host.ts';
 import { isUnsharded } from '../request.ts';
 import { isCollectionHead } from '../store/collections/garbage-queue.ts';
 import { collectionIdOfPage, keyAfterCollectionPages, numberOfPage } from '../store/collections/page-key.ts';
-import { bucketRange } from '../store/ranges.ts';
+import { keyRangeOfBucket } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import { sleep } from '../time/sleep.ts';
-import { relocateCollection, type RelocationParts } from './relocate-collection.ts';
+import { relocateCollection, type RelocationDeps } from './relocate-collection.ts';
 
 /** Owner pages read in one step. */
 const STEP_OWNERS = 64;
@@ -41,7 +46,7 @@ const OBSTACLES = {
   done: undefined,
 } as const;
 
-export interface CollectionPageRelocatorParts extends RelocationParts {
+export interface CollectionPageRelocatorDeps extends RelocationDeps {
   readonly leaders: Pick<ReplicationHost, 'partitions' | 'trusted'>;
   /** Whether the database is unsharded, and a change to sharded has been requested. */
   isPending(db: number): boolean;
@@ -62,12 +67,12 @@ interface Misplaced {
 }
 
 export class CollectionPageRelocator {
-  readonly #host: CollectionPageRelocatorParts;
+  readonly #host: CollectionPageRelocatorDeps;
   readonly #passes = new Map<number, Pass>();
   readonly #record = new RecordView();
   #isClosed = false;
 
-  constructor(host: CollectionPageRelocatorParts) {
+  constructor(host: CollectionPageRelocatorDeps) {
     this.#host = host;
   }
 
@@ -129,7 +134,7 @@ export class CollectionPageRelocator {
     );
     while (earlier.some(({ end }) => end === undefined) && this.#isCurrent(pass))
       await sleep(parts.ports.clock, RETRY_MS);
-    let from: Uint8Array | undefined = bucketRange(collectionPageBucketOf(pass.db)).from;
+    let from: Uint8Array | undefined = keyRangeOfBucket(collectionPageBucketOf(pass.db)).from;
     while (from !== undefined) {
       if (!this.#isCurrent(pass)) return;
       const misplaced: Misplaced[] = [];
@@ -145,7 +150,7 @@ export class CollectionPageRelocator {
     const { engine } = this.#host.node;
     const view = engine.snapshots.takeUncommitted();
     try {
-      const walk = new RecordWalk(engine, view, { ...bucketRange(collectionPageBucketOf(db)), from });
+      const walk = new RecordWalk(engine, view, { ...keyRangeOfBucket(collectionPageBucketOf(db)), from });
       let next = from;
       for (let left = STEP_OWNERS; left > 0; left -= 1) {
         if (!(await walk.seek(next))) return undefined;
@@ -177,8 +182,8 @@ export class CollectionPageRelocator {
     const { engine } = this.#host.node;
     if (!engine.withLoaded(() => engine.read(key, this.#record))) return false;
     const { bytes, start } = this.#record;
-    const headId = isCollectionHead(winnerType(bytes, start))
-      ? readCollectionId(bytes, winnerValueOffset(bytes, start))
+    const headId = isCollectionHead(winningSiblingType(bytes, start))
+      ? readCollectionId(bytes, winningSiblingValueOffset(bytes, start))
       : undefined;
     return headId?.stamp === id.stamp && headId.actor === id.actor;
   }
@@ -186,8 +191,9 @@ export class CollectionPageRelocator {
 
 /** Returns the key that the current record names, if it is an owner page: a kind byte, followed by the key. */
 function ownerOf(db: number, { key, recordBytes, recordStart }: RecordWalk): EngineKey | undefined {
-  if (numberOfPage(key) !== OWNER_KEY_PAGE_NUMBER || winnerIsTombstone(recordBytes, recordStart)) return undefined;
-  const start = winnerValueOffset(recordBytes, recordStart);
-  const bytes = recordBytes.slice(start + 1, start + winnerValueLength(recordBytes, recordStart));
+  if (numberOfPage(key) !== COLLECTION_OWNER_KEY_PAGE_NUMBER || winningSiblingIsTombstone(recordBytes, recordStart))
+    return undefined;
+  const start = winningSiblingValueOffset(recordBytes, recordStart);
+  const bytes = recordBytes.slice(start + 1, start + winningSiblingValueLength(recordBytes, recordStart));
   return new EngineKey().pointAt(db, bytes, 0, bytes.length);
 }

@@ -5,47 +5,50 @@ import { collectionPageBucketOf } from '@torc/storage/key';
 import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import type { DatabaseStatsReply } from '@torc/wire/peer/database-messages';
 import type { PageGarbageCollector } from '../collector/collector.ts';
-import { freeBytesOf } from '../free-bytes.ts';
+import { freeDiskBytesOf } from '../free-bytes.ts';
 import { type ReplyBody, refusalReply } from '../peers/peer-request.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
-import type { Dependencies } from '../shared-parts.ts';
-import { bucketRange } from '../store/ranges.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
+import { keyRangeOfBucket } from '../store/ranges.ts';
 import { storedDatabaseSize } from './stored-databases.ts';
 
 const TIMEOUT_MS = 1000;
 
-export interface DatabaseSurveyParts extends Dependencies<'clock' | 'engine' | 'peers' | 'ring'> {
+export interface DatabaseSurveyDeps extends PickNodeDependencies<'clock' | 'engine' | 'peers' | 'ring'> {
   readonly collector: Pick<PageGarbageCollector, 'isIdle' | 'sweepSoon'>;
   readonly disk: Pick<Disk, 'freeBytes'>;
   readonly leaders: Pick<ReplicationHost, 'hasStagedCopy' | 'hintCount' | 'partitions' | 'trusted'>;
 }
 
-export type DatabaseReport = Pick<DatabaseStatsReply, 'epoch' | 'hasStagedCopy' | 'hints' | 'stored' | 'storeId'>;
+export type MemberDatabaseStatsReport = Pick<
+  DatabaseStatsReply,
+  'epoch' | 'hasStagedCopy' | 'hints' | 'stored' | 'storeId'
+>;
 
 /** With `too-old`, the member runs a release without unsharded databases. */
 export type NoReportReason = 'unreachable' | 'not-ready' | 'too-old';
 
 export class DatabaseSurvey {
-  readonly #parts: DatabaseSurveyParts;
+  readonly #deps: DatabaseSurveyDeps;
 
-  constructor(parts: DatabaseSurveyParts) {
-    this.#parts = parts;
-    parts.peers.handlers.onRequest('ask-databases', () => this.#answer());
+  constructor(deps: DatabaseSurveyDeps) {
+    this.#deps = deps;
+    deps.peers.handlers.onRequest('ask-databases', () => this.#answer());
   }
 
   /** The free space on this node's disk, or `undefined` if it is unknown. */
   get freeBytes(): number | undefined {
-    return freeBytesOf(this.#parts.disk);
+    return freeDiskBytesOf(this.#deps.disk);
   }
 
   /** Asks every member, including this one. The result is keyed by numeric node id. */
-  async collect(): Promise<ReadonlyMap<number, DatabaseReport | NoReportReason>> {
-    const { members } = this.#parts.ring.topology;
+  async collect(): Promise<ReadonlyMap<number, MemberDatabaseStatsReport | NoReportReason>> {
+    const { members } = this.#deps.ring.topology;
     return new Map(await Promise.all(members.map(async ({ actor }) => [actor, await this.#ask(actor)] as const)));
   }
 
-  async #ask(actor: number): Promise<DatabaseReport | NoReportReason> {
-    const { clock, peers, ring } = this.#parts;
+  async #ask(actor: number): Promise<MemberDatabaseStatsReport | NoReportReason> {
+    const { clock, peers, ring } = this.#deps;
     const isPeer = actor !== ring.actor;
     if (isPeer && (!peers.isConnected(actor) || peers.isDown(actor))) return 'unreachable';
     if (isPeer && !peers.hasFeature(actor, FEATURE_UNSHARDED_DATABASES)) return 'too-old';
@@ -56,14 +59,14 @@ export class DatabaseSurvey {
   }
 
   #answer(): ReplyBody {
-    const { collector, engine, leaders } = this.#parts;
+    const { collector, engine, leaders } = this.#deps;
     if (leaders.trusted === undefined)
       return refusalReply('rebuilding', 'this node has not verified its data with its peers yet');
     const { epoch, databases } = leaders.partitions;
     const stored = databases.map((db) => storedDatabaseSize(engine, db));
     // A layout change waits for these pages to be freed, and the collector may have forgotten their ids.
     const emptied = stored.filter(({ keys, pages }) => keys === 0 && pages > 0);
-    if (collector.isIdle) collector.sweepSoon(emptied.map(({ db }) => bucketRange(collectionPageBucketOf(db))));
+    if (collector.isIdle) collector.sweepSoon(emptied.map(({ db }) => keyRangeOfBucket(collectionPageBucketOf(db))));
     const { hintCount: hints, hasStagedCopy } = leaders;
     return { kind: 'databases', epoch, hints, hasStagedCopy, storeId: engine.state(STATE_STORE_ID), stored };
   }

@@ -16,14 +16,14 @@ import {
 import {
   pendingLayoutSwitchOf,
   hasStagingPlacementClass,
-  layoutRequestsOf,
+  layoutChangeRequestsOf,
   type LayoutSwitch,
   type LayoutSwitchAttempt,
 } from '@torc/cluster/topology/layout-changes';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
-import type { TopologyChange, TopologyChanges } from '../membership/topology-changes.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { TopologyChange, TopologyChangeProposer } from '../membership/topology-change-proposer.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { LayoutSwitchParticipant } from './layout-switch-participant.ts';
 
 const POLL_MS = 100;
@@ -39,13 +39,13 @@ const ABANDONED_MS = 1000;
 /** The delay after a failed attempt. It doubles with each further one, because every attempt pauses clients. */
 const BACKOFF_MS = { first: 1000, max: 16_000 };
 
-export interface LayoutChangeDriverParts extends Dependencies<'clock' | 'probe' | 'ring'> {
-  readonly changes: TopologyChanges;
+export interface LayoutChangeDriverDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring'> {
+  readonly changes: TopologyChangeProposer;
   readonly participant: LayoutSwitchParticipant;
 }
 
 export class LayoutChangeDriver {
-  readonly #parts: LayoutChangeDriverParts;
+  readonly #deps: LayoutChangeDriverDeps;
   #timer: Timer | undefined;
   #seen: { readonly epoch: number; readonly sinceMs: number } | undefined;
   #failures = 0;
@@ -53,13 +53,13 @@ export class LayoutChangeDriver {
   #isBusy = false;
   #isClosed = false;
 
-  constructor(parts: LayoutChangeDriverParts) {
-    this.#parts = parts;
-    parts.ring.onChange(() => this.begin());
+  constructor(deps: LayoutChangeDriverDeps) {
+    this.#deps = deps;
+    deps.ring.onChange(() => this.begin());
   }
 
   begin(): void {
-    const { clock, ring } = this.#parts;
+    const { clock, ring } = this.#deps;
     if (this.#timer !== undefined || this.#isClosed || !hasWork(ring.topology)) return;
     this.#timer = clock.setTimer(POLL_MS, () => {
       this.#timer = undefined;
@@ -78,17 +78,17 @@ export class LayoutChangeDriver {
 
   /** Returns the reason why some member cannot take part in a switch at all, if there is one. */
   get unavailableReason(): string | undefined {
-    return this.#parts.participant.unavailableReason;
+    return this.#deps.participant.unavailableReason;
   }
 
   /** Returns the reason why the next switch cannot be attempted now, if there is one. */
   check({ db, to }: LayoutSwitch): Promise<string | undefined> {
-    const { clock, participant, ring } = this.#parts;
+    const { clock, participant, ring } = this.#deps;
     return participant.runOnAll({ step: 'check', epoch: ring.epoch, db, to }, clock.monotonicMs() + CHECK_MS);
   }
 
   async #advance(): Promise<void> {
-    const { changes, clock, ring } = this.#parts;
+    const { changes, clock, ring } = this.#deps;
     const attempt = pendingLayoutSwitchOf(ring.topology);
     if (attempt !== undefined) return this.#isAbandoned(attempt) ? this.#abort(attempt) : undefined;
     const step = changes.isLeading ? nextLayoutStep(ring.topology) : undefined;
@@ -106,14 +106,14 @@ export class LayoutChangeDriver {
   }
 
   #isAbandoned({ epoch }: LayoutSwitchAttempt): boolean {
-    const { changes, clock, ring } = this.#parts;
+    const { changes, clock, ring } = this.#deps;
     if (this.#seen?.epoch !== epoch) this.#seen = { epoch, sinceMs: clock.monotonicMs() };
     const isOld = clock.monotonicMs() - this.#seen.sinceMs >= ABANDONED_MS;
     return changes.isLeading || (isOld && ring.topology.voters.includes(ring.actor));
   }
 
   async #attempt(change: LayoutSwitch): Promise<void> {
-    const { clock, probe, ring } = this.#parts;
+    const { clock, probe, ring } = this.#deps;
     await this.#propose((now) => (isSwitch(nextLayoutStep(now), change) ? beginLayoutSwitch(now, change) : undefined));
     const attempt = pendingLayoutSwitchOf(ring.topology);
     if (attempt === undefined) return;
@@ -130,7 +130,7 @@ export class LayoutChangeDriver {
   }
 
   async #prepare(attempt: LayoutSwitchAttempt): Promise<boolean> {
-    const { clock, participant } = this.#parts;
+    const { clock, participant } = this.#deps;
     const deadlineMs = clock.monotonicMs() + ATTEMPT_MS;
     for (const step of ['drain', 'freeze', 'confirm'] as const) {
       if (this.#isClosed || (await participant.runOnAll({ ...attempt, step }, deadlineMs)) !== undefined) return false;
@@ -139,19 +139,19 @@ export class LayoutChangeDriver {
   }
 
   #abort({ epoch }: LayoutSwitchAttempt): Promise<void> {
-    this.#parts.probe.reached('layout: an attempt was given up');
+    this.#deps.probe.reached('layout: an attempt was given up');
     return this.#propose((now) => (pendingLayoutSwitchOf(now)?.epoch === epoch ? abortLayoutSwitch(now) : undefined));
   }
 
   async #propose(change: TopologyChange): Promise<void> {
-    const { changes, clock } = this.#parts;
+    const { changes, clock } = this.#deps;
     if (!this.#isClosed) await changes.propose(change, clock.monotonicMs() + PROPOSE_MS);
   }
 }
 
 function hasWork(topology: Topology): boolean {
   return (
-    layoutRequestsOf(topology).length > 0 ||
+    layoutChangeRequestsOf(topology).length > 0 ||
     pendingLayoutSwitchOf(topology) !== undefined ||
     hasStagingPlacementClass(topology)
   );

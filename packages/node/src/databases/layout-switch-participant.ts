@@ -8,14 +8,14 @@
  * - `confirm`: every replica has acknowledged an append that its leader sent during this step. No write can follow, so
  *   all replicas have the same records of the database for as long as the attempt lasts.
  */
-import { FEATURE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { FEATURE_DATABASE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import type { Leadership } from '@torc/cluster/leadership';
 import { isUnsharded } from '@torc/cluster/ring/partition-number';
 import type { LayoutSwitch } from '@torc/cluster/topology/layout-changes';
-import type { LayoutSwitchRequest, LayoutSwitchReply } from '@torc/wire/peer/database-messages';
+import type { DatabaseLayoutSwitchRequest, DatabaseLayoutSwitchReply } from '@torc/wire/peer/database-messages';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { Router } from '../routing/router.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import { sleep } from '../time/sleep.ts';
 
 const POLL_MS = 2;
@@ -23,7 +23,7 @@ const POLL_MS = 2;
 /** A member stops waiting this long before the request's deadline, so that its reason arrives in time. */
 const REPLY_MS = 50;
 
-export interface LayoutSwitchParticipantParts extends Dependencies<'clock' | 'peers' | 'probe' | 'ring'> {
+export interface LayoutSwitchParticipantDeps extends PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> {
   readonly leaders: ReplicationHost;
   readonly router: Pick<Router, 'isDrained'>;
   /**
@@ -33,22 +33,22 @@ export interface LayoutSwitchParticipantParts extends Dependencies<'clock' | 'pe
   shardingObstacle(db: number): string | undefined;
 }
 
-export type LayoutSwitchStepRequest = Pick<LayoutSwitchRequest, 'step' | 'epoch' | 'db' | 'to'>;
-type Report = Pick<LayoutSwitchReply, 'kind' | 'obstacle' | 'led'>;
+export type LayoutSwitchStepRequest = Pick<DatabaseLayoutSwitchRequest, 'step' | 'epoch' | 'db' | 'to'>;
+type Report = Pick<DatabaseLayoutSwitchReply, 'kind' | 'obstacle' | 'led'>;
 
 export class LayoutSwitchParticipant {
-  readonly #parts: LayoutSwitchParticipantParts;
+  readonly #deps: LayoutSwitchParticipantDeps;
   readonly #skipsConfirmation: boolean;
 
-  constructor(parts: LayoutSwitchParticipantParts) {
-    this.#parts = parts;
-    this.#skipsConfirmation = parts.probe.planted('switch-trusts-majority');
-    parts.peers.handlers.onRequest('prepare-switch', (_from, request, deadlineMs) => this.#serve(request, deadlineMs));
+  constructor(deps: LayoutSwitchParticipantDeps) {
+    this.#deps = deps;
+    this.#skipsConfirmation = deps.probe.planted('switch-trusts-majority');
+    deps.peers.handlers.onRequest('prepare-switch', (_from, request, deadlineMs) => this.#serve(request, deadlineMs));
   }
 
   /** Runs a step on all members. Resolves to the reason why it has failed, or to `undefined`. */
   async runOnAll(request: LayoutSwitchStepRequest, deadlineMs: number): Promise<string | undefined> {
-    const { leaders, ring } = this.#parts;
+    const { leaders, ring } = this.#deps;
     const { members } = ring.topology;
     const { unavailableReason } = this;
     if (unavailableReason !== undefined) return unavailableReason;
@@ -63,26 +63,26 @@ export class LayoutSwitchParticipant {
 
   /** The reason why some member cannot be asked, if there is one. */
   get unavailableReason(): string | undefined {
-    return this.#parts.ring.others.map((actor) => this.#unavailableReasonOf(actor)).find((why) => why !== undefined);
+    return this.#deps.ring.others.map((actor) => this.#unavailableReasonOf(actor)).find((why) => why !== undefined);
   }
 
   #unavailableReasonOf(actor: number): string | undefined {
-    const { peers, ring } = this.#parts;
+    const { peers, ring } = this.#deps;
     if (!peers.isConnected(actor) || peers.isDown(actor))
       return `${ring.nameOf(actor)} is unreachable, and a layout change needs every member: start it, or remove it from the ring`;
-    if (peers.hasFeature(actor, FEATURE_LAYOUT_CHANGES)) return undefined;
+    if (peers.hasFeature(actor, FEATURE_DATABASE_LAYOUT_CHANGES)) return undefined;
     return `${ring.nameOf(actor)} runs a release that can change the layout only of empty databases: upgrade every member first`;
   }
 
   async #ask(actor: number, request: LayoutSwitchStepRequest, deadlineMs: number): Promise<Report> {
-    const { peers, ring } = this.#parts;
+    const { peers, ring } = this.#deps;
     if (actor === ring.actor) return this.#serve(request, deadlineMs);
     const answer = await peers.ask(actor, { kind: 'prepare-switch', ...request }, deadlineMs);
     return typeof answer !== 'string' && answer.kind === 'switch-prepared' ? answer : reportOf('did not reply in time');
   }
 
   async #serve(request: LayoutSwitchStepRequest, deadlineMs: number): Promise<Report> {
-    const { clock, peers } = this.#parts;
+    const { clock, peers } = this.#deps;
     const appends = new Map<string, number>();
     for (; ; await sleep(clock, POLL_MS)) {
       if (peers.isClosed) return reportOf('is stopping');
@@ -94,7 +94,7 @@ export class LayoutSwitchParticipant {
   }
 
   #tryStep(request: LayoutSwitchStepRequest, appends: Map<string, number>): Report {
-    const { leaders, router } = this.#parts;
+    const { leaders, router } = this.#deps;
     const { partitions, trusted } = leaders;
     if (trusted === undefined) return reportOf('is still starting');
     const isCurrent = request.step === 'check' ? partitions.epoch >= request.epoch : partitions.epoch === request.epoch;
@@ -117,7 +117,7 @@ export class LayoutSwitchParticipant {
    * must also acknowledge a new append, whose number it remembers for each partition and term.
    */
   #inspect({ maintenance }: Leadership, change: LayoutSwitch, appends?: Map<string, number>): Report {
-    const { leaders, ring } = this.#parts;
+    const { leaders, ring } = this.#deps;
     const { partitions } = leaders;
     const source = partitions.at(change.db, 0);
     const led: number[] = [];
@@ -131,7 +131,7 @@ export class LayoutSwitchParticipant {
         return reportOf('has a replica that is incomplete');
       const served = maintenance.leaderReportOf(partition);
       if (served === undefined) continue;
-      const obstacle = partition === source && isUnsharded(partition) && this.#parts.shardingObstacle(change.db);
+      const obstacle = partition === source && isUnsharded(partition) && this.#deps.shardingObstacle(change.db);
       if (typeof obstacle === 'string') return reportOf(obstacle);
       const current = appends === undefined ? served.caughtUp : this.#confirming(partition, appends);
       isBehind ||= current.length < replicas.length && !this.#skipsConfirmation;
@@ -142,7 +142,7 @@ export class LayoutSwitchParticipant {
 
   /** Returns the replicas that have acknowledged an append which this leader has sent during the current step. */
   #confirming(partition: number, appends: Map<string, number>): readonly number[] {
-    const { leaders } = this.#parts;
+    const { leaders } = this.#deps;
     const leadership = leaders.trusted as Leadership;
     const subject = JSON.stringify([partition, leadership.termOf(partition)]);
     const number = appends.get(subject);

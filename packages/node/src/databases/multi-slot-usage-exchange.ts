@@ -1,23 +1,23 @@
 /** Keeps a member's record of database uses (`multi-slot-usage-record.ts`) in sync with those of the other members. */
-import { FEATURE_DATABASE_USAGE } from '@torc/base/ports/transport';
+import { FEATURE_MULTI_SLOT_USAGE_TRACKING } from '@torc/base/ports/transport';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { runInBackground } from '@torc/storage/background-errors';
 import { SharedDocumentExchange } from '../membership/shared-document-exchange.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { MultiSlotUsageRecord } from './multi-slot-usage-record.ts';
 
-type Parts = Dependencies<'clock' | 'peers' | 'ring'>;
+type Deps = PickNodeDependencies<'clock' | 'peers' | 'ring'>;
 
 export class MultiSlotUsageExchange {
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #record: MultiSlotUsageRecord;
   readonly #exchange: SharedDocumentExchange;
   #isSpreadDue = false;
   #isClosed = false;
 
-  constructor(parts: Parts, record: MultiSlotUsageRecord) {
-    const { clock, peers, ring } = parts;
-    this.#parts = parts;
+  constructor(deps: Deps, record: MultiSlotUsageRecord) {
+    const { clock, peers, ring } = deps;
+    this.#deps = deps;
     this.#record = record;
     this.#exchange = new SharedDocumentExchange({
       name: 'uses',
@@ -50,10 +50,12 @@ export class MultiSlotUsageExchange {
 
   /** A member that runs an earlier release may lead an unsharded database, and records nothing. */
   #checkReleases(): void {
-    const { clock, peers, ring } = this.#parts;
+    const { clock, peers, ring } = this.#deps;
     if (
       this.#isClosed ||
-      !ring.others.some((actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_DATABASE_USAGE))
+      !ring.others.some(
+        (actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_MULTI_SLOT_USAGE_TRACKING),
+      )
     ) {
       return;
     }
@@ -63,7 +65,7 @@ export class MultiSlotUsageExchange {
   /** Entries are added in the middle of commands, so the messages are sent at the end of the turn. */
   #spreadSoon(): void {
     if (this.#isSpreadDue) return;
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     this.#isSpreadDue = true;
     clock.onTurnEnd(() => {
       this.#isSpreadDue = false;

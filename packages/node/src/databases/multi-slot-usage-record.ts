@@ -15,11 +15,11 @@ import type { Bucket } from '../bucket.ts';
 import { AtomicFile } from '../membership/atomic-file.ts';
 import type { SharedDocumentReplica } from '../membership/shared-document-exchange.ts';
 import {
-  decodeEntries,
-  encodeEntries,
+  decodeMultiSlotUsageEntries,
+  encodeMultiSlotUsageEntries,
   type MultiSlotUsageEntryKind,
   MAX_EXAMPLE_COMMAND_CHARS,
-  mergeEntries,
+  mergeMultiSlotUsageEntries,
   type MultiSlotUsageEntry,
 } from './usage-document.ts';
 
@@ -63,7 +63,7 @@ export class MultiSlotUsageRecord implements SharedDocumentReplica {
   /** Indexed by database. */
   readonly #windows: Record<MultiSlotUsageKind, (SampleWindow | undefined)[]> = { fails: [], 'loses-atomicity': [] };
   #entries: readonly MultiSlotUsageEntry[] = [];
-  #bytes = encodeEntries([]);
+  #bytes = encodeMultiSlotUsageEntries([]);
   /** The latest save. Undefined if the document has changed since it began, or if it has failed. */
   #saved: Promise<void> | undefined = Promise.resolve();
 
@@ -72,7 +72,7 @@ export class MultiSlotUsageRecord implements SharedDocumentReplica {
     this.#file = new AtomicFile(disk, MULTI_SLOT_USAGE_FILE);
     this.#databases = buckets.map(({ db }) => db);
     try {
-      this.#add(decodeEntries(this.#file.read() ?? this.#bytes));
+      this.#add(decodeMultiSlotUsageEntries(this.#file.read() ?? this.#bytes));
       this.#saved = Promise.resolve();
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
@@ -133,7 +133,7 @@ export class MultiSlotUsageRecord implements SharedDocumentReplica {
   }
 
   async merge(bytes: Uint8Array): Promise<void> {
-    this.#add(decodeEntries(bytes));
+    this.#add(decodeMultiSlotUsageEntries(bytes));
     await this.save();
   }
 
@@ -164,8 +164,11 @@ export class MultiSlotUsageRecord implements SharedDocumentReplica {
 
   /** Returns whether the document has changed. */
   #add(added: readonly MultiSlotUsageEntry[]): boolean {
-    const entries = mergeEntries([...this.#entries, ...added.filter(({ db }) => this.#databases.includes(db))]);
-    const bytes = encodeEntries(entries);
+    const entries = mergeMultiSlotUsageEntries([
+      ...this.#entries,
+      ...added.filter(({ db }) => this.#databases.includes(db)),
+    ]);
+    const bytes = encodeMultiSlotUsageEntries(entries);
     if (equalBytes(bytes, 0, bytes.length, this.#bytes, 0, this.#bytes.length)) return false;
     // The next use after a clearing must be recorded, whatever the rate was before.
     for (const { db, kind, atMs } of entries) {

@@ -9,30 +9,30 @@ import type { CollectionType } from '@torc/base/record/value-type';
 import { copyPages } from '@torc/collections/copy';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
-import { LOCK_ENDED, KeyLockSlicer } from '../store/key-lock-slicer.ts';
+import { KEY_LOCK_ENDED_ERROR, KeyLockTimeSlicer } from '../store/key-lock-time-slicer.ts';
 import type { KeyLock } from '../store/key-lock.ts';
 import type { CollectionPageBuilderHost } from '../store/collection-page-builder.ts';
 import { ReadView } from '../store/views.ts';
 
-export interface RelocationParts {
+export interface RelocationDeps {
   readonly node: CollectionPageBuilderHost & { whileOpen<T>(work: Promise<T>): Promise<T> };
   readonly parts: Pick<NodeParts, 'collector' | 'keyLocks' | 'ports' | 'recordStore'>;
 }
 
 /** Makes one attempt, which a write to the key or a loss of leadership ends early. Throws if a write is rejected. */
-export async function relocateCollection(host: RelocationParts, partition: number, key: EngineKey): Promise<void> {
+export async function relocateCollection(host: RelocationDeps, partition: number, key: EngineKey): Promise<void> {
   const { keyLocks, ports } = host.parts;
   await Promise.all(keyLocks.on(key).map(({ waited }) => waited));
   await keyLocks.waitForVacancy(false, false);
   const lock = keyLocks.open({ partition });
   try {
-    const slicer = new KeyLockSlicer(host.node, ports.clock, lock);
+    const slicer = new KeyLockTimeSlicer(host.node, ports.clock, lock);
     slicer.storePagesEarly();
     await slicer.run(copySteps(lock, key));
     slicer.requireLock();
     replaceHead(host, lock, key);
   } catch (error) {
-    if (error !== LOCK_ENDED) throw error;
+    if (error !== KEY_LOCK_ENDED_ERROR) throw error;
   } finally {
     lock.close('released');
   }
@@ -51,7 +51,7 @@ function* copySteps(
   yield* copyPages(source, keyspace.newCollection(bucket, bytes, start, end, template));
 }
 
-function replaceHead({ node, parts: { recordStore } }: RelocationParts, lock: KeyLock, key: EngineKey): void {
+function replaceHead({ node, parts: { recordStore } }: RelocationDeps, lock: KeyLock, key: EngineKey): void {
   const store = (): void => {
     if (lock.apply() === 'written') node.probe.reached('layout: a renamed collection was relocated');
   };

@@ -3,7 +3,7 @@ import type { TorcNode } from '../node.ts';
 import { shardingMayBreakClients } from './multi-slot-usage-record.ts';
 import { multiSlotUsageWarnings } from './multi-slot-usage-warnings.ts';
 
-export interface ShardingSafety {
+export interface ShardingSafetyAssessment {
   /** False if a recorded command would fail, or if the record may be incomplete. Lost atomicity is only a warning. */
   readonly isSafe: boolean;
   /** One sentence for each finding. They quote clients' keys, so they must not be logged. */
@@ -11,7 +11,7 @@ export interface ShardingSafety {
 }
 
 /** On a ring, this first collects the records of the other members, which can take two seconds. */
-export async function shardingSafety(node: TorcNode, db: number): Promise<ShardingSafety> {
+export async function assessShardingSafety(node: TorcNode, db: number): Promise<ShardingSafetyAssessment> {
   const isCurrent = (await node.member?.uses.exchangeWithAll()) ?? true;
   const use = node.uses.of(db);
   const warnings = multiSlotUsageWarnings(new Map([[db, use]]), node.wallMs());

@@ -32,7 +32,7 @@ const HEADER = 'torc uses 1\n';
 const ENTRY_LINE = new RegExp(`^(\\d{1,5}) (\\S+) (\\d{1,15})(?: ([ -~]{1,${MAX_EXAMPLE_COMMAND_CHARS}}))?$`);
 
 /** Returns the entries that remain after a merge, ordered by database and kind. */
-export function mergeEntries(entries: readonly MultiSlotUsageEntry[]): MultiSlotUsageEntry[] {
+export function mergeMultiSlotUsageEntries(entries: readonly MultiSlotUsageEntry[]): MultiSlotUsageEntry[] {
   const latest = entries
     .toSorted((a, b) => a.db - b.db || compare(a.kind, b.kind) || b.atMs - a.atMs || compare(a.example, b.example))
     .filter(({ db, kind }, at, all) => all[at - 1]?.db !== db || all[at - 1]?.kind !== kind);
@@ -40,13 +40,13 @@ export function mergeEntries(entries: readonly MultiSlotUsageEntry[]): MultiSlot
   return latest.filter(({ db, kind, atMs }) => kind === 'cleared' || atMs > (clearedMs.get(db) ?? -1));
 }
 
-export function encodeEntries(entries: readonly MultiSlotUsageEntry[]): Uint8Array {
+export function encodeMultiSlotUsageEntries(entries: readonly MultiSlotUsageEntry[]): Uint8Array {
   const lines = entries.map(({ db, kind, atMs, example }) => `${db} ${kind} ${atMs}${example && ` ${example}`}\n`);
   return asciiBytes(withChecksum(HEADER + lines.join('')));
 }
 
 /** Throws a `CodecError` if the document is damaged, or has an unknown version. */
-export function decodeEntries(bytes: Uint8Array): MultiSlotUsageEntry[] {
+export function decodeMultiSlotUsageEntries(bytes: Uint8Array): MultiSlotUsageEntry[] {
   const text = latin1Text(bytes);
   const body = text.slice(0, text.lastIndexOf('sum '));
   const isIntact = /^[ -~\n]*$/.test(text) && body.startsWith(HEADER) && withChecksum(body) === text;

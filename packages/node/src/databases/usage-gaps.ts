@@ -2,19 +2,22 @@
 import { DiskError } from '@torc/base/errors';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { STATE_LAST_BOOT_TRACKING_USAGE } from '@torc/storage/state-variable-ids';
+import { STATE_LAST_BOOT_WITH_DB_USE_TRACKED } from '@torc/storage/state-variable-ids';
 import type { NodeParts } from '../node-parts.ts';
 
 /**
  * Marks the unsharded databases as unknown if an earlier release has run on this directory, or if the record was
  * damaged. `topology` is undefined on a standalone node.
  */
-export async function markUsageUnknownIfUnrecorded(parts: NodeParts, topology: Topology | undefined): Promise<void> {
+export async function markUnrecordedMultiSlotUsageUnknown(
+  parts: NodeParts,
+  topology: Topology | undefined,
+): Promise<void> {
   const { buckets, engine, identity, uses } = parts;
-  if (engine.state(STATE_LAST_BOOT_TRACKING_USAGE) === identity.boot && !uses.wasDamaged) return;
+  if (engine.state(STATE_LAST_BOOT_WITH_DB_USE_TRACKED) === identity.boot && !uses.wasDamaged) return;
   try {
     await uses.markUnrecorded(topology === undefined ? buckets.map(({ db }) => db) : unshardedDatabases(topology));
-    engine.setState(STATE_LAST_BOOT_TRACKING_USAGE, identity.boot);
+    engine.setState(STATE_LAST_BOOT_WITH_DB_USE_TRACKED, identity.boot);
   } catch (error) {
     // The marks are in memory, and the next start finds the gap again.
     if (!(error instanceof DiskError)) throw error;

@@ -4,11 +4,11 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
 import { keyExpiryMsOfRecord } from '../store/expired-access-reporter.ts';
-import { bucketRange } from '../store/ranges.ts';
+import { keyRangeOfBucket } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 
 /** The size of a sample, including tombstones. Published in `docs/reference/limits.md`. */
@@ -36,22 +36,22 @@ interface Sample {
   expirySumMs: number;
 }
 
-type CensusParts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'buckets'>;
+type CensusDeps = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'buckets'>;
 
 export class ExpiringKeyCensus {
-  readonly #parts: CensusParts;
+  readonly #deps: CensusDeps;
   readonly #whileOpen: (work: Promise<void>) => Promise<void>;
   readonly #samples = new Map<number, Sample>();
   readonly #running = new Map<number, Promise<void>>();
 
-  constructor(parts: CensusParts, whileOpen: (work: Promise<void>) => Promise<void>) {
-    this.#parts = parts;
+  constructor(deps: CensusDeps, whileOpen: (work: Promise<void>) => Promise<void>) {
+    this.#deps = deps;
     this.#whileOpen = whileOpen;
   }
 
   /** Returns the result of the last `refresh`, scaled to the present number of keys. */
   of(db: number): { readonly expiring: number; readonly averageTtlMs: number } {
-    const { clock, engine } = this.#parts;
+    const { clock, engine } = this.#deps;
     const sample = this.#samples.get(db);
     if (sample === undefined || sample.expiring === 0) return { expiring: 0, averageTtlMs: 0 };
     return {
@@ -62,7 +62,7 @@ export class ExpiringKeyCensus {
 
   /** Renews the outdated samples. Returns a promise if the caller should wait for some of them. */
   refresh(): Promise<unknown> | undefined {
-    const { buckets, engine, ports } = this.#parts;
+    const { buckets, engine, ports } = this.#deps;
     const awaited: Promise<void>[] = [];
     const mayHaveExpiries = engine.parts.expiries.isDue(Number.MAX_SAFE_INTEGER);
     for (const { db } of buckets) {
@@ -88,14 +88,14 @@ export class ExpiringKeyCensus {
   }
 
   async #sample(db: number): Promise<void> {
-    const { engine, ports } = this.#parts;
+    const { engine, ports } = this.#deps;
     const begun = { takenAtMs: ports.clock.monotonicMs(), writes: writeMark(engine) };
     const sample: Sample = { ...begun, isLarge: false, keys: 0, expiring: 0, expirySumMs: 0 };
     // An exact snapshot would first sync the commit log, and block the node for as long as a slow disk takes.
     const snapshot = engine.snapshots.takeUncommitted();
     let [records, sizeBytes] = [0, 0];
     try {
-      const walk = new RecordWalk(engine, snapshot, bucketRange(db));
+      const walk = new RecordWalk(engine, snapshot, keyRangeOfBucket(db));
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
         count(sample, walk);
         records += 1;
@@ -115,12 +115,12 @@ export class ExpiringKeyCensus {
 }
 
 /** A number that rises with every write. The batch covers a follower's overwrites, which are not counted as records. */
-function writeMark({ openBatch, publishedRecords }: CensusParts['engine']): number {
+function writeMark({ openBatch, publishedRecords }: CensusDeps['engine']): number {
   return openBatch + publishedRecords;
 }
 
 function count(sample: Sample, { recordBytes, recordStart }: RecordWalk): void {
-  if (winnerIsTombstone(recordBytes, recordStart)) return;
+  if (winningSiblingIsTombstone(recordBytes, recordStart)) return;
   const expiresAtMs = keyExpiryMsOfRecord(recordBytes, recordStart);
   sample.keys += 1;
   sample.expiring += Number(expiresAtMs !== 0);

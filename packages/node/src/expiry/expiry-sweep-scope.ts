@@ -2,7 +2,7 @@
  * Defines which keys a node's background expiry covers and how it deletes them, on a standalone node or as a leader.
  */
 import type { Engine } from '@torc/storage/engine';
-import { type EngineKey, FIRST_SYSTEM_BUCKET, type KeyRange } from '@torc/storage/key';
+import { type EngineKey, FIRST_RESERVED_BUCKET_NUMBER, type KeyRange } from '@torc/storage/key';
 import type { Expirer } from '../store/expirer.ts';
 import { persistExpiryClock } from '../time/expiry-clock.ts';
 
@@ -36,7 +36,7 @@ export function standaloneExpirySweepScope(engine: Engine, expirer: Expirer): Ex
   return {
     canGrow: false,
     refresh: () => [],
-    owns: (firstPrefix) => firstPrefix < FIRST_SYSTEM_BUCKET * 2 ** 32,
+    owns: (firstPrefix) => firstPrefix < FIRST_RESERVED_BUCKET_NUMBER * 2 ** 32,
     confirmTime: async (ownMs) => ((await persistExpiryClock(engine, ownMs)) ? ownMs : 0),
     expire: (key, cutoffMs) => expirer.expire(key, cutoffMs),
   };

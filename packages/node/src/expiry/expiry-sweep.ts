@@ -15,7 +15,7 @@ import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
-import { BACKGROUND_SLICE_MS } from '../pacing/pacer.ts';
+import { BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
 import { sleep } from '../time/sleep.ts';
 import { type ExpirySweepScope, standaloneExpirySweepScope } from './expiry-sweep-scope.ts';
 
@@ -37,10 +37,10 @@ const PAGE_KEYS = 64;
  */
 const SLOW_COMMIT_MS = 250;
 
-type SweepParts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'pacer' | 'expirer'>;
+type SweepDeps = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'pacer' | 'expirer'>;
 
 export class ExpirySweep {
-  readonly #parts: SweepParts;
+  readonly #deps: SweepDeps;
   readonly #view = new RecordView();
   #scope: ExpirySweepScope;
   #timer: Timer | undefined;
@@ -54,11 +54,11 @@ export class ExpirySweep {
   #isAsleep = false;
   #isClosed = false;
 
-  constructor(parts: SweepParts) {
-    this.#parts = parts;
-    this.#scope = standaloneExpirySweepScope(parts.engine, parts.expirer);
+  constructor(deps: SweepDeps) {
+    this.#deps = deps;
+    this.#scope = standaloneExpirySweepScope(deps.engine, deps.expirer);
     // Resume expiry before each batch of writes, because any batch may add a value with an expiry.
-    parts.engine.beforeBatch(() => this.#wake());
+    deps.engine.beforeBatch(() => this.#wake());
   }
 
   begin(): void {
@@ -93,7 +93,7 @@ export class ExpirySweep {
 
   #schedule(delayMs: number): void {
     if (this.#isClosed) return;
-    const { clock } = this.#parts.ports;
+    const { clock } = this.#deps.ports;
     this.#timer = clock.setTimer(delayMs, () => {
       const round = this.#run().finally(() => this.#scheduleNext());
       void runInBackground(clock, round);
@@ -108,12 +108,12 @@ export class ExpirySweep {
 
   #scheduleNext(): void {
     if (this.#isIncomplete) return this.#schedule(RETRY_MS);
-    this.#isAsleep = !this.#scope.canGrow && !this.#parts.engine.parts.expiries.isDue(Number.MAX_SAFE_INTEGER);
+    this.#isAsleep = !this.#scope.canGrow && !this.#deps.engine.parts.expiries.isDue(Number.MAX_SAFE_INTEGER);
     if (!this.#isAsleep) this.#schedule(INTERVAL_MS);
   }
 
   async #run(): Promise<void> {
-    const { clock, engine, ports } = this.#parts;
+    const { clock, engine, ports } = this.#deps;
     const { expiries } = engine.parts;
     const scope = this.#scope;
     if (this.#isIncomplete) expiries.rewind();
@@ -130,7 +130,7 @@ export class ExpirySweep {
   }
 
   async #sweep(scope: ExpirySweepScope, cutoffMs: number): Promise<void> {
-    const { engine, pacer, ports } = this.#parts;
+    const { engine, pacer, ports } = this.#deps;
     const owns = (first: number, last: number): boolean => scope.owns(first, last);
     let page: EngineKey[] = [];
     this.#sliceBeganMs = ports.clock.monotonicMs();
@@ -150,7 +150,7 @@ export class ExpirySweep {
   }
 
   async #expire(scope: ExpirySweepScope, keys: readonly EngineKey[], cutoffMs: number): Promise<void> {
-    const { engine, pacer, ports } = this.#parts;
+    const { engine, pacer, ports } = this.#deps;
     if (ports.clock.monotonicMs() - pacer.committingSinceMs > SLOW_COMMIT_MS) await sleep(ports.clock, SLOW_COMMIT_MS);
     const expire = (key: EngineKey): void => {
       if (this.#isCurrent(scope) && !scope.expire(key, cutoffMs)) this.#isIncomplete = true;
@@ -171,7 +171,7 @@ export class ExpirySweep {
 
   /** Waits for the next time slice when the current one is used up. */
   async #pace(): Promise<void> {
-    const { pacer, ports } = this.#parts;
+    const { pacer, ports } = this.#deps;
     if (ports.clock.monotonicMs() - this.#sliceBeganMs < BACKGROUND_SLICE_MS && !ports.probe.cruel('slice-is-long'))
       return;
     pacer.worked('expiry', this.#sliceBeganMs);

@@ -12,19 +12,19 @@ import { EXPIRY_EVENT_FLAGS } from '../pubsub/keyspace-events.ts';
 /** Further keys are left to background expiry. */
 const MAX_KEYS = 1024;
 
-type Parts = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'broker' | 'expirer' | 'recordStore' | 'keyLocks'>;
+type Deps = Pick<NodeParts, 'ports' | 'clock' | 'engine' | 'broker' | 'expirer' | 'recordStore' | 'keyLocks'>;
 
 export class LazyExpiry {
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #isStandalone: () => boolean;
   #keys: EngineKey[] = [];
   #timer: Timer | undefined;
 
-  constructor(parts: Parts, isStandalone: () => boolean) {
-    this.#parts = parts;
+  constructor(deps: Deps, isStandalone: () => boolean) {
+    this.#deps = deps;
     this.#isStandalone = isStandalone;
-    parts.recordStore.expiries.onFound = (key, expiresAtMs) => {
-      for (const lock of parts.keyLocks.all) lock.noteExpired(key, expiresAtMs);
+    deps.recordStore.expiries.onFound = (key, expiresAtMs) => {
+      for (const lock of deps.keyLocks.all) lock.noteExpired(key, expiresAtMs);
       this.#add(key);
     };
   }
@@ -32,7 +32,7 @@ export class LazyExpiry {
   /** Call between two commands. Without a call, the values are deleted in the next turn. */
   deleteAll(): void {
     if (this.#keys.length === 0) return;
-    const { clock, engine, expirer } = this.#parts;
+    const { clock, engine, expirer } = this.#deps;
     const keys = this.#take();
     if (!this.#isStandalone()) return;
     try {
@@ -44,12 +44,12 @@ export class LazyExpiry {
   }
 
   close(): void {
-    this.#parts.recordStore.expiries.onFound = undefined;
+    this.#deps.recordStore.expiries.onFound = undefined;
     this.#take();
   }
 
   #add({ bucket, bytes, start, end }: EngineKey): void {
-    const { broker, ports } = this.#parts;
+    const { broker, ports } = this.#deps;
     if ((broker.eventClasses & EXPIRY_EVENT_FLAGS) === 0 || this.#keys.length >= MAX_KEYS || !this.#isStandalone())
       return;
     this.#keys.push(new EngineKey().pointAt(bucket, bytes.slice(start, end), 0, end - start));

@@ -9,7 +9,7 @@ import { FEATURE_WALL_TIME_REQUESTS } from '@torc/base/ports/transport';
 import type { EngineKey, KeyRange } from '@torc/storage/key';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { Router } from '../routing/router.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import type { ExpirySweepScope } from './expiry-sweep-scope.ts';
 
@@ -22,7 +22,7 @@ const ASK_TIMEOUT_MS = 1000;
 
 const POSITIONS = 2 ** 32;
 
-export interface LeaderExpirySweepScopeParts extends Dependencies<'clock' | 'ring' | 'peers'> {
+export interface LeaderExpirySweepScopeDeps extends PickNodeDependencies<'clock' | 'ring' | 'peers'> {
   readonly expiryClock: ExpiryClock;
   readonly leaders: ReplicationHost;
   readonly router: Router;
@@ -30,7 +30,7 @@ export interface LeaderExpirySweepScopeParts extends Dependencies<'clock' | 'rin
 
 export class LeaderExpirySweepScope implements ExpirySweepScope {
   readonly canGrow = true;
-  readonly #parts: LeaderExpirySweepScopeParts;
+  readonly #deps: LeaderExpirySweepScopeDeps;
   /**
    * The partitions that this node leads and whose expired keys need not be searched for again. The expiry index reports
    * each expired key only once, and in these partitions every key reported so far has been deleted. The partition
@@ -41,13 +41,13 @@ export class LeaderExpirySweepScope implements ExpirySweepScope {
   /** The first partition of each database, which changes with its layout. */
   #layout = '';
 
-  constructor(parts: LeaderExpirySweepScopeParts) {
-    this.#parts = parts;
-    parts.peers.handlers.onRequest('ask-time', () => ({ kind: 'time', wallMs: parts.expiryClock.wallMs() }));
+  constructor(deps: LeaderExpirySweepScopeDeps) {
+    this.#deps = deps;
+    deps.peers.handlers.onRequest('ask-time', () => ({ kind: 'time', wallMs: deps.expiryClock.wallMs() }));
   }
 
   refresh(): readonly KeyRange[] {
-    const { partitions, trusted } = this.#parts.leaders;
+    const { partitions, trusted } = this.#deps.leaders;
     const layout = partitions.databases.map((db) => partitions.at(db, 0)).join();
     const before = partitions.bits === this.#bits && layout === this.#layout ? this.#led : new Set();
     const led = Array.from(partitions.all(), ({ partition }) => partition).filter((one) => trusted?.canRun(one));
@@ -60,13 +60,13 @@ export class LeaderExpirySweepScope implements ExpirySweepScope {
   owns(firstPrefix: number, lastPrefix: number): boolean {
     const db = Math.floor(firstPrefix / POSITIONS);
     if (db !== Math.floor(lastPrefix / POSITIONS)) return true;
-    const { leaders } = this.#parts;
+    const { leaders } = this.#deps;
     const first = leaders.partitions.at(db, firstPrefix % POSITIONS);
     return first !== leaders.partitions.at(db, lastPrefix % POSITIONS) || (first !== undefined && this.#led.has(first));
   }
 
   async confirmTime(ownMs: number): Promise<number> {
-    const { clock, peers, ring } = this.#parts;
+    const { clock, peers, ring } = this.#deps;
     const { others } = ring;
     if (others.length === 0) return ownMs;
     const asked = others
@@ -79,7 +79,7 @@ export class LeaderExpirySweepScope implements ExpirySweepScope {
   }
 
   expire(key: EngineKey, cutoffMs: number): boolean {
-    const { leaders, router } = this.#parts;
+    const { leaders, router } = this.#deps;
     const partition = leaders.partitions.at(key.bucket, key.position);
     if (partition === undefined) return true;
     const outcome = router.expire(partition, key, cutoffMs);

@@ -19,19 +19,19 @@
  */
 import { assert } from '@torc/base/assert';
 import { Refusal } from '@torc/base/errors';
-import { covers, type VersionVector } from '@torc/base/record/version-vector';
+import { vectorCoversDot, type VersionVector } from '@torc/base/record/version-vector';
 import { encodedRecordBytes } from '@torc/base/record/codec';
 import { hintedWriteActorId } from '@torc/base/record/dot';
-import { tombstoneLosingCollections } from '@torc/base/record/losing-collections';
-import { PRUNE_THRESHOLD_ENTRIES } from '@torc/base/record/prune';
+import { tombstoneLosingCollectionSiblings } from '@torc/base/record/losing-collections';
+import { VECTOR_PRUNE_THRESHOLD_ENTRIES } from '@torc/base/record/prune';
 import type { TorcRecord } from '@torc/base/record/record';
 import { STRING } from '@torc/base/record/value-type';
-import { highestKnownStamp, recordAfterWrite } from '@torc/base/record/write';
+import { highestStampInRecordOrContext, recordAfterWrite } from '@torc/base/record/write';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import { engineKeyToString } from '../replication/replica-store/hint-records.ts';
 import { requireSiblingLimits } from '../store/sibling-limits.ts';
-import type { VersionToWrite } from '../store/views.ts';
+import type { ValueVersionToWrite } from '../store/views.ts';
 
 /**
  * Maximum size of the cache that maps a key to the timestamp of this node's last hinted write of it. The cache holds
@@ -41,7 +41,7 @@ const REMEMBERED_KEYS = 4096;
 
 export interface HintedWrite {
   readonly key: EngineKey;
-  readonly next: VersionToWrite;
+  readonly next: ValueVersionToWrite;
   readonly context: VersionVector | undefined;
   /** The key's record, merged from the replicas and hints that were read. */
   readonly base: TorcRecord | undefined;
@@ -86,13 +86,13 @@ export class HintMaker {
     // The new timestamp must also exceed every timestamp that this node knows of, not only those in the record that was
     // read (`base`). An earlier write through this node may be missing from that record, and may have got its timestamp
     // from a peer's clock. The new write must still win against that earlier write.
-    const seen = { highest: Math.max(highestKnownStamp(base, context), sentStamp, stamps.highest) };
+    const seen = { highest: Math.max(highestStampInRecordOrContext(base, context), sentStamp, stamps.highest) };
     stamps.prepare(seen);
     const dot = { actor: hintedWriteActorId(identity.actor), stamp: stamps.next(seen) };
     if (sentStamp > 0) return recordAfterWrite(undefined, next.version(sentStamp), dot, { lineageFloor: 0 });
     const options = { lineageFloor: this.#floorOf(write, dot.stamp), ...(context === undefined ? {} : { context }) };
     const written = recordAfterWrite(base, next.version(0), dot, options);
-    const record = this.#carriesHeads ? written : tombstoneLosingCollections(written);
+    const record = this.#carriesHeads ? written : tombstoneLosingCollectionSiblings(written);
     requireSiblingLimits(record, encodedRecordBytes(record), limits.siblings);
     if (context === undefined || base === undefined || !this.keepsSiblings(key) || !mayBeUndone(base, context))
       return record;
@@ -133,7 +133,7 @@ export class HintMaker {
  */
 function mayBeUndone({ vector, siblings }: TorcRecord, context: VersionVector): boolean {
   return (
-    vector.length < PRUNE_THRESHOLD_ENTRIES &&
-    siblings.some(({ dot }) => dot.actor < hintedWriteActorId(0) && !covers(context, dot))
+    vector.length < VECTOR_PRUNE_THRESHOLD_ENTRIES &&
+    siblings.some(({ dot }) => dot.actor < hintedWriteActorId(0) && !vectorCoversDot(context, dot))
   );
 }

@@ -21,13 +21,13 @@ import { Keyspace } from '../store/keyspace.ts';
 import {
   type CommandResult,
   type CommandRunner,
-  type RoutedRequestFields,
+  type RoutedRequestInit,
   type RequestOutcome,
   unknownOutcome,
   type LeaderlessRequestProgress,
 } from '../request.ts';
-import { rejected } from '../outcome.ts';
-import { MergedRecords, encodeChangeList } from './merged-records.ts';
+import { rejectedOutcome } from '../outcome.ts';
+import { MergedReplicaAndHintRecords, encodeChangeList } from './merged-replica-and-hint-records.ts';
 import type { HintMaker } from './hint-maker.ts';
 import type { HintPolicy } from './hint-policy.ts';
 import type { LocalReplicaAndHintReader } from './local-replica-and-hint-reader.ts';
@@ -63,7 +63,7 @@ export interface LeaderlessCommandHost {
 }
 
 export interface LeaderlessRequest {
-  readonly command: RoutedRequestFields;
+  readonly command: RoutedRequestInit;
   partition(): number;
   readonly id: RequestId;
   readonly keys: readonly EngineKey[];
@@ -79,7 +79,7 @@ export interface LeaderlessRequest {
 export class LeaderlessCommand implements LeaderlessRequestProgress {
   readonly #host: LeaderlessCommandHost;
   readonly #request: LeaderlessRequest;
-  readonly #merged = new MergedRecords();
+  readonly #merged = new MergedReplicaAndHintRecords();
   #step: 'reads' | 'gathers' | 'keeps' | 'over' = 'reads';
   /** The ids of the nodes that have completed the command's current step (reading records or storing hints). */
   #done: number[] = [];
@@ -268,6 +268,6 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
   }
 
   #refuse(why: string): void {
-    this.#request.onEnd(this.#request.sentStamp > 0 ? unknownOutcome(why) : rejected('unavailable', why));
+    this.#request.onEnd(this.#request.sentStamp > 0 ? unknownOutcome(why) : rejectedOutcome('unavailable', why));
   }
 }

@@ -7,22 +7,22 @@ import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
-import type { PendingRecords } from '../store/keyspace.ts';
-import type { VersionToWrite, ReadView } from '../store/views.ts';
-import { type MergedRecords, encodeChangeList } from './merged-records.ts';
+import type { WriteBufferingRecordAccess } from '../store/keyspace.ts';
+import type { ValueVersionToWrite, ReadView } from '../store/views.ts';
+import { type MergedReplicaAndHintRecords, encodeChangeList } from './merged-replica-and-hint-records.ts';
 import type { HintedWrite } from './hint-maker.ts';
 
 type Make = (write: Pick<HintedWrite, 'key' | 'next' | 'context' | 'base'>) => TorcRecord;
 
-export class LeaderlessRecordOverlay implements PendingRecords {
+export class LeaderlessRecordOverlay implements WriteBufferingRecordAccess {
   readonly mayBeStale = true;
   /** The command's writes, each encoded as a separate list of changes. */
   readonly written: Uint8Array[] = [];
   readonly #node: NodeParts;
-  readonly #merged: MergedRecords;
+  readonly #merged: MergedReplicaAndHintRecords;
   readonly #make: Make;
 
-  constructor(node: NodeParts, merged: MergedRecords, make: Make) {
+  constructor(node: NodeParts, merged: MergedReplicaAndHintRecords, make: Make) {
     this.#node = node;
     this.#merged = merged;
     this.#make = make;
@@ -44,11 +44,11 @@ export class LeaderlessRecordOverlay implements PendingRecords {
     return this.#merged.get(key);
   }
 
-  write(key: EngineKey, next: VersionToWrite): void {
+  write(key: EngineKey, next: ValueVersionToWrite): void {
     this.writeSeen(key, next, undefined);
   }
 
-  writeSeen(key: EngineKey, next: VersionToWrite, context: VersionVector | undefined): void {
+  writeSeen(key: EngineKey, next: ValueVersionToWrite, context: VersionVector | undefined): void {
     const record = this.#make({ key, next, context, base: this.record(key) });
     this.#merged.add(key, record);
     this.written.push(encodeChangeList([key], () => record));

@@ -6,10 +6,10 @@ import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
 import type { HintRecords } from '../replication/replica-store/hint-records.ts';
-import { ABSENT_RECORD_DOT } from '../store/absent-record.ts';
-import type { MergedRecords } from './merged-records.ts';
+import { ABSENT_RECORD_VERSION_DOT } from '../store/absent-record.ts';
+import type { MergedReplicaAndHintRecords } from './merged-replica-and-hint-records.ts';
 
-export interface LocalReplicaAndHintReaderParts {
+export interface LocalReplicaAndHintReaderDeps {
   readonly node: NodeParts;
   hinted(): HintRecords;
   /** Whether this node has a complete replica of the key's partition. */
@@ -17,18 +17,22 @@ export interface LocalReplicaAndHintReaderParts {
 }
 
 export class LocalReplicaAndHintReader {
-  readonly #parts: LocalReplicaAndHintReaderParts;
+  readonly #deps: LocalReplicaAndHintReaderDeps;
 
-  constructor(parts: LocalReplicaAndHintReaderParts) {
-    this.#parts = parts;
+  constructor(deps: LocalReplicaAndHintReaderDeps) {
+    this.#deps = deps;
   }
 
   /**
    * Adds the local records to `into`, then calls `onRead` in the same event-loop turn, passing whether a complete
    * replica was read.
    */
-  read(keys: readonly EngineKey[], into: MergedRecords, onRead: (hasCompleteReplica: boolean) => void): void {
-    const { engine, ports } = this.#parts.node;
+  read(
+    keys: readonly EngineKey[],
+    into: MergedReplicaAndHintRecords,
+    onRead: (hasCompleteReplica: boolean) => void,
+  ): void {
+    const { engine, ports } = this.#deps.node;
     const now = (): boolean | undefined => this.#readCached(keys, into);
     const hasCompleteReplica = now();
     if (hasCompleteReplica !== undefined) return onRead(hasCompleteReplica);
@@ -43,14 +47,14 @@ export class LocalReplicaAndHintReader {
    * Synchronously adds the keys' local records and hinted writes to `into`. Returns whether a complete replica was
    * read, or `undefined` if a key must be loaded from disk first.
    */
-  #readCached(keys: readonly EngineKey[], into: MergedRecords): boolean | undefined {
-    const hinted = this.#parts.hinted();
+  #readCached(keys: readonly EngineKey[], into: MergedReplicaAndHintRecords): boolean | undefined {
+    const hinted = this.#deps.hinted();
     for (const key of keys) into.add(key, hinted.recordOf(key));
-    if (!keys.every((key) => this.#parts.hasCompleteReplica(key))) return false;
+    if (!keys.every((key) => this.#deps.hasCompleteReplica(key))) return false;
     try {
       for (const key of keys) {
-        const record = this.#parts.node.recordStore.record(key);
-        if (record?.siblings[0]?.dot.actor !== ABSENT_RECORD_DOT.actor) into.add(key, record);
+        const record = this.#deps.node.recordStore.record(key);
+        if (record?.siblings[0]?.dot.actor !== ABSENT_RECORD_VERSION_DOT.actor) into.add(key, record);
       }
       return true;
     } catch (error) {

@@ -10,13 +10,13 @@ import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { usesTopologyVoting, type Member, type Topology } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import type {
   CollectionFeatureGate,
   CollectionFeatureGatePolicy,
 } from '../store/collections/collection-feature-gate.ts';
 import { sleep } from '../time/sleep.ts';
-import type { TopologyChanges } from './topology-changes.ts';
+import type { TopologyChangeProposer } from './topology-change-proposer.ts';
 
 const PROPOSE_MS = 5000;
 /**
@@ -25,33 +25,33 @@ const PROPOSE_MS = 5000;
 const WAIT_MS = 2000;
 const POLL_MS = 20;
 
-export interface CollectionSupportUpgradeParts extends Dependencies<'clock' | 'probe' | 'ring' | 'peers'> {
-  readonly changes: TopologyChanges;
+export interface CollectionSupportUpgradeDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring' | 'peers'> {
+  readonly changes: TopologyChangeProposer;
 }
 
 /** Returns the members that are not known to support collections, including those that have not connected yet. */
 export function membersWithoutCollectionSupport(
   { members }: Topology,
-  { peers, ring }: Dependencies<'ring' | 'peers'>,
+  { peers, ring }: PickNodeDependencies<'ring' | 'peers'>,
 ): Member[] {
   return members.filter(({ actor }) => actor !== ring.actor && !peers.knownFeatures.has(actor, FEATURE_COLLECTIONS));
 }
 
 export class CollectionSupportUpgrade implements CollectionFeatureGatePolicy {
-  readonly #parts: CollectionSupportUpgradeParts;
+  readonly #deps: CollectionSupportUpgradeDeps;
   readonly #ignoresAbsent: boolean;
   #lackingCount = Number.POSITIVE_INFINITY;
   #waitsUntilMs = 0;
   #isProposing = false;
 
-  constructor(parts: CollectionSupportUpgradeParts) {
-    this.#parts = parts;
-    this.#ignoresAbsent = parts.probe.planted('collections-ignore-absent-member');
+  constructor(deps: CollectionSupportUpgradeDeps) {
+    this.#deps = deps;
+    this.#ignoresAbsent = deps.probe.planted('collections-ignore-absent-member');
   }
 
   /** Closes the gate until the topology allows collections. */
   guard(gate: CollectionFeatureGate): void {
-    const { peers, ring } = this.#parts;
+    const { peers, ring } = this.#deps;
     if (ring.topology.allowsCollections === true) return;
     gate.keeper = this;
     ring.onChange(({ allowsCollections }) => {
@@ -61,9 +61,9 @@ export class CollectionSupportUpgrade implements CollectionFeatureGatePolicy {
   }
 
   get refusal(): string {
-    const { peers, ring } = this.#parts;
+    const { peers, ring } = this.#deps;
     const [old] = peers.knownFeatures.lacking(FEATURE_COLLECTIONS);
-    const [absent] = membersWithoutCollectionSupport(ring.topology, this.#parts);
+    const [absent] = membersWithoutCollectionSupport(ring.topology, this.#deps);
     const head = 'this ring stores only strings so far';
     if (old !== undefined) return `${head}, because member ${ring.nameOf(old)} runs an older release: upgrade it`;
     if (absent === undefined) return `${head}, because its members have not agreed on the upgrade yet: try again`;
@@ -71,7 +71,7 @@ export class CollectionSupportUpgrade implements CollectionFeatureGatePolicy {
   }
 
   wait(): Promise<void> | undefined {
-    const { clock, peers } = this.#parts;
+    const { clock, peers } = this.#deps;
     this.#updateWaitDeadline();
     const isExpected =
       peers.knownFeatures.lacking(FEATURE_COLLECTIONS).length === 0 && clock.monotonicMs() < this.#waitsUntilMs;
@@ -79,14 +79,14 @@ export class CollectionSupportUpgrade implements CollectionFeatureGatePolicy {
   }
 
   #updateWaitDeadline(): void {
-    const { clock, ring } = this.#parts;
-    const { length } = membersWithoutCollectionSupport(ring.topology, this.#parts);
+    const { clock, ring } = this.#deps;
+    const { length } = membersWithoutCollectionSupport(ring.topology, this.#deps);
     if (length < this.#lackingCount) this.#waitsUntilMs = clock.monotonicMs() + WAIT_MS;
     this.#lackingCount = length;
   }
 
   #round(): void {
-    const { changes, clock, ring } = this.#parts;
+    const { changes, clock, ring } = this.#deps;
     if (ring.topology.allowsCollections === true) return;
     this.#updateWaitDeadline();
     // A new ring allows collections in the change that hands the topology over to the voters (`topology-editor.ts`).
@@ -105,7 +105,7 @@ export class CollectionSupportUpgrade implements CollectionFeatureGatePolicy {
 
   #isDue(topology: Topology): boolean {
     if (topology.allowsCollections === true) return false;
-    if (this.#ignoresAbsent) return this.#parts.peers.knownFeatures.lacking(FEATURE_COLLECTIONS).length === 0;
-    return membersWithoutCollectionSupport(topology, this.#parts).length === 0;
+    if (this.#ignoresAbsent) return this.#deps.peers.knownFeatures.lacking(FEATURE_COLLECTIONS).length === 0;
+    return membersWithoutCollectionSupport(topology, this.#deps).length === 0;
   }
 }

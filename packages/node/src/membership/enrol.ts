@@ -9,10 +9,10 @@
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
-import { hasUnshardedClass } from '@torc/cluster/topology/database-layout';
+import { hasUnshardedPlacementClass } from '@torc/cluster/topology/database-layout';
 import type { NewMember } from '@torc/cluster/topology/edits';
 import { allowsMembershipChanges, memberOf, TopologyError, type Topology } from '@torc/cluster/topology/topology';
-import { logNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
+import { logSegmentNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import type { Bucket } from '../bucket.ts';
 import { OWN_BOOT_HISTORY_FILE } from './cluster-files.ts';
 import type { InitialDatabaseLayouts } from './initial-database-layouts.ts';
@@ -60,7 +60,7 @@ export interface EnrolResult {
   readonly topology: Topology;
 }
 
-export async function enrol(disk: Disk, expected: EnrolOptions): Promise<EnrolResult> {
+export async function enrolDataDirectory(disk: Disk, expected: EnrolOptions): Promise<EnrolResult> {
   const found = identityOf(disk);
   return found === undefined ? enrolNew(disk, expected) : enrolReturning(disk, expected, found);
 }
@@ -77,7 +77,7 @@ export async function enrolAdmittedNode(
 }
 
 /** Throws if the stored topology shows that the node was removed from its ring. */
-export function requireNotRemoved(disk: Disk): void {
+export function requireNotRemovedFromRing(disk: Disk): void {
   const found = identityOf(disk);
   const topology = found && readTopology(disk);
   if (found === undefined || topology?.clusterId !== found.clusterId || !allowsMembershipChanges(topology)) return;
@@ -115,7 +115,7 @@ export function requireUnusedDirectory(disk: Disk): void {
     );
   }
   const names = disk.list('');
-  if (manifestNumbers(names).length === 0 && logNumbers(names).length === 0) return;
+  if (manifestNumbers(names).length === 0 && logSegmentNumbers(names).length === 0) return;
   throw new MembershipError('the directory holds the data of a standalone node: a new member needs an empty directory');
 }
 
@@ -158,7 +158,7 @@ async function enrolReturning(
       0,
       'the topology file is missing, although the identity file shows that this node is a member',
     );
-  requireNotRemoved(disk);
+  requireNotRemovedFromRing(disk);
   const known = topology.members.find(({ actor }) => actor === found.actor);
   if (topology.clusterId !== found.clusterId || known?.id !== node) {
     throw new DamageError(TOPOLOGY_FILE, 0, `the file does not belong to node ${node} of cluster ${found.clusterId}`);
@@ -171,7 +171,7 @@ async function enrolReturning(
   );
   // The configured member list must match the stored one, unless members may have joined or left since the ring was
   // created. A ring with unsharded databases can have a format that allows this before any member has changed.
-  const mayHaveChanged = hasUnshardedClass(topology)
+  const mayHaveChanged = hasUnshardedPlacementClass(topology)
     ? topology.changes?.length !== 0
     : allowsMembershipChanges(topology);
   if (named !== stored && !mayHaveChanged) {

@@ -2,13 +2,14 @@
 import { decodeGossip, encodeGossip } from '@torc/cluster/gossip/codec';
 import { hasLaterHeartbeat, initialGossipEntry } from '@torc/cluster/gossip/entries';
 import { Gossip } from '@torc/cluster/gossip/gossip';
-import type { GossipEntry, PublishedStatus, GossipMessage, Health } from '@torc/cluster/gossip/messages';
+import type { GossipEntry, GossipedMemberStatus, GossipMessage, Health } from '@torc/cluster/gossip/messages';
 import { tryDecode } from '../peers/receive-message.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 
-export interface GossipHostParts extends Dependencies<'clock' | 'random' | 'probe' | 'ring' | 'peers' | 'stamps'> {
+export interface GossipHostDeps
+  extends PickNodeDependencies<'clock' | 'random' | 'probe' | 'ring' | 'peers' | 'stamps'> {
   readonly boot: number;
-  facts(): PublishedStatus;
+  facts(): GossipedMemberStatus;
 }
 
 /** A member's state according to gossip. The field names are public: they appear in `torc status --json`. */
@@ -29,7 +30,7 @@ export interface GossipStatus {
   /** Time since this node last saw the heartbeat counter increase, or since this node started if it never has. */
   readonly silentMs: number;
   /** The data that the member last gossiped about itself. Absent if none has arrived since this node started. */
-  readonly facts?: PublishedStatus;
+  readonly facts?: GossipedMemberStatus;
 }
 
 /** Gossip statistics. The counters are totals since the node started. */
@@ -40,19 +41,19 @@ export interface GossipStats {
 }
 
 export class GossipHost {
-  readonly #parts: GossipHostParts;
+  readonly #deps: GossipHostDeps;
   readonly #gossip: Gossip;
   readonly #beganMs: number;
   /** The time at which each member's heartbeat counter was last seen to increase. */
   readonly #heartbeatMs = new Map<number, number>();
   #sentBytes = 0;
 
-  constructor(parts: GossipHostParts) {
-    const { clock, peers, ring } = parts;
-    this.#parts = parts;
+  constructor(deps: GossipHostDeps) {
+    const { clock, peers, ring } = deps;
+    this.#deps = deps;
     this.#beganMs = clock.monotonicMs();
     this.#gossip = new Gossip({
-      ...parts,
+      ...deps,
       actor: ring.actor,
       send: (to, message) => this.#send(to, message),
       onChange: (entry, before) => this.#changed(entry, before),
@@ -61,11 +62,11 @@ export class GossipHost {
     meetMembers();
     ring.onChange(meetMembers);
     peers.handlers.onMessage('gossip', (from, { body }) => this.#receive(from, body));
-    peers.handlers.onRound(() => this.#gossip.round(parts.facts()));
+    peers.handlers.onRound(() => this.#gossip.round(deps.facts()));
   }
 
   statusOf(actor: number): GossipStatus {
-    const { clock, ring } = this.#parts;
+    const { clock, ring } = this.#deps;
     const isSelf = actor === ring.actor;
     const entry = this.#gossip.entryOf(actor) ?? initialGossipEntry(actor);
     return {
@@ -85,7 +86,7 @@ export class GossipHost {
   }
 
   #receive(from: number, body: Uint8Array): boolean {
-    const { peers, ring, stamps } = this.#parts;
+    const { peers, ring, stamps } = this.#deps;
     const message = tryDecode(() => decodeGossip(body));
     if (message === undefined) return false;
     this.#gossip.receive(from, message);
@@ -96,7 +97,7 @@ export class GossipHost {
   }
 
   #send(to: number, message: GossipMessage): void {
-    const { peers } = this.#parts;
+    const { peers } = this.#deps;
     if (!peers.isConnected(to)) return;
     const body = encodeGossip(message);
     this.#sentBytes += body.length;
@@ -104,7 +105,7 @@ export class GossipHost {
   }
 
   #changed(entry: GossipEntry, before: GossipEntry): void {
-    const { clock, peers } = this.#parts;
+    const { clock, peers } = this.#deps;
     if (hasLaterHeartbeat(entry, before) && entry.health === 'alive')
       this.#heartbeatMs.set(entry.actor, clock.monotonicMs());
     // Probe a member directly when gossip reports a change in its health. Command routing relies on such direct checks:

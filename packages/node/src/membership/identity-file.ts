@@ -6,7 +6,7 @@ import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { readSmallText, replaceSmallFile, requireVersion, withChecksum } from './small-file.ts';
+import { readSmallText, replaceSmallFile, requireKnownFileFormatVersion, withChecksum } from './small-file.ts';
 
 export const IDENTITY_FILE = 'identity';
 
@@ -27,7 +27,7 @@ const FORM =
 export function readIdentity(disk: Disk): DirectoryIdentity | undefined {
   const text = readSmallText(disk, IDENTITY_FILE, MAX_BYTES);
   if (text === undefined) return undefined;
-  requireVersion(IDENTITY_FILE, text, 1);
+  requireKnownFileFormatVersion(IDENTITY_FILE, text, 1);
   const [, clusterId = '', node = '', actor = '', boot = '', sum] = FORM.exec(text) ?? [];
   const identity = { clusterId, node, actor: Number(actor), boot: Number(boot) };
   if (sum === undefined || textOf(identity) !== text) {

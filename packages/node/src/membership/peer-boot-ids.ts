@@ -5,13 +5,13 @@
  * peer's list also contains the boot that is stored here. The list on a replaced or restored disk does not. The stored
  * boot is then kept, as evidence that the peer's disk is stale.
  */
-import type { BootIdentity } from '@torc/wire/peer/messages';
+import type { BootCountAndId } from '@torc/wire/peer/messages';
 import type { AtomicFile } from './atomic-file.ts';
 import { decodeBootList, encodeBootList, isSameBoot } from './boot-list.ts';
 
 export class PeerBootIds {
   readonly #file: AtomicFile;
-  readonly #boots = new Map<number, BootIdentity>();
+  readonly #boots = new Map<number, BootCountAndId>();
   /**
    * Incremented whenever a peer's stored boot changes in memory. `#savedVersion` is the value that it had at the last
    * durable save.
@@ -29,7 +29,7 @@ export class PeerBootIds {
   }
 
   /** The last known boot of a peer. */
-  of(actor: number): BootIdentity | undefined {
+  of(actor: number): BootCountAndId | undefined {
     return this.#boots.get(actor);
   }
 
@@ -40,7 +40,11 @@ export class PeerBootIds {
    * `after` is the earlier boot that the peer believes to be stored here. If some other boot is stored, neither `after`
    * nor `start`, it is left unchanged and returned. After a `DiskError`, `start` may or may not have been stored.
    */
-  async record(actor: number, start: BootIdentity, after: BootIdentity | undefined): Promise<BootIdentity | undefined> {
+  async record(
+    actor: number,
+    start: BootCountAndId,
+    after: BootCountAndId | undefined,
+  ): Promise<BootCountAndId | undefined> {
     const known = this.#boots.get(actor);
     if (known !== undefined && !isSameBoot(known, start) && !isSameBoot(known, after)) return known;
     if (!isSameBoot(known, start)) {

@@ -2,26 +2,29 @@
  * Requests changes to the state of this node's replicas in the topology, and adopts the resulting topology. A request
  * goes to one of the members that vote on topology changes, which may be this node.
  */
-import type { ChangeReplicasRequest, ReplicaReference } from '@torc/wire/peer/messages';
-import type { Dependencies } from '../shared-parts.ts';
+import type { ChangeReplicaStateRequest, PartitionReplicaReference } from '@torc/wire/peer/messages';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { TopologyEditor } from './topology-editor.ts';
 
 const WITHIN_MS = 5000;
 
-export interface ReplicaStateChangeRequesterParts extends Dependencies<'clock' | 'ring' | 'peers'> {
+export interface ReplicaStateChangeRequesterDeps extends PickNodeDependencies<'clock' | 'ring' | 'peers'> {
   readonly changes: TopologyEditor;
 }
 
 export class ReplicaStateChangeRequester {
-  readonly #parts: ReplicaStateChangeRequesterParts;
+  readonly #deps: ReplicaStateChangeRequesterDeps;
 
-  constructor(parts: ReplicaStateChangeRequesterParts) {
-    this.#parts = parts;
+  constructor(deps: ReplicaStateChangeRequesterDeps) {
+    this.#deps = deps;
   }
 
   /** Resolves to whether a voter replied and its topology was adopted. That topology shows which replicas changed. */
-  async make(change: ChangeReplicasRequest['change'], replicas: readonly ReplicaReference[]): Promise<boolean> {
-    const { clock, ring, peers, changes } = this.#parts;
+  async make(
+    change: ChangeReplicaStateRequest['change'],
+    replicas: readonly PartitionReplicaReference[],
+  ): Promise<boolean> {
+    const { clock, ring, peers, changes } = this.#deps;
     // Try each voter in turn, because a reachable voter may itself be unable to reach a majority.
     for (const actor of changes.proposers) {
       const deadlineMs = clock.monotonicMs() + WITHIN_MS;

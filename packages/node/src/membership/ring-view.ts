@@ -8,17 +8,17 @@ import {
   placementClassNamed,
   holdsReplicas,
   memberOf,
-  partitionIndexAt,
+  partitionIndexAtRingPosition,
   type Bucket,
   type Member,
-  type Placement,
+  type PartitionPlacement,
   type Topology,
 } from '@torc/cluster/topology/topology';
 
 export interface KeyLocation {
   readonly bucket: Bucket;
   readonly partition: number;
-  readonly placement: Placement;
+  readonly placement: PartitionPlacement;
 }
 
 /** Writes a topology durably. `bytes` is its encoding. */
@@ -121,7 +121,7 @@ export class RingView {
   locateAt(db: number, position: number): KeyLocation | undefined {
     const bucket = this.#topology.buckets.find((one) => one.db === db);
     if (bucket === undefined) return undefined;
-    const partition = partitionIndexAt(this.#topology, bucket, position);
+    const partition = partitionIndexAtRingPosition(this.#topology, bucket, position);
     const placement = placementClassNamed(this.#topology, bucket.placementClass).placements[partition];
     assert(placement !== undefined, 'every partition must have a placement');
     return { bucket, partition, placement };

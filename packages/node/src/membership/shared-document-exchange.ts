@@ -15,7 +15,11 @@
 import { equalBytes } from '@torc/base/bytes';
 import { CodecError, DiskError } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import { FEATURE_LUA_FUNCTIONS, FEATURE_ACL_USERS, FEATURE_DATABASE_USAGE } from '@torc/base/ports/transport';
+import {
+  FEATURE_LUA_FUNCTIONS,
+  FEATURE_ACL_USERS,
+  FEATURE_MULTI_SLOT_USAGE_TRACKING,
+} from '@torc/base/ports/transport';
 import { runInBackground } from '@torc/storage/background-errors';
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -36,7 +40,7 @@ interface Protocol {
 const PROTOCOLS: Readonly<Record<SharedDocumentName, Protocol>> = {
   users: { feature: FEATURE_ACL_USERS, request: 'merge-users', reply: 'users-merged' },
   functions: { feature: FEATURE_LUA_FUNCTIONS, request: 'merge-functions', reply: 'functions-merged' },
-  uses: { feature: FEATURE_DATABASE_USAGE, request: 'merge-uses', reply: 'uses-merged' },
+  uses: { feature: FEATURE_MULTI_SLOT_USAGE_TRACKING, request: 'merge-uses', reply: 'uses-merged' },
 };
 
 /** This node's copy of a document, which all members keep in sync. */
@@ -54,7 +58,7 @@ export interface SharedDocumentReplica {
   merge(bytes: Uint8Array): Promise<void>;
 }
 
-export interface SharedDocumentExchangeParts {
+export interface SharedDocumentExchangeDeps {
   readonly name: SharedDocumentName;
   readonly clock: Clock;
   readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature' | 'isConnected'>;
@@ -63,7 +67,7 @@ export interface SharedDocumentExchangeParts {
 }
 
 export class SharedDocumentExchange {
-  readonly #parts: SharedDocumentExchangeParts;
+  readonly #deps: SharedDocumentExchangeDeps;
   readonly #protocol: Protocol;
   /** For each peer, the version of this node's document that the peer is known to have. */
   readonly #confirmed = new Map<number, Uint8Array>();
@@ -74,10 +78,10 @@ export class SharedDocumentExchange {
   #retry: Timer | undefined;
   #isClosed = false;
 
-  constructor(parts: SharedDocumentExchangeParts) {
-    const { handlers } = parts.peers;
-    this.#parts = parts;
-    this.#protocol = PROTOCOLS[parts.name];
+  constructor(deps: SharedDocumentExchangeDeps) {
+    const { handlers } = deps.peers;
+    this.#deps = deps;
+    this.#protocol = PROTOCOLS[deps.name];
     handlers.onRequest(this.#protocol.request, (from, { document }) => this.#serve(from, document));
     handlers.on('reached', (peer) => this.#onReached(peer));
     handlers.on('lost', (peer) => this.#noteTried(peer));
@@ -85,7 +89,7 @@ export class SharedDocumentExchange {
 
   /** Used at startup. Resolves after one exchange with every reachable peer, or after `CATCH_UP_MS`. */
   caughtUp(): Promise<void> {
-    const { clock, others } = this.#parts;
+    const { clock, others } = this.#deps;
     return new Promise((resolve) => {
       const late = clock.setTimer(CATCH_UP_MS, resolve);
       this.#onTried = () => {
@@ -118,7 +122,7 @@ export class SharedDocumentExchange {
         if ((await this.#exchange(actor)) && (replyCount += 1) === neededCount) resolve(true);
       });
       void runInBackground(
-        this.#parts.clock,
+        this.#deps.clock,
         Promise.all(exchanges).finally(() => resolve(false)),
       );
     });
@@ -142,8 +146,8 @@ export class SharedDocumentExchange {
    */
   #onReached(actor: number): void {
     this.#confirmed.delete(actor);
-    if (this.#parts.peers.hasFeature(actor, this.#protocol.feature) && this.#parts.replica.isEmpty !== true)
-      void runInBackground(this.#parts.clock, this.#exchange(actor));
+    if (this.#deps.peers.hasFeature(actor, this.#protocol.feature) && this.#deps.replica.isEmpty !== true)
+      void runInBackground(this.#deps.clock, this.#exchange(actor));
     else this.#noteTried(actor);
   }
 
@@ -151,7 +155,7 @@ export class SharedDocumentExchange {
     const problem = await this.#take(from, document);
     if (problem !== undefined)
       return refusalReply(problem instanceof DiskError ? 'disk-full' : 'bad-message', problem.message);
-    const { bytes } = this.#parts.replica;
+    const { bytes } = this.#deps.replica;
     const kind = this.#protocol.reply;
     return isSame(bytes, document) ? { kind } : { kind, document: bytes };
   }
@@ -163,14 +167,14 @@ export class SharedDocumentExchange {
 
   /** Returns the connected peers that keep the document, and how many of them make a majority with this node. */
   #quorum(): { readonly peers: readonly number[]; readonly neededCount: number } {
-    const { others, peers } = this.#parts;
+    const { others, peers } = this.#deps;
     const connected = others().filter((actor) => peers.hasFeature(actor, this.#protocol.feature));
     const absent = others().filter((actor) => !connected.includes(actor) && !peers.isConnected(actor));
     return { peers: connected, neededCount: Math.floor((1 + connected.length + absent.length) / 2) };
   }
 
   #behind(): number[] {
-    const { others, peers, replica } = this.#parts;
+    const { others, peers, replica } = this.#deps;
     if (replica.isEmpty === true) return [];
     return others().filter(
       (actor) => peers.hasFeature(actor, this.#protocol.feature) && this.#confirmed.get(actor) !== replica.bytes,
@@ -179,7 +183,7 @@ export class SharedDocumentExchange {
 
   /** Resolves with whether the peer has stored this node's document, and this node the peer's. */
   async #exchange(actor: number): Promise<boolean> {
-    const { clock, peers, replica } = this.#parts;
+    const { clock, peers, replica } = this.#deps;
     const document = replica.bytes;
     const reply = await peers.ask(actor, { kind: this.#protocol.request, document }, clock.monotonicMs() + REPLY_MS);
     let isComplete = false;
@@ -197,7 +201,7 @@ export class SharedDocumentExchange {
    * not be stored.
    */
   async #take(from: number, document: Uint8Array): Promise<CodecError | DiskError | undefined> {
-    const { replica } = this.#parts;
+    const { replica } = this.#deps;
     try {
       await replica.merge(document);
       if (isSame(replica.bytes, document)) this.#confirmed.set(from, replica.bytes);
@@ -212,7 +216,7 @@ export class SharedDocumentExchange {
 
   #retryLater(): void {
     if (this.#isClosed || this.#retry !== undefined || this.#behind().length === 0) return;
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     this.#retry = clock.setTimer(RETRY_MS, () => {
       this.#retry = undefined;
       for (const actor of this.#behind().filter((one) => !this.#retrying.has(one))) {

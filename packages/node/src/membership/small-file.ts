@@ -74,7 +74,7 @@ export function readSmallText(disk: Disk, name: string, maxBytes: number): strin
  * Checks the format version in a text file's first line, which has the form `torc KIND VERSION`. `known` is the version
  * that this release supports. Throws an `UnknownFormatError` if the file has a different version and a valid checksum.
  */
-export function requireVersion(name: string, text: string, known: number): void {
+export function requireKnownFileFormatVersion(name: string, text: string, known: number): void {
   const version = Number(/^torc \w+ (\d{1,9})\n/.exec(text)?.[1] ?? known);
   const isIntact = withChecksum(text.slice(0, text.lastIndexOf('sum '))) === text;
   if (version !== known && isIntact) throw new UnknownFormatError(name, version);

@@ -1,10 +1,10 @@
 /** Proposes a split of all partitions while there are fewer than 16 for each member (`docs/internals/doubling.md`). */
 import { targetPartitionBits } from '@torc/cluster/ring/doubling';
 import { doublePartitions } from '@torc/cluster/topology/edits';
-import { allowsMembershipChanges, type Placement, type Topology } from '@torc/cluster/topology/topology';
+import { allowsMembershipChanges, type PartitionPlacement, type Topology } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
-import type { Dependencies } from '../shared-parts.ts';
-import type { TopologyChanges } from './topology-changes.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
+import type { TopologyChangeProposer } from './topology-change-proposer.ts';
 import type { Peers } from '../peers/peers.ts';
 
 /**
@@ -14,28 +14,28 @@ import type { Peers } from '../peers/peers.ts';
 const DUE_MS = 3000;
 const PROPOSE_MS = 5000;
 
-export interface SplitProposerParts extends Dependencies<'clock' | 'probe' | 'ring'> {
+export interface SplitProposerDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring'> {
   readonly peers: Pick<Peers, 'handlers' | 'isDown'>;
-  readonly changes: TopologyChanges;
+  readonly changes: TopologyChangeProposer;
   /** Overrides the default of 16 partitions per member, for simulations. */
   readonly perMember: number | undefined;
 }
 
 export class SplitProposer {
-  readonly #parts: SplitProposerParts;
+  readonly #deps: SplitProposerDeps;
   #wanted: { readonly bits: number; readonly sinceMs: number } | undefined;
   #isProposing = false;
 
-  constructor(parts: SplitProposerParts) {
-    this.#parts = parts;
+  constructor(deps: SplitProposerDeps) {
+    this.#deps = deps;
   }
 
   begin(): void {
-    this.#parts.peers.handlers.onRound(() => this.#round());
+    this.#deps.peers.handlers.onRound(() => this.#round());
   }
 
   #round(): void {
-    const { changes, clock, perMember, ring } = this.#parts;
+    const { changes, clock, perMember, ring } = this.#deps;
     const [bits, nowMs] = [targetPartitionBits(ring.topology, perMember), clock.monotonicMs()];
     if (this.#wanted?.bits !== bits) this.#wanted = { bits, sinceMs: nowMs };
     if (this.#isProposing || nowMs - this.#wanted.sinceMs < DUE_MS) return;
@@ -49,15 +49,15 @@ export class SplitProposer {
    * configuration, so a new leader must be elected. Without a majority that election would fail. The dead replicas
    * could not be replaced either, because that is allowed only after a leader has served.
    */
-  #canElect({ replicas }: Placement): boolean {
-    const { peers, ring } = this.#parts;
+  #canElect({ replicas }: PartitionPlacement): boolean {
+    const { peers, ring } = this.#deps;
     const counted = replicas.filter((replica) => replica.counted);
     const up = counted.filter(({ actor }) => actor === ring.actor || !peers.isDown(actor));
     return counted.length === 0 || 2 * up.length > counted.length;
   }
 
   async #propose(bits: number): Promise<void> {
-    const { changes, clock, probe } = this.#parts;
+    const { changes, clock, probe } = this.#deps;
     this.#isProposing = true;
     try {
       const change = (now: Topology): Topology | undefined => (isDue(now, bits) ? doublePartitions(now) : undefined);

@@ -1,17 +1,17 @@
 /** Spreads a newer topology. Heartbeats and gossip carry the epoch, and a node that is behind requests the document. */
 import { runInBackground } from '@torc/storage/background-errors';
-import type { Dependencies } from '../shared-parts.ts';
-import type { StampSource } from '../time/stamp-source.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
+import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RingView } from './ring-view.ts';
 
 /** Sends this node's topology to every member. */
-export function announceTopology(ring: RingView, peers: Peers, stamps: StampSource): void {
+export function announceTopology(ring: RingView, peers: Peers, stamps: HybridTimestampSource): void {
   const message = { kind: 'topology', stamp: stamps.last, document: ring.bytes } as const;
   for (const { actor } of ring.topology.members) peers.send(actor, message);
 }
 
-type ExchangeParts = Dependencies<'clock' | 'ring' | 'peers' | 'stamps'>;
+type ExchangeParts = PickNodeDependencies<'clock' | 'ring' | 'peers' | 'stamps'>;
 
 /** Registers the handlers that request, send and adopt newer topologies. */
 export function exchangeTopologies({ clock, peers, ring, stamps }: ExchangeParts): void {

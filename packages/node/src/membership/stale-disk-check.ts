@@ -13,8 +13,8 @@
  */
 import { DiskError } from '@torc/base/errors';
 import { runInBackground } from '@torc/storage/background-errors';
-import type { AnnounceBootRequest, BootIdentity } from '@torc/wire/peer/messages';
-import type { Dependencies } from '../shared-parts.ts';
+import type { AnnounceNodeBootRequest, BootCountAndId } from '@torc/wire/peer/messages';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { AtomicFile } from './atomic-file.ts';
 import { MARKER_FILE_CONTENT } from './cluster-files.ts';
 import type { ReplyBody } from '../peers/peer-request.ts';
@@ -32,7 +32,7 @@ export class ProcessSupersededError extends Error {
   override readonly name = 'SupersededError';
 }
 
-export interface StaleDiskCheckParts extends Dependencies<'clock' | 'ring' | 'peers' | 'recoveryStatus'> {
+export interface StaleDiskCheckDeps extends PickNodeDependencies<'clock' | 'ring' | 'peers' | 'recoveryStatus'> {
   readonly peerBoots: PeerBootIds;
   readonly ownBoots: OwnBootHistory;
   readonly requests: ReplicaStateChangeRequester;
@@ -41,7 +41,7 @@ export interface StaleDiskCheckParts extends Dependencies<'clock' | 'ring' | 'pe
    * marked as rebuilding.
    */
   readonly marker: AtomicFile;
-  readonly start: BootIdentity;
+  readonly start: BootCountAndId;
   /**
    * Durably advances the logical clock past the timestamps of any writes that this node made before its disk was lost.
    * This keeps new writes from reusing those timestamps, and keeps their version vectors from claiming to include the
@@ -55,7 +55,7 @@ export interface StaleDiskCheckParts extends Dependencies<'clock' | 'ring' | 'pe
 }
 
 export class StaleDiskCheck {
-  readonly #parts: StaleDiskCheckParts;
+  readonly #deps: StaleDiskCheckDeps;
   readonly #greeted = new Set<number>();
   /** Peers that have accepted this node's current boot at any time. */
   readonly #acceptedBy = new Set<number>();
@@ -63,12 +63,12 @@ export class StaleDiskCheck {
   readonly #connectionCounts = new Map<number, number>();
   readonly #greeting = new Set<number>();
   /** Earlier boots of this node that peers remember but its disk does not. */
-  #forgotten: BootIdentity[] = [];
+  #forgotten: BootCountAndId[] = [];
   /**
    * The boots of this node that peers have reported and that were missing from this disk's list of boots. A boot stays
    * in this array even after it has been added to the list on disk.
    */
-  readonly #foreign: BootIdentity[] = [];
+  readonly #foreign: BootCountAndId[] = [];
   /** The highest topology version (epoch) that any peer has reported. */
   #epoch = 0;
   /**
@@ -79,9 +79,9 @@ export class StaleDiskCheck {
   #isRecovering = false;
   #isClosed = false;
 
-  constructor(parts: StaleDiskCheckParts) {
-    const { handlers } = parts.peers;
-    this.#parts = parts;
+  constructor(deps: StaleDiskCheckDeps) {
+    const { handlers } = deps.peers;
+    this.#deps = deps;
     handlers.onRequest('greet', (from, request) => this.#serve(from, request));
     handlers.on('reached', (peer) => this.#onReached(peer));
   }
@@ -108,7 +108,7 @@ export class StaleDiskCheck {
     if (this.#isClosed || this.#greeted.has(actor) || this.#greeting.has(actor)) return;
     this.#greeting.add(actor);
     void runInBackground(
-      this.#parts.clock,
+      this.#deps.clock,
       this.#greet(actor).finally(() => this.#greeting.delete(actor)),
     );
   }
@@ -118,8 +118,8 @@ export class StaleDiskCheck {
    * recorded for the peer, the handshake must name that boot too. If it does not, nothing is recorded, and the reply
    * contains the recorded boot so that the peer can check its disk for it.
    */
-  async #serve(from: number, { boot, bootId, after }: AnnounceBootRequest): Promise<ReplyBody> {
-    const { peerBoots, ring } = this.#parts;
+  async #serve(from: number, { boot, bootId, after }: AnnounceNodeBootRequest): Promise<ReplyBody> {
+    const { peerBoots, ring } = this.#deps;
     try {
       const knows = await peerBoots.record(from, { boot, bootId }, after);
       return { kind: 'greeted', epoch: ring.epoch, ...(knows === undefined ? {} : { knows }) };
@@ -130,9 +130,9 @@ export class StaleDiskCheck {
   }
 
   async #greet(actor: number): Promise<void> {
-    const { peers, clock, start, recoveryStatus, ownBoots, marker } = this.#parts;
+    const { peers, clock, start, recoveryStatus, ownBoots, marker } = this.#deps;
     const reached = this.#connectionCounts.get(actor);
-    let after: BootIdentity | undefined;
+    let after: BootCountAndId | undefined;
     for (;;) {
       const greet = { kind: 'greet', ...start, ...(after === undefined ? {} : { after }) } as const;
       const reply = await peers.ask(actor, greet, clock.monotonicMs() + GREET_WITHIN_MS);
@@ -155,7 +155,7 @@ export class StaleDiskCheck {
         // The peer reports another boot of this node that is missing from this disk, which shows that the disk lost
         // data. This process has already discarded its replicas because of a data loss, so it does not do that again.
         // It only advances its logical clock and records the missing boot.
-        if (!this.#parts.skipLostStamps()) return;
+        if (!this.#deps.skipLostStamps()) return;
         await ownBoots.add(knows);
       } else if (!ownBoots.knows(knows)) {
         // Add the boot only if it is not listed yet. The handshake is repeated for as long as most of the members that
@@ -171,22 +171,22 @@ export class StaleDiskCheck {
     }
   }
 
-  #isForeign(start: BootIdentity): boolean {
+  #isForeign(start: BootCountAndId): boolean {
     if (this.#foreign.some((foreign) => isSameBoot(foreign, start))) return true;
-    if (this.#parts.ownBoots.knows(start)) return false;
+    if (this.#deps.ownBoots.knows(start)) return false;
     this.#foreign.push(start);
     return true;
   }
 
   #stopSuperseded(witness: number): void {
-    const { ring } = this.#parts;
+    const { ring } = this.#deps;
     const [own, peer] = [ring.actor, witness].map((actor) => ring.nameOf(actor));
     this.close();
-    this.#parts.onSuperseded(new ProcessSupersededError(`${peer} has seen a newer process running as ${own}`));
+    this.#deps.onSuperseded(new ProcessSupersededError(`${peer} has seen a newer process running as ${own}`));
   }
 
   #scheduleCheck(): void {
-    const { clock, ring, peers, recoveryStatus } = this.#parts;
+    const { clock, ring, peers, recoveryStatus } = this.#deps;
     clock.setTimer(CHECK_INTERVAL_MS, () => {
       if (this.#isClosed) return;
       recoveryStatus.update();
@@ -210,13 +210,13 @@ export class StaleDiskCheck {
    * repeated after a crash.
    */
   async #recoverFromLoss(): Promise<void> {
-    const { ring, requests, recoveryStatus, ownBoots, marker } = this.#parts;
+    const { ring, requests, recoveryStatus, ownBoots, marker } = this.#deps;
     // Wait until this node has the newest topology that any peer has reported. The request to rebuild this node's
     // replicas must be based on that topology.
     if (ring.epoch < this.#epoch) return;
     const forgotten = this.#forgotten;
     this.#isLossRecorded ||= await requests.make('rebuilding', []);
-    if (!this.#isLossRecorded || this.#isClosed || !this.#parts.skipLostStamps() || !this.#parts.markReplicasEmpty())
+    if (!this.#isLossRecorded || this.#isClosed || !this.#deps.skipLostStamps() || !this.#deps.markReplicasEmpty())
       return;
     for (const start of forgotten) await ownBoots.add(start);
     // Repeat the startup handshake with all peers. During the recovery above, a peer may have reported one more boot of

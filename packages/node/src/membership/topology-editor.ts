@@ -1,6 +1,6 @@
 /**
  * Creates new versions of the topology. Normally a group of voting members agrees on each change. At first, however,
- * one fixed member makes changes on its own. It is called the *authority* (`topology-authority.ts`).
+ * one fixed member makes changes on its own. It is called the *authority* (`legacy-topology-authority.ts`).
  *
  * Once the authority is connected to every member, it hands its role over to the voters. It does so by writing the
  * topology in a newer format. Older releases, which do not support voting, cannot read that format. A node that is
@@ -16,14 +16,14 @@ import { withHistoryEntry } from '@torc/cluster/topology/history';
 import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
 import { usesTopologyVoting, TopologyError, type Topology } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
-import type { ChangeReplicasRequest, ReplicaReference } from '@torc/wire/peer/messages';
+import type { ChangeReplicaStateRequest, PartitionReplicaReference } from '@torc/wire/peer/messages';
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import { tryDecode } from '../peers/receive-message.ts';
-import { TopologyAuthority, type TopologyAuthorityParts } from './topology-authority.ts';
+import { LegacyTopologyAuthority, type TopologyAuthorityDeps } from './legacy-topology-authority.ts';
 import { membersWithoutCollectionSupport } from './collection-support-upgrade.ts';
 import { announceTopology, exchangeTopologies } from './spread-topology.ts';
-import type { TopologyChange, TopologyChanges } from './topology-changes.ts';
-import { createAgreementHost, type AgreementHostParts } from './create-agreement-host.ts';
+import type { TopologyChange, TopologyChangeProposer } from './topology-change-proposer.ts';
+import { createTopologyAgreementHost, type AgreementHostDeps } from './create-topology-agreement-host.ts';
 
 /**
  * Timeout for two operations: switching from a single decision-making node to agreement among the voting members, and
@@ -31,28 +31,28 @@ import { createAgreementHost, type AgreementHostParts } from './create-agreement
  */
 const WITHIN_MS = 5000;
 
-export interface TopologyEditorParts extends TopologyAuthorityParts, AgreementHostParts {
+export interface TopologyEditorDeps extends TopologyAuthorityDeps, AgreementHostDeps {
   readonly vote: Vote;
 }
 
-export class TopologyEditor implements TopologyChanges {
-  readonly #parts: TopologyEditorParts;
-  readonly #authority: TopologyAuthority;
+export class TopologyEditor implements TopologyChangeProposer {
+  readonly #deps: TopologyEditorDeps;
+  readonly #authority: LegacyTopologyAuthority;
   readonly #voter: Voter;
   readonly #proposer: Proposer;
   #isHandingOver = false;
 
-  constructor(parts: TopologyEditorParts) {
-    const host = createAgreementHost(parts);
-    this.#parts = parts;
-    this.#authority = new TopologyAuthority(parts);
-    this.#voter = new Voter(host, parts.vote);
+  constructor(deps: TopologyEditorDeps) {
+    const host = createTopologyAgreementHost(deps);
+    this.#deps = deps;
+    this.#authority = new LegacyTopologyAuthority(deps);
+    this.#voter = new Voter(host, deps.vote);
     this.#proposer = new Proposer(host, this.#voter);
-    const { handlers } = parts.peers;
+    const { handlers } = deps.peers;
     handlers.onRequest('change-replicas', (from, request, deadlineMs) => this.serve(from, request, deadlineMs));
     handlers.onRequest('ask-voter', (from, { body }) => this.#vote(from, body));
     handlers.onRound(() => this.round());
-    exchangeTopologies(parts);
+    exchangeTopologies(deps);
   }
 
   /**
@@ -60,19 +60,19 @@ export class TopologyEditor implements TopologyChanges {
    * same order, so two members rarely propose at the same time.
    */
   get proposers(): readonly number[] {
-    const { ring, peers } = this.#parts;
+    const { ring, peers } = this.#deps;
     const { voters } = ring.topology;
     if (!usesTopologyVoting(ring.topology)) return voters.slice(0, 1);
     return voters.filter((actor) => actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor)));
   }
 
   get isLeading(): boolean {
-    const { ring, recoveryStatus } = this.#parts;
+    const { ring, recoveryStatus } = this.#deps;
     return recoveryStatus.state === 'sound' && this.proposers[0] === ring.actor;
   }
 
   propose(change: TopologyChange, deadlineMs: number): Promise<boolean> {
-    if (!usesTopologyVoting(this.#parts.ring.topology)) return this.#authority.propose(change, deadlineMs);
+    if (!usesTopologyVoting(this.#deps.ring.topology)) return this.#authority.propose(change, deadlineMs);
     return this.#announced(() => this.#proposer.propose(change, deadlineMs));
   }
 
@@ -82,11 +82,11 @@ export class TopologyEditor implements TopologyChanges {
   }
 
   recover(gone: readonly number[]): Promise<boolean> {
-    return this.#announced(() => this.#proposer.recover(gone, this.#parts.clock.monotonicMs() + WITHIN_MS));
+    return this.#announced(() => this.#proposer.recover(gone, this.#deps.clock.monotonicMs() + WITHIN_MS));
   }
 
   async serve(from: number, request: ReplicasRequest, deadlineMs: number): Promise<ReplyBody> {
-    const { ring } = this.#parts;
+    const { ring } = this.#deps;
     const change: TopologyChange = (now) => {
       const edits = requestedEdits(now, from, request);
       return edits.length === 0 && !isLoss(request) ? undefined : changeReplicas(now, edits);
@@ -117,7 +117,7 @@ export class TopologyEditor implements TopologyChanges {
    * group of voting members as soon as it is connected to all members.
    */
   round(): void {
-    const { clock, ring, peers } = this.#parts;
+    const { clock, ring, peers } = this.#deps;
     if (usesTopologyVoting(ring.topology) || this.#isHandingOver || !this.isLeading) return;
     const canVote = (actor: number): boolean => actor === ring.actor || peers.isConnected(actor);
     const isTime = ({ members }: Topology): boolean => members.every(({ actor }) => canVote(actor));
@@ -125,7 +125,7 @@ export class TopologyEditor implements TopologyChanges {
     const author = { by: ring.self?.id ?? '', wallMs: clock.wallMs() };
     const handOver: TopologyChange = (now) => {
       const upgrade =
-        membersWithoutCollectionSupport(now, this.#parts).length === 0 ? ({ allowsCollections: true } as const) : {};
+        membersWithoutCollectionSupport(now, this.#deps).length === 0 ? ({ allowsCollections: true } as const) : {};
       return isTime(now) ? withHistoryEntry(now, withNextEpoch(now, upgrade), author) : undefined;
     };
     this.#isHandingOver = true;
@@ -143,7 +143,7 @@ export class TopologyEditor implements TopologyChanges {
    * replicas have the new topology.
    */
   async #announced(work: () => Promise<boolean>): Promise<boolean> {
-    const { ring, peers, stamps } = this.#parts;
+    const { ring, peers, stamps } = this.#deps;
     const { epoch } = ring;
     const isAgreedOn = await work();
     if (ring.epoch > epoch) announceTopology(ring, peers, stamps);
@@ -151,7 +151,7 @@ export class TopologyEditor implements TopologyChanges {
   }
 }
 
-type ReplicasRequest = Pick<ChangeReplicasRequest, 'change' | 'replicas'>;
+type ReplicasRequest = Pick<ChangeReplicaStateRequest, 'change' | 'replicas'>;
 
 /**
  * Whether the request reports that its sender has lost its disk. Such a request always produces a new topology version
@@ -185,7 +185,7 @@ function lossEdits(topology: Topology, actor: number): readonly ReplicaEdit[] {
 function flagEdits(
   topology: Topology,
   actor: number,
-  names: readonly ReplicaReference[],
+  names: readonly PartitionReplicaReference[],
   rebuilding: boolean,
 ): readonly ReplicaEdit[] {
   return names.flatMap(({ placementClass, partition, placement }): ReplicaEdit[] => {

@@ -15,7 +15,7 @@ import { decodeBootList } from './boot-list.ts';
 import { TOPOLOGY_FILE } from './topology-file.ts';
 
 /** Returns the directory's identity if it is unconfirmed. Throws a `DamageError` if the identity is damaged. */
-export function readIdentityIfUnconfirmed(disk: Disk): DirectoryIdentity | undefined {
+export function readIdentityIfNoPeerConfirmed(disk: Disk): DirectoryIdentity | undefined {
   const identity = readIdentity(disk);
   if (identity === undefined || new AtomicFile(disk, PEER_BOOT_IDS_FILE).read() !== undefined) return undefined;
   const starts = new AtomicFile(disk, OWN_BOOT_HISTORY_FILE).read();

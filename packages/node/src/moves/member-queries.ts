@@ -5,18 +5,18 @@
 import type { Disk } from '@torc/base/ports/disk';
 import { requiredFreeBytes } from '@torc/cluster/moves/change-plan';
 import type { FreeSpaceLevel } from '@torc/cluster/moves/next-replica-move-steps';
-import { leavingMemberOf, openChanges } from '@torc/cluster/moves/open-changes';
+import { leavingMemberOf, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import type {
   ReplicaStatusRequest,
   ReplicaStatusReply,
   DrainStatusRequest,
   DrainStatusReply,
 } from '@torc/wire/peer/move-messages';
-import { freeBytesOf } from '../free-bytes.ts';
+import { freeDiskBytesOf } from '../free-bytes.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import { type ReplyBody, refusalReply } from '../peers/peer-request.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 
 const TIMEOUT_MS = 1000;
 
@@ -26,7 +26,7 @@ const TIMEOUT_MS = 1000;
  */
 export const DEFAULT_CLIENT_DRAIN_MS = 6000;
 
-export interface MemberQueriesParts extends Dependencies<'engine' | 'ring' | 'clock' | 'peers'> {
+export interface MemberQueriesDeps extends PickNodeDependencies<'engine' | 'ring' | 'clock' | 'peers'> {
   readonly disk: Pick<Disk, 'freeBytes'>;
   readonly leaders: Pick<ReplicationHost, 'hintCount' | 'trusted'>;
   /** How long a leaving member keeps running after its last replica has moved. */
@@ -40,13 +40,13 @@ export type ReplicaSurveyReplies = ReadonlyMap<number, Omit<ReplicaStatusReply, 
 export type DiskUsageReplies = ReadonlyMap<number, DiskUsageReply>;
 
 export class MemberQueries {
-  readonly #parts: MemberQueriesParts;
+  readonly #deps: MemberQueriesDeps;
   /** The time at which draining ends, or Infinity if this node is not draining. */
   #drainedMs = Number.POSITIVE_INFINITY;
 
-  constructor(parts: MemberQueriesParts) {
-    const { clock, drainMs, peers, ring } = parts;
-    this.#parts = parts;
+  constructor(deps: MemberQueriesDeps) {
+    const { clock, drainMs, peers, ring } = deps;
+    this.#deps = deps;
     const look = (): void => {
       this.#drainedMs = ring.isDraining ? Math.min(this.#drainedMs, clock.monotonicMs() + drainMs) : Infinity;
     };
@@ -57,11 +57,11 @@ export class MemberQueries {
   }
 
   serve({ kind, partitions }: MemberQuery): Promise<ReplyBody> {
-    const parts = this.#parts;
+    const deps = this.#deps;
     if (kind === 'take-stock')
-      return Promise.resolve(answerDiskUsage(parts, partitions, parts.clock.monotonicMs() >= this.#drainedMs));
+      return Promise.resolve(answerDiskUsage(deps, partitions, deps.clock.monotonicMs() >= this.#drainedMs));
     this.#suspectDownLeaders(partitions);
-    return Promise.resolve(answerSurvey(parts, partitions));
+    return Promise.resolve(answerSurvey(deps, partitions));
   }
 
   async survey(partitions: readonly number[]): Promise<ReplicaSurveyReplies> {
@@ -79,7 +79,7 @@ export class MemberQueries {
    * otherwise notice the failure only at its next command, and a move cannot proceed without a leader.
    */
   #suspectDownLeaders(partitions: readonly number[]): void {
-    const { clock, leaders, peers, ring } = this.#parts;
+    const { clock, leaders, peers, ring } = this.#deps;
     const leadership = leaders.trusted;
     for (const partition of partitions) {
       const leader = leadership?.leaderOf(partition) ?? ring.actor;
@@ -88,7 +88,7 @@ export class MemberQueries {
   }
 
   async #askAll(query: MemberQuery): Promise<(readonly [number, ReplyBody])[]> {
-    const { clock, peers, ring } = this.#parts;
+    const { clock, peers, ring } = this.#deps;
     const deadlineMs = clock.monotonicMs() + TIMEOUT_MS;
     const answers: (readonly [number, ReplyBody])[] = [];
     const ask = async (actor: number): Promise<void> => {
@@ -107,8 +107,8 @@ type DiskUsageReply = Omit<DrainStatusReply, 'id' | 'stamp'>;
  * Builds this member's reply to a status query: the size of its data, and whether it is ready to be removed from the
  * ring. `hasDrained` is true once a leaving member has waited long enough for its clients to move to other nodes.
  */
-function answerDiskUsage(parts: MemberQueriesParts, partitions: readonly number[], hasDrained: boolean): ReplyBody {
-  const { engine, leaders } = parts;
+function answerDiskUsage(deps: MemberQueriesDeps, partitions: readonly number[], hasDrained: boolean): ReplyBody {
+  const { engine, leaders } = deps;
   const maintenance = leaders.trusted?.maintenance;
   if (maintenance === undefined)
     return refusalReply('rebuilding', 'this node has not verified its data with its peers yet');
@@ -117,8 +117,8 @@ function answerDiskUsage(parts: MemberQueriesParts, partitions: readonly number[
     return report?.state === 'whole' ? [{ partition, placement: report.position.term.placement }] : [];
   });
   const storedBytes = engine.parts.versionSet.liveBytes + engine.parts.memtables.usedBytes;
-  const drainedFor = hasDrained && leaders.hintCount === 0 ? leavingChange(parts.ring) : 0;
-  const freeBytes = engine.isFull ? 0 : (freeBytesOf(parts.disk) ?? 0);
+  const drainedFor = hasDrained && leaders.hintCount === 0 ? leavingChange(deps.ring) : 0;
+  const freeBytes = engine.isFull ? 0 : (freeDiskBytesOf(deps.disk) ?? 0);
   return { kind: 'stock', storedBytes, freeBytes, drainedFor, reached };
 }
 
@@ -131,23 +131,25 @@ function answerDiskUsage(parts: MemberQueriesParts, partitions: readonly number[
  */
 function leavingChange(ring: RingView): number {
   return (
-    openChanges(ring.topology).find((change) => leavingMemberOf(ring.topology, change)?.actor === ring.actor)?.id ?? 0
+    unfinishedMemberChanges(ring.topology).find(
+      (change) => leavingMemberOf(ring.topology, change)?.actor === ring.actor,
+    )?.id ?? 0
   );
 }
 
 /** This member's free space, and the state of the partitions that it leads. */
-function answerSurvey(parts: MemberQueriesParts, partitions: readonly number[]): ReplyBody {
-  const maintenance = parts.leaders.trusted?.maintenance;
+function answerSurvey(deps: MemberQueriesDeps, partitions: readonly number[]): ReplyBody {
+  const maintenance = deps.leaders.trusted?.maintenance;
   if (maintenance === undefined)
     return refusalReply('rebuilding', 'this node has not verified its data with its peers yet');
   const served = partitions.flatMap((partition) => {
     const report = maintenance.leaderReportOf(partition);
     return report === undefined ? [] : [{ partition, ...report }];
   });
-  return { kind: 'surveyed', room: roomOf(parts), hasOldCopies: maintenance.hasOldCopies, served };
+  return { kind: 'surveyed', room: roomOf(deps), hasOldCopies: maintenance.hasOldCopies, served };
 }
 
-function roomOf({ disk, engine }: MemberQueriesParts): FreeSpaceLevel {
+function roomOf({ disk, engine }: MemberQueriesDeps): FreeSpaceLevel {
   if (engine.isFull) return 'none';
-  return (freeBytesOf(disk) ?? 0) >= requiredFreeBytes(engine.parts.versionSet.liveBytes) ? 'enough' : 'little';
+  return (freeDiskBytesOf(disk) ?? 0) >= requiredFreeBytes(engine.parts.versionSet.liveBytes) ? 'enough' : 'little';
 }

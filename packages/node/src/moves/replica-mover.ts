@@ -6,7 +6,7 @@
  * others and proposes the next steps. It sends no messages while there is nothing to do.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import { mayHaveChangeToComplete, nextChangeCompletionStep } from '@torc/cluster/moves/change-completion';
+import { mayHaveMemberChangeToComplete, nextChangeCompletionStep } from '@torc/cluster/moves/change-completion';
 import {
   hasSpareNodes,
   type TargetPlacement,
@@ -16,11 +16,11 @@ import {
 import {
   type PlantedMoveBugs,
   nextReplicaMoveSteps,
-  type MemberReports,
-  type ReplicaMoveInputs,
+  type MemberDiskAndReplicaReports,
+  type ReplicaMovePlanningInputs,
   partitionsThatMayNeedMoves,
 } from '@torc/cluster/moves/next-replica-move-steps';
-import { deadLeavingMembers, openChanges } from '@torc/cluster/moves/open-changes';
+import { deadLeavingMembers, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { type MemberAvailability, AvailabilityTracker } from '@torc/cluster/moves/availability-tracker';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
@@ -30,16 +30,16 @@ import { runInBackground } from '@torc/storage/background-errors';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { Partitions } from '../replication/partitions.ts';
 import type { GossipHost } from '../membership/gossip-host.ts';
-import type { TopologyChanges } from '../membership/topology-changes.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { TopologyChangeProposer } from '../membership/topology-change-proposer.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import {
   MemberQueries,
-  type MemberQueriesParts,
+  type MemberQueriesDeps,
   type DiskUsageReplies,
   type ReplicaSurveyReplies,
 } from './member-queries.ts';
 
-export const DEFAULT_DOWNTIME_BEFORE_SPARE_MS = 60_000;
+export const DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS = 60_000;
 
 /**
  * The first version of the topology format that allows replicas to move between nodes.
@@ -58,9 +58,9 @@ export const MIN_FORMAT_FOR_REPLICA_MOVES = 3;
 const POLL_MS = { resting: 500, moving: 200, movingFor: 2000 };
 const PROPOSE_MS = 5000;
 
-export interface ReplicaMoverParts extends MemberQueriesParts, Dependencies<'clock' | 'probe'> {
+export interface ReplicaMoverDeps extends MemberQueriesDeps, PickNodeDependencies<'clock' | 'probe'> {
   readonly gossip: Pick<GossipHost, 'statusOf'>;
-  readonly changes: TopologyChanges;
+  readonly changes: TopologyChangeProposer;
   /** How long a member must be down before its replicas move to spare nodes. Infinity disables spares. */
   readonly spareAfterMs: number;
 }
@@ -69,7 +69,7 @@ type NumberOf = (placementClass: string, partition: number) => number;
 
 export class ReplicaMover {
   readonly queries: MemberQueries;
-  readonly #parts: ReplicaMoverParts;
+  readonly #deps: ReplicaMoverDeps;
   readonly #watch: AvailabilityTracker;
   readonly #plantedBugs: PlantedMoveBugs;
   #known:
@@ -80,17 +80,17 @@ export class ReplicaMover {
   #isBusy = false;
   #isClosed = false;
 
-  constructor(parts: ReplicaMoverParts) {
-    this.#parts = parts;
-    this.queries = new MemberQueries(parts);
-    this.#watch = new AvailabilityTracker(parts.spareAfterMs);
+  constructor(deps: ReplicaMoverDeps) {
+    this.#deps = deps;
+    this.queries = new MemberQueries(deps);
+    this.#watch = new AvailabilityTracker(deps.spareAfterMs);
     this.#plantedBugs = {
-      countsUnfilled: parts.probe.planted('move-counted-unfilled'),
-      stepsUnserved: parts.probe.planted('move-before-last-in-force'),
-      stepsTwice: parts.probe.planted('move-two-steps-at-once'),
+      countsUnfilled: deps.probe.planted('move-counted-unfilled'),
+      stepsUnserved: deps.probe.planted('move-before-last-in-force'),
+      stepsTwice: deps.probe.planted('move-two-steps-at-once'),
     };
-    parts.ring.onChange((topology) => {
-      if (openChanges(topology).length > 0) this.#steppedMs = parts.clock.monotonicMs();
+    deps.ring.onChange((topology) => {
+      if (unfinishedMemberChanges(topology).length > 0) this.#steppedMs = deps.clock.monotonicMs();
     });
   }
 
@@ -99,12 +99,12 @@ export class ReplicaMover {
    * replica moves.
    */
   get targetPlacement(): TargetPlacement | undefined {
-    const { topology } = this.#parts.ring;
+    const { topology } = this.#deps.ring;
     return topology.formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES ? this.#homePlanOf(topology) : undefined;
   }
 
   begin(): void {
-    const { clock } = this.#parts;
+    const { clock } = this.#deps;
     const isMoving = clock.monotonicMs() - this.#steppedMs < POLL_MS.movingFor;
     this.#timer = clock.setTimer(isMoving ? POLL_MS.moving : POLL_MS.resting, () => {
       this.begin();
@@ -114,7 +114,7 @@ export class ReplicaMover {
 
   /** Whether this node's failure detector or gossip considers the member down. */
   isDown(actor: number): boolean {
-    const { gossip, peers, ring } = this.#parts;
+    const { gossip, peers, ring } = this.#deps;
     return actor !== ring.actor && (peers.isDown(actor) || gossip.statusOf(actor).health === 'down');
   }
 
@@ -124,7 +124,7 @@ export class ReplicaMover {
   }
 
   #poll(): void {
-    const { changes, clock, ring } = this.#parts;
+    const { changes, clock, ring } = this.#deps;
     const members = ring.topology.members.map(({ actor }) => actor);
     const seen = this.#watch.observe(members, (actor) => this.isDown(actor), clock.monotonicMs());
     const quiesced = quiescedMembersOf(ring.topology, clock.wallMs());
@@ -144,7 +144,7 @@ export class ReplicaMover {
   }
 
   async #allowMoves(): Promise<void> {
-    const { changes, clock, peers, ring, spareAfterMs } = this.#parts;
+    const { changes, clock, peers, ring, spareAfterMs } = this.#deps;
     const { members } = ring.topology;
     if (!usesTopologyVoting(ring.topology) || spareAfterMs === Number.POSITIVE_INFINITY) return;
     if (!members.every(({ actor }) => actor === ring.actor || peers.isConnected(actor))) return;
@@ -161,8 +161,8 @@ export class ReplicaMover {
   }
 
   async #step(presence: MemberAvailability): Promise<void> {
-    const { changes, clock, probe, ring } = this.#parts;
-    const situationOf = (topology: Topology): ReplicaMoveInputs => {
+    const { changes, clock, probe, ring } = this.#deps;
+    const situationOf = (topology: Topology): ReplicaMovePlanningInputs => {
       return { ...presence, topology, targetPlacement: this.#homePlanOf(topology), flaws: this.#plantedBugs };
     };
     const asked = partitionsThatMayNeedMoves(situationOf(ring.topology)).slice(0, PEER_LIMITS.replicas);
@@ -192,8 +192,8 @@ export class ReplicaMover {
   }
 
   async #endChange({ down }: MemberAvailability): Promise<void> {
-    const { changes, clock, ring } = this.#parts;
-    if (this.#isClosed || !mayHaveChangeToComplete(ring.topology, down)) return;
+    const { changes, clock, ring } = this.#deps;
+    if (this.#isClosed || !mayHaveMemberChangeToComplete(ring.topology, down)) return;
     const diskUsages = await this.queries.queryDiskUsage([]);
     const drained = new Map([...diskUsages].map(([actor, { drainedFor }]) => [actor, drainedFor]));
     const facts = { down, up: new Set(diskUsages.keys()), drained, wallMs: clock.wallMs() };
@@ -214,7 +214,7 @@ function reportsOf(
   surveys: ReplicaSurveyReplies,
   diskUsages: DiskUsageReplies | undefined,
   numberOf: NumberOf,
-): MemberReports {
+): MemberDiskAndReplicaReports {
   // A former leader may report on a partition as well as the current one. Sort by the version of the replica list, so
   // that the newest report for each partition wins.
   const all = [...surveys.values()].flatMap(({ served }) => served).sort((a, b) => a.placement - b.placement);

@@ -5,14 +5,22 @@
  * 1. The allowance is halved after each measurement window in which client latency was elevated or the event loop
  *    lagged. After any other window it grows by one step.
  * 2. Only one kind of background work benefits from the allowance: the active kind with the highest priority
- *    (`WORK_KINDS`). The other kinds get a fixed minimum share of time, so that none starves.
+ *    (`BACKGROUND_WORK_KINDS`). The other kinds get a fixed minimum share of time, so that none starves.
  * 3. Without client load, the only background work that is throttled is the daily comparison and repair of replicas.
  */
 
 /** The kinds of background work, in descending order of priority. */
-export const WORK_KINDS = ['hints', 'catch-up', 'compaction', 'repair', 'expiry', 'daily-repair', 'scrub'] as const;
+export const BACKGROUND_WORK_KINDS = [
+  'hints',
+  'catch-up',
+  'compaction',
+  'repair',
+  'expiry',
+  'daily-repair',
+  'scrub',
+] as const;
 
-export type WorkKind = (typeof WORK_KINDS)[number];
+export type BackgroundWorkKind = (typeof BACKGROUND_WORK_KINDS)[number];
 
 interface Bounds {
   readonly floor: number;
@@ -24,7 +32,7 @@ interface Bounds {
  * The minimum and maximum share of each kind of background work, as a fraction of event-loop time. Compaction and
  * scrubbing run in a worker thread, so their shares are fractions of their I/O rate limits instead.
  */
-export const WORK_SHARES: Readonly<Record<WorkKind, Bounds>> = {
+export const BACKGROUND_WORK_SHARE_BOUNDS: Readonly<Record<BackgroundWorkKind, Bounds>> = {
   hints: { floor: 0.2, ceiling: 0.5, idle: 1 },
   'catch-up': { floor: 0.1, ceiling: 0.3, idle: 1 },
   compaction: { floor: 0.25, ceiling: 1, idle: 1 },
@@ -86,12 +94,12 @@ export function nextPacingState(
  * background work that is permitted, from 0 to 1, or `'idle'` if the node has no client load.
  */
 export function backgroundWorkShareOf(
-  kind: WorkKind,
+  kind: BackgroundWorkKind,
   allowance: number | 'idle',
-  isActive: (kind: WorkKind) => boolean,
+  isActive: (kind: BackgroundWorkKind) => boolean,
 ): number {
-  const { ceiling, floor, idle } = WORK_SHARES[kind];
+  const { ceiling, floor, idle } = BACKGROUND_WORK_SHARE_BOUNDS[kind];
   if (allowance === 'idle') return idle;
-  const first = WORK_KINDS.find((one) => one === kind || isActive(one));
+  const first = BACKGROUND_WORK_KINDS.find((one) => one === kind || isActive(one));
   return first === kind ? floor + (ceiling - floor) * allowance : floor;
 }

@@ -20,9 +20,9 @@ import { ROUND_MS } from '@torc/cluster/gossip/gossip';
 import { runInBackground } from '@torc/storage/background-errors';
 import { encodeMessageInto, REPLICATION_BODY_OFFSET, encodedMessageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
-import type { StampSource } from '../time/stamp-source.ts';
+import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import type { Deadlines } from '../time/deadlines.ts';
-import { BusyNotices } from './busy-notices.ts';
+import { EventLoopBusyNotices } from './event-loop-busy-notices.ts';
 import { KnownPeerFeatures } from './known-peer-features.ts';
 import { PeerHandlers } from './peer-handlers.ts';
 import { receiveMessage } from './receive-message.ts';
@@ -64,9 +64,9 @@ export interface PeersPorts {
   readonly transport: Transport;
 }
 
-export interface PeersParts {
+export interface PeersDeps {
   readonly ring: RingView;
-  readonly stamps: StampSource;
+  readonly stamps: HybridTimestampSource;
   readonly detector: SilenceDetector;
   readonly deadlines: Deadlines;
   readonly boot: number;
@@ -75,11 +75,11 @@ export interface PeersParts {
 export class Peers {
   readonly handlers: PeerHandlers = new PeerHandlers();
   readonly #ports: PeersPorts;
-  readonly #parts: PeersParts;
+  readonly #deps: PeersDeps;
   readonly #links = new Map<number, Link>();
   readonly inbound: InboundConnections;
   readonly busy: BusyNodes;
-  readonly busyNotices: BusyNotices;
+  readonly busyNotices: EventLoopBusyNotices;
   readonly knownFeatures: KnownPeerFeatures = new KnownPeerFeatures();
   /** The incoming connections that carry published messages. */
   readonly #publishing = new InboundConnections((actor) => this.handlers.emit('publisher-left', actor));
@@ -98,13 +98,13 @@ export class Peers {
   #allUpUntilMs = Number.NEGATIVE_INFINITY;
   #isClosed = false;
 
-  constructor(ports: PeersPorts, parts: PeersParts) {
+  constructor(ports: PeersPorts, deps: PeersDeps) {
     this.#ports = ports;
-    this.#parts = parts;
+    this.#deps = deps;
     this.inbound = new InboundConnections((actor) => this.handlers.emit('left', actor));
-    this.busy = parts.detector.busy;
-    this.busyNotices = new BusyNotices({ ...parts, clock: ports.clock, peers: this, busy: this.busy });
-    parts.ring.onChange(() => this.#syncLinks());
+    this.busy = deps.detector.busy;
+    this.busyNotices = new EventLoopBusyNotices({ ...deps, clock: ports.clock, peers: this, busy: this.busy });
+    deps.ring.onChange(() => this.#syncLinks());
   }
 
   begin(): void {
@@ -115,7 +115,7 @@ export class Peers {
 
   /** Whether this node's own failure detector considers the peer down, regardless of gossip. */
   isDown(actor: number): boolean {
-    return this.#parts.detector.isDown(actor, this.#ports.clock.monotonicMs());
+    return this.#deps.detector.isDown(actor, this.#ports.clock.monotonicMs());
   }
 
   isConnected(actor: number): boolean {
@@ -125,7 +125,7 @@ export class Peers {
   /** Whether every peer is connected and up. While that holds, the result is recomputed only about once a second. */
   areAllUp(nowMs: number): boolean {
     if (nowMs < this.#allUpUntilMs) return true;
-    const { detector } = this.#parts;
+    const { detector } = this.#deps;
     let untilMs = Number.POSITIVE_INFINITY;
     for (const { actor, isOpen } of this.#links.values()) {
       if (!isOpen || detector.isDown(actor, nowMs)) return false;
@@ -158,11 +158,11 @@ export class Peers {
     if (link?.connection === undefined || !link.isOpen) return onReply('unreachable');
     if (link.waiting.size >= MAX_WAITING) return onReply('unreachable');
     const id = this.#nextId();
-    const request = { ...ask, id, remainingMs, stamp: this.#parts.stamps.last } as PeerRequest;
-    const waiting = new PendingRequest(link.waiting, id, this.#parts.deadlines, onReply);
+    const request = { ...ask, id, remainingMs, stamp: this.#deps.stamps.last } as PeerRequest;
+    const waiting = new PendingRequest(link.waiting, id, this.#deps.deadlines, onReply);
     link.waiting.set(id, waiting);
     link.isWanted = true;
-    this.#parts.deadlines.set(waiting, deadlineMs);
+    this.#deps.deadlines.set(waiting, deadlineMs);
     if (!this.#send(link.connection, request)) waiting.resolve('unreachable');
   }
 
@@ -203,7 +203,7 @@ export class Peers {
     const ignore = (): void => {};
     const connection = this.#ports.transport.connect(link.address, 'bulk', {
       opened: () => {
-        if (memberActorIdOf(this.#parts.ring.topology, connection.peer) !== actor) connection.close();
+        if (memberActorIdOf(this.#deps.ring.topology, connection.peer) !== actor) connection.close();
       },
       received: ignore,
       drained: ignore,
@@ -232,7 +232,7 @@ export class Peers {
   gossip(actor: number, body: Uint8Array, wantsAnswer: boolean): void {
     const link = this.#links.get(actor);
     if (link?.connection === undefined || !link.isOpen) return;
-    this.#sendNow(link.connection, { kind: 'gossip', stamp: this.#parts.stamps.last, body });
+    this.#sendNow(link.connection, { kind: 'gossip', stamp: this.#deps.stamps.last, body });
     if (wantsAnswer) this.#recordRequest(link);
   }
 
@@ -293,7 +293,7 @@ export class Peers {
    */
   #syncLinks(): void {
     if (this.#isClosed) return;
-    const { ring } = this.#parts;
+    const { ring } = this.#deps;
     const members = new Map((ring.self === undefined ? [] : ring.topology.members).map(({ actor, id }) => [actor, id]));
     members.delete(ring.actor);
     this.#allUpUntilMs = Number.NEGATIVE_INFINITY;
@@ -320,13 +320,13 @@ export class Peers {
   /** Whether the peer runs a release that cannot store the collections which the ring may have. */
   #isTooOld({ peer }: Connection): boolean {
     return (
-      this.#parts.ring.topology.allowsCollections === true && peer?.features.includes(FEATURE_COLLECTIONS) === false
+      this.#deps.ring.topology.allowsCollections === true && peer?.features.includes(FEATURE_COLLECTIONS) === false
     );
   }
 
   /** Disconnects the members that were downgraded while the voters were allowing collections. */
   #refuseOldMembers(): void {
-    if (this.#parts.ring.topology.allowsCollections !== true) return;
+    if (this.#deps.ring.topology.allowsCollections !== true) return;
     for (const actor of this.knownFeatures.lacking(FEATURE_COLLECTIONS)) {
       this.knownFeatures.forget(actor);
       this.#links.get(actor)?.connection?.close();
@@ -338,7 +338,7 @@ export class Peers {
     const { transport, clock } = this.#ports;
     const connection = transport.connect(link.address, 'urgent', {
       opened: () => {
-        if (memberActorIdOf(this.#parts.ring.topology, connection.peer) !== link.actor) return connection.close();
+        if (memberActorIdOf(this.#deps.ring.topology, connection.peer) !== link.actor) return connection.close();
         if (this.#isTooOld(connection)) return connection.close();
         link.isOpen = true;
         this.#noteFeatures(link.actor, connection);
@@ -353,7 +353,7 @@ export class Peers {
         if (link.connection !== connection) return;
         if (reason === 'leaders-differ') this.incompatible.add(link.actor);
         else this.incompatible.delete(link.actor);
-        if (reason === 'refused') this.#parts.detector.recordRefusal(link.actor, clock.monotonicMs());
+        if (reason === 'refused') this.#deps.detector.recordRefusal(link.actor, clock.monotonicMs());
         this.#drop(link, 'lost');
         this.#connectLater(link);
         this.handlers.emit('lost', link.actor);
@@ -397,7 +397,7 @@ export class Peers {
 
   #decode(bytes: Uint8Array, start: number, end: number): PeerMessage | undefined {
     this.busyNotices.announce(end - start);
-    return receiveMessage(bytes, start, end, this.#parts.stamps);
+    return receiveMessage(bytes, start, end, this.#deps.stamps);
   }
 
   #received(link: Link, bytes: Uint8Array, start: number, end: number): void {
@@ -414,12 +414,12 @@ export class Peers {
   }
 
   #incoming(connection: Connection): ConnectionHandler {
-    const { ring } = this.#parts;
+    const { ring } = this.#deps;
     const from = memberActorIdOf(ring.topology, connection.peer);
     if (from === undefined)
       return unknownPeerHandler(
         connection,
-        { ...this.#parts, handlers: this.handlers },
+        { ...this.#deps, handlers: this.handlers },
         (reply) => void this.#send(connection, reply),
       );
     const isOld = connection.peer?.features.includes(FEATURE_COLLECTIONS) === false;
@@ -483,7 +483,7 @@ export class Peers {
 
   #answer(connection: Connection, request: PeerRequest, answer: ReplyBody): void {
     if (this.#isClosed) return;
-    const { stamps } = this.#parts;
+    const { stamps } = this.#deps;
     // Reply to a peer's startup greeting with the highest timestamp seen, even if it was too far ahead for this node's
     // clock to adopt. The peer may have issued that timestamp and then lost its disk, and must not issue it again.
     const head = { id: request.id, stamp: answer.kind === 'greeted' ? stamps.highest : stamps.last };
@@ -500,16 +500,16 @@ export class Peers {
   }
 
   #recordMessage(actor: number): void {
-    this.#parts.detector.recordMessage(actor, this.#ports.clock.monotonicMs());
+    this.#deps.detector.recordMessage(actor, this.#ports.clock.monotonicMs());
   }
 
   #recordRequest({ actor }: Link): void {
-    this.#parts.detector.recordRequest(actor, this.#ports.clock.monotonicMs());
+    this.#deps.detector.recordRequest(actor, this.#ports.clock.monotonicMs());
   }
 
   #scheduleRound(): void {
     const { clock } = this.#ports;
-    const { detector } = this.#parts;
+    const { detector } = this.#deps;
     detector.tick(clock.monotonicMs());
     this.#round = clock.setTimer(ROUND_MS, () => {
       this.#scheduleRound();
@@ -534,7 +534,7 @@ export class Peers {
   }
 
   #ownBeat(): PeerMessage {
-    const { stamps, ring, boot } = this.#parts;
+    const { stamps, ring, boot } = this.#deps;
     const { clock } = this.#ports;
     const lagMs = Math.min(Math.floor(clock.lagMs()), 0xffffffff);
     return { kind: 'beat', stamp: stamps.last, epoch: ring.epoch, boot, lagMs, nowMs: Math.floor(clock.monotonicMs()) };

@@ -3,7 +3,7 @@ import { CodecError } from '@torc/base/errors';
 import { copyToSlab } from '@torc/base/slab';
 import { decodeMessage } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
-import type { StampSource } from '../time/stamp-source.ts';
+import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 
 /**
  * Maximum clock skew. A peer's timestamp that is further ahead of the wall clock does not advance this node's hybrid
@@ -20,7 +20,7 @@ export function receiveMessage(
   bytes: Uint8Array,
   start: number,
   end: number,
-  stamps: StampSource,
+  stamps: HybridTimestampSource,
 ): PeerMessage | undefined {
   try {
     let message = decodeMessage(bytes, start, end);

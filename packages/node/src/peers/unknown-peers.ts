@@ -10,7 +10,7 @@ import type { Connection, ConnectionHandler, PeerIdentity } from '@torc/base/por
 import { memberNamed, type Topology } from '@torc/cluster/topology/topology';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { RingView } from '../membership/ring-view.ts';
-import type { StampSource } from '../time/stamp-source.ts';
+import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import type { PeerHandlers } from './peer-handlers.ts';
 import { receiveMessage } from './receive-message.ts';
 
@@ -28,19 +28,19 @@ export function memberActorIdOf(topology: Topology, peer: PeerIdentity | undefin
   return announcedBy(peer) === actor ? actor : undefined;
 }
 
-export interface UnknownPeerParts {
+export interface UnknownPeerDeps {
   readonly ring: RingView;
-  readonly stamps: StampSource;
+  readonly stamps: HybridTimestampSource;
   readonly handlers: PeerHandlers;
 }
 
 /** Handles a connection from a node that is not a member. */
 export function unknownPeerHandler(
   connection: Connection,
-  parts: UnknownPeerParts,
+  deps: UnknownPeerDeps,
   send: (message: PeerMessage) => void,
 ): ConnectionHandler {
-  const { ring, stamps } = parts;
+  const { ring, stamps } = deps;
   const actor = announcedBy(connection.peer) ?? 0;
   return {
     opened: () => {
@@ -51,7 +51,7 @@ export function unknownPeerHandler(
     },
     received: (bytes, start, end) => {
       const message = receiveMessage(bytes, start, end, stamps);
-      if (message?.kind === 'topology') parts.handlers.deliver(actor, message);
+      if (message?.kind === 'topology') deps.handlers.deliver(actor, message);
       if (message === undefined || message.kind === 'topology' || actor < ring.topology.nextActor) connection.close();
     },
     drained: () => {},

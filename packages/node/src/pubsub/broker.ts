@@ -16,7 +16,7 @@ import { Subscriptions, type TopicQuery } from './subscriptions.ts';
  * Limit on the keyspace events that wait for a commit, and on those of one command. Published in
  * `docs/reference/limits.md`.
  */
-export const MAX_HELD_EVENT_BYTES: number = 64 * 1024 * 1024;
+export const MAX_UNCOMMITTED_KEYSPACE_EVENT_BYTES: number = 64 * 1024 * 1024;
 
 /** The broker's interface to the other members of a ring. */
 export interface RingBroker {
@@ -30,7 +30,7 @@ export interface RingBroker {
 }
 
 /** Totals since the node started. */
-export interface BrokerCounts {
+export interface BrokerMessageCounts {
   /** Messages that originated on this node, including keyspace events. */
   published: number;
   /** Messages passed to local subscribers, counted once for each subscription. */
@@ -45,7 +45,7 @@ export interface BrokerCounts {
 
 export class Broker {
   readonly subscriptions: Subscriptions = new Subscriptions();
-  readonly counts: BrokerCounts = {
+  readonly counts: BrokerMessageCounts = {
     published: 0,
     delivered: 0,
     droppedForPeers: 0,
@@ -118,7 +118,7 @@ export class Broker {
 
   /** Like `publishEvent`, but never deferred. */
   publishExpiry(batch: number, message: Message): void {
-    if (this.#events.bytes >= MAX_HELD_EVENT_BYTES) this.counts.droppedEvents += 1;
+    if (this.#events.bytes >= MAX_UNCOMMITTED_KEYSPACE_EVENT_BYTES) this.counts.droppedEvents += 1;
     else this.#events.add(batch <= this.#committedBatch || this.#skipsCommit ? 0 : batch, message);
   }
 

@@ -104,7 +104,7 @@ export function eventClassesText(classes: number): string {
 }
 
 /** Returns the messages that report an event under the setting `classes`: none, one or two. They do not keep `key`. */
-export function eventMessages(classes: number, event: KeyEvent, db: number, key: Uint8Array): Message[] {
+export function messagesForKeyspaceEvent(classes: number, event: KeyEvent, db: number, key: Uint8Array): Message[] {
   const messages: Message[] = [];
   if ((classes & flagOf(EVENTS[event])) === 0) return messages;
   if ((classes & KEYSPACE) !== 0) {

@@ -10,7 +10,7 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { type Connection, FEATURE_PUBSUB } from '@torc/base/ports/transport';
 import { encodeMessageInto, encodedMessageBytes } from '@torc/wire/peer/codec';
 import { TOPIC_KINDS, type TopicKind } from '@torc/wire/peer/pubsub-messages';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { Broker } from './broker.ts';
 import { type SubscriberCount, writeSubscriberCount, writeMessage } from './codec.ts';
 import type { Message } from './message.ts';
@@ -21,14 +21,14 @@ const BATCH_BYTES = 128 * 1024;
 /** Messages for a peer are dropped while this much is queued for it. Published in `docs/reference/limits.md`. */
 const MAX_QUEUED_BYTES = 32 * 1024 * 1024;
 
-export interface RelayParts extends Dependencies<'clock' | 'ring' | 'peers' | 'stamps'> {
+export interface RelayDeps extends PickNodeDependencies<'clock' | 'ring' | 'peers' | 'stamps'> {
   readonly broker: Broker;
   /** The random id of this start of the node. */
   readonly bootId: number;
 }
 
 export class RelaySender {
-  readonly #parts: RelayParts;
+  readonly #deps: RelayDeps;
   readonly #connections = new Map<number, Connection>();
   /** Peers whose connection has closed in this heartbeat round. They are not dialled again before the next round. */
   readonly #failed = new Set<number>();
@@ -41,10 +41,10 @@ export class RelaySender {
   #isFlushSet = false;
   #isClosed = false;
 
-  constructor(parts: RelayParts) {
-    const { handlers } = parts.peers;
-    this.#parts = parts;
-    parts.broker.subscriptions.onChange = (kind, name) => {
+  constructor(deps: RelayDeps) {
+    const { handlers } = deps.peers;
+    this.#deps = deps;
+    deps.broker.subscriptions.onChange = (kind, name) => {
       this.#changed[kind].add(name);
       this.#flushSoon();
     };
@@ -68,7 +68,7 @@ export class RelaySender {
 
   /** Connects to the peers that do not have this node's subscriber counts. */
   #announce(): void {
-    const { broker, ring } = this.#parts;
+    const { broker, ring } = this.#deps;
     this.#failed.clear();
     if (broker.subscriptions.size > 0) for (const peer of ring.others) this.#connectionTo(peer);
   }
@@ -76,7 +76,7 @@ export class RelaySender {
   #flushSoon(): void {
     if (this.#isFlushSet) return;
     this.#isFlushSet = true;
-    this.#parts.clock.onTurnEnd(this.#flush);
+    this.#deps.clock.onTurnEnd(this.#flush);
   }
 
   readonly #flush = (): void => {
@@ -87,7 +87,7 @@ export class RelaySender {
 
   #sendMessages(): void {
     if (this.#batchCount === 0) return;
-    const { broker, ring } = this.#parts;
+    const { broker, ring } = this.#deps;
     // Connect before encoding, because a new connection sends the counts first, through the same buffer.
     const connections = ring.others.map((peer) => this.#connectionTo(peer));
     const bytes = this.#encode(this.#batch.written);
@@ -100,7 +100,7 @@ export class RelaySender {
   }
 
   #sendChanges(): void {
-    const { broker, ring } = this.#parts;
+    const { broker, ring } = this.#deps;
     const counts: SubscriberCount[] = [];
     for (const kind of TOPIC_KINDS) {
       const names = this.#changed[kind];
@@ -128,7 +128,7 @@ export class RelaySender {
   }
 
   #connectionTo(peer: number): Connection | undefined {
-    const { broker, peers } = this.#parts;
+    const { broker, peers } = this.#deps;
     if (this.#isClosed) return undefined;
     if (!this.#connections.has(peer) && !this.#failed.has(peer) && peers.hasFeature(peer, FEATURE_PUBSUB)) {
       const connection = peers.connectBulk(peer, () => {
@@ -149,7 +149,7 @@ export class RelaySender {
 
   /** The result is valid until the next call. */
   #encode(body: Uint8Array): Uint8Array {
-    const { bootId, stamps } = this.#parts;
+    const { bootId, stamps } = this.#deps;
     this.#sequence += 1;
     const message = { kind: 'publish', stamp: stamps.last, bootId, sequence: this.#sequence, body } as const;
     const length = encodedMessageBytes(message);

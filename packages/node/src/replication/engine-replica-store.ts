@@ -10,32 +10,32 @@
  * - call `refused` after the engine has rolled a log batch back, and then reload each partition's state with `found`.
  */
 import { DiskError, Refusal } from '@torc/base/errors';
-import type { BacklogHistory } from '@torc/cluster/replication/backlog';
+import type { ChangedKeyHistory } from '@torc/cluster/replication/backlog';
 import {
   type ChangesByteRange,
   type Changes,
   changesInByteRange,
   type ReplicaStore,
-  type ReplicaMergeSource,
-  type KeyPage,
+  type ReplicaToMergeIntoLeader,
+  type RecordPageForKeyList,
   type EncodedKeys,
   type KeySet,
-  type RecordPage,
+  type RecordPageForKeyRange,
   type PartitionKeyRange,
   byteRangeOfChanges,
 } from '@torc/cluster/replication/changes';
-import { type Entries, partitionOfEntryAt, unpackEntries } from '@torc/cluster/replication/codec/entries';
-import type { StoredPartition } from '@torc/cluster/leadership';
+import { type PackedLogEntries, partitionOfEntryAt, unpackEntries } from '@torc/cluster/replication/codec/entries';
+import type { PartitionStateAtStartup } from '@torc/cluster/leadership';
 import type {
   PersistedPartitionState,
-  UnchangedLogRange,
+  LogRangeWithoutPartitionWrites,
   PersistedStreamState,
 } from '@torc/cluster/replication/persisted-state';
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { LogPosition } from '@torc/cluster/replication/position';
 import { EMPTY_REPLICA_STATE } from '@torc/cluster/replication/replica';
 import { copyEntryKeys } from '@torc/storage/commit-log/entry';
-import { readKeyBucket, type EngineKey, isCollectionPageBucket } from '@torc/storage/key';
+import { readBucketFromKeyPrefix, type EngineKey, isCollectionPageBucket } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import { RecordOverwriter } from '../store/record-overwriter.ts';
 import { LogPositionBookmarks } from './replica-store/bookmarks.ts';
@@ -46,12 +46,15 @@ import { HintRecords } from './replica-store/hint-records.ts';
 import { EngineKeySet } from './replica-store/key-set.ts';
 import { BackgroundDiskReads } from './replica-store/background-disk-reads.ts';
 import { readChangeHistoriesFromLog } from './replica-store/log-history.ts';
-import { readUnchangedLogRange, writeUnchangedLogRange } from './replica-store/state-codec.ts';
+import {
+  readLogRangeWithoutPartitionWrites,
+  writeLogRangeWithoutPartitionWrites,
+} from './replica-store/state-codec.ts';
 import { ReplicationStateRecords, syncPendingLogBatch, readUnlessDamaged } from './replica-store/state-records.ts';
 import { ReplicationState } from './replica-store/replication-state.ts';
-import { PartitionRecords } from './replica-store/partition-records.ts';
+import { PartitionRecordAccess } from './replica-store/partition-record-access.ts';
 import { FollowerPatchApplier } from './replica-store/follower-patch-applier.ts';
-import { UncommittedKeyArchive, UncommittedChanges } from './replica-store/uncommitted-key-archive.ts';
+import { UncommittedKeyArchive, RecoveredUncommittedChanges } from './replica-store/uncommitted-key-archive.ts';
 import { UncommittedBatches } from './replica-store/uncommitted-keys.ts';
 import type { Partitions } from './partitions.ts';
 
@@ -79,7 +82,7 @@ export class EngineReplicaStore implements ReplicaStore {
   readonly #partitions: () => Partitions;
   readonly #putter: RecordOverwriter;
   readonly #patches: FollowerPatchApplier;
-  readonly #records: PartitionRecords;
+  readonly #records: PartitionRecordAccess;
   readonly #merger: ReplicaMerger;
   readonly #unchangedRanges: ReplicationStateRecords;
   readonly #bookmarks: LogPositionBookmarks;
@@ -91,8 +94,8 @@ export class EngineReplicaStore implements ReplicaStore {
   /** The number of log batches that the engine had rolled back when the replication state was last read from disk. */
   #refusedBatches = 0;
   /** The uncommitted changes recovered from the commit log. They are read on the first call of `found`. */
-  #tail: UncommittedChanges | undefined;
-  #histories: ReadonlyMap<number, BacklogHistory> | undefined;
+  #tail: RecoveredUncommittedChanges | undefined;
+  #histories: ReadonlyMap<number, ChangedKeyHistory> | undefined;
   #commitDueMs = 0;
 
   constructor(parts: NodeParts, partitions: () => Partitions) {
@@ -101,7 +104,12 @@ export class EngineReplicaStore implements ReplicaStore {
     this.#partitions = partitions;
     this.#putter = new RecordOverwriter(engine);
     this.#patches = new FollowerPatchApplier(engine, this.#putter, ports.probe);
-    this.#records = new PartitionRecords(engine, this.#putter, this.#patches, new BackgroundDiskReads(ports.clock));
+    this.#records = new PartitionRecordAccess(
+      engine,
+      this.#putter,
+      this.#patches,
+      new BackgroundDiskReads(ports.clock),
+    );
     this.#merger = new ReplicaMerger(parts, this.#putter, this.#records);
     this.#unchangedRanges = new ReplicationStateRecords(engine, this.#putter);
     this.#bookmarks = new LogPositionBookmarks(parts, new ReplicationStateRecords(engine, this.#putter));
@@ -156,7 +164,7 @@ export class EngineReplicaStore implements ReplicaStore {
   }
 
   /** The partition's stored replication state, or `undefined` if there is none. */
-  found(partition: number): StoredPartition | undefined {
+  found(partition: number): PartitionStateAtStartup | undefined {
     const mark = this.#state.found(partition);
     if (mark === undefined) return undefined;
     this.#tail ??= this.#readTail();
@@ -216,11 +224,13 @@ export class EngineReplicaStore implements ReplicaStore {
    * these ranges, a cluster whose nodes were all stopped would have to compare its replicas by Merkle tree before it
    * could serve.
    */
-  noteStop(spans: ReadonlyMap<number, UnchangedLogRange>): void {
+  noteStop(spans: ReadonlyMap<number, LogRangeWithoutPartitionWrites>): void {
     try {
       this.#state.writeCommits();
       for (const [partition, span] of spans)
-        this.#unchangedRanges.put(this.#unchangedRangeKey(partition), (to) => writeUnchangedLogRange(to, span));
+        this.#unchangedRanges.put(this.#unchangedRangeKey(partition), (to) =>
+          writeLogRangeWithoutPartitionWrites(to, span),
+        );
     } catch (error) {
       // Ignore a failed write, because a disk failure may be the reason why the node is stopping.
       if (!(error instanceof DiskError || error instanceof Refusal)) throw error;
@@ -239,7 +249,7 @@ export class EngineReplicaStore implements ReplicaStore {
     if (this.#patches.failedOffsets.splice(0).length > 0 || !isApplied) this.failedPartitions.push(partition);
   }
 
-  putAll(entries: Entries): void {
+  putAll(entries: PackedLogEntries): void {
     this.#state.beforeAppend();
     if (!this.#records.put(entries.changes, true))
       this.failedPartitions.push(...unpackEntries(entries).map(({ partition }) => partition));
@@ -266,7 +276,7 @@ export class EngineReplicaStore implements ReplicaStore {
     return new EngineKeySet(this.#parts.engine.parts.manifest.contents);
   }
 
-  pageOfKeys(partition: number, keys: EncodedKeys): KeyPage | undefined {
+  pageOfKeys(partition: number, keys: EncodedKeys): RecordPageForKeyList | undefined {
     const partitions = this.#partitions();
     return this.#records.pageOfKeys(partition, keys, (start) => partitions.ofKey(keys, start) === partition);
   }
@@ -277,11 +287,15 @@ export class EngineReplicaStore implements ReplicaStore {
     return this.#records.valuesOf(partition, own);
   }
 
-  page(partition: number, from: Uint8Array | undefined, within?: readonly PartitionKeyRange[]): RecordPage | undefined {
+  page(
+    partition: number,
+    from: Uint8Array | undefined,
+    within?: readonly PartitionKeyRange[],
+  ): RecordPageForKeyRange | undefined {
     const partitions = this.#partitions();
     // `within` may predate a change of a database's layout. The follower deletes every record that a page's ranges
     // cover and the page lacks, so the page must not cover a database that has left this partition.
-    const ranges = within?.filter((range) => partitions.spans(partition, readKeyBucket(range.from, 0)));
+    const ranges = within?.filter((range) => partitions.spans(partition, readBucketFromKeyPrefix(range.from, 0)));
     return this.#records.page(partition, ranges ?? partitions.rangesOf(partition), from);
   }
 
@@ -324,7 +338,11 @@ export class EngineReplicaStore implements ReplicaStore {
     return partitions.buckets.some((bucket) => isUsed(bucket) && partitions.spans(partition, bucket));
   }
 
-  gather(source: ReplicaMergeSource, page: RecordPage, changed: (changes: Changes) => number): boolean {
+  gather(
+    source: ReplicaToMergeIntoLeader,
+    page: RecordPageForKeyRange,
+    changed: (changes: Changes) => number,
+  ): boolean {
     this.#state.beforeLocalWrite();
     return this.#merger.gather(source, page, (changes) => this.onMerged(changed(changes)));
   }
@@ -350,23 +368,25 @@ export class EngineReplicaStore implements ReplicaStore {
     return this.#unchangedRanges.unchangedRangeKey(this.#partitions().nameOf(partition));
   }
 
-  #unchangedRangeOf(partition: number): UnchangedLogRange | undefined {
+  #unchangedRangeOf(partition: number): LogRangeWithoutPartitionWrites | undefined {
     const value = readUnlessDamaged(() => this.#unchangedRanges.get(this.#unchangedRangeKey(partition)));
-    return value && readUnchangedLogRange(value);
+    return value && readLogRangeWithoutPartitionWrites(value);
   }
 
   #tails(): UncommittedBatches {
     return new UncommittedBatches(this.#partitions(), this.#state.tails());
   }
 
-  #readTail(): UncommittedChanges {
+  #readTail(): RecoveredUncommittedChanges {
     // A bug that simulations can inject to test their checkers: it treats uncommitted changes as committed.
     const isForgotten = this.#parts.ports.probe.planted('leader-tail-forgotten');
     const tails = isForgotten ? new UncommittedBatches(this.#partitions(), new Map()) : this.#tails();
     const omitsPages = this.#parts.ports.probe.planted('join-omits-tail-pages');
     const withoutPages = (keys: EncodedKeys): EncodedKeys =>
-      encodeKeyList(decodeDistinctKeys([keys]).filter((key) => !isCollectionPageBucket(readKeyBucket(key, 0))));
-    return new UncommittedChanges(this.#archive, tails, (keys) =>
+      encodeKeyList(
+        decodeDistinctKeys([keys]).filter((key) => !isCollectionPageBucket(readBucketFromKeyPrefix(key, 0))),
+      );
+    return new RecoveredUncommittedChanges(this.#archive, tails, (keys) =>
       this.#records.valuesNow(omitsPages ? withoutPages(keys) : keys),
     );
   }

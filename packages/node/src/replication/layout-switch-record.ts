@@ -8,7 +8,7 @@
  */
 import type { LayoutSwitchAttempt } from '@torc/cluster/topology/layout-changes';
 import type { Engine } from '@torc/storage/engine';
-import { STATE_LAYOUT_SWITCH } from '@torc/storage/state-variable-ids';
+import { STATE_DB_LAYOUT_SWITCH_PROGRESS } from '@torc/storage/state-variable-ids';
 
 /** The stored value is `PHASES` times the attempt's epoch, plus its phase. It never decreases. */
 const PHASES = 4;
@@ -21,13 +21,13 @@ export class LayoutSwitchRecord {
 
   constructor(engine: Engine) {
     this.#engine = engine;
-    this.#value = engine.state(STATE_LAYOUT_SWITCH);
+    this.#value = engine.state(STATE_DB_LAYOUT_SWITCH_PROGRESS);
   }
 
   /** Syncs the log. Returns false if the disk is full. */
   freeze({ epoch }: LayoutSwitchAttempt): boolean {
     const value = Math.max(this.#value, PHASES * epoch + FROZEN);
-    if (!this.#engine.setState(STATE_LAYOUT_SWITCH, value)) return false;
+    if (!this.#engine.setState(STATE_DB_LAYOUT_SWITCH_PROGRESS, value)) return false;
     this.#value = value;
     return true;
   }
@@ -55,7 +55,7 @@ export class LayoutSwitchRecord {
   #setLater(value: number): void {
     const before = this.#value;
     this.#value = value;
-    this.#engine.setStatesLater([[STATE_LAYOUT_SWITCH, value]], (isDurable) => {
+    this.#engine.setStatesLater([[STATE_DB_LAYOUT_SWITCH_PROGRESS, value]], (isDurable) => {
       if (!isDurable) this.#value = Math.min(this.#value, before);
     });
   }

@@ -13,17 +13,17 @@ import {
   indexInPlacementClass,
   isUnsharded,
 } from '@torc/cluster/ring/partition-number';
-import { closedDatabasesOf } from '@torc/cluster/topology/database-layout';
+import { databasesClosedForLayoutChange } from '@torc/cluster/topology/database-layout';
 import {
   pendingLayoutSwitchOf,
   partitionIndexesOfDatabase,
   type LayoutSwitch,
   type LayoutSwitchAttempt,
 } from '@torc/cluster/topology/layout-changes';
-import { standInsOf } from '@torc/cluster/topology/stand-ins';
-import { type Placement, type Topology, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
-import { readKeyBucket, databaseOf, type KeyRange, collectionPageBucketOf } from '@torc/storage/key';
-import { positionRange } from '../store/ranges.ts';
+import { hintStandInMembersOf } from '@torc/cluster/topology/stand-ins';
+import { type PartitionPlacement, type Topology, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
+import { readBucketFromKeyPrefix, databaseOfBucket, type KeyRange, collectionPageBucketOf } from '@torc/storage/key';
+import { keyRangeOfRingPositions } from '../store/ranges.ts';
 
 /**
  * Identifies a partition on disk. Unlike the partition's number, this does not change when placement classes (groups of
@@ -37,7 +37,7 @@ export interface PersistentPartitionId {
 }
 
 /** The part of the hash ring that a partition covers: the `index`-th of 2^`bits` equal parts. */
-export interface RingFraction {
+export interface PartitionHashRingFraction {
   readonly bits: number;
   readonly index: number;
 }
@@ -68,7 +68,7 @@ export class Partitions {
     this.attempt = pendingLayoutSwitchOf(topology);
     this.#rangeBits = targetPartitionBits(topology);
     this.#topology = topology;
-    const closed = closedDatabasesOf(topology)?.databases ?? [];
+    const closed = databasesClosedForLayoutChange(topology)?.databases ?? [];
     for (const { db, placementClass } of topology.buckets) {
       const first = this.numberAt(placementClass, placementClass === UNSHARDED_PLACEMENT_CLASS ? db : 0) ?? 0;
       this.#firsts[db] = first;
@@ -83,7 +83,7 @@ export class Partitions {
 
   /** The partition of a key or page. Undefined if there is no such bucket. */
   at(bucket: number, position: number): number | undefined {
-    return partitionAt(this.#firsts[databaseOf(bucket)], position, this.bits);
+    return partitionAt(this.#firsts[databaseOfBucket(bucket)], position, this.bits);
   }
 
   /** The partition that runs a command on a key. Undefined if there is no such database, or if it is closed. */
@@ -101,7 +101,7 @@ export class Partitions {
 
   /** Whether the database's layout allows this partition to hold records of the bucket. */
   spans(partition: number, bucket: number): boolean {
-    const first = this.#firsts[databaseOf(bucket)];
+    const first = this.#firsts[databaseOfBucket(bucket)];
     if (first === undefined || isUnsharded(first)) return first === partition;
     return placementClassIndexOf(first) === placementClassIndexOf(partition);
   }
@@ -145,10 +145,10 @@ export class Partitions {
 
   /** The partition of the engine key at `start`. */
   ofKey(bytes: Uint8Array, start: number): number | undefined {
-    return this.at(readKeyBucket(bytes, start), readU32BigEndian(bytes, start + 2));
+    return this.at(readBucketFromKeyPrefix(bytes, start), readU32BigEndian(bytes, start + 2));
   }
 
-  *all(): Generator<{ readonly partition: number; readonly placement: Placement }> {
+  *all(): Generator<{ readonly partition: number; readonly placement: PartitionPlacement }> {
     for (const [i, { name, placements }] of this.#topology.classes.entries()) {
       const first = firstPartitionOfPlacementClass(i, name === UNSHARDED_PLACEMENT_CLASS);
       for (const [index, placement] of placements.entries()) yield { partition: first + index, placement };
@@ -187,7 +187,7 @@ export class Partitions {
     return this.shareOf(this.#firsts[db] ?? 0).bits;
   }
 
-  shareOf(partition: number): RingFraction {
+  shareOf(partition: number): PartitionHashRingFraction {
     return isUnsharded(partition)
       ? { bits: 0, index: 0 }
       : { bits: this.bits, index: indexInPlacementClass(partition) };
@@ -211,7 +211,10 @@ export class Partitions {
     if (standIns === undefined) {
       const placements = classes[placementClassIndexOf(partition)]?.placements ?? [];
       const actors = members.filter(({ state }) => state !== 'leaving').map(({ actor }) => actor);
-      this.#standIns.set(partition, (standIns = standInsOf(placements, indexInPlacementClass(partition), actors)));
+      this.#standIns.set(
+        partition,
+        (standIns = hintStandInMembersOf(placements, indexInPlacementClass(partition), actors)),
+      );
     }
     return standIns;
   }
@@ -223,10 +226,10 @@ export class Partitions {
     const first = index * width;
     return this.buckets
       .filter((bucket) => this.at(bucket, first) === partition)
-      .map((bucket) => positionRange(bucket, first, first + width - 1));
+      .map((bucket) => keyRangeOfRingPositions(bucket, first, first + width - 1));
   }
 
-  #placementOf(partition: number): Placement | undefined {
+  #placementOf(partition: number): PartitionPlacement | undefined {
     return this.#topology.classes[placementClassIndexOf(partition)]?.placements[indexInPlacementClass(partition)];
   }
 }

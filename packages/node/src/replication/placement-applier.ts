@@ -7,30 +7,35 @@
  * node hashes all its records once. Replicas whose hashes match do not need to be compared by Merkle tree.
  */
 import { DiskError, Refusal } from '@torc/base/errors';
-import type { StoredPartition, Leadership } from '@torc/cluster/leadership';
-import { EMPTY_REPLICA_STATE, RESTORED_REPLICA_STATE, type Placement } from '@torc/cluster/replication/replica';
+import type { PartitionStateAtStartup, Leadership } from '@torc/cluster/leadership';
+import {
+  EMPTY_REPLICA_STATE,
+  RESTORED_REPLICA_STATE,
+  type ReplicaConfiguration,
+} from '@torc/cluster/replication/replica';
 import { NO_TERM } from '@torc/cluster/replication/term';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { lastLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
 import { needsUnanimousVote, type Topology } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
-import { STATE_HAS_STRAY_KEYS } from '@torc/storage/state-variable-ids';
-import type { Dependencies } from '../shared-parts.ts';
+import { STATE_MAY_HAVE_OLD_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import { type LegacyRecordHashes, hashLegacyRecords } from './replica-store/legacy-record-hashes.ts';
 import type { EngineReplicaStore } from './engine-replica-store.ts';
 import { Partitions } from './partitions.ts';
 import { nonEmptyDatabases, databasesWithStrayKeys } from './stray-keys.ts';
 import { LayoutSwitchRecord } from './layout-switch-record.ts';
 
-export interface PlacementApplierParts extends Dependencies<'clock' | 'probe' | 'ring' | 'recoveryStatus' | 'engine'> {
+export interface PlacementApplierDeps
+  extends PickNodeDependencies<'clock' | 'probe' | 'ring' | 'recoveryStatus' | 'engine'> {
   /** Splits all partitions `times` times, which may be 0, and calls `renumber` once to switch to the new numbering. */
   split(times: number, renumber: () => void): void;
   /** Called after the layout of an empty database has changed, so that its keys belong to other partitions. */
   onLayoutChange(): void;
 }
 
-const UNMARKED: StoredPartition = { mark: { promised: NO_TERM, copy: RESTORED_REPLICA_STATE }, backlog: [] };
+const UNMARKED: PartitionStateAtStartup = { mark: { promised: NO_TERM, copy: RESTORED_REPLICA_STATE }, backlog: [] };
 
 /** The longest time that a change of a partition's replicas, or a split, waits for running commands to finish. */
 const DRAIN_MS = 500;
@@ -38,7 +43,7 @@ const DRAIN_MS = 500;
 export class PlacementApplier {
   partitions: Partitions;
   readonly switches: LayoutSwitchRecord;
-  readonly #parts: PlacementApplierParts;
+  readonly #deps: PlacementApplierDeps;
   #current: Topology;
   #placed: Topology | undefined;
   /** The topology whose layout of databases the stored keys are known to follow, if there is one. */
@@ -51,19 +56,19 @@ export class PlacementApplier {
    * replication protocol, or is waiting in `#draining` for running commands to finish.
    */
   readonly #numbers = new Map<number, number>();
-  readonly #draining = new Map<number, { readonly placement: Placement; readonly untilMs: number }>();
+  readonly #draining = new Map<number, { readonly placement: ReplicaConfiguration; readonly untilMs: number }>();
 
-  constructor(parts: PlacementApplierParts) {
-    this.#parts = parts;
-    this.switches = new LayoutSwitchRecord(parts.engine);
-    this.#current = parts.ring.topology;
-    this.#laidOut = parts.engine.state(STATE_HAS_STRAY_KEYS) === 0 ? this.#current : undefined;
+  constructor(deps: PlacementApplierDeps) {
+    this.#deps = deps;
+    this.switches = new LayoutSwitchRecord(deps.engine);
+    this.#current = deps.ring.topology;
+    this.#laidOut = deps.engine.state(STATE_MAY_HAVE_OLD_LAYOUT_KEYS) === 0 ? this.#current : undefined;
     this.partitions = new Partitions(this.#current);
   }
 
   /** Whether a change of a partition's replicas is pending. If so, call `place` in every event-loop turn. */
   get isWaiting(): boolean {
-    return this.#placed !== undefined && (this.#draining.size > 0 || this.#placed !== this.#parts.ring.topology);
+    return this.#placed !== undefined && (this.#draining.size > 0 || this.#placed !== this.#deps.ring.topology);
   }
 
   /**
@@ -82,7 +87,7 @@ export class PlacementApplier {
     for (const partition of this.#shared())
       store.markPartition(partition, { promised: NO_TERM, copy: EMPTY_REPLICA_STATE });
     for (const { partition, placement } of this.partitions.all()) {
-      if (placement.replicas.some(({ actor }) => actor === this.#parts.ring.actor)) continue;
+      if (placement.replicas.some(({ actor }) => actor === this.#deps.ring.actor)) continue;
       if (store.isStateLost || store.holds(partition)) store.drop(partition);
     }
   }
@@ -98,7 +103,7 @@ export class PlacementApplier {
   /** The partitions that have a replica here and one elsewhere. */
   #shared(): number[] {
     this.#refreshPartitions();
-    const { actor } = this.#parts.ring;
+    const { actor } = this.#deps.ring;
     return [...this.partitions.all()]
       .filter(
         ({ placement: { replicas } }) => replicas.length > 1 && replicas.some((replica) => replica.actor === actor),
@@ -107,7 +112,7 @@ export class PlacementApplier {
   }
 
   place(leadership: Leadership, store: EngineReplicaStore): void {
-    const { clock, ring } = this.#parts;
+    const { clock, ring } = this.#deps;
     this.#placeNewest(leadership, store);
     for (const [partition, { placement, untilMs }] of this.#draining) {
       const nowMs = clock.monotonicMs();
@@ -132,19 +137,19 @@ export class PlacementApplier {
   #updateFreeze({ maintenance }: Leadership): void {
     const { partitions } = this;
     const isFrozen = partitions.attempt !== undefined && this.switches.isFrozenFor(partitions.attempt);
-    const applies = isFrozen && !this.#parts.probe.planted('switch-without-freeze');
+    const applies = isFrozen && !this.#deps.probe.planted('switch-without-freeze');
     maintenance.freeze((partition) => applies && partitions.isSwitching(partition));
   }
 
   /** Whether the newest topology assigns stored keys to other partitions, so that all terms must end at once. */
   #mustRenumber(): boolean {
-    const [before, now] = [this.#current, this.#parts.ring.topology];
+    const [before, now] = [this.#current, this.#deps.ring.topology];
     if (now.partitionBits !== before.partitionBits || now.classes.length < before.classes.length) return true;
     return lastLayoutSwitchOf(now)?.epoch !== lastLayoutSwitchOf(before)?.epoch;
   }
 
   #refreshPartitions(): void {
-    const { topology } = this.#parts.ring;
+    const { topology } = this.#deps.ring;
     if (this.#current === topology) return;
     const doublings = topology.partitionBits - this.partitions.bits;
     const renumber = (): void => {
@@ -154,24 +159,24 @@ export class PlacementApplier {
     const isSameLayout = unshardedDatabases(topology).join() === unshardedDatabases(this.#current).join();
     if (!this.#mustRenumber()) {
       renumber();
-      if (!isSameLayout) this.#parts.onLayoutChange();
+      if (!isSameLayout) this.#deps.onLayoutChange();
       return;
     }
     this.#renumbersAtMs = undefined;
     this.#numbers.clear();
     this.#draining.clear();
-    this.#parts.split(doublings, renumber);
+    this.#deps.split(doublings, renumber);
   }
 
   #waitsToRenumber(leadership: Leadership): boolean {
     if (!this.#mustRenumber()) return false;
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     this.#renumbersAtMs ??= nowMs + DRAIN_MS;
     return !leadership.split.resign(nowMs) && nowMs < this.#renumbersAtMs;
   }
 
   #placeNewest(leadership: Leadership, store: EngineReplicaStore): void {
-    const { clock, ring, recoveryStatus } = this.#parts;
+    const { clock, ring, recoveryStatus } = this.#deps;
     const { actor, topology } = ring;
     if (this.#placed === topology || recoveryStatus.state !== 'sound' || this.hasLostState(store)) return;
     if (this.#waitsToRenumber(leadership)) return;
@@ -212,7 +217,7 @@ export class PlacementApplier {
    * disk that has missed a switch may also lack keys, so all its replicas are rebuilt.
    */
   #removeStrayKeys(leadership: Leadership, store: EngineReplicaStore): void {
-    const { engine, probe, ring } = this.#parts;
+    const { engine, probe, ring } = this.#deps;
     const [before, now] = [this.#laidOut, this.#current];
     const last = lastLayoutSwitchOf(now);
     const isOutdated = last !== undefined && !this.switches.apply(last) && !probe.planted('switch-keeps-outdated-disk');
@@ -227,12 +232,12 @@ export class PlacementApplier {
       if (!isOwn && mayHaveStray) store.drop(partition);
       else if (isOwn && hasOther && (mayHaveStray || isOutdated)) leadership.maintenance.discard(partition);
     }
-    engine.setStatesLater([[STATE_HAS_STRAY_KEYS, 0]], (isDurable) => {
+    engine.setStatesLater([[STATE_MAY_HAVE_OLD_LAYOUT_KEYS, 0]], (isDurable) => {
       if (!isDurable) this.#laidOut = before;
     });
   }
 
-  #withLegacyHash(partition: number, found: StoredPartition | undefined): StoredPartition | undefined {
+  #withLegacyHash(partition: number, found: PartitionStateAtStartup | undefined): PartitionStateAtStartup | undefined {
     const base = found?.mark.copy.state === 'old' ? this.#legacy?.records?.baseOf(partition) : undefined;
     return found === undefined || base === undefined ? found : { ...found, base };
   }
@@ -243,13 +248,13 @@ export class PlacementApplier {
    */
   #hasLegacyHashes(store: EngineReplicaStore): boolean {
     if (this.#legacy?.topology === this.#current) return true;
-    const { ring } = this.#parts;
+    const { ring } = this.#deps;
     for (const { partition, placement } of this.partitions.all()) {
       // A partition with a single replica needs no hash of its records, because there is no other replica to compare it
       // with. Not hashing also avoids a pause when a standalone node is converted to a single-member ring.
       if (placement.replicas.length === 1) continue;
       if (!placement.replicas.some(({ actor }) => actor === ring.actor) || !store.isOld(partition)) continue;
-      if (!this.#isReading) void runInBackground(this.#parts.clock, this.#read());
+      if (!this.#isReading) void runInBackground(this.#deps.clock, this.#read());
       return false;
     }
     return true;
@@ -262,7 +267,7 @@ export class PlacementApplier {
       // Defer reading the records. The read commits the pending log batch, which must not happen during a call from the
       // replication protocol.
       await Promise.resolve();
-      this.#legacy = { topology, records: await hashLegacyRecords(this.#parts.engine, partitions) };
+      this.#legacy = { topology, records: await hashLegacyRecords(this.#deps.engine, partitions) };
     } catch (error) {
       // Ignore disk errors: the next call of `place` retries the read.
       if (!(error instanceof DiskError || error instanceof Refusal)) throw error;

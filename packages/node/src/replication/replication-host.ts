@@ -1,7 +1,7 @@
 /**
  * Runs the replication protocol (`@torc/cluster/leadership`) on this node's storage engine, clock and connections. The
- * lifecycle states are defined in `lifecycle.ts`. This file knows nothing about commands: the command router subscribes
- * to it as an observer.
+ * lifecycle states are defined in `replication-lifecycle.ts`. This file knows nothing about commands: the command
+ * router subscribes to it as an observer.
  *
  * 1. This node sends its appends on the connection that it opened to the follower, and the acknowledgements return on
  *    the same connection. When the connection closes, that replication stream ends.
@@ -11,27 +11,31 @@
  *    node whose disk was replaced by an empty one could vote.
  */
 import { assert } from '@torc/base/assert';
-import type { ProtocolParts } from '@torc/cluster/replication/protocol-context';
+import type { ProtocolDeps } from '@torc/cluster/replication/protocol-context';
 import type { ReplicaComparison } from '@torc/cluster/replication/changes';
 import { decodeReplicationMessage, encodeReplicationMessage } from '@torc/cluster/replication/codec/codec';
-import { LEADER_OPTIONS, type LeaderOptions, type PacedWorkKind } from '@torc/cluster/replication/protocol-context';
+import {
+  LEADER_OPTIONS,
+  type LeaderOptions,
+  type RateLimitedWorkKind,
+} from '@torc/cluster/replication/protocol-context';
 import type { ReplicationNotice, OutgoingMessage } from '@torc/cluster/replication/outbox';
 import { Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
-import { AntiEntropy, type AntiEntropyParts } from '../anti-entropy/anti-entropy.ts';
+import { AntiEntropy, type AntiEntropyDeps } from '../anti-entropy/anti-entropy.ts';
 import { REPLICATION_SEND_BUFFER } from '../peers/peers.ts';
 import type { ReplicaStateChangeRequester } from '../membership/replica-state-change-requester.ts';
 import { tryDecode } from '../peers/receive-message.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import { Ticker } from '../time/ticker.ts';
 import { withLocalPartitionNumber } from './replica-store/hint-records.ts';
 import { EngineReplicaStore } from './engine-replica-store.ts';
-import { LogBatchToAppendMap } from './log-batch-to-append-map.ts';
-import { Lifecycle } from './lifecycle.ts';
+import { LogBatchToReplicationAppendMap } from './log-batch-to-replication-append-map.ts';
+import { ReplicationLifecycle } from './replication-lifecycle.ts';
 import type { Partitions } from './partitions.ts';
 import { PlacementApplier } from './placement-applier.ts';
-import { Recovery } from './recovery/recovery.ts';
-import { SstableTransfers, type SstableTransfersParts } from './transfer/sstable-transfers.ts';
+import { ReplicaRecovery } from './recovery/replica-recovery.ts';
+import { SstableTransfers, type SstableTransfersDeps } from './transfer/sstable-transfers.ts';
 
 /** Delay before a retry, after the disk or a peer's send queue was full. */
 const RETRY_MS = 100;
@@ -49,8 +53,8 @@ const BOOTS_PER_EPOCH = 2 ** 20;
  */
 const SHORT_BACKLOGS: Partial<LeaderOptions> = { backlogBytes: 64, backlogReviewMs: 200, missedKeysBytes: 40 * 1024 };
 
-export interface ReplicationHostParts
-  extends Dependencies<'node' | 'clock' | 'probe' | 'random' | 'ring' | 'peers' | 'recoveryStatus'> {
+export interface ReplicationHostDeps
+  extends PickNodeDependencies<'node' | 'clock' | 'probe' | 'random' | 'ring' | 'peers' | 'recoveryStatus'> {
   readonly requests: ReplicaStateChangeRequester;
   /** Called when all batches up to this one are committed, so that their writes can be acknowledged. */
   onCommitted(batch: number): void;
@@ -94,13 +98,13 @@ interface ReplicationCounts {
 
 export class ReplicationHost {
   readonly store: EngineReplicaStore;
-  readonly appends: LogBatchToAppendMap;
-  readonly recovery: Recovery;
+  readonly appends: LogBatchToReplicationAppendMap;
+  readonly recovery: ReplicaRecovery;
   readonly antiEntropy: AntiEntropy;
   readonly transfers: SstableTransfers;
   readonly counts: ReplicationCounts = { terms: 0, elections: new Map(), catchUps: new Map() };
-  readonly #parts: ReplicationHostParts;
-  readonly #lifecycle = new Lifecycle();
+  readonly #deps: ReplicationHostDeps;
+  readonly #lifecycle = new ReplicationLifecycle();
   readonly #placing: PlacementApplier;
   /**
    * The peers to which a new replication stream must be opened, each with the earliest time at which that may happen.
@@ -135,27 +139,27 @@ export class ReplicationHost {
     if (this.#isTurnEndScheduled) this.#endTurn();
   };
 
-  constructor(parts: ReplicationHostParts) {
-    const { node, peers, recoveryStatus, ring } = parts;
+  constructor(deps: ReplicationHostDeps) {
+    const { node, peers, recoveryStatus, ring } = deps;
     const { engine } = node;
     const partitions = (): Partitions => this.partitions;
-    this.#parts = parts;
-    this.#ticker = new Ticker(parts.clock, {
+    this.#deps = deps;
+    this.#ticker = new Ticker(deps.clock, {
       tick: (nowMs, sleptMs) => this.#tick(nowMs, sleptMs),
       isIdle: (nowMs) => this.#isIdle(nowMs),
     });
     this.#placing = new PlacementApplier({
-      ...parts,
+      ...deps,
       engine,
       split: (times, renumber) => this.#split(times, renumber),
       onLayoutChange: () => this.#onLayoutChange(),
     });
     this.store = new EngineReplicaStore(node, partitions);
-    this.appends = new LogBatchToAppendMap(engine.durableBatch);
+    this.appends = new LogBatchToReplicationAppendMap(engine.durableBatch);
     this.store.onMerged = (number) => this.appends.wrote(engine.openBatch, number);
-    const placed = { ...parts, store: this.store, placing: this.#placing, partitions };
-    this.recovery = new Recovery({ ...placed, leadership: () => this.leadership });
-    const background: AntiEntropyParts & SstableTransfersParts = {
+    const placed = { ...deps, store: this.store, placing: this.#placing, partitions };
+    this.recovery = new ReplicaRecovery({ ...placed, leadership: () => this.leadership });
+    const background: AntiEntropyDeps & SstableTransfersDeps = {
       ...placed,
       leadership: () => this.#active(),
       mayLoseRecords: (partition) => this.recovery.damage.has(partition) || this.store.isDropping(partition),
@@ -183,7 +187,7 @@ export class ReplicationHost {
    * node's disk is not an outdated copy and all partitions are loaded. It is also undefined after `close`.
    */
   get trusted(): Leadership | undefined {
-    return this.#parts.recoveryStatus.state === 'sound' && this.#protocol.isPlaced ? this.#active() : undefined;
+    return this.#deps.recoveryStatus.state === 'sound' && this.#protocol.isPlaced ? this.#active() : undefined;
   }
 
   /**
@@ -241,11 +245,11 @@ export class ReplicationHost {
 
   /** Starts taking part in elections and replication. */
   begin(): void {
-    const { engine } = this.#parts.node;
+    const { engine } = this.#deps.node;
     if (!this.#lifecycle.apply('begin')) return;
     engine.pending.waitFor(this.appends);
     engine.beforeBatch(() => {
-      this.#flush(this.#parts.clock.monotonicMs());
+      this.#flush(this.#deps.clock.monotonicMs());
       this.#finishFlush();
     });
     this.#restartLater();
@@ -263,7 +267,7 @@ export class ReplicationHost {
   #scheduleTurnEnd(): void {
     if (this.#isTurnEndScheduled || this.#lifecycle.isClosed) return;
     this.#isTurnEndScheduled = true;
-    this.#parts.clock.onTurnEnd(this.#onTurnEnd);
+    this.#deps.clock.onTurnEnd(this.#onTurnEnd);
   }
 
   onDurable(batch: number): void {
@@ -276,7 +280,7 @@ export class ReplicationHost {
     // If this node leads some partitions and follows in others, delay its acknowledgements. The commands that arrived
     // during the disk sync then run first, and the appends that they produce can share socket writes with the
     // acknowledgements.
-    if (leadsAndFollows) return this.#parts.clock.onTurnEnd(this.#onNextTurnEnd);
+    if (leadsAndFollows) return this.#deps.clock.onTurnEnd(this.#onNextTurnEnd);
     this.#isDurableDue = true;
     this.#scheduleTurnEnd();
   }
@@ -284,7 +288,7 @@ export class ReplicationHost {
   /** Call when the commit log has rolled a batch back because the disk was full. */
   onRefused(): void {
     if (!this.#lifecycle.apply('rollBack') || this.#lifecycle.isClosed) return;
-    this.#parts.node.recordStore.running.isHalted = true;
+    this.#deps.node.recordStore.running.isHalted = true;
     this.#observer?.onRollBack();
     this.#restartLater();
   }
@@ -306,9 +310,9 @@ export class ReplicationHost {
   }
 
   #createProtocol(): Leadership {
-    const { clock, node, peers, probe, ring } = this.#parts;
+    const { clock, node, peers, probe, ring } = this.#deps;
     const { catchUps, elections } = this.counts;
-    const parts: ProtocolParts = {
+    const deps: ProtocolDeps = {
       node: node.identity.actor,
       boot: ring.epoch * BOOTS_PER_EPOCH + node.identity.boot,
       isDamaged: (partition: number): boolean => this.recovery.damage.has(partition),
@@ -316,7 +320,7 @@ export class ReplicationHost {
       onCatchUp: (outcome: string): void => void catchUps.set(outcome, (catchUps.get(outcome) ?? 0) + 1),
       compare: (partition: number, follower: number): ReplicaComparison =>
         this.antiEntropy.compare(partition, follower),
-      pace: (kind: PacedWorkKind, work: () => void): boolean => node.pacer.attempt(kind, work),
+      pace: (kind: RateLimitedWorkKind, work: () => void): boolean => node.pacer.attempt(kind, work),
       holdsCommands: (): boolean => this.#observer?.holdsCommands === true,
       wake: (): void => this.#ticker.wake(),
       busy: peers.busy,
@@ -328,20 +332,20 @@ export class ReplicationHost {
       nowMs: clock.monotonicMs(),
       restartCount: this.#restarts,
     };
-    return new Leadership(parts, this.store.hints);
+    return new Leadership(deps, this.store.hints);
   }
 
   #restartLater(): void {
-    if (this.#lifecycle.state === 'rolled-back') this.#parts.clock.setTimer(RETRY_MS, () => this.#restart());
+    if (this.#lifecycle.state === 'rolled-back') this.#deps.clock.setTimer(RETRY_MS, () => this.#restart());
   }
 
   /** Rebuilds the protocol state from disk, as at startup, and opens new streams in both directions. */
   #restart(): void {
     if (!this.#lifecycle.allows('restart')) return;
-    const { clock, peers, ring } = this.#parts;
+    const { clock, peers, ring } = this.#deps;
     this.#restarts += 1;
     this.store.refused();
-    this.#parts.onAbandoned(this.#committedBatch);
+    this.#deps.onAbandoned(this.#committedBatch);
     this.appends.clear();
     this.#protocol = this.#createProtocol();
     this.#placing.reset();
@@ -365,11 +369,11 @@ export class ReplicationHost {
       renumber();
       this.store.onSplit();
     };
-    this.#protocol.split.apply(times, renumberAll, this.#parts.clock.monotonicMs(), (one) => this.partitions.has(one));
+    this.#protocol.split.apply(times, renumberAll, this.#deps.clock.monotonicMs(), (one) => this.partitions.has(one));
     this.#regroupHints();
     this.recovery.damage.onSplit();
     this.#observer?.onSplit();
-    this.#parts.probe.reached(times > 0 ? 'doubling: replicas split' : 'layout: partitions reassigned');
+    this.#deps.probe.reached(times > 0 ? 'doubling: replicas split' : 'layout: partitions reassigned');
   }
 
   #onLayoutChange(): void {
@@ -382,18 +386,18 @@ export class ReplicationHost {
   }
 
   #onReached(peer: number): void {
-    this.#pendingStreams.set(peer, this.#parts.clock.monotonicMs());
+    this.#pendingStreams.set(peer, this.#deps.clock.monotonicMs());
     this.#ticker.wake();
   }
 
   #onLost(peer: number): void {
-    this.#protocol.streamEnded(peer, this.#parts.clock.monotonicMs());
+    this.#protocol.streamEnded(peer, this.#deps.clock.monotonicMs());
     this.wake();
   }
 
   #onLeft(peer: number): void {
     this.#ticker.hurry();
-    this.leadership?.leaderGone(peer, this.#parts.clock.monotonicMs());
+    this.leadership?.leaderGone(peer, this.#deps.clock.monotonicMs());
     this.wake();
   }
 
@@ -413,7 +417,7 @@ export class ReplicationHost {
   }
 
   #beginStreams(leadership: Leadership, nowMs: number): void {
-    const { peers, recoveryStatus } = this.#parts;
+    const { peers, recoveryStatus } = this.#deps;
     for (const [peer, dueMs] of this.#pendingStreams) {
       if (nowMs < dueMs || !recoveryStatus.isAcceptedBy(peer)) continue;
       this.#pendingStreams.delete(peer);
@@ -439,13 +443,13 @@ export class ReplicationHost {
 
   #isIdle(nowMs: number): boolean {
     if (this.trusted?.isIdle !== true || this.#placing.isWaiting || this.#pendingStreams.size > 0) return false;
-    return (this.#observer?.open ?? 0) === 0 && this.#parts.peers.areAllUp(nowMs);
+    return (this.#observer?.open ?? 0) === 0 && this.#deps.peers.areAllUp(nowMs);
   }
 
   #endTurn(): void {
     this.#isTurnEndScheduled = false;
     if (this.#lifecycle.isClosed) return;
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     if (this.#isDurableDue) this.leadership?.durable(this.#durableBatch, nowMs);
     this.#isDurableDue = false;
     this.leadership?.hints.deliver();
@@ -455,7 +459,7 @@ export class ReplicationHost {
     // may just have been, so try now. New commands are blocked for as long as the change is pending.
     if (leadership !== undefined && this.#placing.isWaiting) {
       this.#placing.place(leadership, this.store);
-      this.#flush(this.#parts.clock.monotonicMs());
+      this.#flush(this.#deps.clock.monotonicMs());
     }
     // Use `#protocol` instead of the `leadership` getter, which is undefined after a log rollback. Events that the
     // protocol queued before the rollback are still valid, and must be delivered.
@@ -470,7 +474,7 @@ export class ReplicationHost {
   /** Queues the protocol's pending messages, and records its commit position. Must be followed by `#finishFlush`. */
   #flush(nowMs: number): void {
     const { leadership } = this;
-    this.#parts.peers.cork();
+    this.#deps.peers.cork();
     if (leadership === undefined) return;
     leadership.flush(nowMs);
     for (const sent of leadership.takeMessages()) this.#send(leadership, sent);
@@ -479,7 +483,7 @@ export class ReplicationHost {
     // their writes appear committed.
     if (leadership.takeAbandoned()) {
       this.#reportCommitted();
-      this.#parts.onAbandoned(this.#committedBatch);
+      this.#deps.onAbandoned(this.#committedBatch);
     }
     this.appends.committed(leadership.committed);
   }
@@ -489,7 +493,7 @@ export class ReplicationHost {
    * order lets followers sync their logs while this node writes the replies.
    */
   #finishFlush(): void {
-    this.#parts.peers.uncork();
+    this.#deps.peers.uncork();
     this.#reportCommitted();
   }
 
@@ -497,12 +501,12 @@ export class ReplicationHost {
     const { agreedBatch } = this.appends;
     if (agreedBatch <= this.#committedBatch) return;
     this.#committedBatch = agreedBatch;
-    this.#parts.node.pacer.committed(agreedBatch);
-    this.#parts.onCommitted(agreedBatch);
+    this.#deps.node.pacer.committed(agreedBatch);
+    this.#deps.onCommitted(agreedBatch);
   }
 
   #send(leadership: Leadership, { to, message, isDeferred }: OutgoingMessage): void {
-    const { clock, node, peers } = this.#parts;
+    const { clock, node, peers } = this.#deps;
     // Drop the append if the replication stream to this peer has ended, as it does when an earlier append did not fit
     // the send queue. A smaller append might still fit, but the peer would then see a gap in the stream.
     if (message.type === 'append' && this.#pendingStreams.has(to)) return;

@@ -7,12 +7,12 @@
  * stored topology, in case it crashes before it has discarded the affected replicas.
  */
 import { DiskError } from '@torc/base/errors';
-import { layoutOf } from '@torc/cluster/topology/database-layout';
+import { databaseLayoutOf } from '@torc/cluster/topology/database-layout';
 import { lastLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Engine } from '@torc/storage/engine';
 import { collectionPageBucketOf } from '@torc/storage/key';
-import { STATE_HAS_STRAY_KEYS } from '@torc/storage/state-variable-ids';
+import { STATE_MAY_HAVE_OLD_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
 
 /** Returns the databases that have local keys or pages, and whose layout differs between the topologies. */
 export function databasesWithStrayKeys(engine: Engine, before: Topology, now: Topology): number[] {
@@ -21,7 +21,9 @@ export function databasesWithStrayKeys(engine: Engine, before: Topology, now: To
   // So does a switch, after which `LayoutSwitchRecord` tells whether the disk is outdated.
   const last = lastLayoutSwitchOf(now);
   const switched = last?.epoch === lastLayoutSwitchOf(before)?.epoch ? undefined : last?.db;
-  return nonEmptyDatabases(engine, now).filter((db) => db !== switched && layoutOf(before, db) !== layoutOf(now, db));
+  return nonEmptyDatabases(engine, now).filter(
+    (db) => db !== switched && databaseLayoutOf(before, db) !== databaseLayoutOf(now, db),
+  );
 }
 
 export function nonEmptyDatabases(engine: Engine, { buckets }: Topology): number[] {
@@ -32,6 +34,7 @@ export function nonEmptyDatabases(engine: Engine, { buckets }: Topology): number
 
 /** Call before `next` is stored. Throws a `DiskError` if the note cannot be written. */
 export function markDatabasesWithStrayKeys(engine: Engine, current: Topology, next: Topology): void {
-  if (databasesWithStrayKeys(engine, current, next).length === 0 || engine.setState(STATE_HAS_STRAY_KEYS, 1)) return;
+  if (databasesWithStrayKeys(engine, current, next).length === 0 || engine.setState(STATE_MAY_HAVE_OLD_LAYOUT_KEYS, 1))
+    return;
   throw new DiskError('full', '', 'cannot store a new topology because the disk is full');
 }

@@ -15,7 +15,7 @@
  */
 import { Refusal } from '@torc/base/errors';
 import { stampFromWallMs, wallMsFromStamp } from '@torc/base/record/dot';
-import type { PublishedStatus } from '@torc/cluster/gossip/messages';
+import type { GossipedMemberStatus } from '@torc/cluster/gossip/messages';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { PurgeRule } from '@torc/storage/compaction/purge-rule';
 import { runInBackground } from '@torc/storage/background-errors';
@@ -28,9 +28,9 @@ import { persistExpiryClock } from '../time/expiry-clock.ts';
  */
 const STEP_MS = { min: 500, max: 60_000 };
 
-export type TombstoneHorizonGossip = Pick<PublishedStatus, 'oldestStamp' | 'horizon'>;
+export type TombstoneHorizonGossip = Pick<GossipedMemberStatus, 'oldestStamp' | 'horizon'>;
 
-export interface TombstoneHorizonParts {
+export interface TombstoneHorizonDeps {
   readonly node: NodeParts;
   readonly graceMs: number;
   /**
@@ -48,7 +48,7 @@ export interface TombstoneHorizonParts {
 }
 
 export class TombstoneHorizon {
-  readonly #parts: TombstoneHorizonParts;
+  readonly #deps: TombstoneHorizonDeps;
   readonly #stepMs: number;
   readonly #purgesByAge: boolean;
   #steppedMs: number;
@@ -59,10 +59,10 @@ export class TombstoneHorizon {
    */
   #durable = 0;
 
-  constructor(parts: TombstoneHorizonParts) {
-    const { engine, ports } = parts.node;
-    this.#parts = parts;
-    this.#stepMs = Math.min(Math.max(parts.graceMs / 10, STEP_MS.min), STEP_MS.max);
+  constructor(deps: TombstoneHorizonDeps) {
+    const { engine, ports } = deps.node;
+    this.#deps = deps;
+    this.#stepMs = Math.min(Math.max(deps.graceMs / 10, STEP_MS.min), STEP_MS.max);
     this.#purgesByAge = ports.probe.planted('tombstone-purged-by-age');
     this.#steppedMs = ports.clock.monotonicMs();
     engine.setPurgeRule(() => this.#forgetRule());
@@ -71,7 +71,7 @@ export class TombstoneHorizon {
   /** Compactions drop tombstones whose timestamps are below this value. */
   get purgesBelow(): number {
     if (this.#purgesByAge) return this.#stampBeforeGrace();
-    return Math.min(this.#parts.leadership()?.lowestHorizon ?? 0, this.#lowest('horizon'));
+    return Math.min(this.#deps.leadership()?.lowestHorizon ?? 0, this.#lowest('horizon'));
   }
 
   /**
@@ -79,7 +79,7 @@ export class TombstoneHorizon {
    * that none may.
    */
   get purgesBeforeMs(): number {
-    const stamp = Math.min(this.purgesBelow, this.#parts.node.stamps.last);
+    const stamp = Math.min(this.purgesBelow, this.#deps.node.stamps.last);
     return stamp === 0 ? 0 : wallMsFromStamp(stamp);
   }
 
@@ -87,8 +87,8 @@ export class TombstoneHorizon {
    * Returns the timestamps that this node gossips to agree on purging tombstones. Call once in each round of gossip.
    */
   facts(): TombstoneHorizonGossip {
-    const nowMs = this.#parts.node.ports.clock.monotonicMs();
-    const leadership = this.#parts.leadership();
+    const nowMs = this.#deps.node.ports.clock.monotonicMs();
+    const leadership = this.#deps.leadership();
     if (leadership !== undefined && nowMs - this.#steppedMs >= this.#stepMs) {
       this.#steppedMs = nowMs;
       this.#step(leadership);
@@ -97,9 +97,9 @@ export class TombstoneHorizon {
   }
 
   #step(leadership: Leadership): void {
-    const { engine, ports, stamps } = this.#parts.node;
+    const { engine, ports, stamps } = this.#deps.node;
     stamps.advance();
-    const max = Math.min(stamps.last, this.#stampBeforeGrace(), this.#parts.oldestUnanswered());
+    const max = Math.min(stamps.last, this.#stampBeforeGrace(), this.#deps.oldestUnanswered());
     const oldestStamp = this.#secureStamps() ? leadership.hints.smallestStamp(max) : this.#facts.oldestStamp;
     leadership.observeSmallest(this.#lowest('oldestStamp'));
     this.#facts = { oldestStamp, horizon: Math.min(leadership.lowestHorizon, Number.MAX_SAFE_INTEGER) };
@@ -108,7 +108,7 @@ export class TombstoneHorizon {
 
   #secureStamps(): boolean {
     try {
-      return this.#parts.node.stamps.secure();
+      return this.#deps.node.stamps.secure();
     } catch (error) {
       // A `Refusal` means that the commit log no longer accepts writes, so the upper bound on this node's timestamps
       // cannot be saved. Return false. The node then keeps gossiping its previous cutoff for purging tombstones.
@@ -118,12 +118,12 @@ export class TombstoneHorizon {
   }
 
   #stampBeforeGrace(): number {
-    const { graceMs, node } = this.#parts;
+    const { graceMs, node } = this.#deps;
     return stampFromWallMs(Math.max(node.ports.clock.wallMs() - graceMs, 0));
   }
 
   #lowest(fact: keyof TombstoneHorizonGossip): number {
-    return Math.min(...this.#parts.others().map((facts) => facts?.[fact] ?? 0));
+    return Math.min(...this.#deps.others().map((facts) => facts?.[fact] ?? 0));
   }
 
   /**
@@ -136,7 +136,7 @@ export class TombstoneHorizon {
    * must be rejected even after a restart, because such a write could resurrect a key whose tombstone has been purged.
    */
   async #forgetRule(): Promise<PurgeRule> {
-    const { clock, engine, ports, stamps } = this.#parts.node;
+    const { clock, engine, ports, stamps } = this.#deps.node;
     const wanted = Math.min(this.purgesBelow, stamps.last);
     if (wanted > this.#durable) {
       if (await persistExpiryClock(engine, clock.wallMs())) this.#durable = Math.min(wanted, this.purgesBelow);

@@ -9,7 +9,7 @@ import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type {
-  RefusedBlockingWait,
+  BlockingWaitRefusedByNonLeader,
   RegisterBlockingWaitsMessage,
   BlockingWaitRequest,
   WakeWaitersMessage,
@@ -18,7 +18,7 @@ import { Waiter } from '../blocking/waiters.ts';
 import { LEADER_CHECK_INTERVAL_MS, WAIT_RENEWAL_INTERVAL_MS, type BlockingWaitTransport } from '../blocking/waits.ts';
 import { tryDecode } from '../peers/receive-message.ts';
 import type { CommandRunner } from '../request.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { Router } from './router.ts';
 
 const LAPSE_MS: number = 3 * WAIT_RENEWAL_INTERVAL_MS;
@@ -26,7 +26,7 @@ const LAPSE_MS: number = 3 * WAIT_RENEWAL_INTERVAL_MS;
 /** No further wait is added to a message once its commands reach this size. */
 const MESSAGE_BYTES: number = 512 * 1024;
 
-export interface BlockingWaitRelayParts extends Dependencies<'clock' | 'node' | 'peers'> {
+export interface BlockingWaitRelayDeps extends PickNodeDependencies<'clock' | 'node' | 'peers'> {
   readonly router: Pick<Router, 'partitionAt' | 'routes'>;
   readonly bootId: number;
 }
@@ -44,21 +44,21 @@ interface Outgoing {
   readonly waits: BlockingWaitRequest[];
   readonly ended: number[];
   readonly woken: number[];
-  readonly refused: RefusedBlockingWait[];
+  readonly refused: BlockingWaitRefusedByNonLeader[];
   bodyBytes: number;
 }
 
 export class BlockingWaitRelay implements BlockingWaitTransport {
-  readonly #parts: BlockingWaitRelayParts;
+  readonly #deps: BlockingWaitRelayDeps;
   readonly #remoteWaiters = new Map<string, RemoteWaiter>();
   readonly #outgoing = new Map<number, Outgoing>();
   #runner: CommandRunner | undefined;
   #timer: Timer | undefined;
 
-  constructor(parts: BlockingWaitRelayParts) {
-    const { handlers } = parts.peers;
-    const { waits } = parts.node;
-    this.#parts = parts;
+  constructor(deps: BlockingWaitRelayDeps) {
+    const { handlers } = deps.peers;
+    const { waits } = deps.node;
+    this.#deps = deps;
     handlers.onMessage('wait', (from, message) => tryDecode(() => this.#onWait(from, message)) === true);
     handlers.onMessage('wake', (from, message) => this.#onWake(from, message));
     handlers.on('reached', (peer) => waits.lostBy(peer));
@@ -76,12 +76,12 @@ export class BlockingWaitRelay implements BlockingWaitTransport {
   }
 
   stamp(): number {
-    return this.#parts.node.stamps.advance();
+    return this.#deps.node.stamps.advance();
   }
 
   leaderOf(keys: readonly EngineKey[]): number | 'scattered' | undefined {
     const partition = this.#partitionOf(keys);
-    return typeof partition === 'number' ? this.#parts.router.routes.to(partition) : partition;
+    return typeof partition === 'number' ? this.#deps.router.routes.to(partition) : partition;
   }
 
   register(at: number, wait: BlockingWaitRequest): void {
@@ -97,7 +97,7 @@ export class BlockingWaitRelay implements BlockingWaitTransport {
   #partitionOf(keys: readonly EngineKey[]): number | 'scattered' | undefined {
     let shared: number | undefined;
     for (const { bucket, position } of keys) {
-      const partition = this.#parts.router.partitionAt(bucket, position);
+      const partition = this.#deps.router.partitionAt(bucket, position);
       if (shared !== undefined && partition !== shared) return 'scattered';
       shared = partition;
     }
@@ -106,14 +106,14 @@ export class BlockingWaitRelay implements BlockingWaitTransport {
 
   /** Throws a `CodecError` if a command is malformed. */
   #onWait(from: number, { bootId, waits, ended }: RegisterBlockingWaitsMessage): true {
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     for (const request of waits) {
       const name = `${from}.${bootId}.${request.wait}`;
       const remote = this.#remoteWaiters.get(name) ?? this.#newRemoteWaiter(from, request);
       if (remote === undefined) continue;
       remote.renewedMs = nowMs;
       this.#remoteWaiters.set(name, remote);
-      if (this.#keepsIfLeader(name, remote)) this.#parts.node.waiters.arm(remote.waiter);
+      if (this.#keepsIfLeader(name, remote)) this.#deps.node.waiters.arm(remote.waiter);
     }
     for (const wait of ended) this.#removeWaiter(`${from}.${bootId}.${wait}`);
     this.#checkLater();
@@ -130,7 +130,7 @@ export class BlockingWaitRelay implements BlockingWaitTransport {
   /** Refuses a waiter, and returns false, unless this node leads its keys. */
   #keepsIfLeader(name: string, { node, wait, waiter }: RemoteWaiter): boolean {
     const leader = this.leaderOf(waiter.interest.keys);
-    if (leader === this.#parts.node.identity.actor) return true;
+    if (leader === this.#deps.node.identity.actor) return true;
     this.#removeWaiter(name);
     this.#outgoingTo(node).refused.push({ wait, leader: typeof leader === 'number' ? leader : 0 });
     return false;
@@ -139,13 +139,13 @@ export class BlockingWaitRelay implements BlockingWaitTransport {
   #removeWaiter(name: string): void {
     const remote = this.#remoteWaiters.get(name);
     this.#remoteWaiters.delete(name);
-    if (remote !== undefined) this.#parts.node.waiters.remove(remote.waiter);
+    if (remote !== undefined) this.#deps.node.waiters.remove(remote.waiter);
   }
 
   #checkLater(): void {
     if (this.#remoteWaiters.size === 0) return;
-    this.#timer ??= this.#parts.clock.setTimer(LEADER_CHECK_INTERVAL_MS, () => {
-      const nowMs = this.#parts.clock.monotonicMs();
+    this.#timer ??= this.#deps.clock.setTimer(LEADER_CHECK_INTERVAL_MS, () => {
+      const nowMs = this.#deps.clock.monotonicMs();
       for (const [name, remote] of this.#remoteWaiters) {
         if (nowMs - remote.renewedMs > LAPSE_MS) this.#removeWaiter(name);
         else this.#keepsIfLeader(name, remote);
@@ -156,7 +156,7 @@ export class BlockingWaitRelay implements BlockingWaitTransport {
   }
 
   #onWake(from: number, { woken, refused }: WakeWaitersMessage): void {
-    const { node, router } = this.#parts;
+    const { node, router } = this.#deps;
     for (const id of woken) node.waits.find(id)?.wake();
     for (const { wait: id, leader } of refused) {
       const wait = node.waits.find(id);
@@ -176,12 +176,12 @@ export class BlockingWaitRelay implements BlockingWaitTransport {
     this.#outgoing.set(peer, outgoing);
     // A wake-up does not wait for the end of the turn, which may sync the log.
     const sent = Promise.resolve().then(() => this.#send(peer));
-    void runInBackground(this.#parts.clock, sent);
+    void runInBackground(this.#deps.clock, sent);
     return outgoing;
   }
 
   #send(peer: number): void {
-    const { bootId, node, peers } = this.#parts;
+    const { bootId, node, peers } = this.#deps;
     const outgoing = this.#outgoing.get(peer);
     if (outgoing === undefined) return;
     this.#outgoing.delete(peer);

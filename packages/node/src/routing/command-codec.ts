@@ -19,7 +19,7 @@ const IS_FETCH = 4;
 const FOLLOWS = 8;
 
 /** Upper bound on the size of a message header, of a command without its body, and of a result without its reply. */
-export const MAX_HEADER_BYTES = 56;
+export const MAX_COMMAND_MESSAGE_HEADER_BYTES = 56;
 
 export interface ForwardedCommand {
   /**
@@ -121,7 +121,7 @@ export function writeCommandsHeader(writer: ByteWriter, bootId: number, sentMs: 
 
 export function writeCommand(writer: ByteWriter, command: ForwardedCommand): void {
   const { body, gap } = command;
-  let at = writer.grow(MAX_HEADER_BYTES + body.length);
+  let at = writer.grow(MAX_COMMAND_MESSAGE_HEADER_BYTES + body.length);
   const { bytes } = writer;
   const flags = (command.writes ? WRITES : 0) | (command.isRetry ? IS_RETRY : 0) | (command.isFetch ? IS_FETCH : 0);
   bytes[at] = gap > 0 ? flags | FOLLOWS : flags;
@@ -146,7 +146,7 @@ export function writeResultsHeader(writer: ByteWriter, nowMs: number, count: num
 }
 
 export function writeResult(writer: ByteWriter, { count, attempt, kind, leader, reply }: ForwardedResult): void {
-  let at = writer.grow(MAX_HEADER_BYTES);
+  let at = writer.grow(MAX_COMMAND_MESSAGE_HEADER_BYTES);
   const { bytes } = writer;
   at = writeVarint(bytes, at, count);
   at = writeVarint(bytes, at, attempt);

@@ -15,7 +15,7 @@
  * 6. A command that follows another takes effect after it (`request-chain.ts`). Its deadline applies only once it is
  *    the first of its chain, and is renewed when the command before it succeeds.
  */
-import { type BusyNodes, estimateBusyTimeMs, MAX_BUSY_NOTICE_MS } from '@torc/cluster/failure/busy-nodes';
+import { type BusyNodes, estimateBusyTimeMs, MAX_ANNOUNCED_BUSY_TIME_MS } from '@torc/cluster/failure/busy-nodes';
 import type { HintedHandoff } from '@torc/cluster/hints/hinted-handoff';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
@@ -27,21 +27,21 @@ import {
   unknownOutcome,
   type LeaderlessRequestProgress,
 } from '../request.ts';
-import type { Dependencies } from '../shared-parts.ts';
-import { rejected } from '../outcome.ts';
-import type { OutcomeLabel, RequestCounts } from './request-counts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
+import { rejectedOutcome } from '../outcome.ts';
+import type { RequestOutcomeMetricLabel, RequestCounts } from './request-counts.ts';
 import { EarliestDeadline } from '../time/earliest-deadline.ts';
 import type { ForwardedResult } from './command-codec.ts';
 import {
   RequestBatch,
-  canRunLeaderlessInOrder,
-  firstLaterWriteStamp,
+  canRunLeaderlessWithoutReordering,
+  stampOfNextSentWriteInChain,
   insertIntoRequestChain,
   removeFromRequestChain,
 } from './request-chain.ts';
-import { LEADER_WAIT_MS, type Routes } from './routes.ts';
-import { IncreasingKeyMap } from './increasing-key-map.ts';
-import { LeaderTimeout } from './leader-timeout.ts';
+import { LEADER_WAIT_MS, type PartitionRoutingTable } from './partition-routing-table.ts';
+import { IncreasingIntegerKeyMap } from './increasing-integer-key-map.ts';
+import { UnresponsiveLeaderDetector } from './unresponsive-leader-detector.ts';
 
 /**
  * Maximum number of redirects that a command follows immediately. After that it waits for the next timer tick, because
@@ -58,20 +58,20 @@ const EXTENSION_MS = 3000;
 /** A long turn that ended this recently may still delay commands, because its writes have yet to be committed. */
 const RECENTLY_BUSY_MS = 1000;
 
-const TOO_LARGE: RequestOutcome = rejected(
+const TOO_LARGE: RequestOutcome = rejectedOutcome(
   'batch-too-large',
   `command too large for a ring (at most ${REPLICATION_LIMITS.changesBytes} bytes); nothing was written`,
 );
 const TIMED_OUT = unknownOutcome('no answer came before the deadline');
 const NO_MAJORITY = "no majority of the key's replicas can be reached";
-export const PARTITIONS_SPLIT_MESSAGE = 'partitions were split while the command was waiting';
+export const PARTITIONS_SPLIT_ERROR_MESSAGE = 'partitions were split while the command was waiting';
 const LEADER_CHANGED = 'the leader changed while the command was in progress';
 const NO_LEADER = "no leader of the key's partition could be reached before the deadline";
 
-export interface CommandCoordinatorParts extends Dependencies<'clock' | 'deadlines'> {
+export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | 'deadlines'> {
   readonly counts: RequestCounts;
   readonly routes: Pick<
-    Routes,
+    PartitionRoutingTable,
     'to' | 'heard' | 'leaderOf' | 'isReachable' | 'hasMajority' | 'demandOf' | 'replicasOf'
   >;
   readonly busy: Pick<BusyNodes, 'isBusy' | 'untilMs'>;
@@ -108,13 +108,13 @@ export interface CommandCoordinatorParts extends Dependencies<'clock' | 'deadlin
 }
 
 export class CommandCoordinator {
-  readonly #parts: CommandCoordinatorParts;
+  readonly #deps: CommandCoordinatorDeps;
   /** Requests in progress by sequence number, oldest first. */
-  readonly #open = new IncreasingKeyMap<RoutedRequest>();
+  readonly #open = new IncreasingIntegerKeyMap<RoutedRequest>();
   /** The requests that are waiting for a leader, by partition, in order. */
   readonly held: Map<number, RoutedRequest[]> = new Map();
   readonly #leaderless = new Set<LeaderlessRequestProgress>();
-  readonly #leaderTimeout = new LeaderTimeout();
+  readonly #leaderTimeout = new UnresponsiveLeaderDetector();
   readonly #expiry: EarliestDeadline;
   /**
    * The partitions whose commands are waiting until this node's earlier hinted writes have been delivered to the
@@ -125,9 +125,9 @@ export class CommandCoordinator {
   readonly #due: RoutedRequest[] = [];
   #count = 0;
 
-  constructor(parts: CommandCoordinatorParts) {
-    this.#parts = parts;
-    this.#expiry = new EarliestDeadline(parts.deadlines, () => this.#expire());
+  constructor(deps: CommandCoordinatorDeps) {
+    this.#deps = deps;
+    this.#expiry = new EarliestDeadline(deps.deadlines, () => this.#expire());
   }
 
   get open(): number {
@@ -148,19 +148,19 @@ export class CommandCoordinator {
 
   nextId(): RequestId {
     this.#count += 1;
-    return { node: this.#parts.node, boot: this.#parts.bootId, count: this.#count };
+    return { node: this.#deps.node, boot: this.#deps.bootId, count: this.#count };
   }
 
   run(request: RoutedRequest, partition: number): void {
     if (request.body.length > REPLICATION_LIMITS.changesBytes) return this.#report(request, TOO_LARGE);
-    const demand = this.#parts.routes.demandOf(partition, request.level);
-    if ('impossible' in demand) return this.#report(request, rejected('level-impossible', demand.impossible));
+    const demand = this.#deps.routes.demandOf(partition, request.level);
+    if ('impossible' in demand) return this.#report(request, rejectedOutcome('level-impossible', demand.impossible));
     this.#count += 1;
     request.count = this.#count;
     request.partition = partition;
     request.demand = demand;
     request.mayRunLeaderless = demand.leaderless !== undefined && request.body.length > 0;
-    request.afterHint = this.#parts.hints().serial;
+    request.afterHint = this.#deps.hints().serial;
     request.receivedMs = this.#leaderTimeout.awakeMs;
     request.sentMs = request.receivedMs;
     this.#open.add(request.count, request);
@@ -172,7 +172,7 @@ export class CommandCoordinator {
 
   /** See `RouterApi.mayFollow`. */
   mayFollow(request: RoutedRequest): boolean {
-    if (request.isFinished || request.next !== undefined || !this.#parts.allKeepOrder()) return false;
+    if (request.isFinished || request.next !== undefined || !this.#deps.allKeepOrder()) return false;
     return request.attempt === 0 || this.#gapAfter(request) > 0;
   }
 
@@ -218,7 +218,7 @@ export class CommandCoordinator {
       case 'short':
         return this.#onTooFewReplicas(request);
       case 'elsewhere':
-        this.#parts.routes.heard(partition, leader, node);
+        this.#deps.routes.heard(partition, leader, node);
         this.#hold(request);
         if (leader !== 0 && attempt <= MAX_HOPS) this.retryHeld(partition);
     }
@@ -257,15 +257,15 @@ export class CommandCoordinator {
         this.#end(
           request,
           request.mayHaveWritten
-            ? unknownOutcome(PARTITIONS_SPLIT_MESSAGE)
-            : unavailable(request, PARTITIONS_SPLIT_MESSAGE),
+            ? unknownOutcome(PARTITIONS_SPLIT_ERROR_MESSAGE)
+            : unavailable(request, PARTITIONS_SPLIT_ERROR_MESSAGE),
         );
     });
     for (const request of held) if (!request.isFinished) this.#hold(request);
   }
 
   tick(nowMs: number): void {
-    const { busy, node, routes } = this.#parts;
+    const { busy, node, routes } = this.#deps;
     this.#leaderTimeout.tick(nowMs);
     if (this.#open.size === 0 && this.held.size === 0) return;
     const silent = new Set<number>();
@@ -290,7 +290,7 @@ export class CommandCoordinator {
         (request, isFirst) => this.#handleWithoutLeader(request) || (isFirst && this.#sendToLeader(request)),
       );
     }
-    for (const partition of silent) this.#parts.suspect(partition);
+    for (const partition of silent) this.#deps.suspect(partition);
   }
 
   /** Advances the commands that were waiting for earlier ones, for hints, or for records to be fetched. */
@@ -350,17 +350,17 @@ export class CommandCoordinator {
 
   /** The `gap` of a command that follows this request now, or 0 if they cannot be sent together. */
   #gapAfter({ at, isFinished, place }: RoutedRequest): number {
-    const parts = this.#parts;
-    return at === undefined || isFinished || !parts.keepsOrder(at) || !parts.allKeepOrder()
+    const deps = this.#deps;
+    return at === undefined || isFinished || !deps.keepsOrder(at) || !deps.allKeepOrder()
       ? 0
-      : parts.gapAfter(at, place);
+      : deps.gapAfter(at, place);
   }
 
   /** Sends a request to the leader. Returns false if it must keep waiting, as when no leader is known or reachable. */
   #sendToLeader(request: RoutedRequest): boolean {
     const to = this.#destinationOf(request);
     if (to === undefined) return false;
-    if (request.isRetry && !this.#parts.keepsOrder(to) && firstLaterWriteStamp(request) > 0) {
+    if (request.isRetry && !this.#deps.keepsOrder(to) && stampOfNextSentWriteInChain(request) > 0) {
       // A leader of an earlier release could run the command again, after the later write.
       this.#end(request, lostInFailover(request));
       return true;
@@ -378,30 +378,30 @@ export class CommandCoordinator {
     // commits the leader's writes may include no replica in this data centre. Instead, the request waits until this
     // node can serve it directly from the replicas.
     if (request.mayRunLeaderless && request.demand.leaderless?.isSloppy === false) return undefined;
-    const to = this.#parts.routes.to(partition);
-    if (to === undefined || this.#parts.hints().areDelivered(partition, request.afterHint)) return to;
+    const to = this.#deps.routes.to(partition);
+    if (to === undefined || this.#deps.hints().areDelivered(partition, request.afterHint)) return to;
     this.#behindHints.add(partition);
     return undefined;
   }
 
   #send(request: RoutedRequest, to: number, gap: number): void {
-    const { counts, node } = this.#parts;
+    const { counts, node } = this.#deps;
     const { body, writes } = request;
-    const nowMs = this.#parts.sendTimeMs(to);
+    const nowMs = this.#deps.sendTimeMs(to);
     const maxMs =
       writes && request.mayRunLeaderless ? LEADER_WAIT_MS + estimateBusyTimeMs(body.length) : Number.POSITIVE_INFINITY;
     const withinMs = Math.max(0, Math.floor(Math.min(request.deadlineMs - nowMs, maxMs)));
     if (request.attempt === 0 && body.length > 0)
       counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
-    if (writes && !request.isRetry) request.firstSentStamp = this.#parts.stamp();
-    else if (!writes && request.isRetry) request.firstSentStamp = firstLaterWriteStamp(request);
+    if (writes && !request.isRetry) request.firstSentStamp = this.#deps.stamp();
+    else if (!writes && request.isRetry) request.firstSentStamp = stampOfNextSentWriteInChain(request);
     request.at = to;
     request.gap = gap;
     request.attempt += 1;
     request.sentMs = this.#leaderTimeout.awakeMs;
     request.beginByMs = nowMs + withinMs;
     request.withinMs = withinMs;
-    this.#parts.send(to, request, nowMs);
+    this.#deps.send(to, request, nowMs);
   }
 
   /** Serves or rejects a command for which no leader is available. Returns false if it should keep waiting. */
@@ -415,11 +415,11 @@ export class CommandCoordinator {
   #mayStopWaiting({ demand, partition, receivedMs, inFlightUntilMs }: RoutedRequest): boolean {
     const hasWaited = this.#leaderTimeout.awakeMs - receivedMs >= LEADER_WAIT_MS;
     const isTime = hasWaited || demand.leaderless?.isFallback === false || this.#isCutOff(partition);
-    return isTime && this.#parts.clock.monotonicMs() >= inFlightUntilMs;
+    return isTime && this.#deps.clock.monotonicMs() >= inFlightUntilMs;
   }
 
   #isCutOff(partition: number): boolean {
-    const { routes } = this.#parts;
+    const { routes } = this.#deps;
     return !routes.hasMajority(partition, LEADER_WAIT_MS) && routes.to(partition) === undefined;
   }
 
@@ -431,13 +431,13 @@ export class CommandCoordinator {
   }
 
   #beginLeaderless(request: RoutedRequest): boolean {
-    if (request.mayRunLeaderless && !canRunLeaderlessInOrder(request)) return false;
+    if (request.mayRunLeaderless && !canRunLeaderlessWithoutReordering(request)) return false;
     const leaderless = request.mayRunLeaderless
-      ? this.#parts.prepareLeaderless(request, (outcome) => this.#end(request, outcome))
+      ? this.#deps.prepareLeaderless(request, (outcome) => this.#end(request, outcome))
       : 'never';
     if (leaderless === 'never') request.mayRunLeaderless = false;
     if (typeof leaderless === 'string') return false;
-    this.#parts.counts.routed(request.writes ? 'write' : 'read', 'here');
+    this.#deps.counts.routed(request.writes ? 'write' : 'read', 'here');
     request.leaderless = leaderless;
     this.#leaderless.add(leaderless);
     leaderless.begin();
@@ -446,7 +446,7 @@ export class CommandCoordinator {
 
   #onStillRunning(request: RoutedRequest): void {
     request.sentMs = this.#leaderTimeout.awakeMs;
-    request.deadlineMs = Math.max(request.deadlineMs, this.#parts.clock.monotonicMs() + EXTENSION_MS);
+    request.deadlineMs = Math.max(request.deadlineMs, this.#deps.clock.monotonicMs() + EXTENSION_MS);
   }
 
   /**
@@ -455,13 +455,13 @@ export class CommandCoordinator {
    * again if an earlier attempt may have run. Otherwise it is rejected.
    */
   #onTooFewReplicas(request: RoutedRequest): void {
-    const { routes } = this.#parts;
+    const { routes } = this.#deps;
     const { demand, level } = request;
     const isNear = (node: number): boolean => routes.isReachable(node);
     const mayCatchUp = demand.beyond.every(({ nodes, count }) => nodes.filter(isNear).length >= count);
     if (mayCatchUp || request.isRetry) return this.#hold(request);
     const text = `level ${level} requires ${demand.disks} replicas, but fewer can be reached; nothing was written`;
-    this.#end(request, rejected('unavailable', text));
+    this.#end(request, rejectedOutcome('unavailable', text));
   }
 
   /** Makes a request wait whose last attempt has not run. The requests that were sent behind it have not run either. */
@@ -512,7 +512,7 @@ export class CommandCoordinator {
     if (first.at !== undefined || first.leaderless !== undefined) return;
     first.sentMs = this.#leaderTimeout.awakeMs;
     this.#due.push(first);
-    this.#parts.wake();
+    this.#deps.wake();
   }
 
   /** Returns the request that has become the first of its chain, if any. */
@@ -533,23 +533,23 @@ export class CommandCoordinator {
 
   /** Updates the successor of a request that has ended, as if it had only now arrived. */
   #updateSuccessor(ended: RoutedRequest, next: RoutedRequest, { outcome }: RequestOutcome): void {
-    const afterHint = ended.leaderless === undefined ? ended.afterHint : this.#parts.hints().serial;
+    const afterHint = ended.leaderless === undefined ? ended.afterHint : this.#deps.hints().serial;
     next.afterHint = Math.max(next.afterHint, afterHint);
     const hasSucceeded = outcome === 'answered' || outcome === 'done';
     // After a failure, the successor gets more time only if it may still be served without a leader.
     if (next.earlyOutcome !== undefined || !(hasSucceeded || next.mayRunLeaderless)) return;
-    next.deadlineMs = Math.max(next.deadlineMs, this.#parts.clock.monotonicMs() + next.timeoutMs);
+    next.deadlineMs = Math.max(next.deadlineMs, this.#deps.clock.monotonicMs() + next.timeoutMs);
     if (hasSucceeded && ended.leaderless === undefined) next.receivedMs = this.#leaderTimeout.awakeMs;
   }
 
   #report(request: RoutedRequest, outcome: RequestOutcome): void {
     const { body, writes } = request;
-    if (body.length > 0) this.#parts.counts.countOutcome(writes ? 'write' : 'read', endOf(writes, outcome));
+    if (body.length > 0) this.#deps.counts.countOutcome(writes ? 'write' : 'read', endOf(writes, outcome));
     request.onEnd(outcome);
   }
 
   #expire(): void {
-    const nowMs = this.#parts.clock.monotonicMs();
+    const nowMs = this.#deps.clock.monotonicMs();
     this.#open.forEach((request) => {
       if (request.previous !== undefined) return;
       if (request.deadlineMs <= nowMs) this.#extendIfBusy(request, nowMs);
@@ -560,25 +560,25 @@ export class CommandCoordinator {
 
   /** Extends the deadline of a request that may have lost its time to a long turn of this node or of a replica. */
   #extendIfBusy(request: RoutedRequest, nowMs: number): void {
-    const { busy, node, routes } = this.#parts;
+    const { busy, node, routes } = this.#deps;
     if (request.hasBusyExtension || isReplicaCountQuery(request)) return;
     const involved = [node, ...routes.replicasOf(request.partition)];
     if (involved.every((one) => busy.untilMs(one) < nowMs - RECENTLY_BUSY_MS)) return;
     request.hasBusyExtension = true;
-    request.deadlineMs = nowMs + MAX_BUSY_NOTICE_MS;
+    request.deadlineMs = nowMs + MAX_ANNOUNCED_BUSY_TIME_MS;
   }
 }
 
 function unavailable({ writes }: RoutedRequest, why: string): RequestOutcome {
-  return rejected('unavailable', writes ? `${why}; nothing was written` : why);
+  return rejectedOutcome('unavailable', writes ? `${why}; nothing was written` : why);
 }
 
 /** The outcome of a request that may have run at an earlier leader, and must not run again. */
 function lostInFailover({ writes }: RoutedRequest): RequestOutcome {
-  return writes ? unknownOutcome(LEADER_CHANGED) : rejected('unavailable', LEADER_CHANGED);
+  return writes ? unknownOutcome(LEADER_CHANGED) : rejectedOutcome('unavailable', LEADER_CHANGED);
 }
 
-function endOf(writes: boolean, outcome: RequestOutcome): OutcomeLabel {
+function endOf(writes: boolean, outcome: RequestOutcome): RequestOutcomeMetricLabel {
   if (outcome.outcome === 'rejected') return outcome.code;
   if (outcome.outcome === 'unknown') return 'unknown';
   return writes ? 'applied' : 'answered';

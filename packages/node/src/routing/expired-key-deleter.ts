@@ -25,7 +25,7 @@ const LOCK_WAIT_MS = 1000;
  * Runs `work`, and replicates its writes. Returns the number of the append that carries them, 0 if there are none, or
  * `undefined` if this node cannot write to the partition.
  */
-export type ReplicatedWrite = (partition: number, work: () => void) => number | undefined;
+export type RunAndReplicateWrites = (partition: number, work: () => void) => number | undefined;
 
 interface Job {
   readonly partition: number;
@@ -39,12 +39,12 @@ interface Job {
 
 export class ExpiredKeyDeleter {
   readonly #node: NodeParts;
-  readonly #write: ReplicatedWrite;
+  readonly #write: RunAndReplicateWrites;
   readonly #head = new ReadView();
   #jobs: Job[] = [];
   #timer: Timer | undefined;
 
-  constructor(node: NodeParts, write: ReplicatedWrite) {
+  constructor(node: NodeParts, write: RunAndReplicateWrites) {
     this.#node = node;
     this.#write = write;
   }

@@ -7,10 +7,10 @@ import type { Level } from '@torc/base/consistency-level';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { CommandResult } from '../request.ts';
 import type { ResultKind, ForwardedCommand, ForwardedResult } from './command-codec.ts';
-import type { UnreplicatedReadReplies } from './unreplicated-read-replies.ts';
+import type { ReadRepliesAwaitingReplication } from './read-replies-awaiting-replication.ts';
 
 /** The node that forwarded a message of commands. All commands in the message share one instance. */
-export interface RequestSender {
+export interface ForwardingNodeInfo {
   readonly node: number;
   /** A random id of the sender's current boot. */
   readonly bootId: number;
@@ -55,7 +55,7 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
    */
   progress: 'stopped' | 'paused' | 'unchanged' | 'logged' = 'stopped';
   /** The replies of the pipelined commands that ran directly before this one and wrote nothing to the log. */
-  unlogged: UnreplicatedReadReplies | undefined = undefined;
+  unlogged: ReadRepliesAwaitingReplication | undefined = undefined;
   kind: ResultKind = 'answered';
   reply: ByteRange = EMPTY_RANGE;
   leader = 0;
@@ -68,9 +68,9 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
    * been idle it can be far too early.
    */
   untilMs: number | undefined = undefined;
-  readonly #sender: RequestSender;
+  readonly #sender: ForwardingNodeInfo;
 
-  constructor(sender: RequestSender, command: ForwardedCommand, partition: number) {
+  constructor(sender: ForwardingNodeInfo, command: ForwardedCommand, partition: number) {
     this.#sender = sender;
     this.node = sender.node;
     this.boot = sender.bootId;

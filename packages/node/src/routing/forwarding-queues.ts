@@ -6,10 +6,10 @@
 import { ByteWriter } from '@torc/base/byte-writer';
 import { copyBytes } from '@torc/base/bytes';
 import type { Clock } from '@torc/base/ports/clock';
-import type { StampSource } from '../time/stamp-source.ts';
+import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import type { Peers } from '../peers/peers.ts';
 import {
-  MAX_HEADER_BYTES,
+  MAX_COMMAND_MESSAGE_HEADER_BYTES,
   type ForwardedCommand,
   type ForwardedResult,
   writeCommand,
@@ -34,10 +34,10 @@ const RETRY_MS = 10;
  */
 const MIN_RATE = 0.99;
 
-export interface ForwardingQueuesParts {
+export interface ForwardingQueuesDeps {
   readonly clock: Clock;
   readonly peers: Pick<Peers, 'send' | 'sendBack'>;
-  readonly stamps: Pick<StampSource, 'last'>;
+  readonly stamps: Pick<HybridTimestampSource, 'last'>;
   readonly bootId: number;
   /** Schedules a `flush` for the end of this event-loop turn. */
   wake(): void;
@@ -45,7 +45,7 @@ export interface ForwardingQueuesParts {
 
 /** A batch of encoded commands or results that is sent as one message. Its buffer starts with space for the header. */
 class MessageBatch {
-  readonly writer = new ByteWriter(4096, MAX_HEADER_BYTES);
+  readonly writer = new ByteWriter(4096, MAX_COMMAND_MESSAGE_HEADER_BYTES);
   /** For each command or result in this batch, the sequence number of the request that it belongs to. */
   readonly counts: number[] = [];
   sinceMs = 0;
@@ -56,7 +56,7 @@ class MessageBatch {
    */
   withHeader(head: ByteWriter): Uint8Array {
     const { bytes, end } = this.writer;
-    const start = MAX_HEADER_BYTES - head.end;
+    const start = MAX_COMMAND_MESSAGE_HEADER_BYTES - head.end;
     copyBytes(head.bytes, 0, head.end, bytes, start);
     return bytes.subarray(start, end);
   }
@@ -78,16 +78,16 @@ class PeerQueue {
 
 export class ForwardingQueues {
   readonly clocks: PeerClockBounds = new PeerClockBounds();
-  readonly #parts: ForwardingQueuesParts;
+  readonly #deps: ForwardingQueuesDeps;
   readonly #lanes = new Map<number, PeerQueue>();
   /** The per-peer queues that have commands or results to send. */
   #queued: PeerQueue[] = [];
   readonly #spare: MessageBatch[] = [];
-  readonly #head = new ByteWriter(MAX_HEADER_BYTES);
+  readonly #head = new ByteWriter(MAX_COMMAND_MESSAGE_HEADER_BYTES);
   #isRetryScheduled = false;
 
-  constructor(parts: ForwardingQueuesParts) {
-    this.#parts = parts;
+  constructor(deps: ForwardingQueuesDeps) {
+    this.#deps = deps;
   }
 
   /**
@@ -156,16 +156,16 @@ export class ForwardingQueues {
     }
     if (this.#queued.length === 0 || this.#isRetryScheduled) return;
     this.#isRetryScheduled = true;
-    this.#parts.clock.setTimer(RETRY_MS, this.#onRetry);
+    this.#deps.clock.setTimer(RETRY_MS, this.#onRetry);
   }
 
   readonly #onRetry = (): void => {
     this.#isRetryScheduled = false;
-    if (this.#queued.length > 0) this.#parts.wake();
+    if (this.#queued.length > 0) this.#deps.wake();
   };
 
   #sendCommands(lane: PeerQueue, onUnsent: (to: number, counts: readonly number[]) => void): void {
-    const { bootId, peers, stamps } = this.#parts;
+    const { bootId, peers, stamps } = this.#deps;
     const { commands, node } = lane;
     let hasRoom = true;
     for (let run = commands.shift(); run !== undefined; run = commands.shift()) {
@@ -178,7 +178,7 @@ export class ForwardingQueues {
   }
 
   #sendResults({ node, results }: PeerQueue, nowMs: number): void {
-    const { peers, stamps } = this.#parts;
+    const { peers, stamps } = this.#deps;
     for (let run = results[0]; run !== undefined; run = results[0]) {
       this.#head.end = 0;
       writeResultsHeader(this.#head, Math.floor(nowMs), run.counts.length);
@@ -192,7 +192,7 @@ export class ForwardingQueues {
     let run = withRoom(commands);
     if (run === undefined) {
       run = this.#addRun(commands);
-      run.sinceMs = this.#parts.clock.monotonicMs();
+      run.sinceMs = this.#deps.clock.monotonicMs();
     }
     return run;
   }
@@ -213,7 +213,7 @@ export class ForwardingQueues {
 
   #release(run: MessageBatch): void {
     if (run.writer.bytes.length > LARGE_RUN_BYTES || this.#spare.length >= MAX_SPARE_RUNS) return;
-    run.writer.end = MAX_HEADER_BYTES;
+    run.writer.end = MAX_COMMAND_MESSAGE_HEADER_BYTES;
     run.counts.length = 0;
     this.#spare.push(run);
   }

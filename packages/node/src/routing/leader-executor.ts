@@ -11,7 +11,8 @@
  * 5. A long script or command runs outside this class, on locked keys. It is then executed again, and applies its
  *    writes in one turn. Meanwhile the senders of waiting commands get reports, which extend their deadlines.
  * 6. A command that follows another in its message runs only if that one has run. Otherwise it is returned, and the
- *    sender keeps the order. A write replicates the replies of the commands before it (`unreplicated-read-replies.ts`).
+ *    sender keeps the order. A write replicates the replies of the commands before it
+ *    (`read-replies-awaiting-replication.ts`).
  * 7. A retry continues the work of an earlier attempt that is still running here, or that has just finished too late.
  */
 import { ByteRange } from '@torc/base/byte-range';
@@ -24,19 +25,19 @@ import { runInBackground } from '@torc/storage/background-errors';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import type { EngineReplicaStore } from '../replication/engine-replica-store.ts';
-import type { LogBatchToAppendMap } from '../replication/log-batch-to-append-map.ts';
+import type { LogBatchToReplicationAppendMap } from '../replication/log-batch-to-replication-append-map.ts';
 import { type CommandResult, type CommandRunner, isReplicaCountQuery } from '../request.ts';
 import { ExpiredKeyDeleter } from './expired-key-deleter.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
-import type { Routes } from './routes.ts';
-import { IncreasingKeyMap } from './increasing-key-map.ts';
-import { UnreplicatedReadReplies, requestLogIdOfReadReply } from './unreplicated-read-replies.ts';
+import type { PartitionRoutingTable } from './partition-routing-table.ts';
+import { IncreasingIntegerKeyMap } from './increasing-integer-key-map.ts';
+import { ReadRepliesAwaitingReplication, requestLogIdOfReadReply } from './read-replies-awaiting-replication.ts';
 
-export interface LeaderExecutorParts {
+export interface LeaderExecutorDeps {
   readonly node: NodeParts;
   readonly store: Pick<EngineReplicaStore, 'batch' | 'begin' | 'written'>;
-  readonly appends: LogBatchToAppendMap;
-  readonly routes: Pick<Routes, 'demandOf' | 'hasMajority' | 'isReachable'>;
+  readonly appends: LogBatchToReplicationAppendMap;
+  readonly routes: Pick<PartitionRoutingTable, 'demandOf' | 'hasMajority' | 'isReachable'>;
   runner(): CommandRunner;
   /**
    * Whether all members are known to support scripts. They then accept the result `running`, and a kept reply that is
@@ -77,11 +78,11 @@ export class LeaderExecutor {
   readonly expiredDeletes: ExpiredKeyDeleter;
   /** The request whose command is being executed at this moment. */
   runningRequest: RequestId | undefined = undefined;
-  readonly #parts: LeaderExecutorParts;
+  readonly #deps: LeaderExecutorDeps;
   /**
    * Requests that are waiting for replication, keyed by the token with which the protocol will report their outcome.
    */
-  readonly #waiting = new IncreasingKeyMap<ForwardedRequest>();
+  readonly #waiting = new IncreasingIntegerKeyMap<ForwardedRequest>();
   /** Requests that are committed, but not yet on as many replicas as their consistency level requires. */
   #awaitingReplicas: ForwardedRequest[] = [];
   /** The time at which this node became leader, for each partition that it leads. */
@@ -96,10 +97,10 @@ export class LeaderExecutor {
   #isReportDue = false;
   #tokens = 0;
 
-  constructor(parts: LeaderExecutorParts) {
-    this.#parts = parts;
-    this.expiredDeletes = new ExpiredKeyDeleter(parts.node, (partition, work) => this.#write(partition, work));
-    const { probe } = parts.node.ports;
+  constructor(deps: LeaderExecutorDeps) {
+    this.#deps = deps;
+    this.expiredDeletes = new ExpiredKeyDeleter(deps.node, (partition, work) => this.#write(partition, work));
+    const { probe } = deps.node.ports;
     this.#repeatsScripts = probe.planted('script-runs-twice-after-failover');
     this.#overtakesPaused = probe.planted('pipeline-overtakes-paused-command');
     this.#dropsUnlogged = probe.planted('pipelined-read-runs-again-after-write');
@@ -117,7 +118,7 @@ export class LeaderExecutor {
   /** Call when this node stops leading a partition. */
   steppedDown(partition: number): void {
     this.#servedSinceMs.delete(partition);
-    this.#parts.node.keyLocks.closeAll('outdated', partition);
+    this.#deps.node.keyLocks.closeAll('outdated', partition);
     this.expiredDeletes.abandon(partition);
   }
 
@@ -138,12 +139,14 @@ export class LeaderExecutor {
   #follows(request: ForwardedRequest, previous: ForwardedRequest): boolean {
     if (previous.progress === 'paused') {
       request.progress = 'paused';
-      this.#parts.runner().preload(request.body);
+      this.#deps.runner().preload(request.body);
       return this.#overtakesPaused;
     }
     if (previous.progress === 'stopped') return false;
     const unlogged =
-      previous.progress === 'unchanged' ? (previous.unlogged ?? new UnreplicatedReadReplies()) : previous.unlogged;
+      previous.progress === 'unchanged'
+        ? (previous.unlogged ?? new ReadRepliesAwaitingReplication())
+        : previous.unlogged;
     if (previous.progress === 'unchanged') unlogged?.add(previous, previous.reply.view());
     request.unlogged = unlogged;
     if (unlogged === undefined || !request.writes) return true;
@@ -162,14 +165,14 @@ export class LeaderExecutor {
 
   #start(request: ForwardedRequest, nowMs: number): number {
     const { partition, sentMs } = request;
-    const leadership = this.#parts.leadership();
+    const leadership = this.#deps.leadership();
     const sinceMs = this.#servedSinceMs.get(partition) ?? Number.POSITIVE_INFINITY;
     const isInTime = sentMs >= sinceMs && !request.isLate(nowMs);
-    if (leadership?.canRun(partition) !== true || !isInTime || !this.#parts.routes.hasMajority(partition)) {
+    if (leadership?.canRun(partition) !== true || !isInTime || !this.#deps.routes.hasMajority(partition)) {
       request.end('elsewhere', leadership?.leaderOf(partition));
     } else if (isReplicaCountQuery(request)) this.#countReplicas(leadership, request, nowMs);
     else if (this.#isNew(leadership, request) && this.#hasReplicas(leadership, request)) {
-      const { broker } = this.#parts.node;
+      const { broker } = this.#deps.node;
       broker.deferEvents();
       try {
         return this.#run(leadership, request, nowMs);
@@ -186,7 +189,7 @@ export class LeaderExecutor {
    */
   expire(partition: number, key: EngineKey, cutoffMs: number): KeyExpiryOutcome {
     let isAccepted = false as boolean;
-    if (!this.writeAside(partition, () => (isAccepted = this.#parts.node.expirer.expire(key, cutoffMs))))
+    if (!this.writeAside(partition, () => (isAccepted = this.#deps.node.expirer.expire(key, cutoffMs))))
       return 'not-leader';
     return isAccepted ? 'done' : 'refused';
   }
@@ -196,11 +199,10 @@ export class LeaderExecutor {
    * `completes` is a suspended request whose last writes these are. It is logged with them, and does not run again.
    */
   writeAside(partition: number, work: () => void, completes?: RequestId): boolean {
-    if (this.#parts.leadership()?.canRun(partition) !== true || !this.#parts.routes.hasMajority(partition))
-      return false;
+    if (this.#deps.leadership()?.canRun(partition) !== true || !this.#deps.routes.hasMajority(partition)) return false;
     const suspended = completes && this.#loading.get(requestIdText(completes));
     // Extend the time limit, because a request that is returned as late is sent again as if it had not run.
-    if (suspended !== undefined) this.#report(suspended, this.#parts.node.ports.clock.monotonicMs());
+    if (suspended !== undefined) this.#report(suspended, this.#deps.node.ports.clock.monotonicMs());
     return this.#write(partition, work, completes) !== undefined;
   }
 
@@ -234,7 +236,7 @@ export class LeaderExecutor {
   /** Returns all waiting commands to their senders, which retry them on the next leader. */
   returnAllToSenders(): void {
     this.#servedSinceMs.clear();
-    this.#parts.node.keyLocks.closeAll('outdated');
+    this.#deps.node.keyLocks.closeAll('outdated');
     this.expiredDeletes.abandon();
     this.#waiting.forEach((_, token) => this.returnToSender(token));
   }
@@ -246,18 +248,18 @@ export class LeaderExecutor {
   onSplit(): void {
     const loading = [...this.#loading.values()];
     this.#loading.clear();
-    this.#parts.node.keyLocks.closeAll('outdated');
+    this.#deps.node.keyLocks.closeAll('outdated');
     this.expiredDeletes.abandon();
     for (const request of loading) request.end('elsewhere');
   }
 
   #run(leadership: Leadership, request: ForwardedRequest, nowMs: number): number {
-    const { store, appends, node } = this.#parts;
+    const { store, appends, node } = this.#deps;
     const { body, partition } = request;
     node.recordStore.announceBusy(body.length);
     store.begin(request.firstSentStamp);
     this.runningRequest = request;
-    const result = body.length === 0 ? undefined : this.#parts.runner().run(body, partition, nowMs);
+    const result = body.length === 0 ? undefined : this.#deps.runner().run(body, partition, nowMs);
     this.runningRequest = undefined;
     const { expired } = node.recordStore.running;
     const changes = store.written();
@@ -310,7 +312,7 @@ export class LeaderExecutor {
       const isStrict = needsLeaderConfirmation(request.level);
       // A read that has nothing to wait for can be answered at once, unless it comes from this node's own client. A
       // synchronous reply would make that client's next command start re-entrantly, inside this call.
-      const mayEndNow = number === 0 && !isStrict && request.node !== this.#parts.node.identity.actor;
+      const mayEndNow = number === 0 && !isStrict && request.node !== this.#deps.node.identity.actor;
       if (mayEndNow && leadership.canReadUnderLease(partition, endedMs)) this.#answer(request);
       else leadership.whenRead(partition, number, this.#token(request), isStrict, endedMs);
     } else {
@@ -329,7 +331,7 @@ export class LeaderExecutor {
 
   /** Whether all followers accept a replicated reply of this size. */
   #mayKeep(replyBytes: number): boolean {
-    return replyBytes <= REPLICATION_LIMITS.shortReplyBytes || this.#parts.allSupportScripts();
+    return replyBytes <= REPLICATION_LIMITS.shortReplyBytes || this.#deps.allSupportScripts();
   }
 
   /** Whether enough followers are caught up for the request's level. If not, the request ends. */
@@ -341,7 +343,7 @@ export class LeaderExecutor {
   }
 
   #areMet(quorums: readonly Quorum[], nodes: readonly number[]): boolean {
-    const reachable = nodes.filter((node) => this.#parts.routes.isReachable(node));
+    const reachable = nodes.filter((node) => this.#deps.routes.isReachable(node));
     return quorums.every((quorum) => isQuorumMet(quorum, reachable));
   }
 
@@ -357,12 +359,12 @@ export class LeaderExecutor {
     leadership.whenRead(partition, request.number, this.#token(request), false, nowMs);
   }
 
-  /** See `ReplicatedWrite`. */
+  /** See `RunAndReplicateWrites`. */
   #write(partition: number, work: () => void, id?: RequestId): number | undefined {
-    const { store, appends } = this.#parts;
-    const leadership = this.#parts.leadership();
+    const { store, appends } = this.#deps;
+    const leadership = this.#deps.leadership();
     if (leadership?.canRun(partition) !== true) return undefined;
-    this.#parts.wake();
+    this.#deps.wake();
     let number = 0;
     store.begin();
     try {
@@ -378,7 +380,7 @@ export class LeaderExecutor {
   }
 
   #executeAfter(loaded: Promise<void>, request: ForwardedRequest): void {
-    const { clock } = this.#parts.node.ports;
+    const { clock } = this.#deps.node.ports;
     const id = requestIdText(request);
     this.#suspend(id, request);
     const execute = (): void => {
@@ -388,7 +390,7 @@ export class LeaderExecutor {
       this.#loading.delete(id);
       if (latest.isLate(nowMs)) this.#keepForRetry(id, latest.body);
       this.#start(latest, nowMs);
-      this.#parts.wake();
+      this.#deps.wake();
     };
     void runInBackground(clock, loaded.then(execute));
     this.#scheduleReport();
@@ -401,11 +403,11 @@ export class LeaderExecutor {
 
   #keepForRetry(id: string, body: Uint8Array): void {
     this.#finishedLate.set(id, body);
-    this.#parts.node.ports.clock.setTimer(KEEP_FINISHED_MS, () => this.#finishedLate.delete(id));
+    this.#deps.node.ports.clock.setTimer(KEEP_FINISHED_MS, () => this.#finishedLate.delete(id));
   }
 
   #scheduleReport(): void {
-    const { keyLocks, ports, workBudget } = this.#parts.node;
+    const { keyLocks, ports, workBudget } = this.#deps.node;
     if (this.#isReportDue || !(keyLocks.any || workBudget.hasWaiters) || this.#loading.size === 0) return;
     this.#isReportDue = true;
     ports.clock.setTimer(REPORT_MS, () => {
@@ -419,7 +421,7 @@ export class LeaderExecutor {
     request.reportRunning();
     // A write that its sender may turn into a hint keeps its time limit, because the sender relies on that limit. If
     // the write is too late, it is returned to the sender, which sends it again, and the retry applies the result.
-    request.mayBecomeHint ??= request.writes && this.#parts.runner().isHintable(request.body);
+    request.mayBecomeHint ??= request.writes && this.#deps.runner().isHintable(request.body);
     if (request.mayBecomeHint) return;
     request.withinMs = Math.max(request.withinMs, nowMs + START_WITHIN_MS - request.sentMs);
   }
@@ -431,7 +433,7 @@ export class LeaderExecutor {
   }
 
   #answerWithReplicas(request: ForwardedRequest, beyond: readonly Quorum[]): void {
-    const nodes = this.#parts.leadership()?.replicasWith(request.partition, request.number) ?? [];
+    const nodes = this.#deps.leadership()?.replicasWith(request.partition, request.number) ?? [];
     // `nodes` is empty if this node is no longer the leader. It then cannot tell which replicas have the write. If the
     // request needs more than a majority, return it to its sender, because only the new leader can check that.
     if (nodes.length === 0) return beyond.length === 0 ? request.answer() : request.end('left');
@@ -442,7 +444,7 @@ export class LeaderExecutor {
   #extraQuorumsOf(request: ForwardedRequest): readonly Quorum[] {
     const { level, partition, writes } = request;
     if (level === 'quorum' || !(writes || isReplicaCountQuery(request))) return NONE;
-    const demand = this.#parts.routes.demandOf(partition, level);
+    const demand = this.#deps.routes.demandOf(partition, level);
     return 'impossible' in demand ? NONE : demand.beyond;
   }
 

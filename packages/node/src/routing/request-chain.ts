@@ -8,7 +8,7 @@
  *    result is discarded, because that request may now run later.
  * 3. Without a leader, only the requests on one key keep their order.
  */
-import { type KeyHashes, overlap } from '../key-hashes.ts';
+import { type KeyHashes, keyHashesOverlap } from '../key-hashes.ts';
 import type { RoutedRequest } from '../request.ts';
 
 /**
@@ -34,7 +34,7 @@ export class RequestBatch {
 
   /** Whether a request of the batch may write one of these keys. */
   writes(keys: KeyHashes | undefined): boolean {
-    return this.#writesUnknownKeys || (this.#writtenKeys.size > 0 && overlap(keys, this.#writtenKeys));
+    return this.#writesUnknownKeys || (this.#writtenKeys.size > 0 && keyHashesOverlap(keys, this.#writtenKeys));
   }
 
   add({ keys, writes }: RoutedRequest): void {
@@ -62,7 +62,7 @@ export function removeFromRequestChain(request: RoutedRequest): void {
 }
 
 /** The timestamp at which the first of the later writes that may have run was sent, or 0 if there is none. */
-export function firstLaterWriteStamp(request: RoutedRequest): number {
+export function stampOfNextSentWriteInChain(request: RoutedRequest): number {
   for (let later = request.next; later !== undefined; later = later.next) {
     if (later.mayHaveWritten) return later.firstSentStamp;
   }
@@ -73,13 +73,14 @@ export function firstLaterWriteStamp(request: RoutedRequest): number {
  * Whether a request keeps its order if it is served without a leader now. It must not overtake a request that waits for
  * a leader or conflicts with it, and must not see the effect of a later write.
  */
-export function canRunLeaderlessInOrder(request: RoutedRequest): boolean {
+export function canRunLeaderlessWithoutReordering(request: RoutedRequest): boolean {
   const { keys, writes } = request;
   for (let earlier = request.previous; earlier !== undefined; earlier = earlier.previous) {
-    if (earlier.leaderless === undefined || ((writes || earlier.writes) && overlap(keys, earlier.keys))) return false;
+    if (earlier.leaderless === undefined || ((writes || earlier.writes) && keyHashesOverlap(keys, earlier.keys)))
+      return false;
   }
   for (let later = request.next; later !== undefined; later = later.next) {
-    if (later.mayHaveWritten && overlap(keys, later.keys)) return false;
+    if (later.mayHaveWritten && keyHashesOverlap(keys, later.keys)) return false;
   }
   return true;
 }

@@ -13,7 +13,7 @@ export type RouteKind = 'here' | 'forwarded' | 'for-peer';
  * The outcome of a request, as a metric label. Once `MAX_ENDS` distinct outcomes have been counted, new rejection codes
  * count as `other`.
  */
-export type OutcomeLabel = 'applied' | 'answered' | 'unknown' | 'other' | RejectionCode | RetiredOutcome;
+export type RequestOutcomeMetricLabel = 'applied' | 'answered' | 'unknown' | 'other' | RejectionCode | RetiredOutcome;
 
 /** Outcomes that no longer occur. They are kept because their metric labels are public. */
 type RetiredOutcome = 'needs-register' | 'elsewhere';
@@ -26,7 +26,10 @@ type RetiredOutcome = 'needs-register' | 'elsewhere';
 const MAX_ENDS = 32;
 
 export class RequestCounts {
-  readonly #ends = { read: new Map<OutcomeLabel, number>(), write: new Map<OutcomeLabel, number>() };
+  readonly #ends = {
+    read: new Map<RequestOutcomeMetricLabel, number>(),
+    write: new Map<RequestOutcomeMetricLabel, number>(),
+  };
   readonly #routes = {
     read: { here: 0, forwarded: 0, 'for-peer': 0 },
     write: { here: 0, forwarded: 0, 'for-peer': 0 },
@@ -46,7 +49,7 @@ export class RequestCounts {
   #answered = 0;
   #applied = 0;
 
-  get ends(): Readonly<Record<RequestKind, ReadonlyMap<OutcomeLabel, number>>> {
+  get ends(): Readonly<Record<RequestKind, ReadonlyMap<RequestOutcomeMetricLabel, number>>> {
     this.#addUp();
     return this.#ends;
   }
@@ -63,13 +66,13 @@ export class RequestCounts {
     else routes['for-peer'] += 1;
   }
 
-  countOutcome(kind: RequestKind, code: OutcomeLabel): void {
+  countOutcome(kind: RequestKind, code: RequestOutcomeMetricLabel): void {
     if (kind === 'read' && code === 'answered') this.#answered += 1;
     else if (kind === 'write' && code === 'applied') this.#applied += 1;
     else this.#add(kind, code, 1);
   }
 
-  #add(kind: RequestKind, code: OutcomeLabel, times: number): void {
+  #add(kind: RequestKind, code: RequestOutcomeMetricLabel, times: number): void {
     const ends = this.#ends[kind];
     const how = ends.has(code) || ends.size < MAX_ENDS ? code : 'other';
     ends.set(how, (ends.get(how) ?? 0) + times);

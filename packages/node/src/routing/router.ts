@@ -16,7 +16,7 @@ import type { RequestId } from '@torc/cluster/replication/messages';
 import type { ReplicationNotice } from '@torc/cluster/replication/outbox';
 import { isHashRangeId } from '@torc/cluster/ring/doubling';
 import type { EngineKey } from '@torc/storage/key';
-import { MergedRecords, encodeChangeList } from '../hints/merged-records.ts';
+import { MergedReplicaAndHintRecords, encodeChangeList } from '../hints/merged-replica-and-hint-records.ts';
 import { HintMaker } from '../hints/hint-maker.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
 import { LocalReplicaAndHintReader } from '../hints/local-replica-and-hint-reader.ts';
@@ -24,21 +24,21 @@ import { LeaderlessCommand, type LeaderlessCommandHost } from '../hints/leaderle
 import type { ReplicationHost, ReplicationObserver } from '../replication/replication-host.ts';
 import type { CommandRunner, RoutedRequest, RequestOutcome, NoMajorityPolicy, RouterApi } from '../request.ts';
 import type { Partitions } from '../replication/partitions.ts';
-import { rejected } from '../outcome.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import { rejectedOutcome } from '../outcome.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import { MAX_CLOCK_SKEW_MS, tryDecode } from '../peers/receive-message.ts';
 import { RequestCounts } from './request-counts.ts';
-import { ForwardedRequest, type RequestSender } from './forwarded-request.ts';
+import { ForwardedRequest, type ForwardingNodeInfo } from './forwarded-request.ts';
 import { LeaderExecutor, type KeyExpiryOutcome } from './leader-executor.ts';
 import { type CommandsMessage, decodeCommandMessage, type ForwardedResult } from './command-codec.ts';
-import { CommandCoordinator, PARTITIONS_SPLIT_MESSAGE } from './command-coordinator.ts';
+import { CommandCoordinator, PARTITIONS_SPLIT_ERROR_MESSAGE } from './command-coordinator.ts';
 import { ForwardingQueues } from './forwarding-queues.ts';
 import type { LeaderAffinity } from '../balancing/leader-affinity.ts';
 import { LayoutSwitchCommandGate } from './layout-switch-command-gate.ts';
-import { LocalCommands } from './local-commands.ts';
-import { Routes } from './routes.ts';
+import { LocalCommandFastPath } from './local-command-fast-path.ts';
+import { PartitionRoutingTable } from './partition-routing-table.ts';
 
-export interface RouterParts extends Dependencies<'node' | 'ring' | 'peers' | 'deadlines' | 'recoveryStatus'> {
+export interface RouterDeps extends PickNodeDependencies<'node' | 'ring' | 'peers' | 'deadlines' | 'recoveryStatus'> {
   readonly leaders: ReplicationHost;
   readonly affinity: LeaderAffinity;
   /**
@@ -51,7 +51,7 @@ export interface RouterParts extends Dependencies<'node' | 'ring' | 'peers' | 'd
 }
 
 /** The dependencies that the router's components share. */
-interface Shared extends RouterParts, Pick<ReplicationHost, 'store' | 'appends' | 'wake'> {
+interface Shared extends RouterDeps, Pick<ReplicationHost, 'store' | 'appends' | 'wake'> {
   runner(): CommandRunner;
   partitions(): Partitions;
   leadership(): Leadership | undefined;
@@ -60,7 +60,7 @@ interface Shared extends RouterParts, Pick<ReplicationHost, 'store' | 'appends' 
 /** The connection on which a peer's commands arrive. */
 interface Caller {
   readonly sinceMs: number;
-  readonly onEnd: RequestSender['onEnd'];
+  readonly onEnd: ForwardingNodeInfo['onEnd'];
 }
 
 /**
@@ -87,13 +87,13 @@ const FETCH = {
 const STAND_IN_FETCH = { ...FETCH, level: 'quorum' } as const;
 
 export class Router implements RouterApi, ReplicationObserver {
-  readonly routes: Routes;
-  readonly local: LocalCommands;
+  readonly routes: PartitionRoutingTable;
+  readonly local: LocalCommandFastPath;
   /** Request counters. A client's command that was split among several leaders counts once per leader. */
   readonly counts: RequestCounts = new RequestCounts();
   /** Commands that needed a leader but were served without one. */
   sloppyCommands = 0;
-  readonly #parts: Shared;
+  readonly #deps: Shared;
   readonly #coordinator: CommandCoordinator;
   readonly #executor: LeaderExecutor;
   readonly #forwarding: ForwardingQueues;
@@ -107,56 +107,55 @@ export class Router implements RouterApi, ReplicationObserver {
   #runner: CommandRunner | undefined;
   readonly #onUnsent = (to: number, counts: readonly number[]): void => this.#coordinator.unsent(to, counts);
   readonly #partitionOf = (named: number): number =>
-    isHashRangeId(named) ? (this.#parts.partitions().ofRange(named) ?? NO_PARTITION) : named;
+    isHashRangeId(named) ? (this.#deps.partitions().ofRange(named) ?? NO_PARTITION) : named;
 
-  constructor(given: RouterParts) {
+  constructor(given: RouterDeps) {
     const { leaders, peers } = given;
-    const parts = this.#share(given);
-    const { identity, ports, stamps } = parts.node;
+    const deps = this.#share(given);
+    const { identity, ports, stamps } = deps.node;
     const { clock } = ports;
-    const [routes, node] = [new Routes(parts), identity.actor];
+    const [routes, node] = [new PartitionRoutingTable(deps), identity.actor];
     const onEnd = (end: ForwardedResult): void => this.#coordinator.onResult(node, end);
-    this.#parts = parts;
+    this.#deps = deps;
     this.routes = routes;
     this.#pause = new LayoutSwitchCommandGate(clock);
     this.#executor = new LeaderExecutor({
-      ...parts,
+      ...deps,
       routes,
-      allSupportScripts: () => parts.ring.others.every((peer) => peers.knownFeatures.has(peer, FEATURE_SCRIPTS)),
+      allSupportScripts: () => deps.ring.others.every((peer) => peers.knownFeatures.has(peer, FEATURE_SCRIPTS)),
     });
-    this.#forwarding = new ForwardingQueues({ ...parts, clock, stamps });
+    this.#forwarding = new ForwardingQueues({ ...deps, clock, stamps });
     this.#leaderlessHost = this.#makeLeaderlessHost();
     this.#coordinator = new CommandCoordinator({
-      ...parts,
+      ...deps,
       clock,
       node,
       routes,
       counts: this.counts,
       busy: peers.busy,
       stamp: () => stamps.advance(),
-      hints: () =>
-        parts.leadership()?.hints ?? { serial: Infinity, areDelivered: () => parts.store.hinted.count === 0 },
+      hints: () => deps.leadership()?.hints ?? { serial: Infinity, areDelivered: () => deps.store.hinted.count === 0 },
       sendTimeMs: (to) => (to === node ? clock.monotonicMs() : this.#forwarding.sendTimeMs(to)),
       send: (to, request, sentMs) => {
         if (to !== node) request.place = this.#forwarding.send(to, request);
-        else this.#runOwn({ node, bootId: parts.bootId, sentMs, onEnd }, request);
+        else this.#runOwn({ node, bootId: deps.bootId, sentMs, onEnd }, request);
       },
       gapAfter: (to, place) => (to === node ? this.#ownGapAfter(place) : this.#forwarding.gapAfter(to, place)),
       keepsOrder: (to) => to === node || peers.knownFeatures.has(to, FEATURE_PIPELINED_FORWARDING),
       allKeepOrder: () => peers.knownFeatures.lacking(FEATURE_PIPELINED_FORWARDING).length === 0,
       prepareLeaderless: (request, onLeaderlessEnd) => this.#prepareLeaderless(request, onLeaderlessEnd),
-      suspect: (partition) => parts.leadership()?.suspect(partition, clock.monotonicMs()),
+      suspect: (partition) => deps.leadership()?.suspect(partition, clock.monotonicMs()),
     });
-    this.local = new LocalCommands({
-      engine: parts.node.engine,
-      running: parts.node.recordStore.running,
+    this.local = new LocalCommandFastPath({
+      engine: deps.node.engine,
+      running: deps.node.recordStore.running,
       leaders,
       held: this.#coordinator.held,
       counts: this.counts,
       expiredDeletes: this.#executor.expiredDeletes,
       onAppend: (batch, number) => {
-        parts.appends.wrote(batch, number);
-        parts.wake();
+        deps.appends.wrote(batch, number);
+        deps.wake();
       },
     });
     this.local.use(leaders.leadership);
@@ -167,11 +166,11 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   get withoutMajority(): NoMajorityPolicy {
-    return this.#parts.withoutMajority;
+    return this.#deps.withoutMajority;
   }
 
   get colocatedAt(): number | undefined {
-    return this.#parts.affinity.colocatedAt;
+    return this.#deps.affinity.colocatedAt;
   }
 
   /**
@@ -192,7 +191,7 @@ export class Router implements RouterApi, ReplicationObserver {
 
   /** Whether this node holds hints for a partition that currently has no majority. */
   get hasStrandedHints(): boolean {
-    const partitions = [...(this.#parts.leadership()?.hints.partitions ?? [])];
+    const partitions = [...(this.#deps.leadership()?.hints.partitions ?? [])];
     return partitions.some((partition) => !this.routes.hasMajority(partition));
   }
 
@@ -202,25 +201,25 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   partitionAt(db: number, position: number): number | undefined {
-    return this.#parts.leaders.partitions.at(db, position);
+    return this.#deps.leaders.partitions.at(db, position);
   }
 
   rangeIdAt(db: number, position: number): number | undefined {
-    return this.#parts.leaders.partitions.rangeIdAt(db, position);
+    return this.#deps.leaders.partitions.rangeIdAt(db, position);
   }
 
   admits(partition: number, db: number): boolean {
-    return this.#parts.leaders.partitions.admits(partition, db);
+    return this.#deps.leaders.partitions.admits(partition, db);
   }
 
   pauseOf(db: number): Promise<undefined> | undefined {
-    this.#pause.update(this.#parts.leaders.partitions);
+    this.#pause.update(this.#deps.leaders.partitions);
     return this.#pause.of(db);
   }
 
   /** Whether no command of this node's clients is in progress in the partitions that are about to be switched. */
   isDrained(): boolean {
-    const { partitions } = this.#parts.leaders;
+    const { partitions } = this.#deps.leaders;
     return !this.#coordinator.hasOpen((partition) => partitions.isSwitching(partition));
   }
 
@@ -229,12 +228,12 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   run(request: RoutedRequest): void {
-    const partition = this.#parts.leaders.partitions.ofRange(request.rangeId);
-    if (partition === undefined) return request.onEnd(rejected('unavailable', PARTITIONS_SPLIT_MESSAGE));
+    const partition = this.#deps.leaders.partitions.ofRange(request.rangeId);
+    if (partition === undefined) return request.onEnd(rejectedOutcome('unavailable', PARTITIONS_SPLIT_ERROR_MESSAGE));
     const refusal = this.routes.refusal(partition);
     if (refusal !== undefined) return request.onEnd(refusal);
     this.#coordinator.run(request, partition);
-    this.#parts.wake();
+    this.#deps.wake();
   }
 
   mayFollow(request: RoutedRequest): boolean {
@@ -267,12 +266,12 @@ export class Router implements RouterApi, ReplicationObserver {
     else if (notice.type === 'serves') {
       this.#executor.becameLeader(notice.partition, nowMs);
       this.#coordinator.retryHeld(notice.partition);
-      this.#parts.node.collector.sweepSoon(this.#parts.partitions().rangesOf(notice.partition));
+      this.#deps.node.collector.sweepSoon(this.#deps.partitions().rangesOf(notice.partition));
     }
   }
 
   onTick(nowMs: number): void {
-    const { affinity, leaders } = this.#parts;
+    const { affinity, leaders } = this.#deps;
     this.routes.updateReachability(nowMs);
     this.#coordinator.tick(nowMs);
     const { leadership } = leaders;
@@ -280,7 +279,7 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   onTurnEnd(nowMs: number): void {
-    this.#pause.update(this.#parts.leaders.partitions);
+    this.#pause.update(this.#deps.leaders.partitions);
     this.#executor.endTurn(nowMs);
     this.#coordinator.endTurn(nowMs);
     this.#forwarding.flush(nowMs, this.#onUnsent);
@@ -293,19 +292,19 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   onRestart(): void {
-    this.local.use(this.#parts.leaders.leadership);
+    this.local.use(this.#deps.leaders.leadership);
     this.#executor.returnAllToSenders();
   }
 
   onSplit(): void {
-    this.#coordinator.onSplit((rangeId) => this.#parts.partitions().ofRange(rangeId));
+    this.#coordinator.onSplit((rangeId) => this.#deps.partitions().ofRange(rangeId));
     this.#executor.onSplit();
   }
 
-  #share(parts: RouterParts): Shared {
-    const { leaders } = parts;
+  #share(deps: RouterDeps): Shared {
+    const { leaders } = deps;
     return {
-      ...parts,
+      ...deps,
       store: leaders.store,
       appends: leaders.appends,
       runner: () => {
@@ -319,14 +318,14 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   /** Runs a command of this node's own client. Its result may be reported before this returns. */
-  #runOwn(sender: RequestSender, request: RoutedRequest): void {
+  #runOwn(sender: ForwardingNodeInfo, request: RoutedRequest): void {
     const own = this.#ownRequests;
     const previous = request.gap === 0 ? undefined : own[own.length - request.gap];
     const forwarded = new ForwardedRequest(sender, request, request.partition);
     request.place = this.#earlierOwnCount + own.length;
     own.push(forwarded);
     this.#executor.execute(forwarded, sender.sentMs, previous);
-    this.#parts.wake();
+    this.#deps.wake();
   }
 
   #ownGapAfter(place: number): number {
@@ -338,8 +337,8 @@ export class Router implements RouterApi, ReplicationObserver {
    * malformed.
    */
   #receive(from: number, body: Uint8Array): boolean {
-    this.#parts.wake();
-    const nowMs = this.#parts.node.ports.clock.monotonicMs();
+    this.#deps.wake();
+    const nowMs = this.#deps.node.ports.clock.monotonicMs();
     const receive = (): boolean => {
       const message = decodeCommandMessage(body);
       this.#coordinator.onMessage(from);
@@ -354,7 +353,7 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   #onLost(peer: number): void {
-    this.routes.updateReachability(this.#parts.node.ports.clock.monotonicMs());
+    this.routes.updateReachability(this.#deps.node.ports.clock.monotonicMs());
     this.#forwarding.lost(peer);
     this.#coordinator.lost(peer);
   }
@@ -366,7 +365,7 @@ export class Router implements RouterApi, ReplicationObserver {
 
   #serve(from: number, { commands, bootId, sentMs }: CommandsMessage, receivedMs: number): void {
     const { onEnd, sinceMs } = this.#callerOf(from, receivedMs);
-    const sender: RequestSender = { node: from, bootId, sentMs, onEnd };
+    const sender: ForwardingNodeInfo = { node: from, bootId, sentMs, onEnd };
     let nowMs = receivedMs;
     let writes = 0;
     const requests: ForwardedRequest[] = [];
@@ -381,7 +380,7 @@ export class Router implements RouterApi, ReplicationObserver {
       }
       // If the leader is unreachable, start the election from this node, because the command's sender may have no
       // replica and then cannot start one.
-      if (this.routes.hasLostLeader(request.partition)) this.#parts.leadership()?.suspect(request.partition, nowMs);
+      if (this.routes.hasLostLeader(request.partition)) this.#deps.leadership()?.suspect(request.partition, nowMs);
       // Do not run a command that was sent before this connection opened: its sender may since have retried it
       // elsewhere.
       if (sentMs < sinceMs) {
@@ -391,11 +390,11 @@ export class Router implements RouterApi, ReplicationObserver {
       // Advance the hybrid logical clock to the time at which the command was first sent, so that the command never
       // runs at an earlier timestamp. Duplicate detection relies on this, because it expires remembered request ids by
       // timestamp.
-      this.#parts.node.stamps.adopt(command.firstSentStamp, MAX_CLOCK_SKEW_MS);
+      this.#deps.node.stamps.adopt(command.firstSentStamp, MAX_CLOCK_SKEW_MS);
       if (command.body.length > 0) this.counts.routed(command.writes ? 'write' : 'read', 'for-peer');
       nowMs = this.#executor.execute(request, nowMs, previous);
     }
-    this.#parts.affinity.served(from, commands.length, writes);
+    this.#deps.affinity.served(from, commands.length, writes);
   }
 
   /**
@@ -409,7 +408,7 @@ export class Router implements RouterApi, ReplicationObserver {
     const onEnd = (end: ForwardedResult): void => {
       if (this.#callers.get(node)?.onEnd !== onEnd) return;
       this.#forwarding.answer(node, end);
-      this.#parts.wake();
+      this.#deps.wake();
     };
     const caller = { sinceMs: Math.floor(nowMs), onEnd };
     this.#callers.set(node, caller);
@@ -417,7 +416,7 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   #fetch(request: ForwardedRequest): void {
-    const merged = new MergedRecords();
+    const merged = new MergedReplicaAndHintRecords();
     const keys = merged.addList(request.body);
     this.#leaderlessHost.localReader.read(keys, merged, (hasCompleteReplica) => {
       const showsHints = request.level === STAND_IN_FETCH.level && this.#leaderlessHost.hints() !== undefined;
@@ -432,9 +431,9 @@ export class Router implements RouterApi, ReplicationObserver {
     onEnd: (outcome: RequestOutcome) => void,
   ): LeaderlessCommand | 'never' | 'later' {
     const demand = request.demand.leaderless;
-    if (demand === undefined || (demand.isFallback && this.#parts.withoutMajority === 'refuse')) return 'never';
+    if (demand === undefined || (demand.isFallback && this.#deps.withoutMajority === 'refuse')) return 'never';
     if (this.#leaderlessHost.hints() === undefined) return 'later';
-    const keys = this.#parts.runner().hintableKeys(request.body);
+    const keys = this.#deps.runner().hintableKeys(request.body);
     const sentStamp = request.mayHaveWritten ? request.firstSentStamp : 0;
     // Without a leader, writes are stored as hints and delivered later. That is impossible in two cases, in which only
     // a leader can serve the command:
@@ -447,7 +446,7 @@ export class Router implements RouterApi, ReplicationObserver {
     return new LeaderlessCommand(this.#leaderlessHost, {
       command: request,
       partition: () => request.partition,
-      id: { node: this.#parts.node.identity.actor, boot: this.#parts.bootId, count: request.count },
+      id: { node: this.#deps.node.identity.actor, boot: this.#deps.bootId, count: request.count },
       keys,
       demand,
       sentStamp,
@@ -456,21 +455,21 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   #makeLeaderlessHost(): LeaderlessCommandHost {
-    const parts = this.#parts;
-    const { store, node, recoveryStatus } = parts;
+    const deps = this.#deps;
+    const { store, node, recoveryStatus } = deps;
     // While the node's disk may have been restored from an older copy, the node must not serve reads from that disk or
     // generate ids for new writes.
-    const trusted = (): Leadership | undefined => (recoveryStatus.state === 'sound' ? parts.leadership() : undefined);
+    const trusted = (): Leadership | undefined => (recoveryStatus.state === 'sound' ? deps.leadership() : undefined);
     const hasCompleteReplica = ({ bucket, position }: EngineKey): boolean =>
-      trusted()?.hasCompleteReplica(parts.partitions().at(bucket, position) ?? NO_PARTITION) === true;
+      trusted()?.hasCompleteReplica(deps.partitions().at(bucket, position) ?? NO_PARTITION) === true;
     return {
-      ...parts,
+      ...deps,
       localReader: new LocalReplicaAndHintReader({ node, hasCompleteReplica, hinted: () => store.hinted }),
-      maker: new HintMaker(node, () => store.hinted.memoryBytes >= parts.policy.hintBytes),
-      hints: () => (trusted()?.isPlaced === true && parts.ring.keepsHints ? trusted()?.hints : undefined),
+      maker: new HintMaker(node, () => store.hinted.memoryBytes >= deps.policy.hintBytes),
+      hints: () => (trusted()?.isPlaced === true && deps.ring.keepsHints ? trusted()?.hints : undefined),
       isReachable: (peer) => this.routes.isReachable(peer),
       nextId: () => this.#coordinator.nextId(),
-      standInsOf: (partition) => parts.partitions().standInsOf(partition),
+      standInsOf: (partition) => deps.partitions().standInsOf(partition),
       fetch: (to, count, rangeId, body, isStandIn) =>
         void this.#forwarding.send(to, { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, rangeId, body }),
     };

@@ -1,17 +1,17 @@
 /** Repeats SCRIPT LOAD, SCRIPT FLUSH and SCRIPT KILL on all members that can be reached. */
 import { FEATURE_SCRIPTS } from '@torc/base/ports/transport';
-import type { ScriptAction } from '@torc/wire/peer/script-messages';
+import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
 import type { CommandRunner } from '../request.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 
 /** How long these commands wait for a peer. Published in `docs/reference/limits.md`. */
 const REPLY_MS = 1000;
 
 export class ScriptBroadcast {
-  readonly #parts: Dependencies<'clock' | 'peers' | 'ring'>;
+  readonly #parts: PickNodeDependencies<'clock' | 'peers' | 'ring'>;
   #runner: CommandRunner | undefined;
 
-  constructor(parts: Dependencies<'clock' | 'peers' | 'ring'>) {
+  constructor(parts: PickNodeDependencies<'clock' | 'peers' | 'ring'>) {
     this.#parts = parts;
     parts.peers.handlers.onRequest('manage-scripts', (_from, { action, source }) => ({
       kind: 'scripts-managed',
@@ -24,7 +24,7 @@ export class ScriptBroadcast {
   }
 
   /** Resolves when the peers have replied or timed out, with whether any of them killed a script. */
-  async send(action: ScriptAction, source: Uint8Array): Promise<boolean> {
+  async send(action: ScriptSubcommand, source: Uint8Array): Promise<boolean> {
     const { clock, peers, ring } = this.#parts;
     const deadlineMs = clock.monotonicMs() + REPLY_MS;
     const reachable = ring.others.filter((peer) => peers.hasFeature(peer, FEATURE_SCRIPTS) && !peers.isDown(peer));

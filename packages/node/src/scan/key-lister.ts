@@ -7,7 +7,7 @@
  * leader could roll back.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
-import { winnerIsTombstone, winnerType } from '@torc/base/record/encoded-record';
+import { winningSiblingIsTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
 import { hashRangeIdOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
@@ -15,9 +15,9 @@ import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import { RoutedRequestWithCallback } from '../request.ts';
 import type { Router } from '../routing/router.ts';
-import type { Dependencies } from '../shared-parts.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { KeyLocks } from '../store/key-locks.ts';
-import { positionRange } from '../store/ranges.ts';
+import { keyRangeOfRingPositions } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import { refusalReply, type ReplyBody, type RequestBody } from '../peers/peer-request.ts';
 import {
@@ -29,7 +29,7 @@ import {
 } from './cursor.ts';
 import { KeyPage } from './key-page.ts';
 
-export const PAGE_BYTES: number = 1024 * 1024;
+export const KEY_SCAN_PAGE_BYTES: number = 1024 * 1024;
 /**
  * If all keys of a scan page share one Redis hash tag, the page may have this many keys even if fewer were requested.
  * Building each such page requires reading all keys with that tag, so many small pages would be slow.
@@ -54,30 +54,32 @@ interface ScannedNode {
   whileOpen<T>(work: Promise<T>): Promise<T>;
 }
 
-export interface ScanParts extends Dependencies<'clock' | 'ring'> {
+export interface ScanDeps extends PickNodeDependencies<'clock' | 'ring'> {
   readonly node: ScannedNode;
   readonly leaders: ReplicationHost;
   readonly router: Router;
   readonly cursors: Cursors;
 }
 
-export async function listKeys(parts: ScanParts, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
-  const { leaders, node, ring, router } = parts;
+export async function listKeys(deps: ScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
+  const { leaders, node, ring, router } = deps;
   for (let flush; (flush = node.keyLocks.barrierOf(ask.bucket)) !== undefined; ) await flush.waited;
-  const partitions = partitionsOf(parts, ask);
+  const partitions = partitionsOf(deps, ask);
   const isHere = (partition: number): boolean =>
     ask.fromAnyReplica ? leaders.hasCompleteReplica(partition) : router.routes.to(partition) === ring.actor;
   if (partitions.length === 0 || !partitions.every(isHere)) return NOT_HERE;
   const terms = (): string => JSON.stringify(partitions.map((partition) => leaders.leadership?.termOf(partition)));
   const before = terms();
   try {
-    const answer = await node.whileOpen(walkPage(parts, ask, deadlineMs));
+    const answer = await node.whileOpen(walkPage(deps, ask, deadlineMs));
     if (ask.fromAnyReplica || answer.kind !== 'listed-keys') return answer;
     const last =
       leaders.partitions.at(ask.bucket, Math.floor(((answer.next || END_CURSOR) - 1) / CURSORS_PER_RING_POSITION)) ??
       Infinity;
     const walked = partitions.filter((partition) => partition <= last);
-    const confirmed = await Promise.all(walked.map((partition) => confirmLeader(parts, partition, deadlineMs)));
+    const confirmed = await Promise.all(
+      walked.map((partition) => confirmPartitionHasLeader(deps, partition, deadlineMs)),
+    );
     return confirmed.every(Boolean) && terms() === before ? answer : NOT_HERE;
   } catch (error) {
     if (error instanceof DamageError) return refusalReply('damaged', error.message);
@@ -90,8 +92,8 @@ export async function listKeys(parts: ScanParts, ask: ListKeysRequest, deadlineM
  * Checks that the partition has a working leader, by sending it a read of no keys at consistency level `strict`. Like
  * any other command, the read locates the leader, and triggers an election if the leader does not respond.
  */
-export function confirmLeader(
-  { leaders, router }: Pick<ScanParts, 'leaders' | 'router'>,
+export function confirmPartitionHasLeader(
+  { leaders, router }: Pick<ScanDeps, 'leaders' | 'router'>,
   partition: number,
   deadlineMs: number,
 ): Promise<boolean> {
@@ -106,12 +108,16 @@ export function confirmLeader(
   );
 }
 
-export async function confirmLeaders(parts: ScanParts, ask: ListKeysRequest, deadlineMs: number): Promise<boolean> {
-  const confirmed = partitionsOf(parts, ask).map((partition) => confirmLeader(parts, partition, deadlineMs));
+export async function confirmPartitionsHaveLeaders(
+  deps: ScanDeps,
+  ask: ListKeysRequest,
+  deadlineMs: number,
+): Promise<boolean> {
+  const confirmed = partitionsOf(deps, ask).map((partition) => confirmPartitionHasLeader(deps, partition, deadlineMs));
   return (await Promise.all(confirmed)).every(Boolean);
 }
 
-function partitionsOf({ leaders }: ScanParts, { bucket, ranges }: ListKeysRequest): number[] {
+function partitionsOf({ leaders }: ScanDeps, { bucket, ranges }: ListKeysRequest): number[] {
   const partitions: number[] = [];
   const bits = leaders.partitions.bitsOfDatabase(bucket);
   for (const { from, to } of ranges) {
@@ -124,19 +130,19 @@ function partitionsOf({ leaders }: ScanParts, { bucket, ranges }: ListKeysReques
 }
 
 /** The confirmation of the page commits the deletion, so an omitted key cannot return under a slower clock. */
-function deleteIfExpired({ leaders, node, router }: ScanParts, walk: RecordWalk): void {
-  if (winnerIsTombstone(walk.recordBytes, walk.recordStart)) return;
+function deleteIfExpired({ leaders, node, router }: ScanDeps, walk: RecordWalk): void {
+  if (winningSiblingIsTombstone(walk.recordBytes, walk.recordStart)) return;
   const { bucket, bytes, start, end, position } = walk.key;
   const key = new EngineKey().pointAt(bucket, bytes.slice(start, end), 0, end - start);
   const partition = leaders.partitions.at(bucket, position);
   if (partition !== undefined) node.engine.withLoaded(() => router.expire(partition, key, node.wallMs()));
 }
 
-async function walkPage(parts: ScanParts, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
-  const { clock, cursors, node } = parts;
+async function walkPage(deps: ScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
+  const { clock, cursors, node } = deps;
   const { bucket, limit, place, ranges } = ask;
   const first = firstCursorAtRingPosition(ranges[0]?.from ?? 0) + place;
-  const page = new KeyPage(Math.max(limit, TAG_KEYS), PAGE_BYTES);
+  const page = new KeyPage(Math.max(limit, TAG_KEYS), KEY_SCAN_PAGE_BYTES);
   const listed = (next: number): ReplyBody => {
     const keys = page.finish();
     return { kind: 'listed-keys', keys, next: Math.min(next, page.next) % END_CURSOR };
@@ -151,7 +157,7 @@ async function walkPage(parts: ScanParts, ask: ListKeysRequest, deadlineMs: numb
       // key is at ring position `emptyBelow`. A range that ends before that position has no keys.
       if (to < emptyBelow) continue;
       emptyBelow = Infinity;
-      const walk = new RecordWalk(node.engine, snapshot, positionRange(bucket, from, last));
+      const walk = new RecordWalk(node.engine, snapshot, keyRangeOfRingPositions(bucket, from, last));
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
         if (walk.key.position > to) {
           emptyBelow = walk.key.position;
@@ -161,10 +167,10 @@ async function walkPage(parts: ScanParts, ask: ListKeysRequest, deadlineMs: numb
           return listed(firstCursorAtRingPosition(walk.key.position));
         position = walk.key.position;
         const cursor = cursors.of(walk.key);
-        const hasType = ask.kind === 'list-keys' || ask.type === winnerType(walk.recordBytes, walk.recordStart);
+        const hasType = ask.kind === 'list-keys' || ask.type === winningSiblingType(walk.recordBytes, walk.recordStart);
         if (cursor >= first && cursor < page.next && hasType) {
           if (node.isLive(walk)) page.add(cursor, walk.place().key);
-          else if (!ask.fromAnyReplica) deleteIfExpired(parts, walk);
+          else if (!ask.fromAnyReplica) deleteIfExpired(deps, walk);
         }
         records += 1;
         if (records % PAUSE_EVERY !== 0) continue;

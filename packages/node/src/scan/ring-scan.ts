@@ -12,8 +12,8 @@ import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { STRING, type ValueType } from '@torc/base/record/value-type';
 import { EngineKey } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import type { PositionRange } from '@torc/wire/peer/messages';
-import { unknownBucketRejection, rejected, type Rejected } from '../outcome.ts';
+import type { RingPositionRange } from '@torc/wire/peer/messages';
+import { unknownBucketRejection, rejectedOutcome, type RejectedOutcome } from '../outcome.ts';
 import type { ReplyBody, NoReplyReason } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
 import { canElectLeader, reachableReplicas } from '../peers/reachable.ts';
@@ -24,7 +24,13 @@ import {
   lastRingPositionInPartition,
   CURSORS_PER_RING_POSITION,
 } from './cursor.ts';
-import { confirmLeaders, listKeys, PAGE_BYTES, type ListKeysRequest, type ScanParts } from './key-lister.ts';
+import {
+  confirmPartitionsHaveLeaders,
+  listKeys,
+  KEY_SCAN_PAGE_BYTES,
+  type ListKeysRequest,
+  type ScanDeps,
+} from './key-lister.ts';
 
 /**
  * The number of partitions queried in each successive round of a scan call. The first round is small because one
@@ -78,24 +84,24 @@ interface Page {
   /** Whether some node's reply ended before the last of the partitions queried in this scan round. */
   readonly isCut?: boolean;
   /** A failure that a retry would not fix. */
-  readonly failure?: Rejected | undefined;
+  readonly failure?: RejectedOutcome | undefined;
 }
 
 export class RingScan {
-  readonly #parts: ScanParts & { readonly peers: Peers };
+  readonly #deps: ScanDeps & { readonly peers: Peers };
 
-  constructor(parts: ScanParts & { readonly peers: Peers }) {
-    this.#parts = parts;
-    parts.peers.handlers.onRequest('list-keys', (_from, request, deadlineMs) => listKeys(parts, request, deadlineMs));
-    parts.peers.handlers.onRequest('list-typed-keys', (_from, request, deadlineMs) =>
-      listKeys(parts, request, deadlineMs),
+  constructor(deps: ScanDeps & { readonly peers: Peers }) {
+    this.#deps = deps;
+    deps.peers.handlers.onRequest('list-keys', (_from, request, deadlineMs) => listKeys(deps, request, deadlineMs));
+    deps.peers.handlers.onRequest('list-typed-keys', (_from, request, deadlineMs) =>
+      listKeys(deps, request, deadlineMs),
     );
   }
 
-  async page(operation: ScanOperation): Promise<ScannedKeys | Rejected> {
+  async page(operation: ScanOperation): Promise<ScannedKeys | RejectedOutcome> {
     let { cursor } = operation;
-    if (!Number.isSafeInteger(cursor) || cursor < 0) return rejected('bad-cursor', 'invalid scan cursor');
-    const { leaders, router } = this.#parts;
+    if (!Number.isSafeInteger(cursor) || cursor < 0) return rejectedOutcome('bad-cursor', 'invalid scan cursor');
+    const { leaders, router } = this.#deps;
     const partition = leaders.partitions.at(operation.bucket, Math.floor(cursor / CURSORS_PER_RING_POSITION));
     if (partition === undefined) return unknownBucketRejection(operation.bucket);
     const impossible = router.routes.impossible(partition, operation.level);
@@ -116,7 +122,7 @@ export class RingScan {
         cursor === END_CURSOR ||
         (page.isCut === true && keys.length >= count / 2) ||
         keys.length >= count ||
-        bytes >= PAGE_BYTES / 2
+        bytes >= KEY_SCAN_PAGE_BYTES / 2
       )
         break;
     }
@@ -124,11 +130,11 @@ export class RingScan {
   }
 
   /** Queries the next partitions for keys, and retries until the scan has advanced past its cursor or has failed. */
-  async #advance(operation: ScanOperation, partitions: number): Promise<Page | Rejected> {
-    const { clock, peers } = this.#parts;
-    if (clock.monotonicMs() >= operation.deadlineMs) return rejected('timed-out', 'the deadline has passed');
+  async #advance(operation: ScanOperation, partitions: number): Promise<Page | RejectedOutcome> {
+    const { clock, peers } = this.#deps;
+    if (clock.monotonicMs() >= operation.deadlineMs) return rejectedOutcome('timed-out', 'the deadline has passed');
     for (let attempt = 0; clock.monotonicMs() < operation.deadlineMs; attempt += 1) {
-      if (peers.isClosed) return rejected('stopped', 'the node is stopping');
+      if (peers.isClosed) return rejectedOutcome('stopped', 'the node is stopping');
       // After two failed attempts, query only the partition at the cursor, so that a later partition without a leader
       // cannot block the scan's progress.
       const page = await this.#round(operation, attempt < 2 ? partitions : 1, attempt);
@@ -136,13 +142,13 @@ export class RingScan {
       if (page.failure !== undefined) return page.failure;
       if (attempt > 0) await sleep(clock, RETRY_MS);
     }
-    return rejected('unavailable', 'a partition could not be scanned: no leader answered before the deadline');
+    return rejectedOutcome('unavailable', 'a partition could not be scanned: no leader answered before the deadline');
   }
 
   async #round(operation: ScanOperation, partitions: number, attempt: number): Promise<Page> {
     const { bucket, count, cursor, isWanted } = operation;
-    const { cursors, leaders } = this.#parts;
-    const shares = new Map<string, Source & { readonly ranges: PositionRange[] }>();
+    const { cursors, leaders } = this.#deps;
+    const shares = new Map<string, Source & { readonly ranges: RingPositionRange[] }>();
     let from = Math.floor(cursor / CURSORS_PER_RING_POSITION);
     for (let left = partitions; left > 0 && firstCursorAtRingPosition(from) < END_CURSOR; left -= 1) {
       const to = lastRingPositionInPartition(from, leaders.partitions.bitsOfDatabase(bucket));
@@ -181,7 +187,7 @@ export class RingScan {
    * replica, it is this node first, provided that it has a replica, and a different replica on each retry.
    */
   #sourceOf({ bucket, level }: ScanOperation, position: number, attempt: number): Source {
-    const { leaders, ring, router } = this.#parts;
+    const { leaders, ring, router } = this.#deps;
     const partition = leaders.partitions.at(bucket, position) ?? 0;
     const replicas = ring.locateAt(bucket, position)?.placement.replicas ?? [];
     const demand = router.routes.demandOf(partition, level);
@@ -191,16 +197,16 @@ export class RingScan {
     // If this node holds undelivered writes (hints) for the partition, scan the leader instead of any replica. Hints
     // are delivered to the leader, so a scan of another replica could miss those writes.
     const isHinted = leaders.hints.has(partition) && router.routes.to(partition) !== undefined;
-    const fromAnyReplica = canElectLeader(this.#parts, replicas) ? isOne && !isHinted : isOne || mayFallBack;
+    const fromAnyReplica = canElectLeader(this.#deps, replicas) ? isOne && !isHinted : isOne || mayFallBack;
     if (!fromAnyReplica) return { actor: router.routes.to(partition) ?? NO_NODE, fromAnyReplica };
-    const others = reachableReplicas(this.#parts, replicas).filter((actor) => actor !== ring.actor);
+    const others = reachableReplicas(this.#deps, replicas).filter((actor) => actor !== ring.actor);
     const candidates = leaders.hasCompleteReplica(partition) ? [ring.actor, ...others] : others;
     return { actor: candidates[attempt % candidates.length] ?? NO_NODE, fromAnyReplica };
   }
 
   #listOfType(actor: number, ask: ListKeysRequest, operation: ScanOperation): Promise<Page> {
     const { type, deadlineMs } = operation;
-    const { peers, ring } = this.#parts;
+    const { peers, ring } = this.#deps;
     if (type === undefined) return this.#list(actor, ask, deadlineMs);
     if (actor === ring.actor || peers.hasFeature(actor, FEATURE_COLLECTIONS)) {
       return this.#list(actor, { ...ask, kind: 'list-typed-keys', type }, deadlineMs);
@@ -219,10 +225,10 @@ export class RingScan {
     if (typeof answer !== 'string') {
       if (answer.kind === 'listed-keys') return { keys: answer.keys, next: answer.next || END_CURSOR };
       const isDamaged = answer.kind === 'refused' && answer.code === 'damaged';
-      if (isDamaged) return { ...none, failure: rejected('damaged', answer.text) };
+      if (isDamaged) return { ...none, failure: rejectedOutcome('damaged', answer.text) };
     }
-    const soonMs = Math.min(deadlineMs, this.#parts.clock.monotonicMs() + WATCH_MS);
-    if (!ask.fromAnyReplica) await confirmLeaders(this.#parts, ask, soonMs);
+    const soonMs = Math.min(deadlineMs, this.#deps.clock.monotonicMs() + WATCH_MS);
+    if (!ask.fromAnyReplica) await confirmPartitionsHaveLeaders(this.#deps, ask, soonMs);
     return none;
   }
 
@@ -231,7 +237,7 @@ export class RingScan {
    * therefore waits until the scan's deadline, and gives up earlier only if a member goes down in the meantime.
    */
   async #ask(actor: number, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody | NoReplyReason> {
-    const { clock, peers, ring } = this.#parts;
+    const { clock, peers, ring } = this.#deps;
     const downCount = (): number =>
       ring.topology.members.filter((member) => member.actor !== ring.actor && peers.isDown(member.actor)).length;
     if (actor === NO_NODE || (actor !== ring.actor && peers.isDown(actor))) return 'unreachable';
@@ -245,10 +251,10 @@ export class RingScan {
   }
 
   async #send(actor: number, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody | NoReplyReason> {
-    const { leaders, peers, ring } = this.#parts;
-    // Deliver this node's hinted writes first, so that the scan sees them. `confirmLeaders` achieves that by sending
-    // each leader an empty read, because a node always delivers its earlier hints before it sends a command.
-    if (!ask.fromAnyReplica && leaders.hintCount > 0) await confirmLeaders(this.#parts, ask, deadlineMs);
-    return actor === ring.actor ? listKeys(this.#parts, ask, deadlineMs) : peers.ask(actor, ask, deadlineMs);
+    const { leaders, peers, ring } = this.#deps;
+    // Deliver this node's hinted writes first, so that the scan sees them. `confirmPartitionsHaveLeaders` achieves that
+    // by sending each leader an empty read, because a node always delivers its earlier hints before it sends a command.
+    if (!ask.fromAnyReplica && leaders.hintCount > 0) await confirmPartitionsHaveLeaders(this.#deps, ask, deadlineMs);
+    return actor === ring.actor ? listKeys(this.#deps, ask, deadlineMs) : peers.ask(actor, ask, deadlineMs);
   }
 }

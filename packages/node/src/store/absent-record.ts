@@ -3,18 +3,26 @@
  * over a real write, and is always old enough to be purged.
  */
 import { encodeRecord } from '@torc/base/record/codec';
-import { winnerIsTombstone, winnerStamp } from '@torc/base/record/encoded-record';
+import { winningSiblingIsTombstone, winningSiblingStamp } from '@torc/base/record/encoded-record';
 
 /**
  * The write id (node id and timestamp) of the tombstone. No real node has this id, and no real write this timestamp.
  */
-export const ABSENT_RECORD_DOT = { actor: 0, stamp: 1 } as const;
+export const ABSENT_RECORD_VERSION_DOT = { actor: 0, stamp: 1 } as const;
 
 export const ABSENT_RECORD: Uint8Array = encodeRecord({
-  vector: [{ actor: ABSENT_RECORD_DOT.actor, since: ABSENT_RECORD_DOT.stamp, upto: ABSENT_RECORD_DOT.stamp }],
-  siblings: [{ dot: ABSENT_RECORD_DOT, tombstone: true, value: new Uint8Array(0) }],
+  vector: [
+    {
+      actor: ABSENT_RECORD_VERSION_DOT.actor,
+      since: ABSENT_RECORD_VERSION_DOT.stamp,
+      upto: ABSENT_RECORD_VERSION_DOT.stamp,
+    },
+  ],
+  siblings: [{ dot: ABSENT_RECORD_VERSION_DOT, tombstone: true, value: new Uint8Array(0) }],
 }).slice();
 
 export function isAbsent(bytes: Uint8Array, start: number): boolean {
-  return winnerStamp(bytes, start) === ABSENT_RECORD_DOT.stamp && winnerIsTombstone(bytes, start);
+  return (
+    winningSiblingStamp(bytes, start) === ABSENT_RECORD_VERSION_DOT.stamp && winningSiblingIsTombstone(bytes, start)
+  );
 }

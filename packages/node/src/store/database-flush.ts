@@ -5,15 +5,15 @@
  * Commands for these databases wait behind a barrier (`key-lock.ts`) meanwhile, so they see all keys or none. The
  * batches are separate log entries, so a flush that is interrupted leaves some keys.
  */
-import { siblingCount, winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { siblingCount, winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
 import { sleep } from '../time/sleep.ts';
 import type { KeyLock } from './key-lock.ts';
-import { bucketRange } from './ranges.ts';
+import { keyRangeOfBucket } from './ranges.ts';
 import { RecordWalk } from './record-walk.ts';
-import { VersionToWrite, ReadView } from './views.ts';
+import { ValueVersionToWrite, ReadView } from './views.ts';
 
 const BATCH = { keys: 256, keyBytes: 1024 * 1024 };
 
@@ -24,7 +24,7 @@ const PAUSE_EVERY = 1024;
 const MAX_UNCOMMITTED_BATCHES = 16;
 const COMMIT_POLL_MS = 1;
 
-type Parts = Pick<NodeParts, 'clock' | 'engine' | 'expirer' | 'keyLocks' | 'ports' | 'recordStore'>;
+type Deps = Pick<NodeParts, 'clock' | 'engine' | 'expirer' | 'keyLocks' | 'ports' | 'recordStore'>;
 
 export interface DatabaseFlushHost {
   /** The partition that this node leads. Undefined on a standalone node. */
@@ -39,7 +39,7 @@ export interface DatabaseFlushHost {
 }
 
 export class DatabaseFlush {
-  readonly #parts: Parts;
+  readonly #deps: Deps;
   readonly #host: DatabaseFlushHost;
   readonly #databases: readonly number[];
   readonly #barrier: KeyLock;
@@ -47,12 +47,12 @@ export class DatabaseFlush {
   readonly #uncommitted: number[] = [];
 
   /** Commands wait from now on, until `run` has ended. */
-  constructor(parts: Parts, host: DatabaseFlushHost, databases: readonly number[]) {
-    this.#parts = parts;
+  constructor(deps: Deps, host: DatabaseFlushHost, databases: readonly number[]) {
+    this.#deps = deps;
     this.#host = host;
     // An empty database is skipped, so its commands need not wait. The count omits siblings behind a tombstone.
-    this.#databases = databases.filter((db) => parts.engine.valueCount(db) > 0 || parts.recordStore.keepsSiblings(db));
-    this.#barrier = parts.keyLocks.openBarrier(host.partition, this.#databases);
+    this.#databases = databases.filter((db) => deps.engine.valueCount(db) > 0 || deps.recordStore.keepsSiblings(db));
+    this.#barrier = deps.keyLocks.openBarrier(host.partition, this.#databases);
   }
 
   /**
@@ -71,10 +71,10 @@ export class DatabaseFlush {
   }
 
   async #flush(db: number): Promise<boolean> {
-    const { engine } = this.#parts;
+    const { engine } = this.#deps;
     const snapshot = engine.snapshots.take();
     try {
-      const walk = new RecordWalk(engine, snapshot, bucketRange(db));
+      const walk = new RecordWalk(engine, snapshot, keyRangeOfBucket(db));
       let batch: EngineKey[] = [];
       let [records, keyBytes] = [0, 0];
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
@@ -82,7 +82,8 @@ export class DatabaseFlush {
         if (records % PAUSE_EVERY === 0) await engine.pause();
         if (this.#barrier.end !== undefined) return false;
         const { recordBytes, recordStart } = walk;
-        if (winnerIsTombstone(recordBytes, recordStart) && siblingCount(recordBytes, recordStart) === 1) continue;
+        if (winningSiblingIsTombstone(recordBytes, recordStart) && siblingCount(recordBytes, recordStart) === 1)
+          continue;
         const { bytes, start, end } = walk.key;
         const key = new EngineKey().pointAt(db, bytes.slice(start, end), 0, end - start);
         // A full batch is deleted only when another key follows, so that the last batch is not empty.
@@ -100,11 +101,11 @@ export class DatabaseFlush {
   }
 
   async #delete(db: number, keys: readonly EngineKey[], isLast: boolean): Promise<boolean> {
-    const { engine } = this.#parts;
+    const { engine } = this.#deps;
     await this.#waitForCommits();
     await engine.load(keys, new RecordView());
     if (this.#barrier.end !== undefined) return false;
-    const work = (): void => deleteKeys(this.#parts, keys, isLast && this.#host.partition !== undefined);
+    const work = (): void => deleteKeys(this.#deps, keys, isLast && this.#host.partition !== undefined);
     if (!engine.withLoaded(() => this.#host.write(db, work, isLast))) return false;
     if (this.#host.partition !== undefined && engine.openBytes > 0) this.#uncommitted.push(engine.openBatch);
     return true;
@@ -114,15 +115,15 @@ export class DatabaseFlush {
     if (this.#uncommitted.length < MAX_UNCOMMITTED_BATCHES) return;
     const oldest = this.#uncommitted.shift() as number;
     while (this.#host.agreedBatch() < oldest && this.#barrier.end === undefined) {
-      await sleep(this.#parts.ports.clock, COMMIT_POLL_MS);
+      await sleep(this.#deps.ports.clock, COMMIT_POLL_MS);
     }
   }
 }
 
 /** With `mustWrite`, there is a log entry to carry the request id even if all the keys are already gone. */
-function deleteKeys({ clock, expirer, recordStore }: Parts, keys: readonly EngineKey[], mustWrite: boolean): void {
+function deleteKeys({ clock, expirer, recordStore }: Deps, keys: readonly EngineKey[], mustWrite: boolean): void {
   const view = new ReadView();
-  const next = new VersionToWrite();
+  const next = new ValueVersionToWrite();
   recordStore.prepare();
   for (const key of keys) {
     if (recordStore.read(key, view) || (mustWrite && key === keys[0])) recordStore.write(key, next.deletion());

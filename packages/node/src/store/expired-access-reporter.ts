@@ -8,10 +8,10 @@ import { decodeRecord } from '@torc/base/record/codec';
 import { isLive } from '@torc/base/record/visibility';
 import {
   siblingCount,
-  winnerExpiresAtMs,
-  winnerIsTombstone,
-  winnerType,
-  winnerValueOffset,
+  winningSiblingExpiresAtMs,
+  winningSiblingIsTombstone,
+  winningSiblingType,
+  winningSiblingValueOffset,
 } from '@torc/base/record/encoded-record';
 import { HASH } from '@torc/base/record/value-type';
 import { hashKeyExpiry } from '@torc/collections/types/hash-lifetime';
@@ -45,8 +45,9 @@ export class ExpiredAccessReporter {
 
   /** Examines a record that is about to be overwritten. Returns `undefined` unless its value has expired. */
   causeIn({ bytes, start, end }: RecordView): ExpiryCause | undefined {
-    const expiresAtMs = winnerExpiresAtMs(bytes, start);
-    if (expiresAtMs === 0 || expiresAtMs >= this.#earliestAliveMs || winnerIsTombstone(bytes, start)) return undefined;
+    const expiresAtMs = winningSiblingExpiresAtMs(bytes, start);
+    if (expiresAtMs === 0 || expiresAtMs >= this.#earliestAliveMs || winningSiblingIsTombstone(bytes, start))
+      return undefined;
     const nowMs = this.#clock.wallMs();
     if (expiresAtMs > nowMs || (siblingCount(bytes, start) > 1 && hasLiveSibling(bytes, start, end, nowMs)))
       return undefined;
@@ -56,14 +57,14 @@ export class ExpiredAccessReporter {
 
 /** The expiry that a client has set for the key of a record, or 0. The winning version must not be a tombstone. */
 export function keyExpiryMsOfRecord(record: Uint8Array, start: number): number {
-  const recordMs = winnerExpiresAtMs(record, start);
-  return winnerType(record, start) === HASH
-    ? hashKeyExpiry(record, winnerValueOffset(record, start), recordMs)
+  const recordMs = winningSiblingExpiresAtMs(record, start);
+  return winningSiblingType(record, start) === HASH
+    ? hashKeyExpiry(record, winningSiblingValueOffset(record, start), recordMs)
     : recordMs;
 }
 
 export function expiryCauseOf(record: Uint8Array, start: number): ExpiryCause {
-  return keyExpiryMsOfRecord(record, start) === winnerExpiresAtMs(record, start) ? 'key' : 'fields';
+  return keyExpiryMsOfRecord(record, start) === winningSiblingExpiresAtMs(record, start) ? 'key' : 'fields';
 }
 
 function hasLiveSibling(record: Uint8Array, start: number, end: number, nowMs: number): boolean {

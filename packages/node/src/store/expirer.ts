@@ -8,17 +8,17 @@ import { isLive } from '@torc/base/record/visibility';
 import type { Sibling } from '@torc/base/record/record';
 import {
   siblingCount,
-  winnerIsLive,
-  winnerIsTombstone,
-  winnerValueOffset,
-  writeExpiredAsTombstone,
+  winningSiblingIsLive,
+  winningSiblingIsTombstone,
+  winningSiblingValueOffset,
+  writeExpiredRecordAsTombstone,
 } from '@torc/base/record/encoded-record';
 import { KEY_COUNT_DECREMENT } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { Broker } from '../pubsub/broker.ts';
-import { eventMessages, type KeyEvent } from '../pubsub/keyspace-events.ts';
+import { messagesForKeyspaceEvent, type KeyEvent } from '../pubsub/keyspace-events.ts';
 import { type ExpiryCause, expiryCauseOf } from './expired-access-reporter.ts';
 import type { KeyLock } from './key-lock.ts';
 import type { KeyLocks } from './key-locks.ts';
@@ -73,7 +73,10 @@ export class Expirer {
     try {
       if (!this.#engine.readForWrite(key, view)) return true;
       if (siblingCount(view.bytes, view.start) > 1) this.#keyLocks.keepOpen(() => this.#expireSiblings(key, cutoffMs));
-      else if (!winnerIsTombstone(view.bytes, view.start) && !winnerIsLive(view.bytes, view.start, cutoffMs)) {
+      else if (
+        !winningSiblingIsTombstone(view.bytes, view.start) &&
+        !winningSiblingIsLive(view.bytes, view.start, cutoffMs)
+      ) {
         this.#expireOnlyValue(key);
       }
       return true;
@@ -89,8 +92,8 @@ export class Expirer {
     const view = this.#view;
     const cause = expiryCauseOf(view.bytes, view.start);
     this.#recordStore.garbage.replaces(key.bucket, view);
-    const ref = engine.stage(key, view, winnerValueOffset(view.bytes, view.start) - view.start, false);
-    writeExpiredAsTombstone(engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref), view.bytes, view.start);
+    const ref = engine.stage(key, view, winningSiblingValueOffset(view.bytes, view.start) - view.start, false);
+    writeExpiredRecordAsTombstone(engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref), view.bytes, view.start);
     engine.publish(ref, key, view, KEY_COUNT_DECREMENT);
     this.#report(key, cause);
   }
@@ -119,7 +122,7 @@ export class Expirer {
   notify({ bucket, bytes, start, end }: EngineKey, event: KeyEvent): void {
     const broker = this.#broker;
     if (broker.eventClasses === 0) return;
-    for (const message of eventMessages(broker.eventClasses, event, bucket, bytes.subarray(start, end))) {
+    for (const message of messagesForKeyspaceEvent(broker.eventClasses, event, bucket, bytes.subarray(start, end))) {
       broker.publishExpiry(this.#engine.openBatch, message);
     }
   }

@@ -3,11 +3,11 @@ import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import type { CollectionId, CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
 import type { Collection } from '@torc/collections/collection';
-import type { CollectionTemplate } from '@torc/collections/template';
+import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import type { EngineKey } from '@torc/storage/key';
 import type { RecordStore } from './record-store.ts';
 import { ScratchBuffer } from './scratch-buffer.ts';
-import { type VersionToWrite, type ReadView, ValueCopier } from './views.ts';
+import { type ValueVersionToWrite, type ReadView, ValueBytesCopier } from './views.ts';
 import { WriteSet } from './write-set.ts';
 
 export interface UncommittedCollection {
@@ -46,7 +46,7 @@ export class KeyLockWriteSet extends WriteSet {
   readonly #store: RecordStore;
 
   constructor(store: RecordStore) {
-    super(store, new ScratchBuffer(), new ValueCopier());
+    super(store, new ScratchBuffer(), new ValueBytesCopier());
     this.#store = store;
   }
 
@@ -76,12 +76,12 @@ export class KeyLockWriteSet extends WriteSet {
   }
 
   /** A write also depends on the stored record, whose timestamp it must exceed. */
-  override write(key: EngineKey, next: VersionToWrite, context?: VersionVector): void {
+  override write(key: EngineKey, next: ValueVersionToWrite, context?: VersionVector): void {
     this.access(key);
     super.write(key, next, context);
   }
 
-  override newCollection(key: EngineKey, template: CollectionTemplate): Collection {
+  override newCollection(key: EngineKey, template: EmptyCollectionTemplate): Collection {
     this.access(key);
     return super.newCollection(key, template);
   }

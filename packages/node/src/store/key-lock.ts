@@ -12,7 +12,7 @@
  * 3. Time stands still for a lock, and background expiry leaves the locked values that are live at that time.
  */
 import type { CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
-import { type EngineKey, FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
+import { type EngineKey, FIRST_RESERVED_BUCKET_NUMBER } from '@torc/storage/key';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { KeyLockWriteSet, type UncommittedCollection } from './key-lock-write-set.ts';
 import { Keyspace } from './keyspace.ts';
@@ -29,7 +29,7 @@ import type { RecordStore } from './record-store.ts';
 export type KeyLockEndReason = 'released' | 'outdated' | 'killed' | 'timed-out' | 'stopped';
 
 /** The keys that a script may use. */
-export interface KeyLockScope {
+export interface LockedKeySet {
   covers(bucket: number, position: number): boolean;
 }
 
@@ -37,13 +37,13 @@ export interface KeyLockOptions {
   /** Absent on a standalone node. */
   readonly partition?: number | undefined;
   /** Makes the lock exclusive. */
-  readonly scope?: KeyLockScope | undefined;
+  readonly scope?: LockedKeySet | undefined;
   /** Whether none of its commands writes. */
   readonly isReadOnly?: boolean;
   readonly isBarrier?: boolean;
 }
 
-export interface KeyLockParts {
+export interface KeyLockDeps {
   readonly expiryClock: ExpiryClock;
   readonly recordStore: RecordStore;
   /** See `KeyLocks.building`. */
@@ -61,7 +61,7 @@ const MAX_EXPIRED_KEYS = 4096;
 
 export class KeyLock {
   readonly partition: number | undefined;
-  readonly scope: KeyLockScope | undefined;
+  readonly scope: LockedKeySet | undefined;
   readonly isReadOnly: boolean;
   readonly isBarrier: boolean;
   /** The time by which the lock's commands decide expiry. */
@@ -77,7 +77,7 @@ export class KeyLock {
   end: KeyLockEndReason | undefined;
   /** Called once, when the lock ends. This may happen in the middle of another command's write. */
   onEnd: () => void = () => {};
-  readonly #parts: KeyLockParts;
+  readonly #deps: KeyLockDeps;
   readonly #writes: KeyLockWriteSet;
   readonly #lineageFloor: number;
   readonly #expired: EngineKey[] = [];
@@ -89,16 +89,16 @@ export class KeyLock {
   #prolongedFieldMs = Infinity;
   #wake: () => void = () => {};
 
-  constructor(parts: KeyLockParts, { partition, scope, isReadOnly = false, isBarrier = false }: KeyLockOptions) {
-    this.#parts = parts;
+  constructor(deps: KeyLockDeps, { partition, scope, isReadOnly = false, isBarrier = false }: KeyLockOptions) {
+    this.#deps = deps;
     this.partition = partition;
     this.scope = scope;
     this.isReadOnly = isReadOnly;
     this.isBarrier = isBarrier;
-    this.#writes = new KeyLockWriteSet(parts.recordStore);
+    this.#writes = new KeyLockWriteSet(deps.recordStore);
     this.keyspace = new Keyspace(this.#writes);
-    this.wallMs = parts.expiryClock.wallMs();
-    this.#lineageFloor = parts.recordStore.lineageFloor;
+    this.wallMs = deps.expiryClock.wallMs();
+    this.#lineageFloor = deps.recordStore.lineageFloor;
     this.waited = new Promise((resolve) => (this.#wake = resolve));
   }
 
@@ -110,7 +110,7 @@ export class KeyLock {
   get isValid(): boolean {
     if (this.#writes.hasAccessedExpired) return false;
     if (this.#writes.hasAccessedExpiredField && this.#prolongedFieldMs <= this.#expiredFieldMs) return false;
-    return this.end === undefined && this.#parts.recordStore.lineageFloor === this.#lineageFloor;
+    return this.end === undefined && this.#deps.recordStore.lineageFloor === this.#lineageFloor;
   }
 
   /** Rarely, this is also true for another key with the same hash values. */
@@ -121,7 +121,7 @@ export class KeyLock {
 
   /** Only an exclusive lock covers whole positions. */
   coversPosition(bucket: number, position: number): boolean {
-    return bucket < FIRST_SYSTEM_BUCKET && this.scope?.covers(bucket, position) === true;
+    return bucket < FIRST_RESERVED_BUCKET_NUMBER && this.scope?.covers(bucket, position) === true;
   }
 
   /** Locks a key before the first access to it. */
@@ -151,7 +151,7 @@ export class KeyLock {
 
   /** Runs one slice of work, which uses `keyspace`. If it throws, its writes are dropped. */
   run(work: () => void): void {
-    const { expiryClock, recordStore } = this.#parts;
+    const { expiryClock, recordStore } = this.#deps;
     const { running } = recordStore;
     const slice = (): boolean => this.keyspace.atomically(work);
     if (this.partition === undefined) return void expiryClock.frozenAt(this.wallMs, slice);
@@ -178,8 +178,8 @@ export class KeyLock {
   /** Stores the buffered pages of new collections, which invalidates all savepoints. Throws a `Refusal`. */
   storePages(withHeads: boolean): void {
     this.#built = [...this.#writes.created];
-    for (const { identity } of this.#built) this.#parts.building.add(identity.stamp);
-    this.#parts.recordStore.prepare();
+    for (const { identity } of this.#built) this.#deps.building.add(identity.stamp);
+    this.#deps.recordStore.prepare();
     this.#writes.storePages(withHeads);
   }
 
@@ -188,7 +188,7 @@ export class KeyLock {
    * the lock is no longer valid. Throws a `Refusal` if the disk is full.
    */
   apply(): 'outdated' | 'unchanged' | 'written' {
-    const { recordStore } = this.#parts;
+    const { recordStore } = this.#deps;
     const { isValid } = this;
     // The collector checks the head before it frees anything, so it leaves a finished collection alone.
     this.close('released');
@@ -209,10 +209,10 @@ export class KeyLock {
     if (this.end !== undefined) return;
     this.end = end;
     for (const { db, identity } of this.#built) {
-      this.#parts.building.delete(identity.stamp);
-      this.#parts.onAbandoned(db, identity);
+      this.#deps.building.delete(identity.stamp);
+      this.#deps.onAbandoned(db, identity);
     }
-    this.#parts.onClosed();
+    this.#deps.onClosed();
     this.#wake();
     this.onEnd();
   }

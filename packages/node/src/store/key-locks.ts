@@ -3,7 +3,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
 import type { EngineKey } from '@torc/storage/key';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
-import { GradualWakeQueue } from '../time/gradual-wake-queue.ts';
+import { RateLimitedWakeQueue } from '../time/rate-limited-wake-queue.ts';
 import { KeyLock, type KeyLockEndReason, type KeyLockOptions } from './key-lock.ts';
 import type { RecordStore } from './record-store.ts';
 
@@ -13,7 +13,7 @@ import type { RecordStore } from './record-store.ts';
  */
 export const MAX_KEY_LOCKS = 4;
 
-interface KeyLocksParts {
+interface KeyLocksDeps {
   readonly clock: Clock;
   readonly expiryClock: ExpiryClock;
   readonly recordStore: RecordStore;
@@ -29,9 +29,9 @@ export class KeyLocks {
   readonly building: Set<number> = new Set();
   /** Called for a collection that has pages, and that its command has stopped building. */
   onAbandoned: (db: number, identity: CollectionIdAndHashSeed) => void = () => {};
-  readonly #parts: KeyLocksParts;
-  readonly #exclusiveQueue: GradualWakeQueue;
-  readonly #sharedQueue: GradualWakeQueue;
+  readonly #deps: KeyLocksDeps;
+  readonly #exclusiveQueue: RateLimitedWakeQueue;
+  readonly #sharedQueue: RateLimitedWakeQueue;
   #isStopped = false;
   /** Whether a lock has ended in this turn. Its waiters then go before the next command of its client's pipeline. */
   #isWaking = false;
@@ -41,12 +41,12 @@ export class KeyLocks {
     for (const lock of this.all) if (lock.covers(key)) lock.close('outdated');
   };
 
-  constructor(parts: KeyLocksParts) {
-    this.#parts = parts;
-    this.#exclusiveQueue = new GradualWakeQueue(parts.clock, () =>
+  constructor(deps: KeyLocksDeps) {
+    this.#deps = deps;
+    this.#exclusiveQueue = new RateLimitedWakeQueue(deps.clock, () =>
       this.areAllBusy ? MAX_KEY_LOCKS : this.#vacancies(true),
     );
-    this.#sharedQueue = new GradualWakeQueue(parts.clock, () => this.#vacancies(false));
+    this.#sharedQueue = new RateLimitedWakeQueue(deps.clock, () => this.#vacancies(false));
   }
 
   /** Whether no exclusive lock can be opened, and it is useless to wait for that. */
@@ -69,15 +69,15 @@ export class KeyLocks {
       queue.schedule();
     };
     const mayBecomeBusy = place.scope !== undefined && place.isBarrier !== true;
-    const busyTimer = mayBecomeBusy ? this.#parts.clock.setTimer(this.busyMs, onBusy) : undefined;
+    const busyTimer = mayBecomeBusy ? this.#deps.clock.setTimer(this.busyMs, onBusy) : undefined;
     const onClosed = (): void => {
       busyTimer?.cancel();
       this.#isWaking = true;
-      this.#parts.clock.onTurnEnd(() => (this.#isWaking = false));
+      this.#deps.clock.onTurnEnd(() => (this.#isWaking = false));
       this.#setAll(this.all.filter((other) => other !== lock));
       queue.schedule();
     };
-    const lock: KeyLock = new KeyLock({ ...this.#parts, building, onAbandoned, onClosed }, place);
+    const lock: KeyLock = new KeyLock({ ...this.#deps, building, onAbandoned, onClosed }, place);
     this.#setAll([...this.all, lock]);
     if (this.#isStopped) lock.close('stopped');
     return lock;
@@ -142,6 +142,6 @@ export class KeyLocks {
   #setAll(all: readonly KeyLock[]): void {
     this.all = all;
     this.any = all.length > 0;
-    this.#parts.recordStore.onWriteWhileLocked = this.any ? this.#onWrite : undefined;
+    this.#deps.recordStore.onWriteWhileLocked = this.any ? this.#onWrite : undefined;
   }
 }

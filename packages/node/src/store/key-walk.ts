@@ -5,11 +5,11 @@
  * starts right after the last key of the previous page. A key that exists during the whole scan is therefore returned
  * exactly once. A key that is added or deleted during the scan may or may not be returned.
  */
-import { winnerType } from '@torc/base/record/encoded-record';
+import { winningSiblingType } from '@torc/base/record/encoded-record';
 import type { ValueType } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
-import { positionRange } from './ranges.ts';
+import { keyRangeOfRingPositions } from './ranges.ts';
 import { RecordWalk, type ScanResumePoint } from './record-walk.ts';
 
 /** A page also ends after this many deleted or expired keys, which cost little to skip. */
@@ -22,7 +22,7 @@ const PAUSE_EVERY = 512;
  * Maximum number of records that a scan reads beyond its page limit, so that keys with the same ring position stay on
  * one page.
  */
-export const MAX_RECORDS_OVER_PAGE_LIMIT = 64;
+export const MAX_SCAN_PAGE_OVERSHOOT_RECORDS = 64;
 
 export interface KeyWalkOptions {
   /** The range of positions to read, inclusive. */
@@ -35,7 +35,7 @@ export interface KeyWalkOptions {
   readonly afterKey?: Uint8Array | undefined;
   /**
    * The number of live keys to examine for one page, or Infinity to read the whole range. Up to
-   * `MAX_RECORDS_OVER_PAGE_LIMIT` more records are read, so that keys with the same ring position stay on one page.
+   * `MAX_SCAN_PAGE_OVERSHOOT_RECORDS` more records are read, so that keys with the same ring position stay on one page.
    */
   readonly maxKeys: number;
 }
@@ -44,7 +44,7 @@ export interface KeyWalkOptions {
  * Where the next page of a key scan starts: at a hash ring position (`nextPosition`), or right after a specific key
  * (`place`). `undefined` if the scan is complete.
  */
-export type NextPageStart = { readonly nextPosition: number } | { readonly place: ScanResumePoint } | undefined;
+export type NextScanPageStart = { readonly nextPosition: number } | { readonly place: ScanResumePoint } | undefined;
 
 /** Called for each live key, whose bytes are valid only during the call. Return `true` to end the page. */
 export type KeyVisitor = (key: EngineKey, type: ValueType) => boolean;
@@ -55,11 +55,11 @@ export async function walkKeys(
   options: KeyWalkOptions,
   isLive: (walk: RecordWalk) => boolean,
   visit: KeyVisitor,
-): Promise<NextPageStart> {
+): Promise<NextScanPageStart> {
   const { from, to, afterKey, maxKeys } = options;
   const snapshot = engine.snapshots.take();
   try {
-    const walk = new RecordWalk(engine, snapshot, positionRange(bucket, from, to));
+    const walk = new RecordWalk(engine, snapshot, keyRangeOfRingPositions(bucket, from, to));
     const place = afterKey === undefined ? undefined : { position: from, key: afterKey };
     const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS_PER_PAGE);
     let [live, dead] = [0, 0];
@@ -71,8 +71,8 @@ export async function walkKeys(
       const hasValue = isLive(walk);
       if (hasValue) live += 1;
       else dead += 1;
-      const wantsNoMore = hasValue && visit(walk.key, winnerType(walk.recordBytes, walk.recordStart));
-      if (wantsNoMore || Math.max(live - maxKeys, dead - maxDead) >= MAX_RECORDS_OVER_PAGE_LIMIT)
+      const wantsNoMore = hasValue && visit(walk.key, winningSiblingType(walk.recordBytes, walk.recordStart));
+      if (wantsNoMore || Math.max(live - maxKeys, dead - maxDead) >= MAX_SCAN_PAGE_OVERSHOOT_RECORDS)
         return { place: walk.place() };
       if ((live + dead) % PAUSE_EVERY === 0) await engine.pause();
     }

@@ -11,19 +11,19 @@ import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
 import { STRING } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
-import type { CollectionTemplate } from '@torc/collections/template';
+import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import { EngineKey } from '@torc/storage/key';
 import { MAX_PREFETCH_KEYS } from '@torc/storage/memtable/memtable';
-import type { KeyChanges } from './key-changes.ts';
+import type { BufferedKeyExistenceChanges } from './buffered-key-existence-changes.ts';
 import type { RecordStore } from './record-store.ts';
-import { VersionToWrite, ReadView } from './views.ts';
+import { ValueVersionToWrite, ReadView } from './views.ts';
 
 /**
  * The results of `ConditionalWrite.decide`, the callback of a conditional write: leave the key unchanged
- * (`DECISION_KEEP_VALUE`), or write the new value (`DECISION_WRITE_VALUE`).
+ * (`CONDITIONAL_WRITE_SKIP`), or write the new value (`CONDITIONAL_WRITE_APPLY`).
  */
-export const DECISION_KEEP_VALUE = 0;
-export const DECISION_WRITE_VALUE = 1;
+export const CONDITIONAL_WRITE_SKIP = 0;
+export const CONDITIONAL_WRITE_APPLY = 1;
 
 /**
  * A conditional write. Its `decide` method inspects the key's current value, and either declines to write or puts the
@@ -31,7 +31,7 @@ export const DECISION_WRITE_VALUE = 1;
  * reused for all requests of a session.
  */
 export interface ConditionalWrite {
-  decide(current: ReadView, next: VersionToWrite): typeof DECISION_KEEP_VALUE | typeof DECISION_WRITE_VALUE;
+  decide(current: ReadView, next: ValueVersionToWrite): typeof CONDITIONAL_WRITE_SKIP | typeof CONDITIONAL_WRITE_APPLY;
 }
 
 type Reads = 'read' | 'stampOf' | 'record';
@@ -44,14 +44,14 @@ export interface RecordAccess
   readonly mayBeStale: boolean;
   /** The size of the buffered writes, including replaced ones, if they are destined for the commit log. */
   readonly bufferedBytes?: number;
-  writeSet(): PendingRecords;
+  writeSet(): WriteBufferingRecordAccess;
 }
 
 /** A view of the node's records that buffers writes. The writes can be rolled back until `apply` stores them. */
-export interface PendingRecords extends RecordAccess {
+export interface WriteBufferingRecordAccess extends RecordAccess {
   readonly size: number;
-  readonly keyChanges?: KeyChanges;
-  newCollection?(key: EngineKey, template: CollectionTemplate): Collection;
+  readonly keyChanges?: BufferedKeyExistenceChanges;
+  newCollection?(key: EngineKey, template: EmptyCollectionTemplate): Collection;
   truncate(size: number): void;
   apply(): void;
 }
@@ -65,9 +65,9 @@ interface Ranges {
 export class Keyspace {
   /** The records that commands read and write. While `atomically` runs, this is an overlay that buffers the writes. */
   #records: RecordAccess;
-  #writeSet: PendingRecords | undefined;
+  #writeSet: WriteBufferingRecordAccess | undefined;
   readonly #key = new EngineKey();
-  readonly #next = new VersionToWrite();
+  readonly #next = new ValueVersionToWrite();
   readonly #view = new ReadView();
   /**
    * The keys that `prefetch` has loaded and hashed. Commands access them in the same order, so a lookup only has to
@@ -155,7 +155,13 @@ export class Keyspace {
   }
 
   /** Returns an empty collection, whose first edit replaces the key's value. Call it inside `atomically`. */
-  newCollection(db: number, bytes: Uint8Array, start: number, end: number, template: CollectionTemplate): Collection {
+  newCollection(
+    db: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    template: EmptyCollectionTemplate,
+  ): Collection {
     assert(this.#writeSet?.newCollection !== undefined, 'a collection can only be created in a write set');
     return this.#writeSet.newCollection(this.#aim(db, bytes, start, end), template);
   }
@@ -184,7 +190,7 @@ export class Keyspace {
     bytes: Uint8Array,
     start: number,
     end: number,
-    next: VersionToWrite,
+    next: ValueVersionToWrite,
     context?: VersionVector,
   ): void {
     const key = this.#aim(db, bytes, start, end);
@@ -199,7 +205,7 @@ export class Keyspace {
   update(db: number, bytes: Uint8Array, start: number, end: number, change: ConditionalWrite, seen: ReadView): boolean {
     const key = this.#aim(db, bytes, start, end);
     this.#records.read(key, seen);
-    if (change.decide(seen, this.#next) === DECISION_KEEP_VALUE) return false;
+    if (change.decide(seen, this.#next) === CONDITIONAL_WRITE_SKIP) return false;
     this.#records.write(key, this.#next);
     return true;
   }
@@ -241,7 +247,7 @@ export class Keyspace {
   }
 
   /** How the buffered writes change the set of keys. Undefined outside `atomically`. */
-  get keyChanges(): KeyChanges | undefined {
+  get keyChanges(): BufferedKeyExistenceChanges | undefined {
     return this.#writeSet?.keyChanges;
   }
 

@@ -6,9 +6,9 @@
  * a copy is stored after them. Both copies are therefore ranked by the time at which the write was sent, not by the
  * time at which each was stored.
  */
-import { covers, type VersionVector } from '@torc/base/record/version-vector';
+import { vectorCoversDot, type VersionVector } from '@torc/base/record/version-vector';
 import { lastWriteWinsStamp, type TorcRecord } from '@torc/base/record/record';
-import { forwardedWriteStamp } from '@torc/base/record/write';
+import { orderingStampOfForwardedWrite } from '@torc/base/record/write';
 
 /**
  * Returns the timestamp that ranks a forwarded write among concurrent versions of its key. A result of 0 means that the
@@ -28,7 +28,7 @@ export function forwardedWriteOrderStamp(
   // version's rank is unknown here, and the write's send time might be too early to exceed it. In that case return 0,
   // which ranks the write by its own, later timestamp.
   const vector = local?.vector ?? [];
-  if (context?.every(({ actor, upto }) => covers(vector, { actor, stamp: upto })) === false) return 0;
+  if (context?.every(({ actor, upto }) => vectorCoversDot(vector, { actor, stamp: upto })) === false) return 0;
   const winner = local?.siblings[0];
-  return forwardedWriteStamp(sentStamp, stamp, winner === undefined ? 0 : lastWriteWinsStamp(winner));
+  return orderingStampOfForwardedWrite(sentStamp, stamp, winner === undefined ? 0 : lastWriteWinsStamp(winner));
 }

@@ -5,13 +5,13 @@
  */
 import { copyBetweenDataViews, dataViewOf } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
-import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { KEY_COUNT_INCREMENT } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
-import { FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/record-view';
+import { RECORD_FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/record-view';
 import { ABSENT_RECORD, isAbsent } from './absent-record.ts';
-import { valueCountChangeOf } from './record-store.ts';
+import { keyCountDeltaOfWrite } from './record-store.ts';
 
 export class RecordOverwriter {
   readonly #engine: Engine;
@@ -40,8 +40,9 @@ export class RecordOverwriter {
     const view = this.#view;
     if (knownChange !== undefined)
       view.assume(engine.memtable.find(key), knownChange === KEY_COUNT_INCREMENT ? 0 : end - start);
-    const change = knownChange ?? this.#changeOf(key, this.#find(key) === true, !winnerIsTombstone(from, start));
-    const ref = engine.stage(key, view, end - start, view.from === FROM_ACTIVE_MEMTABLE);
+    const change =
+      knownChange ?? this.#changeOf(key, this.#find(key) === true, !winningSiblingIsTombstone(from, start));
+    const ref = engine.stage(key, view, end - start, view.from === RECORD_FROM_ACTIVE_MEMTABLE);
     const { memtable } = engine;
     copyBetweenDataViews(this.#words, start, end, memtable.wordsOf(ref), memtable.recordAt(ref));
     engine.publish(ref, key, view, change);
@@ -78,7 +79,7 @@ export class RecordOverwriter {
   #changeOf(key: EngineKey, found: boolean, isValue: boolean): number {
     const { bytes, start } = this.#view;
     const { dropping } = this.#engine.parts;
-    const wasValue = found && !winnerIsTombstone(bytes, start) && !(dropping.any && dropping.has(key));
-    return valueCountChangeOf(wasValue, isValue);
+    const wasValue = found && !winningSiblingIsTombstone(bytes, start) && !(dropping.any && dropping.has(key));
+    return keyCountDeltaOfWrite(wasValue, isValue);
   }
 }

@@ -12,35 +12,39 @@ import { STRING } from '@torc/base/record/value-type';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { decodeRecord, encodedRecordBytes, encodeRecord, encodeRecordInto } from '@torc/base/record/codec';
 import {
-  vectorEndOffset,
+  versionVectorEndOffset,
   overwriteRecordInPlace,
-  readWinnerExpiresAtMs,
-  writeInitialRecord,
-  VersionVectorScan,
+  readWinningSiblingExpiresAtMs,
+  writeRecordHeaderForNewKey,
+  VersionVectorScanResult,
 } from '@torc/base/record/in-place';
-import { tombstoneLosingCollections } from '@torc/base/record/losing-collections';
+import { tombstoneLosingCollectionSiblings } from '@torc/base/record/losing-collections';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import {
   vectorLengthAfterBlindWrite,
-  blindWriteRecordBytes,
+  recordBytesAfterBlindWrite,
   readHighestStamp,
   isSingleSiblingRecord,
-  optionalFieldsBytes,
+  optionalRecordFieldsBytes,
   siblingCount,
-  supersedes,
-  winnerExpiresAtMs,
-  winnerIsTombstone,
-  winnerLastWriteWinsStamp,
-  winnerStamp,
-  winnerType,
-  winnerValueOffset,
-  winnerValueLength,
+  recordSupersedes,
+  winningSiblingExpiresAtMs,
+  winningSiblingIsTombstone,
+  winningSiblingLastWriteWinsStamp,
+  winningSiblingStamp,
+  winningSiblingType,
+  winningSiblingValueOffset,
+  winningSiblingValueLength,
   encodeBlindWrite,
-  writeOptionalFields,
+  writeOptionalRecordFields,
   type BlindWriteMetadata,
 } from '@torc/base/record/encoded-record';
-import { highestKnownStamp, forwardedWriteStamp, recordAfterWrite } from '@torc/base/record/write';
+import {
+  highestStampInRecordOrContext,
+  orderingStampOfForwardedWrite,
+  recordAfterWrite,
+} from '@torc/base/record/write';
 import { copyToSlab } from '@torc/base/slab';
 import type { Collection } from '@torc/collections/collection';
 import type { PageDraft } from '@torc/collections/pages/draft';
@@ -52,12 +56,12 @@ import {
   KEY_COUNT_UNCHANGED,
 } from '@torc/storage/commit-log/entry';
 import { type EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
-import { FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/record-view';
+import { RECORD_FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/record-view';
 import { liveSiblings } from '@torc/base/record/visibility';
 import type { NodeLimits } from '../options.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { CollectionFeatureGate } from './collections/collection-feature-gate.ts';
-import { StoredCollections, type StoredCollectionsParts } from './collections/stored-collections.ts';
+import { StoredCollections, type StoredCollectionsDeps } from './collections/stored-collections.ts';
 import { GarbageQueue } from './collections/garbage-queue.ts';
 import { WatchStampAliases } from './collections/watch-stamp-aliases.ts';
 import { InPlaceRecordPatcher } from './collections/in-place-record-patcher.ts';
@@ -67,8 +71,8 @@ import { RunningCommand } from './running-command.ts';
 import { ScratchBuffer } from './scratch-buffer.ts';
 import { requireSiblingLimits } from './sibling-limits.ts';
 import { forwardedWriteOrderStamp } from './order-stamp.ts';
-import type { StampSource } from '../time/stamp-source.ts';
-import { type VersionToWrite, type ReadView, ValueCopier } from './views.ts';
+import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
+import { type ValueVersionToWrite, type ReadView, ValueBytesCopier } from './views.ts';
 import { WriteSet, type WriteSetTotals } from './write-set.ts';
 import type { WriteSetBug } from './write-set-bugs.ts';
 
@@ -83,7 +87,7 @@ export interface RecordStoreIdentity {
   readonly lineageFloor: number;
 }
 
-export interface RecordStoreParts extends StoredCollectionsParts {
+export interface RecordStoreDeps extends StoredCollectionsDeps {
   readonly engine: Engine;
   readonly clock: ExpiryClock;
   readonly limits: NodeLimits;
@@ -103,7 +107,7 @@ const GROWTH_BYTES = 64;
 export class RecordStore {
   #identity: RecordStoreIdentity;
   readonly #engine: Engine;
-  readonly #stamps: StampSource;
+  readonly #stamps: HybridTimestampSource;
   readonly #clock: ExpiryClock;
   readonly #limits: NodeLimits;
   readonly #siblingBuckets: ReadonlySet<number>;
@@ -137,30 +141,30 @@ export class RecordStore {
   onWriteWhileWaiting: ((key: EngineKey) => void) | undefined;
   /** Called with the size of work that is about to be done in one turn. A ring member then warns its peers. */
   announceBusy: (bytes: number) => void = () => {};
-  readonly #values = new ValueCopier();
+  readonly #values = new ValueBytesCopier();
   /**
    * Copies the values of transactions into their records. One instance serves all transactions, because consecutive
    * ones usually read from the same input buffer.
    */
-  readonly #pendingValues = new ValueCopier();
-  readonly #seen = new VersionVectorScan();
+  readonly #pendingValues = new ValueBytesCopier();
+  readonly #seen = new VersionVectorScanResult();
   #scratch: ScratchBuffer | undefined;
 
-  constructor(parts: RecordStoreParts, identity: RecordStoreIdentity) {
+  constructor(deps: RecordStoreDeps, identity: RecordStoreIdentity) {
     this.#identity = identity;
-    this.#engine = parts.engine;
-    this.running = new RunningCommand(parts.engine);
-    this.expiries = new ExpiredAccessReporter(parts.clock);
-    this.#patcher = new InPlaceRecordPatcher(parts.engine, this.running);
-    this.pages = new StoredPages(parts.engine, this.running, this.#patcher, identity.actor);
-    this.collections = new StoredCollections(parts, this.pages, this.gate, identity.actor);
-    this.writeSetBug = parts.writeSetBug;
-    this.#stamps = parts.stamps;
-    this.#clock = parts.clock;
-    this.#limits = parts.limits;
-    this.#siblingBuckets = new Set(parts.buckets.filter((one) => one.conflict === 'siblings').map(({ db }) => db));
-    this.#dropsSiblings = parts.dropsSiblings === true;
-    this.#keepsType = parts.keepsType === true;
+    this.#engine = deps.engine;
+    this.running = new RunningCommand(deps.engine);
+    this.expiries = new ExpiredAccessReporter(deps.clock);
+    this.#patcher = new InPlaceRecordPatcher(deps.engine, this.running);
+    this.pages = new StoredPages(deps.engine, this.running, this.#patcher, identity.actor);
+    this.collections = new StoredCollections(deps, this.pages, this.gate, identity.actor);
+    this.writeSetBug = deps.writeSetBug;
+    this.#stamps = deps.stamps;
+    this.#clock = deps.clock;
+    this.#limits = deps.limits;
+    this.#siblingBuckets = new Set(deps.buckets.filter((one) => one.conflict === 'siblings').map(({ db }) => db));
+    this.#dropsSiblings = deps.dropsSiblings === true;
+    this.#keepsType = deps.keepsType === true;
     this.#version = {
       ...identity,
       stamp: 0,
@@ -193,9 +197,10 @@ export class RecordStore {
     const { bytes, start } = view;
     into.pendingBatch = view.pendingBatch;
     if (siblingCount(bytes, start) > 1 && this.running.isActive) this.#noteExpiredSiblings(key);
-    if (winnerIsTombstone(bytes, start)) return this.#readBehindWinner(key, into);
-    const words = view.from === FROM_ACTIVE_MEMTABLE ? this.#engine.memtable.wordsOf(view.ref) : undefined;
-    const expiresAtMs = words === undefined ? winnerExpiresAtMs(bytes, start) : readWinnerExpiresAtMs(words, start);
+    if (winningSiblingIsTombstone(bytes, start)) return this.#readBehindWinner(key, into);
+    const words = view.from === RECORD_FROM_ACTIVE_MEMTABLE ? this.#engine.memtable.wordsOf(view.ref) : undefined;
+    const expiresAtMs =
+      words === undefined ? winningSiblingExpiresAtMs(bytes, start) : readWinningSiblingExpiresAtMs(words, start);
     if (this.hasExpired(expiresAtMs)) {
       this.running.foundExpired(key);
       this.expiries.onFound?.(key, expiresAtMs);
@@ -204,10 +209,10 @@ export class RecordStore {
     if (expiresAtMs !== 0) this.expiries.foundAlive(expiresAtMs);
     into.live = true;
     into.bytes = bytes;
-    into.valueStart = winnerValueOffset(bytes, start);
-    into.valueEnd = into.valueStart + winnerValueLength(bytes, start);
+    into.valueStart = winningSiblingValueOffset(bytes, start);
+    into.valueEnd = into.valueStart + winningSiblingValueLength(bytes, start);
     into.expiresAtMs = expiresAtMs;
-    into.type = winnerType(bytes, start);
+    into.type = winningSiblingType(bytes, start);
     into.words = words ?? (into.type === STRING ? undefined : this.#engine.lend(view));
     return true;
   }
@@ -272,7 +277,7 @@ export class RecordStore {
   /** The timestamp of the key's winning version, which may be a tombstone, or 0 if it has none. */
   winnerStampOf(key: EngineKey): number {
     const view = this.#view;
-    return this.#engine.read(key, view) ? winnerStamp(view.bytes, view.start) : 0;
+    return this.#engine.read(key, view) ? winningSiblingStamp(view.bytes, view.start) : 0;
   }
 
   /** Returns a decoded copy of the record, if any. Throws `NEEDS_DISK_ERROR` if that requires a disk read. */
@@ -320,7 +325,7 @@ export class RecordStore {
    * Writes a value without a causal context, so that it supersedes all versions in the local record. If this throws a
    * `Refusal`, nothing has changed.
    */
-  write(key: EngineKey, next: VersionToWrite): void {
+  write(key: EngineKey, next: ValueVersionToWrite): void {
     this.#admit(key, next);
     const found = this.#engine.readForWrite(key, this.#view);
     // A write set has examined the old value when it buffered the write.
@@ -330,11 +335,11 @@ export class RecordStore {
   }
 
   /** `#view` must show the key's record, if `foundBefore` says that there is one. */
-  #writeOver(key: EngineKey, next: VersionToWrite, foundBefore: boolean): void {
+  #writeOver(key: EngineKey, next: ValueVersionToWrite, foundBefore: boolean): void {
     const old = this.#view;
     let found = foundBefore;
-    if (found && winnerType(old.bytes, old.start) !== STRING) this.garbage.replaces(key.bucket, old, next);
-    if (old.from === FROM_ACTIVE_MEMTABLE) {
+    if (found && winningSiblingType(old.bytes, old.start) !== STRING) this.garbage.replaces(key.bucket, old, next);
+    if (old.from === RECORD_FROM_ACTIVE_MEMTABLE) {
       const words = this.#engine.memtable.wordsOf(old.ref);
       this.#seen.scan(words, old.start, this.#identity);
       if (this.#stamps.prepare(this.#seen)) found = this.#engine.readForWrite(key, old);
@@ -347,13 +352,13 @@ export class RecordStore {
    * Fast path for overwriting a record. It requires that the record is in the active memtable, and that its version
    * vector needs no new entry. The record is modified in place if the engine allows it.
    */
-  #overwrite(key: EngineKey, next: VersionToWrite, words: DataView): void {
+  #overwrite(key: EngineKey, next: ValueVersionToWrite, words: DataView): void {
     const engine = this.#engine;
     const old = this.#view;
     const version = this.#aim(next, old.start);
-    const change = valueCountChangeOf(!winnerIsTombstone(old.bytes, old.start), !next.tombstone);
-    const clockBytes = vectorEndOffset(words, old.start);
-    const ref = engine.stage(key, old, clockBytes + optionalFieldsBytes(version) + version.valueBytes, true);
+    const change = keyCountDeltaOfWrite(!winningSiblingIsTombstone(old.bytes, old.start), !next.tombstone);
+    const clockBytes = versionVectorEndOffset(words, old.start);
+    const ref = engine.stage(key, old, clockBytes + optionalRecordFieldsBytes(version) + version.valueBytes, true);
     const into = engine.memtable.bytesOf(ref);
     const at = engine.memtable.recordAt(ref);
     // Copy the old record's version vector into a newly allocated memtable entry. An entry that is overwritten in place
@@ -361,7 +366,7 @@ export class RecordStore {
     if (ref !== old.ref) copyBytes(old.bytes, old.start, old.start + clockBytes, into, at);
     const intoWords = engine.memtable.wordsOf(ref);
     const namesAt = overwriteRecordInPlace(intoWords, at, this.#seen.own + at - old.start, version);
-    this.#values.copy(next, into, intoWords, writeOptionalFields(into, namesAt, version));
+    this.#values.copy(next, into, intoWords, writeOptionalRecordFields(into, namesAt, version));
     this.#publish(ref, key, old, change);
   }
 
@@ -369,11 +374,14 @@ export class RecordStore {
    * Writes the changed head of a collection as a patch, with a reserved timestamp. `next` has its type and expiry.
    * Returns false, and changes nothing, if it must be written whole.
    */
-  patch(key: EngineKey, next: VersionToWrite, draft: PageDraft): boolean {
+  patch(key: EngineKey, next: ValueVersionToWrite, draft: PageDraft): boolean {
     const old = this.#view;
-    if (!this.#engine.readForWrite(key, old) || old.from !== FROM_ACTIVE_MEMTABLE) return false;
+    if (!this.#engine.readForWrite(key, old) || old.from !== RECORD_FROM_ACTIVE_MEMTABLE) return false;
     const words = this.#engine.memtable.wordsOf(old.ref);
-    if (winnerType(old.bytes, old.start) !== next.type || readWinnerExpiresAtMs(words, old.start) !== next.expiresAtMs)
+    if (
+      winningSiblingType(old.bytes, old.start) !== next.type ||
+      readWinningSiblingExpiresAtMs(words, old.start) !== next.expiresAtMs
+    )
       return false;
     this.#seen.scan(words, old.start, this.#identity);
     if (this.#seen.own < 0 || !this.#patcher.write(old.ref, draft, this.#aim(next, old.start))) return false;
@@ -381,7 +389,7 @@ export class RecordStore {
     return true;
   }
 
-  #replace(key: EngineKey, next: VersionToWrite, foundBefore: boolean): void {
+  #replace(key: EngineKey, next: ValueVersionToWrite, foundBefore: boolean): void {
     const engine = this.#engine;
     const old = this.#view;
     let found = foundBefore;
@@ -392,14 +400,14 @@ export class RecordStore {
     const intervals = vectorLengthAfterBlindWrite(old.bytes, oldAt, actor, lineageFloor);
     if (intervals < 0) return this.#writeLong(key, next);
     const version = this.#aim(next, oldAt);
-    const change = valueCountChangeOf(found && !winnerIsTombstone(old.bytes, oldAt), !next.tombstone);
-    const ref = engine.stage(key, old, blindWriteRecordBytes(intervals, version), false);
+    const change = keyCountDeltaOfWrite(found && !winningSiblingIsTombstone(old.bytes, oldAt), !next.tombstone);
+    const ref = engine.stage(key, old, recordBytesAfterBlindWrite(intervals, version), false);
     const into = engine.memtable.bytesOf(ref);
     const words = engine.memtable.wordsOf(ref);
     const at = engine.memtable.recordAt(ref);
     const valueAt = found
       ? encodeBlindWrite(into, at, old.bytes, oldAt, version)
-      : writeOptionalFields(into, writeInitialRecord(words, at, version), version);
+      : writeOptionalRecordFields(into, writeRecordHeaderForNewKey(words, at, version), version);
     this.#values.copy(next, into, words, valueAt);
     this.#publish(ref, key, old, change);
   }
@@ -423,18 +431,22 @@ export class RecordStore {
    * Fills the reusable `#version` object with the timestamps and metadata of a write. `oldAt` is the byte offset of the
    * record that the write replaces, or -1 if there is no such record.
    */
-  #aim(next: VersionToWrite, oldAt: number): BlindWriteMetadata {
+  #aim(next: ValueVersionToWrite, oldAt: number): BlindWriteMetadata {
     const version = this.#version;
     version.stamp = this.#stamps.next(this.#seen);
     const { sentStamp } = this.running;
     version.firstStamp =
       sentStamp === 0
         ? 0
-        : forwardedWriteStamp(sentStamp, version.stamp, winnerLastWriteWinsStamp(this.#view.bytes, oldAt));
+        : orderingStampOfForwardedWrite(
+            sentStamp,
+            version.stamp,
+            winningSiblingLastWriteWinsStamp(this.#view.bytes, oldAt),
+          );
     // A head always has this field, so that its layout does not depend on whether a command was forwarded.
     if (next.type !== STRING && version.firstStamp === 0) version.firstStamp = version.stamp;
     version.type = next.type;
-    if (this.#keepsType && oldAt >= 0 && !next.tombstone) version.type ||= winnerType(this.#view.bytes, oldAt);
+    if (this.#keepsType && oldAt >= 0 && !next.tombstone) version.type ||= winningSiblingType(this.#view.bytes, oldAt);
     version.tombstone = next.tombstone;
     version.expiresAtMs = next.expiresAtMs;
     version.id = next.id;
@@ -443,7 +455,7 @@ export class RecordStore {
   }
 
   /** A write with a causal context. It supersedes the versions in `context`, and keeps the others as siblings. */
-  writeSeen(key: EngineKey, next: VersionToWrite, context: VersionVector): void {
+  writeSeen(key: EngineKey, next: ValueVersionToWrite, context: VersionVector): void {
     this.#admit(key, next);
     const cause = this.#engine.readForWrite(key, this.#view) ? this.expiries.causeIn(this.#view) : undefined;
     this.#writeLong(key, next, context);
@@ -470,7 +482,7 @@ export class RecordStore {
     const ref = this.#engine.stage(key, view, size, false);
     encodeRecordInto(merged, this.#engine.memtable.bytesOf(ref), this.#engine.memtable.recordAt(ref));
     const batch = this.#engine.openBatch;
-    this.#publish(ref, key, view, valueCountChangeOf(isValue(local), isValue(merged)));
+    this.#publish(ref, key, view, keyCountDeltaOfWrite(isValue(local), isValue(merged)));
     return batch;
   }
 
@@ -479,13 +491,13 @@ export class RecordStore {
     if (!isSingleSiblingRecord(incoming, 0, incoming.length)) return this.merge(key, decodeRecord(incoming));
     const engine = this.#engine;
     const view = this.#view;
-    const isValueNow = !winnerIsTombstone(incoming, 0);
+    const isValueNow = !winningSiblingIsTombstone(incoming, 0);
     const found = engine.readForWrite(key, view);
-    if (found && !supersedes(incoming, 0, view.bytes, view.start)) return this.merge(key, decodeRecord(incoming));
+    if (found && !recordSupersedes(incoming, 0, view.bytes, view.start)) return this.merge(key, decodeRecord(incoming));
     engine.admit(!isValueNow);
     if (found) this.garbage.replaces(key.bucket, view);
-    const change = valueCountChangeOf(found && !winnerIsTombstone(view.bytes, view.start), isValueNow);
-    const ref = engine.stage(key, view, incoming.length, view.from === FROM_ACTIVE_MEMTABLE);
+    const change = keyCountDeltaOfWrite(found && !winningSiblingIsTombstone(view.bytes, view.start), isValueNow);
+    const ref = engine.stage(key, view, incoming.length, view.from === RECORD_FROM_ACTIVE_MEMTABLE);
     copyBytes(incoming, 0, incoming.length, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
     const batch = engine.openBatch;
     this.#publish(ref, key, view, change);
@@ -493,7 +505,7 @@ export class RecordStore {
   }
 
   #mergeWith(local: TorcRecord | undefined, incoming: TorcRecord): TorcRecord {
-    const merged = local === undefined ? incoming : tombstoneLosingCollections(mergeRecords(local, incoming));
+    const merged = local === undefined ? incoming : tombstoneLosingCollectionSiblings(mergeRecords(local, incoming));
     if (this.#dropsSiblings && merged.siblings.length > 2) return { ...merged, siblings: merged.siblings.slice(0, 2) };
     return merged;
   }
@@ -511,7 +523,7 @@ export class RecordStore {
    * highest replaced timestamp of the transaction's earlier writes. Returns those totals with this write included.
    * Throws a `Refusal` if the write is rejected, or `NEEDS_DISK_ERROR` if a disk read is needed.
    */
-  admit(key: EngineKey, next: VersionToWrite, pending: WriteSetTotals): WriteSetTotals {
+  admit(key: EngineKey, next: ValueVersionToWrite, pending: WriteSetTotals): WriteSetTotals {
     this.#admit(key, next);
     return this.measure(key, (next.id?.length ?? 0) + next.valueEnd - next.valueStart, pending);
   }
@@ -520,7 +532,7 @@ export class RecordStore {
   measure(key: EngineKey, valueBytes: number, pending: WriteSetTotals): WriteSetTotals {
     const old = this.#view;
     const oldAt = this.#engine.readForWrite(key, old) ? old.start : -1;
-    const headBytes = GROWTH_BYTES + (oldAt < 0 ? 0 : winnerValueOffset(old.bytes, oldAt) - oldAt);
+    const headBytes = GROWTH_BYTES + (oldAt < 0 ? 0 : winningSiblingValueOffset(old.bytes, oldAt) - oldAt);
     const recordBytes = headBytes + valueBytes;
     const logBytes = pending.logBytes + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES + key.end - key.start + recordBytes;
     this.running.requireRoom(logBytes);
@@ -533,7 +545,7 @@ export class RecordStore {
    * size in the commit log. `admitted` is the estimate that `admit` returned for the write `next`. Call this if the
    * write's record has already been built.
    */
-  admitRecord(record: TorcRecord, next: VersionToWrite, admitted: WriteSetTotals): WriteSetTotals {
+  admitRecord(record: TorcRecord, next: ValueVersionToWrite, admitted: WriteSetTotals): WriteSetTotals {
     const logBytes = admitted.logBytes + encodedRecordBytes(record) - (next.valueEnd - next.valueStart);
     this.running.requireRoom(logBytes);
     return { ...admitted, logBytes };
@@ -553,13 +565,13 @@ export class RecordStore {
     return this.#stamps.next(seen);
   }
 
-  #admit(key: EngineKey, next: VersionToWrite): void {
+  #admit(key: EngineKey, next: ValueVersionToWrite): void {
     this.requireSizes(key.end - key.start, next.valueEnd - next.valueStart, next.storedBytes);
     if (this.running.isActive) this.running.requireRoom(next.valueEnd - next.valueStart);
     if (!this.#hasRoom) this.#engine.admit(next.tombstone);
   }
 
-  /** Throws a `Refusal` if a key or a value is too long. See `VersionToWrite.storedBytes`. */
+  /** Throws a `Refusal` if a key or a value is too long. See `ValueVersionToWrite.storedBytes`. */
   requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {
     const limits = this.#limits;
     if (keyBytes > limits.keyBytes) {
@@ -583,21 +595,21 @@ export class RecordStore {
     }
   }
 
-  #writeLong(key: EngineKey, next: VersionToWrite, context?: VersionVector): void {
+  #writeLong(key: EngineKey, next: ValueVersionToWrite, context?: VersionVector): void {
     const before = this.record(key);
     // If reserving the timestamp synced the log, read the record again. A failed sync may have rolled back the version
     // that was just read.
-    const isSynced = this.#stamps.prepare({ highest: highestKnownStamp(before, context) });
+    const isSynced = this.#stamps.prepare({ highest: highestStampInRecordOrContext(before, context) });
     this.put(key, this.draft(isSynced ? this.record(key) : before, next, context));
   }
 
   /** Builds the record that results from writing over `local`, without storing it. Throws a `Refusal`. */
-  draft(local: TorcRecord | undefined, next: VersionToWrite, context?: VersionVector): TorcRecord {
+  draft(local: TorcRecord | undefined, next: ValueVersionToWrite, context?: VersionVector): TorcRecord {
     const { actor, lineageFloor } = this.#identity;
     // The new version must win over all known versions, so its timestamp must exceed theirs. Conflict resolution may
     // order a forwarded write by the time at which it was sent, instead of by its timestamp. That time is never later
     // than the timestamp, so exceeding the timestamps is enough.
-    const seen = { highest: highestKnownStamp(local, context) };
+    const seen = { highest: highestStampInRecordOrContext(local, context) };
     this.#stamps.prepare(seen);
     const dot = { actor, stamp: this.#stamps.next(seen) };
     const version = next.version(forwardedWriteOrderStamp(local, this.running.sentStamp, dot.stamp, context));
@@ -608,7 +620,7 @@ export class RecordStore {
       context === undefined ? { lineageFloor } : { lineageFloor, context },
     );
     requireSiblingLimits(record, encodedRecordBytes(record), this.#limits.siblings);
-    return tombstoneLosingCollections(record);
+    return tombstoneLosingCollectionSiblings(record);
   }
 
   /** Stores a record that was built by the method `draft`. */
@@ -617,11 +629,11 @@ export class RecordStore {
     const old = this.#view;
     const size = encodedRecordBytes(record);
     this.running.requireRoom(size);
-    const wasValue = engine.readForWrite(key, old) && !winnerIsTombstone(old.bytes, old.start);
+    const wasValue = engine.readForWrite(key, old) && !winningSiblingIsTombstone(old.bytes, old.start);
     if (wasValue) this.garbage.replaces(key.bucket, old);
     const ref = engine.stage(key, old, size, false);
     encodeRecordInto(record, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
-    this.#publish(ref, key, old, valueCountChangeOf(wasValue, isValue(record)));
+    this.#publish(ref, key, old, keyCountDeltaOfWrite(wasValue, isValue(record)));
   }
 }
 
@@ -629,7 +641,7 @@ export class RecordStore {
  * How a write changes the number of values in its database (-1, 0 or 1), given whether the key has a value before and
  * after.
  */
-export function valueCountChangeOf(before: boolean, after: boolean): number {
+export function keyCountDeltaOfWrite(before: boolean, after: boolean): number {
   if (before === after) return KEY_COUNT_UNCHANGED;
   return after ? KEY_COUNT_INCREMENT : KEY_COUNT_DECREMENT;
 }

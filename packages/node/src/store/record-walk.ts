@@ -8,7 +8,7 @@ import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { BlockSource } from '@torc/storage/sstable/block-source';
 import { EngineKey, KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '@torc/storage/key';
-import { AT_ENTRY, NEEDS_DISK, type Cursor, type CursorResultCode } from '@torc/storage/cursor';
+import { CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ, type Cursor, type CursorResultCode } from '@torc/storage/cursor';
 
 /** The point at which a scan resumes: after this key at this position. */
 export interface ScanResumePoint {
@@ -57,7 +57,7 @@ export class RecordWalk {
   /** Like `next`, but synchronous. Returns `undefined` if a disk read is needed: call `next` in that case. */
   nextNow(): boolean | undefined {
     const code = this.cursor.next();
-    return code === NEEDS_DISK ? undefined : this.#arrive(code);
+    return code === CURSOR_NEEDS_DISK_READ ? undefined : this.#arrive(code);
   }
 
   get recordBytes(): Uint8Array {
@@ -87,7 +87,7 @@ export class RecordWalk {
   async #settle(call: () => CursorResultCode): Promise<boolean> {
     for (;;) {
       const code = call();
-      if (code !== NEEDS_DISK) return this.#arrive(code);
+      if (code !== CURSOR_NEEDS_DISK_READ) return this.#arrive(code);
       const { wants } = this.cursor;
       if (wants !== undefined && this.#scanBlocks !== undefined && (await this.#scanBlocks.load(wants))) continue;
       await this.#engine.provide(this.cursor);
@@ -95,7 +95,7 @@ export class RecordWalk {
   }
 
   #arrive(code: CursorResultCode): boolean {
-    if (code !== AT_ENTRY) return false;
+    if (code !== CURSOR_AT_ENTRY) return false;
     const { keyBytes, keyStart, keyEnd } = this.cursor;
     this.key.pointAtEncoded(keyBytes, keyStart, keyEnd);
     return true;

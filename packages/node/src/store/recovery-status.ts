@@ -22,7 +22,7 @@ import type { Probe } from '@torc/base/ports/probe';
 
 export type RecoveryState = 'new' | 'sound' | 'suspect';
 
-export interface RecoveryStatusParts {
+export interface RecoveryStatusDeps {
   readonly probe: Probe;
   /**
    * Whether any peer has ever accepted this node's startup check while the node was using its current disk. In that
@@ -35,14 +35,14 @@ export interface RecoveryStatusParts {
 }
 
 export class RecoveryStatus {
-  readonly #parts: RecoveryStatusParts;
+  readonly #deps: RecoveryStatusDeps;
   readonly #acceptedBy = new Set<number>();
   #state: RecoveryState = 'new';
   #suspicionCount = 0;
   #onDoubt = (): void => {};
 
-  constructor(parts: RecoveryStatusParts) {
-    this.#parts = parts;
+  constructor(deps: RecoveryStatusDeps) {
+    this.#deps = deps;
   }
 
   get state(): RecoveryState {
@@ -99,15 +99,15 @@ export class RecoveryStatus {
    */
   update(): void {
     if (this.#state !== 'new') return;
-    const parts = this.#parts;
-    const all = parts.others();
-    if (all.length > 0 && !parts.wasAccepted()) return;
-    if (all.every((actor) => this.#acceptedBy.has(actor) || parts.isDown(actor))) this.#state = 'sound';
+    const deps = this.#deps;
+    const all = deps.others();
+    if (all.length > 0 && !deps.wasAccepted()) return;
+    if (all.every((actor) => this.#acceptedBy.has(actor) || deps.isDown(actor))) this.#state = 'sound';
   }
 
   suspect(why: string): void {
     if (this.#state === 'suspect') return;
-    this.#parts.probe.reached(`suspect-${why}`);
+    this.#deps.probe.reached(`suspect-${why}`);
     this.#state = 'suspect';
     this.#suspicionCount += 1;
     this.#onDoubt();

@@ -8,16 +8,16 @@ import { ChangesTooLarge, Refusal } from '@torc/base/errors';
 import { type ChangesByteRange, changesInByteRange, byteRangeOfChanges } from '@torc/cluster/replication/changes';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { ByteSpan } from '@torc/collections/pages/span';
-import { ENTRY_HEADER_BYTES, ENTRY_STATE_VARIABLE } from '@torc/storage/commit-log/entry';
+import { ENTRY_HEADER_BYTES, ENTRY_TYPE_STATE_VARIABLE } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
-import { EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import { EngineKey, FIRST_RESERVED_BUCKET_NUMBER, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { ExpiredFields } from './expired-fields.ts';
 
 /**
  * Maximum total size of the records that one command writes. They must fit into one replication message. The margin of
  * 512 KiB allows for version vectors that turn out longer than estimated.
  */
-export const MAX_CHANGE_BYTES: number = REPLICATION_LIMITS.changesBytes - 512 * 1024;
+export const MAX_BYTES_WRITTEN_PER_COMMAND: number = REPLICATION_LIMITS.changesBytes - 512 * 1024;
 
 export class RunningCommand {
   /**
@@ -123,8 +123,10 @@ export class RunningCommand {
    */
   requireRoom(bytes: number): void {
     if (this.isActive && this.isHalted) throw new Refusal('disk-full', 'the disk is full: nothing was written');
-    if (!this.isActive || this.#writtenBytes + bytes <= MAX_CHANGE_BYTES) return;
-    throw new ChangesTooLarge(`on a ring, a command or transaction may change at most ${MAX_CHANGE_BYTES} bytes`);
+    if (!this.isActive || this.#writtenBytes + bytes <= MAX_BYTES_WRITTEN_PER_COMMAND) return;
+    throw new ChangesTooLarge(
+      `on a ring, a command or transaction may change at most ${MAX_BYTES_WRITTEN_PER_COMMAND} bytes`,
+    );
   }
 
   wrote(bytes: number): void {
@@ -158,7 +160,7 @@ export class RunningCommand {
 /** False for the engine's internal state entries, and for records of system buckets. */
 function isOfClient(words: DataView, at: number): boolean {
   const kind = words.getUint8(at + 3) & 0x0f;
-  return kind !== ENTRY_STATE_VARIABLE && words.getUint16(at + ENTRY_HEADER_BYTES) < FIRST_SYSTEM_BUCKET;
+  return kind !== ENTRY_TYPE_STATE_VARIABLE && words.getUint16(at + ENTRY_HEADER_BYTES) < FIRST_RESERVED_BUCKET_NUMBER;
 }
 
 function entryEnd(words: DataView, at: number): number {

@@ -9,7 +9,7 @@
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { Refusal } from '@torc/base/errors';
-import { winnerIsLive, winnerValueLength } from '@torc/base/record/encoded-record';
+import { winningSiblingIsLive, winningSiblingValueLength } from '@torc/base/record/encoded-record';
 import { type CollectionType, STRING, type ValueType } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { copyPages } from '@torc/collections/copy';
@@ -17,10 +17,10 @@ import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
-import { bucketRange } from './ranges.ts';
+import { keyRangeOfBucket } from './ranges.ts';
 import type { RecordStore } from './record-store.ts';
 import { RecordWalk } from './record-walk.ts';
-import { VersionToWrite, ReadView } from './views.ts';
+import { ValueVersionToWrite, ReadView } from './views.ts';
 
 /**
  * Maximum number of distinct keys in the two databases of a swap. `MAX_BYTES` limits the total size of their keys and
@@ -32,7 +32,7 @@ const MAX_BYTES = 64 * 1024 * 1024;
 /** Records between yields to the event loop. */
 const PAUSE_EVERY = 512;
 
-interface SwapParts {
+interface SwapDeps {
   readonly engine: Engine;
   readonly recordStore: RecordStore;
   readonly clock: ExpiryClock;
@@ -51,8 +51,8 @@ interface Value {
  * Swaps the contents of two databases. Resolves when the swap is durable. If it rejects with a `Refusal`, nothing was
  * swapped.
  */
-export async function swapBuckets(parts: SwapParts, buckets: Pair<number>, requireRunning: () => void): Promise<void> {
-  const { engine, recordStore } = parts;
+export async function swapBuckets(deps: SwapDeps, buckets: Pair<number>, requireRunning: () => void): Promise<void> {
+  const { engine, recordStore } = deps;
   const keys = new KeyPairs(buckets);
   // Sync pending writes before listing the keys. If an unsynced delete were rolled back later, its key would exist
   // again but be missing from the list.
@@ -60,10 +60,10 @@ export async function swapBuckets(parts: SwapParts, buckets: Pair<number>, requi
   recordStore.onWrite = (key) => keys.add(key);
   let batch: number;
   try {
-    await listKeys(parts, buckets, keys, requireRunning);
+    await listKeys(deps, buckets, keys, requireRunning);
     await engine.load(keys.all().flat(), new RecordView());
     requireRunning();
-    batch = engine.withLoaded(() => exchange(parts, keys.all()));
+    batch = engine.withLoaded(() => exchange(deps, keys.all()));
   } finally {
     recordStore.onWrite = undefined;
   }
@@ -71,7 +71,7 @@ export async function swapBuckets(parts: SwapParts, buckets: Pair<number>, requi
 }
 
 async function listKeys(
-  { engine, clock }: SwapParts,
+  { engine, clock }: SwapDeps,
   buckets: Pair<number>,
   keys: KeyPairs,
   requireRunning: () => void,
@@ -80,11 +80,11 @@ async function listKeys(
   try {
     let [records, liveBytes] = [0, 0];
     for (const bucket of buckets) {
-      const walk = new RecordWalk(engine, snapshot, bucketRange(bucket));
+      const walk = new RecordWalk(engine, snapshot, keyRangeOfBucket(bucket));
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
-        if (winnerIsLive(walk.recordBytes, walk.recordStart, clock.wallMs())) {
+        if (winningSiblingIsLive(walk.recordBytes, walk.recordStart, clock.wallMs())) {
           keys.add(walk.key);
-          liveBytes += winnerValueLength(walk.recordBytes, walk.recordStart);
+          liveBytes += winningSiblingValueLength(walk.recordBytes, walk.recordStart);
         }
         if (keys.isOverLimit || liveBytes > MAX_BYTES) throw tooLarge();
         records += 1;
@@ -101,8 +101,8 @@ async function listKeys(
  * Reads and validates the values of all keys in both databases, then writes each value to the other database. Returns
  * the number of the log batch that must be durable before the swap is acknowledged.
  */
-function exchange({ engine, recordStore }: SwapParts, pairs: readonly Pair<EngineKey>[]): number {
-  const [view, next] = [new ReadView(), new VersionToWrite()];
+function exchange({ engine, recordStore }: SwapDeps, pairs: readonly Pair<EngineKey>[]): number {
+  const [view, next] = [new ReadView(), new ValueVersionToWrite()];
   let [bytes, pendingBatch] = [0, 0];
   const read = (key: EngineKey): Value | undefined => {
     const isLive = recordStore.read(key, view);

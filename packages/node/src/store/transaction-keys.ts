@@ -8,14 +8,14 @@ import type { ValueType } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import {
-  MAX_RECORDS_OVER_PAGE_LIMIT,
+  MAX_SCAN_PAGE_OVERSHOOT_RECORDS,
   type KeyVisitor,
-  type NextPageStart,
+  type NextScanPageStart,
   type KeyWalkOptions,
   MAX_DEAD_RECORDS_PER_PAGE,
 } from './key-walk.ts';
 import type { Keyspace } from './keyspace.ts';
-import { type StoredKey, StoredKeys } from './stored-keys.ts';
+import { type StoredKey, StoredKeyReader } from './stored-key-reader.ts';
 import { ReadView } from './views.ts';
 
 type Steps<Result = void> = Generator<void, Result, void>;
@@ -55,7 +55,7 @@ export class TransactionKeys {
    * Visits one page of live keys, like `walkKeys`. The stored keys decide where the page ends. The keys that the
    * transaction has added within that range come last, and are all visited. `visit` may delete its key.
    */
-  *list(options: ListKeysOptions, visit: KeyVisitor): Steps<NextPageStart> {
+  *list(options: ListKeysOptions, visit: KeyVisitor): Steps<NextScanPageStart> {
     yield* this.#examineWrites();
     const end = yield* this.#listStored(options, visit);
     for (const [at, { key }] of (this.#keyspace.keyChanges?.added ?? []).entries()) {
@@ -74,11 +74,11 @@ export class TransactionKeys {
     }
   }
 
-  *#listStored({ from, afterKey, maxKeys, onExpired }: ListKeysOptions, visit: KeyVisitor): Steps<NextPageStart> {
+  *#listStored({ from, afterKey, maxKeys, onExpired }: ListKeysOptions, visit: KeyVisitor): Steps<NextScanPageStart> {
     const start = new Uint8Array(KEY_PREFIX_BYTES + (afterKey?.length ?? 0));
     writeKeyPrefix(start, 0, this.#db, from);
     start.set(afterKey ?? [], KEY_PREFIX_BYTES);
-    const stored = new StoredKeys(this.#engine, this.#db, start, afterKey !== undefined);
+    const stored = new StoredKeyReader(this.#engine, this.#db, start, afterKey !== undefined);
     const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS_PER_PAGE);
     let [live, dead, last] = [0, 0, from];
     for (let wanted = Math.min(maxKeys + 1, BATCH_RECORDS); ; wanted = BATCH_RECORDS) {
@@ -91,7 +91,7 @@ export class TransactionKeys {
         else live += 1;
         if (
           (type !== undefined && visit(key, type)) ||
-          Math.max(live - maxKeys, dead - maxDead) >= MAX_RECORDS_OVER_PAGE_LIMIT
+          Math.max(live - maxKeys, dead - maxDead) >= MAX_SCAN_PAGE_OVERSHOOT_RECORDS
         ) {
           return { place: { position: last, key: key.bytes.slice(key.start, key.end) } };
         }
@@ -119,7 +119,7 @@ export class TransactionKeys {
   }
 }
 
-function isWithin(key: EngineKey, { from, afterKey }: ListKeysOptions, end: NextPageStart): boolean {
+function isWithin(key: EngineKey, { from, afterKey }: ListKeysOptions, end: NextScanPageStart): boolean {
   if (afterKey === undefined ? key.position < from : !isAfter(key, from, afterKey)) return false;
   if (end === undefined) return true;
   return 'place' in end ? !isAfter(key, end.place.position, end.place.key) : key.position < end.nextPosition;

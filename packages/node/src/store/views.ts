@@ -1,7 +1,7 @@
 /** Reusable objects for read results and write arguments, so that the hot path allocates nothing per request. */
 import { copyBytes, copyBetweenDataViews, dataViewOf } from '@torc/base/bytes';
 import { STRING, type ValueType } from '@torc/base/record/value-type';
-import type { NewVersion } from '@torc/base/record/write';
+import type { SiblingWithoutDot } from '@torc/base/record/write';
 
 const NO_BYTES = new Uint8Array(0);
 /**
@@ -34,7 +34,7 @@ export class ReadView {
    * Fills this read result from `version`, a value that the caller already has in memory, instead of from the storage
    * engine. Pass `undefined` if the key is absent. Returns whether there is a value.
    */
-  show(version: Pick<NewVersion, 'expiresAtMs' | 'type' | 'value'> | undefined, pendingBatch = 0): boolean {
+  show(version: Pick<SiblingWithoutDot, 'expiresAtMs' | 'type' | 'value'> | undefined, pendingBatch = 0): boolean {
     this.pendingBatch = pendingBatch;
     this.live = version !== undefined;
     if (version === undefined) return false;
@@ -50,7 +50,7 @@ export class ReadView {
 }
 
 /** The version that a write will store. The value's bytes must not change until the write returns. */
-export class VersionToWrite {
+export class ValueVersionToWrite {
   bytes: Uint8Array = NO_BYTES;
   valueStart = 0;
   valueEnd = 0;
@@ -111,7 +111,7 @@ export class VersionToWrite {
    * which the version is ranked among concurrent versions. If it is 0, the version is ranked by the timestamp of its
    * write.
    */
-  version(firstStamp: number): NewVersion {
+  version(firstStamp: number): SiblingWithoutDot {
     return {
       value: this.bytes.slice(this.valueStart, this.valueEnd),
       ...(this.tombstone ? { tombstone: true as const } : {}),
@@ -134,12 +134,12 @@ export class VersionToWrite {
  * and a `DataView` of that buffer lets them be copied a word at a time. Creating the view does not pay off for a single
  * value, so it is created only when a second value comes from the same buffer.
  */
-export class ValueCopier {
+export class ValueBytesCopier {
   #from: Uint8Array = NO_BYTES;
   #words: DataView | undefined;
 
   /** Copies the version's value into `into` at offset `at`. `words` must be a `DataView` of `into`. */
-  copy({ bytes, valueStart, valueEnd }: VersionToWrite, into: Uint8Array, words: DataView, at: number): void {
+  copy({ bytes, valueStart, valueEnd }: ValueVersionToWrite, into: Uint8Array, words: DataView, at: number): void {
     if (bytes !== this.#from) {
       this.#from = bytes;
       this.#words = undefined;

@@ -25,12 +25,12 @@ import { type PageDraftJournal, checkPageDraftMemoryLimit } from '@torc/collecti
 import {
   type CollectionId,
   type CollectionIdAndHashSeed,
-  NO_RELEASES,
-  type ReleaseCounter,
-  USED_AFTER_RELEASE,
+  NO_OP_MEMORY_RELEASE_COUNTER,
+  type PageMemoryReleaseCounter,
+  PAGE_USED_AFTER_RELEASE_MESSAGE,
 } from '@torc/collections/pages/page-store';
 import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
-import type { CollectionTemplate } from '@torc/collections/template';
+import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import { EngineKey } from '@torc/storage/key';
 import { MAX_VALUE_BYTES } from '../options.ts';
 import {
@@ -40,12 +40,12 @@ import {
   type PageReader,
 } from './collections/collection-store.ts';
 import { isCollectionHead } from './collections/garbage-queue.ts';
-import { PendingPages } from './collections/pending-pages.ts';
+import { PendingPageWrites } from './collections/pending-page-writes.ts';
 import type { ExpiryCause } from './expired-access-reporter.ts';
-import { KeyChanges } from './key-changes.ts';
+import { BufferedKeyExistenceChanges } from './buffered-key-existence-changes.ts';
 import type { RecordStore } from './record-store.ts';
 import type { ScratchBuffer } from './scratch-buffer.ts';
-import { VersionToWrite, type ReadView, type ValueCopier } from './views.ts';
+import { ValueVersionToWrite, type ReadView, type ValueBytesCopier } from './views.ts';
 
 /**
  * One write that a transaction has buffered. The object is kept flat to save memory, because one command can make half
@@ -54,7 +54,7 @@ import { VersionToWrite, type ReadView, type ValueCopier } from './views.ts';
  */
 interface PendingWrite
   extends WriteSetTotals,
-    Pick<VersionToWrite, 'expiresAtMs' | 'tombstone' | 'id' | 'storedBytes' | 'type'> {
+    Pick<ValueVersionToWrite, 'expiresAtMs' | 'tombstone' | 'id' | 'storedBytes' | 'type'> {
   /** The write set's size just before this write was added. */
   readonly savepoint: number;
   /** This write's share of `logBytes`. */
@@ -117,8 +117,8 @@ export class WriteSet implements PageReader, PageEditor {
   /** Whether heads and pages are copied when they are read, as is necessary if the set outlasts the turn. */
   protected readonly copiesPages: boolean = false;
   readonly #journal: PageDraftJournal;
-  #pages: PendingPages | undefined;
-  #keyChanges: KeyChanges | undefined;
+  #pages: PendingPageWrites | undefined;
+  #keyChanges: BufferedKeyExistenceChanges | undefined;
   #editsOldHead = false;
   readonly #store: RecordStore;
   readonly #writes: PendingWrite[] = [];
@@ -130,11 +130,11 @@ export class WriteSet implements PageReader, PageEditor {
   readonly #lineageFloor: number;
   readonly #releaseCountAtStart: number;
   readonly #key = new EngineKey();
-  readonly #next = new VersionToWrite();
-  readonly #values: ValueCopier;
+  readonly #next = new ValueVersionToWrite();
+  readonly #values: ValueBytesCopier;
   #scratch: ScratchBuffer;
 
-  constructor(store: RecordStore, scratch: ScratchBuffer, values: ValueCopier) {
+  constructor(store: RecordStore, scratch: ScratchBuffer, values: ValueBytesCopier) {
     this.#values = values;
     this.#scratch = scratch;
     this.#journal = scratch.journal;
@@ -167,8 +167,8 @@ export class WriteSet implements PageReader, PageEditor {
     return this.#logBytes + (this.#writes.at(-1)?.replacedBytes ?? 0) + (this.#pages?.replacedBytes ?? 0);
   }
 
-  get keyChanges(): KeyChanges {
-    return (this.#keyChanges ??= new KeyChanges({
+  get keyChanges(): BufferedKeyExistenceChanges {
+    return (this.#keyChanges ??= new BufferedKeyExistenceChanges({
       all: this.#writes,
       keyAt: (index) => this.#keyOf(this.#writes[index] as PendingWrite),
       has: (key) => this.#find(key) !== undefined,
@@ -209,7 +209,7 @@ export class WriteSet implements PageReader, PageEditor {
     return new Collection(new CollectionStore(this, this, { key, type, expiresAtMs, isNew: false }), head, false);
   }
 
-  newCollection(key: EngineKey, { type, emptyHead, expiresAtMs = 0 }: CollectionTemplate): Collection {
+  newCollection(key: EngineKey, { type, emptyHead, expiresAtMs = 0 }: EmptyCollectionTemplate): Collection {
     return new Collection(new CollectionStore(this, this, { key, type, expiresAtMs, isNew: true }), emptyHead, true);
   }
 
@@ -217,8 +217,8 @@ export class WriteSet implements PageReader, PageEditor {
     return this.#store.collections.treeSizes;
   }
 
-  get releases(): ReleaseCounter {
-    return this.copiesPages ? NO_RELEASES : this.#store.pages.releases;
+  get releases(): PageMemoryReleaseCounter {
+    return this.copiesPages ? NO_OP_MEMORY_RELEASE_COUNTER : this.#store.pages.releases;
   }
 
   readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
@@ -279,7 +279,7 @@ export class WriteSet implements PageReader, PageEditor {
 
   #addPage(db: number, id: CollectionId, number: number, draft: PageDraft | undefined, storedBytes: number): void {
     const savepoint = this.size;
-    (this.#pages ??= new PendingPages()).add(db, id, number, draft, storedBytes, savepoint);
+    (this.#pages ??= new PendingPageWrites()).add(db, id, number, draft, storedBytes, savepoint);
     this.#withinLimits(undefined);
   }
 
@@ -300,7 +300,7 @@ export class WriteSet implements PageReader, PageEditor {
   }
 
   /** Buffers a write. If it throws a `Refusal` or `NEEDS_DISK_ERROR`, nothing was added. */
-  write(key: EngineKey, next: VersionToWrite, context?: VersionVector): void {
+  write(key: EngineKey, next: ValueVersionToWrite, context?: VersionVector): void {
     const hash = this.#store.hashOf(key);
     const collision = this.#lastWith(hash);
     const previous = this.#findFrom(collision, key);
@@ -325,7 +325,7 @@ export class WriteSet implements PageReader, PageEditor {
 
   #add(
     key: EngineKey,
-    next: VersionToWrite,
+    next: ValueVersionToWrite,
     { hash, collision, previous, record, draft, before, totals }: Addition,
   ): void {
     const { bucket, position, start, end } = key;
@@ -369,7 +369,7 @@ export class WriteSet implements PageReader, PageEditor {
     if (previous !== undefined) previous.isReplaced = true;
   }
 
-  writeSeen(key: EngineKey, next: VersionToWrite, context: VersionVector): void {
+  writeSeen(key: EngineKey, next: ValueVersionToWrite, context: VersionVector): void {
     this.write(key, next, context);
   }
 
@@ -510,7 +510,7 @@ export class WriteSet implements PageReader, PageEditor {
   /** Only drafts borrow memory, and every edit of a collection adds to the journal. */
   #assertNotReleased(): void {
     if (this.#journal.end === 0 || this.copiesPages) return;
-    assert(this.#store.pages.releases.count === this.#releaseCountAtStart, USED_AFTER_RELEASE);
+    assert(this.#store.pages.releases.count === this.#releaseCountAtStart, PAGE_USED_AFTER_RELEASE_MESSAGE);
   }
 
   #find(key: EngineKey): PendingWrite | undefined {
@@ -558,7 +558,7 @@ export class WriteSet implements PageReader, PageEditor {
     type,
     valueEnd,
     valueStart,
-  }: PendingWrite): VersionToWrite {
+  }: PendingWrite): ValueVersionToWrite {
     if (draft !== undefined) {
       const { bytes, start, end } = draft.content();
       return this.#next

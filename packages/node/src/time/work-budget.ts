@@ -6,11 +6,11 @@
  *    waits for a core does not count.
  * 2. Once earlier runs have used up a turn, further runs wait for a later turn, unless they are small.
  *
- * `TurnTimeBudget` decides whether a connection may start its next command. This budget also covers forwarded commands,
- * and commands that resume after a wait.
+ * `EventLoopTurnTimeBudget` decides whether a connection may start its next command. This budget also covers forwarded
+ * commands, and commands that resume after a wait.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { GradualWakeQueue } from './gradual-wake-queue.ts';
+import { RateLimitedWakeQueue } from './rate-limited-wake-queue.ts';
 
 /** Published in `docs/reference/limits.md`. Both are far below the time after which a silent leader is suspected. */
 const RUN_MS = 20;
@@ -31,7 +31,7 @@ export type WorkBudgetVerdict = 'within' | 'long' | 'postponed';
 
 export class WorkBudget {
   readonly #clock: Clock;
-  readonly #queue: GradualWakeQueue;
+  readonly #queue: RateLimitedWakeQueue;
   readonly #onTurnEnd = (): void => {
     this.#turnUnits = 0;
     this.#turnMs = 0;
@@ -46,7 +46,7 @@ export class WorkBudget {
 
   constructor(clock: Clock) {
     this.#clock = clock;
-    this.#queue = new GradualWakeQueue(clock, () => WAKES_PER_TURN);
+    this.#queue = new RateLimitedWakeQueue(clock, () => WAKES_PER_TURN);
   }
 
   get hasWaiters(): boolean {

@@ -6,7 +6,7 @@ import { SimClock } from '@torc/sim/clock';
 import type { UnshardedDatabaseLoad } from '@torc/cluster/autoscale/decide';
 import { Scheduler } from '@torc/sim/scheduler';
 import { Autoscaler } from '../../src/autoscale/autoscaler.ts';
-import { nextManagedNode, type NodeProvider, ProviderError } from '../../src/autoscale/provider.ts';
+import { nextNodeToProvision, type NodeProvider, ProviderError } from '../../src/autoscale/provider.ts';
 import type { ScalableRing, RingSnapshot } from '../../src/autoscale/scalable-ring.ts';
 
 const POLICY: Policy = {
@@ -225,7 +225,7 @@ test('an autoscaler without a node provider reports recommendations and starts n
 
 test('the name after auto-10 is auto-11, ignoring malformed member names such as auto-011 and auto-12x', () => {
   const members = ['n7', 'auto-2', 'auto-10', 'auto-011', 'auto-12x', 'auto-13; true', 'auto-1e3'];
-  assert.deepEqual(nextManagedNode(members, { prefix: 'auto-', firstNumber: 1 }), { name: 'auto-11', number: 11 });
+  assert.deepEqual(nextNodeToProvision(members, { prefix: 'auto-', firstNumber: 1 }), { name: 'auto-11', number: 11 });
 });
 
 test('an overloaded unsharded database is sharded once that is safe, and no node is added before', async () => {

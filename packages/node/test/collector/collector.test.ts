@@ -6,18 +6,18 @@ import { lastWriteWinsStamp, type Sibling } from '@torc/base/record/record';
 import type { Collection } from '@torc/collections/collection';
 import type { CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
 import { EMPTY_SPAN, ByteSpan } from '@torc/collections/pages/span';
-import { TINY_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
-import type { CollectionTemplate } from '@torc/collections/template';
+import { TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
+import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import { Hash, EMPTY_HASH_TEMPLATE } from '@torc/collections/types/hash';
 import { EMPTY_LIST_TEMPLATE } from '@torc/collections/types/list';
 import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/sorted-set';
 import { collectionPageBucketOf } from '@torc/storage/key';
 import { checkCollections } from '../../src/collector/check-collections.ts';
 import type { NodeOptions } from '../../src/options.ts';
-import { VersionToWrite, ReadView } from '../../src/store/views.ts';
+import { ValueVersionToWrite, ReadView } from '../../src/store/views.ts';
 import { EAGER_PURGE_OPTIONS, NodeWorld } from '../support/node-world.ts';
 
-const TINY: NodeOptions = { ...EAGER_PURGE_OPTIONS, treeSizes: TINY_TREE_SIZE_LIMITS };
+const TINY: NodeOptions = { ...EAGER_PURGE_OPTIONS, treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS };
 const HOUR_MS = 3_600_000;
 
 class World extends NodeWorld {
@@ -25,7 +25,11 @@ class World extends NodeWorld {
     return this.node.engine.valueCount(collectionPageBucketOf(0));
   }
 
-  edit(key: string, template: CollectionTemplate, work: (collection: Collection) => void): CollectionIdAndHashSeed {
+  edit(
+    key: string,
+    template: EmptyCollectionTemplate,
+    work: (collection: Collection) => void,
+  ): CollectionIdAndHashSeed {
     const { keyspace } = this.node;
     const bytes = asciiBytes(key);
     let identity: CollectionIdAndHashSeed | undefined;
@@ -49,7 +53,7 @@ class World extends NodeWorld {
 
   setExpiry(key: string, expiresAtMs: number): void {
     const { type, value } = this.winner(key);
-    const next = new VersionToWrite().value(value, 0, value.length, expiresAtMs).typed(type ?? 0);
+    const next = new ValueVersionToWrite().value(value, 0, value.length, expiresAtMs).typed(type ?? 0);
     this.node.keyspace.write(0, asciiBytes(key), 0, key.length, next);
   }
 

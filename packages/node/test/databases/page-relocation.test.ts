@@ -12,13 +12,13 @@ import { checkCollections } from '../../src/collector/check-collections.ts';
 import { composeNodeParts, type NodePorts } from '../../src/compose.ts';
 import {
   CollectionPageRelocator,
-  type CollectionPageRelocatorParts,
+  type CollectionPageRelocatorDeps,
 } from '../../src/databases/collection-page-relocator.ts';
 import type { NodeListener } from '../../src/node-parts.ts';
 import { TorcNode } from '../../src/node.ts';
 import type { NodeOptions } from '../../src/options.ts';
 import type { Keyspace } from '../../src/store/keyspace.ts';
-import { VersionToWrite, ReadView } from '../../src/store/views.ts';
+import { ValueVersionToWrite, ReadView } from '../../src/store/views.ts';
 import { asBytes, NodeWorld } from '../support/node-world.ts';
 
 const [OLD_KEY, KEY] = [asBytes('old'), asBytes('new')];
@@ -40,7 +40,7 @@ class World extends NodeWorld {
     const leaders = {
       partitions: { at: () => PARTITION },
       trusted: { termOf: () => term, canRun: () => true },
-    } as unknown as CollectionPageRelocatorParts['leaders'];
+    } as unknown as CollectionPageRelocatorDeps['leaders'];
     this.#relocation = new CollectionPageRelocator({ node, parts, leaders, isPending: () => true });
     parts.collector.begin();
     return node;
@@ -97,7 +97,7 @@ function rename(keyspace: Keyspace, expiresAtMs = 0): void {
     const head = list.head.content().view().slice();
     reassignPagesToKey(list, ByteSpan.of(KEY));
     keyspace.remove(0, OLD_KEY, 0, OLD_KEY.length);
-    const next = new VersionToWrite().value(head, 0, head.length, expiresAtMs).typed(EMPTY_LIST_TEMPLATE.type);
+    const next = new ValueVersionToWrite().value(head, 0, head.length, expiresAtMs).typed(EMPTY_LIST_TEMPLATE.type);
     keyspace.write(0, KEY, 0, KEY.length, next);
   });
 }

@@ -3,7 +3,11 @@ import { test } from 'node:test';
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import fc from 'fast-check';
-import { decodeEntries, encodeEntries, mergeEntries } from '../../src/databases/usage-document.ts';
+import {
+  decodeMultiSlotUsageEntries,
+  encodeMultiSlotUsageEntries,
+  mergeMultiSlotUsageEntries,
+} from '../../src/databases/usage-document.ts';
 
 const entries = fc.array(
   fc.record({
@@ -24,19 +28,24 @@ sum c353b3e9
 test('merging usage entries in any order gives the same document, which survives a round trip', () => {
   fc.assert(
     fc.property(entries, entries, entries, (a, b, c) => {
-      const left = encodeEntries(mergeEntries([...mergeEntries([...a, ...b]), ...c]));
-      const right = encodeEntries(mergeEntries([...mergeEntries([...c, ...b, ...c]), ...a]));
+      const left = encodeMultiSlotUsageEntries(
+        mergeMultiSlotUsageEntries([...mergeMultiSlotUsageEntries([...a, ...b]), ...c]),
+      );
+      const right = encodeMultiSlotUsageEntries(
+        mergeMultiSlotUsageEntries([...mergeMultiSlotUsageEntries([...c, ...b, ...c]), ...a]),
+      );
       assert.deepEqual(left, right);
-      assert.deepEqual(encodeEntries(decodeEntries(left)), left);
+      assert.deepEqual(encodeMultiSlotUsageEntries(decodeMultiSlotUsageEntries(left)), left);
     }),
   );
 });
 
 test('a version 1 usage document is decoded, and any changed or missing byte is detected', () => {
   const bytes = asciiBytes(VERSION_1);
-  assert.equal(latin1Text(encodeEntries(decodeEntries(bytes))), VERSION_1);
+  assert.equal(latin1Text(encodeMultiSlotUsageEntries(decodeMultiSlotUsageEntries(bytes))), VERSION_1);
   for (const [at, byte] of bytes.entries()) {
-    for (const bit of [0x01, 0x80]) assert.throws(() => decodeEntries(bytes.with(at, byte ^ bit)), CodecError);
-    assert.throws(() => decodeEntries(bytes.subarray(0, at)), CodecError);
+    for (const bit of [0x01, 0x80])
+      assert.throws(() => decodeMultiSlotUsageEntries(bytes.with(at, byte ^ bit)), CodecError);
+    assert.throws(() => decodeMultiSlotUsageEntries(bytes.subarray(0, at)), CodecError);
   }
 });

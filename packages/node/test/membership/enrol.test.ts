@@ -7,7 +7,7 @@ import { DamageError } from '@torc/base/errors';
 import { encodeTopology } from '@torc/cluster/topology/codec';
 import { startChange } from '@torc/cluster/moves/requests';
 import {
-  enrol,
+  enrolDataDirectory,
   enrolAdmittedNode,
   MembershipError,
   requireStandaloneDirectory,
@@ -19,9 +19,9 @@ import { IDENTITY_FILE, readIdentity, writeIdentity } from '@torc/node/membershi
 import { readSmallFile, replaceSmallFile } from '@torc/node/membership/small-file';
 import { readTopology, TOPOLOGY_FILE } from '@torc/node/membership/topology-file';
 import { SimClock } from '@torc/sim/clock';
-import { Crash } from '@torc/sim/crash';
+import { SimulatedCrash } from '@torc/sim/crash';
 import { SimDisk } from '@torc/sim/disk/disk';
-import { CRASH_MOMENTS, type CrashMoment } from '@torc/sim/disk/operations';
+import { CRASH_TIMINGS_IN_OPERATION, type CrashTimingInOperation } from '@torc/sim/disk/operations';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
@@ -82,11 +82,11 @@ test('in a new three-node ring, each partition has three replicas and preferred 
 
 test('an enrolled directory keeps its identity at the next start, and its boot number increases', async () => {
   const disk = freshDisk();
-  const first = await settle(disk, enrol(disk, expected('n2')));
+  const first = await settle(disk, enrolDataDirectory(disk, expected('n2')));
   assert.deepEqual(first.identity, { clusterId: 'ducks', node: 'n2', actor: 2, boot: 1 });
   const second = await settle(
     disk,
-    enrol(disk, expected('n2', { mayFound: false, clusterId: 'whatever the list says now' })),
+    enrolDataDirectory(disk, expected('n2', { mayFound: false, clusterId: 'whatever the list says now' })),
   );
   assert.deepEqual(second.identity, { clusterId: 'ducks', node: 'n2', actor: 2, boot: 2 });
   assert.deepEqual(second.topology, first.topology);
@@ -97,7 +97,7 @@ test('an invalid enrolment is rejected with its reason, and creates no files', a
   const refused = async (disk: SimDisk, what: EnrolOptions, why: RegExp): Promise<void> => {
     const before = disk.list('');
     await assert.rejects(
-      enrol(disk, what),
+      enrolDataDirectory(disk, what),
       (error: unknown) => error instanceof MembershipError && why.test(error.message),
     );
     assert.deepEqual(disk.list(''), before);
@@ -113,7 +113,7 @@ test('an invalid enrolment is rejected with its reason, and creates no files', a
   standalone.create('log-0000000001').close();
   await refused(standalone, expected('n1'), /alone/);
   const taken = freshDisk();
-  await settle(taken, enrol(taken, expected('n1')));
+  await settle(taken, enrolDataDirectory(taken, expected('n1')));
   await refused(taken, expected('n2'), /belongs to node n1/);
   await refused(
     taken,
@@ -126,19 +126,19 @@ test('an invalid enrolment is rejected with its reason, and creates no files', a
 
 test('a directory that a member has used is reported as damaged if its identity file is missing', async () => {
   const disk = freshDisk();
-  await settle(disk, enrol(disk, expected('n1')));
+  await settle(disk, enrolDataDirectory(disk, expected('n1')));
   disk.remove(IDENTITY_FILE);
   requireStandaloneDirectory(disk);
   await settle(disk, replaceSmallFile(disk, 'cluster/starts', asciiBytes('a start')));
   for (const ask of [() => requireStandaloneDirectory(disk), () => requireUnusedDirectory(disk)]) {
     assert.throws(ask, { name: 'DamageError', path: IDENTITY_FILE });
   }
-  await assert.rejects(enrol(disk, expected('n1')), { name: 'DamageError', path: IDENTITY_FILE });
+  await assert.rejects(enrolDataDirectory(disk, expected('n1')), { name: 'DamageError', path: IDENTITY_FILE });
 });
 
 test('a corrupt identity or topology file is reported as damage, not treated as an unused directory', async () => {
   const disk = freshDisk();
-  await settle(disk, enrol(disk, expected('n1')));
+  await settle(disk, enrolDataDirectory(disk, expected('n1')));
   const sound = readSmallFile(disk, IDENTITY_FILE, 1000) as Uint8Array;
   for (let bit = 0; bit < sound.length * 8; bit += 1) {
     const flipped = sound.slice();
@@ -148,15 +148,15 @@ test('a corrupt identity or topology file is reported as damage, not treated as 
   }
   for (const bytes of [sound.slice(0, -1), Uint8Array.of(...sound, 0x0a), asciiBytes('\\x0a')]) {
     await settle(disk, replaceSmallFile(disk, IDENTITY_FILE, bytes));
-    await assert.rejects(enrol(disk, expected('n1')), DamageError);
+    await assert.rejects(enrolDataDirectory(disk, expected('n1')), DamageError);
   }
   await settle(disk, replaceSmallFile(disk, IDENTITY_FILE, sound));
   await settle(disk, replaceSmallFile(disk, TOPOLOGY_FILE, encodeTopology(firstTopology('geese', MEMBERS))));
-  await assert.rejects(enrol(disk, expected('n1')), DamageError, 'of another cluster');
+  await assert.rejects(enrolDataDirectory(disk, expected('n1')), DamageError, 'of another cluster');
   await settle(disk, replaceSmallFile(disk, TOPOLOGY_FILE, Uint8Array.of(1, 2, 3)));
   assert.throws(() => readTopology(disk), DamageError);
   disk.remove(TOPOLOGY_FILE);
-  await assert.rejects(enrol(disk, expected('n1')), DamageError);
+  await assert.rejects(enrolDataDirectory(disk, expected('n1')), DamageError);
 });
 
 test('a crash at any point of bootstrapping leaves a directory that can be started again', async () => {
@@ -165,16 +165,16 @@ test('a crash at any point of bootstrapping leaves a directory that can be start
       let crashes = 0;
       for (let at = 1; ; at += 1) {
         const disk = freshDisk(seed);
-        disk.armCrash({ operation: at, moment: CRASH_MOMENTS[at % 3] as CrashMoment });
+        disk.armCrash({ operation: at, moment: CRASH_TIMINGS_IN_OPERATION[at % 3] as CrashTimingInOperation });
         try {
-          await settle(disk, enrol(disk, expected('n3')));
+          await settle(disk, enrolDataDirectory(disk, expected('n3')));
           break;
         } catch (error) {
-          assert.ok(error instanceof Crash, String(error));
+          assert.ok(error instanceof SimulatedCrash, String(error));
         }
         crashes += 1;
         const next = disk.restart(mode, { label: 'next', clock: new SimClock(new Scheduler()) });
-        const { identity } = await settle(next, enrol(next, expected('n3')));
+        const { identity } = await settle(next, enrolDataDirectory(next, expected('n3')));
         assert.ok(identity.boot >= 1 && identity.boot <= 2 && identity.actor === 3);
         assert.deepEqual(readTopology(next), firstTopology('ducks', MEMBERS));
       }
@@ -186,16 +186,19 @@ test('a crash at any point of bootstrapping leaves a directory that can be start
 test('a boot number is never reused after a crash at any point of startup', async () => {
   for (const mode of LOSS_MODES) {
     let disk = freshDisk(5);
-    let highest = (await settle(disk, enrol(disk, expected('n1')))).identity.boot;
+    let highest = (await settle(disk, enrolDataDirectory(disk, expected('n1')))).identity.boot;
     for (let at = 1; at < 12; at += 1) {
-      disk.armCrash({ operation: disk.operations + 1 + (at % 6), moment: CRASH_MOMENTS[at % 3] as CrashMoment });
+      disk.armCrash({
+        operation: disk.operations + 1 + (at % 6),
+        moment: CRASH_TIMINGS_IN_OPERATION[at % 3] as CrashTimingInOperation,
+      });
       try {
-        highest = Math.max(highest, (await settle(disk, enrol(disk, expected('n1')))).identity.boot);
+        highest = Math.max(highest, (await settle(disk, enrolDataDirectory(disk, expected('n1')))).identity.boot);
       } catch (error) {
-        assert.ok(error instanceof Crash, String(error));
+        assert.ok(error instanceof SimulatedCrash, String(error));
       }
       disk = disk.restart(mode, { label: String(at), clock: new SimClock(new Scheduler()) });
-      const { boot } = (await settle(disk, enrol(disk, expected('n1')))).identity;
+      const { boot } = (await settle(disk, enrolDataDirectory(disk, expected('n1')))).identity;
       assert.ok(boot > highest, `${mode}, crash ${at}: ${boot} after ${highest}`);
       highest = boot;
     }
@@ -223,7 +226,7 @@ test('a node that joined restarts without a member list, and is rejected after i
   await assert.rejects(settle(disk, enrolAdmittedNode(disk, 'n3', admission)), /the ring has not admitted n3/);
   await settle(disk, enrolAdmittedNode(disk, 'n4', admission));
   const again = expected('n4', { members: [], mayFound: false });
-  assert.deepEqual((await settle(disk, enrol(disk, again))).identity, {
+  assert.deepEqual((await settle(disk, enrolDataDirectory(disk, again))).identity, {
     clusterId: 'ducks',
     node: 'n4',
     actor: 4,
@@ -231,5 +234,5 @@ test('a node that joined restarts without a member list, and is rejected after i
   });
   const without = startChange(first, { kind: 'rebalance' }, { by: 'n1', wallMs: 0, silent: [] });
   await settle(disk, replaceSmallFile(disk, TOPOLOGY_FILE, encodeTopology(without)));
-  await assert.rejects(settle(disk, enrol(disk, again)), /n4 was removed from cluster ducks/);
+  await assert.rejects(settle(disk, enrolDataDirectory(disk, again)), /n4 was removed from cluster ducks/);
 });

@@ -5,9 +5,9 @@ import {
   INITIAL_PACING_STATE,
   MAX_LOOP_LAG_MS,
   nextPacingState,
-  WORK_SHARES,
+  BACKGROUND_WORK_SHARE_BOUNDS,
   backgroundWorkShareOf,
-  WORK_KINDS,
+  BACKGROUND_WORK_KINDS,
 } from '../../src/pacing/shares.ts';
 import type { PacingState, LatencyWindow } from '../../src/pacing/shares.ts';
 
@@ -40,18 +40,18 @@ test('a lasting rise in client latency becomes the baseline, even during continu
 });
 
 test('only the highest-priority active kind of work gets more than its minimum share', () => {
-  for (const [at, kind] of WORK_KINDS.entries()) {
-    const { ceiling, floor } = WORK_SHARES[kind];
+  for (const [at, kind] of BACKGROUND_WORK_KINDS.entries()) {
+    const { ceiling, floor } = BACKGROUND_WORK_SHARE_BOUNDS[kind];
     const share = (allowance: number, others: readonly string[]): string =>
       backgroundWorkShareOf(kind, allowance, (other) => others.includes(other)).toFixed(3);
     assert.ok(floor > 0);
     assert.equal(share(0, []), floor.toFixed(3));
-    assert.equal(share(1, WORK_KINDS.slice(at)), ceiling.toFixed(3));
-    for (const before of WORK_KINDS.slice(0, at)) assert.equal(share(1, [before]), floor.toFixed(3));
+    assert.equal(share(1, BACKGROUND_WORK_KINDS.slice(at)), ceiling.toFixed(3));
+    for (const before of BACKGROUND_WORK_KINDS.slice(0, at)) assert.equal(share(1, [before]), floor.toFixed(3));
   }
 });
 
 test('without client load, only the daily repair is throttled', () => {
-  const heldBack = WORK_KINDS.filter((kind) => backgroundWorkShareOf(kind, 'idle', () => true) < 1);
+  const heldBack = BACKGROUND_WORK_KINDS.filter((kind) => backgroundWorkShareOf(kind, 'idle', () => true) < 1);
   assert.deepEqual(heldBack, ['daily-repair']);
 });

@@ -7,15 +7,15 @@ import { changesInByteRange } from '@torc/cluster/replication/changes';
 import { packEntries } from '@torc/cluster/replication/codec/entries';
 import { asciiBytes } from '@torc/base/bytes';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
-import { ChangeReader, ChangeWriter } from '../../src/replication/replica-store/change-list.ts';
-import { positionRange } from '../../src/store/ranges.ts';
-import { VersionToWrite } from '../../src/store/views.ts';
+import { ChangeListReader, ChangeListWriter } from '../../src/replication/replica-store/change-list.ts';
+import { keyRangeOfRingPositions } from '../../src/store/ranges.ts';
+import { ValueVersionToWrite } from '../../src/store/views.ts';
 import { logPositionAt, ReplicaStoreWorld, partitionOf } from '../support/replica-store-world.ts';
 
 function keysIn(changes: Uint8Array | undefined): string[] {
   const found: string[] = [];
   if (changes === undefined) return ['still loading'];
-  for (const reader = new ChangeReader(changes); reader.next(); ) {
+  for (const reader = new ChangeListReader(changes); reader.next(); ) {
     const key = String.fromCharCode(...changes.subarray(reader.keyStart + KEY_PREFIX_BYTES, reader.keyEnd));
     if (!reader.isRange) found.push(reader.isAbsent ? `no ${key}` : key);
   }
@@ -28,7 +28,7 @@ function keyList(key: string, db = 0): Uint8Array {
   const engineKey = new Uint8Array(KEY_PREFIX_BYTES + bytes.length);
   writeKeyPrefix(engineKey, 0, db, position);
   engineKey.set(bytes, KEY_PREFIX_BYTES);
-  const writer = new ChangeWriter();
+  const writer = new ChangeListWriter();
   writer.absent(engineKey);
   return writer.written;
 }
@@ -71,7 +71,7 @@ test('all writes of a command are replicated, even if the log is committed in th
   const { store, parts } = await new ReplicaStoreWorld().open();
   const write = (key: string): void => {
     const bytes = asciiBytes(key);
-    parts.keyspace.write(0, bytes, 0, bytes.length, new VersionToWrite().value(bytes, 0, bytes.length, 0));
+    parts.keyspace.write(0, bytes, 0, bytes.length, new ValueVersionToWrite().value(bytes, 0, bytes.length, 0));
   };
   parts.keyspace.prepare();
   store.begin();
@@ -132,7 +132,7 @@ test("a paged copy of selected key ranges replaces the follower's records only i
   }
   const positionOfKey = (key: string): number => new EngineKey().pointAt(0, asciiBytes(key), 0, key.length).position;
   const positions = new Set(keys.filter((_, i) => i % 7 > 1).map(positionOfKey));
-  const ranges = [...positions].sort((a, b) => a - b).map((position) => positionRange(0, position, position));
+  const ranges = [...positions].sort((a, b) => a - b).map((position) => keyRangeOfRingPositions(0, position, position));
   const wanted = keys.map((key) => (positions.has(positionOfKey(key)) ? leader : follower).value(key));
   let pages = 0;
   for (let from: Uint8Array | undefined; pages === 0 || from !== undefined; await leader.turn()) {

@@ -5,12 +5,12 @@ import { KEY_PREFIX_BYTES } from '@torc/storage/key';
 import type { PersistedStreamState } from '@torc/cluster/replication/persisted-state';
 import { ZERO_POSITION } from '@torc/cluster/replication/position';
 import { SimCompressor } from '@torc/sim/compressor';
-import { Crash } from '@torc/sim/crash';
+import { SimulatedCrash } from '@torc/sim/crash';
 import { SimDisk } from '@torc/sim/disk/disk';
-import { logName, logNumbers } from '@torc/storage/commit-log/names';
+import { logSegmentFileName, logSegmentNumbers } from '@torc/storage/commit-log/names';
 import { fsckDirectory } from '@torc/storage/inspect/fsck';
 import { TorcNode } from '../../src/node.ts';
-import { ChangeReader } from '../../src/replication/replica-store/change-list.ts';
+import { ChangeListReader } from '../../src/replication/replica-store/change-list.ts';
 import { ReplicationStateRecords } from '../../src/replication/replica-store/state-records.ts';
 import { RecordOverwriter } from '../../src/store/record-overwriter.ts';
 import { TEST_NODE_OPTIONS } from '../support/node-world.ts';
@@ -32,7 +32,7 @@ function keysOf(world: ReplicaStoreWorld): string[] {
   assert.ok(found !== undefined);
   return found.backlog.flatMap(({ changes }) => {
     const keys: string[] = [];
-    for (const reader = new ChangeReader(changes); reader.next(); )
+    for (const reader = new ChangeListReader(changes); reader.next(); )
       keys.push(String.fromCharCode(...changes.subarray(reader.keyStart + KEY_PREFIX_BYTES, reader.keyEnd)));
     return keys;
   });
@@ -166,7 +166,7 @@ test('a flush deletes log segments with uncommitted changes, and archives their 
   for (let number = 2; number <= 100; number += 1) await follower.take(number, 10);
   assert.ok(segments(world) > 5);
   await world.flush();
-  assert.equal(logNumbers(world.disk.list(''))[0], world.parts.engine.parts.manifest.contents.logFloor);
+  assert.equal(logSegmentNumbers(world.disk.list(''))[0], world.parts.engine.parts.manifest.contents.logFloor);
   const all = archived(world);
   await follower.take(101, 50);
   await world.flush();
@@ -203,7 +203,7 @@ test('a crash at any point while uncommitted keys are archived loses none of the
       await scheduler.settle(disk.alive(world.parts.engine.flush()));
       isOver = true;
     } catch (error) {
-      if (!(error instanceof Crash)) throw error;
+      if (!(error instanceof SimulatedCrash)) throw error;
     }
     await world.restart(operation % 2 === 0 ? 'dropped' : 'kept', SMALL);
     assert.deepEqual(keysOf(world).sort(), KEYS.slice(4, 26).sort(), `operation ${operation}`);
@@ -241,7 +241,7 @@ test('a replica restarts as empty if a log segment with its uncommitted keys was
   const follower = await new Follower().join();
   const { world } = follower;
   for (let number = 2; number <= 60; number += 1) await follower.take(number, 3);
-  world.disk.flipBit(logName(3), 500, 0);
+  world.disk.flipBit(logSegmentFileName(3), 500, 0);
   await world.flush();
   assert.equal((await world.restart('dropped', SMALL)).store.found(PARTITION)?.mark.copy.state, 'empty');
 });

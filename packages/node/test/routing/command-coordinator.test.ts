@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteRange } from '@torc/base/byte-range';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
-import { BusyNodes, MAX_BUSY_NOTICE_MS } from '@torc/cluster/failure/busy-nodes';
+import { BusyNodes, MAX_ANNOUNCED_BUSY_TIME_MS } from '@torc/cluster/failure/busy-nodes';
 import { quorumRequirementsOf } from '@torc/cluster/quorum/requirements';
 import { CommandCoordinator } from '../../src/routing/command-coordinator.ts';
 import { RoutedRequestWithCallback, type RequestOutcome, type RoutedRequest } from '../../src/request.ts';
@@ -225,11 +225,11 @@ test("a replica that keeps announcing that it is busy extends a command's deadli
   ring.ask('a', true, 1000);
   let notices = 0;
   const renew = (): void => {
-    ring.busy.note(3, (notices += 1), MAX_BUSY_NOTICE_MS, ring.clock.monotonicMs());
+    ring.busy.note(3, (notices += 1), MAX_ANNOUNCED_BUSY_TIME_MS, ring.clock.monotonicMs());
     ring.clock.setTimer(500, renew);
   };
   renew();
   await ring.scheduler.runUntil(() => ring.ends.length > 0, 60_000);
   assert.deepEqual(ring.ends, ['a unknown']);
-  assert.equal(Math.floor(ring.clock.monotonicMs() / 100) * 100, 1000 + MAX_BUSY_NOTICE_MS);
+  assert.equal(Math.floor(ring.clock.monotonicMs() / 100) * 100, 1000 + MAX_ANNOUNCED_BUSY_TIME_MS);
 });

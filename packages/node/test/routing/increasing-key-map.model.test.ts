@@ -1,13 +1,13 @@
-/** Checks `IncreasingKeyMap` against a `Map`. */
+/** Checks `IncreasingIntegerKeyMap` against a `Map`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { IncreasingKeyMap } from '../../src/routing/increasing-key-map.ts';
+import { IncreasingIntegerKeyMap } from '../../src/routing/increasing-integer-key-map.ts';
 
 test('the map behaves like a built-in Map for increasing keys with gaps, and removals in any order', () => {
   const step = fc.tuple(fc.constantFrom(0, 0, 0, 0, 1, 1, 400, 1500), fc.nat(2));
   const property = fc.property(fc.array(step, { minLength: 50, maxLength: 100 }), (steps) => {
-    const [map, model] = [new IncreasingKeyMap<string>(), new Map<number, string>()];
+    const [map, model] = [new IncreasingIntegerKeyMap<string>(), new Map<number, string>()];
     let last = 0;
     for (const [gap, pick] of steps) {
       last += gap;

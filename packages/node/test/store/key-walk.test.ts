@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { type NextPageStart, MAX_DEAD_RECORDS_PER_PAGE } from '../../src/store/key-walk.ts';
+import { type NextScanPageStart, MAX_DEAD_RECORDS_PER_PAGE } from '../../src/store/key-walk.ts';
 import { NodeWorld } from '../support/node-world.ts';
 
 const LAST_POSITION = 0xffff_ffff;
@@ -25,7 +25,7 @@ async function walkAll(world: NodeWorld, maxKeys: number, between: () => void = 
       shown += 1;
       return false;
     });
-    const end: NextPageStart = await world.scheduler.settle(page);
+    const end: NextScanPageStart = await world.scheduler.settle(page);
     largest = Math.max(largest, shown);
     if (end === undefined) return { keys, largest };
     if ('place' in end) {
@@ -86,7 +86,7 @@ for (const [where, prefix] of [
   test(`a scan page ends early after skipping 16,384 deleted keys ${where}`, async () => {
     const world = new NodeWorld(7);
     await world.open();
-    const pageAfterDeleting = async (from: number, to: number): Promise<NextPageStart> => {
+    const pageAfterDeleting = async (from: number, to: number): Promise<NextScanPageStart> => {
       for (let n = from; n < to; n += 1) {
         world.write(`${prefix}${n}`, 'v');
         world.remove(`${prefix}${n}`);

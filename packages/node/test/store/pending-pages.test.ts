@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { CollectionId } from '@torc/collections/pages/page-store';
-import { PendingPages } from '../../src/store/collections/pending-pages.ts';
+import { PendingPageWrites } from '../../src/store/collections/pending-page-writes.ts';
 
 const COUNT = 500;
 
@@ -16,7 +16,7 @@ test('finding a page takes constant time when many collections change pages with
       return 1_800_000_000_000_000 + 1000 * n;
     },
   });
-  const pages = new PendingPages();
+  const pages = new PendingPageWrites();
   for (let n = 0; n < COUNT; n += 1) pages.add(0, idOf(n), 1, undefined, 100, n);
   pages.truncate(COUNT / 2);
   for (let n = 0; n < COUNT; n += 1) assert.equal(pages.find(idOf(n), 1)?.savepoint, n < COUNT / 2 ? n : undefined);

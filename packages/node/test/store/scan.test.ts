@@ -7,7 +7,7 @@ import { SimRandom } from '@torc/sim/random';
 import { scanLiveKeyValues } from '@torc/testkit/scan-values';
 import type { NodeOptions } from '../../src/options.ts';
 import type { ScanResumePoint } from '../../src/store/record-walk.ts';
-import { VersionToWrite } from '../../src/store/views.ts';
+import { ValueVersionToWrite } from '../../src/store/views.ts';
 import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 /** Returns all keys in order, scanning with this page size. */
@@ -63,7 +63,7 @@ test('a scan omits deleted keys, expired keys and the keys of other databases', 
     else live.push(key);
   }
   const other = asBytes('{one tag}other');
-  world.node.keyspace.write(1, other, 0, other.length, new VersionToWrite().value(other, 0, 1, 0));
+  world.node.keyspace.write(1, other, 0, other.length, new ValueVersionToWrite().value(other, 0, 1, 0));
   await world.pass(5);
   for (const limit of [1, 5, 1000]) assert.deepEqual(await scanAll(world, limit), live);
 });

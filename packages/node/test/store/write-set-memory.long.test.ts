@@ -1,7 +1,7 @@
 /** Tests the limit on a write set's memory. A short command such as SETRANGE can write a large value. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VersionToWrite } from '../../src/store/views.ts';
+import { ValueVersionToWrite } from '../../src/store/views.ts';
 import { asBytes, NodeWorld } from '../support/node-world.ts';
 
 test('a transaction on a standalone node cannot buffer more than 256 MiB, and keeps its earlier writes', async () => {
@@ -9,7 +9,7 @@ test('a transaction on a standalone node cannot buffer more than 256 MiB, and ke
   const { keyspace } = await world.open();
   const value = new Uint8Array(1 << 20);
   const write = (): void =>
-    keyspace.write(0, asBytes('k'), 0, 1, new VersionToWrite().value(value, 0, value.length, 0));
+    keyspace.write(0, asBytes('k'), 0, 1, new ValueVersionToWrite().value(value, 0, value.length, 0));
   keyspace.atomically(() => {
     for (let n = 0; n < 255; n += 1) write();
     assert.throws(write, { code: 'value-too-long' });

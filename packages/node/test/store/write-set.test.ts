@@ -8,7 +8,7 @@ import { EMPTY_LIST_TEMPLATE, pushElement, removeElements } from '@torc/collecti
 import { LOSS_MODES } from '@torc/sim/disk/loss';
 import { Memtable } from '@torc/storage/memtable/memtable';
 import type { Keyspace } from '../../src/store/keyspace.ts';
-import { VersionToWrite } from '../../src/store/views.ts';
+import { ValueVersionToWrite } from '../../src/store/views.ts';
 import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, n) => `key ${n}`);
@@ -96,7 +96,7 @@ async function asLeader(work: (keyspace: Keyspace) => void): Promise<void> {
 }
 
 function writeMib(keyspace: Keyspace, key: string): void {
-  keyspace.write(0, asBytes(key), 0, key.length, new VersionToWrite().value(MIB, 0, MIB.length, 0));
+  keyspace.write(0, asBytes(key), 0, key.length, new ValueVersionToWrite().value(MIB, 0, MIB.length, 0));
 }
 
 test("overwritten values do not count towards a leader's limit on the size of a transaction", () =>
@@ -152,7 +152,7 @@ test('a transaction gives the same records as direct writes, and discards the wr
       const value = Buffer.from(text);
       // `world.write` reads the write's timestamp, which builds the record early. Writing to the keyspace directly
       // avoids that.
-      const blind = new VersionToWrite().value(value, 0, value.length, kind === 0 ? 1 : 0);
+      const blind = new ValueVersionToWrite().value(value, 0, value.length, kind === 0 ? 1 : 0);
       if (kind < 3) return (world) => world.node.keyspace.write(0, Buffer.from(key), 0, 1, blind);
       if (kind === 3) return (world) => void world.remove(key);
       return (world) =>

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Refusal, type RefusalCode } from '@torc/base/errors';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import { DECISION_KEEP_VALUE, DECISION_WRITE_VALUE, type ConditionalWrite } from '../../src/store/keyspace.ts';
+import { CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY, type ConditionalWrite } from '../../src/store/keyspace.ts';
 import { requireSiblingLimits } from '../../src/store/sibling-limits.ts';
 import { ReadView } from '../../src/store/views.ts';
 import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
@@ -146,10 +146,10 @@ test('after an unsynced delete, a read or a second delete reports the log batch 
 function setIf(world: NodeWorld, key: string, wanted: 'absent' | 'present', value: string): boolean {
   const raw = asBytes(value);
   const change: ConditionalWrite = {
-    decide(current, next): typeof DECISION_KEEP_VALUE | typeof DECISION_WRITE_VALUE {
-      if (current.live !== (wanted === 'present')) return DECISION_KEEP_VALUE;
+    decide(current, next): typeof CONDITIONAL_WRITE_SKIP | typeof CONDITIONAL_WRITE_APPLY {
+      if (current.live !== (wanted === 'present')) return CONDITIONAL_WRITE_SKIP;
       next.value(raw, 0, raw.length, 0);
-      return DECISION_WRITE_VALUE;
+      return CONDITIONAL_WRITE_APPLY;
     },
   };
   const bytes = asBytes(key);

@@ -11,12 +11,12 @@ import { SimProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import { EngineKey } from '@torc/storage/key';
-import { storageJobs } from '@torc/storage/jobs';
+import { createStorageJobs } from '@torc/storage/jobs';
 import { composeNode, type NodePorts } from '../../src/compose.ts';
 import type { NodeListener } from '../../src/node-parts.ts';
 import type { TorcNode } from '../../src/node.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '../../src/options.ts';
-import { VersionToWrite, ReadView } from '../../src/store/views.ts';
+import { ValueVersionToWrite, ReadView } from '../../src/store/views.ts';
 
 export const TEST_NODE_OPTIONS: NodeOptions = {
   ...DEFAULT_NODE_OPTIONS,
@@ -82,7 +82,7 @@ export class NodeWorld {
     const { clock, disk } = this;
     this.probe = probe;
     const compressor = new SimCompressor();
-    const jobs = storageJobs({ disk, compressor, clock, probe });
+    const jobs = createStorageJobs({ disk, compressor, clock, probe });
     const executor = new SimExecutor({ clock, random: random.fork('executor'), jobs });
     const ports = { clock, disk, random, probe, compressor, executor };
     this.#node = await this.scheduler.settle(this.compose(ports, listener, options));
@@ -115,7 +115,7 @@ export class NodeWorld {
   /** Writes a key in database 0, and returns the timestamp of the write. */
   write(key: string | Uint8Array, value: string | Uint8Array, options: WriteOptions = {}): number {
     const [bytes, raw] = [asBytes(key), asBytes(value)];
-    const next = new VersionToWrite().value(raw, 0, raw.length, options.expiresAtMs ?? 0);
+    const next = new ValueVersionToWrite().value(raw, 0, raw.length, options.expiresAtMs ?? 0);
     this.node.keyspace.write(0, bytes, 0, bytes.length, next, options.context);
     return this.node.keyspace.lastStamp;
   }

@@ -18,7 +18,7 @@ import { EngineReplicaStore } from '../../src/replication/engine-replica-store.t
 import { Partitions } from '../../src/replication/partitions.ts';
 import { TorcNode } from '../../src/node.ts';
 import type { NodeOptions } from '../../src/options.ts';
-import { VersionToWrite, ReadView } from '../../src/store/views.ts';
+import { ValueVersionToWrite, ReadView } from '../../src/store/views.ts';
 import { TEST_NODE_OPTIONS } from './node-world.ts';
 
 const PARTITION_BITS = 1;
@@ -89,7 +89,7 @@ export class ReplicaStoreWorld {
   /** Writes a key as a server would, and returns the encoded changes. */
   write(key: string, value: string | undefined, db = 0): Uint8Array {
     const bytes = asciiBytes(key);
-    const next = new VersionToWrite();
+    const next = new ValueVersionToWrite();
     const raw = asciiBytes(value ?? '');
     if (value === undefined) next.deletion();
     else next.value(raw, 0, raw.length, 0);

@@ -1,8 +1,8 @@
 /** Collects the items of a collection into events of limited size. */
-import type { CollectionItemsEvent, OmittedDataEvent } from '../events.ts';
+import type { CollectionItemsEvent, UnsupportedDataOmittedEvent } from '../events.ts';
 
 /** A parser for the content of a collection. It yields `undefined` while it waits for input. */
-export type CollectionParser = Generator<CollectionItemsEvent | OmittedDataEvent | undefined, void, void>;
+export type CollectionParser = Generator<CollectionItemsEvent | UnsupportedDataOmittedEvent | undefined, void, void>;
 
 const MAX_ITEMS = 1024;
 const MAX_BYTES: number = 1024 * 1024;

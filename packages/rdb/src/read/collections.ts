@@ -8,7 +8,7 @@ import { itemAsBytes, itemAsInteger, itemAsScore, nextItem, type PackedItems } f
 import { ziplistItems } from '../encodings/ziplist.ts';
 import type { HashField, ScoredMember } from '../events.ts';
 import { CollectionItemBatch, type CollectionParser } from './batch.ts';
-import { type RdbInput, OVERSIZED_STRING, type ResumableParser } from './input.ts';
+import { type RdbInput, OVERSIZED_STRING_SENTINEL, type ResumableParser } from './input.ts';
 
 type Unpack = (bytes: Uint8Array) => PackedItems;
 
@@ -50,7 +50,7 @@ export function* readListOfListpacks(input: RdbInput): CollectionParser {
   }
 }
 
-export function* readLengthPrefixedScores(input: RdbInput, encoding: 'binary' | 'text'): CollectionParser {
+export function* readLengthPrefixedSortedSet(input: RdbInput, encoding: 'binary' | 'text'): CollectionParser {
   const batch = scoreBatch();
   for (let left = yield* input.length(); left > 0; left -= 1) {
     const member = input.tryString() ?? (yield* input.string());
@@ -66,7 +66,7 @@ function* textScore(input: RdbInput): ResumableParser<number> {
   return SPECIAL_SCORES[length] ?? itemAsScore(yield* input.raw(length));
 }
 
-export function* readPackedScores(input: RdbInput, unpack: Unpack): CollectionParser {
+export function* readPackedSortedSet(input: RdbInput, unpack: Unpack): CollectionParser {
   const batch = scoreBatch();
   const items = yield* packedItems(input, unpack);
   for (const item of items) {
@@ -80,7 +80,10 @@ export function* readPackedScores(input: RdbInput, unpack: Unpack): CollectionPa
  * Redis starts with the earliest expiry, and precedes each field with its distance from that time plus 1, or with 0.
  * Valkey follows each value with its expiry, or with -1.
  */
-export function* readLengthPrefixedFields(input: RdbInput, expiries: 'none' | 'redis' | 'valkey'): CollectionParser {
+export function* readLengthPrefixedHashFields(
+  input: RdbInput,
+  expiries: 'none' | 'redis' | 'valkey',
+): CollectionParser {
   const batch = fieldBatch();
   const earliestMs = expiries === 'redis' ? yield* input.timeMs() : 0;
   for (let left = yield* input.length(); left > 0; left -= 1) {
@@ -95,7 +98,7 @@ export function* readLengthPrefixedFields(input: RdbInput, expiries: 'none' | 'r
 }
 
 /** With expiries, the earliest one comes first, and each value is followed by its own, or by 0. */
-export function* readPackedFields(input: RdbInput, unpack: Unpack, expiries: 'none' | 'redis'): CollectionParser {
+export function* readPackedHashFields(input: RdbInput, unpack: Unpack, expiries: 'none' | 'redis'): CollectionParser {
   const batch = fieldBatch();
   if (expiries === 'redis') yield* input.timeMs();
   const items = yield* packedItems(input, unpack);
@@ -111,7 +114,7 @@ export function* readPackedFields(input: RdbInput, unpack: Unpack, expiries: 'no
 
 function* packedItems(input: RdbInput, unpack: Unpack): ResumableParser<PackedItems> {
   const bytes = input.tryString() ?? (yield* input.string());
-  return bytes === OVERSIZED_STRING ? noItems() : unpack(bytes);
+  return bytes === OVERSIZED_STRING_SENTINEL ? noItems() : unpack(bytes);
 }
 
 function* noItems(): PackedItems {

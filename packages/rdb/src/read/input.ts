@@ -11,13 +11,13 @@ import { CodecError } from '@torc/base/errors';
 import { Crc64 } from '../encodings/crc64.ts';
 import { decompressLzf } from '../encodings/lzf.ts';
 import { itemAsBytes } from '../encodings/packed-item.ts';
-import { LENGTH_PREFIX } from '../format.ts';
+import { LENGTH_ENCODING_PREFIX } from '../format.ts';
 
 /** A parser that emits no events. */
 export type ResumableParser<Result> = Generator<undefined, Result, void>;
 
 /** Replaces a string that is too long. Compare by identity. */
-export const OVERSIZED_STRING: Uint8Array = new Uint8Array(0);
+export const OVERSIZED_STRING_SENTINEL: Uint8Array = new Uint8Array(0);
 
 export const DEFAULT_MAX_STRING_BYTES: number = 32 * 1024 * 1024;
 
@@ -102,7 +102,7 @@ export class RdbInput {
   /** Reads a length with all its 64 bits. */
   *u64(): ResumableParser<bigint> {
     while (!this.#has(1)) yield;
-    if (this.#bytes[this.#at] !== LENGTH_PREFIX.length64) return BigInt(yield* this.length());
+    if (this.#bytes[this.#at] !== LENGTH_ENCODING_PREFIX.length64) return BigInt(yield* this.length());
     return readU64BigEndian(yield* this.raw(9), 1);
   }
 
@@ -119,9 +119,9 @@ export class RdbInput {
     if (this.#skipBytes !== undefined) return this.#skip(this.#skipBytes);
     if (!this.#has(1)) return undefined;
     const first = this.#bytes[this.#at] as number;
-    if (first === LENGTH_PREFIX.lzf) return this.#compressedString();
-    if (first >= LENGTH_PREFIX.int8 && first <= LENGTH_PREFIX.int32)
-      return this.#integerString(1 << (first - LENGTH_PREFIX.int8));
+    if (first === LENGTH_ENCODING_PREFIX.lzf) return this.#compressedString();
+    if (first >= LENGTH_ENCODING_PREFIX.int8 && first <= LENGTH_ENCODING_PREFIX.int32)
+      return this.#integerString(1 << (first - LENGTH_ENCODING_PREFIX.int8));
     const start = this.#lengthEnd(0);
     if (start === undefined) return undefined;
     const sizeBytes = this.#lengthAt(0);
@@ -162,16 +162,17 @@ export class RdbInput {
       leftBytes -= stepBytes;
     }
     this.#skipBytes = leftBytes > 0 ? leftBytes : undefined;
-    return leftBytes > 0 ? undefined : OVERSIZED_STRING;
+    return leftBytes > 0 ? undefined : OVERSIZED_STRING_SENTINEL;
   }
 
   /** Returns the end of the length at `offset`, once it has arrived. Both are relative to the current position. */
   #lengthEnd(offset: number): number | undefined {
     if (!this.#has(offset + 1)) return undefined;
     const first = this.#bytes[this.#at + offset] as number;
-    if (first < LENGTH_PREFIX.length14) return offset + 1;
-    if (first > LENGTH_PREFIX.length64) throw new CodecError(`a length has the unknown encoding ${first}`);
-    const end = offset + (first < LENGTH_PREFIX.length32 ? 2 : first === LENGTH_PREFIX.length32 ? 5 : 9);
+    if (first < LENGTH_ENCODING_PREFIX.length14) return offset + 1;
+    if (first > LENGTH_ENCODING_PREFIX.length64) throw new CodecError(`a length has the unknown encoding ${first}`);
+    const end =
+      offset + (first < LENGTH_ENCODING_PREFIX.length32 ? 2 : first === LENGTH_ENCODING_PREFIX.length32 ? 5 : 9);
     return this.#has(end) ? end : undefined;
   }
 
@@ -179,10 +180,10 @@ export class RdbInput {
     const bytes = this.#bytes;
     const at = this.#at + offset;
     const first = bytes[at] as number;
-    if (first < LENGTH_PREFIX.length14) return first;
-    if (first < LENGTH_PREFIX.length32) return ((first & 0x3f) << 8) | (bytes[at + 1] as number);
+    if (first < LENGTH_ENCODING_PREFIX.length14) return first;
+    if (first < LENGTH_ENCODING_PREFIX.length32) return ((first & 0x3f) << 8) | (bytes[at + 1] as number);
     const word = readU32BigEndian(bytes, at + 1);
-    return first === LENGTH_PREFIX.length32 ? word : word * TWO_32 + readU32BigEndian(bytes, at + 5);
+    return first === LENGTH_ENCODING_PREFIX.length32 ? word : word * TWO_32 + readU32BigEndian(bytes, at + 5);
   }
 
   #take(offset: number, sizeBytes: number): Uint8Array {

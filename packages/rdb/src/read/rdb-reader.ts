@@ -15,7 +15,7 @@ import { CodecError } from '@torc/base/errors';
 import type { RdbEvent, RdbKey } from '../events.ts';
 import { NEWEST_REDIS_RDB_VERSION, OPCODE, RDB_VALUE_TYPE, VALKEY_RDB_VERSION } from '../format.ts';
 import { skipKeyMetadata, skipModuleValue } from './unsupported-values.ts';
-import { DEFAULT_MAX_STRING_BYTES, RdbInput, OVERSIZED_STRING, type ResumableParser } from './input.ts';
+import { DEFAULT_MAX_STRING_BYTES, RdbInput, OVERSIZED_STRING_SENTINEL, type ResumableParser } from './input.ts';
 import { stringValueEvent, readValueAsEvents } from './value.ts';
 
 export interface RdbReaderOptions {
@@ -129,7 +129,9 @@ export class RdbReader {
         return yield { kind: 'aux', name: latin1Text(yield* input.string()), value: latin1Text(yield* input.string()) };
       case OPCODE.library: {
         const code = yield* input.string();
-        return yield code === OVERSIZED_STRING ? omitted('an oversized function library') : { kind: 'library', code };
+        return yield code === OVERSIZED_STRING_SENTINEL
+          ? omitted('an oversized function library')
+          : { kind: 'library', code };
       }
       case OPCODE.moduleData:
         return yield omitted(`global data of the module type ${yield* skipModuleValue(input)}`);

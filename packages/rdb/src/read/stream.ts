@@ -10,7 +10,7 @@
 import { CodecError } from '@torc/base/errors';
 import { compareEntryIds, ZERO_ENTRY_ID } from '../entry-id.ts';
 import type { EntryId, PendingEntry, RdbKey, StreamEntry } from '../events.ts';
-import { UNKNOWN_ENTRIES_READ } from '../format.ts';
+import { GROUP_ENTRIES_READ_UNKNOWN } from '../format.ts';
 import { CollectionItemBatch, type CollectionParser } from './batch.ts';
 import { type RdbInput, readU64BigEndian, type ResumableParser } from './input.ts';
 import { MAX_PENDING_ENTRIES, StreamPendingEntries } from './stream-pending-entries.ts';
@@ -60,8 +60,8 @@ function* node(input: RdbInput, seen: { count: number; lastId: EntryId }): Colle
 function* group(input: RdbInput, key: RdbKey, layout: number): CollectionParser {
   const name = yield* input.string();
   const lastDeliveredId = yield* idOfLengths(input);
-  const read = layout >= 2 ? yield* input.u64() : UNKNOWN_ENTRIES_READ;
-  yield { kind: 'group', name, lastDeliveredId, entriesRead: read === UNKNOWN_ENTRIES_READ ? undefined : read };
+  const read = layout >= 2 ? yield* input.u64() : GROUP_ENTRIES_READ_UNKNOWN;
+  yield { kind: 'group', name, lastDeliveredId, entriesRead: read === GROUP_ENTRIES_READ_UNKNOWN ? undefined : read };
   const table = new StreamPendingEntries();
   let unassigned = yield* input.length();
   for (let left = unassigned; left > 0; left -= 1) {

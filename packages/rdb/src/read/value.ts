@@ -8,13 +8,13 @@ import { RDB_VALUE_TYPE, VALKEY_RDB_VERSION } from '../format.ts';
 import type { CollectionParser } from './batch.ts';
 import {
   readLengthPrefixedElements,
-  readLengthPrefixedFields,
-  readLengthPrefixedScores,
+  readLengthPrefixedHashFields,
+  readLengthPrefixedSortedSet,
   readListOfListpacks,
   readListOfZiplists,
   readPackedElements,
-  readPackedFields,
-  readPackedScores,
+  readPackedHashFields,
+  readPackedSortedSet,
 } from './collections.ts';
 import { skipArrayValue, skipModuleValue } from './unsupported-values.ts';
 import type { RdbInput } from './input.ts';
@@ -32,13 +32,13 @@ const SHARED: Encodings = {
   [RDB_VALUE_TYPE.set]: ['set', readLengthPrefixedElements],
   [RDB_VALUE_TYPE.setIntset]: ['set', (input) => readPackedElements(input, intsetItems)],
   [RDB_VALUE_TYPE.setListpack]: ['set', (input) => readPackedElements(input, listpackItems)],
-  [RDB_VALUE_TYPE.zset]: ['zset', (input) => readLengthPrefixedScores(input, 'binary')],
-  [RDB_VALUE_TYPE.zsetWithTextScores]: ['zset', (input) => readLengthPrefixedScores(input, 'text')],
-  [RDB_VALUE_TYPE.zsetZiplist]: ['zset', (input) => readPackedScores(input, ziplistItems)],
-  [RDB_VALUE_TYPE.zsetListpack]: ['zset', (input) => readPackedScores(input, listpackItems)],
-  [RDB_VALUE_TYPE.hash]: ['hash', (input) => readLengthPrefixedFields(input, 'none')],
-  [RDB_VALUE_TYPE.hashZiplist]: ['hash', (input) => readPackedFields(input, ziplistItems, 'none')],
-  [RDB_VALUE_TYPE.hashListpack]: ['hash', (input) => readPackedFields(input, listpackItems, 'none')],
+  [RDB_VALUE_TYPE.zset]: ['zset', (input) => readLengthPrefixedSortedSet(input, 'binary')],
+  [RDB_VALUE_TYPE.zsetWithTextScores]: ['zset', (input) => readLengthPrefixedSortedSet(input, 'text')],
+  [RDB_VALUE_TYPE.zsetZiplist]: ['zset', (input) => readPackedSortedSet(input, ziplistItems)],
+  [RDB_VALUE_TYPE.zsetListpack]: ['zset', (input) => readPackedSortedSet(input, listpackItems)],
+  [RDB_VALUE_TYPE.hash]: ['hash', (input) => readLengthPrefixedHashFields(input, 'none')],
+  [RDB_VALUE_TYPE.hashZiplist]: ['hash', (input) => readPackedHashFields(input, ziplistItems, 'none')],
+  [RDB_VALUE_TYPE.hashListpack]: ['hash', (input) => readPackedHashFields(input, listpackItems, 'none')],
   [RDB_VALUE_TYPE.stream1]: ['stream', (input, key) => readStreamValue(input, key, 1)],
   [RDB_VALUE_TYPE.stream2]: ['stream', (input, key) => readStreamValue(input, key, 2)],
   [RDB_VALUE_TYPE.stream3]: ['stream', (input, key) => readStreamValue(input, key, 3)],
@@ -46,15 +46,15 @@ const SHARED: Encodings = {
 
 const REDIS: Encodings = {
   ...SHARED,
-  [RDB_VALUE_TYPE.hashWithExpiries]: ['hash', (input) => readLengthPrefixedFields(input, 'redis')],
-  [RDB_VALUE_TYPE.hashListpackWithExpiries]: ['hash', (input) => readPackedFields(input, listpackItems, 'redis')],
+  [RDB_VALUE_TYPE.hashWithExpiries]: ['hash', (input) => readLengthPrefixedHashFields(input, 'redis')],
+  [RDB_VALUE_TYPE.hashListpackWithExpiries]: ['hash', (input) => readPackedHashFields(input, listpackItems, 'redis')],
   [RDB_VALUE_TYPE.stream4]: ['stream', (input, key) => readStreamValue(input, key, 4)],
   [RDB_VALUE_TYPE.stream5]: ['stream', (input, key) => readStreamValue(input, key, 5)],
 };
 
 const VALKEY: Encodings = {
   ...SHARED,
-  [RDB_VALUE_TYPE.valkeyHashWithExpiries]: ['hash', (input) => readLengthPrefixedFields(input, 'valkey')],
+  [RDB_VALUE_TYPE.valkeyHashWithExpiries]: ['hash', (input) => readLengthPrefixedHashFields(input, 'valkey')],
 };
 
 /** Yields `undefined` while it waits for input. The caller must reset `input.excess` before the key's name. */

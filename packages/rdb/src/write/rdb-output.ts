@@ -1,7 +1,7 @@
 /** A buffer that encodes the lengths, strings and times of the RDB format. It does not compress strings. */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { writeU32BigEndian } from '@torc/base/bytes';
-import { LENGTH_PREFIX } from '../format.ts';
+import { LENGTH_ENCODING_PREFIX } from '../format.ts';
 
 /** An unsigned 64-bit integer. */
 export type Uint64 = number | bigint;
@@ -11,13 +11,13 @@ export class RdbOutput extends ByteWriter {
     const near = Number(value);
     if (near < 0x40) this.u8(near);
     else if (near < 0x4000) {
-      this.u8(LENGTH_PREFIX.length14 | (near >>> 8));
+      this.u8(LENGTH_ENCODING_PREFIX.length14 | (near >>> 8));
       this.u8(near & 0xff);
     } else if (near <= 0xffffffff) {
-      this.u8(LENGTH_PREFIX.length32);
+      this.u8(LENGTH_ENCODING_PREFIX.length32);
       this.#u32BigEndian(near);
     } else {
-      this.u8(LENGTH_PREFIX.length64);
+      this.u8(LENGTH_ENCODING_PREFIX.length64);
       this.u64BigEndian(value);
     }
   }

@@ -11,18 +11,18 @@ import {
   writeEveryType,
   writeFieldExpiries,
 } from '@torc/testkit/clients/every-type';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { findNewerRedisServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { findRedisServerOfVersion, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { fuzz } from './fuzzing.ts';
 import { keyContentsOf, eventsOf, describeSkippedData } from './read-events.ts';
 
-const REDIS_8 = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS_8 = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
 const LIBRARY = "#!lua name=sample\nredis.register_function('one', function() return 1 end)";
 
 /** `types` are the type numbers that the sample data must cover. */
 const SERVERS = [
   {
-    ...findNewerRedisServer('redis-server', '6.2', 'TORC_REDIS_6'),
+    ...findRedisServerOfVersion('redis-server', '6.2', 'TORC_REDIS_6'),
     version: 9,
     types: [0, 2, 4, 5, 11, 12, 13, 14, 15],
   },
@@ -35,13 +35,13 @@ const SERVERS = [
   },
   { ...REDIS_8, version: 14, types: [0, 2, 4, 5, 11, 16, 17, 18, 20, 24, 25, 27] },
   {
-    ...findNewerRedisServer('valkey-server', '9.1', 'TORC_VALKEY_9'),
+    ...findRedisServerOfVersion('valkey-server', '9.1', 'TORC_VALKEY_9'),
     version: 80,
     types: [0, 2, 4, 5, 11, 16, 17, 18, 20, 21, 22],
   },
 ];
 
-async function save(redis: RedisProcess, client: RawClient): Promise<Buffer> {
+async function save(redis: RedisProcess, client: RawRespClient): Promise<Buffer> {
   await runCommand(client, 'SAVE');
   return readFile(join(redis.folder, 'dump.rdb'));
 }
@@ -49,7 +49,7 @@ async function save(redis: RedisProcess, client: RawClient): Promise<Buffer> {
 for (const { name, program, missing, version, types } of SERVERS) {
   test(`reads every type and encoding of ${name}`, { skip: missing }, async () => {
     await using redis = await RedisProcess.startProgram(program);
-    using client = await RawClient.connect(redis.port);
+    using client = await RawRespClient.connect(redis.port);
     const expected = [];
     const typesSeen = new Set<number>();
     for (const db of [0, 9]) {
@@ -100,7 +100,7 @@ const SMALL_SAMPLE = [
 
 test('a Redis 8.8 dump loads, with unsupported data reported as skipped', { skip: REDIS_8.missing }, async () => {
   await using redis = await RedisProcess.startProgram(REDIS_8.program);
-  using client = await RawClient.connect(redis.port);
+  using client = await RawRespClient.connect(redis.port);
   for (const line of [
     ...SMALL_SAMPLE,
     'XNACK g workers FAIL IDS 1 1-1',

@@ -4,7 +4,7 @@
 import { statSync } from 'node:fs';
 import { escapeByteString } from '@torc/base/bytes';
 import { type CommandCatalog, asciiLowerCase } from '@torc/commands/acl/command-catalog';
-import { NEW_USER, type User, isUserName } from '@torc/commands/acl/user';
+import { NEW_USER_DEFAULTS, type User, isUserName } from '@torc/commands/acl/user';
 import { UsersError, RuleError } from '@torc/commands/acl/user-store';
 import { decodeTextFile } from '../process/decode-text-file.ts';
 import { errorCodeOf, fallbackOnSystemError } from '../process/error-code.ts';
@@ -55,7 +55,7 @@ function addUser(users: Map<string, User>, words: readonly string[], catalog: Co
   if (asciiLowerCase(keyword) !== 'user' || !isUserName(name)) return 'expected "user" followed by a name';
   if (users.has(name)) return `duplicate user ${escapeByteString(name)}`;
   try {
-    users.set(name, applyRules(NEW_USER, rules, { catalog, keepsUnknown: true }));
+    users.set(name, applyRules(NEW_USER_DEFAULTS, rules, { catalog, keepsUnknown: true }));
     return undefined;
   } catch (error) {
     if (!(error instanceof RuleError)) throw error;

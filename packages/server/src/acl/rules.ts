@@ -7,15 +7,15 @@
 import { type CommandCatalog, CATEGORIES, parentCommandOf, asciiLowerCase } from '@torc/commands/acl/command-catalog';
 import {
   ALL_KEYS,
-  NEW_USER,
+  NEW_USER_DEFAULTS,
   NO_RIGHTS,
-  READ,
+  KEY_READ_PERMISSION,
   type Selector,
   type User,
-  WRITE,
-  hasSeparatorChar,
+  KEY_WRITE_PERMISSION,
+  hasAclFileSeparator,
 } from '@torc/commands/acl/user';
-import { RuleError, UNMATCHED_PARENTHESIS } from '@torc/commands/acl/user-store';
+import { RuleError, UNMATCHED_PARENTHESIS_ERROR } from '@torc/commands/acl/user-store';
 import { hashPassword } from './passwords.ts';
 
 const SYNTAX = 'Syntax error';
@@ -23,7 +23,7 @@ const UNKNOWN = 'Unknown command or category name in ACL';
 const BAD_HASH = 'The password hash must be exactly 64 characters and contain only lowercase hexadecimal characters';
 const NO_SUCH_PASSWORD = 'The password you are trying to remove from the user does not exist';
 
-export interface RuleContext {
+export interface AclRuleParseOptions {
   readonly catalog: CommandCatalog;
   /**
    * Whether to accept command and category names that neither Torc nor Redis 7.0 has. ACL files may come from newer
@@ -36,7 +36,7 @@ export interface RuleContext {
  * Returns the user that results from applying ACL rules to `user`. A selector (rules in parentheses) may span several
  * of the `words`. Throws a `RuleError` for an invalid rule.
  */
-export function applyRules(user: User, words: readonly string[], context: RuleContext): User {
+export function applyRules(user: User, words: readonly string[], context: AclRuleParseOptions): User {
   return joinSelectors(words).reduce((before, rule) => applyRule(before, rule, context), user);
 }
 
@@ -57,20 +57,20 @@ function joinSelectors(words: readonly string[]): string[] {
     const first = at;
     const opening = words[first] as string;
     while (opening.startsWith('(') && words[at]?.endsWith(')') === false) at += 1;
-    if (at === words.length) throw new RuleError(opening, UNMATCHED_PARENTHESIS);
+    if (at === words.length) throw new RuleError(opening, UNMATCHED_PARENTHESIS_ERROR);
     rules.push(words.slice(first, at + 1).join(' '));
   }
   return rules;
 }
 
-function applyRule(user: User, rule: string, context: RuleContext): User {
+function applyRule(user: User, rule: string, context: AclRuleParseOptions): User {
   const word = asciiLowerCase(rule);
   if (word === '') return user;
   if (word === 'on' || word === 'off') return { ...user, isOn: word === 'on' };
   if (word === 'nopass' || word === 'resetpass') return { ...user, isNopass: word === 'nopass', hashes: [] };
   if (word === 'sanitize-payload' || word === 'skip-sanitize-payload') return { ...user, sanitize: word };
   if (word === 'clearselectors') return { ...user, selectors: [] };
-  if (word === 'reset') return { ...NEW_USER, sanitize: 'sanitize-payload' };
+  if (word === 'reset') return { ...NEW_USER_DEFAULTS, sanitize: 'sanitize-payload' };
   if (/^[><#!]/.test(rule)) return applyPassword(user, rule);
   if (rule.startsWith('(')) return { ...user, selectors: [...user.selectors, parseSelector(rule, context)] };
   return { ...user, root: applySelectorRule(user.root, rule, context) };
@@ -85,7 +85,7 @@ function applyPassword(user: User, rule: string): User {
   return { ...user, hashes: user.hashes.filter((other) => other !== hash) };
 }
 
-function parseSelector(rule: string, context: RuleContext): Selector {
+function parseSelector(rule: string, context: AclRuleParseOptions): Selector {
   const words = rule.slice(1, -1).split(' ');
   // Reject an inner word that ends with `)`: written to an ACL file, it would end the selector early.
   if (words.some((word) => word.endsWith(')'))) throw new RuleError(rule, SYNTAX);
@@ -106,10 +106,10 @@ const ALIASES: ReadonlyMap<string, string> = new Map([
   ['nocommands', '-@all'],
 ]);
 
-function applySelectorRule(selector: Selector, given: string, context: RuleContext): Selector {
+function applySelectorRule(selector: Selector, given: string, context: AclRuleParseOptions): Selector {
   const word = asciiLowerCase(given);
   const rule = ALIASES.get(word) ?? given;
-  if (hasSeparatorChar(rule)) throw new RuleError(rule, SYNTAX);
+  if (hasAclFileSeparator(rule)) throw new RuleError(rule, SYNTAX);
   if (word === 'resetkeys') return { ...selector, keys: [] };
   if (word === 'resetchannels') return { ...selector, channels: [] };
   if (word === 'alldbs' || word === 'resetdbs') return { ...selector, databases: word === 'alldbs' ? undefined : [] };
@@ -128,7 +128,10 @@ function withKeys({ keys }: Selector, rule: string): Selector['keys'] {
   const [, letters = 'rw', pattern] = /^(?:%([rw]+))?~(.*)$/is.exec(rule) ?? [];
   if (pattern === undefined) throw new RuleError(rule, SYNTAX);
   const known = keys.find((key) => key.pattern === pattern);
-  const access = (/r/i.test(letters) ? READ : 0) | (/w/i.test(letters) ? WRITE : 0) | (known?.access ?? 0);
+  const access =
+    (/r/i.test(letters) ? KEY_READ_PERMISSION : 0) |
+    (/w/i.test(letters) ? KEY_WRITE_PERMISSION : 0) |
+    (known?.access ?? 0);
   if (pattern === '*' && access === ALL_KEYS.access) return [ALL_KEYS];
   const added = { pattern, access };
   return known === undefined ? [...keys, added] : keys.map((key) => (key === known ? added : key));
@@ -145,7 +148,7 @@ function afterWildcardError(flag: string, reset: string, things: string): string
 }
 
 /** Drops earlier rules that the new one completely overrides, so the list does not grow with repeated changes. */
-function withCommand({ commands }: Selector, given: string, context: RuleContext): Selector['commands'] {
+function withCommand({ commands }: Selector, given: string, context: AclRuleParseOptions): Selector['commands'] {
   const rule = asciiLowerCase(given);
   const target = rule.slice(1);
   if (target === '@all') return [rule];
@@ -155,7 +158,7 @@ function withCommand({ commands }: Selector, given: string, context: RuleContext
   return [...kept, rule];
 }
 
-function problemOf(rule: string, { catalog, keepsUnknown }: RuleContext): string | undefined {
+function problemOf(rule: string, { catalog, keepsUnknown }: AclRuleParseOptions): string | undefined {
   const target = rule.slice(1);
   const unknown = keepsUnknown && /^@?[\w.|-]+$/.test(target) ? undefined : UNKNOWN;
   if (target.startsWith('@')) return CATEGORIES.includes(target.slice(1)) ? undefined : unknown;

@@ -10,7 +10,7 @@
  */
 import { DEFAULT_USER, type User, userRules, withOnlyPassword } from '@torc/commands/acl/user';
 import { hashPassword } from './passwords.ts';
-import { INITIAL_USER_STAMP, nextChangeStamp, withUserChanges } from './users-document.ts';
+import { IMPORTED_USER_TIMESTAMP, nextUserChangeTimestamp, withUserChanges } from './users-document.ts';
 import type { AclSettingsDigests, StoredUsers } from './users-file.ts';
 
 export interface ConfiguredUsers {
@@ -47,7 +47,7 @@ export function importConfiguredUsers(
   const changes = [...users]
     .map(([name, user]) => [name, user && userRules(user)] as const)
     .filter(([name, rules]) => rules !== document.get(name)?.rules);
-  const stamp = document.size === 0 ? INITIAL_USER_STAMP : nextChangeStamp(document, wallMs);
+  const stamp = document.size === 0 ? IMPORTED_USER_TIMESTAMP : nextUserChangeTimestamp(document, wallMs);
   return { document: withUserChanges(document, new Map(changes), stamp), imported };
 }
 

@@ -29,7 +29,7 @@ export type UserChanges = ReadonlyMap<string, string | undefined>;
  * The timestamp of the users that a node with a new data directory imports from its settings. Any change made in the
  * ring is newer, and overrides them.
  */
-export const INITIAL_USER_STAMP = 1;
+export const IMPORTED_USER_TIMESTAMP = 1;
 
 const HEAD = 'torc users 1\n';
 const LINE = /^(?:user ([1-9]\d{0,14}) ([^ ]+) (.+)|deleted ([1-9]\d{0,14}) ([^ ]+))$/s;
@@ -49,8 +49,8 @@ function wins(entry: UserEntry, over: UserEntry | undefined): boolean {
   return over.rules !== undefined && (entry.rules === undefined || entry.rules > over.rules);
 }
 
-export function nextChangeStamp(document: UsersDocument, wallMs: number): number {
-  let stamp = Math.max(Math.floor(wallMs), INITIAL_USER_STAMP + 1);
+export function nextUserChangeTimestamp(document: UsersDocument, wallMs: number): number {
+  let stamp = Math.max(Math.floor(wallMs), IMPORTED_USER_TIMESTAMP + 1);
   for (const entry of document.values()) stamp = Math.max(stamp, entry.stamp + 1);
   return stamp;
 }
@@ -60,7 +60,7 @@ export function withUserChanges(document: UsersDocument, changes: UserChanges, s
 }
 
 /** Serializes the document as a byte string. Equal documents have equal texts. */
-export function documentText(document: UsersDocument): string {
+export function serializeUsersDocument(document: UsersDocument): string {
   const lines = [...document]
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, { stamp, rules }]) =>
@@ -69,14 +69,17 @@ export function documentText(document: UsersDocument): string {
   return HEAD + lines.join('');
 }
 
-/** Throws a `CodecError` for any text that `documentText` could not have written. Does not validate the rules. */
-export function parseDocument(text: string): UsersDocument {
+/**
+ * Throws a `CodecError` for any text that `serializeUsersDocument` could not have written. Does not validate the rules.
+ */
+export function parseUsersDocument(text: string): UsersDocument {
   if (!text.startsWith(HEAD)) throw new CodecError('not a version 1 users document');
   const document = new Map<string, UserEntry>();
   for (const line of text.slice(HEAD.length).split('\n').slice(0, -1)) {
     const [, stamp, name, rules, deletedStamp, deletedName] = LINE.exec(line) ?? [];
     document.set(name ?? deletedName ?? '', { stamp: Number(stamp ?? deletedStamp), rules });
   }
-  if (document.has('') || documentText(document) !== text) throw new CodecError('malformed line in the users document');
+  if (document.has('') || serializeUsersDocument(document) !== text)
+    throw new CodecError('malformed line in the users document');
   return document;
 }

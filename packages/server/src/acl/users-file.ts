@@ -6,7 +6,7 @@ import { crc32c } from '@torc/base/crc32c';
 import { CodecError, DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { readSmallFile, replaceSmallFile } from '@torc/node/membership/small-file';
-import { documentText, parseDocument, type UsersDocument } from './users-document.ts';
+import { serializeUsersDocument, parseUsersDocument, type UsersDocument } from './users-document.ts';
 
 export const USERS_FILE = 'users';
 
@@ -56,13 +56,13 @@ function parse(text: string): StoredUsers {
     ([, digest = '', name = '']) => [name, digest] as const,
   );
   const imported = { file: new Map(file), requirepass: /^requirepass (\w+)$/m.exec(rest)?.[1] };
-  return { document: parseDocument(text.slice(0, end)), imported };
+  return { document: parseUsersDocument(text.slice(0, end)), imported };
 }
 
 function bytesOf({ document, imported: { file, requirepass } }: StoredUsers): Buffer {
   const lines = [...file].map(([name, digest]) => `aclfile ${digest} ${name}\n`);
   if (requirepass !== undefined) lines.push(`requirepass ${requirepass}\n`);
-  const body = Buffer.from(documentText(document) + lines.join(''), 'latin1');
+  const body = Buffer.from(serializeUsersDocument(document) + lines.join(''), 'latin1');
   const sum = crc32c(body, 0, body.length).toString(16).padStart(8, '0');
   return Buffer.concat([body, Buffer.from(`sum ${sum}\n`)]);
 }

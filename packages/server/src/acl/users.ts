@@ -4,15 +4,15 @@
  * 1. Checks are local, so an isolated node can still verify passwords.
  * 2. Changes run one at a time. A local change is durable before it takes effect and before it is sent to peers.
  * 3. A peer's change takes effect immediately, even on a full disk: revoking a password must not wait for free space.
- * 4. An `Account` remains the same object while its user exists, so connections see every change.
+ * 4. An `AclAccount` remains the same object while its user exists, so connections see every change.
  * 5. An ACL file that would lock out all users is rejected, so an accidentally empty file cannot disable the ring.
  */
 import type { CommandCatalog } from '@torc/commands/acl/command-catalog';
-import { type Account, Rights } from '@torc/commands/acl/rights';
+import { type AclAccount, CompiledAclRights } from '@torc/commands/acl/rights';
 import {
   canLogIn,
   DEFAULT_USER,
-  NEW_USER,
+  NEW_USER_DEFAULTS,
   INITIAL_DEFAULT_USER,
   type User,
   userRules,
@@ -25,10 +25,10 @@ import { acceptsPassword } from './passwords.ts';
 import { applyRules } from './rules.ts';
 import { aclSettingsDigestsOf, importConfiguredUsers, NO_USERS, type ConfiguredUsers } from './settings-import.ts';
 import {
-  documentText,
+  serializeUsersDocument,
   mergeUsers,
-  nextChangeStamp,
-  parseDocument,
+  nextUserChangeTimestamp,
+  parseUsersDocument,
   type UsersDocument,
   withUserChanges,
 } from './users-document.ts';
@@ -43,7 +43,7 @@ const MAX_USER_BYTES = 64 * 1024;
 /** The commands with which a user can repair the ACL configuration without restarting the node. */
 const ADMINISTRATOR_COMMANDS: readonly string[] = ['acl|setuser', 'acl|load'];
 
-export interface UsersParts {
+export interface UsersDeps {
   readonly catalog: CommandCatalog;
   readonly wallMs: () => number;
   /** The users read from the data directory. */
@@ -67,8 +67,8 @@ type Watcher = (names: readonly string[], cause: 'here' | 'peer') => void;
 type Exchange = Pick<SharedDocumentExchange, 'caughtUp' | 'spread'>;
 
 export class Users implements UserStore {
-  readonly #parts: UsersParts;
-  readonly #accounts = new Map<string, Account>();
+  readonly #deps: UsersDeps;
+  readonly #accounts = new Map<string, AclAccount>();
   readonly #watchers: Watcher[] = [];
   #exchange: Exchange | undefined;
   #stored: StoredUsers = NO_USERS;
@@ -80,35 +80,35 @@ export class Users implements UserStore {
    * Combines the stored users with those configured in the node's settings, without writing to disk. Throws a
    * `UsersError` for an invalid ACL file.
    */
-  constructor(parts: UsersParts) {
-    this.#parts = parts;
+  constructor(deps: UsersDeps) {
+    this.#deps = deps;
     this.#setAccount(DEFAULT_USER, INITIAL_DEFAULT_USER);
-    this.#durable = parts.stored ?? NO_USERS;
+    this.#durable = deps.stored ?? NO_USERS;
     this.#updateAccounts(this.#durable);
-    const now = { defaultUser: this.default.user, wallMs: parts.wallMs() };
+    const now = { defaultUser: this.default.user, wallMs: deps.wallMs() };
     const hadLogin = this.#durable.document.size > 0 && this.#hasLogin;
     this.#updateAccounts(importConfiguredUsers(this.#stored, this.#settings(), now));
-    if (hadLogin && !this.#hasLogin && parts.aclFile !== undefined) {
+    if (hadLogin && !this.#hasLogin && deps.aclFile !== undefined) {
       throw new UsersError(
-        `${parts.aclFile} would leave no user who can log in: add one, or start without --aclfile to keep the stored users`,
+        `${deps.aclFile} would leave no user who can log in: add one, or start without --aclfile to keep the stored users`,
       );
     }
   }
 
   get catalog(): CommandCatalog {
-    return this.#parts.catalog;
+    return this.#deps.catalog;
   }
 
   get aclFile(): string | undefined {
-    return this.#parts.aclFile;
+    return this.#deps.aclFile;
   }
 
-  get default(): Account {
-    return this.#accounts.get(DEFAULT_USER) as Account;
+  get default(): AclAccount {
+    return this.#accounts.get(DEFAULT_USER) as AclAccount;
   }
 
   /** All ACL accounts, sorted by user name. */
-  get accounts(): readonly Account[] {
+  get accounts(): readonly AclAccount[] {
     return [...this.#accounts.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
@@ -149,14 +149,14 @@ export class Users implements UserStore {
     this.#watchers.push(watcher);
   }
 
-  find(name: string): Account | undefined {
+  find(name: string): AclAccount | undefined {
     return this.#accounts.get(name);
   }
 
   /** Returns the account if the password is correct. An unknown name takes the same time as a wrong password. */
-  authenticate(name: string, password: Uint8Array): Account | undefined {
+  authenticate(name: string, password: Uint8Array): AclAccount | undefined {
     const account = this.#accounts.get(name);
-    return acceptsPassword(account?.user ?? NEW_USER, password) ? account : undefined;
+    return acceptsPassword(account?.user ?? NEW_USER_DEFAULTS, password) ? account : undefined;
   }
 
   /** Writes the current ACL users to disk, and resolves when they are durable. */
@@ -169,10 +169,10 @@ export class Users implements UserStore {
    * nothing has changed. The same holds for `deleteUsers` and `load`.
    */
   async setUser(name: string, rules: readonly string[]): Promise<readonly string[]> {
-    const context = { catalog: this.#parts.catalog, keepsUnknown: false };
+    const context = { catalog: this.#deps.catalog, keepsUnknown: false };
     if (rules.reduce((sum, { length }) => sum + length + 1, 0) > MAX_USER_BYTES) throw tooLong();
     return this.#change(() => ({
-      edits: new Map([[name, applyRules(this.find(name)?.user ?? NEW_USER, rules, context)]]),
+      edits: new Map([[name, applyRules(this.find(name)?.user ?? NEW_USER_DEFAULTS, rules, context)]]),
     }));
   }
 
@@ -222,7 +222,7 @@ export class Users implements UserStore {
    */
   merge(bytes: Uint8Array): Promise<void> {
     return this.#runExclusive(() => {
-      const document = mergeUsers(this.#stored.document, parseDocument(Buffer.from(bytes).toString('latin1')));
+      const document = mergeUsers(this.#stored.document, parseUsersDocument(Buffer.from(bytes).toString('latin1')));
       if (document !== this.#stored.document)
         this.#notifyWatchers(this.#updateAccounts({ ...this.#stored, document }), 'peer');
       return this.#write(this.#stored);
@@ -239,7 +239,7 @@ export class Users implements UserStore {
   }
 
   #isAdministrator(user: User): boolean {
-    const rights = new Rights(user, this.#parts.catalog);
+    const rights = new CompiledAclRights(user, this.#deps.catalog);
     return canLogIn(user) && ADMINISTRATOR_COMMANDS.some((command) => rights.allows(command));
   }
 
@@ -267,8 +267,8 @@ export class Users implements UserStore {
     const { document } = this.#stored;
     const changes = new Map([...edits].map(([name, user]) => [name, user && userRules(user)]));
     for (const [name, rules = ''] of changes) if (name.length + rules.length > MAX_USER_BYTES) throw tooLong();
-    const edited = withUserChanges(document, changes, nextChangeStamp(document, this.#parts.wallMs()));
-    if (documentText(edited).length <= Math.max(MAX_DOCUMENT_BYTES, this.#bytes.length)) return edited;
+    const edited = withUserChanges(document, changes, nextUserChangeTimestamp(document, this.#deps.wallMs()));
+    if (serializeUsersDocument(edited).length <= Math.max(MAX_DOCUMENT_BYTES, this.#bytes.length)) return edited;
     throw new UsersError(
       `the rules of all users together must not exceed ${MAX_DOCUMENT_BYTES} bytes: delete some users`,
     );
@@ -285,7 +285,7 @@ export class Users implements UserStore {
   }
 
   async #write(stored: StoredUsers): Promise<void> {
-    if (stored !== this.#durable) await this.#parts.write?.(stored);
+    if (stored !== this.#durable) await this.#deps.write?.(stored);
     this.#durable = stored;
   }
 
@@ -308,20 +308,20 @@ export class Users implements UserStore {
    */
   #parseRules(rules: string): User {
     try {
-      return applyRules(NEW_USER, rules.split(' '), { catalog: this.#parts.catalog, keepsUnknown: true });
+      return applyRules(NEW_USER_DEFAULTS, rules.split(' '), { catalog: this.#deps.catalog, keepsUnknown: true });
     } catch (error) {
       if (!(error instanceof RuleError)) throw error;
-      return NEW_USER;
+      return NEW_USER_DEFAULTS;
     }
   }
 
   #setAccount(name: string, user: User): void {
-    const account = { name, user, rights: new Rights(user, this.#parts.catalog) };
+    const account = { name, user, rights: new CompiledAclRights(user, this.#deps.catalog) };
     this.#accounts.set(name, Object.assign(this.#accounts.get(name) ?? account, account));
   }
 
   #settings(): ConfiguredUsers {
-    const { aclFile, catalog, requirepass } = this.#parts;
+    const { aclFile, catalog, requirepass } = this.#deps;
     return { file: aclFile === undefined ? undefined : readAclFile(aclFile, catalog), requirepass };
   }
 
@@ -334,7 +334,7 @@ export class Users implements UserStore {
 }
 
 function bytesOf(document: UsersDocument): Uint8Array {
-  return Buffer.from(documentText(document), 'latin1');
+  return Buffer.from(serializeUsersDocument(document), 'latin1');
 }
 
 function tooLong(): UsersError {

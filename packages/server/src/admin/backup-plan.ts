@@ -1,17 +1,17 @@
 /** The JSON reply of TORC.BACKUP PLAN: what a backup must read, and what a restore must know about its target. */
 import type { ConflictRule } from '@torc/base/record/visibility';
-import { type DatabaseStatus, type Layout, standaloneDatabases } from '@torc/node/admin/database-api';
+import { type DatabaseStatus, type ShardingLayout, standaloneDatabases } from '@torc/node/admin/database-api';
 import type { TorcNode } from '@torc/node/node';
 import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { type BackupPartition, backupPartitionOf } from '../backup/backup-partition.ts';
 import type { RingHost } from './ring-host.ts';
 
-export interface PlannedDatabase {
+export interface BackupPlanDatabase {
   readonly db: number;
   readonly name: string;
   readonly conflict: ConflictRule;
   /** Null on a standalone node. */
-  readonly layout: Layout | null;
+  readonly layout: ShardingLayout | null;
   /** An estimate. */
   readonly keys: number;
 }
@@ -21,7 +21,7 @@ export interface ClientAddress {
   readonly port: number;
 }
 
-export interface PlannedPartition extends BackupPartition {
+export interface BackupPlanPartition extends BackupPartition {
   /** The client address of the partition's leader, if it is known and is another node. */
   readonly leader?: ClientAddress | undefined;
 }
@@ -33,8 +33,8 @@ export interface BackupPlan {
   readonly storeIds: readonly number[];
   /** The other members that answered. */
   readonly others: readonly ClientAddress[];
-  readonly databases: readonly PlannedDatabase[];
-  readonly shares: readonly PlannedPartition[];
+  readonly databases: readonly BackupPlanDatabase[];
+  readonly shares: readonly BackupPlanPartition[];
   /** The number of undelivered hints, by the name of each member that has any. */
   readonly hints: Readonly<Record<string, number>>;
   /** The members that did not report their hints. */
@@ -67,7 +67,7 @@ export async function ringBackupPlan(node: TorcNode, host: RingHost, isTls: bool
   const answers = [...reports].flatMap(([actor, report]) => (typeof report === 'string' ? [] : [{ ...report, actor }]));
   const hinting = answers.filter(({ hints }) => hints > 0);
   const silent = [...reports].filter(([, report]) => typeof report === 'string');
-  const shares = [...member.leaders.partitions.all()].map(({ partition }): PlannedPartition => {
+  const shares = [...member.leaders.partitions.all()].map(({ partition }): BackupPlanPartition => {
     return {
       ...backupPartitionOf(node, partition),
       leader: addressOf(member.router.routes.to(partition) ?? ring.actor),
@@ -84,7 +84,7 @@ export async function ringBackupPlan(node: TorcNode, host: RingHost, isTls: bool
   };
 }
 
-function plannedDatabase({ buckets }: TorcNode, { db, name, layout, keys }: DatabaseStatus): PlannedDatabase {
+function plannedDatabase({ buckets }: TorcNode, { db, name, layout, keys }: DatabaseStatus): BackupPlanDatabase {
   const conflict = buckets.find((bucket) => bucket.db === db)?.conflict ?? 'latest';
   return { db, name, conflict, layout, keys: keys ?? 0 };
 }

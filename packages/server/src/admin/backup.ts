@@ -6,8 +6,8 @@ import { randomUUID } from 'node:crypto';
 import type { Level } from '@torc/base/consistency-level';
 import { CodecError, Refusal } from '@torc/base/errors';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
-import { COLLECTION_PAGE } from '@torc/base/record/value-type';
-import { READ, WRITE } from '@torc/commands/acl/user';
+import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
+import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from '@torc/commands/acl/user';
 import { jsonOrRefusalReply } from '@torc/commands/admin/ring/json-reply';
 import { SYNTAX_ERROR } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
@@ -17,13 +17,13 @@ import { snapshotCaller, forwardToRingPosition } from '@torc/commands/routing/fo
 import { EngineKey } from '@torc/storage/key';
 import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { backupPartitionName, backupPartitionOf } from '../backup/backup-partition.ts';
-import type { Batch } from '../backup/batch.ts';
-import { RING_POSITION_COUNT } from '../backup/digest-list.ts';
+import type { BackupEntryBatch } from '../backup/batch.ts';
+import { HASH_RING_POSITION_COUNT } from '../backup/digest-list.ts';
 import { EntryWriter } from '../backup/entry-writer.ts';
 import { type BackupEntry, NO_BYTES, readEntries } from '../backup/entry.ts';
-import { TRY_AGAIN } from '../backup/open-snapshots.ts';
+import { TRY_AGAIN_ERROR_CODE } from '../backup/open-snapshots.ts';
 import { ringBackupPlan, standaloneBackupPlan } from './backup-plan.ts';
-import type { ServerCall, ServerContainerCommand, ServerSubcommand } from './server-info.ts';
+import type { ServerCommandCall, ServerContainerCommand, ServerSubcommand } from './server-info.ts';
 
 const POSITION_SYNTAX = 'database:integer position:integer';
 const BATCH = `${POSITION_SYNTAX} snapshot batch:integer`;
@@ -31,14 +31,14 @@ const BAD_POSITION = 'ERR invalid database or ring position';
 const SNAPSHOT_ID_CHARS = 36;
 const MAX_CLUSTER_ID_CHARS = 255;
 
-export const torcBackup: ServerContainerCommand = {
+export const torcBackupCommand: ServerContainerCommand = {
   name: 'torc.backup',
   since: '0.2.0',
   helpSince: '0.2.0',
   summary: 'Reads and restores partitions; used by torc backup.',
   shared: {
     flags: ['admin', 'no_multi'],
-    everyKeyAccess: READ,
+    everyKeyAccess: KEY_READ_PERMISSION,
     databases: () => 'all',
     needsFeature: FEATURE_COLLECTIONS,
   },
@@ -70,7 +70,7 @@ export const torcBackup: ServerContainerCommand = {
       syntax: BATCH,
       ...atSnapshot(),
       begin: readBatch,
-      run: ({ reply, result }) => reply.value((result as Batch).summary()),
+      run: ({ reply, result }) => reply.value((result as BackupEntryBatch).summary()),
     },
     entries: {
       summary: 'Returns the compressed entries of a batch, or only those whose bits are set in a mask.',
@@ -78,8 +78,9 @@ export const torcBackup: ServerContainerCommand = {
       ...atSnapshot(),
       begin: readBatch,
       run(call): void {
-        const blocks = (call.result as Batch).pack(call.args.count > 6 ? call.copy(6) : undefined);
-        if (blocks === undefined) throw new CommandAborted(`${TRY_AGAIN} a later batch was requested meanwhile`);
+        const blocks = (call.result as BackupEntryBatch).pack(call.args.count > 6 ? call.copy(6) : undefined);
+        if (blocks === undefined)
+          throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} a later batch was requested meanwhile`);
         call.server.backups.snapshots.retainReplyBuffer(snapshotId(call), call.reply);
         call.reply.value(blocks);
       },
@@ -116,7 +117,7 @@ export const torcBackup: ServerContainerCommand = {
     restore: {
       writes: true,
       flags: ['denyoom', 'admin', 'no_multi'],
-      everyKeyAccess: WRITE,
+      everyKeyAccess: KEY_WRITE_PERMISSION,
       summary: 'Writes entries of a backup into one partition, and returns a token if a collection is unfinished.',
       complexity: 'O(N)',
       syntax: `${POSITION_SYNTAX} <KEEP | REPLACE> entries ...`,
@@ -144,7 +145,8 @@ function atLeader(level: Level): Partial<ServerSubcommand> {
 
 /** The node that has the snapshot answers by itself, even if it no longer leads the partition. */
 function atSnapshot(): Partial<ServerSubcommand> {
-  const isForwarded = (call: Call): boolean => !(call as ServerCall).server.backups.snapshots.has(snapshotId(call));
+  const isForwarded = (call: Call): boolean =>
+    !(call as ServerCommandCall).server.backups.snapshots.has(snapshotId(call));
   return { ...atLeader('quorum'), isForwarded };
 }
 
@@ -155,7 +157,7 @@ function snapshotId(call: Call): string {
 /** Returns an empty key at the position that the arguments name, or no key if they are invalid. */
 function placeKeys(call: Call): EngineKey[] {
   const [db, position = -1] = [call.database(2), call.integer(3)];
-  if (typeof db === 'string' || position < 0 || position >= RING_POSITION_COUNT) return [];
+  if (typeof db === 'string' || position < 0 || position >= HASH_RING_POSITION_COUNT) return [];
   return [Object.assign(new EngineKey().pointAt(db, NO_BYTES, 0, 0), { position })];
 }
 
@@ -170,11 +172,11 @@ function setState({ node }: Call, name: number, value: number): void {
   if (!node.engine.setState(name, value)) throw new Refusal('disk-full', 'the disk is full: nothing was written');
 }
 
-function readBatch(call: ServerCall): Promise<Batch> {
+function readBatch(call: ServerCommandCall): Promise<BackupEntryBatch> {
   return call.server.backups.snapshots.batch(snapshotId(call), call.integer(5) ?? Number.NaN);
 }
 
-function restore(call: ServerCall): void {
+function restore(call: ServerCommandCall): void {
   const { node, reply, server } = call;
   const keepsExisting = call.isWord(4, 'keep');
   if (!keepsExisting && !call.isWord(4, 'replace')) return reply.error(SYNTAX_ERROR);
@@ -186,7 +188,7 @@ function restore(call: ServerCall): void {
         node.member !== undefined &&
         node.member.leaders.partitions.openAt(bucket, position) !== call.origin.partition
       ) {
-        throw new CommandAborted(`${TRY_AGAIN} the keys are not in one partition`);
+        throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the keys are not in one partition`);
       }
     }
     reply.integer(new EntryWriter(call, server.backups.builds, keepsExisting).write(entries));
@@ -214,6 +216,6 @@ function entriesOf({ args: { bytes, starts, ends, count } }: Call): BackupEntry[
 
 function keysOf(entries: readonly BackupEntry[]): EngineKey[] {
   return entries
-    .filter(({ kind }) => kind !== COLLECTION_PAGE)
+    .filter(({ kind }) => kind !== COLLECTION_PAGE_VALUE_TYPE)
     .map(({ db, key }) => new EngineKey().pointAt(db, key, 0, key.length));
 }

@@ -8,7 +8,7 @@ import type { MembershipChangeCommand } from '../join/membership-change-handler.
 import { type PinnedDatabaseLayouts, parseDatabaseList, pinnedLayoutConflict } from '../settings/database-list.ts';
 import { parseAddress } from '../settings/node-address.ts';
 import { PeerListError } from '../settings/peer-list.ts';
-import type { ServerCall, ServerContainerCommand, ServerSubcommand } from './server-info.ts';
+import type { ServerCommandCall, ServerContainerCommand, ServerSubcommand } from './server-info.ts';
 
 /** Maximum length of an argument. It fits an address with the longest valid host name. */
 const MAX_CHARS = 300;
@@ -17,7 +17,7 @@ const MAX_WEIGHT = 65_535;
 const CHANGE_SYNTAX =
   '<ADD address [SHARDED databases] [UNSHARDED databases] | REMOVE node [FEWERCOPIES] | REPLACE node address | WEIGHT node weight:integer | REBALANCE>';
 
-export const torcChange: ServerContainerCommand = {
+export const torcMembershipChangeCommand: ServerContainerCommand = {
   name: 'torc.change',
   since: '0.1.0',
   helpSince: '0.1.0',
@@ -72,7 +72,7 @@ function controlSubcommand(verb: 'pause' | 'resume' | 'cancel', summary: string)
  * Parses a membership change from the command's arguments, starting at index 2. If they are invalid, returns the error
  * reply as a string.
  */
-function parseChange(call: ServerCall): MembershipChangeCommand | string {
+function parseChange(call: ServerCommandCall): MembershipChangeCommand | string {
   const more = call.args.count - 3;
   const is = (word: string, count: number): boolean => more === count && call.isWord(2, word);
   const text = (arg: number): string => call.text(arg, MAX_CHARS);
@@ -92,7 +92,7 @@ function parseChange(call: ServerCall): MembershipChangeCommand | string {
   return weight < 0 || weight > MAX_WEIGHT ? NOT_AN_INTEGER : { kind: 'weight', node: text(3), weight };
 }
 
-function parseAddition(call: ServerCall): MembershipChangeCommand | string {
+function parseAddition(call: ServerCommandCall): MembershipChangeCommand | string {
   const at = parseAddress(call.text(3, MAX_CHARS));
   let pins: PinnedDatabaseLayouts | undefined;
   for (let arg = 4; arg < call.args.count; arg += 2) {

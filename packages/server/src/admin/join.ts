@@ -1,15 +1,15 @@
 /** TORC.JOIN member: handles a join request on the RESP port. */
 import { RING_ONLY_ERROR } from '@torc/commands/errors';
-import type { RefusedChange } from '@torc/node/admin/change-results';
+import type { RefusedTopologyChange } from '@torc/node/admin/change-results';
 import { writeJoinReply } from '../join/bootstrap-server.ts';
 import { memberListAnswer } from '../join/join-answer.ts';
 import { StandaloneMembershipHandler } from '../join/standalone-membership-handler.ts';
 import { parseMember, PeerListError } from '../settings/peer-list.ts';
-import type { ServerCall, ServerCommandRow } from './server-info.ts';
+import type { ServerCommandCall, ServerCommandTableRow } from './server-info.ts';
 
 const MAX_CHARS = 1024;
 
-export const torcJoin: ServerCommandRow = {
+export const torcJoinCommand: ServerCommandTableRow = {
   name: 'torc.join',
   flags: ['stale'],
   since: '0.1.0',
@@ -38,12 +38,14 @@ class NoRing extends Error {}
  * Converts this standalone node into a one-member ring, so that the sender of TORC.JOIN can join that ring. Does
  * nothing unless the sender's ACL user has all permissions.
  */
-function becomeRing(call: ServerCall): Promise<NoRing | undefined> | undefined {
+function becomeRing(call: ServerCommandCall): Promise<NoRing | undefined> | undefined {
   const { changes } = call.server;
   if (!(changes instanceof StandaloneMembershipHandler) || call.session.needsAclCheck) return undefined;
   try {
     const ring: Promise<object> = changes.convertForJoiner(parseMember(call.text(1, MAX_CHARS)));
-    return ring.then((outcome) => ('refused' in outcome ? new NoRing((outcome as RefusedChange).message) : undefined));
+    return ring.then((outcome) =>
+      'refused' in outcome ? new NoRing((outcome as RefusedTopologyChange).message) : undefined,
+    );
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;
     return undefined;

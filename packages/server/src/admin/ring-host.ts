@@ -1,8 +1,8 @@
 /** The server's view of the ring: the operator's settings, request routing, member addresses and join requests. */
-import type { AdminRing } from '@torc/commands/admin/admin-ring';
-import { KEY_SCOPES, CROSS_SLOT_MULTI_MODES, type RoutingOptions } from '@torc/commands/ring-access';
+import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
+import { KEY_SCAN_SCOPES, CROSS_SLOT_MULTI_MODES, type RoutingOptions } from '@torc/commands/ring-access';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
-import { DEFAULT_DOWNTIME_BEFORE_SPARE_MS } from '@torc/node/moves/replica-mover';
+import { DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS } from '@torc/node/moves/replica-mover';
 import {
   LEADER_PLACEMENT_POLICIES,
   type LeaderPlacementPolicy,
@@ -10,7 +10,7 @@ import {
   type NoMajorityPolicy,
 } from '@torc/node/request';
 import type { JoinAnswer } from '../join/join-answer.ts';
-import type { ListedMember } from '../settings/peer-list.ts';
+import type { PeerListEntry } from '../settings/peer-list.ts';
 
 /**
  * The ways in which a node can handle a command for a slot of which it has no replica. With `off`, it forwards the
@@ -20,8 +20,8 @@ export const REDIRECT_MODES = ['off', 'moved'] as const;
 
 export {
   DEFAULT_HINT_POLICY,
-  DEFAULT_DOWNTIME_BEFORE_SPARE_MS,
-  KEY_SCOPES,
+  DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS,
+  KEY_SCAN_SCOPES,
   LEADER_PLACEMENT_POLICIES,
   CROSS_SLOT_MULTI_MODES,
   NO_MAJORITY_POLICIES,
@@ -36,9 +36,9 @@ export interface RingOptions extends Partial<HintPolicy>, RoutingOptions {
   readonly spareAfterMs?: number;
 }
 
-export interface RingHost extends RingOptions, AdminRing {
+export interface RingHost extends RingOptions, AdminRingAccess {
   /** The members at the time this node started. */
-  readonly listed: readonly ListedMember[];
+  readonly listed: readonly PeerListEntry[];
   /** Answers a join request, or throws a `JoinRefusal`. Absent in rings whose members have fixed addresses. */
-  readonly answerJoin?: (asker: ListedMember) => JoinAnswer;
+  readonly answerJoin?: (asker: PeerListEntry) => JoinAnswer;
 }

@@ -8,15 +8,15 @@ import { ADMIN_COMMANDS } from '@torc/commands/admin/admin-commands';
 import { DATA_COMMANDS } from '@torc/commands/data-commands';
 import { CommandTable } from '@torc/commands/table/command-table';
 import { defineCommandGroup } from '@torc/commands/table/row';
-import { torcBackup } from './backup.ts';
-import { torcChange } from './change.ts';
-import { torcJoin } from './join.ts';
-import { torcStatus } from './status.ts';
+import { torcBackupCommand } from './backup.ts';
+import { torcMembershipChangeCommand } from './change.ts';
+import { torcJoinCommand } from './join.ts';
+import { torcStatusCommand } from './status.ts';
 
 export const COMMANDS: CommandTable = new CommandTable([
   ...DATA_COMMANDS,
   ...ADMIN_COMMANDS,
-  ...defineCommandGroup('server', [torcBackup, torcChange, torcJoin, torcStatus]),
+  ...defineCommandGroup('server', [torcBackupCommand, torcMembershipChangeCommand, torcJoinCommand, torcStatusCommand]),
 ]);
 
 const ON_SENTINEL_PORT =

@@ -2,7 +2,7 @@
 import type { AdminServer } from '@torc/commands/admin/admin-server';
 import type { ClientAuthenticator } from '@torc/commands/admin/clients/client-authenticator';
 import type { Call } from '@torc/commands/call';
-import type { ContainerCommandRow, Row, Subcommand } from '@torc/commands/table/row';
+import type { ContainerCommandRow, CommandTableRow, Subcommand } from '@torc/commands/table/row';
 import type { Users } from '../acl/users.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import type { CollectionsBeingRestored } from '../backup/collections-being-restored.ts';
@@ -10,8 +10,8 @@ import type { CheckpointSaver } from '../directory/checkpoint-saver.ts';
 import type { MembershipChangeHandler } from '../join/membership-change-handler.ts';
 import type { RingHost } from './ring-host.ts';
 
-export type ServerCall = Call<ServerInfo>;
-export type ServerCommandRow = Row<ServerInfo>;
+export type ServerCommandCall = Call<ServerInfo>;
+export type ServerCommandTableRow = CommandTableRow<ServerInfo>;
 export type ServerContainerCommand = ContainerCommandRow<ServerInfo>;
 export type ServerSubcommand = Subcommand<ServerInfo>;
 
@@ -46,7 +46,7 @@ type Count =
   | 'overloaded'
   | 'httpResponses';
 
-export function initialCounters(): Pick<ServerInfo, Count> {
+export function initialServerCounters(): Pick<ServerInfo, Count> {
   return {
     blockedClients: 0,
     totalConnections: 0,

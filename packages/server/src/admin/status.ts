@@ -1,15 +1,15 @@
 /** TORC.STATUS: this node's state and its view of the ring, as JSON. Used by `torc status` and `torc ring`. */
 import type { MemberAddress } from '@torc/base/address';
-import { ringWithClientPorts } from '@torc/commands/admin/cluster/client-addresses';
-import type { AdminRing } from '@torc/commands/admin/admin-ring';
+import { withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
+import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { AdminServer, AdminCommandRow } from '@torc/commands/admin/admin-server';
 import type { TorcNode } from '@torc/node/node';
-import type { Status } from '../status.ts';
+import type { NodeStatus } from '../status.ts';
 
 /** Incremented when a field changes its meaning. */
 const STATUS_VERSION = 1;
 
-export const torcStatus: AdminCommandRow = {
+export const torcStatusCommand: AdminCommandRow = {
   name: 'torc.status',
   flags: ['stale'],
   since: '0.1.0',
@@ -17,19 +17,19 @@ export const torcStatus: AdminCommandRow = {
   complexity: 'O(M) with M members',
   run(call): void {
     const { reply, node, server, ringHost: host } = call;
-    reply.verbatim(JSON.stringify(statusOf(node, server, host && ringWithClientPorts(call, host))));
+    reply.verbatim(JSON.stringify(nodeStatusOf(node, server, host && withTlsPortsIfClientUsesTls(call, host))));
   },
 };
 
-export type MemoryAndDiskUsage = Required<Pick<Status, 'residentBytes' | 'diskBytes'>>;
+export type MemoryAndDiskUsage = Required<Pick<NodeStatus, 'residentBytes' | 'diskBytes'>>;
 
 /** Measuring `sizes` examines every file, so frequent callers pass recent ones. */
-export function statusOf(
+export function nodeStatusOf(
   node: TorcNode,
   info: AdminServer,
-  host: AdminRing | undefined,
+  host: AdminRingAccess | undefined,
   sizes: MemoryAndDiskUsage = { residentBytes: info.residentBytes(), diskBytes: info.diskBytes() },
-): Status {
+): NodeStatus {
   const { engine, keysByDb } = node.figures();
   const tls = info.certificateDays();
   const status = {

@@ -4,7 +4,7 @@ import type { ExternalCommandSettings } from './external-command-node-provider.t
 import type { KubernetesSettings } from './kubernetes-provider.ts';
 import type { LocalProcessSettings } from './local-process-node-provider.ts';
 
-export type { AutoscaleStatus, DecisionRecord } from '@torc/node/autoscale/autoscaler';
+export type { AutoscaleStatus, ScalingDecisionRecord } from '@torc/node/autoscale/autoscaler';
 export {
   decideScaling,
   DEFAULT_POLICY,

@@ -1,6 +1,6 @@
 /** Creates the autoscaler of a node that was started with a policy, with its provider and logging. */
 import type { Clock } from '@torc/base/ports/clock';
-import { Autoscaler, type DecisionRecord } from '@torc/node/autoscale/autoscaler';
+import { Autoscaler, type ScalingDecisionRecord } from '@torc/node/autoscale/autoscaler';
 import type { NodeProvider } from '@torc/node/autoscale/provider';
 import type { ScalableRing } from '@torc/node/autoscale/scalable-ring';
 import process from 'node:process';
@@ -10,7 +10,7 @@ import { ExternalCommandNodeProvider } from './external-command-node-provider.ts
 import { KubernetesProvider } from './kubernetes-provider.ts';
 import { LocalProcessNodeProvider } from './local-process-node-provider.ts';
 
-export interface AutoscalerHost {
+export interface AutoscalerDependencies {
   readonly clock: Clock;
   readonly log: NodeLog;
   readonly ring: ScalableRing;
@@ -18,8 +18,14 @@ export interface AutoscalerHost {
   readonly seed: string;
 }
 
-export function createAutoscaler(settings: AutoscaleSettings, { clock, log, ring, seed }: AutoscalerHost): Autoscaler {
-  const decided = ({ inputs, action, reason, text, outcome, node, problem }: DecisionRecord, isNews: boolean): void => {
+export function createAutoscaler(
+  settings: AutoscaleSettings,
+  { clock, log, ring, seed }: AutoscalerDependencies,
+): Autoscaler {
+  const decided = (
+    { inputs, action, reason, text, outcome, node, problem }: ScalingDecisionRecord,
+    isNews: boolean,
+  ): void => {
     const { isChanging, isReplicated, unsharded: _, ...figures } = inputs;
     const states = { changing: Number(isChanging), replicated: Number(isReplicated) };
     const fields = { action, reason, why: text, outcome, member: node, problem, ...figures, ...states };

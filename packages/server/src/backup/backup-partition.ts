@@ -3,7 +3,7 @@
  * a standalone node. No transaction or script spans two of them, so a snapshot of each never has half of one.
  */
 import type { TorcNode } from '@torc/node/node';
-import { RING_POSITION_COUNT } from './digest-list.ts';
+import { HASH_RING_POSITION_COUNT } from './digest-list.ts';
 
 export interface BackupPartition {
   readonly databases: readonly number[];
@@ -14,10 +14,11 @@ export interface BackupPartition {
 
 /** `partition` is ignored on a standalone node. For an unused partition, the result has no databases. */
 export function backupPartitionOf({ buckets, member }: TorcNode, partition: number): BackupPartition {
-  if (member === undefined) return { databases: buckets.map(({ db }) => db), first: 0, last: RING_POSITION_COUNT - 1 };
+  if (member === undefined)
+    return { databases: buckets.map(({ db }) => db), first: 0, last: HASH_RING_POSITION_COUNT - 1 };
   const { partitions } = member.leaders;
   const { bits, index } = partitions.shareOf(partition);
-  const width = RING_POSITION_COUNT / 2 ** bits;
+  const width = HASH_RING_POSITION_COUNT / 2 ** bits;
   const first = index * width;
   const databases = partitions.databases.filter((db) => partitions.at(db, first) === partition);
   return { databases: databases.sort((a, b) => a - b), first, last: first + width - 1 };

@@ -10,24 +10,30 @@ import { hash32 } from '@torc/base/hash';
 import { liveSiblings } from '@torc/base/record/visibility';
 import {
   siblingCount,
-  winnerExpiresAtMs,
-  winnerIsLive,
-  winnerType,
-  winnerValueOffset,
-  winnerValueLength,
+  winningSiblingExpiresAtMs,
+  winningSiblingIsLive,
+  winningSiblingType,
+  winningSiblingValueOffset,
+  winningSiblingValueLength,
 } from '@torc/base/record/encoded-record';
-import { COLLECTION_PAGE, STRING } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE_VALUE_TYPE, STRING } from '@torc/base/record/value-type';
 import { readCollectionId } from '@torc/collections/pages/head';
-import { type CollectionId, OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
+import { type CollectionId, COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import type { TorcNode } from '@torc/node/node';
 import { encodedPageKey, keyAfterCollectionPages, numberOfPage, PageKey } from '@torc/node/store/collections/page-key';
-import { positionRange } from '@torc/node/store/ranges';
+import { keyRangeOfRingPositions } from '@torc/node/store/ranges';
 import { RecordWalk } from '@torc/node/store/record-walk';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
-import { Batch, BATCH_BYTES, type KeyOfEntry } from './batch.ts';
+import { BackupEntryBatch, BACKUP_BATCH_BYTES, type BackupKeyLocation } from './batch.ts';
 import { keyHash } from './digest-list.ts';
-import { type BackupEntry, NO_BYTES, COLLECTION_OWNER_ENTRY, SIBLINGS_ENTRY, encodeSiblings } from './entry.ts';
+import {
+  type BackupEntry,
+  NO_BYTES,
+  PAGED_COLLECTION_ENTRY_KIND,
+  SIBLINGS_ENTRY_KIND,
+  encodeSiblings,
+} from './entry.ts';
 import type { BackupPartition } from './backup-partition.ts';
 
 /** Each record that is visited counts as this many bytes besides its entry. */
@@ -38,7 +44,7 @@ const RECORD_COST_BYTES = 64;
  */
 const SLICE_BYTES: number = 120 * 1024;
 
-type Batches = AsyncGenerator<Batch, void, void>;
+type Batches = AsyncGenerator<BackupEntryBatch, void, void>;
 
 export class BatchReader {
   readonly #node: TorcNode;
@@ -48,7 +54,7 @@ export class BatchReader {
   /** These read past the block cache, so that a backup does not evict the blocks that clients use. */
   readonly #keyBlocks: ScanBlockSource;
   readonly #pageBlocks: ScanBlockSource;
-  #batch: Batch;
+  #batch: BackupEntryBatch;
   #recordCount = 0;
   #pauseAtBytes = SLICE_BYTES;
 
@@ -61,7 +67,7 @@ export class BatchReader {
     const { blocks, compressor } = node.engine.parts;
     this.#keyBlocks = new ScanBlockSource(blocks, compressor);
     this.#pageBlocks = new ScanBlockSource(blocks, compressor);
-    this.#batch = new Batch(pool);
+    this.#batch = new BackupEntryBatch(pool);
   }
 
   /** Throws a `DamageError` or a `DiskError` if the records cannot be read. The caller should release each batch. */
@@ -69,7 +75,12 @@ export class BatchReader {
     this.#wallMs = await this.#node.confirmTime(this.#wallMs);
     for (const db of databases) {
       const keepsSiblings = this.#node.buckets.some((one) => one.db === db && one.conflict === 'siblings');
-      const walk = new RecordWalk(this.#node.engine, this.#snapshot, positionRange(db, first, last), this.#keyBlocks);
+      const walk = new RecordWalk(
+        this.#node.engine,
+        this.#snapshot,
+        keyRangeOfRingPositions(db, first, last),
+        this.#keyBlocks,
+      );
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
         if (!this.#addUnlessPaged(walk, keepsSiblings)) yield* this.#addPaged(walk);
         if (this.#countRecord()) yield* this.#pause();
@@ -83,13 +94,19 @@ export class BatchReader {
   #addUnlessPaged(walk: RecordWalk, keepsSiblings: boolean): boolean {
     const { key, recordBytes, recordStart } = walk;
     if (keepsSiblings && siblingCount(recordBytes, recordStart) > 1) this.#addSiblings(walk);
-    else if (winnerIsLive(recordBytes, recordStart, this.#wallMs)) {
+    else if (winningSiblingIsLive(recordBytes, recordStart, this.#wallMs)) {
       const batch = this.#batch;
-      const kind = winnerType(recordBytes, recordStart);
-      const valueStart = winnerValueOffset(recordBytes, recordStart);
-      const valueBytes = winnerValueLength(recordBytes, recordStart);
+      const kind = winningSiblingType(recordBytes, recordStart);
+      const valueStart = winningSiblingValueOffset(recordBytes, recordStart);
+      const valueBytes = winningSiblingValueLength(recordBytes, recordStart);
       if (kind !== STRING && readCollectionId(recordBytes, valueStart) !== undefined) return false;
-      batch.begin(kind, key.bucket, winnerExpiresAtMs(recordBytes, recordStart), key.end - key.start, valueBytes);
+      batch.begin(
+        kind,
+        key.bucket,
+        winningSiblingExpiresAtMs(recordBytes, recordStart),
+        key.end - key.start,
+        valueBytes,
+      );
       batch.append(key.bytes, key.start, key.end);
       batch.append(recordBytes, valueStart, valueStart + valueBytes);
       batch.end(ownerAt(walk), versionAt(walk));
@@ -101,7 +118,7 @@ export class BatchReader {
     const versions = liveSiblings(walk.record(), 'siblings', this.#wallMs).toReversed();
     if (versions.length === 0) return;
     const { recordBytes, recordStart, recordEnd } = walk.cursor;
-    const entry = { kind: SIBLINGS_ENTRY, number: 0, key: keyAt(walk), value: encodeSiblings(versions) };
+    const entry = { kind: SIBLINGS_ENTRY_KIND, number: 0, key: keyAt(walk), value: encodeSiblings(versions) };
     this.#add(entry, ownerAt(walk), hash32(recordBytes, recordStart, recordEnd, 0));
   }
 
@@ -109,19 +126,27 @@ export class BatchReader {
     const { recordBytes, recordStart } = heads;
     // The bytes of a cursor are not valid after a pause.
     const [key, value] = [Uint8Array.from(keyAt(heads)), Uint8Array.from(valueAt(heads))];
-    const head = { kind: winnerType(recordBytes, recordStart), number: winnerExpiresAtMs(recordBytes, recordStart) };
+    const head = {
+      kind: winningSiblingType(recordBytes, recordStart),
+      number: winningSiblingExpiresAtMs(recordBytes, recordStart),
+    };
     const [owner, version] = [ownerAt(heads), versionAt(heads)];
-    this.#add({ kind: COLLECTION_OWNER_ENTRY, number: 0, key, value: NO_BYTES }, owner, 0);
+    this.#add({ kind: PAGED_COLLECTION_ENTRY_KIND, number: 0, key, value: NO_BYTES }, owner, 0);
     const firstPage = new PageKey().aim(
       owner.db,
       readCollectionId(value, 0) as CollectionId,
-      OWNER_KEY_PAGE_NUMBER + 1,
+      COLLECTION_OWNER_KEY_PAGE_NUMBER + 1,
     );
     const pages = { from: encodedPageKey(firstPage), to: keyAfterCollectionPages(firstPage) };
     const walk = new RecordWalk(this.#node.engine, this.#snapshot, pages, this.#pageBlocks);
     for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
-      if (winnerType(walk.recordBytes, walk.recordStart) === COLLECTION_PAGE) {
-        const page = { kind: COLLECTION_PAGE, number: numberOfPage(walk.key), key: NO_BYTES, value: valueAt(walk) };
+      if (winningSiblingType(walk.recordBytes, walk.recordStart) === COLLECTION_PAGE_VALUE_TYPE) {
+        const page = {
+          kind: COLLECTION_PAGE_VALUE_TYPE,
+          number: numberOfPage(walk.key),
+          key: NO_BYTES,
+          value: valueAt(walk),
+        };
         this.#add(page, owner, versionAt(walk));
       }
       if (this.#countRecord()) yield* this.#pause();
@@ -129,7 +154,7 @@ export class BatchReader {
     this.#add({ ...head, key, value }, owner, version);
   }
 
-  #add({ kind, number, key, value }: Omit<BackupEntry, 'db'>, owner: KeyOfEntry, version: number): void {
+  #add({ kind, number, key, value }: Omit<BackupEntry, 'db'>, owner: BackupKeyLocation, version: number): void {
     const batch = this.#batch;
     batch.begin(kind, owner.db, number, key.length, value.length);
     batch.append(key, 0, key.length);
@@ -148,9 +173,9 @@ export class BatchReader {
   }
 
   async *#pause(): Batches {
-    if (this.#workBytes + SLICE_BYTES > BATCH_BYTES) {
+    if (this.#workBytes + SLICE_BYTES > BACKUP_BATCH_BYTES) {
       yield this.#batch;
-      this.#batch = new Batch(this.#pool);
+      this.#batch = new BackupEntryBatch(this.#pool);
       this.#recordCount = 0;
     }
     await this.#node.engine.pause();
@@ -163,15 +188,15 @@ function keyAt({ key }: RecordWalk): Uint8Array {
 }
 
 function valueAt({ recordBytes, recordStart }: RecordWalk): Uint8Array {
-  const start = winnerValueOffset(recordBytes, recordStart);
-  return recordBytes.subarray(start, start + winnerValueLength(recordBytes, recordStart));
+  const start = winningSiblingValueOffset(recordBytes, recordStart);
+  return recordBytes.subarray(start, start + winningSiblingValueLength(recordBytes, recordStart));
 }
 
-function ownerAt({ key }: RecordWalk): KeyOfEntry {
+function ownerAt({ key }: RecordWalk): BackupKeyLocation {
   return { db: key.bucket, position: key.position, hash: keyHash(key.bytes, key.start, key.end) };
 }
 
 /** Hashes the record up to its value. These bytes include the dot, which changes with every write. */
 function versionAt({ recordBytes, recordStart }: RecordWalk): number {
-  return hash32(recordBytes, recordStart, winnerValueOffset(recordBytes, recordStart), 0);
+  return hash32(recordBytes, recordStart, winningSiblingValueOffset(recordBytes, recordStart), 0);
 }

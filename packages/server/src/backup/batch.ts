@@ -6,13 +6,13 @@ import type { BufferPool } from '@torc/base/buffer-pool';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { copyBytes, dataViewOf } from '@torc/base/bytes';
 import { type CompressedBlock, packBlocks } from './block.ts';
-import { contentHash, DigestWriter, RING_POSITION_COUNT } from './digest-list.ts';
+import { contentHash, DigestWriter, HASH_RING_POSITION_COUNT } from './digest-list.ts';
 import { isLastEntryOfKey, writeEntryHeader } from './entry.ts';
 
-export const BATCH_BYTES: number = 512 * 1024;
+export const BACKUP_BATCH_BYTES: number = 512 * 1024;
 
 /** The key to which an entry belongs. */
-export interface KeyOfEntry {
+export interface BackupKeyLocation {
   readonly db: number;
   readonly position: number;
   /** The `keyHash`. */
@@ -28,7 +28,7 @@ export type BatchSummary = [
   keys: [db: number, count: number][],
 ];
 
-export class Batch {
+export class BackupEntryBatch {
   isLast = false;
   readonly #pool: BufferPool;
   readonly #memory: Uint8Array;
@@ -42,7 +42,7 @@ export class Batch {
 
   constructor(pool: BufferPool) {
     this.#pool = pool;
-    this.#memory = pool.take(BATCH_BYTES);
+    this.#memory = pool.take(BACKUP_BATCH_BYTES);
     this.#entries = new ByteWriter(this.#memory);
     this.#words = dataViewOf(this.#memory);
   }
@@ -62,13 +62,17 @@ export class Batch {
   }
 
   /** `version` is a hash of the identity of the write that stored the entry. */
-  end({ db, position, hash }: KeyOfEntry, version: number): void {
+  end({ db, position, hash }: BackupKeyLocation, version: number): void {
     const { bytes, end } = this.#entries;
     const start = this.#ends.at(-1) ?? 0;
     const isKey = isLastEntryOfKey(bytes[start] as number);
     this.#ends.push(end);
     if (bytes !== this.#memory) this.#words = dataViewOf(bytes);
-    this.#digests.add(db * RING_POSITION_COUNT + position, contentHash(this.#words, start, end, hash), version ^ hash);
+    this.#digests.add(
+      db * HASH_RING_POSITION_COUNT + position,
+      contentHash(this.#words, start, end, hash),
+      version ^ hash,
+    );
     if (!isKey) return;
     const counted = this.#keys.at(-1);
     if (counted?.[0] === db) counted[1] += 1;
@@ -85,7 +89,7 @@ export class Batch {
    */
   pack(mask?: Uint8Array): CompressedBlock[] | undefined {
     if (this.#isReleased) return undefined;
-    const room = this.#pool.take(BATCH_BYTES);
+    const room = this.#pool.take(BACKUP_BATCH_BYTES);
     const blocks = packBlocks(mask === undefined ? this.#entries.written : this.#selected(mask), room);
     this.#pool.give(room);
     return blocks;

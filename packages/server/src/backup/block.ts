@@ -23,7 +23,7 @@ export function packBlocks(raw: Uint8Array, room?: Uint8Array): CompressedBlock[
 
 /** Throws a `CompressorError`. */
 export function unpackBlocks(blocks: readonly CompressedBlock[]): Uint8Array {
-  const raw = new Uint8Array(rawBytesOf(blocks));
+  const raw = new Uint8Array(totalUncompressedBytes(blocks));
   let at = 0;
   for (const [rawBytes, compressed] of blocks) {
     decompressLz4Block(compressed, rawBytes, raw.subarray(at));
@@ -32,6 +32,6 @@ export function unpackBlocks(blocks: readonly CompressedBlock[]): Uint8Array {
   return raw;
 }
 
-export function rawBytesOf(blocks: readonly CompressedBlock[]): number {
+export function totalUncompressedBytes(blocks: readonly CompressedBlock[]): number {
   return blocks.reduce((sum, [rawBytes]) => sum + rawBytes, 0);
 }

@@ -10,7 +10,7 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { CollectionIdAndHashSeed } from '@torc/collections/pages/page-store';
 import { CommandAborted } from '@torc/commands/errors';
 import type { TorcNode } from '@torc/node/node';
-import { BACKUP_IDLE_TIMEOUT_MS, TRY_AGAIN } from './open-snapshots.ts';
+import { BACKUP_IDLE_TIMEOUT_MS, TRY_AGAIN_ERROR_CODE } from './open-snapshots.ts';
 
 interface PartialCollection {
   readonly db: number;
@@ -35,7 +35,7 @@ export class CollectionsBeingRestored {
 
   /** Begins a build, or restarts its timeout. */
   keepAlive(db: number, identity: CollectionIdAndHashSeed): void {
-    if (this.#isStopped) throw new CommandAborted(`${TRY_AGAIN} the node is stopping`);
+    if (this.#isStopped) throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the node is stopping`);
     const { engine, keyLocks: holds } = this.#node;
     const { stamp } = identity;
     this.#builds.get(stamp)?.timer.cancel();

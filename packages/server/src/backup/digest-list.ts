@@ -10,7 +10,7 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { hash32 } from '@torc/base/hash';
 import { xxh32OfDataView } from '@torc/base/xxh32';
 
-export const RING_POSITION_COUNT: number = 2 ** 32;
+export const HASH_RING_POSITION_COUNT: number = 2 ** 32;
 
 export interface EntryDigest {
   readonly place: number;
@@ -51,7 +51,7 @@ export class DigestWriter {
 }
 
 /** Decodes any number of consecutive lists. Throws a `CodecError`. */
-export function readDigestLists(bytes: Uint8Array): EntryDigest[] {
+export function decodeEntryDigests(bytes: Uint8Array): EntryDigest[] {
   const reader = new ByteReader('a list of digests', bytes);
   const digests: EntryDigest[] = [];
   while (!reader.isDone) {

@@ -4,28 +4,38 @@
  * 1. Every value is a new write of this node, and every collection with pages gets a new id. Nothing of the source's
  *    clocks or node ids is stored, so nothing can clash with earlier or later writes.
  * 2. A collection becomes visible with its head, which follows all its pages. If a command ends before the head, its
- *    result is a token, and the next command begins with the same `COLLECTION_OWNER_ENTRY` entry and that token as its
- *    number.
+ *    result is a token, and the next command begins with the same `PAGED_COLLECTION_ENTRY_KIND` entry and that token as
+ *    its number.
  * 3. The layout of every head and page is verified before it is stored.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { equalBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { type CollectionType, HASH, COLLECTION_PAGE, STRING } from '@torc/base/record/value-type';
+import { type CollectionType, HASH, COLLECTION_PAGE_VALUE_TYPE, STRING } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { verifyHead, verifyPage } from '@torc/collections/layout-check';
 import { DamagedCollectionError } from '@torc/collections/pages/damaged-collection-error';
-import { emptyCollectionHead, readCollectionIdStamp, headWithCollectionId } from '@torc/collections/pages/head';
+import {
+  emptyCollectionHead,
+  readStampOfCollectionId,
+  copyHeadWithNewCollectionId,
+} from '@torc/collections/pages/head';
 import {
   type CollectionIdAndHashSeed,
-  OWNER_KEY_PAGE_NUMBER,
+  COLLECTION_OWNER_KEY_PAGE_NUMBER,
   type PageStore,
 } from '@torc/collections/pages/page-store';
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
 import { holdReplyUntilValueCommits } from '@torc/commands/key-access';
-import { type BackupEntry, COLLECTION_OWNER_ENTRY, readSiblings, SIBLINGS_ENTRY, type SiblingValue } from './entry.ts';
-import { TRY_AGAIN } from './open-snapshots.ts';
+import {
+  type BackupEntry,
+  PAGED_COLLECTION_ENTRY_KIND,
+  readSiblings,
+  SIBLINGS_ENTRY_KIND,
+  type SiblingValue,
+} from './entry.ts';
+import { TRY_AGAIN_ERROR_CODE } from './open-snapshots.ts';
 import type { CollectionsBeingRestored } from './collections-being-restored.ts';
 
 /** The token of a collection that is skipped because its key exists. Other tokens are timestamps. */
@@ -65,8 +75,8 @@ export class EntryWriter {
   write(entries: readonly BackupEntry[]): number {
     for (const entry of entries) {
       this.#call.keyspace.requireSizes(entry.key.length, 0);
-      if (entry.kind === COLLECTION_OWNER_ENTRY) this.#beginPages(entry);
-      else if (entry.kind === COLLECTION_PAGE) this.#writePage(entry);
+      if (entry.kind === PAGED_COLLECTION_ENTRY_KIND) this.#beginPages(entry);
+      else if (entry.kind === COLLECTION_PAGE_VALUE_TYPE) this.#writePage(entry);
       else this.#writeKey(entry);
     }
     if (this.#paged === undefined) return 0;
@@ -86,14 +96,14 @@ export class EntryWriter {
     let identity: CollectionIdAndHashSeed | undefined;
     if (token === 0) identity = this.#keepsExistingKey(owner) ? undefined : store.identify();
     else if (token !== SKIPPED) identity = this.#resumeBuild(owner, store);
-    this.#paged = { owner, placeholder, store, identity, lastPage: OWNER_KEY_PAGE_NUMBER };
+    this.#paged = { owner, placeholder, store, identity, lastPage: COLLECTION_OWNER_KEY_PAGE_NUMBER };
   }
 
   #resumeBuild({ db, key, number: token }: BackupEntry, store: PageStore): CollectionIdAndHashSeed {
     const identity = this.#builds.find(db, token);
-    const page = identity && store.read(identity, OWNER_KEY_PAGE_NUMBER);
+    const page = identity && store.read(identity, COLLECTION_OWNER_KEY_PAGE_NUMBER);
     if (identity === undefined || !page || !equalBytes(page.bytes, page.start + 1, page.end, key, 0, key.length)) {
-      throw new CommandAborted(`${TRY_AGAIN} the pages of a partly restored collection were discarded`);
+      throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the pages of a partly restored collection were discarded`);
     }
     return identity;
   }
@@ -113,9 +123,9 @@ export class EntryWriter {
     const { kind, db, key, number: expiresAtMs, value } = entry;
     const paged = this.#paged;
     this.#paged = undefined;
-    const isString = kind === STRING || kind === SIBLINGS_ENTRY;
+    const isString = kind === STRING || kind === SIBLINGS_ENTRY_KIND;
     if (!isString) requireWellFormed(() => this.#verifyHead(entry));
-    const hasPages = !isString && readCollectionIdStamp(value, 0) !== 0;
+    const hasPages = !isString && readStampOfCollectionId(value, 0) !== 0;
     if (hasPages !== (paged?.owner.db === db && Buffer.compare(paged.owner.key, key) === 0) || (paged && !hasPages)) {
       throw new CodecError('a head does not belong to the pages before it');
     }
@@ -123,7 +133,7 @@ export class EntryWriter {
     if (paged !== undefined && identity === undefined) return;
     if (this.#keepsExistingKey(entry)) return identity && paged.store.detached?.(identity);
     if (isString) return this.#writeString(entry, kind === STRING ? [{ expiresAtMs, value }] : readSiblings(value));
-    const head = ByteRange.of(identity === undefined ? value : headWithCollectionId(value, identity));
+    const head = ByteRange.of(identity === undefined ? value : copyHeadWithNewCollectionId(value, identity));
     const shape = { type: kind as CollectionType, emptyHead: head, expiresAtMs };
     const collection = this.#call.keyspace.newCollection(db, key, 0, key.length, shape);
     // An edit that changes nothing makes the new collection the key's value.

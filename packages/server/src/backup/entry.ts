@@ -4,17 +4,17 @@
  *
  *     u8 kind | u8 database | varint number | varint key length | varint value length | key | value
  *
- * A key is one entry, except for a collection with pages: that is an `COLLECTION_OWNER_ENTRY`, its `COLLECTION_PAGE`s,
- * and then its head.
+ * A key is one entry, except for a collection with pages: that is an `PAGED_COLLECTION_ENTRY_KIND`, its
+ * `COLLECTION_PAGE_VALUE_TYPE`s, and then its head.
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { COLLECTION_PAGE } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 
-/** Begins a collection with pages. The kinds below it are the value types, including `COLLECTION_PAGE`. */
-export const COLLECTION_OWNER_ENTRY = 7;
+/** Begins a collection with pages. The kinds below it are the value types, including `COLLECTION_PAGE_VALUE_TYPE`. */
+export const PAGED_COLLECTION_ENTRY_KIND = 7;
 /** A string with several concurrent versions. */
-export const SIBLINGS_ENTRY = 8;
+export const SIBLINGS_ENTRY_KIND = 8;
 
 /**
  * A node restores a batch in one turn. These limits, which `docs/reference/limits.md` publishes, are well above the
@@ -43,7 +43,7 @@ export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** Whether an entry of this kind is the last one of its key. */
 export function isLastEntryOfKey(kind: number): boolean {
-  return kind !== COLLECTION_OWNER_ENTRY && kind !== COLLECTION_PAGE;
+  return kind !== PAGED_COLLECTION_ENTRY_KIND && kind !== COLLECTION_PAGE_VALUE_TYPE;
 }
 
 export function writeEntry(into: ByteWriter, { kind, db, number, key, value }: BackupEntry): void {
@@ -71,7 +71,7 @@ export function writeEntryHeader(
 /** The result refers to the reader's bytes. Throws a `CodecError`. */
 export function readEntry(reader: ByteReader): BackupEntry {
   const kind = reader.u8();
-  reader.require(kind <= SIBLINGS_ENTRY, 'unknown kind of entry');
+  reader.require(kind <= SIBLINGS_ENTRY_KIND, 'unknown kind of entry');
   const db = reader.u8();
   const number = reader.varint();
   const keyBytes = reader.varint();
@@ -90,7 +90,7 @@ export function readEntries(bytes: Uint8Array): BackupEntry[] {
   return entries;
 }
 
-/** Encodes the value of a `SIBLINGS_ENTRY` entry. The versions must be ordered oldest first. */
+/** Encodes the value of a `SIBLINGS_ENTRY_KIND` entry. The versions must be ordered oldest first. */
 export function encodeSiblings(versions: readonly SiblingValue[]): Uint8Array {
   const writer = new ByteWriter();
   for (const { expiresAtMs = 0, value } of versions) {

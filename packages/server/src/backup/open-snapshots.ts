@@ -8,7 +8,7 @@ import { CommandAborted } from '@torc/commands/errors';
 import type { TorcNode } from '@torc/node/node';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { type Batch, BATCH_BYTES } from './batch.ts';
+import { type BackupEntryBatch, BACKUP_BATCH_BYTES } from './batch.ts';
 import { BatchReader } from './batch-reader.ts';
 import type { BackupPartition } from './backup-partition.ts';
 
@@ -19,13 +19,13 @@ export const MAX_SNAPSHOTS = 32;
 const SPARE_BATCHES = 8;
 
 /** The error with which a node asks a backup or a restore to repeat its current partition. */
-export const TRY_AGAIN = 'TRYAGAIN';
+export const TRY_AGAIN_ERROR_CODE = 'TRYAGAIN';
 
 export class OpenSnapshots {
   readonly #node: TorcNode;
   readonly #clock: Clock;
   readonly #open = new Map<string, OpenSnapshot>();
-  readonly #pool = new BufferPool(SPARE_BATCHES * BATCH_BYTES);
+  readonly #pool = new BufferPool(SPARE_BATCHES * BACKUP_BATCH_BYTES);
   #isStopped = false;
 
   constructor(node: TorcNode, clock: Clock) {
@@ -43,7 +43,7 @@ export class OpenSnapshots {
 
   /** Takes a snapshot, which may include writes that are not committed yet. `id` must never be used again. */
   open(id: string, share: BackupPartition): void {
-    if (this.#isStopped) throw new CommandAborted(`${TRY_AGAIN} the node is stopping`);
+    if (this.#isStopped) throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the node is stopping`);
     if (this.#open.size >= MAX_SNAPSHOTS) this.#closeOldestUnread();
     const snapshot = new OpenSnapshot(this.#node, share, this.#pool);
     this.#open.set(id, snapshot);
@@ -51,11 +51,13 @@ export class OpenSnapshots {
   }
 
   /** Returns the batch with this number, which must be that of the previous call or the next one. */
-  batch(id: string, number: number): Promise<Batch> {
+  batch(id: string, number: number): Promise<BackupEntryBatch> {
     const snapshot = this.#open.get(id);
     const batch = snapshot?.batch(number);
     if (snapshot === undefined || batch === undefined) {
-      return Promise.reject(new CommandAborted(`${TRY_AGAIN} the snapshot has expired, or its partition has moved`));
+      return Promise.reject(
+        new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the snapshot has expired, or its partition has moved`),
+      );
     }
     this.#restartIdleTimer(id, snapshot);
     return batch;
@@ -83,7 +85,7 @@ export class OpenSnapshots {
   /** If the reply to OPEN fails, as it does without a majority, no client learns the id by which to free a snapshot. */
   #closeOldestUnread(): void {
     const [id] = [...this.#open].find(([, snapshot]) => snapshot.isUnread) ?? [];
-    if (id === undefined) throw new CommandAborted(`${TRY_AGAIN} too many backups are running`);
+    if (id === undefined) throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} too many backups are running`);
     this.close(id);
   }
 
@@ -98,10 +100,10 @@ class OpenSnapshot {
   timer: Timer | undefined;
   readonly #node: TorcNode;
   readonly #snapshot: Snapshot;
-  readonly #batches: AsyncGenerator<Batch, void, void>;
+  readonly #batches: AsyncGenerator<BackupEntryBatch, void, void>;
   #number = -1;
-  #current: Promise<Batch> | undefined;
-  #next: Promise<Batch> | undefined;
+  #current: Promise<BackupEntryBatch> | undefined;
+  #next: Promise<BackupEntryBatch> | undefined;
   /** The buffer of the connection that last asked for entries. */
   #reply: ReplyBuffer | undefined;
 
@@ -115,7 +117,7 @@ class OpenSnapshot {
     return this.#current === undefined;
   }
 
-  batch(number: number): Promise<Batch> | undefined {
+  batch(number: number): Promise<BackupEntryBatch> | undefined {
     if (number === this.#number + 1) {
       this.#number = number;
       release(this.#current);
@@ -128,7 +130,7 @@ class OpenSnapshot {
   retainReplyBuffer(reply: ReplyBuffer): void {
     if (reply !== this.#reply) this.#reply?.releaseCapacity();
     this.#reply = reply;
-    reply.retainCapacity(2 * BATCH_BYTES);
+    reply.retainCapacity(2 * BACKUP_BATCH_BYTES);
   }
 
   /** The snapshot stays pinned until a read that is under way has ended. */
@@ -141,9 +143,9 @@ class OpenSnapshot {
   }
 
   /** `whileOpen` also observes a failure, so a batch that is never requested causes no unhandled rejection. */
-  #read(): Promise<Batch> {
+  #read(): Promise<BackupEntryBatch> {
     const read = this.#batches.next().then(({ done, value }) => {
-      if (done === true) throw new CommandAborted(`${TRY_AGAIN} the snapshot has no further batch`);
+      if (done === true) throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the snapshot has no further batch`);
       return value;
     });
     return this.#node.whileOpen(read);
@@ -151,6 +153,6 @@ class OpenSnapshot {
 }
 
 /** A batch that could not be read has nothing to release, and its error goes to the request for it. */
-function release(batch: Promise<Batch> | undefined): void {
+function release(batch: Promise<BackupEntryBatch> | undefined): void {
   void Promise.allSettled([batch?.then((read) => read.release())]);
 }

@@ -2,7 +2,7 @@
  * SAVE, BGSAVE and LASTSAVE: writes checkpoints into the data directory, one at a time. Like Redis's dump file, a new
  * checkpoint replaces the previous one, which is removed once the new one is complete.
  */
-import type { Checkpoints } from '@torc/commands/admin/admin-server';
+import type { SaveCheckpointControl } from '@torc/commands/admin/admin-server';
 import { USERS_FILE } from '../acl/users-file.ts';
 import { MULTI_SLOT_USAGE_FILE } from '@torc/node/databases/multi-slot-usage-record';
 import { FUNCTIONS_FILE } from '../scripts/functions-file.ts';
@@ -22,9 +22,9 @@ export interface CheckpointStorage {
 }
 
 /** Matches checkpoints made by SAVE. Checkpoints with other names are never removed. */
-export const SAVE_NAME_PATTERN: RegExp = /^save-\d+$/;
+export const SAVED_CHECKPOINT_NAME_PATTERN: RegExp = /^save-\d+$/;
 
-export class CheckpointSaver implements Checkpoints {
+export class CheckpointSaver implements SaveCheckpointControl {
   readonly #ports: CheckpointStorage;
   #isRunning = false;
   #lastMs: number;
@@ -71,7 +71,7 @@ export class CheckpointSaver implements Checkpoints {
 
   async #save(): Promise<void> {
     const ports = this.#ports;
-    const before = (await ports.list()).filter((name) => SAVE_NAME_PATTERN.test(name));
+    const before = (await ports.list()).filter((name) => SAVED_CHECKPOINT_NAME_PATTERN.test(name));
     const wallMs = ports.wallMs();
     // Keep names unique if two saves fall in the same millisecond, or the clock was set back.
     const newest = Math.max(0, ...before.map((name) => Number(name.slice('save-'.length))));

@@ -4,13 +4,13 @@
  */
 import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { enrol, requireStandaloneDirectory } from '@torc/node/membership/enrol';
+import { enrolDataDirectory, requireStandaloneDirectory } from '@torc/node/membership/enrol';
 import { requireNoMembersFile } from './members-file.ts';
-import { expectedMembership, type ListedMember } from '../settings/peer-list.ts';
+import { membershipFromPeerList, type PeerListEntry } from '../settings/peer-list.ts';
 
 interface MemberSettings {
   readonly node: string;
-  readonly members: readonly ListedMember[];
+  readonly members: readonly PeerListEntry[];
   readonly mayFound: boolean;
 }
 
@@ -30,11 +30,11 @@ export function requireStandalone(disk: Disk): void {
  * Throws the error that starting a node on this data directory would throw, if any. `member` is `undefined` for a
  * standalone node.
  */
-export async function checkDirectory(disk: Disk, member: MemberSettings | undefined): Promise<void> {
+export async function requireStartableDataDirectory(disk: Disk, member: MemberSettings | undefined): Promise<void> {
   if (member === undefined) return requireStandalone(disk);
   const { node, members, mayFound } = member;
   try {
-    await enrol(disk, expectedMembership(members, node, mayFound));
+    await enrolDataDirectory(disk, membershipFromPeerList(members, node, mayFound));
   } catch (error) {
     if (!(error instanceof ReadOnlyDiskError)) throw error;
   }

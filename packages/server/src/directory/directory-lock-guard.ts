@@ -27,25 +27,25 @@ const TRUSTED_MS = 5000;
 /** This process no longer holds the directory lock. */
 export class LostDirectoryError extends DiskError {}
 
-export interface ClockTimes {
+export interface MonotonicAndWallTime {
   readonly monotonicMs: number;
   readonly wallMs: number;
 }
 
-function systemClockTimes(): ClockTimes {
+function systemClockTimes(): MonotonicAndWallTime {
   return { monotonicMs: performance.now(), wallMs: Date.now() };
 }
 
 export class LockGuard {
   readonly nonce: string;
   readonly #directory: string;
-  readonly now: () => ClockTimes;
-  #confirmedAt: ClockTimes;
+  readonly now: () => MonotonicAndWallTime;
+  #confirmedAt: MonotonicAndWallTime;
   #lost: LostDirectoryError | undefined;
   #hasEnded = false;
   #onLost: (error: LostDirectoryError) => void = () => {};
 
-  constructor(directory: string, nonce: string, now: () => ClockTimes = systemClockTimes) {
+  constructor(directory: string, nonce: string, now: () => MonotonicAndWallTime = systemClockTimes) {
     this.#directory = directory;
     this.nonce = nonce;
     this.now = now;
@@ -83,7 +83,7 @@ export class LockGuard {
    * Records that a heartbeat was written to the lock file. `began` is the time at which that write started, and becomes
    * the latest time at which this process is known to have held the lock.
    */
-  renewed(began: ClockTimes): void {
+  renewed(began: MonotonicAndWallTime): void {
     this.#confirmedAt = began;
   }
 

@@ -33,7 +33,12 @@ import {
   holderStateOf,
   thisProcessAsHolder,
 } from './lock-holder.ts';
-import { HEARTBEAT_INTERVAL_MS, observeHolder, type LockObservation, type LockHolderProbe } from './lock-watch.ts';
+import {
+  HEARTBEAT_INTERVAL_MS,
+  probeLockHolderLiveness,
+  type LockHolderLiveness,
+  type LockHolderProbe,
+} from './lock-watch.ts';
 import { refillSpareDescriptors, withSpareDescriptors } from '../process/spare-descriptors.ts';
 import { LockGuard } from './directory-lock-guard.ts';
 
@@ -141,7 +146,7 @@ export function requireUnlocked(directory: string): void {
  */
 export async function findLockHolder(directory: string): Promise<LockHolder | undefined> {
   try {
-    return (await observeHolder(lockProbeOf(directory, LOCK_FILE_NAME), false)).alive;
+    return (await probeLockHolderLiveness(lockProbeOf(directory, LOCK_FILE_NAME), false)).alive;
   } catch (error: unknown) {
     // If the lock file cannot be read, report no holder. Errors that are not system errors are rethrown.
     if (errorCodeOf(error) === '') throw error;
@@ -157,8 +162,11 @@ async function requireDead(
   directory: string,
   name: string,
   onWait: ((holder: LockHolder) => void) | undefined,
-): Promise<LockObservation> {
-  const observation = await observeHolder({ ...lockProbeOf(directory, name), ...(onWait && { onWait }) }, true);
+): Promise<LockHolderLiveness> {
+  const observation = await probeLockHolderLiveness(
+    { ...lockProbeOf(directory, name), ...(onWait && { onWait }) },
+    true,
+  );
   if (observation.alive !== undefined) throw busy(directory, name, observation.alive);
   return observation;
 }

@@ -15,13 +15,13 @@ export const HEARTBEAT_INTERVAL_MS = 1000;
 
 const POLL_MS = 250;
 /** After this many polls (ten seconds) without a heartbeat, a starting node takes over the directory. */
-export const POLLS_BEFORE_TAKEOVER = 40;
+export const POLLS_BEFORE_LOCK_TAKEOVER = 40;
 /**
  * A caller that only inspects a data directory considers the lock holder dead after this many polls without a
  * heartbeat. Such a caller changes nothing, so a wrong verdict is harmless. It therefore waits less than a caller that
- * takes over the lock (`POLLS_BEFORE_TAKEOVER`).
+ * takes over the lock (`POLLS_BEFORE_LOCK_TAKEOVER`).
  */
-export const POLLS_BEFORE_INSPECTION = 12;
+export const POLLS_BEFORE_HOLDER_REPORTED_DEAD = 12;
 
 export interface LockHolderProbe {
   /** Returns the current content of the file, or `undefined` if it does not exist. */
@@ -33,7 +33,7 @@ export interface LockHolderProbe {
   readonly pause?: () => Promise<void>;
 }
 
-export interface LockObservation {
+export interface LockHolderLiveness {
   /** The last content read, or `undefined` if the file does not exist. */
   readonly text: string | undefined;
   /** The process that holds the lock, or `undefined` if no live process does. */
@@ -43,7 +43,10 @@ export interface LockObservation {
 /**
  * Determines whether the holder is alive: immediately if its process is visible, otherwise by watching its heartbeat.
  */
-export async function observeHolder(probe: LockHolderProbe, isTakeover: boolean): Promise<LockObservation> {
+export async function probeLockHolderLiveness(
+  probe: LockHolderProbe,
+  isTakeover: boolean,
+): Promise<LockHolderLiveness> {
   const { read, stateOf, onWait, pause = () => sleep(POLL_MS) } = probe;
   const text = read();
   const holder = parseLockFile(text ?? '');
@@ -51,7 +54,7 @@ export async function observeHolder(probe: LockHolderProbe, isTakeover: boolean)
   const state = stateOf(holder);
   if (state !== 'elsewhere') return { text, alive: state === 'alive' ? holder : undefined };
   onWait?.(holder);
-  for (let polls = isTakeover ? POLLS_BEFORE_TAKEOVER : POLLS_BEFORE_INSPECTION; polls > 0; polls -= 1) {
+  for (let polls = isTakeover ? POLLS_BEFORE_LOCK_TAKEOVER : POLLS_BEFORE_HOLDER_REPORTED_DEAD; polls > 0; polls -= 1) {
     await pause();
     const next = read();
     if (next !== text) return { text: next, alive: next === undefined ? undefined : (parseLockFile(next) ?? holder) };

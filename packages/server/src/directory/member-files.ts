@@ -58,7 +58,7 @@ export function damagedMemberFiles(disk: Disk): readonly DamageError[] {
  * Returns advice for repairing the damaged file at `path`. Returns `undefined` unless it is the users file, the
  * functions file, the identity file or a file under `cluster/`.
  */
-export function memberFileRemedy(path: string): string | undefined {
+export function remedyForDamagedMemberFile(path: string): string | undefined {
   if (path === USERS_FILE) return USERS_REMEDY;
   if (path === FUNCTIONS_FILE) return FUNCTIONS_REMEDY;
   if (path !== IDENTITY_FILE && !path.startsWith('cluster/')) return undefined;

@@ -9,7 +9,12 @@ import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { MembershipError } from '@torc/node/membership/enrol';
-import { readSmallText, replaceSmallFile, requireVersion, withChecksum } from '@torc/node/membership/small-file';
+import {
+  readSmallText,
+  replaceSmallFile,
+  requireKnownFileFormatVersion,
+  withChecksum,
+} from '@torc/node/membership/small-file';
 import { fallbackOnSystemError } from '../process/error-code.ts';
 import {
   validateMemberList,
@@ -17,7 +22,7 @@ import {
   MAX_MEMBERS,
   parseMember,
   PeerListError,
-  type ListedMember,
+  type PeerListEntry,
 } from '../settings/peer-list.ts';
 
 export const MEMBERS_FILE = 'cluster/members';
@@ -29,14 +34,14 @@ const FORM = /^torc members 1\nnode (\S+)\n((?:member \S+\n)+)sum [\da-f]{8}\n$/
 export interface StoredMembers {
   /** The name of the member that this data directory belongs to. */
   readonly node: string;
-  readonly members: readonly ListedMember[];
+  readonly members: readonly PeerListEntry[];
 }
 
 /** Returns `undefined` if the file does not exist. Throws a `DamageError` if it is invalid. */
 export function readMembers(disk: Disk): StoredMembers | undefined {
   const text = readSmallText(disk, MEMBERS_FILE, MAX_BYTES);
   if (text === undefined) return undefined;
-  requireVersion(MEMBERS_FILE, text, 1);
+  requireKnownFileFormatVersion(MEMBERS_FILE, text, 1);
   const [, node = '', lines = ''] = FORM.exec(text) ?? [];
   const stored = { node, members: listOf(lines) };
   if (stored.members.every((member) => member.node !== node) || textOf(stored) !== text) {
@@ -69,7 +74,7 @@ export function requireNoMembersFile(disk: Disk): void {
  * Does not lock the directory. Returns `undefined` if the directory is unreadable; that error is reported later, when
  * the node opens it.
  */
-export function readSoleFoundingNodeName(directory: string): string | undefined {
+export function readNodeNameIfSoleRingFounder(directory: string): string | undefined {
   const [, node, lines] =
     FORM.exec(fallbackOnSystemError('', () => readFileSync(join(directory, MEMBERS_FILE), 'latin1'))) ?? [];
   return listOf(lines ?? '').length === 1 ? node : undefined;
@@ -81,7 +86,7 @@ export function writeMembers(disk: Disk, stored: StoredMembers): Promise<void> {
 }
 
 /** Parses the `member` lines of the file. Returns an empty list if they are invalid. */
-function listOf(lines: string): readonly ListedMember[] {
+function listOf(lines: string): readonly PeerListEntry[] {
   const entries = lines.split('\n').slice(0, -1);
   try {
     return validateMemberList(entries.map((line) => parseMember(line.slice('member '.length))));

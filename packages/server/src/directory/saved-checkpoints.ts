@@ -7,7 +7,7 @@ import { CHECKPOINTS_DIRECTORY, isCheckpoint } from '@torc/storage/maintenance/c
 import type { FilePorts } from '@torc/storage/commit-log/log-file';
 import { manifestNumbers } from '@torc/storage/commit-log/names';
 import { errorCodeOf } from '../process/error-code.ts';
-import { type CheckpointStorage, SAVE_NAME_PATTERN } from './checkpoint-saver.ts';
+import { type CheckpointStorage, SAVED_CHECKPOINT_NAME_PATTERN } from './checkpoint-saver.ts';
 
 export function savedCheckpoints(dataDirectory: string): Pick<CheckpointStorage, 'list' | 'remove'> {
   const folder = join(dataDirectory, CHECKPOINTS_DIRECTORY);
@@ -32,7 +32,7 @@ function refuse(folder: string, error: unknown): never {
  */
 export function requireNoNestedCheckpoint(ports: FilePorts): void {
   const names = ports.disk.list('');
-  const nested = names.findLast((name) => SAVE_NAME_PATTERN.test(name));
+  const nested = names.findLast((name) => SAVED_CHECKPOINT_NAME_PATTERN.test(name));
   if (nested === undefined || (manifestNumbers(names).length > 0 && !isCheckpoint(ports))) return;
   throw new MembershipError(
     `the directory contains another backup, ${nested}, which was copied into an existing directory: restore from ${nested} instead (a ring member also needs the identity file and the cluster directory), or move it away to start without it`,

@@ -1,16 +1,16 @@
 /** Formats certificate expiry. */
 import { countText } from '@torc/base/quantity-text';
-import type { Status } from '../status.ts';
+import type { NodeStatus } from '../status.ts';
 import { EXPIRY_WARNING_DAYS } from '../tls/expiry.ts';
 
 /** Days until the node's certificate or its CA certificate expires, whichever is first; `undefined` without TLS. */
-export function certificateExpiryText({ tls }: Status): string | undefined {
+export function certificateExpiryText({ tls }: NodeStatus): string | undefined {
   if (tls === undefined) return undefined;
   const days = Math.min(tls.certificateDays, tls.authorityDays ?? Infinity);
   return days < 0 ? 'expired' : countText(days, 'day');
 }
 
-export function certificateProblems(node: string, { tls }: Status): string[] {
+export function certificateProblems(node: string, { tls }: NodeStatus): string[] {
   const files = [
     ['certificate', tls?.certificateDays],
     ['CA certificate', tls?.authorityDays],

@@ -1,6 +1,6 @@
-import type { ChangeStatus } from '@torc/node/admin/change-results';
+import type { MembershipChangeStatus } from '@torc/node/admin/change-results';
 
 /** Formats a membership change in command-line form, such as `add n4`. */
-export function membershipChangeText({ kind, node, replacement, weight }: ChangeStatus): string {
+export function membershipChangeText({ kind, node, replacement, weight }: MembershipChangeStatus): string {
   return [kind, node, replacement, weight].filter((word) => word !== null).join(' ');
 }

@@ -3,13 +3,13 @@
  * do not respond are omitted; the failure detector reports those.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import { minClockSkewMs, estimateClockOffset } from '@torc/base/clock-offset';
+import { clockSkewLowerBoundMs, estimateClockOffset } from '@torc/base/clock-offset';
 
 const POLL_INTERVAL_MS = 10_000;
 /** Delay before the first measurement, which gives the members time to connect. */
 const FIRST_POLL_MS = 1000;
 
-export interface ClockSkewMonitorParts {
+export interface ClockSkewMonitorDeps {
   readonly clock: Clock;
   /** The time of this node's expiry clock. */
   readonly wallMs: () => number;
@@ -20,12 +20,12 @@ export interface ClockSkewMonitorParts {
 }
 
 export class ClockSkewMonitor {
-  readonly #parts: ClockSkewMonitorParts;
+  readonly #deps: ClockSkewMonitorDeps;
   readonly #aheadMsByPeer = new Map<string, number>();
   #timer: Timer | undefined;
 
-  constructor(parts: ClockSkewMonitorParts) {
-    this.#parts = parts;
+  constructor(deps: ClockSkewMonitorDeps) {
+    this.#deps = deps;
   }
 
   /** A lower bound on how far each member's clock is ahead, in ms. Negative if it is behind. */
@@ -34,9 +34,9 @@ export class ClockSkewMonitor {
   }
 
   begin(delayMs: number = FIRST_POLL_MS): void {
-    this.#timer = this.#parts.clock.setTimer(delayMs, () => {
+    this.#timer = this.#deps.clock.setTimer(delayMs, () => {
       this.begin(POLL_INTERVAL_MS);
-      const peers = this.#parts.peers();
+      const peers = this.#deps.peers();
       for (const peer of this.#aheadMsByPeer.keys()) if (!peers.includes(peer)) this.#aheadMsByPeer.delete(peer);
       for (const peer of peers) void this.#read(peer);
     });
@@ -47,11 +47,14 @@ export class ClockSkewMonitor {
   }
 
   async #read(peer: string): Promise<void> {
-    const { wallMs, ask } = this.#parts;
+    const { wallMs, ask } = this.#deps;
     const askedMs = wallMs();
     const remoteMs = await ask(peer);
     if (remoteMs === undefined) this.#aheadMsByPeer.delete(peer);
     else
-      this.#aheadMsByPeer.set(peer, minClockSkewMs(estimateClockOffset({ askedMs, answeredMs: wallMs(), remoteMs })));
+      this.#aheadMsByPeer.set(
+        peer,
+        clockSkewLowerBoundMs(estimateClockOffset({ askedMs, answeredMs: wallMs(), remoteMs })),
+      );
   }
 }

@@ -1,21 +1,21 @@
 /** Clock problems: skew between members, and a system clock that was set back. */
-import { minClockSkewMs, CLOCK_SKEW_WARNING_MS } from '@torc/base/clock-offset';
+import { clockSkewLowerBoundMs, CLOCK_SKEW_WARNING_MS } from '@torc/base/clock-offset';
 import { AskError } from '../net/ask-server.ts';
-import type { Status } from '../status.ts';
-import type { PolledStatus } from './cluster-view.ts';
+import type { NodeStatus } from '../status.ts';
+import type { NodeStatusWithClockOffset } from './cluster-view.ts';
 
 const MORE = 'docs/operating/runbook.md, Clocks';
 
 /** Compares a member's clock with that of `first`, the node that the command connected to. */
 export function clockSkewProblem(
   node: string,
-  { clock }: PolledStatus,
+  { clock }: NodeStatusWithClockOffset,
   first: string,
-  answer: PolledStatus | AskError | undefined,
+  answer: NodeStatusWithClockOffset | AskError | undefined,
 ): readonly string[] {
   if (clock === undefined || answer === undefined || answer instanceof AskError || answer.clock === undefined)
     return [];
-  const aheadMs = minClockSkewMs(clock, answer.clock);
+  const aheadMs = clockSkewLowerBoundMs(clock, answer.clock);
   if (Math.abs(aheadMs) < CLOCK_SKEW_WARNING_MS) return [];
   const side = aheadMs > 0 ? 'ahead of' : 'behind';
   const seconds = (Math.abs(aheadMs) / 1000).toFixed(1);
@@ -24,7 +24,7 @@ export function clockSkewProblem(
   ];
 }
 
-export function clockSetBackProblem(node: string, { clockAheadMs = 0 }: Status): readonly string[] {
+export function clockSetBackProblem(node: string, { clockAheadMs = 0 }: NodeStatus): readonly string[] {
   if (clockAheadMs < CLOCK_SKEW_WARNING_MS) return [];
   const seconds = (clockAheadMs / 1000).toFixed(1);
   return [`${node} expires keys ${seconds} s ahead of its system clock, because that clock was set back (${MORE})`];

@@ -1,25 +1,25 @@
 /** The status of every member of a ring, as collected by `torc status` or by the live page. */
 import type { ClockOffset } from '@torc/base/clock-offset';
 import { AskError } from '../net/ask-server.ts';
-import type { Status } from '../status.ts';
+import type { NodeStatus } from '../status.ts';
 
-export interface PolledStatus extends Status {
+export interface NodeStatusWithClockOffset extends NodeStatus {
   /** The node's clock compared with the caller's. Absent if the node runs an older release. */
   readonly clock?: ClockOffset;
 }
 
-export type ReportedRingStatus = NonNullable<Status['ring']>;
+export type ReportedRingStatus = NonNullable<NodeStatus['ring']>;
 
 export interface ClusterView {
   /** The ring as reported by the node that was asked first. */
   readonly ring: ReportedRingStatus;
-  readonly places: NonNullable<Status['places']>;
+  readonly places: NonNullable<NodeStatus['places']>;
   /** Each member's own status, or the error from requesting it, by member name. */
-  readonly answers: ReadonlyMap<string, PolledStatus | AskError>;
+  readonly answers: ReadonlyMap<string, NodeStatusWithClockOffset | AskError>;
 }
 
 /** Merges the leaders reported by all members. A member's report that it leads a partition itself takes precedence. */
-export function mergeReportedLeaders({ ring, answers }: ClusterView): ReportedRingStatus {
+export function mergePartitionLeaderReports({ ring, answers }: ClusterView): ReportedRingStatus {
   const statuses = [...answers.values()].flatMap((answer) =>
     answer instanceof AskError || answer.ring === undefined ? [] : [answer.ring],
   );

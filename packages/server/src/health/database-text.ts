@@ -2,7 +2,7 @@
 import { sizeText } from '@torc/base/quantity-text';
 import { databaseListText } from '../settings/database-list.ts';
 import { AskError } from '../net/ask-server.ts';
-import { type Status, UNSHARDED_PLACEMENT_CLASS } from '../status.ts';
+import { type NodeStatus, UNSHARDED_PLACEMENT_CLASS } from '../status.ts';
 import type { ClusterView } from './cluster-view.ts';
 
 /** An unsharded database limits the ring if it has more than this share of the data or of the key accesses. */
@@ -20,7 +20,7 @@ export function closedDatabaseProblems(closed: readonly number[]): string[] {
 }
 
 /** Reports each unsharded database that could not double in size on this node's disk. */
-export function databaseSizeProblems(node: string, { ring }: Status): string[] {
+export function databaseSizeProblems(node: string, { ring }: NodeStatus): string[] {
   const { unsharded = [], freeBytes = null } = ring?.databases ?? {};
   if (freeBytes === null) return [];
   return unsharded
@@ -35,7 +35,7 @@ export function databaseSizeProblems(node: string, { ring }: Status): string[] {
  * Reports each unsharded database that keeps the ring from using all of its nodes. That needs more nodes than
  * replicas, because until then every node stores every key.
  */
-export function unshardedBottleneckWarnings({ ring, answers }: ClusterView): string[] {
+export function unshardedDatabaseWarnings({ ring, answers }: ClusterView): string[] {
   const replicaCount = ring.classes.find(({ name }) => name === UNSHARDED_PLACEMENT_CLASS)?.copies ?? Infinity;
   if (ring.members.length <= replicaCount) return [];
   const statuses = [...answers.values()].flatMap((answer) => (answer instanceof AskError ? [] : [answer]));

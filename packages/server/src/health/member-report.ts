@@ -3,11 +3,11 @@
  * its fields may be added to, but not changed.
  */
 import type { ServerInfo } from '../admin/server-info.ts';
-import { type MemoryAndDiskUsage, statusOf } from '../admin/status.ts';
+import { type MemoryAndDiskUsage, nodeStatusOf } from '../admin/status.ts';
 import { decisionText } from '../autoscale/decision-text.ts';
 import { fallbackOnSystemError } from '../process/error-code.ts';
-import type { Status } from '../status.ts';
-import type { PolledStatus } from './cluster-view.ts';
+import type { NodeStatus } from '../status.ts';
+import type { NodeStatusWithClockOffset } from './cluster-view.ts';
 
 const HOT_KEYS = 32;
 const SLOW_COMMANDS = 8;
@@ -33,10 +33,10 @@ export interface MemberReport {
 }
 
 export interface MemberReportDetails {
-  readonly status: PolledStatus;
+  readonly status: NodeStatusWithClockOffset;
   /** The number of partitions that wait for a repair. */
   readonly queuedRepairs: number;
-  /** Entries of the hot key sketch, hottest first. `parseSketchKey` decodes their names. */
+  /** Entries of the hot key sketch, hottest first. `parseHotKeySketchName` decodes their names. */
   readonly hotKeys: readonly { readonly name: string; readonly perSecond: number }[];
   /** Newest first. `args` are the first few arguments, with one character per byte. */
   readonly slowCommands: readonly {
@@ -89,7 +89,7 @@ export class MemberReporter {
     const { node, ringHost, stats } = this.#info;
     const decisions = ringHost?.autoscaler?.status.decisions.slice(-DECISIONS);
     return {
-      status: statusOf(node, this.#info, ringHost, this.#sizes),
+      status: nodeStatusOf(node, this.#info, ringHost, this.#sizes),
       queuedRepairs: ringHost?.ring.queuedRepairs ?? 0,
       hotKeys: stats.sampler.meter.keys(nowMs).slice(0, HOT_KEYS),
       slowCommands: stats.slowLog.entries.slice(0, SLOW_COMMANDS).map(({ wallMs, tookUs, args }) => ({
@@ -104,7 +104,7 @@ export class MemberReporter {
 }
 
 /** Returns the function that answers peers' requests for this node's report. */
-export function reportRequestHandler(info: ServerInfo): (isDetailed: boolean) => Uint8Array {
+export function createHealthReportHandler(info: ServerInfo): (isDetailed: boolean) => Uint8Array {
   const reporter = new MemberReporter(info);
   return (isDetailed) => {
     const report = reporter.report(isDetailed);
@@ -116,7 +116,7 @@ export function reportRequestHandler(info: ServerInfo): (isDetailed: boolean) =>
 }
 
 /** Removes the placements and the other members, which grow with the ring and which the receiver already knows. */
-function ownPart({ ring, places: _, ...status }: Status): Status {
+function ownPart({ ring, places: _, ...status }: NodeStatus): NodeStatus {
   if (ring === undefined) return status;
   const members = ring.members.filter(({ node }) => node === ring.node);
   return { ...status, ring: { ...ring, members, classes: ring.classes.map((one) => ({ ...one, seats: [] })) } };

@@ -1,7 +1,7 @@
 /** Derives the list of problems from the status of a ring or of a standalone node. */
 import { countText, durationText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
-import type { Status } from '../status.ts';
+import type { NodeStatus } from '../status.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockSkewProblem, clockSetBackProblem } from './clock-text.ts';
 import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
@@ -55,7 +55,7 @@ export function ringProblems({ ring, answers }: ClusterView): string[] {
   ];
 }
 
-export function standaloneProblems(status: Status): string[] {
+export function standaloneProblems(status: NodeStatus): string[] {
   const { engine } = status;
   return [
     ...(engine.isDiskFull ? ['the disk is full: free some space; reads and deletes still work'] : []),
@@ -90,7 +90,7 @@ function leaderProblems(
   ];
 }
 
-type MemberStatus = NonNullable<Status['ring']>['members'][number];
+type MemberStatus = NonNullable<NodeStatus['ring']>['members'][number];
 
 /** Reports a member that gossip has marked down, and how long it has been unreachable. */
 export function downMemberProblem({ node, gossip }: MemberStatus): string[] {

@@ -85,7 +85,7 @@ export function backlogText(pending: ReplicationBacklog): string {
  * In the second snapshot, the followers must have every write that their leaders had in the first. Writes made after
  * the first snapshot are ignored, so that a ring under continuous load can converge too.
  */
-export function hasConverged(first: ClusterView, second: ClusterView): boolean {
+export function haveReplicasConverged(first: ClusterView, second: ClusterView): boolean {
   if (backlogTotal(replicationBacklogOf(first)) + backlogTotal(replicationBacklogOf(second)) > 0) return false;
   return [...second.answers].every(([node, now]) => {
     const [before, after] = [first.answers.get(node), now].map((answer) =>

@@ -2,10 +2,10 @@
 import { argsFromValues, isKeywordArg } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
 import type { CommandTable } from '@torc/commands/table/command-table';
-import type { Args } from './in-memory-command-link.ts';
+import type { CommandArguments } from './in-memory-command-link.ts';
 
 /** Matches names exactly as `dispatch` does. Returns `undefined` for an unknown command or subcommand. */
-export function lookUpCommand(table: CommandTable, [name = '', word]: Args): Command | undefined {
+export function lookUpCommand(table: CommandTable, [name = '', word]: CommandArguments): Command | undefined {
   const bytes = Buffer.from(name);
   const base = table.find(bytes, 0, bytes.length);
   if (base?.subcommands === undefined || word === undefined) return base;

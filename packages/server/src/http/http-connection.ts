@@ -13,7 +13,7 @@ import type { ServerInfo } from '../admin/server-info.ts';
 import type { ClientSocket } from '../net/client-socket.ts';
 import type { Connection } from '../resp/connection.ts';
 import type { ConnectionHost } from '../resp/connection/connection-host.ts';
-import { type BufferOwner, BufferUsage } from '../resp/connection/buffer-memory-limit.ts';
+import { type EvictableBufferOwner, BufferUsage } from '../resp/connection/buffer-memory-limit.ts';
 import { InMemoryCommandLink } from './in-memory-command-link.ts';
 import { HttpError } from './http-error.ts';
 import { MAX_BODY_BYTES, MAX_QUEUED_REQUESTS } from './limits.ts';
@@ -22,7 +22,7 @@ import { Login } from './login.ts';
 /** Resolves when the whole response has been handed to the socket. */
 export type RequestListener = (incoming: IncomingMessage, outgoing: ServerResponse) => Promise<void>;
 
-export class HttpConnection implements BufferOwner {
+export class HttpConnection implements EvictableBufferOwner {
   readonly info: ServerInfo;
   readonly session: Session;
   readonly link: InMemoryCommandLink;
@@ -34,8 +34,8 @@ export class HttpConnection implements BufferOwner {
   readonly #resp: Connection;
   readonly #listener: RequestListener;
   readonly #queue: ServerResponse[] = [];
-  readonly #held: BufferUsage<BufferOwner>;
-  readonly #unsent: BufferUsage<BufferOwner>;
+  readonly #held: BufferUsage<EvictableBufferOwner>;
+  readonly #unsent: BufferUsage<EvictableBufferOwner>;
   #cancellation: AbortController | undefined;
   #failBody: ((error: HttpError) => void) | undefined;
 

@@ -17,7 +17,7 @@ import { HttpError } from './http-error.ts';
 import { MAX_REPLY_BYTES } from './limits.ts';
 
 /** The arguments of a command. Strings are sent as UTF-8. */
-export type Args = readonly (string | Uint8Array)[];
+export type CommandArguments = readonly (string | Uint8Array)[];
 
 export interface CommandLinkListener {
   /** Reports the size of the replies that wait for the rest of their batch. */
@@ -84,7 +84,7 @@ export class InMemoryCommandLink extends EventEmitter implements ClientSocket {
   }
 
   /** Runs at least one command, and resolves with the replies. */
-  send(commands: readonly Args[]): Promise<Reply[]> {
+  send(commands: readonly CommandArguments[]): Promise<Reply[]> {
     assert(this.#batch === undefined && commands.length > 0, 'a link runs one batch of commands at a time');
     return new Promise((resolve, reject) => {
       if (this.writableEnded || this.destroyed) {
@@ -163,7 +163,7 @@ export class InMemoryCommandLink extends EventEmitter implements ClientSocket {
 }
 
 /** Returns a plain `Uint8Array` from Node's buffer pool. Most requests are too small for an allocation of their own. */
-function encode(commands: readonly Args[]): Uint8Array {
+function encode(commands: readonly CommandArguments[]): Uint8Array {
   let size = 0;
   for (const args of commands) {
     size += MAX_HEAD_BYTES;

@@ -5,8 +5,8 @@ import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 export const MAX_HEADER_BYTES: number = 16 * 1024;
 export const MAX_BODY_BYTES: number = DEFAULT_RESP_LIMITS.bulkBytes;
 /** The commands in one request body, and their arguments in total. */
-export const MAX_COMMANDS = 10_000;
-export const MAX_ARGUMENTS: number = DEFAULT_RESP_LIMITS.args;
+export const MAX_COMMANDS_PER_REQUEST = 10_000;
+export const MAX_ARGUMENTS_PER_REQUEST: number = DEFAULT_RESP_LIMITS.args;
 /** The RESP replies to all commands of one request. */
 export const MAX_REPLY_BYTES: number = 33 * 1024 * 1024;
 /** Requests that a client may send on one connection without waiting for their responses. */

@@ -16,7 +16,7 @@ export const DB_PARAMETER: z.ZodType<number> = numericParameter(
   example: 1,
 });
 
-export const LEVEL_PARAMETER: z.ZodType<string> = z
+export const CONSISTENCY_LEVEL_PARAMETER: z.ZodType<string> = z
   .enum(LEVELS)
   .meta({ description: "The consistency level. Default: the ring's.", example: 'strict' });
 

@@ -4,7 +4,7 @@ import { CommandPermissions } from '@torc/commands/acl/command-permissions';
 import { argsFromValues } from '@torc/commands/args';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { useDefaultConsistencyLevels } from '../resp/connection/new-session.ts';
-import type { Args } from './in-memory-command-link.ts';
+import type { CommandArguments } from './in-memory-command-link.ts';
 import { lookUpCommand } from './command-lookup.ts';
 import type { HttpConnection } from './http-connection.ts';
 import { HttpError } from './http-error.ts';
@@ -40,7 +40,7 @@ export class RequestCommandRunner {
   }
 
   /** Whether the user's current rights allow the command in database 0. Nothing is run or logged. */
-  mayRun(args: Args): boolean {
+  mayRun(args: CommandArguments): boolean {
     const { info, session } = this.#connection;
     const command = lookUpCommand(info.table, args);
     if (command === undefined || session.account === undefined || !this.#isCurrent()) return false;
@@ -49,19 +49,19 @@ export class RequestCommandRunner {
   }
 
   /** Resolves with the command's RESP2 reply. An error reply rejects as an `HttpError`. */
-  async run(args: Args, scope?: DbAndConsistencyOptions): Promise<Reply> {
+  async run(args: CommandArguments, scope?: DbAndConsistencyOptions): Promise<Reply> {
     const [reply = null] = await this.pipeline([args], scope);
     if (reply instanceof ErrorReply) throw HttpError.from(reply);
     return reply;
   }
 
   /** Runs the commands in order, and resolves with their replies, including error replies. */
-  pipeline(commands: readonly Args[], scope?: DbAndConsistencyOptions): Promise<Reply[]> {
+  pipeline(commands: readonly CommandArguments[], scope?: DbAndConsistencyOptions): Promise<Reply[]> {
     return commands.length === 0 ? Promise.resolve([]) : this.#enqueue(setupOf(scope), commands);
   }
 
   /** Runs the commands between MULTI and EXEC, and resolves with their replies. Rejects if EXEC fails. */
-  async transaction(commands: readonly Args[], scope?: DbAndConsistencyOptions): Promise<readonly Reply[]> {
+  async transaction(commands: readonly CommandArguments[], scope?: DbAndConsistencyOptions): Promise<readonly Reply[]> {
     const replies = await this.#enqueue([...setupOf(scope), ['MULTI']], [...commands, ['EXEC']]);
     const outcome = replies.at(-1);
     if (!(outcome instanceof ErrorReply)) return outcome as readonly Reply[];
@@ -70,14 +70,14 @@ export class RequestCommandRunner {
     throw HttpError.from(outcome.code === 'EXECABORT' ? (cause ?? outcome) : outcome);
   }
 
-  #enqueue(setup: readonly Args[], commands: readonly Args[]): Promise<Reply[]> {
+  #enqueue(setup: readonly CommandArguments[], commands: readonly CommandArguments[]): Promise<Reply[]> {
     const start = (): Promise<Reply[]> => this.#start(setup, commands);
     const replies = this.#latest === undefined ? start() : this.#latest.then(start, start);
     this.#latest = replies;
     return replies;
   }
 
-  #start(setup: readonly Args[], commands: readonly Args[]): Promise<Reply[]> {
+  #start(setup: readonly CommandArguments[], commands: readonly CommandArguments[]): Promise<Reply[]> {
     if (!this.#isCurrent()) return Promise.reject(new HttpError('UNAVAILABLE', 'the response has already ended'));
     const { info, link, session } = this.#connection;
     session.db = 0;
@@ -90,7 +90,7 @@ export class RequestCommandRunner {
    * The commands are sent only after the setup has succeeded. Otherwise they could run in the wrong database, at the
    * wrong level or outside their transaction.
    */
-  async #sendAfter(setup: readonly Args[], commands: readonly Args[]): Promise<Reply[]> {
+  async #sendAfter(setup: readonly CommandArguments[], commands: readonly CommandArguments[]): Promise<Reply[]> {
     const { link } = this.#connection;
     const refusal = (await link.send(setup)).find((reply) => reply instanceof ErrorReply);
     if (refusal !== undefined) throw HttpError.from(refusal);
@@ -102,8 +102,8 @@ export class RequestCommandRunner {
   }
 }
 
-function setupOf({ db = 0, level }: DbAndConsistencyOptions = {}): Args[] {
-  const setup: Args[] = [];
+function setupOf({ db = 0, level }: DbAndConsistencyOptions = {}): CommandArguments[] {
+  const setup: CommandArguments[] = [];
   if (db !== 0) setup.push(['SELECT', String(db)]);
   if (level !== undefined) setup.push(['TORC.LEVEL', 'READ', level, 'WRITE', level]);
   return setup;

@@ -17,7 +17,7 @@ import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { requestAddresses } from './member-requests.ts';
 import { MemberAddresses, type AddressChange } from './member-addresses.ts';
 import { addressText, parseAddress } from '../settings/node-address.ts';
-import { type ListedMember, MAX_MEMBERS, PeerListError } from '../settings/peer-list.ts';
+import { type PeerListEntry, MAX_MEMBERS, PeerListError } from '../settings/peer-list.ts';
 import { type AddressReply, encodeAddressReply, type PeerRequest } from './peer-requests.ts';
 import { membersWithAddresses } from './topology-members.ts';
 
@@ -30,12 +30,12 @@ const RETRY_INTERVAL_MS = 1000;
 const ADDRESSES_FILE = 'cluster/addresses';
 const MAX_BYTES = MAX_MEMBERS * 1024;
 
-export interface AddressExchangeParts {
+export interface AddressExchangeDeps {
   readonly node: string;
   /** Returns the latest topology. It is read on every use, because a new member is dialled as soon as it is added. */
   readonly topology: () => Topology;
   /** The ring's founding members, as given to this node at startup. */
-  readonly founders: readonly ListedMember[];
+  readonly founders: readonly PeerListEntry[];
   /**
    * The address given with `--join`. While any member is unreachable, this node also asks the server at this address
    * for the members' current addresses. The reply is accepted from whichever ring member is running there.
@@ -50,10 +50,10 @@ export interface AddressExchangeParts {
 export class AddressExchange {
   /** The node's expiry clock. Set once the node has been created. */
   wallMs: (() => number) | undefined;
-  readonly #parts: AddressExchangeParts;
+  readonly #deps: AddressExchangeDeps;
   readonly #addresses: MemberAddresses;
   #topology: Topology;
-  #members: readonly ListedMember[];
+  #members: readonly PeerListEntry[];
   readonly #end = new AbortController();
   /** The names of the members that did not respond to the most recent address request. */
   readonly #missing = new Set<string>();
@@ -66,12 +66,12 @@ export class AddressExchange {
   #timer: Timer | undefined;
   #saved: Promise<void> = Promise.resolve();
 
-  constructor(parts: AddressExchangeParts) {
-    const { node, founders, disk, log, clock } = parts;
+  constructor(deps: AddressExchangeDeps) {
+    const { node, founders, disk, log, clock } = deps;
     const moves = readAddressChanges(disk);
     if (moves === undefined) log.emit('addresses-not-kept', { error: 'the file is damaged' });
-    this.#parts = parts;
-    this.#topology = parts.topology();
+    this.#deps = deps;
+    this.#topology = deps.topology();
     this.#members = membersWithAddresses(this.#topology, founders);
     this.#addresses = new MemberAddresses(node, this.#members, moves ?? [], clock.monotonicMs());
     // Also try the addresses in the configured member list. An operator may have edited that list, so its addresses can
@@ -87,13 +87,13 @@ export class AddressExchange {
   }
 
   /** The members, with the addresses at which they joined. */
-  get members(): readonly ListedMember[] {
+  get members(): readonly PeerListEntry[] {
     this.updateMembers();
     return this.#members;
   }
 
   get others(): readonly string[] {
-    return this.members.map(({ node }) => node).filter((name) => name !== this.#parts.node);
+    return this.members.map(({ node }) => node).filter((name) => name !== this.#deps.node);
   }
 
   /**
@@ -101,8 +101,8 @@ export class AddressExchange {
    * waiting to be added learns of its addition only when another member contacts it.
    */
   updateMembers(): void {
-    const { node: own, founders, clock } = this.#parts;
-    const [before, topology] = [this.#topology, this.#parts.topology()];
+    const { node: own, founders, clock } = this.#deps;
+    const [before, topology] = [this.#topology, this.#deps.topology()];
     if (topology === before) return;
     this.#topology = topology;
     const stayed = topology.members.filter(({ actor }) => before.members.some((one) => one.actor === actor));
@@ -124,7 +124,7 @@ export class AddressExchange {
    * responded.
    */
   announce(address: MemberAddress): void {
-    const { node, clock } = this.#parts;
+    const { node, clock } = this.#deps;
     this.addresses.recordAnnounced(node, address, clock.monotonicMs());
     this.#isAnnouncing = true;
     this.#timer?.cancel();
@@ -147,7 +147,7 @@ export class AddressExchange {
    * otherwise `undefined`. If a name is given, the member must have it.
    */
   async queryAt(address: MemberAddress, expectedNode?: string): Promise<AddressReply | undefined> {
-    const { node: own, dialer } = this.#parts;
+    const { node: own, dialer } = this.#deps;
     const { clusterId } = this.#topology;
     const { signal } = this.#end;
     const told = this.#isAnnouncing ? this.addresses.of(own) : undefined;
@@ -187,7 +187,7 @@ export class AddressExchange {
   }
 
   #recordAddress(node: string, address: MemberAddress): void {
-    const { node: own, clock, log } = this.#parts;
+    const { node: own, clock, log } = this.#deps;
     if (node === own || this.#end.signal.aborted || !this.addresses.recordAnnounced(node, address, clock.monotonicMs()))
       return;
     log.emit('peer-moved', { peer: node, address: addressText(address) });
@@ -196,15 +196,15 @@ export class AddressExchange {
 
   async #save(): Promise<void> {
     try {
-      await writeAddressChanges(this.#parts.disk, this.addresses.addressChanges);
+      await writeAddressChanges(this.#deps.disk, this.addresses.addressChanges);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
-      this.#parts.log.emit('addresses-not-kept', { error: error.message });
+      this.#deps.log.emit('addresses-not-kept', { error: error.message });
     }
   }
 
   #retryLater(): void {
-    const { clock, seed } = this.#parts;
+    const { clock, seed } = this.#deps;
     this.#timer = clock.setTimer(RETRY_INTERVAL_MS, () => {
       this.#retryLater();
       for (const node of this.#missing) this.#retry(node, () => this.query(node));

@@ -11,7 +11,7 @@
 import type { MemberAddress } from '@torc/base/address';
 import { JoinRefusal, type JoinAnswer } from './join-answer.ts';
 import { addressText } from '../settings/node-address.ts';
-import { validateMemberList, memberText, type ListedMember } from '../settings/peer-list.ts';
+import { validateMemberList, memberText, type PeerListEntry } from '../settings/peer-list.ts';
 
 /**
  * A node that is waiting to form the cluster is dropped from the list of arrived nodes this long after its last join
@@ -20,25 +20,25 @@ import { validateMemberList, memberText, type ListedMember } from '../settings/p
 export const REGISTRATION_TTL_MS = 3000;
 
 interface Registration {
-  readonly member: ListedMember;
+  readonly member: PeerListEntry;
   readonly askedMs: number;
 }
 
 export class BootstrapRegistry {
-  readonly #founder: ListedMember;
+  readonly #founder: PeerListEntry;
   readonly #expected: number;
   readonly #registrations = new Map<string, Registration>();
-  #list: readonly ListedMember[] | undefined;
+  #list: readonly PeerListEntry[] | undefined;
 
   /** `expected` is the number of nodes that the new cluster needs, including `founder`. */
-  constructor(founder: ListedMember, expected: number) {
+  constructor(founder: PeerListEntry, expected: number) {
     this.#founder = founder;
     this.#expected = expected;
     this.#sealIfComplete();
   }
 
   /** All members sorted by name, once all have arrived. */
-  get list(): readonly ListedMember[] | undefined {
+  get list(): readonly PeerListEntry[] | undefined {
     return this.#list;
   }
 
@@ -47,7 +47,7 @@ export class BootstrapRegistry {
   }
 
   /** Registers a node's join request. Throws a `JoinRefusal` if it conflicts with a listed node. */
-  ask(member: ListedMember, nowMs: number): JoinAnswer {
+  ask(member: PeerListEntry, nowMs: number): JoinAnswer {
     if (this.#list === undefined) {
       this.#dropExpired(nowMs);
       this.#admit(member);
@@ -68,7 +68,7 @@ export class BootstrapRegistry {
       if (nowMs - askedMs > REGISTRATION_TTL_MS) this.#registrations.delete(node);
   }
 
-  #admit(member: ListedMember): void {
+  #admit(member: PeerListEntry): void {
     if (member.node === this.#founder.node) {
       throw new JoinRefusal('refused', `${member.node} is the name of the bootstrapping node: choose another --node`);
     }

@@ -9,8 +9,8 @@ import { PROTOCOL_ERROR, COMMAND_READY, RespDecoder } from '@torc/wire/resp/deco
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { type ClientPortOptions, ClientPorts } from '../net/client-ports.ts';
 import { SystemClock } from '../ports/clock-system.ts';
-import { encodeAnswer, JoinRefusal, type JoinAnswer, refusalReply } from './join-answer.ts';
-import { type ListedMember, parseMember } from '../settings/peer-list.ts';
+import { encodeJoinAnswer, JoinRefusal, type JoinAnswer, refusalReply } from './join-answer.ts';
+import { type PeerListEntry, parseMember } from '../settings/peer-list.ts';
 
 /** Maximum number of open connections. Further ones are closed immediately. */
 const MAX_CONNECTIONS = 256;
@@ -23,7 +23,7 @@ const LIMITS = { bulkBytes: 1024, args: 64, commandBytes: 16 * 1024, inlineBytes
 
 export interface JoinRequestHandler {
   /** Returns the reply to the join request of `asker`. Throws a `JoinRefusal` to reject the request. */
-  readonly answer: (asker: ListedMember) => JoinAnswer;
+  readonly answer: (asker: PeerListEntry) => JoinAnswer;
   /** Describes what the node is waiting for. Used in messages to clients. */
   readonly waitsFor: string;
 }
@@ -110,7 +110,7 @@ export class BootstrapServer {
 /** Writes the reply to `TORC.JOIN text`. Also used by running members. */
 export function writeJoinReply({ answer }: Pick<JoinRequestHandler, 'answer'>, text: string, reply: ReplyBuffer): void {
   try {
-    reply.text(encodeAnswer(answer(parseMember(text))));
+    reply.text(encodeJoinAnswer(answer(parseMember(text))));
   } catch (error) {
     reply.error(refusalReply(error).slice(1));
   }

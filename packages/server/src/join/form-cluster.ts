@@ -16,13 +16,13 @@ import {
   MembershipError,
   requireUnusedDirectory,
   enrolAdmittedNode,
-  requireNotRemoved,
+  requireNotRemovedFromRing,
 } from '@torc/node/membership/enrol';
 import { initialDatabaseLayouts, type PinnedDatabaseLayouts } from '@torc/node/membership/initial-database-layouts';
 import { encodeTopology, firstTopology } from '@torc/node/membership/first-topology';
 import { readIdentity } from '@torc/node/membership/identity-file';
 import { readTopology, decodeTopologyFile } from '@torc/node/membership/topology-file';
-import { HELLO } from '@torc/wire/frame/frame';
+import { FRAME_KIND_HELLO } from '@torc/wire/frame/frame';
 import { FRAME_READY, FrameReader, NEED_MORE } from '@torc/wire/frame/frame-reader';
 import { decodeHello } from '@torc/wire/frame/hello';
 import { DirectoryLock } from '../directory/directory-lock.ts';
@@ -38,15 +38,15 @@ import { clientTlsSettings } from '../tls/node-tls.ts';
 import { type JoinSuccess, Joiner } from './joiner.ts';
 import { BootstrapServer } from './bootstrap-server.ts';
 import { BootstrapRegistry } from './bootstrap-registry.ts';
-import { admittedAnswer, joinReply, JoinRefusal } from './join-answer.ts';
+import { joinAdmittedAnswer, joinReply, JoinRefusal } from './join-answer.ts';
 import { readMembers, type StoredMembers, writeMembers } from '../directory/members-file.ts';
 import { parseAddress } from '../settings/node-address.ts';
 import { type AddressOptions, hostToAdvertise, ownAddress, type OwnAddress } from '../settings/own-address.ts';
 import { type OwnMemberAttributes, ownMemberEntry, defaultPeerPort } from '../settings/own-entry.ts';
-import { memberText, type ListedMember, randomClusterId } from '../settings/peer-list.ts';
+import { memberText, type PeerListEntry, randomClusterId } from '../settings/peer-list.ts';
 import type { PeerSettings } from './peer-network.ts';
-import { encodeCandidate, parsePeerRequest } from './peer-requests.ts';
-import { hasAddresses, toJoiningNode, membersWithAddresses } from './topology-members.ts';
+import { encodeJoinCandidate, parsePeerRequest } from './peer-requests.ts';
+import { allMembersHaveAddresses, toJoiningNode, membersWithAddresses } from './topology-members.ts';
 
 const IDLE_TIMEOUT_MS = 3000;
 
@@ -80,7 +80,7 @@ export interface FormClusterOptions extends AddressOptions, SecurityOptions {
    * Called when this node has begun to accept requests from other nodes. `own` is this node's entry for the member
    * list.
    */
-  readonly waits: (own: ListedMember) => void;
+  readonly waits: (own: PeerListEntry) => void;
 }
 
 /** Maximum number of attempts to find a free pair of ports when the port is 0. */
@@ -146,7 +146,7 @@ function existingMemberAddress(
   { node: name, members, hasChanged }: KnownMembers,
   options: FormClusterOptions,
 ): OwnAddress {
-  const known = members.find(({ node }) => node === name) as ListedMember;
+  const known = members.find(({ node }) => node === name) as PeerListEntry;
   // Once the membership has changed, ignore the weight in the startup flags. `torc weight` may have changed the node's
   // weight since its first start.
   const asked = { ...known, ...options.own, ...(hasChanged && { weight: known.weight }) };
@@ -181,7 +181,7 @@ async function waitForAll(
     server.node = joiner;
     peerPort.authenticator.onRequest = (from, line) => {
       const question = parsePeerRequest(line);
-      if (question?.kind === 'describe') return joiner && encodeCandidate({ member: own, freeBytes: freeBytes() });
+      if (question?.kind === 'describe') return joiner && encodeJoinCandidate({ member: own, freeBytes: freeBytes() });
       if (question?.kind === 'roll-call' && question.address !== undefined) joiner?.onContacted(question.address);
       return question?.kind === 'join' && server.node
         ? joinReply(server.node.answer, question.member, from)
@@ -200,7 +200,7 @@ async function waitForAll(
 }
 
 /** Resolves when all expected nodes have arrived. There is no timeout. */
-function found(own: ListedMember, how: Bootstrap, { server, peerPort }: Ports, log: NodeLog): Promise<JoinSuccess> {
+function found(own: PeerListEntry, how: Bootstrap, { server, peerPort }: Ports, log: NodeLog): Promise<JoinSuccess> {
   const { expect } = how;
   const founding = new BootstrapRegistry(own, expect);
   return new Promise((resolve, reject) => {
@@ -236,14 +236,14 @@ function found(own: ListedMember, how: Bootstrap, { server, peerPort }: Ports, l
  * there are no others, or if all databases are sharded. Otherwise the founder computes the first topology, with the
  * addresses of all members.
  */
-function newRing(members: readonly ListedMember[], pins: PinnedDatabaseLayouts): JoinSuccess {
+function newRing(members: readonly PeerListEntry[], pins: PinnedDatabaseLayouts): JoinSuccess {
   const layouts = initialDatabaseLayouts(pins, members.length);
   if (members.length === 1 || layouts.unsharded.length === 0) return { state: 'formed', members };
-  return admittedAnswer(encodeTopology(firstTopology(randomClusterId(), members.map(toJoiningNode), layouts)));
+  return joinAdmittedAnswer(encodeTopology(firstTopology(randomClusterId(), members.map(toJoiningNode), layouts)));
 }
 
 interface Ports {
-  readonly own: ListedMember;
+  readonly own: PeerListEntry;
   readonly address: OwnAddress;
   readonly server: BootstrapServer;
   readonly peerPort: PeerPort;
@@ -294,10 +294,10 @@ interface KnownMembers extends StoredMembers {
  * has been removed from the ring.
  */
 function knownMembers(disk: Disk): KnownMembers | undefined {
-  requireNotRemoved(disk);
+  requireNotRemovedFromRing(disk);
   const identity = readIdentity(disk);
   const topology = identity && readTopology(disk);
-  if (identity !== undefined && topology !== undefined && hasAddresses(topology)) {
+  if (identity !== undefined && topology !== undefined && allMembersHaveAddresses(topology)) {
     return { node: identity.node, members: membersWithAddresses(topology), hasChanged: true };
   }
   const stored = readMembers(disk);
@@ -313,7 +313,7 @@ async function storeMembership(disk: Disk, node: string, joined: JoinSuccess): P
   const bytes = new Uint8Array(Buffer.from(joined.topology, 'base64'));
   const topology = decodeTopologyFile(bytes);
   const actor = topology?.members.find(({ id }) => id === node)?.actor;
-  if (topology === undefined || actor === undefined || !hasAddresses(topology)) {
+  if (topology === undefined || actor === undefined || !allMembersHaveAddresses(topology)) {
     throw new JoinRefusal(
       'refused',
       `cannot join the ring: the received topology does not include ${node}, or lacks the address of a member`,
@@ -337,7 +337,7 @@ function onForeignPeer(port: PeerPort, found: (who: PeerIdentity) => void): void
       const progress = reader.next();
       if (progress === NEED_MORE) return;
       // Ignore the connection unless its first frame is a hello of the current peer protocol version.
-      const who = progress === FRAME_READY && reader.kind === HELLO ? identityIn(reader) : undefined;
+      const who = progress === FRAME_READY && reader.kind === FRAME_KIND_HELLO ? identityIn(reader) : undefined;
       socket.destroy();
       if (who !== undefined) found(who);
     };

@@ -4,7 +4,7 @@
  * `docs/internals/protocols/join.md`.
  */
 import { AskError } from '../net/ask-server.ts';
-import { ADDRESS_TAKEOVER_DELAY_MS } from './member-addresses.ts';
+import { MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS } from './member-addresses.ts';
 import { addressText, parseAddress } from '../settings/node-address.ts';
 import {
   validateMemberList,
@@ -12,7 +12,7 @@ import {
   memberText,
   parseMember,
   PeerListError,
-  type ListedMember,
+  type PeerListEntry,
 } from '../settings/peer-list.ts';
 
 /** Incremented when the meaning of a reply changes. */
@@ -34,7 +34,7 @@ export type JoinAnswer =
       /** Why a member does not admit the node yet. The joining node logs this text. */
       readonly why?: string;
     }
-  | { readonly state: 'formed'; readonly members: readonly ListedMember[] }
+  | { readonly state: 'formed'; readonly members: readonly PeerListEntry[] }
   /**
    * The reply that accepts a node into a ring whose membership has changed since its creation, or that has unsharded
    * databases. It carries the current topology in base64, instead of the list of founding members.
@@ -62,14 +62,14 @@ export class JoinRefusal extends Error {
 
 /** Returns the reply text, with a leading `-` for an error. `from` is the sender's authenticated name. */
 export async function joinReply(
-  answer: (asker: ListedMember) => JoinAnswer | Promise<JoinAnswer>,
+  answer: (asker: PeerListEntry) => JoinAnswer | Promise<JoinAnswer>,
   text: string,
   from?: string,
 ): Promise<string> {
   try {
     const asker = parseMember(text);
     if (asker.node !== (from ?? asker.node)) throw new JoinRefusal('refused', `${from} cannot join as ${asker.node}`);
-    return encodeAnswer(await answer(asker));
+    return encodeJoinAnswer(await answer(asker));
   } catch (error) {
     return refusalReply(error);
   }
@@ -105,8 +105,8 @@ export function parsePeerPortRedirect(reply: string): number | undefined {
  * omitted, that address must equal the one in the member list.
  */
 export function memberListAnswer(
-  members: readonly ListedMember[],
-  asker: ListedMember,
+  members: readonly PeerListEntry[],
+  asker: PeerListEntry,
   mayUseAddress?: boolean,
 ): JoinAnswer {
   const listed = members.find(({ node }) => node === asker.node);
@@ -119,24 +119,24 @@ export function memberListAnswer(
   if (mayUseAddress === false || memberText({ ...listed, host, respPort, peerPort }) !== wanted) {
     throw new JoinRefusal(
       'refused',
-      `${asker.node} is registered as ${memberText(listed)}, but tried to join as ${wanted}: start it with flags that match the registration, or choose another --node. A new address is accepted once the old one has been unreachable for ${ADDRESS_TAKEOVER_DELAY_MS / 1000} s`,
+      `${asker.node} is registered as ${memberText(listed)}, but tried to join as ${wanted}: start it with flags that match the registration, or choose another --node. A new address is accepted once the old one has been unreachable for ${MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS / 1000} s`,
     );
   }
   return { state: 'formed', members };
 }
 
 /** Builds the reply that carries an encoded topology. */
-export function admittedAnswer(topology: Uint8Array): Extract<JoinAnswer, { state: 'admitted' }> {
+export function joinAdmittedAnswer(topology: Uint8Array): Extract<JoinAnswer, { state: 'admitted' }> {
   return { state: 'admitted', topology: Buffer.from(topology).toString('base64') };
 }
 
-export function encodeAnswer(answer: JoinAnswer): string {
+export function encodeJoinAnswer(answer: JoinAnswer): string {
   const body = answer.state === 'formed' ? { ...answer, members: answer.members.map(memberText) } : answer;
   return JSON.stringify({ joinVersion: JOIN_VERSION, ...body });
 }
 
 /** Parses a reply. Throws a `JoinRefusal` for a rejection, and an `AskError` for an invalid reply. */
-export function decodeAnswer(text: string): JoinAnswer {
+export function decodeJoinAnswer(text: string): JoinAnswer {
   const [, code, why = ''] = REFUSAL.exec(text) ?? [];
   if (code !== undefined) throw new JoinRefusal(code.toLowerCase() as RefusalCode, why);
   const answer = text.startsWith('{') ? answerIn(text) : undefined;

@@ -11,7 +11,7 @@
 import { memberListAnswer, JoinRefusal, type JoinAnswer } from './join-answer.ts';
 import { REGISTRATION_TTL_MS } from './bootstrap-registry.ts';
 import { addressText } from '../settings/node-address.ts';
-import { MAX_MEMBERS, type ListedMember } from '../settings/peer-list.ts';
+import { MAX_MEMBERS, type PeerListEntry } from '../settings/peer-list.ts';
 
 /** Maximum number of server addresses that a joining node remembers. It is twice the maximum cluster size. */
 const MAX_ENDPOINTS = 128;
@@ -23,13 +23,13 @@ const MAX_ENDPOINTS = 128;
 const NAME_TAKEN_RETRY_MS = 2 * REGISTRATION_TTL_MS;
 
 export class JoinStateMachine {
-  readonly #own: ListedMember;
+  readonly #own: PeerListEntry;
   readonly #endpoints: string[];
   #at = 0;
   #takenSinceMs: number | undefined;
 
   /** `asked` is the server address given with `--join`, which is contacted first. `others` are fallback addresses. */
-  constructor(own: ListedMember, asked: string, others: readonly string[] = []) {
+  constructor(own: PeerListEntry, asked: string, others: readonly string[] = []) {
     this.#own = own;
     this.#endpoints = [asked, ...others];
   }
@@ -48,7 +48,7 @@ export class JoinStateMachine {
    * Processes the reply to a join request. If the reply contains the ring's member list, returns that list. Throws a
    * `JoinRefusal` if the list does not include this node.
    */
-  onAnswer(answer: JoinAnswer): readonly ListedMember[] | undefined {
+  onAnswer(answer: JoinAnswer): readonly PeerListEntry[] | undefined {
     this.#takenSinceMs = undefined;
     // An `admitted` reply carries a topology instead of a member list, and the caller validates it.
     if (answer.state === 'admitted') return undefined;

@@ -9,18 +9,18 @@ import { AskError } from '../net/ask-server.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { sendJoinRequest } from './member-requests.ts';
 import type { JoinRequestHandler } from './bootstrap-server.ts';
-import { decodeAnswer, type JoinAnswer, JoinRefusal } from './join-answer.ts';
+import { decodeJoinAnswer, type JoinAnswer, JoinRefusal } from './join-answer.ts';
 import { JoinStateMachine } from './join-state-machine.ts';
 import { addressText, parseAddress } from '../settings/node-address.ts';
-import type { ListedMember } from '../settings/peer-list.ts';
+import type { PeerListEntry } from '../settings/peer-list.ts';
 
 const RETRY_INTERVAL_MS = 250;
 
 /** A reply to a join request that accepts this node as a member. */
 export type JoinSuccess = Exclude<JoinAnswer, { readonly state: 'waiting' }>;
 
-export interface JoinerParts {
-  readonly own: ListedMember;
+export interface JoinerDeps {
+  readonly own: PeerListEntry;
   /** The address given with `--join`. Without it the node is in standby, and never requests to be added. */
   readonly asked: string | undefined;
   /** Fallback addresses, tried when `asked` does not respond. */
@@ -32,19 +32,19 @@ export interface JoinerParts {
 }
 
 export class Joiner implements JoinRequestHandler {
-  readonly #parts: JoinerParts;
+  readonly #deps: JoinerDeps;
   #joining: JoinStateMachine | undefined;
   #progress = 'no request sent yet';
   /** Progress messages that were already logged. Retries cycle through the servers, and would repeat them. */
   readonly #logged = new Set<string>();
 
-  constructor(parts: JoinerParts) {
-    this.#parts = parts;
-    this.#joining = parts.asked === undefined ? undefined : new JoinStateMachine(parts.own, parts.asked, parts.others);
+  constructor(deps: JoinerDeps) {
+    this.#deps = deps;
+    this.#joining = deps.asked === undefined ? undefined : new JoinStateMachine(deps.own, deps.asked, deps.others);
   }
 
   get waitsFor(): string {
-    const { asked } = this.#parts;
+    const { asked } = this.#deps;
     return asked === undefined ? 'waiting for torc add' : `waiting to join through ${asked}: ${this.#progress}`;
   }
 
@@ -55,7 +55,7 @@ export class Joiner implements JoinRequestHandler {
    * the ring. A node that was started without `--join` then sends its join request to that member.
    */
   onContacted(from: MemberAddress): void {
-    if (this.#parts.asked === undefined) this.#joining = new JoinStateMachine(this.#parts.own, addressText(from));
+    if (this.#deps.asked === undefined) this.#joining = new JoinStateMachine(this.#deps.own, addressText(from));
   }
 
   /**
@@ -63,7 +63,7 @@ export class Joiner implements JoinRequestHandler {
    * with a `JoinRefusal` if the ring refuses the node.
    */
   async run(): Promise<JoinSuccess | undefined> {
-    const { log, signal } = this.#parts;
+    const { log, signal } = this.#deps;
     while (!signal.aborted) {
       const outcome = this.#joining && (await this.#requestOnce(this.#joining));
       if (typeof outcome === 'object') return outcome;
@@ -79,11 +79,11 @@ export class Joiner implements JoinRequestHandler {
 
   /** Returns the final reply, or a progress message. */
   async #requestOnce(joining: JoinStateMachine): Promise<JoinSuccess | string> {
-    const { own: member, asked, freeBytes, dialer, signal } = this.#parts;
+    const { own: member, asked, freeBytes, dialer, signal } = this.#deps;
     const { endpoint } = joining;
     try {
       const own = { member, ...(asked !== undefined && { freeBytes: freeBytes() }) };
-      const answer = decodeAnswer(await sendJoinRequest(dialer, parseAddress(endpoint), own, signal));
+      const answer = decodeJoinAnswer(await sendJoinRequest(dialer, parseAddress(endpoint), own, signal));
       joining.onAnswer(answer);
       if (answer.state !== 'waiting') return answer;
       if (answer.why !== undefined) return answer.why;

@@ -9,9 +9,9 @@
  */
 import type { MemberAddress } from '@torc/base/address';
 import { addressText } from '../settings/node-address.ts';
-import type { ListedMember } from '../settings/peer-list.ts';
+import type { PeerListEntry } from '../settings/peer-list.ts';
 
-export const ADDRESS_TAKEOVER_DELAY_MS = 15_000;
+export const MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS = 15_000;
 const MAX_HINTS = 3;
 
 export interface AddressChange {
@@ -32,7 +32,7 @@ export class MemberAddresses {
   readonly #own: string;
   readonly #entries = new Map<string, Entry>();
 
-  constructor(own: string, members: readonly ListedMember[], addressChanges: readonly AddressChange[], nowMs: number) {
+  constructor(own: string, members: readonly PeerListEntry[], addressChanges: readonly AddressChange[], nowMs: number) {
     this.#own = own;
     this.setMembers(members, nowMs);
     for (const { node, listed, now } of addressChanges) {
@@ -44,7 +44,7 @@ export class MemberAddresses {
   /**
    * Replaces the set of tracked members with `members`. A member that was already tracked keeps its last known address.
    */
-  setMembers(members: readonly ListedMember[], nowMs: number): void {
+  setMembers(members: readonly PeerListEntry[], nowMs: number): void {
     for (const name of this.#entries.keys()) if (members.every(({ node }) => node !== name)) this.#entries.delete(name);
     for (const { node, host, respPort, peerPort } of members) {
       const listed = { host, respPort, peerPort };
@@ -97,7 +97,7 @@ export class MemberAddresses {
   mayRejoin(node: string, address: MemberAddress, nowMs: number): boolean {
     const entry = this.#entries.get(node);
     if (entry === undefined || node === this.#own) return false;
-    return isSame(entry.now, address) || nowMs - entry.heardMs >= ADDRESS_TAKEOVER_DELAY_MS;
+    return isSame(entry.now, address) || nowMs - entry.heardMs >= MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS;
   }
 }
 

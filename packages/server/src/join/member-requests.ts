@@ -3,13 +3,13 @@
  * the client (RESP) port. That port is therefore tried as well, unless this node requires peer authentication.
  */
 import type { Endpoint, MemberAddress } from '@torc/base/address';
-import { COMMON_PEER_FEATURES } from '@torc/base/ports/transport';
+import { DEFAULT_PEER_PROTOCOL_FEATURES } from '@torc/base/ports/transport';
 import { askServer, AskError } from '../net/ask-server.ts';
 import { DialError, type PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { JoinRefusal, parsePeerPortRedirect } from './join-answer.ts';
 import { isPort } from '../settings/node-address.ts';
-import { type ListedMember, memberText } from '../settings/peer-list.ts';
-import { parseAddressReply, type AddressReply, addressReplyFromStatus, type PeerRequest } from './peer-requests.ts';
+import { type PeerListEntry, memberText } from '../settings/peer-list.ts';
+import { parseAddressReply, type AddressReply, parseStatusAsAddressReply, type PeerRequest } from './peer-requests.ts';
 
 export const REQUEST_TIMEOUT_MS = 3000;
 
@@ -36,7 +36,7 @@ export async function requestAddresses(
     if (error.failure !== 'cut' || !dialer.credentials.methods.includes('none')) return undefined;
   }
   try {
-    return addressReplyFromStatus(
+    return parseStatusAsAddressReply(
       await askServer({ host, port: respPort }, ['TORC.STATUS'], { waitMs: REQUEST_TIMEOUT_MS }),
     );
   } catch (error) {
@@ -52,7 +52,7 @@ export async function requestAddresses(
 export async function sendJoinRequest(
   dialer: PeerDialer,
   { host, respPort, peerPort: usualPort }: MemberAddress,
-  own: { readonly member: ListedMember; readonly freeBytes?: number },
+  own: { readonly member: PeerListEntry; readonly freeBytes?: number },
   signal: AbortSignal,
 ): Promise<string> {
   const member = memberText(own.member);
@@ -71,7 +71,7 @@ export async function sendJoinRequest(
       ...own,
       kind: 'join',
       member,
-      features: COMMON_PEER_FEATURES,
+      features: DEFAULT_PEER_PROTOCOL_FEATURES,
     } satisfies PeerRequest);
     return (await withRequestTimeout(signal, (limit) => dialer.ask({ host, port }, question, limit))).answer;
   } catch (error) {

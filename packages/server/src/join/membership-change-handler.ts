@@ -4,39 +4,46 @@
  */
 import type { MemberAddress } from '@torc/base/address';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
-import type { PlanWithEstimate } from '@torc/commands/admin/ring/duration-estimate';
-import type { ChangeRequest, ChangeStatus, RefusedChange } from '@torc/node/admin/change-results';
+import type { ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
+import type {
+  MemberChangeRequest,
+  MembershipChangeStatus,
+  RefusedTopologyChange,
+} from '@torc/node/admin/change-results';
 import { AskError } from '../net/ask-server.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
-import { queryCandidate } from './query-candidate.ts';
+import { queryJoinCandidate } from './query-join-candidate.ts';
 import type { PinnedDatabaseLayouts } from '../settings/database-list.ts';
-import type { JoinCandidate, ReleaseFeatures } from './peer-requests.ts';
+import type { JoinCandidate, SupportedPeerFeatures } from './peer-requests.ts';
 
 export type MembershipChangeCommand =
   /** `pins` are allowed only when the addition converts a standalone node into a ring. */
   | { readonly kind: 'add'; readonly at: MemberAddress; readonly pins?: PinnedDatabaseLayouts }
   | { readonly kind: 'replace'; readonly node: string; readonly at: MemberAddress }
-  | Exclude<ChangeRequest, { readonly kind: 'add' | 'replace' }>;
+  | Exclude<MemberChangeRequest, { readonly kind: 'add' | 'replace' }>;
 
 export interface MembershipChangeHandler {
   /** Computes the plan for a membership change, without applying the change. */
-  plan(order: MembershipChangeCommand): Promise<PlanWithEstimate | RefusedChange>;
+  plan(order: MembershipChangeCommand): Promise<ChangePlanWithDuration | RefusedTopologyChange>;
   /** Applies a membership change. Resolves when the ring has agreed on the change and replicas begin to move. */
-  apply(order: MembershipChangeCommand): Promise<ChangeStatus | RefusedChange>;
+  apply(order: MembershipChangeCommand): Promise<MembershipChangeStatus | RefusedTopologyChange>;
 }
 
 /** Refuses a new member for a ring that may have collections, if its release cannot store them. */
-export function refusalIfReleaseTooOld(node: string, { features = [] }: ReleaseFeatures): RefusedChange | undefined {
+export function refusalIfReleaseTooOld(
+  node: string,
+  { features = [] }: SupportedPeerFeatures,
+): RefusedTopologyChange | undefined {
   if (features.includes(FEATURE_COLLECTIONS)) return undefined;
   return { refused: 'invalid', message: `${node} runs an older release that stores only strings: upgrade it first` };
 }
 
-export async function queryJoiningNodeOrRefuse(
+export async function fetchJoinCandidateOrRefusal(
   dialer: PeerDialer,
   at: MemberAddress,
-): Promise<JoinCandidate | RefusedChange> {
+): Promise<JoinCandidate | RefusedTopologyChange> {
   try {
-    return await queryCandidate(dialer, at);
+    return await queryJoinCandidate(dialer, at);
   } catch (error) {
     if (!(error instanceof AskError)) throw error;
     return { refused: 'unknown', message: error.line };

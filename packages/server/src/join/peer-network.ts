@@ -4,9 +4,14 @@ import type { MemberAddress } from '@torc/base/address';
 import { assert } from '@torc/base/assert';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { enrol, MembershipError, REJOIN_ADVICE, requireNotRemoved } from '@torc/node/membership/enrol';
+import {
+  enrolDataDirectory,
+  MembershipError,
+  REJOIN_ADVICE,
+  requireNotRemovedFromRing,
+} from '@torc/node/membership/enrol';
 import type { RingApi, Topology } from '@torc/node/admin/ring-api';
-import type { Member, Membership } from '@torc/node/member';
+import type { RingMember, JoinRingOptions } from '@torc/node/member';
 import type { NodePorts } from '@torc/node/compose';
 import { readIdentity } from '@torc/node/membership/identity-file';
 import type { NodeLog } from '../log/node-log.ts';
@@ -17,13 +22,13 @@ import { PeerPort, tcpTransport } from '../ports/transport-tcp.ts';
 import { joinReply } from './join-answer.ts';
 import { addressText } from '../settings/node-address.ts';
 import { type AddressOptions, ownAddress, type OwnAddress } from '../settings/own-address.ts';
-import { type ListedMember, PeerListError, randomClusterId, type RingSettings } from '../settings/peer-list.ts';
+import { type PeerListEntry, PeerListError, randomClusterId, type RingSettings } from '../settings/peer-list.ts';
 import { parsePeerRequest } from './peer-requests.ts';
 import { RingMembershipHandler } from './ring-membership-handler.ts';
 import { ShardingLayoutSelector } from './sharding-layout-selector.ts';
 import { AddressExchange } from './address-exchange.ts';
 
-export { MembershipError, REJOIN_ADVICE, requireNotRemoved };
+export { MembershipError, REJOIN_ADVICE, requireNotRemovedFromRing };
 export { ProcessSupersededError } from '@torc/node/membership/stale-disk-check';
 
 /**
@@ -38,7 +43,7 @@ export interface PeerSettings extends RingSettings {
    * The members with which the ring was created, as returned by `parsePeerList`. Members that were added later are not
    * listed here; they are recorded in the ring's topology.
    */
-  readonly members: readonly ListedMember[];
+  readonly members: readonly PeerListEntry[];
   /** Whether this node may create a new cluster if its data directory has never been used. */
   readonly mayFound: boolean;
   /** Whether this node is the ring's only founder. It may then keep the data that it stored as a standalone node. */
@@ -82,7 +87,7 @@ export class PeerNetwork {
   readonly #refused: ReturnType<typeof peerRefusalLogger>;
   #addressExchange: AddressExchange | undefined;
   /** The running node and its handler for membership changes. Undefined until `serve` is called. */
-  #serving: { readonly member: Member; readonly changes: RingMembershipHandler } | undefined;
+  #serving: { readonly member: RingMember; readonly changes: RingMembershipHandler } | undefined;
 
   constructor(peering: PeerSettings, own: OwnAddress, credentials: PeerCredentials, log: NodeLog) {
     const { node } = peering;
@@ -103,13 +108,16 @@ export class PeerNetwork {
    * Records this node's ring membership in a new data directory, or verifies the membership stored in an existing one.
    * Rejects if the directory belongs to another node, or if this member is already running elsewhere.
    */
-  async enrol({ clock, disk }: NodePorts): Promise<Membership> {
+  async enrol({ clock, disk }: NodePorts): Promise<JoinRingOptions> {
     const { members: founders, node, isSoleFounder, seed } = this.#peering;
     // The cluster id is normally a hash of the member list, so that all founding members compute the same id. A node
     // that founds a ring alone uses a random id instead. With the hash, a different ring founded later at the same
     // address would get the same id.
     const soleFounder = isSoleFounder === true && { keepsData: true, clusterId: randomClusterId() };
-    const { identity, topology } = await enrol(disk, { ...(await this.choice.choose(disk)), ...soleFounder });
+    const { identity, topology } = await enrolDataDirectory(disk, {
+      ...(await this.choice.choose(disk)),
+      ...soleFounder,
+    });
     const [port, dialer, log] = [this.port, this.#dialer, this.#log];
     const newest = (): Topology => this.#serving?.member.ring.topology ?? topology;
     const addressExchange = new AddressExchange({ node, topology: newest, founders, seed, dialer, clock, disk, log });
@@ -135,7 +143,7 @@ export class PeerNetwork {
 
   /** Starts tracking membership changes in the node's topology, and starts handling join requests. */
   serve(
-    member: Member,
+    member: RingMember,
     ring: RingApi,
     mayJoin: (node: string) => boolean,
   ): { readonly addressExchange: AddressExchange; readonly changes: RingMembershipHandler } {

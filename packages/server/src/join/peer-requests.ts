@@ -3,19 +3,19 @@
  * node, and to exchange addresses and clock readings. See `docs/internals/protocols/peer-auth.md`.
  */
 import type { MemberAddress } from '@torc/base/address';
-import { COMMON_PEER_FEATURES } from '@torc/base/ports/transport';
-import { normalizeHost, isWildcard } from '../net/endpoint.ts';
+import { DEFAULT_PEER_PROTOCOL_FEATURES } from '@torc/base/ports/transport';
+import { normalizeHost, isWildcardAddress } from '../net/endpoint.ts';
 import { isPort } from '../settings/node-address.ts';
-import { type ListedMember, memberText, MAX_MEMBERS, parseMember, PeerListError } from '../settings/peer-list.ts';
+import { type PeerListEntry, memberText, MAX_MEMBERS, parseMember, PeerListError } from '../settings/peer-list.ts';
 
-export interface ReleaseFeatures {
+export interface SupportedPeerFeatures {
   /** The features that the node will announce in its handshakes. Release 0.1 sends none. */
   readonly features?: readonly string[];
 }
 
 export type PeerRequest =
   /** `freeBytes` is the sender's free disk space. It is set if the sender wants to be added as a new member. */
-  | ({ readonly kind: 'join'; readonly member: string; readonly freeBytes?: number } & ReleaseFeatures)
+  | ({ readonly kind: 'join'; readonly member: string; readonly freeBytes?: number } & SupportedPeerFeatures)
   /** Sent to a node that is not in a ring yet. The reply is a `JoinCandidate`. */
   | { readonly kind: 'describe' }
   /**
@@ -38,8 +38,8 @@ export interface AddressReply {
 }
 
 /** Describes a node that is waiting to be added to a ring: its entry for the member list, and its free disk space. */
-export interface JoinCandidate extends ReleaseFeatures {
-  readonly member: ListedMember;
+export interface JoinCandidate extends SupportedPeerFeatures {
+  readonly member: PeerListEntry;
   readonly freeBytes: number;
 }
 
@@ -56,11 +56,15 @@ export function parsePeerRequest(line: string): PeerRequest | undefined {
   return { kind, clusterId, ...(address && { address }) };
 }
 
-export function encodeCandidate({ member, freeBytes, features = COMMON_PEER_FEATURES }: JoinCandidate): string {
+export function encodeJoinCandidate({
+  member,
+  freeBytes,
+  features = DEFAULT_PEER_PROTOCOL_FEATURES,
+}: JoinCandidate): string {
   return JSON.stringify({ member: memberText(member), freeBytes, features });
 }
 
-export function parseCandidate(line: string): JoinCandidate | undefined {
+export function parseJoinCandidate(line: string): JoinCandidate | undefined {
   const { member, freeBytes, features } = fieldsOf(jsonOf(line));
   if (typeof member !== 'string' || !isSize(freeBytes)) return undefined;
   try {
@@ -83,7 +87,7 @@ export function parseAddressReply(line: string): AddressReply | undefined {
  * Extracts a node's name, clock reading and known member addresses from its `TORC.STATUS` output. This is the fallback
  * for older releases, which do not answer the dedicated address request (`roll-call`).
  */
-export function addressReplyFromStatus(text: string): (AddressReply & { readonly node: string }) | undefined {
+export function parseStatusAsAddressReply(text: string): (AddressReply & { readonly node: string }) | undefined {
   const status = fieldsOf(jsonOf(text));
   const { node, clusterId } = fieldsOf(status['ring']);
   const presence = addressReplyOf({ ...status, clusterId });
@@ -102,12 +106,12 @@ function addressReplyOf({ clusterId, processId, timeMs, places }: Fields): Addre
 
 function addressOf(value: unknown): MemberAddress | undefined {
   const { host, respPort, peerPort, tlsPort } = fieldsOf(value);
-  if (typeof host !== 'string' || normalizeHost(host) !== host || isWildcard(host)) return undefined;
+  if (typeof host !== 'string' || normalizeHost(host) !== host || isWildcardAddress(host)) return undefined;
   if (!isPort(respPort) || !isPort(peerPort)) return undefined;
   return { host, respPort, peerPort, ...(isPort(tlsPort) && { tlsPort }) };
 }
 
-function releaseOf(features: unknown): ReleaseFeatures {
+function releaseOf(features: unknown): SupportedPeerFeatures {
   return Array.isArray(features) ? { features: features.filter((one) => typeof one === 'string') } : {};
 }
 

@@ -6,9 +6,14 @@
  * 2. Every change writes the addresses of all members into the topology, so an admitted node needs no member list.
  */
 import type { MemberAddress } from '@torc/base/address';
-import { FEATURE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
-import { withDurationEstimate, type PlanWithEstimate } from '@torc/commands/admin/ring/duration-estimate';
-import type { ChangeOptions, ChangeRequest, ChangeStatus, RefusedChange } from '@torc/node/admin/change-results';
+import { FEATURE_DATABASE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
+import type {
+  MembershipChangeOptions,
+  MemberChangeRequest,
+  MembershipChangeStatus,
+  RefusedTopologyChange,
+} from '@torc/node/admin/change-results';
 import { MIN_FORMAT_FOR_LAYOUT_CHANGES } from '@torc/node/admin/database-api';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import { mayShardOnNextJoin } from '@torc/node/admin/sharding-on-growth';
@@ -16,79 +21,79 @@ import type { RingView } from '@torc/node/membership/ring-view';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { havePortConflict } from './bootstrap-registry.ts';
 import {
-  admittedAnswer,
+  joinAdmittedAnswer,
   memberListAnswer,
   redirectToPeerPortError,
   type JoinAnswer,
   JoinRefusal,
 } from './join-answer.ts';
 import {
-  queryJoiningNodeOrRefuse,
+  fetchJoinCandidateOrRefusal,
   type MembershipChangeHandler,
   type MembershipChangeCommand,
   refusalIfReleaseTooOld,
 } from './membership-change-handler.ts';
 import { addressText } from '../settings/node-address.ts';
-import { type ListedMember, MAX_MEMBERS } from '../settings/peer-list.ts';
-import type { ReleaseFeatures } from './peer-requests.ts';
+import { type PeerListEntry, MAX_MEMBERS } from '../settings/peer-list.ts';
+import type { SupportedPeerFeatures } from './peer-requests.ts';
 import type { AddressExchange } from './address-exchange.ts';
-import { hasAddresses, toJoiningNode } from './topology-members.ts';
+import { allMembersHaveAddresses, toJoiningNode } from './topology-members.ts';
 
-export interface RingMembershipHandlerParts {
+export interface RingMembershipHandlerDeps {
   readonly ring: RingApi;
   readonly view: RingView;
   readonly addressExchange: AddressExchange;
   readonly dialer: PeerDialer;
   /** The ring's founding members, as given to this node at startup. */
-  readonly founders: readonly ListedMember[];
+  readonly founders: readonly PeerListEntry[];
   /** Whether a node with this name may join on its own request. */
   readonly mayJoin: (node: string) => boolean;
 }
 
 interface ResolvedChange {
-  readonly request: ChangeRequest;
-  readonly options: ChangeOptions;
+  readonly request: MemberChangeRequest;
+  readonly options: MembershipChangeOptions;
 }
 
-const ALREADY_RING: RefusedChange = {
+const ALREADY_RING: RefusedTopologyChange = {
   refused: 'invalid',
   message:
     '--sharded and --unsharded apply only when a standalone node becomes a ring: use torc db shard or torc db unshard instead',
 };
 
 export class RingMembershipHandler implements MembershipChangeHandler {
-  readonly #parts: RingMembershipHandlerParts;
+  readonly #deps: RingMembershipHandlerDeps;
 
-  constructor(parts: RingMembershipHandlerParts) {
-    this.#parts = parts;
+  constructor(deps: RingMembershipHandlerDeps) {
+    this.#deps = deps;
   }
 
-  async plan(order: MembershipChangeCommand): Promise<PlanWithEstimate | RefusedChange> {
-    const { growth } = this.#parts.ring;
+  async plan(order: MembershipChangeCommand): Promise<ChangePlanWithDuration | RefusedTopologyChange> {
+    const { growth } = this.#deps.ring;
     const asked = await this.#resolve(order);
     const plan = 'refused' in asked ? asked : await growth.plan(asked.request, asked.options);
     return 'refused' in plan ? plan : withDurationEstimate(plan, growth.list());
   }
 
-  async apply(order: MembershipChangeCommand): Promise<ChangeStatus | RefusedChange> {
+  async apply(order: MembershipChangeCommand): Promise<MembershipChangeStatus | RefusedTopologyChange> {
     const asked = await this.#resolve(order);
-    return 'refused' in asked ? asked : this.#parts.ring.growth.apply(asked.request, asked.options);
+    return 'refused' in asked ? asked : this.#deps.ring.growth.apply(asked.request, asked.options);
   }
 
   /**
    * Answers the join request of a node that is already a member but has restarted with an empty data directory. Throws
    * a `JoinRefusal` if the request is rejected, for example because the node is not a member.
    */
-  answerJoin(asker: ListedMember): JoinAnswer {
-    const { ring, view, addressExchange, founders } = this.#parts;
+  answerJoin(asker: PeerListEntry): JoinAnswer {
+    const { ring, view, addressExchange, founders } = this.#deps;
     const { addresses, members } = addressExchange;
     if (!this.#isMember(asker.node))
       throw redirectToPeerPortError(asker.node, addresses.of(ring.nameOf(ring.actor))?.peerPort ?? 0);
     const mayReturn = addresses.mayRejoin(asker.node, asker, ring.monotonicMs());
-    const isListEnough = !hasAddresses(view.topology) && ring.databases.isAlwaysSharded;
+    const isListEnough = !allMembersHaveAddresses(view.topology) && ring.databases.isAlwaysSharded;
     if (isListEnough) return memberListAnswer(founders, asker, mayReturn);
     memberListAnswer(members, asker, mayReturn);
-    if (hasAddresses(view.topology)) return admittedAnswer(view.bytes);
+    if (allMembersHaveAddresses(view.topology)) return joinAdmittedAnswer(view.bytes);
     // The member list does not say which databases are unsharded, so the asker needs the topology, with addresses.
     void ring.growth.storeAddresses({ addresses: this.#addresses() });
     return { state: 'waiting', here: 0, expected: 0, ask: [], why: "the ring is storing its members' addresses" };
@@ -98,18 +103,22 @@ export class RingMembershipHandler implements MembershipChangeHandler {
    * Answers a join request from a member or a new node. A new node asks to be added to the ring by sending its free
    * disk space, `freeBytes`. Without that value it is rejected.
    */
-  async admit(asker: ListedMember, freeBytes: number | undefined, release: ReleaseFeatures): Promise<JoinAnswer> {
+  async admit(
+    asker: PeerListEntry,
+    freeBytes: number | undefined,
+    release: SupportedPeerFeatures,
+  ): Promise<JoinAnswer> {
     if (this.#isMember(asker.node)) return this.answerJoin(asker);
     if (freeBytes === undefined)
       throw new JoinRefusal(
         'refused',
         `${asker.node} is not a member and has not been added to the ring with "torc add"`,
       );
-    if (!this.#parts.mayJoin(asker.node)) return this.#waitForAdd(asker);
+    if (!this.#deps.mayJoin(asker.node)) return this.#waitForAdd(asker);
     const options = { addresses: this.#addresses(), freeBytes };
     const refusal = this.#refusalIfTooOld(asker, release) ?? this.#addressConflict(asker);
-    const outcome = refusal ?? (await this.#parts.ring.growth.admit(toJoiningNode(asker), options));
-    if (!('refused' in outcome)) return admittedAnswer(outcome.topology);
+    const outcome = refusal ?? (await this.#deps.ring.growth.admit(toJoiningNode(asker), options));
+    if (!('refused' in outcome)) return joinAdmittedAnswer(outcome.topology);
     throw new JoinRefusal(outcome.refused === 'unavailable' ? 'tryagain' : 'refused', outcome.message);
   }
 
@@ -118,38 +127,39 @@ export class RingMembershipHandler implements MembershipChangeHandler {
    * addresses, so that the node can try them too. A node that an autoscaler started needs this, because only the member
    * that runs the autoscaler will admit it.
    */
-  #waitForAdd(asker: ListedMember): JoinAnswer {
+  #waitForAdd(asker: PeerListEntry): JoinAnswer {
     const why = `the ring accepts only nodes that are added explicitly: run torc add ${addressText(asker)}`;
     return { state: 'waiting', here: 0, expected: 0, ask: Object.values(this.#addresses()), why };
   }
 
-  async #resolve(order: MembershipChangeCommand): Promise<ResolvedChange | RefusedChange> {
+  async #resolve(order: MembershipChangeCommand): Promise<ResolvedChange | RefusedTopologyChange> {
     if (!('at' in order)) return { request: order, options: { addresses: this.#addresses() } };
     if (order.kind === 'add' && order.pins !== undefined) return ALREADY_RING;
-    const candidate = this.#addressConflict(order.at) ?? (await queryJoiningNodeOrRefuse(this.#parts.dialer, order.at));
+    const candidate =
+      this.#addressConflict(order.at) ?? (await fetchJoinCandidateOrRefusal(this.#deps.dialer, order.at));
     if ('refused' in candidate) return candidate;
     const { member, freeBytes } = candidate;
     const node = toJoiningNode(member);
-    const request: ChangeRequest =
+    const request: MemberChangeRequest =
       order.kind === 'add' ? { kind: 'add', node } : { kind: 'replace', node: order.node, by: node };
     const refusal = this.#refusalIfTooOld(member, candidate) ?? this.#addressConflict(member);
     return refusal ?? { request, options: { addresses: this.#addresses(), freeBytes } };
   }
 
-  #refusalIfTooOld({ node }: ListedMember, release: ReleaseFeatures): RefusedChange | undefined {
-    const { topology } = this.#parts.view;
+  #refusalIfTooOld({ node }: PeerListEntry, release: SupportedPeerFeatures): RefusedTopologyChange | undefined {
+    const { topology } = this.#deps.view;
     const { allowsCollections, formatNumber } = topology;
     if (
       (formatNumber >= MIN_FORMAT_FOR_LAYOUT_CHANGES || mayShardOnNextJoin(topology)) &&
-      release.features?.includes(FEATURE_LAYOUT_CHANGES) !== true
+      release.features?.includes(FEATURE_DATABASE_LAYOUT_CHANGES) !== true
     )
       return { refused: 'invalid', message: `${node} runs an older release than this ring needs: upgrade it first` };
     return allowsCollections === true ? refusalIfReleaseTooOld(node, release) : undefined;
   }
 
   /** Returns the reason why a new member cannot use this address, if there is one. */
-  #addressConflict(address: MemberAddress): RefusedChange | undefined {
-    const places = Object.entries(this.#parts.addressExchange.addresses.all);
+  #addressConflict(address: MemberAddress): RefusedTopologyChange | undefined {
+    const places = Object.entries(this.#deps.addressExchange.addresses.all);
     const [name, place] = places.find(([, other]) => havePortConflict(other, address)) ?? [];
     if (place !== undefined) {
       const remedy = `If it lost its disk, start it with --node ${name} and --join to rebuild it. Run "torc moves" to see the membership changes in progress`;
@@ -160,11 +170,11 @@ export class RingMembershipHandler implements MembershipChangeHandler {
   }
 
   #isMember(name: string): boolean {
-    return this.#parts.ring.members.some(({ id }) => id === name);
+    return this.#deps.ring.members.some(({ id }) => id === name);
   }
 
   #addresses(): Record<string, string> {
-    const places = Object.entries(this.#parts.addressExchange.addresses.all);
+    const places = Object.entries(this.#deps.addressExchange.addresses.all);
     return Object.fromEntries(places.map(([name, place]) => [name, addressText(place)]));
   }
 }

@@ -7,7 +7,7 @@ import { type InitialDatabaseLayouts, initialDatabaseLayouts } from '@torc/node/
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { requestAddresses } from './member-requests.ts';
 import { parseDatabaseList } from '../settings/database-list.ts';
-import { expectedMembership, type ListedMember, type RingSettings } from '../settings/peer-list.ts';
+import { membershipFromPeerList, type PeerListEntry, type RingSettings } from '../settings/peer-list.ts';
 
 /** It is short, so that an unreachable member does not delay the start. */
 const TIMEOUT_MS = 1000;
@@ -28,11 +28,11 @@ export interface ShardingLayoutCandidate {
  * alike, and accept only later ones, so two new nodes never swap their choices.
  */
 export function shardingLayoutCandidates(
-  members: readonly ListedMember[],
+  members: readonly PeerListEntry[],
   configured: RingSettings,
 ): ShardingLayoutCandidate[] {
   const candidateOf = (settings: RingSettings): ShardingLayoutCandidate => ({
-    clusterId: expectedMembership(members, '', false, settings).clusterId,
+    clusterId: membershipFromPeerList(members, '', false, settings).clusterId,
     settings,
   });
   const own = candidateOf(configured);
@@ -44,7 +44,7 @@ export function shardingLayoutCandidates(
 /** Returns the last of the candidates whose ring one of `others` is running. */
 export async function findShardingLayoutOfPeers(
   dialer: PeerDialer,
-  others: readonly ListedMember[],
+  others: readonly PeerListEntry[],
   candidates: readonly ShardingLayoutCandidate[],
 ): Promise<ShardingLayoutCandidate | undefined> {
   const signal = AbortSignal.timeout(TIMEOUT_MS);

@@ -9,20 +9,20 @@ import type { Disk } from '@torc/base/ports/disk';
 import type { EnrolOptions } from '@torc/node/membership/enrol';
 import { type DirectoryIdentity, readIdentity } from '@torc/node/membership/identity-file';
 import { readTopology } from '@torc/node/membership/topology-file';
-import { reenrolUnconfirmedDirectory, readIdentityIfUnconfirmed } from '@torc/node/membership/unconfirmed';
+import { reenrolUnconfirmedDirectory, readIdentityIfNoPeerConfirmed } from '@torc/node/membership/unconfirmed';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import {
   type ShardingLayoutCandidate,
   shardingLayoutCandidates,
   findShardingLayoutOfPeers,
 } from './sharding-layout-candidates.ts';
-import { expectedMembership, type ListedMember, type RingSettings } from '../settings/peer-list.ts';
+import { membershipFromPeerList, type PeerListEntry, type RingSettings } from '../settings/peer-list.ts';
 
 const POLL_MS = 500;
 
 interface Listed extends RingSettings {
   readonly node: string;
-  readonly members: readonly ListedMember[];
+  readonly members: readonly PeerListEntry[];
   readonly mayFound: boolean;
   readonly foundClusterId?: string;
 }
@@ -100,14 +100,14 @@ export class ShardingLayoutSelector {
 
   #expected(chosen: ShardingLayoutCandidate | undefined): EnrolOptions {
     const { members, node, mayFound } = this.#listed;
-    return expectedMembership(members, node, mayFound, chosen?.settings ?? this.#listed);
+    return membershipFromPeerList(members, node, mayFound, chosen?.settings ?? this.#listed);
   }
 }
 
 /** A directory with unreadable files is not revised. The node reports or salvages these files when it opens them. */
 function revisable(disk: Disk): DirectoryIdentity | undefined {
   try {
-    return readIdentityIfUnconfirmed(disk);
+    return readIdentityIfNoPeerConfirmed(disk);
   } catch (error) {
     if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
     return undefined;

@@ -3,9 +3,9 @@
  * first added. The conversion is irreversible, so the request is fully validated beforehand.
  */
 import type { MemberAddress } from '@torc/base/address';
-import { withDurationEstimate, type PlanWithEstimate } from '@torc/commands/admin/ring/duration-estimate';
+import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import { planAddingNodeToStandalone } from '@torc/node/admin/first-addition';
-import type { ChangeStatus, RefusedChange } from '@torc/node/admin/change-results';
+import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/node/admin/change-results';
 import { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
 import {
   type InitialDatabaseLayouts,
@@ -19,16 +19,16 @@ import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { databaseListText } from '../settings/database-list.ts';
 import { havePortConflict } from './bootstrap-registry.ts';
 import {
-  queryJoiningNodeOrRefuse,
+  fetchJoinCandidateOrRefusal,
   type MembershipChangeHandler,
   type MembershipChangeCommand,
   refusalIfReleaseTooOld,
 } from './membership-change-handler.ts';
-import type { ListedMember } from '../settings/peer-list.ts';
+import type { PeerListEntry } from '../settings/peer-list.ts';
 import type { JoinCandidate } from './peer-requests.ts';
 import { toJoiningNode } from './topology-members.ts';
 
-export interface StandaloneMembershipHandlerParts {
+export interface StandaloneMembershipHandlerDeps {
   readonly node: TorcNode;
   readonly credentials: PeerCredentials;
   /** Whether a node may join on its own request, without `torc add`. */
@@ -38,9 +38,9 @@ export interface StandaloneMembershipHandlerParts {
    * Returns the entry that this standalone node would have in a ring's member list. Returns a refusal if the node's
    * settings do not allow it to become a ring member.
    */
-  readonly asMember: () => ListedMember | RefusedChange;
+  readonly asMember: () => PeerListEntry | RefusedTopologyChange;
   /** Converts the node into a one-member ring, and returns the handler for that ring's membership changes. */
-  readonly becomeRing: (layouts: InitialDatabaseLayouts) => Promise<MembershipChangeHandler | RefusedChange>;
+  readonly becomeRing: (layouts: InitialDatabaseLayouts) => Promise<MembershipChangeHandler | RefusedTopologyChange>;
 }
 
 /**
@@ -50,23 +50,23 @@ export interface StandaloneMembershipHandlerParts {
 const MAX_ATTEMPTS = 3;
 
 export class StandaloneMembershipHandler implements MembershipChangeHandler {
-  readonly #parts: StandaloneMembershipHandlerParts;
-  #conversion: Promise<MembershipChangeHandler | RefusedChange> | undefined;
+  readonly #deps: StandaloneMembershipHandlerDeps;
+  #conversion: Promise<MembershipChangeHandler | RefusedTopologyChange> | undefined;
 
-  constructor(parts: StandaloneMembershipHandlerParts) {
-    this.#parts = parts;
+  constructor(deps: StandaloneMembershipHandlerDeps) {
+    this.#deps = deps;
   }
 
-  async plan(order: MembershipChangeCommand): Promise<PlanWithEstimate | RefusedChange> {
+  async plan(order: MembershipChangeCommand): Promise<ChangePlanWithDuration | RefusedTopologyChange> {
     const checked = order.kind === 'add' ? await this.#check(order.at) : STANDALONE_REFUSAL;
     if ('refused' in checked) return checked;
     const { name, member, freeBytes, bytes } = checked;
     const { unsharded } = this.#layouts(order.kind === 'add' ? order.pins : undefined);
-    const warnings = conversionWarnings(this.#parts.node, unsharded);
+    const warnings = conversionWarnings(this.#deps.node, unsharded);
     const replicas = DEFAULT_PARTITION_COUNT + (unsharded.length === 0 ? 0 : UNSHARDED_PARTITION_COUNT);
     const after = { replicasAfter: replicas, bytesAfter: bytes };
     const members = [
-      { node: name, replicasBefore: replicas, bytesBefore: bytes, ...after, freeBytes: this.#parts.freeBytes() },
+      { node: name, replicasBefore: replicas, bytesBefore: bytes, ...after, freeBytes: this.#deps.freeBytes() },
       { node: member.node, replicasBefore: 0, bytesBefore: 0, ...after, freeBytes },
     ];
     const transfers = [{ from: name, to: member.node, replicas, bytes }];
@@ -77,7 +77,7 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     );
   }
 
-  async apply(order: MembershipChangeCommand): Promise<ChangeStatus | RefusedChange> {
+  async apply(order: MembershipChangeCommand): Promise<MembershipChangeStatus | RefusedTopologyChange> {
     if (order.kind !== 'add') return STANDALONE_REFUSAL;
     const ring = await this.#ringFor(order.at, order.pins);
     if ('refused' in ring) return ring;
@@ -96,33 +96,36 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
    * Converts this standalone node into a ring, so that the node at address `at` can join it. Returns a refusal if nodes
    * may not join on their own request.
    */
-  convertForJoiner(at: MemberAddress): Promise<MembershipChangeHandler | RefusedChange> {
-    return this.#parts.admitsAny ? this.#ringFor(at) : Promise.resolve(NOT_ADDED);
+  convertForJoiner(at: MemberAddress): Promise<MembershipChangeHandler | RefusedTopologyChange> {
+    return this.#deps.admitsAny ? this.#ringFor(at) : Promise.resolve(NOT_ADDED);
   }
 
   /** Converts this node into a ring, if a suitable second member is waiting at this address. */
-  async #ringFor(at: MemberAddress, pins?: PinnedDatabaseLayouts): Promise<MembershipChangeHandler | RefusedChange> {
+  async #ringFor(
+    at: MemberAddress,
+    pins?: PinnedDatabaseLayouts,
+  ): Promise<MembershipChangeHandler | RefusedTopologyChange> {
     const checked = await this.#check(at);
     if ('refused' in checked) return checked;
-    this.#conversion ??= this.#parts.becomeRing(this.#layouts(pins));
+    this.#conversion ??= this.#deps.becomeRing(this.#layouts(pins));
     const ring = await this.#conversion;
     if ('refused' in ring) this.#conversion = undefined;
     return ring;
   }
 
   #layouts(pins: PinnedDatabaseLayouts = {}): InitialDatabaseLayouts {
-    return initialDatabaseLayouts(pins, 1, this.#parts.node.buckets);
+    return initialDatabaseLayouts(pins, 1, this.#deps.node.buckets);
   }
 
   async #check(
     at: MemberAddress,
-  ): Promise<(JoinCandidate & { readonly name: string; readonly bytes: number }) | RefusedChange> {
-    const { node, credentials } = this.#parts;
+  ): Promise<(JoinCandidate & { readonly name: string; readonly bytes: number }) | RefusedTopologyChange> {
+    const { node, credentials } = this.#deps;
     if (this.#conversion === undefined && node.wasMember) return COPIED_DIRECTORY;
-    const own = this.#parts.asMember();
+    const own = this.#deps.asMember();
     if ('refused' in own) return own;
     const name = own.node;
-    const candidate = await queryJoiningNodeOrRefuse(new PeerDialer(name, credentials), at);
+    const candidate = await fetchJoinCandidateOrRefusal(new PeerDialer(name, credentials), at);
     if ('refused' in candidate) return candidate;
     const tooOld = refusalIfReleaseTooOld(candidate.member.node, candidate);
     if (tooOld !== undefined) return tooOld;
@@ -141,7 +144,7 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     }
     const { tableBytes, memtableUsedBytes } = node.figures().engine;
     const bytes = tableBytes + memtableUsedBytes;
-    const founder = { ...toJoiningNode(own), storedBytes: bytes, freeBytes: this.#parts.freeBytes() };
+    const founder = { ...toJoiningNode(own), storedBytes: bytes, freeBytes: this.#deps.freeBytes() };
     const plan = await planAddingNodeToStandalone(founder, { ...toJoiningNode(member), freeBytes });
     return 'refused' in plan ? plan : { ...candidate, name, bytes };
   }
@@ -163,17 +166,17 @@ function conversionWarnings(node: TorcNode, unsharded: readonly number[]): strin
   ];
 }
 
-const STANDALONE_REFUSAL: RefusedChange = {
+const STANDALONE_REFUSAL: RefusedTopologyChange = {
   refused: 'invalid',
   message: 'this is a standalone node: use torc add to add a second member',
 };
 
-const NOT_ADDED: RefusedChange = {
+const NOT_ADDED: RefusedTopologyChange = {
   refused: 'invalid',
   message: 'this node runs with --admit added: start the new node with --standby, and use torc add',
 };
 
-const COPIED_DIRECTORY: RefusedChange = {
+const COPIED_DIRECTORY: RefusedTopologyChange = {
   refused: 'invalid',
   message:
     "cannot create a ring from a copy of a member's data directory: start a ring on new directories, and copy the keys with a client",

@@ -6,7 +6,7 @@
 import type { Topology } from '@torc/node/admin/ring-api';
 import type { JoiningNode } from '@torc/node/admin/change-results';
 import { addressText, parseAddress } from '../settings/node-address.ts';
-import type { ListedMember } from '../settings/peer-list.ts';
+import type { PeerListEntry } from '../settings/peer-list.ts';
 
 /**
  * Lists the members of a topology with their addresses. An address that the topology lacks is looked up in `founders`,
@@ -14,8 +14,8 @@ import type { ListedMember } from '../settings/peer-list.ts';
  */
 export function membersWithAddresses(
   { members }: Topology,
-  founders: readonly ListedMember[] = [],
-): readonly ListedMember[] {
+  founders: readonly PeerListEntry[] = [],
+): readonly PeerListEntry[] {
   return members.flatMap(({ id: node, address, dc, rack, host: hostLabel, weight }) => {
     const listed = address === undefined ? founders.find((one) => one.node === node) : parseAddress(address);
     if (listed === undefined) return [];
@@ -25,11 +25,11 @@ export function membersWithAddresses(
 }
 
 /** Whether the topology has the address of every member. */
-export function hasAddresses({ members }: Topology): boolean {
+export function allMembersHaveAddresses({ members }: Topology): boolean {
   return members.every(({ address }) => address !== undefined);
 }
 
-export function toJoiningNode(member: ListedMember): JoiningNode {
+export function toJoiningNode(member: PeerListEntry): JoiningNode {
   const { node: id, hostLabel: host, rack, dc, weight } = member;
   return { id, host, rack, dc, weight, address: addressText(member) };
 }

@@ -1,6 +1,6 @@
 /** Counts background jobs and logs slow flushes. For a series of failures, logs the first one and the next success. */
 import { DurationHistogram } from '@torc/base/duration-histogram';
-import type { storageJobs } from '@torc/storage/jobs';
+import type { createStorageJobs } from '@torc/storage/jobs';
 import type { NodeLog } from './node-log.ts';
 
 /**
@@ -15,7 +15,7 @@ export class JobCounts extends DurationHistogram {
   failedInARow = 0;
 }
 
-type JobKind = keyof ReturnType<typeof storageJobs>;
+type JobKind = keyof ReturnType<typeof createStorageJobs>;
 
 const KINDS: Readonly<Record<JobKind, true>> = {
   flush: true,

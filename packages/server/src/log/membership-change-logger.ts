@@ -1,5 +1,5 @@
 /** Logs membership changes and added or removed members, from the statistics that `NodeStateLogger` polls. */
-import type { ChangeStatus } from '@torc/node/admin/change-results';
+import type { MembershipChangeStatus } from '@torc/node/admin/change-results';
 import type { NodeLog } from './node-log.ts';
 
 export class MembershipChangeLogger {
@@ -8,7 +8,7 @@ export class MembershipChangeLogger {
    * The state of each membership change at the last poll, by change id. `undefined` before the first poll. The first
    * poll logs nothing, because the changes that it finds began before this process started.
    */
-  #states: ReadonlyMap<number, ChangeStatus['state']> | undefined;
+  #states: ReadonlyMap<number, MembershipChangeStatus['state']> | undefined;
   /** The member names at the last poll, by numeric node id. */
   #members: ReadonlyMap<number, string> | undefined;
 
@@ -16,7 +16,10 @@ export class MembershipChangeLogger {
     this.#log = log;
   }
 
-  poll(changes: readonly ChangeStatus[], members: readonly { readonly actor: number; readonly node: string }[]): void {
+  poll(
+    changes: readonly MembershipChangeStatus[],
+    members: readonly { readonly actor: number; readonly node: string }[],
+  ): void {
     const names = new Map(members.map(({ actor, node }) => [actor, node]));
     const before = this.#members ?? names;
     for (const [actor, member] of names) if (!before.has(actor)) this.#log.emit('member-added', { member });
@@ -26,7 +29,7 @@ export class MembershipChangeLogger {
     this.#states = new Map(changes.map(({ id, state }) => [id, state]));
   }
 
-  #pollChange({ id, kind, node, state, replicas, bytes, beganMs, endedMs }: ChangeStatus): void {
+  #pollChange({ id, kind, node, state, replicas, bytes, beganMs, endedMs }: MembershipChangeStatus): void {
     const before = this.#states === undefined ? state : this.#states.get(id);
     if (before === undefined) this.#log.emit('change-began', { id, kind, member: node ?? undefined, replicas, bytes });
     if (state === (before ?? 'running')) return;

@@ -49,18 +49,18 @@ const LEADERLESS_MS = 3000;
  */
 const SLOPPY_MS = 5000;
 
-export interface WatchedNode {
+export interface NodeStatsSource {
   figures(): Pick<NodeStats, 'engine'>;
   clockAheadMs(): number;
 }
 
-export type WatchedRing = Pick<RingApi, 'figures' | 'isIdle' | 'isJoined' | 'actor' | 'recoveryStatus'>;
+export type RingStateSource = Pick<RingApi, 'figures' | 'isIdle' | 'isJoined' | 'actor' | 'recoveryStatus'>;
 
 export class NodeStateLogger {
   readonly #clock: Clock;
   readonly #log: NodeLog;
-  readonly #node: WatchedNode;
-  readonly #ring: WatchedRing | undefined;
+  readonly #node: NodeStatsSource;
+  readonly #ring: RingStateSource | undefined;
   readonly #beganMs: number;
   #timer: Timer | undefined;
   #isJoined = false;
@@ -92,8 +92,8 @@ export class NodeStateLogger {
   constructor(
     clock: Clock,
     log: NodeLog,
-    node: WatchedNode,
-    ring: WatchedRing | undefined,
+    node: NodeStatsSource,
+    ring: RingStateSource | undefined,
     clocksAhead: ReadonlyMap<string, number> = new Map(),
   ) {
     this.#clocksAhead = clocksAhead;
@@ -152,7 +152,7 @@ export class NodeStateLogger {
     }
   }
 
-  #pollRing(ring: WatchedRing): void {
+  #pollRing(ring: RingStateSource): void {
     const { changes, comparisons, gossip, leaders, members, links, moves, recoveryStatus } = ring.figures();
     const open = new Set(links.filter(({ isOpen }) => isOpen).map(({ actor }) => actor));
     for (const actor of open) if (!this.#peerOutages.has(actor)) this.#peerOutages.set(actor, new DebouncedCondition());
@@ -210,7 +210,7 @@ export class NodeStateLogger {
     else if (down !== undefined) this.#log.emit('peer-back', { peer, downMs: down });
   }
 
-  #pollJoining(ring: WatchedRing, missing: () => readonly string[]): void {
+  #pollJoining(ring: RingStateSource, missing: () => readonly string[]): void {
     if (this.#isJoined) return;
     const tookMs = Math.round(this.#clock.monotonicMs() - this.#beganMs);
     if (ring.isJoined) {

@@ -46,7 +46,7 @@ export function defineMetrics<From>(
  * Returns the counts with 0 added for missing names. Prometheus detects no increase in a series whose first sample is
  * above 0, so otherwise the first error of each kind would trigger no alert.
  */
-export function withZeroCounts<Name extends string>(
+export function fillMissingCountsWithZero<Name extends string>(
   names: readonly Name[],
   counts: ReadonlyMap<Name, number>,
 ): readonly (readonly [name: Name, count: number])[] {

@@ -1,15 +1,15 @@
 /** RESP server metrics: connections, commands and errors. */
-import type { CommandCounts } from '@torc/commands/admin/info/command-stats';
-import { REJECTION_CODES } from '@torc/commands/render';
+import type { CommandCallStats } from '@torc/commands/admin/info/command-stats';
+import { ERROR_PREFIX_BY_REJECTION_CODE } from '@torc/commands/render';
 import type { ServerInfo } from '../admin/server-info.ts';
-import { type Labels, type Metric, defineMetrics, withZeroCounts } from './metric.ts';
+import { type Labels, type Metric, defineMetrics, fillMissingCountsWithZero } from './metric.ts';
 
 /**
  * The error codes in `docs/reference/errors.md`. Their counters are exported from the start, with value 0. Other codes
  * appear when they first occur.
  */
 export const ERROR_CODES: readonly string[] = [
-  ...new Set(Object.values(REJECTION_CODES)),
+  ...new Set(Object.values(ERROR_PREFIX_BY_REJECTION_CODE)),
   'IOERR',
   'OVERLOADED',
   'EXECABORT',
@@ -105,7 +105,8 @@ export const RESP_METRICS: readonly Metric[] = defineMetrics({
   torc_errors_total: {
     help: 'Error replies, by code. ERR is a client error; the runbook explains the others. Reset by CONFIG RESETSTAT.',
     labels: ['code'],
-    read: ({ info }) => withZeroCounts(ERROR_CODES, info.stats.errors).map(([code, count]) => [{ code }, count]),
+    read: ({ info }) =>
+      fillMissingCountsWithZero(ERROR_CODES, info.stats.errors).map(([code, count]) => [{ code }, count]),
   },
   torc_slow_commands_total: {
     help: 'Commands that took longer than slowlog-log-slower-than. SLOWLOG GET shows the most recent ones.',
@@ -117,6 +118,6 @@ export const RESP_METRICS: readonly Metric[] = defineMetrics({
   },
 });
 
-function byCommand<T>({ stats }: ServerInfo, read: (counts: CommandCounts) => T): (readonly [Labels, T])[] {
+function byCommand<T>({ stats }: ServerInfo, read: (counts: CommandCallStats) => T): (readonly [Labels, T])[] {
   return [...stats.counts].map(([{ name }, counts]) => [{ command: name }, read(counts)]);
 }

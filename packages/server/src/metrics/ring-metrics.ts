@@ -1,8 +1,8 @@
 /** Metrics of a ring member: its view of the other members, its replicas, request outcomes and queue sizes. */
 import { replicationBacklogCountsOf } from '@torc/node/admin/ring-status';
-import type { OutcomeLabel, RequestKind } from '@torc/node/routing/request-counts';
-import { REJECTION_CODES } from '@torc/commands/render';
-import { type Metric, defineMetrics, type Sample, withZeroCounts } from './metric.ts';
+import type { RequestOutcomeMetricLabel, RequestKind } from '@torc/node/routing/request-counts';
+import { ERROR_PREFIX_BY_REJECTION_CODE } from '@torc/commands/render';
+import { type Metric, defineMetrics, type Sample, fillMissingCountsWithZero } from './metric.ts';
 import type { MetricsSnapshot } from './metrics-snapshot.ts';
 
 type Ring = NonNullable<MetricsSnapshot['ring']>;
@@ -15,8 +15,13 @@ const VERDICTS = ['equal', 'differs', 'unknown'] as const;
 const EXCHANGE_ENDS: readonly string[] = ['equal', 'complete', 'aborted'];
 
 /** The failure outcomes of requests. Their counters are exported with value 0 even before they first occur. */
-const FAILURES = [...(Object.keys(REJECTION_CODES) as OutcomeLabel[]), 'needs-register', 'elsewhere', 'other'] as const;
-const ENDS: Readonly<Record<RequestKind, readonly OutcomeLabel[]>> = {
+const FAILURES = [
+  ...(Object.keys(ERROR_PREFIX_BY_REJECTION_CODE) as RequestOutcomeMetricLabel[]),
+  'needs-register',
+  'elsewhere',
+  'other',
+] as const;
+const ENDS: Readonly<Record<RequestKind, readonly RequestOutcomeMetricLabel[]>> = {
   read: ['answered', ...FAILURES],
   write: ['applied', 'unknown', ...FAILURES],
 };
@@ -157,7 +162,10 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
     labels: ['request', 'outcome'],
     read: ({ requests }) =>
       KINDS.flatMap((request) =>
-        withZeroCounts(ENDS[request], requests.ends[request]).map(([outcome, count]) => [{ request, outcome }, count]),
+        fillMissingCountsWithZero(ENDS[request], requests.ends[request]).map(([outcome, count]) => [
+          { request, outcome },
+          count,
+        ]),
       ),
   },
   torc_ring_requests_carried_total: {
@@ -171,7 +179,8 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
   torc_ring_exchanges_total: {
     help: 'Times that a replica on this node synchronized with its leader, by outcome. equal: nothing had to be copied; complete: changes were copied; aborted: the copy was interrupted.',
     labels: ['outcome'],
-    read: ({ exchanges }) => withZeroCounts(EXCHANGE_ENDS, exchanges).map(([outcome, count]) => [{ outcome }, count]),
+    read: ({ exchanges }) =>
+      fillMissingCountsWithZero(EXCHANGE_ENDS, exchanges).map(([outcome, count]) => [{ outcome }, count]),
   },
   torc_ring_peer_queue_bytes: {
     help: 'Bytes queued for sending to a member. bulk: pub/sub messages, which are dropped above 32 MiB; urgent: all other traffic, with a limit of 64 MiB.',

@@ -48,7 +48,7 @@ export interface SocketHandler {
   refuse(socket: Socket, canReply: boolean): void;
 }
 
-export interface ClientHandler extends SocketHandler {
+export interface ClientConnectionAcceptor extends SocketHandler {
   /** The number of additional connections that the server can accept. */
   freeSlots(): number;
 }
@@ -56,7 +56,7 @@ export interface ClientHandler extends SocketHandler {
 export class ClientPorts {
   failedHandshakes = 0;
   readonly #options: ClientPortOptions;
-  readonly #handler: ClientHandler;
+  readonly #handler: ClientConnectionAcceptor;
   readonly #admissions: ConnectionRateLimiter<Socket>[] = [];
   readonly #listeners: Listeners[] = [];
   readonly #handshaking = new Set<Socket>();
@@ -64,7 +64,7 @@ export class ClientPorts {
   readonly #known = new Set<string>();
   readonly #clock: Clock;
 
-  constructor(clock: Clock, options: ClientPortOptions, handler: ClientHandler) {
+  constructor(clock: Clock, options: ClientPortOptions, handler: ClientConnectionAcceptor) {
     this.#clock = clock;
     this.#options = options;
     this.#handler = handler;

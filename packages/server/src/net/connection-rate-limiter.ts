@@ -19,7 +19,7 @@ export const MAX_WAIT_MS = 60_000;
 const BURST_MS = 20;
 const UNKNOWN_CLIENT_TURN = 8;
 
-export interface RateLimiterParts<T> {
+export interface RateLimiterDeps<T> {
   readonly clock: Pick<Clock, 'monotonicMs' | 'setTimer'>;
   readonly perSecond: number;
   readonly admit: (connection: T) => void;
@@ -32,7 +32,7 @@ interface Waiting<T> {
 }
 
 export class ConnectionRateLimiter<T> {
-  readonly #parts: RateLimiterParts<T>;
+  readonly #deps: RateLimiterDeps<T>;
   readonly #burst: number;
   readonly #known: Waiting<T>[] = [];
   readonly #unknown: Waiting<T>[] = [];
@@ -41,11 +41,11 @@ export class ConnectionRateLimiter<T> {
   #turn = 0;
   #timer: Timer | undefined;
 
-  constructor(parts: RateLimiterParts<T>) {
-    this.#parts = parts;
-    this.#burst = Math.max(1, (parts.perSecond * BURST_MS) / 1000);
+  constructor(deps: RateLimiterDeps<T>) {
+    this.#deps = deps;
+    this.#burst = Math.max(1, (deps.perSecond * BURST_MS) / 1000);
     this.#tokens = this.#burst;
-    this.#filledMs = parts.clock.monotonicMs();
+    this.#filledMs = deps.clock.monotonicMs();
   }
 
   get waiting(): number {
@@ -58,7 +58,7 @@ export class ConnectionRateLimiter<T> {
    * that has not.
    */
   arrive(connection: T, { isKnown, hasRoom }: { readonly isKnown: boolean; readonly hasRoom: boolean }): void {
-    const { clock, refuse } = this.#parts;
+    const { clock, refuse } = this.#deps;
     if (!hasRoom) {
       const displaced = isKnown ? this.#unknown.pop() : undefined;
       if (displaced === undefined) return refuse(connection);
@@ -75,7 +75,7 @@ export class ConnectionRateLimiter<T> {
   }
 
   #admitSome(): void {
-    const { clock, perSecond, admit, refuse } = this.#parts;
+    const { clock, perSecond, admit, refuse } = this.#deps;
     const nowMs = clock.monotonicMs();
     this.#tokens = Math.min(this.#burst, this.#tokens + ((nowMs - this.#filledMs) * perSecond) / 1000);
     this.#filledMs = nowMs;

@@ -17,6 +17,6 @@ export function normalizeHost(text: string): string | undefined {
 }
 
 /** Whether the address means all interfaces. It can be bound, but not advertised. */
-export function isWildcard(host: string): boolean {
+export function isWildcardAddress(host: string): boolean {
   return host === '0.0.0.0' || host === '::';
 }

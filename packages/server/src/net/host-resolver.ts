@@ -13,7 +13,7 @@ import { errorCodeOf } from '../process/error-code.ts';
 import { isLoopback } from './loopback.ts';
 import { ResolverProcess } from './resolver-process.ts';
 
-export const STALE_FALLBACK_DELAY_MS = 250;
+export const STALE_DNS_FALLBACK_DELAY_MS = 250;
 export const MAX_CACHED_NAMES = 256;
 
 export interface Resolver {
@@ -40,7 +40,7 @@ export class HostResolver {
   #beginLookup(host: string): Promise<LookupAddress[]> {
     const known = this.#known.get(host);
     return new Promise((resolve, reject) => {
-      const timer = known && setTimeout(() => resolve(known), STALE_FALLBACK_DELAY_MS).unref();
+      const timer = known && setTimeout(() => resolve(known), STALE_DNS_FALLBACK_DELAY_MS).unref();
       void this.#refresh(host)
         .finally(() => {
           clearTimeout(timer);

@@ -13,7 +13,7 @@ import { createHmac, timingSafeEqual } from 'node:crypto';
 
 export const MAGIC = 'TORCAUTH';
 /** Sent in the handshake in place of the expected node name, if the connecting side accepts any node. */
-export const ANY_NODE = '*';
+export const WILDCARD_NODE_NAME = '*';
 export const NONCE_BYTES = 16;
 
 /**
@@ -102,7 +102,7 @@ export class DialerHandshake {
       return failed('wrong-secret');
     }
     if (method === 'tls' && certified?.node !== peer) return failed('wrong-certificate');
-    return to === ANY_NODE || to === peer ? { end: { peer } } : failed('another-node');
+    return to === WILDCARD_NODE_NAME || to === peer ? { end: { peer } } : failed('another-node');
   }
 
   #proof(secret: string, role: string): string {
@@ -163,7 +163,7 @@ export class AcceptorHandshake {
 
   #welcome({ from, to }: OpeningMessage, proof: string): HandshakeStep {
     const { node } = this.#side;
-    if (to !== ANY_NODE && to !== node) return refused('another-node');
+    if (to !== WILDCARD_NODE_NAME && to !== node) return refused('another-node');
     return { say: `WELCOME ${node}${proof}`, end: { peer: from } };
   }
 }

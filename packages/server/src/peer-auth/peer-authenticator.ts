@@ -34,7 +34,7 @@ export interface AuthenticatedPeer {
   readonly node?: string;
 }
 
-export interface PeerAuthenticatorParts {
+export interface PeerAuthenticatorDeps {
   readonly node: string;
   readonly credentials: PeerCredentials;
   /** Reports a rejected connection. `peer` is the name that it claims, or else its address. */
@@ -42,14 +42,14 @@ export interface PeerAuthenticatorParts {
 }
 
 /** The default authentication settings: the node has no credentials, and accepts peers without a handshake. */
-const NO_AUTHENTICATION: PeerAuthenticatorParts = { node: '-', credentials: NO_CREDENTIALS, refused: () => {} };
+const NO_AUTHENTICATION: PeerAuthenticatorDeps = { node: '-', credentials: NO_CREDENTIALS, refused: () => {} };
 
 export class PeerAuthenticator {
   /** The callback that receives authenticated transport connections. While it is unset, such connections are closed. */
   onPeer: ((peer: AuthenticatedPeer) => void) | undefined;
   /** Maps a request line to a reply line, or to `undefined` to send no reply. */
   onRequest: ((from: string, question: string) => string | undefined | Promise<string | undefined>) | undefined;
-  readonly #parts: PeerAuthenticatorParts;
+  readonly #deps: PeerAuthenticatorDeps;
   readonly #tls: TlsAcceptor | undefined;
   /** Connections that have not been passed on or closed yet, with their remote addresses, oldest first. */
   readonly #waiting = new Map<Socket, string>();
@@ -57,9 +57,9 @@ export class PeerAuthenticator {
   readonly #handshakes = new Map<string, number>();
   #second = 0;
 
-  constructor(parts: PeerAuthenticatorParts = NO_AUTHENTICATION) {
-    const { certificates } = parts.credentials;
-    this.#parts = parts;
+  constructor(deps: PeerAuthenticatorDeps = NO_AUTHENTICATION) {
+    const { certificates } = deps.credentials;
+    this.#deps = deps;
     this.#tls = certificates && new TlsAcceptor(certificates, 'yes', 'peers');
   }
 
@@ -98,7 +98,7 @@ export class PeerAuthenticator {
   }
 
   async #examine(socket: Socket, address: string): Promise<AuthenticatedPeer | undefined> {
-    const { credentials, refused } = this.#parts;
+    const { credentials, refused } = this.#deps;
     const head = await readUntil(socket, ({ length }) => length >= SNIFFED_BYTES);
     if (head === undefined) return undefined;
     if (MAGIC.startsWith(head.toString('latin1', 0, SNIFFED_BYTES))) return this.#handshake(socket, address, head);
@@ -118,7 +118,7 @@ export class PeerAuthenticator {
     plain.unshift(head);
     const outcome = await tls.accept(plain);
     if ('problem' in outcome) {
-      this.#parts.refused(address, outcome.problem);
+      this.#deps.refused(address, outcome.problem);
       return undefined;
     }
     const certificate = outcome.socket.getPeerX509Certificate();
@@ -140,7 +140,7 @@ export class PeerAuthenticator {
     head: Buffer | undefined,
     certified?: HandshakeCredentials['certified'],
   ): Promise<AuthenticatedPeer | undefined> {
-    const { node, credentials, refused } = this.#parts;
+    const { node, credentials, refused } = this.#deps;
     const nonce = randomBytes(NONCE_BYTES).toString('hex');
     const side = { node, methods: credentials.methods, secrets: credentials.secrets?.value ?? [], nonce };
     const handshake = new AcceptorHandshake({ ...side, ...(certified && { certified }) });

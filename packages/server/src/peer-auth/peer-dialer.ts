@@ -9,7 +9,7 @@ import { errorCodeOf } from '../process/error-code.ts';
 import { nodeNameOf } from '../tls/certificates.ts';
 import { describeTlsError } from '../tls/describe-tls-error.ts';
 import {
-  ANY_NODE,
+  WILDCARD_NODE_NAME,
   DialerHandshake,
   type AuthMethod,
   NONCE_BYTES,
@@ -113,7 +113,7 @@ export class PeerDialer {
   ): Promise<DialedPeer> {
     const { socket, ...certified } = method === 'tls' ? await this.#startTls(plain, place) : { socket: plain };
     const nonce = randomBytes(NONCE_BYTES).toString('hex');
-    const opening = { purpose, method, from: this.#node, to: place.node ?? ANY_NODE, nonce };
+    const opening = { purpose, method, from: this.#node, to: place.node ?? WILDCARD_NODE_NAME, nonce };
     const handshake = new DialerHandshake(opening, { secrets: this.credentials.secrets?.value ?? [], ...certified });
     for (let next = handshake.firstLine; ; ) {
       socket.write(`${next}\n`);

@@ -7,9 +7,9 @@
  * 3. `fence` resolves when pending calls have finished and every file is closed. Another node may then use the disk.
  */
 import { DiskError } from '@torc/base/errors';
-import { WrappedDisk } from '@torc/base/ports/wrapped-disk';
+import { DiskDecorator } from '@torc/base/ports/disk-decorator';
 
-export class FencedDisk extends WrappedDisk {
+export class FencedDisk extends DiskDecorator {
   readonly #pending = new Set<Promise<unknown>>();
   #isFenced = false;
 

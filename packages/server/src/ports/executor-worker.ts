@@ -47,15 +47,15 @@ export interface WorkerExecutorOptions {
   readonly settings?: unknown;
   readonly threads: number;
   /** Called when a job finishes, with its error if it failed. */
-  readonly ended?: JobListener;
+  readonly ended?: JobCompletionListener;
 }
 
-export type JobListener = (kind: string, tookMs: number, error: Error | undefined) => void;
+export type JobCompletionListener = (kind: string, tookMs: number, error: Error | undefined) => void;
 
 export class WorkerExecutor implements Executor {
   readonly #settings: WorkerSettings;
   readonly #threads: (JobThread | undefined)[];
-  readonly #ended: JobListener;
+  readonly #ended: JobCompletionListener;
   #closing: Promise<void> | undefined;
 
   constructor(options: WorkerExecutorOptions) {

@@ -4,16 +4,16 @@
  */
 import { assert } from '@torc/base/assert';
 import type { Clock } from '@torc/base/ports/clock';
-import { FrameTransport, type FrameTransportParts } from '../transport/frame-transport.ts';
+import { FrameTransport, type FrameTransportDeps } from '../transport/frame-transport.ts';
 import type { ByteLink } from '../transport/link.ts';
-import { MemoryLink, type DeliveryScheduler, type LinkAddresses } from '../transport/memory-link.ts';
+import { MemoryLink, type LinkDeliveryScheduler, type LinkAddresses } from '../transport/memory-link.ts';
 
 interface Acceptor {
   readonly clock: Clock;
   take(link: ByteLink): void;
 }
 
-export class MemoryNetwork implements DeliveryScheduler {
+export class MemoryNetwork implements LinkDeliveryScheduler {
   readonly #acceptors = new Map<string, Acceptor>();
   readonly #links = new Set<MemoryLink>();
   #isHeld = false;
@@ -22,7 +22,7 @@ export class MemoryNetwork implements DeliveryScheduler {
   #held: { readonly route: LinkAddresses; readonly what: () => void }[] = [];
 
   /** Creates the transport of one node. The address must not be in use. */
-  open({ address, ...parts }: Omit<FrameTransportParts, 'network'>): FrameTransport {
+  open({ address, ...parts }: Omit<FrameTransportDeps, 'network'>): FrameTransport {
     assert(!this.#acceptors.has(address), `address ${address} is already in use`);
     const { clock } = parts;
     return new FrameTransport({

@@ -6,8 +6,8 @@ import { createServer } from 'node:net';
 import { Listeners } from '../net/listen.ts';
 import { NO_CREDENTIALS } from '../peer-auth/peer-credentials.ts';
 import { DialError, type DialedPeer, PeerDialer, type PeerEndpoint } from '../peer-auth/peer-dialer.ts';
-import { type PeerAuthenticatorParts, PeerAuthenticator } from '../peer-auth/peer-authenticator.ts';
-import { FrameTransport, type FrameTransportParts } from '../transport/frame-transport.ts';
+import { type PeerAuthenticatorDeps, PeerAuthenticator } from '../peer-auth/peer-authenticator.ts';
+import { FrameTransport, type FrameTransportDeps } from '../transport/frame-transport.ts';
 import type { LinkEndReason, LinkNetwork } from '../transport/link.ts';
 import { TcpLink } from '../transport/tcp-link.ts';
 
@@ -27,7 +27,7 @@ export class PeerPort {
   /** Starts listening for peers. Port 0 picks a free port. */
   constructor(
     { host, port }: { readonly host: string | readonly string[]; readonly port: number },
-    authentication?: PeerAuthenticatorParts,
+    authentication?: PeerAuthenticatorDeps,
   ) {
     const options = { allowHalfOpen: true, noDelay: true, pauseOnConnect: true };
     this.authenticator = new PeerAuthenticator(authentication);
@@ -41,7 +41,7 @@ export class PeerPort {
   }
 }
 
-export interface TcpTransportParts extends Omit<FrameTransportParts, 'network'> {
+export interface TcpTransportDeps extends Omit<FrameTransportDeps, 'network'> {
   readonly port: PeerPort;
   readonly book: AddressBook;
   /** Opens and authenticates outgoing connections. By default, no credentials are used. */
@@ -53,7 +53,7 @@ export interface TcpTransportParts extends Omit<FrameTransportParts, 'network'> 
   readonly onAuthFailure?: (peer: string, why: string) => void;
 }
 
-export function tcpTransport({ port, book, dialer, onAuthFailure, ...parts }: TcpTransportParts): FrameTransport {
+export function tcpTransport({ port, book, dialer, onAuthFailure, ...parts }: TcpTransportDeps): FrameTransport {
   const { clock, address: own } = parts;
   const dials = dialer ?? new PeerDialer(own, NO_CREDENTIALS);
   const open = async (

@@ -16,7 +16,7 @@ export class FileLimitError extends Error {
   override readonly name = 'FileLimitError';
 }
 
-export interface DescriptorBudgetParts {
+export interface DescriptorBudgetDeps {
   /** The number of currently open files in the data directory. */
   readonly engineFiles: () => number;
   /** The current number of other members. */
@@ -36,7 +36,7 @@ export class DescriptorBudget {
    * Must be constructed before clients are accepted. File descriptors that are already open are assumed to stay in use
    * by the node, and are subtracted from the number available to clients.
    */
-  constructor({ engineFiles, peers, limit = openFileLimit() }: DescriptorBudgetParts) {
+  constructor({ engineFiles, peers, limit = openFileLimit() }: DescriptorBudgetDeps) {
     this.limit = limit;
     this.#engineFiles = engineFiles;
     this.#others = openFiles() - engineFiles() + RESERVED_DESCRIPTORS;

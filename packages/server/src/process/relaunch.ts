@@ -18,7 +18,7 @@ export const GC_FLAGS: readonly string[] = ['--max-semi-space-size=1'];
 
 type Execve = (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => never;
 
-export interface LaunchInfo {
+export interface ProcessLaunchInfo {
   /**
    * The flags that Node.js was started with. The process is not re-executed if they already set V8's semi-space size.
    * It is also not re-executed if they enable a profiler, because the profiler's signal would kill the restarted
@@ -30,7 +30,7 @@ export interface LaunchInfo {
   readonly hasChannel: boolean;
 }
 
-export function shouldRelaunch({ flags, words, hasChannel }: LaunchInfo): boolean {
+export function shouldRelaunch({ flags, words, hasChannel }: ProcessLaunchInfo): boolean {
   const namesDescriptor = words.some((word) => /\/(dev|proc\/self)\/fd\//.test(word ?? ''));
   return !hasChannel && !namesDescriptor && !flags.some((flag) => /semi.space|--(cpu.)?prof|--inspect/.test(flag));
 }

@@ -4,10 +4,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { groupBy } from '@torc/base/group-by';
-import type { PartitionReplicaReport } from '@torc/node/replication/recovery/recovery';
+import type { PartitionReplicaReport } from '@torc/node/replication/recovery/replica-recovery';
 import { type StuckPartition, stuckPartitions } from '@torc/node/replication/recovery/stuck-partitions';
 import { AskError } from '../net/ask-server.ts';
-import type { Status } from '../status.ts';
+import type { NodeStatus } from '../status.ts';
 
 export type { StuckPartition };
 
@@ -35,7 +35,7 @@ const ROUND_MS = 250;
  * Finds the partitions that cannot elect a leader. Rejects with an `AskError` unless every member reports the state of
  * all its replicas, because an unreported replica might hold the best copy of a partition.
  */
-export async function findStuckPartitions(status: Status, ask: SendCommand): Promise<StuckPartition[]> {
+export async function findStuckPartitions(status: NodeStatus, ask: SendCommand): Promise<StuckPartition[]> {
   const reports = (status.ring?.members ?? []).map(async ({ node, seats }) => {
     const own = JSON.parse(await askMember(status, ask, node, [])) as PartitionReplicaReport[];
     if (own.length === seats) return [node, own] as const;
@@ -52,7 +52,7 @@ export async function findStuckPartitions(status: Status, ask: SendCommand): Pro
  * partition is changed. Returns those of the partitions that still cannot elect a leader.
  */
 export async function recoverWithDataLoss(
-  status: Status,
+  status: NodeStatus,
   agreed: readonly StuckPartition[],
   ask: SendCommand,
 ): Promise<readonly StuckPartition[]> {
@@ -77,7 +77,7 @@ function nameOf({ placementClass, partition }: StuckPartition): string {
 }
 
 async function askMember(
-  { places }: Status,
+  { places }: NodeStatus,
   ask: SendCommand,
   node: string,
   words: readonly string[],

@@ -1,26 +1,30 @@
 /** Passes the commands of one connection to `execute`, immediately or after a wait, or routes them to other nodes. */
-import { type BlockingCommand, isBlocking, timeoutOf } from '@torc/commands/blocking-specs/wait-condition';
+import {
+  type BlockingCommand,
+  isBlockingCommand,
+  blockingTimeoutMsOf,
+} from '@torc/commands/blocking-specs/wait-condition';
 import type { Call } from '@torc/commands/call';
-import type { Command, CommandPreparation } from '@torc/commands/command';
+import type { Command, AsyncPreparationResult } from '@torc/commands/command';
 import { dispatch } from '@torc/commands/dispatch';
 import { execute } from '@torc/commands/execute';
 import { MUST_FORWARD_TO_LEADER } from '@torc/commands/restart';
 import { readConsistencyLevelFor } from '@torc/commands/routing/levels';
-import { SharedHashRangeFinder } from '@torc/commands/routing/shared-hash-range';
+import { HashRangeOfKeysFinder } from '@torc/commands/routing/shared-hash-range';
 import type { RouterApi } from '@torc/node/request';
 import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
 import { SENTINEL_PORT_COMMANDS } from '../admin/server-commands.ts';
-import type { ServerCall, ServerInfo } from '../admin/server-info.ts';
-import { upcomingKeys } from './connection/pipeline-prefetch.ts';
+import type { ServerCommandCall, ServerInfo } from '../admin/server-info.ts';
+import { keysOfBufferedCommands } from './connection/pipeline-prefetch.ts';
 import type { RingPipeline } from './ring/ring-pipeline.ts';
 
 /**
  * Receives a call when a command has to wait, for example for a disk read, and another call when the command can be
  * retried.
  */
-export interface WaitListener {
+export interface CommandWaitListener {
   /**
    * Called when a command has to wait. `isUnderWay` is true if the command has already started, and false if it is
    * waiting for the end of CLIENT PAUSE.
@@ -39,21 +43,21 @@ export class Dispatcher {
    * The result of asynchronous work, such as a disk read, that the next command needed. The result is kept here until
    * the command is retried.
    */
-  prepared: CommandPreparation | undefined;
+  prepared: AsyncPreparationResult | undefined;
   /** The command whose preparation step (its `begin` function) has been called, but which has not been executed yet. */
   begun: Command | undefined;
-  readonly #call: ServerCall;
+  readonly #call: ServerCommandCall;
   readonly #server: ServerInfo;
   readonly #decoder: RespDecoder;
   readonly #ring: RingPipeline;
-  readonly #listener: WaitListener;
+  readonly #listener: CommandWaitListener;
   #local: RouterApi['local'] | undefined;
   readonly #upcomingKeys = (): EngineKey[] => {
     this.#decoder.rewind();
-    return upcomingKeys(this.#decoder, this.#call.db);
+    return keysOfBufferedCommands(this.#decoder, this.#call.db);
   };
 
-  constructor(call: ServerCall, decoder: RespDecoder, ring: RingPipeline, listener: WaitListener) {
+  constructor(call: ServerCommandCall, decoder: RespDecoder, ring: RingPipeline, listener: CommandWaitListener) {
     this.#call = call;
     this.#server = call.server;
     this.#decoder = decoder;
@@ -87,7 +91,7 @@ export class Dispatcher {
   run(command: Command): boolean {
     const call = this.#call;
     if (call.session.lastCommand !== command.name) call.session.lastCommand = command.name;
-    if (isBlocking(command) && this.#blocks(command)) return false;
+    if (isBlockingCommand(command) && this.#blocks(command)) return false;
     if (!(this.#local === undefined ? this.#runLocally(command) : this.#route(command, this.#local))) return false;
     this.#server.stats.ran(command, call);
     this.#feedMonitors(command);
@@ -96,7 +100,7 @@ export class Dispatcher {
 
   /** Starts or postpones a call that may block. Returns false if the call runs as an ordinary command. */
   #blocks(command: BlockingCommand): boolean {
-    const timeoutMs = timeoutOf(command, this.#call.args);
+    const timeoutMs = blockingTimeoutMsOf(command, this.#call.args);
     if (timeoutMs === undefined) return false;
     if (this.#ring.any && this.#ring.mustWaitForEarlier(command)) this.#decoder.rewind();
     else if (!this.#isPaused(command)) {
@@ -174,7 +178,7 @@ export class Dispatcher {
   }
 
   /** Rewinds the decoder to the start of the command, and waits for `work`. */
-  #waitFor(work: Promise<CommandPreparation | undefined>, isUnderWay: boolean): void {
+  #waitFor(work: Promise<AsyncPreparationResult | undefined>, isUnderWay: boolean): void {
     this.#decoder.rewind();
     this.isWaiting = true;
     this.isUnderWay = isUnderWay;
@@ -215,7 +219,7 @@ function beginLocal(call: Call, { keys, writes }: Command, local: RouterApi['loc
 function beginLocalScript(call: Call, command: Command, local: RouterApi['local']): boolean {
   const { db, ringHost, session } = call;
   if (ringHost === undefined || session.readLevel !== 'quorum' || session.writeLevel !== 'quorum') return false;
-  const place = new SharedHashRangeFinder(ringHost.leaders);
+  const place = new HashRangeOfKeysFinder(ringHost.leaders);
   place.addKeys(call, command);
   const { rangeId, position, problem } = place;
   if (rangeId === undefined || problem !== undefined || !local.begin(db, position, command.writes, 'quorum'))

@@ -14,14 +14,14 @@ import type { ClientPortOptions } from '../net/client-ports.ts';
 import type { Certificates } from '../tls/certificates.ts';
 
 /** The settings that decide which kinds of Redis server a node imitates. */
-export interface RedisModeOptions {
+export interface RedisEmulationOptions {
   /** With false, INFO, HELLO and CLUSTER answer as a Redis server without cluster support does. Default: true. */
   readonly clusterEnabled?: boolean | undefined;
   /** The master name that Sentinel clients ask for. Default: `mymaster`. */
   readonly sentinelName?: string | undefined;
 }
 
-export interface RespServerOptions extends ClientPortOptions, RedisModeOptions {
+export interface RespServerOptions extends ClientPortOptions, RedisEmulationOptions {
   readonly maxConnections: number;
   /** The number of clients that the open file limit currently allows. */
   readonly clientLimit?: () => number;

@@ -24,7 +24,7 @@ import { type MonitorOutput, Monitors } from '@torc/commands/admin/monitor/monit
 import type { RingHost } from '../admin/ring-host.ts';
 import { SentinelEventPublisher } from '@torc/commands/admin/sentinel/sentinel-event-publisher';
 import { ACL_COMMAND_CATALOG, COMMANDS } from '../admin/server-commands.ts';
-import { initialCounters, type ServerInfo } from '../admin/server-info.ts';
+import { initialServerCounters, type ServerInfo } from '../admin/server-info.ts';
 import { diskUsageBytes } from '../directory/disk-usage.ts';
 import { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { CollectionsBeingRestored } from '../backup/collections-being-restored.ts';
@@ -39,12 +39,12 @@ import { Connection } from './connection.ts';
 import type { ConnectionHost, HostedConnection } from './connection/connection-host.ts';
 import { DeferredFlushes } from './connection/deferred-flushes.ts';
 import { lingeringClose } from './connection/lingering-close.ts';
-import { type BufferOwner, BufferMemoryLimit } from './connection/buffer-memory-limit.ts';
+import { type EvictableBufferOwner, BufferMemoryLimit } from './connection/buffer-memory-limit.ts';
 import { LatencyBudget } from './connection/load-shedder.ts';
 import type { ReplyOutput } from './connection/reply-output.ts';
 import { ConnectionResumeQueue } from './connection/connection-resume-queue.ts';
 import { SubscriberInboxes } from './pubsub/inboxes.ts';
-import type { RedisModeOptions, RespServerOptions } from './resp-server-options.ts';
+import type { RedisEmulationOptions, RespServerOptions } from './resp-server-options.ts';
 import { notifyClientsWhenDrained } from './ring/drain-redirector.ts';
 
 /** How long shutdown waits for commands in progress. */
@@ -92,9 +92,10 @@ export class RespServer implements NodeListener, ConnectionHost {
   readonly node: TorcNode;
   readonly limits: RespLimits;
   readonly inputBuffers: BufferPool = new BufferPool(IDLE_INPUT_BYTES);
-  readonly inputMemory: BufferMemoryLimit<BufferOwner>;
-  readonly outputMemory: BufferMemoryLimit<BufferOwner> = new BufferMemoryLimit(MAX_OUTPUT_MEMORY_BYTES, (one) =>
-    one.dropOutput(),
+  readonly inputMemory: BufferMemoryLimit<EvictableBufferOwner>;
+  readonly outputMemory: BufferMemoryLimit<EvictableBufferOwner> = new BufferMemoryLimit(
+    MAX_OUTPUT_MEMORY_BYTES,
+    (one) => one.dropOutput(),
   );
   readonly inboxes: SubscriberInboxes;
   readonly info: ServerInfo;
@@ -208,7 +209,7 @@ export class RespServer implements NodeListener, ConnectionHost {
       shutdown: () => options.shutdown(),
       refusedBatches: 0,
       connections: () => this.#connections.size,
-      ...initialCounters(),
+      ...initialServerCounters(),
       inputMemory: this.inputMemory,
       outputMemory: this.outputMemory,
       inboxes: this.inboxes,
@@ -502,7 +503,7 @@ function observers(info: () => ServerInfo): Pick<ServerInfo, 'onQueued' | 'onScr
 }
 
 function modesOf(
-  { clusterEnabled = true, sentinelName = DEFAULT_SENTINEL_NAME }: RedisModeOptions,
+  { clusterEnabled = true, sentinelName = DEFAULT_SENTINEL_NAME }: RedisEmulationOptions,
   info: () => ServerInfo,
 ): Pick<ServerInfo, 'clusterEnabled' | 'sentinelName' | 'masterWatch'> {
   return { clusterEnabled, sentinelName, masterWatch: new SentinelEventPublisher(info) };

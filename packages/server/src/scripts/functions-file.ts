@@ -8,7 +8,7 @@ import { CodecError, DamageError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import { Libraries } from '@torc/commands/scripting/libraries';
-import { decodeLibraries, type LibrariesDocument } from '@torc/commands/scripting/libraries-document';
+import { decodeLibraries, type SortedFunctionLibraries } from '@torc/commands/scripting/libraries-document';
 import { readSmallFile, replaceSmallFile } from '@torc/node/membership/small-file';
 
 export const FUNCTIONS_FILE = 'functions';
@@ -19,7 +19,7 @@ const MAX_BYTES = 32 * 1024 * 1024;
 const SUM_BYTES = 'sum 00000000\n'.length;
 
 /** Loads the libraries of a data directory. Throws a `DamageError` or a `DiskError`. */
-export function openLibraries({ clock, disk }: { readonly clock: Clock; readonly disk: Disk }): Libraries {
+export function loadFunctionLibraries({ clock, disk }: { readonly clock: Clock; readonly disk: Disk }): Libraries {
   return new Libraries({
     wallMs: () => clock.wallMs(),
     stored: readFunctionsFile(disk),
@@ -28,7 +28,7 @@ export function openLibraries({ clock, disk }: { readonly clock: Clock; readonly
 }
 
 /** Returns `undefined` if the file does not exist. Throws a `DamageError` if it is invalid. */
-export function readFunctionsFile(disk: Disk): LibrariesDocument | undefined {
+export function readFunctionsFile(disk: Disk): SortedFunctionLibraries | undefined {
   const file = readSmallFile(disk, FUNCTIONS_FILE, MAX_BYTES);
   if (file === undefined) return undefined;
   const body = file.subarray(0, -SUM_BYTES);

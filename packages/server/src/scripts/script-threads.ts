@@ -7,11 +7,11 @@
  */
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import type {
-  CommandRequest,
+  ScriptCommandRequest,
   Invocation,
   ScriptOutcome,
   ScriptWorkers,
-  WorkerRun,
+  WorkerScriptExecution,
 } from '@torc/commands/scripting/lua/bridge';
 import { siblingModuleUrl, workerEntryUrl } from '../ports/executor-worker.ts';
 
@@ -32,12 +32,12 @@ export interface ThreadSettings {
   readonly signal: Int32Array;
 }
 
-type Step = CommandRequest | ScriptOutcome;
+type Step = ScriptCommandRequest | ScriptOutcome;
 
 export class ScriptThreads implements ScriptWorkers {
   #idle: { readonly thread: Thread; readonly timer: NodeJS.Timeout } | undefined;
 
-  start(invocation: Invocation): WorkerRun {
+  start(invocation: Invocation): WorkerScriptExecution {
     const idle = this.#takeIdle();
     const thread = idle?.isAlive === true ? idle : new Thread();
     let isOver = false;

@@ -1,6 +1,6 @@
 /** Derives a node's listen addresses and advertised address from its settings. */
 import type { AdvertisedAddress, MemberAddress } from '@torc/base/address';
-import { isWildcard } from '../net/endpoint.ts';
+import { isWildcardAddress } from '../net/endpoint.ts';
 import { isLoopback } from '../net/loopback.ts';
 import { PeerListError } from './peer-list.ts';
 
@@ -28,7 +28,7 @@ export function ownAddress({ bind, advertise }: AddressOptions, usual: MemberAdd
   const { host, respPort, peerPort } = { ...usual, ...advertise };
   // If the advertised address is a loopback address, listen on it in addition to `bind`, because peers on this machine
   // connect to it.
-  const isBound = bind !== undefined && (!isLoopback(host) || bind.some(isWildcard));
+  const isBound = bind !== undefined && (!isLoopback(host) || bind.some(isWildcardAddress));
   return {
     bind: isBound ? bind : [...new Set([...(bind ?? []), host])],
     port: usual.respPort,
@@ -43,7 +43,7 @@ export function ownAddress({ bind, advertise }: AddressOptions, usual: MemberAdd
  */
 export function hostToAdvertise({ host, bind, advertise }: AddressOptions, known?: string): string {
   const named = advertise?.host ?? bind?.find((one) => !isLoopback(one)) ?? bind?.[0] ?? known ?? host;
-  if (!isWildcard(named)) return named;
+  if (!isWildcardAddress(named)) return named;
   throw new PeerListError(
     `--bind ${named} is a wildcard address that other nodes cannot connect to: add --advertise HOST`,
   );

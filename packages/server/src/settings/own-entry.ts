@@ -2,15 +2,15 @@
 import { hostname } from 'node:os';
 import { endpointText } from '@torc/base/address';
 import type { OwnAddress } from './own-address.ts';
-import { type ListedMember, memberText, parseMember, PEER_PORT_OFFSET, PeerListError } from './peer-list.ts';
+import { type PeerListEntry, memberText, parseMember, PEER_PORT_OFFSET, PeerListError } from './peer-list.ts';
 
-export type OwnMemberAttributes = Partial<Pick<ListedMember, 'node' | 'dc' | 'rack' | 'hostLabel' | 'weight'>>;
+export type OwnMemberAttributes = Partial<Pick<PeerListEntry, 'node' | 'dc' | 'rack' | 'hostLabel' | 'weight'>>;
 
 /** Builds this node's entry for a member list. Throws a `PeerListError` for an invalid name or weight. */
 export function ownMemberEntry(
   own: OwnMemberAttributes,
   { advertised: { host, respPort, peerPort } }: OwnAddress,
-): ListedMember {
+): PeerListEntry {
   const node = own.node ?? `${hostname().replaceAll(/[^\w.-]/g, '-')}-${respPort}`;
   const usual = parseMember(`${node}=${endpointText({ host, port: peerPort })}/resp=${respPort}`);
   return parseMember(memberText({ ...usual, ...own }));

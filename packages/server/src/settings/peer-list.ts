@@ -8,7 +8,7 @@ import { type MemberAddress, endpointText } from '@torc/base/address';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import type { EnrolOptions } from '@torc/node/membership/enrol';
 import type { InitialDatabaseLayouts } from '@torc/node/membership/initial-database-layouts';
-import { normalizeHost, isWildcard } from '../net/endpoint.ts';
+import { normalizeHost, isWildcardAddress } from '../net/endpoint.ts';
 
 export { DEFAULT_PARTITION_COUNT } from '@torc/node/membership/first-topology';
 
@@ -16,10 +16,10 @@ export { DEFAULT_PARTITION_COUNT } from '@torc/node/membership/first-topology';
 export const PEER_PORT_OFFSET = 10_000;
 
 export const MAX_MEMBERS = 64;
-export const NAME_PATTERN: RegExp = /^[A-Za-z0-9][\w.-]{0,63}$/;
+export const MEMBER_NAME_PATTERN: RegExp = /^[A-Za-z0-9][\w.-]{0,63}$/;
 const ENTRY = /^([^=/]+)=(\[[^\]]+\]|[^:/]+):(\d{1,5})((?:\/[a-z]+=[^/]+)*)$/;
 
-export interface ListedMember extends MemberAddress {
+export interface PeerListEntry extends MemberAddress {
   readonly node: string;
   readonly dc: string;
   readonly rack: string;
@@ -36,12 +36,12 @@ export class PeerListError extends Error {
  * Parses a comma-separated member list, and returns the members sorted by name. Throws a `PeerListError` if it is
  * invalid.
  */
-export function parsePeerList(text: string): readonly ListedMember[] {
+export function parsePeerList(text: string): readonly PeerListEntry[] {
   return validateMemberList(text.split(',').map(parseMember));
 }
 
 /** Checks for duplicate names and ports, and returns the members sorted by name. Throws a `PeerListError`. */
-export function validateMemberList(list: readonly ListedMember[]): readonly ListedMember[] {
+export function validateMemberList(list: readonly PeerListEntry[]): readonly PeerListEntry[] {
   const members = [...list].sort((a, b) => (a.node < b.node ? -1 : 1));
   if (members.length > MAX_MEMBERS)
     throw new PeerListError(`the list has ${members.length} members; the maximum is ${MAX_MEMBERS}`);
@@ -74,8 +74,8 @@ export interface RingSettings extends Partial<InitialDatabaseLayouts> {
  * The cluster id is a hash of the member list, plus any non-default database settings and partition count. Nodes that
  * were configured differently therefore get different ids, and cannot form one cluster.
  */
-export function expectedMembership(
-  list: readonly ListedMember[],
+export function membershipFromPeerList(
+  list: readonly PeerListEntry[],
   node: string,
   mayFound: boolean,
   { buckets = DEFAULT_BUCKETS, partitions, unsharded = [], shardsOnGrowth = false }: RingSettings = {},
@@ -105,18 +105,18 @@ export function randomClusterId(): string {
 }
 
 /** The canonical text of a member, with all defaults written out. `parseMember` reads it. */
-export function memberText({ node, host, peerPort, respPort, dc, rack, hostLabel, weight }: ListedMember): string {
+export function memberText({ node, host, peerPort, respPort, dc, rack, hostLabel, weight }: PeerListEntry): string {
   return `${node}=${endpointText({ host, port: peerPort })}/resp=${respPort}/dc=${dc}/rack=${rack}/host=${hostLabel}/weight=${weight}`;
 }
 
 /** Parses one entry of a list. Throws a `PeerListError`. */
-export function parseMember(text: string): ListedMember {
+export function parseMember(text: string): PeerListEntry {
   const [, node = '', typed = '', port = '', rest = ''] = ENTRY.exec(text.trim()) ?? [];
-  if (!NAME_PATTERN.test(node)) {
+  if (!MEMBER_NAME_PATTERN.test(node)) {
     throw new PeerListError(`invalid member "${text}": use name=host:port, as in n1=127.0.0.1:17379`);
   }
   const host = normalizeHost(typed);
-  if (host === undefined || isWildcard(host)) {
+  if (host === undefined || isWildcardAddress(host)) {
     throw new PeerListError(
       `invalid host "${typed}" for ${node}: use a name or address that the other members can reach`,
     );
@@ -131,7 +131,7 @@ export function parseMember(text: string): ListedMember {
     const value = attributes.get(name);
     attributes.delete(name);
     if (value === undefined) return otherwise;
-    if (!NAME_PATTERN.test(value)) throw new PeerListError(`invalid ${name} "${value}" for ${node}`);
+    if (!MEMBER_NAME_PATTERN.test(value)) throw new PeerListError(`invalid ${name} "${value}" for ${node}`);
     return value;
   };
   const peerPort = parsePort(port, node);

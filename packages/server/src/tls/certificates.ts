@@ -2,7 +2,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { CredentialError, CredentialFiles } from '../process/credential-files.ts';
-import { type CertificateSet, checkReloadForLockout, SERVER_AUTH_OID } from './lockout.ts';
+import { type CertificateChainAndCas, checkReloadForLockout, SERVER_AUTH_OID } from './lockout.ts';
 
 export interface CertificatePaths {
   readonly certFile: string;
@@ -22,7 +22,7 @@ interface Pem {
   readonly ca: string[];
 }
 
-export interface LoadedCertificates extends CertificateSet {
+export interface LoadedCertificates extends CertificateChainAndCas {
   readonly pem: Readonly<Record<RemotePartyKind, Pem>>;
   /** The TLS context for outgoing peer connections. */
   readonly context: SecureContext;

@@ -9,7 +9,7 @@
 import type { X509Certificate } from 'node:crypto';
 
 /** The certificates in a node's files. */
-export interface CertificateSet {
+export interface CertificateChainAndCas {
   /** The certificate chain, starting with the node's own certificate. */
   readonly chain: readonly X509Certificate[];
   readonly clientAuthorities: readonly X509Certificate[];
@@ -30,8 +30,8 @@ export const SERVER_AUTH_OID = '1.3.6.1.5.5.7.3.1';
  * description of the problem, or `undefined` if the switch is safe.
  */
 export function checkReloadForLockout(
-  next: CertificateSet,
-  current: CertificateSet,
+  next: CertificateChainAndCas,
+  current: CertificateChainAndCas,
   files: CertificateFileNames,
   nowMs: number,
 ): string | undefined {
@@ -50,7 +50,7 @@ export function haveCommonAuthority(some: readonly X509Certificate[], others: re
 }
 
 function faultsOf(
-  set: CertificateSet,
+  set: CertificateChainAndCas,
   { certFile, caFile, peerCaFile }: CertificateFileNames,
   nowMs: number,
 ): string[] {

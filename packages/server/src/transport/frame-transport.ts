@@ -16,7 +16,7 @@ import type {
 import { HEADER_BYTES } from '@torc/wire/frame/frame';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { ByteLink, LinkNetwork } from './link.ts';
-import { PeerConnection, type ConnectionOwner } from './peer-connection.ts';
+import { PeerConnection, type PeerConnectionContext } from './peer-connection.ts';
 
 export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
   messageBytes: PEER_LIMITS.messageBytes,
@@ -42,7 +42,7 @@ const TIMEOUT_CHECK_FRACTION = 1 / 8;
 /** A callback for a rejected peer connection. `why` is a reason code from `docs/internals/protocols/peer-wire.md`. */
 type RefusalListener = (peer: PeerIdentity | undefined, why: string) => void;
 
-export interface FrameTransportParts {
+export interface FrameTransportDeps {
   readonly clock: Clock;
   readonly identity: PeerIdentity;
   /** This node's own address. */
@@ -53,7 +53,7 @@ export interface FrameTransportParts {
   readonly refused?: RefusalListener;
 }
 
-export class FrameTransport implements Transport, ConnectionOwner {
+export class FrameTransport implements Transport, PeerConnectionContext {
   readonly limits: TransportLimits;
   readonly clock: Clock;
   readonly identity: PeerIdentity;
@@ -76,7 +76,7 @@ export class FrameTransport implements Transport, ConnectionOwner {
     network,
     limits = DEFAULT_TRANSPORT_LIMITS,
     refused = () => {},
-  }: FrameTransportParts) {
+  }: FrameTransportDeps) {
     const { messageBytes, highWaterBytes, queueBytes, connectMs, silenceMs } = limits;
     assert(highWaterBytes < queueBytes, 'the high-water mark must be below the queue limit');
     assert(

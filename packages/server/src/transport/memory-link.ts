@@ -12,7 +12,7 @@ export interface LinkAddresses {
 }
 
 /** Delivers events between the two ends of a link. */
-export interface DeliveryScheduler {
+export interface LinkDeliveryScheduler {
   /** Runs the delivery callback now or later, preserving the order on each route. */
   deliver(route: LinkAddresses, what: () => void): void;
   joined(link: MemoryLink): void;
@@ -27,7 +27,7 @@ export interface AcceptingLinkEnd {
 
 export class MemoryLink implements ByteLink {
   readonly route: LinkAddresses;
-  readonly #network: DeliveryScheduler;
+  readonly #network: LinkDeliveryScheduler;
   readonly #clock: Clock;
   /** Looks up the remote end of an outgoing link. Undefined for an incoming link, whose remote end is already known. */
   readonly #dial: ((near: MemoryLink) => AcceptingLinkEnd | undefined) | undefined;
@@ -37,7 +37,7 @@ export class MemoryLink implements ByteLink {
   #isStopped = false;
 
   constructor(
-    network: DeliveryScheduler,
+    network: LinkDeliveryScheduler,
     clock: Clock,
     route: LinkAddresses,
     dial?: (near: MemoryLink) => AcceptingLinkEnd | undefined,
@@ -49,7 +49,7 @@ export class MemoryLink implements ByteLink {
     network.joined(this);
   }
 
-  static accepted(network: DeliveryScheduler, clock: Clock, other: MemoryLink): MemoryLink {
+  static accepted(network: LinkDeliveryScheduler, clock: Clock, other: MemoryLink): MemoryLink {
     const { from, to } = other.route;
     const link: MemoryLink = new MemoryLink(network, clock, { from: to, to: from });
     link.#other = other;

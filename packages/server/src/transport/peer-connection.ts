@@ -22,7 +22,15 @@ import {
   type TransportLimits,
 } from '@torc/base/ports/transport';
 import { decodeBye, encodeBye, type ByeReason } from '@torc/wire/frame/bye';
-import { BYE, HEADER_BYTES, HELLO, MESSAGE, LIVENESS_PROBE, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
+import {
+  FRAME_KIND_BYE,
+  HEADER_BYTES,
+  FRAME_KIND_HELLO,
+  FRAME_KIND_MESSAGE,
+  FRAME_KIND_LIVENESS_PROBE,
+  writeFrame,
+  type FrameKind,
+} from '@torc/wire/frame/frame';
 import { FRAME_ERROR, FrameReader, NEED_MORE } from '@torc/wire/frame/frame-reader';
 import { decodeHello, encodeHello, versionOfHello, WIRE_VERSION, type Hello } from '@torc/wire/frame/hello';
 import type { ByteLink, LinkEndReason, LinkEvents } from './link.ts';
@@ -34,7 +42,7 @@ const PROBE_SHARE = 1 / 4;
 const NO_BYTES = new Uint8Array(0);
 
 /** The interface through which a connection uses its transport. */
-export interface ConnectionOwner {
+export interface PeerConnectionContext {
   readonly limits: TransportLimits;
   readonly clock: Clock;
   readonly identity: PeerIdentity;
@@ -54,7 +62,7 @@ export interface DialOptions {
 }
 
 export class PeerConnection implements Connection, LinkEvents {
-  readonly #owner: ConnectionOwner;
+  readonly #owner: PeerConnectionContext;
   readonly #link: ByteLink;
   readonly #dialing: DialOptions | undefined;
   readonly #reader = new FrameReader();
@@ -76,7 +84,7 @@ export class PeerConnection implements Connection, LinkEvents {
   #lastSendMs: number;
 
   /** `dialing` is `undefined` for an incoming connection. */
-  constructor(owner: ConnectionOwner, link: ByteLink, dialing: DialOptions | undefined) {
+  constructor(owner: PeerConnectionContext, link: ByteLink, dialing: DialOptions | undefined) {
     this.#owner = owner;
     this.#link = link;
     this.#dialing = dialing;
@@ -120,7 +128,7 @@ export class PeerConnection implements Connection, LinkEvents {
       this.#owesDrained = true;
       return 'refused';
     }
-    this.#queue.push(MESSAGE, bytes, start, end, true);
+    this.#queue.push(FRAME_KIND_MESSAGE, bytes, start, end, true);
     if (!isHeld) this.#flushSoon();
     if (this.#queue.countedBytes < highWaterBytes) return 'sent';
     this.#owesDrained = true;
@@ -139,7 +147,7 @@ export class PeerConnection implements Connection, LinkEvents {
     } else if (this.#state === 'open') {
       this.#state = 'closing';
       this.#lastSendMs = this.#owner.clock.monotonicMs();
-      this.#queue.push(BYE, encodeBye('closed'), 0, 1, false);
+      this.#queue.push(FRAME_KIND_BYE, encodeBye('closed'), 0, 1, false);
       this.#flushSoon();
     }
   }
@@ -164,7 +172,7 @@ export class PeerConnection implements Connection, LinkEvents {
   connected(): void {
     if (this.#state !== 'opening') return;
     this.#isConnected = true;
-    this.#write(HELLO, 0, encodeHello({ kind: this.#kind, identity: this.#owner.identity }));
+    this.#write(FRAME_KIND_HELLO, 0, encodeHello({ kind: this.#kind, identity: this.#owner.identity }));
   }
 
   data(bytes: Uint8Array, length: number = bytes.length): void {
@@ -196,11 +204,11 @@ export class PeerConnection implements Connection, LinkEvents {
 
   #frame(): void {
     const { kind, bytes, start, end } = this.#reader;
-    if (kind === MESSAGE) {
+    if (kind === FRAME_KIND_MESSAGE) {
       if (this.#state === 'open') this.#handler?.received(bytes, start, end);
-    } else if (kind === BYE) {
+    } else if (kind === FRAME_KIND_BYE) {
       this.#end(reasonOf(decodeBye(bytes, start, end)));
-    } else if (kind === HELLO) {
+    } else if (kind === FRAME_KIND_HELLO) {
       this.#onHello(bytes, start, end);
     }
   }
@@ -251,7 +259,7 @@ export class PeerConnection implements Connection, LinkEvents {
     this.#state = 'open';
     this.#reader.allowMessages(this.#owner.limits.messageBytes);
     if (!isDialer) {
-      this.#write(HELLO, 0, encodeHello({ kind, identity: this.#owner.identity }));
+      this.#write(FRAME_KIND_HELLO, 0, encodeHello({ kind, identity: this.#owner.identity }));
       this.#handler = this.#owner.accept?.(this);
       if (this.#isClosedHere) return;
     }
@@ -261,12 +269,12 @@ export class PeerConnection implements Connection, LinkEvents {
 
   /** Sends the reason for the rejection, and closes the connection. */
   #reject(why: ByeReason): void {
-    this.#write(BYE, this.#dialing === undefined ? 0 : 1, encodeBye(why));
+    this.#write(FRAME_KIND_BYE, this.#dialing === undefined ? 0 : 1, encodeBye(why));
     this.#end(reasonOf(why), () => this.#link.finish());
   }
 
   #probe(): void {
-    this.#queue.push(LIVENESS_PROBE, NO_BYTES, 0, 0, false);
+    this.#queue.push(FRAME_KIND_LIVENESS_PROBE, NO_BYTES, 0, 0, false);
     this.#flushSoon();
   }
 

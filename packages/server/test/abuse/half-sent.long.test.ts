@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { infoNumber } from '@torc/testkit/clients/info';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, type Reply } from '@torc/testkit/clients/reply-reader';
 import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -24,16 +24,16 @@ test('clients that stall in the middle of large commands do not block writes by 
   skip: skipUnlessTorc,
 }, async () => {
   await using torc = await TorcProcess.start();
-  using other = await RawClient.connect(torc.port);
+  using other = await RawRespClient.connect(torc.port);
   const resident = new ResidentMemoryMeter(torc.pid);
   const told: Reply[] = [];
   const half = Buffer.concat([
     Buffer.from('*3\r\n$3\r\nSET\r\n$4\r\nhalf\r\n$17000000\r\n'),
     Buffer.alloc(16 * MIB, 'h'),
   ]);
-  const silent: RawClient[] = [];
+  const silent: RawRespClient[] = [];
   for (let n = 0; n < SILENT; n += 1) {
-    const client = await RawClient.connect(torc.port);
+    const client = await RawRespClient.connect(torc.port);
     silent.push(client);
     // The command is incomplete, so the only possible reply is an error.
     client.request(half, (reply) => {

@@ -10,7 +10,7 @@ import { after, before, describe, test } from 'node:test';
 import { exchangeRawBytes } from '@torc/testkit/clients/raw-exchange';
 import { infoNumber } from '@torc/testkit/clients/info';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { pollNumberUntil } from '@torc/testkit/until';
@@ -38,13 +38,13 @@ const manners: readonly ((socket: Socket, round: number) => void)[] = [
   (socket, round) => {
     if (round > 0) return;
     socket.pause();
-    socket.write(Buffer.concat(Array.from({ length: 200 }, () => encode(['GET', 'large']))));
+    socket.write(Buffer.concat(Array.from({ length: 200 }, () => encodeCommandAsResp(['GET', 'large']))));
   },
 ];
 
 describe('a node with 10,000 connections', { skip: skipUnlessTorc }, () => {
   let torc: TorcProcess;
-  let other: RawClient;
+  let other: RawRespClient;
   const sockets = new Set<Socket>();
   let vanished = 0;
 
@@ -59,7 +59,7 @@ describe('a node with 10,000 connections', { skip: skipUnlessTorc }, () => {
 
   before(async () => {
     torc = await TorcProcess.start('--max-connections', String(MAX));
-    other = await RawClient.connect(torc.port);
+    other = await RawRespClient.connect(torc.port);
     assert.equal(await other.command('SET', 'large', Buffer.alloc(MIB, 'v')), 'OK');
   });
   after(async () => {
@@ -106,7 +106,7 @@ describe('a node with 10,000 connections', { skip: skipUnlessTorc }, () => {
     assert.equal(await infoNumber(other, 'rejected_connections'), before + 3);
     for (const socket of [...sockets].slice(0, 5)) socket.destroy();
     await pollNumberUntil('some have gone', 30_000, clients, (count) => count < MAX);
-    using next = await RawClient.connect(torc.port);
+    using next = await RawRespClient.connect(torc.port);
     assert.equal(await next.command('PING'), 'PONG');
   });
 

@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, type Reply } from '@torc/testkit/clients/reply-reader';
 import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -37,12 +37,12 @@ test('on SIGTERM a ring member answers running commands, rejects the rest, and k
 /** Stops the node during a continuous stream of writes, and returns the replies to those writes. */
 async function stopAmongClients(torc: TorcProcess): Promise<readonly Reply[]> {
   const [writer, still, half, ...idle] = await Promise.all(
-    Array.from({ length: 50 }, () => RawClient.connect(torc.port)),
+    Array.from({ length: 50 }, () => RawRespClient.connect(torc.port)),
   );
   assert.ok(writer !== undefined && still !== undefined && half !== undefined);
   assert.equal(await writer.command('SET', 'large', Buffer.alloc(MIB, 'v')), 'OK');
   still.socket.pause();
-  still.socket.write(Buffer.concat(Array.from({ length: 100 }, () => encode(['GET', 'large']))));
+  still.socket.write(Buffer.concat(Array.from({ length: 100 }, () => encodeCommandAsResp(['GET', 'large']))));
   half.socket.write('*3\r\n$3\r\nSET\r\n$4\r\nhalf\r\n$1000000\r\nonly this');
 
   const replies: Reply[] = [];
@@ -52,7 +52,7 @@ async function stopAmongClients(torc: TorcProcess): Promise<readonly Reply[]> {
   const more = (): void => {
     if (!writer.socket.writable) return;
     for (const end = sent + WRITES; sent < end; sent += 1) {
-      writer.request(encode(['SET', `stop:${sent}`, 'v']), (reply) => {
+      writer.request(encodeCommandAsResp(['SET', `stop:${sent}`, 'v']), (reply) => {
         if (!(reply instanceof Error)) replies.push(reply);
         begun();
       });
@@ -69,9 +69,12 @@ async function stopAmongClients(torc: TorcProcess): Promise<readonly Reply[]> {
 }
 
 async function assertTold(port: number, replies: readonly Reply[]): Promise<void> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   const names = replies.map((_, n) => `stop:${n}`);
-  const there = await client.sendMany(Buffer.concat(names.map((name) => encode(['EXISTS', name]))), names.length);
+  const there = await client.sendMany(
+    Buffer.concat(names.map((name) => encodeCommandAsResp(['EXISTS', name]))),
+    names.length,
+  );
   let refused = 0;
   for (const [n, reply] of replies.entries()) {
     if (reply === 'OK') {

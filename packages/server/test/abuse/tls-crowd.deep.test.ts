@@ -5,9 +5,9 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { HostProcess } from '@torc/testkit/processes/hosts';
+import { ProcessOnHost } from '@torc/testkit/processes/hosts';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 
@@ -32,10 +32,10 @@ test(`${CROWD} simultaneous TLS clients are served within a minute, and the ring
   await using third = await start(2);
   await Promise.all([first, second, third].map(waitUntilJoined));
   const [port = 0] = ports;
-  using steady = await RawClient.connectTls(port, { ca: authority.cert });
+  using steady = await RawRespClient.connectTls(port, { ca: authority.cert });
 
   const args = ['--conditions=torc-src', CLIENTS, `${port}`, `${CROWD / PROCESSES}`];
-  const crowd = Array.from({ length: PROCESSES }, () => new HostProcess(process.execPath, args));
+  const crowd = Array.from({ length: PROCESSES }, () => new ProcessOnHost(process.execPath, args));
   t.after(() => Promise.all(crowd.map((one) => one.stop())));
   await Promise.all(crowd.map((one) => one.waitForOutput(/^ready$/m)));
   const beganMs = performance.now();

@@ -10,9 +10,9 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { infoOf } from '@torc/testkit/clients/info';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
-import { ErrorReply, textOf, type Reply } from '@torc/testkit/clients/reply-reader';
+import { ErrorReply, replyToText, type Reply } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -49,12 +49,12 @@ for (const where of ['a standalone node', 'a member of a ring'] as const) {
   describe(`clients that do not read their replies, on ${where}`, { skip: skipUnlessTorc }, () => {
     let ring: TorcRing | undefined;
     let torc: TorcProcess;
-    let other: RawClient;
+    let other: RawRespClient;
 
     before(async () => {
       if (where === 'a member of a ring') ring = await TorcRing.start(3);
       torc = ring?.node(1) ?? (await TorcProcess.start());
-      other = await RawClient.connect(torc.port);
+      other = await RawRespClient.connect(torc.port);
       for (const name of names.slice(0, 8)) {
         assert.equal(await served(other, 'SET', name, Buffer.alloc(MIB, name)), 'OK');
         assert.ok(Buffer.isBuffer(await inTime(other, 'GET', name)));
@@ -68,10 +68,10 @@ for (const where of ['a standalone node', 'a member of a ring'] as const) {
     for (const { how, commands } of askings) {
       test(`memory stays bounded when the values are requested ${how}`, async () => {
         const resident = new ResidentMemoryMeter(torc.pid);
-        const greedy = await Promise.all(Array.from({ length: GREEDY }, () => RawClient.connect(torc.port)));
+        const greedy = await Promise.all(Array.from({ length: GREEDY }, () => RawRespClient.connect(torc.port)));
         for (const { socket } of greedy) {
           socket.pause();
-          socket.write(Buffer.concat(commands.map((command) => encode(command))));
+          socket.write(Buffer.concat(commands.map((command) => encodeCommandAsResp(command))));
         }
         await restOf(other);
         const grown = Math.round(resident.peakGrownBytes / MIB);
@@ -83,7 +83,7 @@ for (const where of ['a standalone node', 'a member of a ring'] as const) {
     }
 
     test('a reply over the size limit becomes an error, and the connection stays usable', async () => {
-      using client = await RawClient.connect(torc.port);
+      using client = await RawRespClient.connect(torc.port);
       const reply = await inTime(client, 'MGET', ...names);
       assert.ok(reply instanceof ErrorReply);
       assert.match(reply.message, /^ERR the reply exceeds the limit of \d+ bytes: request less data per command/);
@@ -97,11 +97,11 @@ test('clients with unread replies are evicted to free memory, and NO-EVICT clien
   skip: skipUnlessTorc,
 }, async () => {
   await using torc = await TorcProcess.start();
-  using other = await RawClient.connect(torc.port);
+  using other = await RawRespClient.connect(torc.port);
   await served(other, 'SET', 'large', Buffer.alloc(MIB, 'v'));
-  const asked = encode(['MGET', ...Array.from({ length: 15 }, () => 'large')]);
-  const still = await Promise.all(Array.from({ length: 5 }, () => RawClient.connect(torc.port)));
-  assert.equal(await served(still[0] as RawClient, 'CLIENT', 'NO-EVICT', 'ON'), 'OK');
+  const asked = encodeCommandAsResp(['MGET', ...Array.from({ length: 15 }, () => 'large')]);
+  const still = await Promise.all(Array.from({ length: 5 }, () => RawRespClient.connect(torc.port)));
+  assert.equal(await served(still[0] as RawRespClient, 'CLIENT', 'NO-EVICT', 'ON'), 'OK');
   for (const { socket } of still) {
     socket.pause();
     socket.write(asked);
@@ -112,7 +112,7 @@ test('clients with unread replies are evicted to free memory, and NO-EVICT clien
   const info = await infoOf(other);
   assert.ok(Number(info.get('torc_unsent_reply_cut')) >= 2, `cut: ${info.get('torc_unsent_reply_cut')}`);
   assert.equal(info.get('evicted_clients'), info.get('torc_unsent_reply_cut'));
-  const lines = textOf(await served(other, 'CLIENT', 'LIST')).split('\n');
+  const lines = replyToText(await served(other, 'CLIENT', 'LIST')).split('\n');
   const holding = lines.filter((line) => Number(/ omem=(\d+)/.exec(line)?.[1] ?? 0) > MIB);
   assert.ok(holding.length > 0 && holding.length <= 3, lines.join('\n'));
   assert.ok(
@@ -123,9 +123,9 @@ test('clients with unread replies are evicted to free memory, and NO-EVICT clien
 });
 
 /** Sends one command, with a timeout so long that only a hung node exceeds it. */
-async function served(client: RawClient, ...args: readonly (string | Uint8Array)[]): Promise<Reply> {
+async function served(client: RawRespClient, ...args: readonly (string | Uint8Array)[]): Promise<Reply> {
   const late = new AbortController();
-  const reply = client.sendMany(encode(args), 1).finally(() => late.abort());
+  const reply = client.sendMany(encodeCommandAsResp(args), 1).finally(() => late.abort());
   const patience = sleep(SERVED_MS, undefined, { signal: late.signal }).then(
     () => assert.fail(`no answer to ${String(args[0])} within ${SERVED_MS} ms`),
     () => reply,
@@ -134,15 +134,15 @@ async function served(client: RawClient, ...args: readonly (string | Uint8Array)
 }
 
 /** Sends small commands on `other` until the node has stopped running commands for the clients that do not read. */
-async function restOf(other: RawClient): Promise<void> {
+async function restOf(other: RawRespClient): Promise<void> {
   let last = -1;
   let quiet = 0;
   await until('the node has stopped working for who does not read', SERVED_MS, async () => {
     for (let n = 0; n < 5; n += 1) {
       const reply = await served(other, 'GET', `small:${n}`);
-      assert.ok(reply === null || isLate(reply), textOf(reply));
+      assert.ok(reply === null || isLate(reply), replyToText(reply));
     }
-    const info = textOf(await served(other, 'INFO', 'stats'));
+    const info = replyToText(await served(other, 'INFO', 'stats'));
     const now = Number(/^total_commands_processed:(\d+)/m.exec(info)?.[1]);
     // This loop accounts for six commands: five GETs and the INFO.
     quiet = now === last + 6 ? quiet + 1 : 0;
@@ -157,7 +157,7 @@ function isLate(reply: Reply): boolean {
 }
 
 /** Repeats a command until the reply is neither TIMEOUT nor UNAVAILABLE, and returns that reply. */
-async function inTime(client: RawClient, ...args: readonly string[]): Promise<Reply> {
+async function inTime(client: RawRespClient, ...args: readonly string[]): Promise<Reply> {
   return until(`an answer to ${args[0]}`, SERVED_MS, async () => {
     const reply = await served(client, ...args);
     return isLate(reply) ? undefined : reply;

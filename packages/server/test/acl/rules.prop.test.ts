@@ -5,8 +5,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { type RequiredPermissions, Rights } from '@torc/commands/acl/rights';
-import { NEW_USER, INITIAL_DEFAULT_USER, type User, userRules } from '@torc/commands/acl/user';
+import { type RequiredPermissions, CompiledAclRights } from '@torc/commands/acl/rights';
+import { NEW_USER_DEFAULTS, INITIAL_DEFAULT_USER, type User, userRules } from '@torc/commands/acl/user';
 import { RuleError } from '@torc/commands/acl/user-store';
 import { applyRules, rulesWithoutEffect } from '../../src/acl/rules.ts';
 import { ACL_COMMAND_CATALOG as catalog } from '../../src/admin/server-commands.ts';
@@ -54,8 +54,8 @@ test('formatting a user as rules and parsing them gives the same user', () => {
   const change = fc.array(fc.oneof(fc.constantFrom(...WORDS), oddWord), { maxLength: 3 });
   fc.assert(
     fc.property(fc.array(change, { maxLength: 20, size: 'max' }), (changes) => {
-      const user = changes.reduce(tolerant, NEW_USER);
-      assert.deepEqual(applyRules(NEW_USER, userRules(user).split(' '), lenient), user);
+      const user = changes.reduce(tolerant, NEW_USER_DEFAULTS);
+      assert.deepEqual(applyRules(NEW_USER_DEFAULTS, userRules(user).split(' '), lenient), user);
       assert.doesNotMatch(userRules(user), /\n/);
     }),
     { numRuns: 500, seed: 1 },
@@ -66,8 +66,11 @@ test('dropping overridden rules changes no permission', () => {
   const asked = [needs('get'), needs('set'), needs('config|get'), needs('config|set'), needs('select', '1')];
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...COMMAND_RULES, '+select|1'), { maxLength: 12 }), (rules) => {
-      const whole = new Rights({ ...NEW_USER, root: { ...NEW_USER.root, commands: ['-@all', ...rules] } }, catalog);
-      const shortened = new Rights(applyRules(NEW_USER, rules, strict), catalog);
+      const whole = new CompiledAclRights(
+        { ...NEW_USER_DEFAULTS, root: { ...NEW_USER_DEFAULTS.root, commands: ['-@all', ...rules] } },
+        catalog,
+      );
+      const shortened = new CompiledAclRights(applyRules(NEW_USER_DEFAULTS, rules, strict), catalog);
       for (const one of asked) assert.deepEqual(shortened.denial(one), whole.denial(one), one.command);
     }),
     { numRuns: 500, seed: 2 },
@@ -76,7 +79,7 @@ test('dropping overridden rules changes no permission', () => {
 
 test('a user counts as unrestricted only if allowed all commands, keys, channels and databases', () => {
   const isUnlimited = (rules: string): boolean =>
-    new Rights(applyRules(INITIAL_DEFAULT_USER, rules.split(' '), strict), catalog).isUnlimited;
+    new CompiledAclRights(applyRules(INITIAL_DEFAULT_USER, rules.split(' '), strict), catalog).isUnlimited;
   for (const rules of ['on', '+get', 'resetkeys %R~* %W~*', '-@all (+@all ~* &*)'])
     assert.ok(isUnlimited(rules), rules);
   for (const rules of ['-get', 'resetchannels &a*', 'db=0', 'resetkeys ~a*', 'resetkeys %R~*', '-@all +get'])
@@ -85,12 +88,12 @@ test('a user counts as unrestricted only if allowed all commands, keys, channels
 
 test('rules for unsupported commands are reported as ineffective, and only a file may name unknown ones', () => {
   const user = applyRules(
-    NEW_USER,
+    NEW_USER_DEFAULTS,
     '+hset +@hash +pfdebug +get +select|1 -xgroup|create -script|debug -client|tracking +@read'.split(' '),
     strict,
   );
   assert.deepEqual(rulesWithoutEffect(user, catalog), ['+pfdebug', '-script|debug', '-client|tracking']);
-  assert.throws(() => applyRules(NEW_USER, ['+json.get'], strict), /Unknown command/);
-  const fromFile = applyRules(NEW_USER, ['+json.get', '+@json'], lenient);
+  assert.throws(() => applyRules(NEW_USER_DEFAULTS, ['+json.get'], strict), /Unknown command/);
+  const fromFile = applyRules(NEW_USER_DEFAULTS, ['+json.get', '+@json'], lenient);
   assert.deepEqual(rulesWithoutEffect(fromFile, catalog), ['+json.get', '+@json']);
 });

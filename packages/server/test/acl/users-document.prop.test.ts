@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { CodecError } from '@torc/base/errors';
 import * as fc from 'fast-check';
 import {
-  documentText,
+  serializeUsersDocument,
   mergeUsers,
-  nextChangeStamp,
-  parseDocument,
+  nextUserChangeTimestamp,
+  parseUsersDocument,
   withUserChanges,
   type UsersDocument,
 } from '../../src/acl/users-document.ts';
@@ -22,8 +22,11 @@ const RUNS = { numRuns: 500, seed: 1 };
 test('merging is commutative, associative and idempotent', () => {
   fc.assert(
     fc.property(document, document, document, (a, b, c) => {
-      assert.equal(documentText(mergeUsers(a, b)), documentText(mergeUsers(b, a)));
-      assert.equal(documentText(mergeUsers(mergeUsers(a, b), c)), documentText(mergeUsers(a, mergeUsers(b, c))));
+      assert.equal(serializeUsersDocument(mergeUsers(a, b)), serializeUsersDocument(mergeUsers(b, a)));
+      assert.equal(
+        serializeUsersDocument(mergeUsers(mergeUsers(a, b), c)),
+        serializeUsersDocument(mergeUsers(a, mergeUsers(b, c))),
+      );
       const both = mergeUsers(a, b);
       assert.equal(mergeUsers(both, b), both);
     }),
@@ -34,7 +37,7 @@ test('merging is commutative, associative and idempotent', () => {
 test('a change to a user wins the merge with the state that it was made on, whatever the clock says', () => {
   fc.assert(
     fc.property(document, name, rules, fc.nat(5), (before, who, now, wallMs) => {
-      const after = withUserChanges(before, new Map([[who, now]]), nextChangeStamp(before, wallMs));
+      const after = withUserChanges(before, new Map([[who, now]]), nextUserChangeTimestamp(before, wallMs));
       assert.equal(mergeUsers(before, after).get(who)?.rules, now);
     }),
     RUNS,
@@ -44,12 +47,12 @@ test('a change to a user wins the merge with the state that it was made on, what
 test('a document survives a round trip as text, and altered text parses exactly or is rejected', () => {
   fc.assert(
     fc.property(document, fc.nat(), fc.constantFrom('', ' ', '\n', '0', 'x'), (written, place, put) => {
-      const text = documentText(written);
-      assert.equal(documentText(parseDocument(text)), text);
+      const text = serializeUsersDocument(written);
+      assert.equal(serializeUsersDocument(parseUsersDocument(text)), text);
       const at = place % text.length;
       const changed = text.slice(0, at) + put + text.slice(at + 1);
       try {
-        assert.equal(documentText(parseDocument(changed)), changed);
+        assert.equal(serializeUsersDocument(parseUsersDocument(changed)), changed);
       } catch (error) {
         if (!(error instanceof CodecError)) throw error;
       }

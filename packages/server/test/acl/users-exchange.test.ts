@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
 import {
   SharedDocumentExchange,
-  type SharedDocumentExchangeParts,
+  type SharedDocumentExchangeDeps,
 } from '@torc/node/membership/shared-document-exchange';
 import { PeerHandlers } from '@torc/node/peers/peer-handlers';
 import type { PeerReply } from '@torc/node/peers/peer-request';
@@ -98,7 +98,7 @@ class World {
   async #ask(
     from: number,
     to: number,
-    ask: Parameters<SharedDocumentExchangeParts['peers']['ask']>[1],
+    ask: Parameters<SharedDocumentExchangeDeps['peers']['ask']>[1],
   ): Promise<PeerReply | 'lost'> {
     assert.ok(ask.kind === 'merge-users');
     this.messages += 1;
@@ -113,7 +113,7 @@ class World {
   }
 }
 
-function withoutTimers(clock: SimClock): SharedDocumentExchangeParts['clock'] {
+function withoutTimers(clock: SimClock): SharedDocumentExchangeDeps['clock'] {
   return { monotonicMs: () => clock.monotonicMs(), setTimer: () => ({ cancel: () => {} }) } as unknown as SimClock;
 }
 

@@ -1,5 +1,5 @@
 /** Clients that block, on a standalone node or on a ring. */
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 import { until } from '@torc/testkit/until';
 import type { RespServer } from '../../src/resp/resp-server.ts';
@@ -9,7 +9,7 @@ import { StandaloneNode } from '../support/standalone-node.ts';
 export type Deployment = 'standalone' | 'ring';
 
 export interface BlockedCommand {
-  readonly client: RawClient;
+  readonly client: RawRespClient;
   readonly id: string;
   /** The reply of the blocking command. */
   readonly reply: Promise<string>;
@@ -19,12 +19,12 @@ export class BlockedClients implements AsyncDisposable {
   /** The server to which the blocking clients connect. */
   readonly server: RespServer;
   /** A client of that server. */
-  readonly near: RawClient;
+  readonly near: RawRespClient;
   /** A client of another node, if there is one. */
-  readonly far: RawClient;
+  readonly far: RawRespClient;
   readonly #owned: AsyncDisposableStack;
 
-  private constructor(server: RespServer, near: RawClient, far: RawClient, owned: AsyncDisposableStack) {
+  private constructor(server: RespServer, near: RawRespClient, far: RawRespClient, owned: AsyncDisposableStack) {
     this.server = server;
     this.near = near;
     this.far = far;
@@ -36,12 +36,12 @@ export class BlockedClients implements AsyncDisposable {
     const nodes =
       layout === 'ring' ? owned.use(await InProcessRing.start()).nodes : [owned.use(await StandaloneNode.start())];
     const [first, last] = [nodes[0], nodes.at(-1)] as [StandaloneNode, StandaloneNode];
-    const near = owned.use(await RawClient.connect(first.port));
-    return new BlockedClients(first.server, near, owned.use(await RawClient.connect(last.port)), owned);
+    const near = owned.use(await RawRespClient.connect(first.port));
+    return new BlockedClients(first.server, near, owned.use(await RawRespClient.connect(last.port)), owned);
   }
 
-  async connect(): Promise<RawClient> {
-    return this.#owned.use(await RawClient.connect(this.server.info.port));
+  async connect(): Promise<RawRespClient> {
+    return this.#owned.use(await RawRespClient.connect(this.server.info.port));
   }
 
   /** Sends a command on a new connection, and returns once it is blocked. */

@@ -1,7 +1,7 @@
 /** The commands that a client sends behind a blocking command. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { sendCommandLine, flatReplyText } from '@torc/testkit/clients/acl-client';
 import { InProcessRing } from '../support/in-process-ring.ts';
 import { BlockedClients } from './blocked-clients.ts';
@@ -18,7 +18,7 @@ test('a blocking command fails when the commands behind it fill the input buffer
 
 test('time spent blocked does not count against the latency budget of queued commands', async () => {
   await using ring = await InProcessRing.start({ latencyBudgetMs: 500 });
-  using client = await RawClient.connect(ring.port);
+  using client = await RawRespClient.connect(ring.port);
   await sendCommandLine(client, 'SET key value');
   assert.deepEqual((await client.sendMany('BLPOP list 0.7\r\nGET key\r\n', 2)).map(flatReplyText), ['null', 'value']);
 });

@@ -4,14 +4,14 @@ import { execFile } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { RespConnection } from '../differential/pair.ts';
-import { line } from '@torc/testkit/clients/reply-tree';
+import { replyLine } from '@torc/testkit/clients/reply-tree';
 import { installPrograms } from './installed.ts';
 
 const TORC = ['--conditions=torc-src', fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url))];
@@ -40,7 +40,7 @@ function torc(port: number, ...args: readonly string[]): Promise<string> {
 async function selfDescription(port: number): Promise<unknown> {
   const connection = await RespConnection.open(port);
   const ask = async (...commands: readonly string[]): Promise<string[]> =>
-    (await connection.send(commands.map((command) => command.split(' ')))).map(line);
+    (await connection.send(commands.map((command) => command.split(' ')))).map(replyLine);
   const resp2 = await ask(...QUERIES);
   const modes = (await ask('HELLO 3', 'INFO server')).map((reply) => /standalone|cluster/.exec(reply)?.[0]);
   const resp3 = await ask(...QUERIES);
@@ -77,7 +77,7 @@ describe('--cluster-enabled no', { skip: skipUnlessTorc }, () => {
     await torc(first, 'export', file, '--overwrite');
     await torc(second, 'import', file, '--replace');
     assert.equal(await torc(second, 'get', 'greeting'), 'hello');
-    using client = await RawClient.connect(first);
+    using client = await RawRespClient.connect(first);
     const [range] = (await client.command('TORC.SLOTS')) as unknown[][];
     assert.equal(range?.slice(2).length, 3);
   });

@@ -1,10 +1,10 @@
 /** A Torc ring and a Redis Cluster behind one interface, so that the same events can happen to both. */
 import assert from 'node:assert/strict';
-import type { ChangeStatus } from '../../src/status.ts';
+import type { MembershipChangeStatus } from '../../src/status.ts';
 import { RedisProcess } from '@torc/testkit/processes/redis-process';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { ErrorReply, type Reply, textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply, type Reply, replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -32,7 +32,7 @@ export interface Cluster extends AsyncDisposable {
 }
 
 async function ask(port: number, ...words: readonly (string | number)[]): Promise<Reply> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   const reply = await client.command(...words.map(String));
   if (reply instanceof ErrorReply) assert.fail(`${words.join(' ')}: ${reply.message}`);
   return reply;
@@ -42,7 +42,7 @@ async function ask(port: number, ...words: readonly (string | number)[]): Promis
 async function untilAll(ports: readonly number[], subcommand: string, holds: (text: string) => boolean): Promise<void> {
   await until(`CLUSTER ${subcommand} satisfies ${String(holds)}`, LIMIT_MS, async () => {
     const replies = await Promise.all(ports.map((port) => ask(port, 'CLUSTER', subcommand)));
-    return replies.every((reply) => holds(textOf(reply))) || undefined;
+    return replies.every((reply) => holds(replyToText(reply))) || undefined;
   });
 }
 
@@ -52,7 +52,7 @@ export async function startTorc(...flags: readonly string[]): Promise<Cluster> {
   let fourth: TorcProcess | undefined;
   const changesEnded = (): Promise<unknown> =>
     until('all changes have ended', LIMIT_MS, async () => {
-      const changes = JSON.parse(textOf(await ask(seedPort, 'TORC.MOVES'))) as ChangeStatus[];
+      const changes = JSON.parse(replyToText(await ask(seedPort, 'TORC.MOVES'))) as MembershipChangeStatus[];
       return (changes.length > 0 && changes.every(({ state }) => state === 'done')) || undefined;
     });
   return {
@@ -66,7 +66,7 @@ export async function startTorc(...flags: readonly string[]): Promise<Cluster> {
     async quiesce() {
       await ask(seedPort, 'TORC.QUIESCE', 'n2', 3_600_000);
       await until('n2 leads nothing', LIMIT_MS, async () => {
-        const { leads } = JSON.parse(textOf(await ask(seedPort, 'TORC.QUIESCE', 'n2'))) as { leads: number };
+        const { leads } = JSON.parse(replyToText(await ask(seedPort, 'TORC.QUIESCE', 'n2'))) as { leads: number };
         return leads === 0 || undefined;
       });
     },
@@ -96,7 +96,7 @@ export async function startRedis(): Promise<Cluster> {
   for (let n = 0; n < 7; n += 1)
     nodes.push(await RedisProcess.start(...flags, '--cluster-allow-replica-migration', 'no'));
   const portOf = (at: number): number => (nodes[at] as RedisProcess).port;
-  const ids = await Promise.all(nodes.map(async ({ port }) => textOf(await ask(port, 'CLUSTER', 'MYID'))));
+  const ids = await Promise.all(nodes.map(async ({ port }) => replyToText(await ask(port, 'CLUSTER', 'MYID'))));
   const idOf = (port: number): string => ids[nodes.findIndex((node) => node.port === port)] as string;
   const [first, second, third, fourth] = [portOf(0), portOf(1), portOf(2), portOf(6)];
   const founders = [0, 1, 2, 3, 4, 5].map(portOf);
@@ -113,7 +113,8 @@ export async function startRedis(): Promise<Cluster> {
   await untilAll(founders, 'NODES', (text) => text.match(/slave/g)?.length === 3);
   await untilAll(founders, 'INFO', (text) => text.includes('cluster_state:ok'));
   for (const port of founders.slice(3)) {
-    const isLinked = async (): Promise<boolean> => textOf(await ask(port, 'INFO')).includes('master_link_status:up');
+    const isLinked = async (): Promise<boolean> =>
+      replyToText(await ask(port, 'INFO')).includes('master_link_status:up');
     await until('a replica is in sync', LIMIT_MS, async () => (await isLinked()) || undefined);
   }
 
@@ -122,7 +123,7 @@ export async function startRedis(): Promise<Cluster> {
     for (const slot of allSlots.filter((one) => one <= 5460)) {
       await ask(to, 'CLUSTER', 'SETSLOT', slot, 'IMPORTING', idOf(from));
       await ask(from, 'CLUSTER', 'SETSLOT', slot, 'MIGRATING', idOf(to));
-      const keys = ((await ask(from, 'CLUSTER', 'GETKEYSINSLOT', slot, 1000)) as Reply[]).map(textOf);
+      const keys = ((await ask(from, 'CLUSTER', 'GETKEYSINSLOT', slot, 1000)) as Reply[]).map(replyToText);
       if (keys.length > 0) await ask(from, 'MIGRATE', '127.0.0.1', to, '', 0, LIMIT_MS, 'KEYS', ...keys);
       for (const port of [to, from]) await ask(port, 'CLUSTER', 'SETSLOT', slot, 'NODE', idOf(to));
     }

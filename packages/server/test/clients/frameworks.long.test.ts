@@ -7,7 +7,7 @@ import { execFile, spawnSync } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { type InstalledPrograms, installPrograms, JAVA_ARGUMENTS } from './installed.ts';
@@ -33,7 +33,7 @@ describe('frameworks on a ring with the default layouts', { skip: skipUnlessTorc
   before(async () => {
     ring = await TorcRing.start(3, undefined, '--sharded', 'none');
     // A quiesced node leads nothing, so it forwards every command.
-    using client = await RawClient.connect(ring.node(1).port);
+    using client = await RawRespClient.connect(ring.node(1).port);
     await client.command('TORC.QUIESCE', 'n1', '3600000');
   });
   after(() => ring[Symbol.asyncDispose]());

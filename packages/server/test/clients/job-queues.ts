@@ -11,9 +11,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { installPrograms } from './installed.ts';
 
@@ -141,7 +141,7 @@ export class QueueRun implements Disposable {
 /** Starts a ring whose first node leads nothing, so that its clients survive every leader's death. */
 export async function startRing(): Promise<TorcRing> {
   const ring = await TorcRing.start(3, undefined, '--unsharded', '0-14');
-  using client = await RawClient.connect(ring.node(1).port);
+  using client = await RawRespClient.connect(ring.node(1).port);
   await client.command('TORC.QUIESCE', 'n1', '3600000');
   return ring;
 }
@@ -149,7 +149,7 @@ export async function startRing(): Promise<TorcRing> {
 /** Kills the leader of a queue's keys, and starts it again once another node has taken over. */
 export async function killLeader(ring: TorcRing, { db }: JobQueue): Promise<void> {
   const victim = await until('a node other than the first leads the queue', LIMIT_MS, async () => {
-    const statuses = await Promise.all(ring.nodes.map(statusOf));
+    const statuses = await Promise.all(ring.nodes.map(fetchTorcProcessStatus));
     const classes = statuses[0]?.ring?.classes ?? [];
     const leaders = classes.find(({ name }) => name === (db === SHARDED_DB ? 'default' : 'unsharded'))?.leaders ?? [];
     const leader = leaders[db === SHARDED_DB ? Math.floor((BULL_SLOT * leaders.length) / 16_384) : db];

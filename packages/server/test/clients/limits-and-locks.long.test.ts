@@ -9,7 +9,7 @@ import { createInterface } from 'node:readline';
 import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { installPrograms } from './installed.ts';
 
 const [node, python] = [installPrograms('node'), installPrograms('python')];
@@ -45,7 +45,7 @@ test('third-party rate limiter and lock libraries keep working when a leader is 
   await using ring = await TorcRing.start(3, undefined, '--unsharded', '1-15');
   await ring.waitUntilBalanced();
   // Kill the leader of database 1, which django-redis uses. It also leads a third of database 0.
-  const statuses = await Promise.all(ring.nodes.map(statusOf));
+  const statuses = await Promise.all(ring.nodes.map(fetchTorcProcessStatus));
   const leader = statuses[0]?.ring?.classes.find(({ name }) => name === 'unsharded')?.leaders?.[1];
   const victim = ring.node(statuses.findIndex((status) => status.ring?.actor === leader) + 1);
   const ports = ring.ports.filter((port) => port !== victim.port);

@@ -7,7 +7,7 @@ import { execFile } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
 import { promisify } from 'node:util';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until, pollNumberUntil } from '@torc/testkit/until';
 import { installPrograms, type InstalledPrograms } from './installed.ts';
@@ -22,7 +22,7 @@ async function outputOf({ folder }: InstalledPrograms, file: string, program: st
 }
 
 async function empty(ring: TorcRing): Promise<void> {
-  using client = await RawClient.connect(ring.node(1).port);
+  using client = await RawRespClient.connect(ring.node(1).port);
   await until('the ring is empty', LIMIT_MS, async () => (await client.command('FLUSHALL')) === 'OK' || undefined);
 }
 

@@ -9,7 +9,7 @@ import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
 import { test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
@@ -73,7 +73,7 @@ class Probe implements Disposable {
 function masterOf(ring: TorcRing): Promise<TorcProcess> {
   return until('the nodes agree on the master', LIMIT_MS, async () => {
     const named = ring.ports.map(async (port) => {
-      using client = await RawClient.connect(port);
+      using client = await RawRespClient.connect(port);
       return Number(((await client.command('SENTINEL', 'get-master-addr-by-name', 'mymaster')) as Buffer[])[1]);
     });
     const ports = await Promise.all(named);

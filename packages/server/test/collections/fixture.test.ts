@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkCollections } from '@torc/node/collector/check-collections';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 import { StandaloneNode } from '../support/standalone-node.ts';
 import { FIXTURE_COLLECTIONS } from './fixture-contents.ts';
 
 test('a data directory with version 1 of the collection format opens, and has all five types', async () => {
   await using node = await StandaloneNode.start({}, new URL('../fixtures/collections-1', import.meta.url));
-  using client = await RawClient.connect(node.port);
+  using client = await RawRespClient.connect(node.port);
   for (const [line, reply] of FIXTURE_COLLECTIONS.flatMap(({ reads }) => reads)) {
     assert.equal(await sendCommandLine(client, line), reply, line);
   }

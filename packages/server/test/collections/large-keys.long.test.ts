@@ -1,7 +1,7 @@
 /** Commands on keys whose values are large collections, on a standalone node and on a ring. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 import { InProcessRing } from '../support/in-process-ring.ts';
 import { StandaloneNode } from '../support/standalone-node.ts';
@@ -9,18 +9,18 @@ import { StandaloneNode } from '../support/standalone-node.ts';
 const COUNT = 10_000;
 const ELEMENTS = Array.from({ length: COUNT }, (_, n) => `${n}`.padEnd(200, '.'));
 
-async function fill(client: RawClient, key: string): Promise<void> {
+async function fill(client: RawRespClient, key: string): Promise<void> {
   assert.equal(await client.command('RPUSH', key, ...ELEMENTS), COUNT);
 }
 
-async function assertWhole(client: RawClient, key: string): Promise<void> {
+async function assertWhole(client: RawRespClient, key: string): Promise<void> {
   assert.ok((await sendCommandLine(client, `LRANGE ${key} 0 -1`)) === ELEMENTS.join(' '), `${key} differs`);
 }
 
 describe('large collections', () => {
   test('COPY, RENAME, MOVE and SWAPDB keep the elements and the expiry', async () => {
     await using node = await StandaloneNode.start();
-    using client = await RawClient.connect(node.port);
+    using client = await RawRespClient.connect(node.port);
     await fill(client, '{a}1');
     await sendCommandLine(client, 'EXPIREAT {a}1 4102444800');
     const lookupsBefore = node.server.node.pageLookups;
@@ -46,9 +46,9 @@ describe('large collections', () => {
 
   test('while a large list is copied, other keys are served, and writes to the list wait', async () => {
     await using node = await StandaloneNode.start();
-    using client = await RawClient.connect(node.port);
-    using other = await RawClient.connect(node.port);
-    using scripter = await RawClient.connect(node.port);
+    using client = await RawRespClient.connect(node.port);
+    using other = await RawRespClient.connect(node.port);
+    using scripter = await RawRespClient.connect(node.port);
     await fill(client, 'list');
     const { keyLocks } = node.server.node;
     const copied = sendCommandLine(client, 'COPY list copy');
@@ -62,9 +62,9 @@ describe('large collections', () => {
 
   test('overlapping long reads do not starve a write', async () => {
     await using node = await StandaloneNode.start();
-    using first = await RawClient.connect(node.port);
-    using writer = await RawClient.connect(node.port);
-    using second = await RawClient.connect(node.port);
+    using first = await RawRespClient.connect(node.port);
+    using writer = await RawRespClient.connect(node.port);
+    using second = await RawRespClient.connect(node.port);
     const { keyLocks } = node.server.node;
     await sendCommandLine(first, 'SADD set old');
     const before = sendCommandLine(first, 'SRANDMEMBER set -100000');
@@ -77,7 +77,7 @@ describe('large collections', () => {
 
   test('a command that fails in a transaction leaves no part of its changes', async () => {
     await using node = await StandaloneNode.start();
-    using client = await RawClient.connect(node.port);
+    using client = await RawRespClient.connect(node.port);
     await sendCommandLine(client, 'MULTI');
     await client.command('RPUSH', 'list', ...ELEMENTS.slice(0, 100));
     await client.command('RPUSH', 'list', ...ELEMENTS.slice(0, 100), 'x'.repeat(1024 * 1024 + 1));
@@ -88,7 +88,7 @@ describe('large collections', () => {
 
   test('on a ring, COPY of a large list is complete, and SCAN TYPE finds the copies', async () => {
     await using ring = await InProcessRing.start();
-    using client = await RawClient.connect(ring.port);
+    using client = await RawRespClient.connect(ring.port);
     for (const tag of ['{a}', '{b}', '{c}']) {
       await fill(client, `${tag}list`);
       assert.equal(await sendCommandLine(client, `COPY ${tag}list ${tag}copy`), '1');

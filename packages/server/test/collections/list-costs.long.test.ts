@@ -1,7 +1,7 @@
 /** The cost of list commands, counted in page lookups and written records. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 import { StandaloneNode } from '../support/standalone-node.ts';
 
@@ -14,7 +14,7 @@ async function costOf({ server: { node } }: StandaloneNode, work: () => Promise<
   return [node.pageLookups - lookups, node.engine.publishedRecords - records];
 }
 
-async function fill(client: RawClient): Promise<void> {
+async function fill(client: RawRespClient): Promise<void> {
   assert.equal(
     await client.command('RPUSH', 'list', ...Array.from({ length: LENGTH }, (_, n) => elementOf(n))),
     LENGTH,
@@ -23,7 +23,7 @@ async function fill(client: RawClient): Promise<void> {
 
 test('the cost of RPUSH and LPOP stays bounded while a list is used as a queue', async () => {
   await using node = await StandaloneNode.start();
-  using client = await RawClient.connect(node.port);
+  using client = await RawRespClient.connect(node.port);
   await fill(client);
   const cycles = 4000;
   const pipeline = `RPUSH list ${elementOf(0)}\r\nLPOP list\r\n`.repeat(cycles);
@@ -35,7 +35,7 @@ test('the cost of RPUSH and LPOP stays bounded while a list is used as a queue',
 
 test('a change in the middle of a large list writes only a few pages, and LINDEX reads at most three', async () => {
   await using node = await StandaloneNode.start();
-  using client = await RawClient.connect(node.port);
+  using client = await RawRespClient.connect(node.port);
   await fill(client);
   for (const [command, reply, maxLookups, maxRecords] of [
     ['LINDEX list 12345', elementOf(12_345), 3, 0],
@@ -52,7 +52,7 @@ test('a change in the middle of a large list writes only a few pages, and LINDEX
 
 test('LTRIM detaches the removed pages without visiting them', async () => {
   await using node = await StandaloneNode.start();
-  using client = await RawClient.connect(node.port);
+  using client = await RawRespClient.connect(node.port);
   await fill(client);
   await node.server.node.collector.close();
   const [lookups, records] = await costOf(node, () => sendCommandLine(client, 'LTRIM list 5000 5001'));

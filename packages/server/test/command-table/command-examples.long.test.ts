@@ -5,14 +5,14 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { RespConnection } from '../differential/pair.ts';
-import { findNewerRedisServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { findRedisServerOfVersion, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { isTestingRedis } from '@torc/testkit/processes/launch';
 import { redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { EXAMPLES, expectedOutput, type CommandExample } from './command-examples.ts';
 
-const REDIS_8 = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS_8 = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
 
 test('every command has an example that uses it, and every example belongs to a command', () => {
   const rows = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).map(({ name }) => name);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { REFUSAL_CODES } from '@torc/commands/errors';
+import { ERROR_PREFIX_BY_REFUSAL_CODE } from '@torc/commands/errors';
 
 function codesIn(page: string): Set<string> {
   const text = readFileSync(new URL(`../../../../docs/${page}`, import.meta.url), 'utf8');
@@ -18,5 +18,5 @@ test('the runbook covers every error code in errors.md', () => {
 
 test('errors.md documents every error code with which a node rejects a command', () => {
   const codes = codesIn('reference/errors.md');
-  for (const code of Object.values(REFUSAL_CODES)) assert.ok(codes.has(code), code);
+  for (const code of Object.values(ERROR_PREFIX_BY_REFUSAL_CODE)) assert.ok(codes.has(code), code);
 });

@@ -7,14 +7,14 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import { CommandPermissions } from '@torc/commands/acl/command-permissions';
 import { argsFromValues } from '@torc/commands/args';
 import { readKey, writeKey } from '@torc/commands/key-access';
-import { encodeForwarded } from '@torc/commands/routing/wire-format';
+import { encodeForwardedCommand } from '@torc/commands/routing/wire-format';
 import { CommandTable } from '@torc/commands/table/command-table';
-import { defineCommandGroup, type Row } from '@torc/commands/table/row';
+import { defineCommandGroup, type CommandTableRow } from '@torc/commands/table/row';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { MemberWithClient } from '../support/member-with-client.ts';
 
 /** The example command from CONTRIBUTING.md. */
-const mclear: Row = {
+const mclear: CommandTableRow = {
   name: 'mclear',
   since: '0.2.0',
   summary: 'Sets keys to the empty string.',
@@ -31,7 +31,7 @@ const mclear: Row = {
   },
 };
 
-const count: Row = {
+const count: CommandTableRow = {
   name: 'count',
   since: '0.2.0',
   summary: 'Counts the keys that exist.',
@@ -69,7 +69,7 @@ describe('on a ring', () => {
   test('a new unconditional write command works leaderless, in a cross-slot MULTI and across a failover', async () => {
     assert.deepEqual((await talk.ask('MULTI', 'MCLEAR e', 'MCLEAR f', 'EXEC', 'EXISTS e f')).at(-1), ':"2"');
     assert.equal(
-      talk.node.server.runner.hintableKeys(encodeForwarded(argsFromValues(['MCLEAR', 'e']), 0, 2))?.length,
+      talk.node.server.runner.hintableKeys(encodeForwardedCommand(argsFromValues(['MCLEAR', 'e']), 0, 2))?.length,
       1,
     );
     talk.endAll({ outcome: 'done', disks: 2 });

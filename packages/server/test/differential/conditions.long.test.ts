@@ -9,11 +9,11 @@ import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { MemberWithClient } from '../support/member-with-client.ts';
 import { ConnectionPair, type PairOfReplies, type CommandToSend } from './pair.ts';
 import { SeededRandom } from './random.ts';
-import { findNewerRedisServer, RedisProcess } from '@torc/testkit/processes/redis-process';
-import { line } from '@torc/testkit/clients/reply-tree';
+import { findRedisServerOfVersion, RedisProcess } from '@torc/testkit/processes/redis-process';
+import { replyLine } from '@torc/testkit/clients/reply-tree';
 
-const REDIS = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
-const VALKEY = findNewerRedisServer('valkey-server', '9.1', 'TORC_VALKEY_9');
+const REDIS = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
+const VALKEY = findRedisServerOfVersion('valkey-server', '9.1', 'TORC_VALKEY_9');
 
 /** The digest of the value `old`. */
 const DIGEST = '0f3ca07a8cc8bf40';
@@ -103,7 +103,9 @@ function words(command: string): CommandToSend {
 async function differences(pair: ConnectionPair, commands: readonly string[]): Promise<string[]> {
   const replies = await pair.send(commands.map(words));
   return replies.flatMap(({ torc, redis }, at) =>
-    line(torc) === line(redis) ? [] : [`${commands[at]}: Torc ${line(torc)}, reference ${line(redis)}`],
+    replyLine(torc) === replyLine(redis)
+      ? []
+      : [`${commands[at]}: Torc ${replyLine(torc)}, reference ${replyLine(redis)}`],
   );
 }
 
@@ -191,8 +193,8 @@ for (const { server, commands, calls } of SUITES) {
       const values = lengths.map((length) => Buffer.from(Uint8Array.from({ length }, () => random.int(256))));
       const replies = await pair.send(values.flatMap((value) => [['SET', 'k', value], words('DIGEST k')]));
       assert.deepEqual(
-        replies.map(({ torc: ours }) => line(ours)),
-        replies.map(({ redis }) => line(redis)),
+        replies.map(({ torc: ours }) => replyLine(ours)),
+        replies.map(({ redis }) => replyLine(redis)),
       );
     });
   });

@@ -9,22 +9,22 @@ import {
   writeEveryType,
   writeFieldExpiries,
 } from '@torc/testkit/clients/every-type';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { findNewerRedisServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { findRedisServerOfVersion, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { StandaloneNode } from '../support/standalone-node.ts';
 import { SeededRandom } from './random.ts';
 
-const REDIS_8 = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS_8 = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
 const SOURCES = [
-  { ...findNewerRedisServer('redis-server', '6.2', 'TORC_REDIS_6'), hasFieldExpiries: false },
+  { ...findRedisServerOfVersion('redis-server', '6.2', 'TORC_REDIS_6'), hasFieldExpiries: false },
   { ...REDIS_8, hasFieldExpiries: true },
-  { ...findNewerRedisServer('valkey-server', '9.1', 'TORC_VALKEY_9'), hasFieldExpiries: true },
+  { ...findRedisServerOfVersion('valkey-server', '9.1', 'TORC_VALKEY_9'), hasFieldExpiries: true },
 ];
 
 /** Copies the keys that match, and asserts that they are equal afterwards. */
-async function assertCopies(from: RawClient, to: RawClient, pattern = /^/): Promise<void> {
+async function assertCopies(from: RawRespClient, to: RawRespClient, pattern = /^/): Promise<void> {
   const contents = new Map([...(await readDatabaseContents(from))].filter(([key]) => pattern.test(key)));
   for (const [key, { expiresAtMs = 0 }] of contents) {
     await runCommand(to, 'RESTORE', key, expiresAtMs, (await runCommand(from, 'DUMP', key)) as Buffer, 'ABSTTL');
@@ -41,10 +41,10 @@ function sealed(value: string | Uint8Array): Buffer {
 
 describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
   let node: StandaloneNode;
-  let torc: RawClient;
+  let torc: RawRespClient;
   before(async () => {
     node = await StandaloneNode.start();
-    torc = await RawClient.connect(node.port);
+    torc = await RawRespClient.connect(node.port);
   });
   beforeEach(() => Promise.all([runCommand(torc, 'SELECT', 0), runCommand(torc, 'FLUSHALL')]));
   after(async () => {
@@ -59,7 +59,7 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
 
   test('values move from redis-server 7.0 to Torc, and back', { skip: redisServerMissing }, async () => {
     await using redis = await RedisProcess.start('--sanitize-dump-payload', 'yes');
-    using client = await RawClient.connect(redis.port);
+    using client = await RawRespClient.connect(redis.port);
     await writeEveryType(client);
     await assertCopies(client, torc);
     await runCommand(client, 'FLUSHALL');
@@ -69,7 +69,7 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
   for (const { name, program, missing, hasFieldExpiries } of SOURCES) {
     test(`values move from ${name} to Torc`, { skip: missing }, async () => {
       await using redis = await RedisProcess.startProgram(program);
-      using client = await RawClient.connect(redis.port);
+      using client = await RawRespClient.connect(redis.port);
       await writeEveryType(client);
       if (hasFieldExpiries) await writeFieldExpiries(client);
       await assertCopies(client, torc);

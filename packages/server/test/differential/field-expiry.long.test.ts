@@ -1,17 +1,17 @@
 /** Compares the expiry of hash fields with Redis 8.8: replies, keyspace events, and the data that is left. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { TINY_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
+import { TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { MemberWithClient } from '../support/member-with-client.ts';
 import { StandaloneNode } from '../support/standalone-node.ts';
 import { type RespConnection, ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
-import { findNewerRedisServer, RedisProcess } from '@torc/testkit/processes/redis-process';
-import { line } from '@torc/testkit/clients/reply-tree';
+import { findRedisServerOfVersion, RedisProcess } from '@torc/testkit/processes/redis-process';
+import { replyLine } from '@torc/testkit/clients/reply-tree';
 import { SEED } from './seed.ts';
 
-const REDIS = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
 
 const KEYS = ['{t}a', '{t}b'];
 const FIELDS = ['a', 'b', 'fields', 'ex', 'long'.repeat(20)];
@@ -77,9 +77,9 @@ async function assertAlike(pair: ConnectionPair, commands: readonly string[][], 
   for (const [at, { torc, redis }] of (await pair.send(commands)).entries()) {
     const context = about.map((words) => words.join(' ')).join('; ');
     assert.equal(
-      line(torc),
-      line(redis),
-      `${commands[at]?.join(' ')}: ${line(torc)}, not ${line(redis)}, in ${context}`,
+      replyLine(torc),
+      replyLine(redis),
+      `${commands[at]?.join(' ')}: ${replyLine(torc)}, not ${replyLine(redis)}, in ${context}`,
     );
   }
 }
@@ -87,7 +87,7 @@ async function assertAlike(pair: ConnectionPair, commands: readonly string[][], 
 async function events(subscriber: RespConnection): Promise<string[]> {
   const found: string[] = [];
   for (let [reply] = await subscriber.send([['PING']]); reply?.parts[0]?.text === 'pmessage'; ) {
-    found.push(line(reply));
+    found.push(replyLine(reply));
     [reply] = await subscriber.send([], 1);
   }
   return found;
@@ -99,7 +99,7 @@ describe(`hash field expiry matches Redis 8.8, seed ${SEED}`, { skip: skipUnless
   let redis: RedisProcess;
   before(async () => {
     [standalone, ring, redis] = await Promise.all([
-      StandaloneNode.start({ treeSizes: TINY_TREE_SIZE_LIMITS }),
+      StandaloneNode.start({ treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS }),
       MemberWithClient.begin(),
       RedisProcess.startProgram(REDIS.program),
     ]);
@@ -142,6 +142,6 @@ describe(`hash field expiry matches Redis 8.8, seed ${SEED}`, { skip: skipUnless
   test('COMMAND INFO gives the same descriptions', async () => {
     using pair = await ConnectionPair.open(standalone.port, redis.port, 2);
     const { torc, redis: theirs } = await pair.one('COMMAND', 'INFO', ...COMMANDS);
-    assert.equal(line(torc), line(theirs).replaceAll(/\$"notes" \$"[^"]*" /g, ''));
+    assert.equal(replyLine(torc), replyLine(theirs).replaceAll(/\$"notes" \$"[^"]*" /g, ''));
   });
 });

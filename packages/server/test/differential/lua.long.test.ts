@@ -8,8 +8,8 @@ import { Machine } from '@torc/lua/machine';
 import { LuaError } from '@torc/lua/runtime/errors';
 import { LuaTable } from '@torc/lua/runtime/table';
 import { firstResultOf } from '@torc/lua/runtime/values';
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { EDGE_CASES, UNCAUGHT_ERRORS } from './lua/edge-cases.ts';
 import { LIBRARY_CALLS } from './lua/library-calls.ts';
@@ -59,12 +59,12 @@ describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc ||
   const machine = new Machine();
   const harness = machine.compile(HARNESS, 'user_script');
   let redis: RedisProcess;
-  let client: RawClient;
+  let client: RawRespClient;
   let sha: string;
   before(async () => {
     redis = await RedisProcess.start();
-    client = await RawClient.connect(redis.port);
-    sha = textOf(await client.command('SCRIPT', 'LOAD', HARNESS));
+    client = await RawRespClient.connect(redis.port);
+    sha = replyToText(await client.command('SCRIPT', 'LOAD', HARNESS));
   });
   after(async () => {
     client[Symbol.dispose]();
@@ -73,8 +73,8 @@ describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc ||
 
   /** Asserts that both give the same outcomes, and returns these outcomes. */
   async function compare(cases: readonly string[]): Promise<string[]> {
-    const requests = cases.map((code) => encode(['EVALSHA', sha, '0', Buffer.from(code, 'latin1')]));
-    const replies = (await client.sendMany(Buffer.concat(requests), cases.length)).map((reply) => textOf(reply));
+    const requests = cases.map((code) => encodeCommandAsResp(['EVALSHA', sha, '0', Buffer.from(code, 'latin1')]));
+    const replies = (await client.sendMany(Buffer.concat(requests), cases.length)).map((reply) => replyToText(reply));
     const differences = cases.flatMap((code, at) => {
       machine.setGlobal('ARGV', new LuaTable([code]));
       const torc = normalize(firstResultOf(machine.run(harness, { maxSteps: 1e8 })) as string);
@@ -92,7 +92,7 @@ describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc ||
 
   test('on the message and line of an uncaught error', async () => {
     for (const code of UNCAUGHT_ERRORS) {
-      const reply = textOf(await client.command('EVAL', code, '0')).replace(/script: [\da-f]{40}, /, '');
+      const reply = replyToText(await client.command('EVAL', code, '0')).replace(/script: [\da-f]{40}, /, '');
       assert.throws(
         () => machine.run(machine.compile(code, 'user_script'), {}),
         (error) => {

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { LAZY_EXPIRY_CASES } from '@torc/testkit/clients/lazy-expiry-cases';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { findNewerRedisServer, RedisProcess } from '@torc/testkit/processes/redis-process';
+import { findRedisServerOfVersion, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { StandaloneNode } from '../support/standalone-node.ts';
 import { RespConnection, ConnectionPair } from './pair.ts';
-import { line } from '@torc/testkit/clients/reply-tree';
+import { replyLine } from '@torc/testkit/clients/reply-tree';
 
-const REDIS = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
 
 const RANKS = ['z a', 'z b', 'z none', 'none a', 'text a'].flatMap((target) =>
   ['', ' WITHSCORE', ' withscores', ' WITHSCORE x'].flatMap((end) => [
@@ -44,7 +44,7 @@ describe('Torc and Redis 8.8', { skip: skipUnlessTorc || REDIS.missing }, () => 
     await pair.one('FLUSHALL');
     for (const command of commands) {
       const replies = await pair.one(...command.split(' '));
-      assert.equal(line(replies.torc), line(replies.redis), command);
+      assert.equal(replyLine(replies.torc), replyLine(replies.redis), command);
     }
   }
 
@@ -87,6 +87,6 @@ describe('Torc and Redis 8.8', { skip: skipUnlessTorc || REDIS.missing }, () => 
     const read = reader.one('XREAD', 'BLOCK', '0', 'STREAMS', 'new', '+');
     await writer.send(['MULTI', 'XADD new 1 a b', 'XADD new 2 c d', 'EXEC'].map((command) => command.split(' ')));
     const replies = await read;
-    assert.equal(line(replies.torc), line(replies.redis));
+    assert.equal(replyLine(replies.torc), replyLine(replies.redis));
   });
 });

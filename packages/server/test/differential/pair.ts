@@ -4,8 +4,8 @@ import { connect, type Socket } from 'node:net';
 import { keyArguments } from '@torc/commands/table/keys';
 import { argsFromValues } from '@torc/commands/args';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
-import { encode } from '@torc/testkit/clients/raw-client';
-import { TreeReader, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { encodeCommandAsResp } from '@torc/testkit/clients/raw-client';
+import { ReplyTreeReader, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 
 export type CommandToSend = readonly (string | Uint8Array)[];
 
@@ -68,7 +68,7 @@ function tagged(command: CommandToSend): CommandToSend {
 
 export class RespConnection {
   readonly socket: Socket;
-  readonly #reader = new TreeReader();
+  readonly #reader = new ReplyTreeReader();
   #arrived: () => void = () => {};
   #closed = false;
 
@@ -104,7 +104,7 @@ export class RespConnection {
   }
 
   async send(commands: readonly CommandToSend[], replies: number = commands.length): Promise<ReplyTree[]> {
-    this.socket.write(Buffer.concat(commands.map((command) => encode(command))));
+    this.socket.write(Buffer.concat(commands.map((command) => encodeCommandAsResp(command))));
     const deadline = AbortSignal.timeout(LIMIT_MS);
     const found: ReplyTree[] = [];
     while (found.length < replies) {

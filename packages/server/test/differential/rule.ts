@@ -1,5 +1,5 @@
 /** The type of an exception to the byte-for-byte comparison of replies, and the exceptions that commands share. */
-import { line, shapeOf, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { replyLine, formatReplyTypes, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 
 export interface DifferenceRule {
   /** The reason for the difference, in one sentence. */
@@ -10,7 +10,7 @@ export interface DifferenceRule {
 
 export const sameShape = (why: string): DifferenceRule => ({
   why,
-  allows: (torc, redis) => shapeOf(torc) === shapeOf(redis),
+  allows: (torc, redis) => formatReplyTypes(torc) === formatReplyTypes(redis),
 });
 export const sameKind = (why: string): DifferenceRule => ({ why, allows: (torc, redis) => torc.kind === redis.kind });
 
@@ -41,7 +41,7 @@ function unorderedRuns(length: number): DifferenceRule {
       runs.push(
         parts
           .slice(at, at + length)
-          .map(line)
+          .map(replyLine)
           .join(' '),
       );
     return JSON.stringify([kind, text, runs.sort()]);

@@ -1,13 +1,13 @@
 /** Compares SORT with redis-server: combinations of options on each type, the syntax of weights, and permissions. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { TINY_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
+import { TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { StandaloneNode } from '../support/standalone-node.ts';
 import { ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { line } from '@torc/testkit/clients/reply-tree';
+import { replyLine } from '@torc/testkit/clients/reply-tree';
 
 const ELEMENTS = Array.from({ length: 30 }, (_, n) => (n * 7) % 31);
 
@@ -44,7 +44,7 @@ describe('SORT matches redis-server', { skip: skipUnlessTorc || redisServerMissi
   let pair: ConnectionPair;
   before(async () => {
     [standalone, redis] = await Promise.all([
-      StandaloneNode.start({ treeSizes: TINY_TREE_SIZE_LIMITS }),
+      StandaloneNode.start({ treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS }),
       RedisProcess.start(),
     ]);
     pair = await ConnectionPair.open(standalone.port, redis.port, 2);
@@ -57,7 +57,8 @@ describe('SORT matches redis-server', { skip: skipUnlessTorc || redisServerMissi
 
   async function assertAlike(commands: readonly string[], on = pair): Promise<void> {
     const replies = await on.send(commands.map((command) => command.split(' ').filter((word) => word !== '')));
-    const side = (name: 'torc' | 'redis'): string[] => replies.map((one, at) => `${commands[at]}: ${line(one[name])}`);
+    const side = (name: 'torc' | 'redis'): string[] =>
+      replies.map((one, at) => `${commands[at]}: ${replyLine(one[name])}`);
     assert.deepEqual(side('torc'), side('redis'));
   }
 
@@ -85,7 +86,7 @@ describe('SORT matches redis-server', { skip: skipUnlessTorc || redisServerMissi
     }
     await assertAlike(['ACL SETUSER u resetkeys ~list']);
     const { torc } = await user.one('EVAL', "return redis.call('SORT', 'list', 'GET', 'w*')", '0');
-    assert.match(line(torc), /^-"ERR The user executing the script/);
+    assert.match(replyLine(torc), /^-"ERR The user executing the script/);
   });
 
   test('with unusual number formats as weights', async () => {
@@ -93,7 +94,7 @@ describe('SORT matches redis-server', { skip: skipUnlessTorc || redisServerMissi
     for (const weight of WEIGHTS) {
       await pair.one('SET', 'n:a', weight);
       const { torc, redis: theirs } = await pair.one('SORT', 'odd', 'BY', 'n:*');
-      assert.equal(line(torc), line(theirs), JSON.stringify(weight));
+      assert.equal(replyLine(torc), replyLine(theirs), JSON.stringify(weight));
     }
   });
 });

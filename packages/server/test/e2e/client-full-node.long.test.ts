@@ -4,14 +4,14 @@ import { test } from 'node:test';
 import { connectOnPlatform } from '@torc/client/connect';
 import { NODE_JS_PLATFORM } from '@torc/client/socket';
 import { okOrErrorCode } from '@torc/testkit/clients/ok-or-error-code';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 test('calls go to other nodes when one is at its connection limit', { timeout: 300_000 }, async () => {
   await using ring = await TorcRing.start(3, () => '', '--max-connections', '3');
-  const held: RawClient[] = [];
+  const held: RawRespClient[] = [];
   for (let n = 0; n < 3; n += 1) {
-    const one = await RawClient.connect(ring.node(1).port);
+    const one = await RawRespClient.connect(ring.node(1).port);
     await one.command('PING');
     held.push(one);
   }

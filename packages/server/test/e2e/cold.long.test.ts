@@ -10,8 +10,8 @@ import { after, before, describe, test } from 'node:test';
 import { TorcServer } from '../../src/server.ts';
 import { infoOf } from '@torc/testkit/clients/info';
 import { isTestingRedis } from '@torc/testkit/processes/launch';
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 
 const KEYS = 20_000;
 const VALUE_BYTES = 1024;
@@ -21,7 +21,7 @@ const MEMORY_BYTES = 4 * KIB * KIB;
 describe('data larger than memory', { skip: isTestingRedis }, () => {
   let folder = '';
   let server: TorcServer;
-  let client: RawClient;
+  let client: RawRespClient;
 
   before(async () => {
     folder = await mkdtemp(join(tmpdir(), 'torc-cold-'));
@@ -49,26 +49,29 @@ describe('data larger than memory', { skip: isTestingRedis }, () => {
       version: '0.0.0',
       engine,
     });
-    client = await RawClient.connect(server.port);
+    client = await RawRespClient.connect(server.port);
   }
 
   /** Reads every key, or every `step`-th key, in a scattered order, and checks the values. */
   async function readAll(gone: (n: number) => boolean, step = 1): Promise<void> {
     for (let from = 0; from < KEYS; from += 1000 * step) {
       const numbers = Array.from({ length: 1000 }, (_, n) => ((from + n * step) * 7919) % KEYS);
-      const commands = Buffer.concat(numbers.map((n) => encode(['GET', `key ${n}`])));
+      const commands = Buffer.concat(numbers.map((n) => encodeCommandAsResp(['GET', `key ${n}`])));
       const replies = await client.sendMany(commands, numbers.length);
       for (const [at, n] of numbers.entries()) {
         const reply = replies[at];
         if (gone(n)) assert.equal(reply, null, `key ${n}`);
-        else assert.ok(Buffer.isBuffer(reply) && reply.equals(valueOf(n)), `key ${n}: ${textOf(reply).slice(0, 60)}`);
+        else
+          assert.ok(Buffer.isBuffer(reply) && reply.equals(valueOf(n)), `key ${n}: ${replyToText(reply).slice(0, 60)}`);
       }
     }
   }
 
   test(`${KEYS} keys of 1 KiB are written and read back with ${MEMORY_BYTES / KIB / KIB} MiB of memory`, async () => {
     for (let from = 0; from < KEYS; from += 500) {
-      const commands = Array.from({ length: 500 }, (_, n) => encode(['SET', `key ${from + n}`, valueOf(from + n)]));
+      const commands = Array.from({ length: 500 }, (_, n) =>
+        encodeCommandAsResp(['SET', `key ${from + n}`, valueOf(from + n)]),
+      );
       const replies = await client.sendMany(Buffer.concat(commands), 500);
       assert.ok(replies.every((reply) => reply === 'OK'));
     }
@@ -84,7 +87,7 @@ describe('data larger than memory', { skip: isTestingRedis }, () => {
   test('TORC.EXPLAIN lists the memtable, tables and blocks that a read searched', async () => {
     const lines = await client.command('TORC.EXPLAIN', 'key 77');
     assert.ok(Array.isArray(lines));
-    const text = lines.map((line) => textOf(line)).join('\n');
+    const text = lines.map((line) => replyToText(line)).join('\n');
     for (const step of [
       /^key: bucket 0, slot \d+/,
       /^memtable: absent$/m,
@@ -94,7 +97,7 @@ describe('data larger than memory', { skip: isTestingRedis }, () => {
       assert.match(text, step);
     }
     const absent = await client.command('TORC.EXPLAIN', 'never');
-    assert.ok(Array.isArray(absent) && absent.some((line) => textOf(line) === 'record: none'));
+    assert.ok(Array.isArray(absent) && absent.some((line) => replyToText(line) === 'record: none'));
   });
 
   test('DEL counts the keys that existed on disk, and the deletes survive a restart', async () => {

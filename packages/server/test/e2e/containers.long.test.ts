@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { Container, containersUnavailable } from '@torc/testkit/processes/container';
 import { isTestingRedis } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 
 const skip = isTestingRedis ? 'a promise of Torc, and the server under test is Redis' : containersUnavailable;
 
@@ -45,7 +45,7 @@ test('a second container cannot open a data directory in use, and the first cont
     second.output,
     /^torc: .*is in use by process 1 in another container or machine, ".*"; stop that process first/m,
   );
-  const client = await RawClient.connect(first.port);
+  const client = await RawRespClient.connect(first.port);
   assert.equal(await client.command('SET', 'after', '1'), 'OK');
   client.socket.destroy();
   first.signal('SIGTERM');
@@ -53,7 +53,7 @@ test('a second container cannot open a data directory in use, and the first cont
   assert.ok(!readdirSync(folder).some((name) => name.startsWith('LOCK')));
   const third = await keep(Container.start(folder));
   assert.ok(!third.output.includes('waits-for-holder'), 'a clean stop leaves nothing to wait for');
-  const again = await RawClient.connect(third.port);
+  const again = await RawRespClient.connect(third.port);
   assert.deepEqual(await again.command('GET', 'after'), Buffer.from('1'));
   again.socket.destroy();
 });
@@ -64,12 +64,12 @@ test('a paused container stops answering once another has taken over its directo
 }, async (context) => {
   const { folder, keep } = placeFor(context);
   const first = await keep(Container.start(folder));
-  const client = await RawClient.connect(first.port);
+  const client = await RawRespClient.connect(first.port);
   assert.equal(await client.command('SET', 'k', 'before'), 'OK');
   first.signal('SIGSTOP');
   const second = await keep(Container.start(folder));
   await second.waitForOutput(/waits-for-holder/);
-  const other = await RawClient.connect(second.port);
+  const other = await RawRespClient.connect(second.port);
   assert.deepEqual(await other.command('GET', 'k'), Buffer.from('before'));
   assert.equal(await other.command('SET', 'k', 'taken'), 'OK');
   const asked = Promise.allSettled([client.command('GET', 'k'), client.command('SET', 'k', 'lost')]);

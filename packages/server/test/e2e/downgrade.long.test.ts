@@ -1,20 +1,20 @@
 /** Tests that earlier releases open a directory of this one, until it has held a collection. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { launchCommandFor, skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { expectLaunchFailure } from '@torc/testkit/processes/start-failure';
-import { installRelease } from '@torc/testkit/processes/release';
+import { installEarlierRelease } from '@torc/testkit/processes/release';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 async function ask({ port }: TorcProcess, ...words: string[]): Promise<string> {
-  using client = await RawClient.connect(port);
-  return textOf(await client.command(...words));
+  using client = await RawRespClient.connect(port);
+  return replyToText(await client.command(...words));
 }
 
 for (const commit of ['ec3adf9', '1dd33f72']) {
-  const { checkout, missing } = installRelease(commit);
+  const { checkout, missing } = installEarlierRelease(commit);
 
   test(`the older release ${commit} opens a directory of strings, but rejects one that contains a hash`, {
     skip: skipUnlessTorc || missing,

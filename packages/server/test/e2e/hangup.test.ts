@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 /**
@@ -24,7 +24,7 @@ test('idle connections get keepalive probes, and SIGHUP stops the node cleanly e
 }, async () => {
   const node = await TorcProcess.start();
   after(() => node.remove());
-  const client = await RawClient.connect(node.port);
+  const client = await RawRespClient.connect(node.port);
   assert.equal(await client.command('SET', 'k', 'v'), 'OK');
   if (process.platform === 'linux') assert.deepEqual(timersOf(node.port), ['02']);
   process.kill(node.pid, 'SIGHUP');

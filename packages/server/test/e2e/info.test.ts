@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { infoNumber, infoOf } from '@torc/testkit/clients/info';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { pollNumberUntil } from '@torc/testkit/until';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
@@ -14,7 +14,7 @@ describe('INFO', () => {
   after(() => torc.remove());
 
   test('has the fields that clients and exporters read', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     assert.equal(await client.command('PING'), 'PONG');
     const info = await infoOf(client);
     for (const field of ['redis_version', 'redis_mode', 'process_id', 'run_id', 'tcp_port', 'uptime_in_seconds']) {
@@ -30,22 +30,22 @@ describe('INFO', () => {
   });
 
   test('process_id is the pid of the node', { skip: skipUnlessTorc }, async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     assert.equal(await infoNumber(client, 'process_id'), torc.pid);
   });
 
   test('connected_clients tracks the open connections', async () => {
-    using watcher = await RawClient.connect(torc.port);
+    using watcher = await RawRespClient.connect(torc.port);
     const clients = (): Promise<number> => infoNumber(watcher, 'connected_clients');
     const base = await pollNumberUntil('other connections are gone', 60_000, clients, (count) => count === 1);
-    const more = await Promise.all(Array.from({ length: 5 }, () => RawClient.connect(torc.port)));
+    const more = await Promise.all(Array.from({ length: 5 }, () => RawRespClient.connect(torc.port)));
     await pollNumberUntil('five more are counted', 60_000, clients, (count) => count === base + 5);
     for (const one of more) one.socket.destroy();
     await pollNumberUntil('and not when they left', 60_000, clients, (count) => count === base);
   });
 
   test('the keyspace line counts keys', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     assert.equal((await infoOf(client)).get('db0'), undefined);
     await client.command('SET', 'a', '1');
     await client.command('SET', 'b', '2', 'EX', '100');
@@ -53,7 +53,7 @@ describe('INFO', () => {
   });
 
   test('used_memory_peak covers earlier usage, and rdb_changes_since_last_save resets at each SAVE', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     const changes = (): Promise<number> => infoNumber(client, 'rdb_changes_since_last_save');
     const usedBytes = await infoNumber(client, 'used_memory');
     await client.command('SAVE');
@@ -69,14 +69,14 @@ describe('INFO', () => {
   });
 
   test('CONFIG SET of a fixed setting accepts only its current value', { skip: skipUnlessTorc }, async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     assert.equal(await client.command('CONFIG', 'SET', 'save', '', 'appendonly', 'YES', 'maxmemory', '0'), 'OK');
     assert.match(await sendCommandLine(client, 'CONFIG SET save 900'), /^-ERR .*'save'.* only ""/);
     assert.match(await sendCommandLine(client, 'CONFIG SET appendonly no'), /^-ERR .* only "yes"/);
   });
 
   test('a single section can be requested', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     const info = await infoOf(client, 'server');
     assert.equal(info.get('redis_version'), '7.0.15');
     assert.equal(info.get('connected_clients'), undefined);

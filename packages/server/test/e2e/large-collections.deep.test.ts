@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -25,7 +25,7 @@ function peakBytes({ pid }: TorcProcess): number {
 }
 
 /** Repeats a write that was rejected because flushes are behind, as a client would. */
-async function write(client: RawClient, words: readonly (string | Uint8Array)[]): Promise<unknown> {
+async function write(client: RawRespClient, words: readonly (string | Uint8Array)[]): Promise<unknown> {
   for (;;) {
     const reply = await client.command(...words);
     if (!(reply instanceof ErrorReply && reply.message.startsWith('OOM'))) return reply;
@@ -35,7 +35,7 @@ async function write(client: RawClient, words: readonly (string | Uint8Array)[])
 
 test('a sorted set is ranked, changed and deleted within the memory limit', options, async (context) => {
   await using torc = await TorcProcess.start('--memory', '256mb');
-  using client = await RawClient.connect(torc.port);
+  using client = await RawRespClient.connect(torc.port);
   for (let first = 0; first < MEMBERS; first += 1000) {
     const pairs = Array.from({ length: 1000 }, (_, n) => [`${first + n}`, `member:${first + n}`]).flat();
     assert.equal(await write(client, ['ZADD', 'ranking', ...pairs]), 1000);
@@ -53,7 +53,7 @@ test('a sorted set is ranked, changed and deleted within the memory limit', opti
 
 test('a list is indexed, popped and trimmed within the memory limit', options, async (context) => {
   await using torc = await TorcProcess.start('--memory', '256mb');
-  using client = await RawClient.connect(torc.port);
+  using client = await RawRespClient.connect(torc.port);
   // The elements do not compress, so the list is as large on disk.
   const elementOf = (index: number): Buffer => {
     const element = Buffer.from(crypto.getRandomValues(new Uint8Array(ELEMENT_BYTES)));

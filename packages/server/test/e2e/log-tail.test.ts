@@ -4,13 +4,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 
 test('garbage in the last block of the log is reported as a warning', { skip: skipUnlessTorc }, async () => {
   await using torc = await TorcProcess.start();
-  using client = await RawClient.connect(torc.port);
+  using client = await RawRespClient.connect(torc.port);
   for (let n = 0; n < 50; n += 1) await client.command('SET', `key-${n}`, 'value');
   await torc.kill();
   const path = join(torc.folder, 'log-0000000001');

@@ -6,7 +6,7 @@ import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { askMetricsServer, scrape, metricValueOf } from '@torc/testkit/processes/metrics';
 import { alertsThatDoNotFire } from '../support/alert-cases.ts';
 import { promtool, promtoolMissing } from '../support/promtool.ts';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -47,7 +47,7 @@ describe('monitoring a standalone node', { skip: skipUnlessTorc }, () => {
   });
 
   test('metrics agree with INFO, and count commands by name', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     for (let i = 0; i < 20; i += 1) await client.command('SET', `secret-key-${i}`, 'secret-value');
     await client.command('GET', 'secret-key-1');
     await client.command('GET');
@@ -125,7 +125,7 @@ describe('monitoring a ring member', { skip: skipUnlessTorc }, () => {
     // Wait until leadership is balanced, because a command that overlaps a leadership transfer is counted by both
     // leaders.
     await ring.waitUntilBalanced();
-    using client = await RawClient.connect(ring.node(1).port);
+    using client = await RawRespClient.connect(ring.node(1).port);
     for (let i = 0; i < 30; i += 1) assert.equal(await client.command('SET', `k${i}`, 'v'), 'OK');
     const page = await scrape(ring.node(1));
     assert.equal(metricValueOf(page, 'torc_ring_requests_total{request="write",outcome="applied"}'), 30);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, test } from 'node:test';
 import { isTestingRedis } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
@@ -18,7 +18,7 @@ test('clients beyond the open-file limit are refused, and the node can still wri
   const node = await TorcProcess.startLimited(LIMIT, '--memtable', '1mb', '--memory', '64mb');
   after(() => node.remove());
   await node.waitForOutput(/"event":"fewer-clients","allowed":\d+,"wanted":10000,"openFiles":128/);
-  const clients = await Promise.all(Array.from({ length: LIMIT + 2 }, () => RawClient.connect(node.port)));
+  const clients = await Promise.all(Array.from({ length: LIMIT + 2 }, () => RawRespClient.connect(node.port)));
   const answers = await Promise.allSettled(clients.map((client, n) => client.command('SET', `k${n}`, 'v')));
   const served = clients.filter((_, n) => {
     const answer = answers[n];
@@ -29,7 +29,7 @@ test('clients beyond the open-file limit are refused, and the node can still wri
   // its client limit.
   const value = Buffer.alloc(100_000, 'v');
   for (let n = 0; n < 60; n += 1) {
-    assert.equal(await (served[n % served.length] as RawClient).command('SET', `large:${n}`, value), 'OK');
+    assert.equal(await (served[n % served.length] as RawRespClient).command('SET', `large:${n}`, value), 'OK');
   }
   for (const { socket } of clients) socket.destroy();
   assert.equal(await node.stop(), 0);

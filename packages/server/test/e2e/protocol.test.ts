@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { exchangeRawBytes } from '@torc/testkit/clients/raw-exchange';
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
-import { ErrorReply, textOf, type Reply } from '@torc/testkit/clients/reply-reader';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply, replyToText, type Reply } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 const bytes = (text: string): Buffer => Buffer.from(text, 'latin1');
@@ -14,7 +14,7 @@ describe('the protocol on a socket', () => {
   after(() => torc.remove());
 
   test('inline commands accept quotes, surrounding spaces and either line ending', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     assert.equal(await client.send('PING\r\n'), 'PONG');
     assert.equal(await client.send('ping\n'), 'PONG');
     assert.equal(await client.send('SET inline:a 1\r\n'), 'OK');
@@ -26,13 +26,13 @@ describe('the protocol on a socket', () => {
   });
 
   test('empty lines and empty arrays get no answer', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     assert.equal(await client.send('\r\n\r\n*0\r\n\r\nPING\r\n'), 'PONG');
     assert.equal(await client.command('PING'), 'PONG');
   });
 
   test('inline and RESP commands in one pipeline are answered in order', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     const replies = await Promise.all([
       client.send('SET mixed 1\r\n'),
       client.command('GET', 'mixed'),
@@ -43,7 +43,7 @@ describe('the protocol on a socket', () => {
   });
 
   test('a pipeline of thousands of commands, one of which fails, is answered in order', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     const count = 5000;
     const replies: Promise<Reply>[] = [];
     client.socket.cork();
@@ -61,8 +61,8 @@ describe('the protocol on a socket', () => {
   });
 
   test('a command that arrives one byte at a time is answered', async () => {
-    using client = await RawClient.connect(torc.port);
-    const command = encode(['SET', 'slow', 'value']);
+    using client = await RawRespClient.connect(torc.port);
+    const command = encodeCommandAsResp(['SET', 'slow', 'value']);
     for (const byte of command.subarray(0, -1)) {
       await new Promise((resolve) => client.socket.write(Buffer.of(byte), resolve));
     }
@@ -71,13 +71,13 @@ describe('the protocol on a socket', () => {
   });
 
   test('command and option names are case-insensitive', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     assert.equal(await client.command('sEt', 'case', 'v', 'eX', '100', 'nX'), 'OK');
     assert.ok(Number(await client.command('tTl', 'case')) > 90);
   });
 
   test('keys may be any bytes: __proto__, NUL, invalid UTF-8, empty, or 64 KiB long', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     const keys = [
       ...['__proto__', 'constructor', 'toString', ''].map((text) => bytes(text)),
       ...['\0', 'a\0b', 'a\0', '\xff\xfe', '\xc3', '\xc3\x28', '\r\n', '{', '{}', '{a', '}{'].map((text) =>
@@ -93,16 +93,16 @@ describe('the protocol on a socket', () => {
   });
 
   test('HELLO 3 switches to RESP3, and HELLO 2 switches back', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     const three = await client.command('HELLO', '3');
     assert.ok(three instanceof Map);
     assert.equal(three.get('proto'), 3);
     assert.deepEqual([...three.keys()], ['server', 'version', 'proto', 'id', 'mode', 'role', 'modules']);
-    using other = await RawClient.connect(torc.port);
+    using other = await RawRespClient.connect(torc.port);
     await other.command('HELLO', '3');
     const two = await other.command('HELLO', '2');
     assert.ok(Array.isArray(two));
-    assert.equal(two[two.findIndex((item) => textOf(item) === 'proto') + 1], 2);
+    assert.equal(two[two.findIndex((item) => replyToText(item) === 'proto') + 1], 2);
     const { answer } = await exchangeRawBytes(
       torc.port,
       'HELLO 3\r\nGET no-such-key\r\nHELLO 2\r\nGET no-such-key\r\nQUIT\r\n',
@@ -113,8 +113,8 @@ describe('the protocol on a socket', () => {
   });
 
   test('CLIENT stores a connection name, and client ids increase', async () => {
-    using one = await RawClient.connect(torc.port);
-    using two = await RawClient.connect(torc.port);
+    using one = await RawRespClient.connect(torc.port);
+    using two = await RawRespClient.connect(torc.port);
     assert.equal(await one.command('CLIENT', 'SETNAME', 'worker-1'), 'OK');
     assert.deepEqual(await one.command('CLIENT', 'GETNAME'), bytes('worker-1'));
     assert.ok(Number(await two.command('CLIENT', 'ID')) > Number(await one.command('CLIENT', 'ID')));
@@ -123,10 +123,15 @@ describe('the protocol on a socket', () => {
   });
 
   test('QUIT answers OK and closes, and nothing after it is run', async () => {
-    using client = await RawClient.connect(torc.port);
-    assert.equal(await client.send(Buffer.concat([encode(['QUIT']), encode(['SET', 'after-quit', '1'])])), 'OK');
+    using client = await RawRespClient.connect(torc.port);
+    assert.equal(
+      await client.send(
+        Buffer.concat([encodeCommandAsResp(['QUIT']), encodeCommandAsResp(['SET', 'after-quit', '1'])]),
+      ),
+      'OK',
+    );
     await client.closed;
-    using other = await RawClient.connect(torc.port);
+    using other = await RawRespClient.connect(torc.port);
     assert.equal(await other.command('GET', 'after-quit'), null);
   });
 });

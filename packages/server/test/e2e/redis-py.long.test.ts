@@ -5,13 +5,13 @@ import { once } from 'node:events';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { redisPy } from '@torc/testkit/clients/redis-py';
+import { redisPyEnvironment } from '@torc/testkit/clients/redis-py';
 import { waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
 const script = fileURLToPath(new URL('../fixtures/redis-py.py', import.meta.url));
-const client = skipUnlessTorc === false ? redisPy() : { missing: skipUnlessTorc };
+const client = skipUnlessTorc === false ? redisPyEnvironment() : { missing: skipUnlessTorc };
 const noPython = 'missing' in client && client.missing;
 const noBenchmark =
   spawnSync('redis-benchmark', ['--version']).status !== 0 && 'redis-benchmark is not installed (Debian: redis-tools)';

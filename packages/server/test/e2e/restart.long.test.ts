@@ -5,9 +5,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { expectStartFailure } from '@torc/testkit/processes/start-failure';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 describe('restart', () => {
@@ -17,7 +17,7 @@ describe('restart', () => {
 
   for (const how of ['stop', 'kill'] as const) {
     test(`values, deletes and expiries survive ${how === 'stop' ? 'SIGTERM, which exits 0' : 'kill -9'}`, async () => {
-      using client = await RawClient.connect(torc.port);
+      using client = await RawRespClient.connect(torc.port);
       assert.equal(await client.command('SET', 'kept', how), 'OK');
       assert.equal(await client.command('SET', 'timed', how, 'EX', '1000'), 'OK');
       assert.equal(await client.command('SET', 'deleted', how), 'OK');
@@ -25,7 +25,7 @@ describe('restart', () => {
       const code = await torc[how]();
       if (how === 'stop') assert.equal(code, 0, torc.output);
       await torc.restart();
-      using again = await RawClient.connect(torc.port);
+      using again = await RawRespClient.connect(torc.port);
       assert.deepEqual(await again.command('GET', 'kept'), Buffer.from(how));
       assert.deepEqual(await again.command('GET', 'timed'), Buffer.from(how));
       const left = Number(await again.command('TTL', 'timed'));
@@ -38,7 +38,7 @@ describe('restart', () => {
   test('startup rejects a log that was truncated after a clean stop, and suggests --salvage', {
     skip: skipUnlessTorc,
   }, async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     await client.command('SET', 'first', '1');
     await client.command('SET', 'last', '1');
     assert.equal(await torc.stop(), 0, torc.output);
@@ -54,12 +54,12 @@ describe('restart', () => {
       await rm(copy, { recursive: true });
     }
     await torc.restart();
-    using again = await RawClient.connect(torc.port);
+    using again = await RawRespClient.connect(torc.port);
     assert.equal(await again.command('DEL', 'first', 'last'), 2);
   });
 
   test('SIGTERM under load loses no acknowledged write', async () => {
-    using client = await RawClient.connect(torc.port);
+    using client = await RawRespClient.connect(torc.port);
     let acknowledged = -1;
     for (let n = 0; n < 2000; n++) {
       client.request(`SET load ${n}\r\n`, (reply) => {
@@ -69,9 +69,9 @@ describe('restart', () => {
     assert.equal(await torc.stop(), 0, torc.output);
     await client.closed;
     await torc.restart();
-    using again = await RawClient.connect(torc.port);
+    using again = await RawRespClient.connect(torc.port);
     const found = await again.command('GET', 'load');
-    const last = found === null ? -1 : Number(textOf(found));
+    const last = found === null ? -1 : Number(replyToText(found));
     assert.ok(last >= acknowledged, `found ${last}, acknowledged ${acknowledged}`);
   });
 });

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 
 test('concurrent writes are kept as siblings only in a siblings database, also after a restart', {
@@ -13,13 +13,13 @@ test('concurrent writes are kept as siblings only in a siblings database, also a
   const node = ring.node(1);
   const answered = new Map<number, number>();
   {
-    using client = await RawClient.connect(node.port);
+    using client = await RawRespClient.connect(node.port);
     for (const db of [0, 1]) {
       await client.command('SELECT', String(db));
       assert.equal(await client.command('SET', 'cart', 'bread'), 'OK');
       const [context] = (await client.command('TORC.GET', 'cart')) as readonly unknown[];
       for (const value of ['bread milk', 'bread eggs']) {
-        await client.command('TORC.PUT', 'cart', value, 'CONTEXT', textOf(context as never));
+        await client.command('TORC.PUT', 'cart', value, 'CONTEXT', replyToText(context as never));
       }
       answered.set(db, ((await client.command('TORC.GET', 'cart')) as readonly unknown[]).length - 1);
     }
@@ -34,7 +34,7 @@ test('concurrent writes are kept as siblings only in a siblings database, also a
   await node.stop();
   await node.restart();
   await waitUntilJoined(node);
-  using client = await RawClient.connect(node.port);
+  using client = await RawRespClient.connect(node.port);
   await client.command('SELECT', '1');
   assert.equal(((await client.command('TORC.GET', 'cart', 'LEVEL', 'one')) as readonly unknown[]).length - 1, 2);
 });

@@ -7,9 +7,9 @@ import { argsFromValues } from '@torc/commands/args';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import { EXAMPLES, expectedOutput } from '../command-table/command-examples.ts';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
@@ -51,7 +51,7 @@ function clientOf(port: number): Redis {
 async function startRing(...flags: readonly string[]): Promise<TorcRing> {
   const ring = await TorcRing.start(3, () => '', ...flags);
   await ring.waitUntilBalanced();
-  using client = await RawClient.connect(ring.node(1).port);
+  using client = await RawRespClient.connect(ring.node(1).port);
   const keys = Array.from({ length: KEYS }, (_, n) => [`k${n}`, '1']).flat();
   assert.equal(await client.command('MSET', ...keys), 'OK');
   return ring;
@@ -85,21 +85,21 @@ describe('commands on a ring of three', { skip: skipUnlessTorc || redisCliMissin
   test('replies and changes too large for a message are errors, at a leader and through a follower', async () => {
     const mib = 1024 * 1024;
     for (const port of ring.ports) {
-      using client = await RawClient.connect(port);
+      using client = await RawRespClient.connect(port);
       assert.equal(await client.command('SETRANGE', 'large', String(mib - 1), 'x'), mib);
       assert.match(
-        textOf(await client.command('MGET', ...Array.from({ length: 25 }, () => 'large'))),
+        replyToText(await client.command('MGET', ...Array.from({ length: 25 }, () => 'large'))),
         /ERR the reply exceeds the limit/,
       );
       const pairs = Array.from({ length: 23 }, (_, n) => [`{large}${n}`, Buffer.alloc(mib)]).flat();
-      assert.match(textOf(await client.command('MSET', ...pairs)), /ERR .*at most/);
+      assert.match(replyToText(await client.command('MSET', ...pairs)), /ERR .*at most/);
       assert.equal(await client.command('EXISTS', 'large', '{large}0'), 1);
     }
   });
 
   test('KEYS sees a write just made through the same node at consistency level ONE', async () => {
     for (const port of ring.ports) {
-      using client = await RawClient.connect(port);
+      using client = await RawRespClient.connect(port);
       await client.command('TORC.LEVEL', 'read', 'one', 'write', 'one');
       for (let n = 0; n < 10; n += 1) {
         const key = `hinted-${port}-${n}`;

@@ -7,9 +7,9 @@ import { test } from 'node:test';
 import { TestCertificateAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { expectStartFailure } from '@torc/testkit/processes/start-failure';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -24,13 +24,13 @@ async function says(node: TorcProcess, what: RegExp, from: number = 0): Promise<
 
 /** Sends INCRs to the node until `work` is done. They use level `strict`, so each needs a majority. */
 async function whileCounting({ port }: TorcProcess, work: () => Promise<void>): Promise<void> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   await client.command('TORC.LEVEL', 'WRITE', 'strict');
   const state = { isDone: false };
   const count = async (): Promise<void> => {
     for (let n = 0; !state.isDone; n += 1) {
       const reply = await client.command('INCR', `count:${n % 20}`);
-      assert.equal(typeof reply, 'number', textOf(reply));
+      assert.equal(typeof reply, 'number', replyToText(reply));
       await sleep(10);
     }
   };
@@ -121,12 +121,14 @@ test('nodes bootstrap a ring over their peer ports while clients need passwords 
   await using n2 = await TorcProcess.start(...(await flags('n2', two)), ...joins);
   await Promise.all([waitUntilJoined(n1), waitUntilJoined(n2)]);
 
-  const portsFor = async (client: RawClient): Promise<string> => {
+  const portsFor = async (client: RawRespClient): Promise<string> => {
     await client.command('AUTH', 'sesame');
-    return [...textOf(await client.command('CLUSTER', 'NODES')).matchAll(/:(\d+)@/g)].map(([, port]) => port).join();
+    return [...replyToText(await client.command('CLUSTER', 'NODES')).matchAll(/:(\d+)@/g)]
+      .map(([, port]) => port)
+      .join();
   };
-  using plain = await RawClient.connect(one);
-  using secure = await RawClient.connectTls(tlsPortOf(n1), { ca: authority.cert });
+  using plain = await RawRespClient.connect(one);
+  using secure = await RawRespClient.connectTls(tlsPortOf(n1), { ca: authority.cert });
   assert.equal(await portsFor(plain), `${one},${two}`);
   const tlsPorts = `${tlsPortOf(n1)},${tlsPortOf(n2)}`;
   await until('TLS ports are named', LIMIT_MS, async () => (await portsFor(secure)) === tlsPorts || undefined);

@@ -5,9 +5,9 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 const KEYS = 40;
@@ -26,8 +26,8 @@ describe('three data centres', { skip: skipUnlessTorc || redisCliMissing }, () =
 
   /** Runs `work` on a new connection to node `number`, with the given read and write consistency levels. */
   async function at<T>(number: number, read: string, write: string, work: (ask: Ask) => Promise<T>): Promise<T> {
-    using client = await RawClient.connect(ring.node(number).port);
-    const ask: Ask = async (...words) => textOf(await client.command(...words));
+    using client = await RawRespClient.connect(ring.node(number).port);
+    const ask: Ask = async (...words) => replyToText(await client.command(...words));
     assert.equal(await ask('torc.level', 'read', read, 'write', write), `[read, ${read}, write, ${write}]`);
     return await work(ask);
   }

@@ -9,8 +9,8 @@ import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -36,6 +36,6 @@ test('a paused member stops with an explanation when a copy has taken over its i
   await original.waitForOutput(/torc: stopped because another process is running as this member: n[12] /);
 
   await waitUntilCaughtUp([ring.node(1), ring.node(2), twin]);
-  using client = await RawClient.connect(twin.port);
-  assert.equal(textOf(await client.command('SET', 'k', 'v')), 'OK');
+  using client = await RawRespClient.connect(twin.port);
+  assert.equal(replyToText(await client.command('SET', 'k', 'v')), 'OK');
 });

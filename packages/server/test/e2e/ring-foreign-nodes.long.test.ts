@@ -8,14 +8,14 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { decodeBye } from '@torc/wire/frame/bye';
-import { BYE } from '@torc/wire/frame/frame';
+import { FRAME_KIND_BYE } from '@torc/wire/frame/frame';
 import { FRAME_READY, FrameReader } from '@torc/wire/frame/frame-reader';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { expectStartFailure } from '@torc/testkit/processes/start-failure';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { helloFrame, RawPeer } from '../transport/raw-peer.ts';
@@ -49,8 +49,8 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
   }
 
   async function setAll(value: string): Promise<void> {
-    using client = await RawClient.connect(ring.node(1).port);
-    for (let n = 0; n < KEYS; n += 1) assert.equal(textOf(await client.command('set', `k${n}`, value)), 'OK');
+    using client = await RawRespClient.connect(ring.node(1).port);
+    for (let n = 0; n < KEYS; n += 1) assert.equal(replyToText(await client.command('set', `k${n}`, value)), 'OK');
   }
 
   test('a peer with another protocol version is rejected with that reason, and the ring keeps working', async () => {
@@ -64,7 +64,10 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
       const reader = new FrameReader();
       reader.feed(raw.heard);
       assert.equal(reader.next(), FRAME_READY);
-      assert.deepEqual([reader.kind, decodeBye(reader.bytes, reader.start, reader.end)], [BYE, 'unknown-version']);
+      assert.deepEqual(
+        [reader.kind, decodeBye(reader.bytes, reader.start, reader.end)],
+        [FRAME_KIND_BYE, 'unknown-version'],
+      );
     }
     await until('it is in the log', LIMIT_MS, () => (/unknown-version/.test(ring.node(1).output) ? true : undefined));
     assert.equal(await redisCliOutput(ring.node(2).port, 'set', 'a', '1'), 'OK');
@@ -85,8 +88,8 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
     await cp(copy, node.folder, { recursive: true });
     await node.restart();
     await until('its replicas lose their votes', LIMIT_MS, async () => (await status(1)).epoch > epoch || undefined);
-    using client = await RawClient.connect(node.port);
-    for (let n = 0; n < KEYS; n += 1) assert.equal(textOf(await client.command('get', `k${n}`)), 'new');
+    using client = await RawRespClient.connect(node.port);
+    for (let n = 0; n < KEYS; n += 1) assert.equal(replyToText(await client.command('get', `k${n}`)), 'new');
     await waitUntilCaughtUp(ring.nodes);
     const rebuilt = await status(3);
     assert.ok(rebuilt.epoch >= epoch + 2, 'one epoch took the votes, and a later one gave them back');
@@ -95,7 +98,7 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
     await Promise.all([ring.node(1).kill(), ring.node(2).kill()]);
     await ring.waitForNodesUp(3, 1);
     for (let n = 0; n < KEYS; n += 1) {
-      assert.match(textOf(await client.command('torc.get', `k${n}`, 'level', 'one')), /^\[[^,]+, new[,\]]/);
+      assert.match(replyToText(await client.command('torc.get', `k${n}`, 'level', 'one')), /^\[[^,]+, new[,\]]/);
     }
     await Promise.all([ring.node(1).restart(), ring.node(2).restart()]);
     await Promise.all(ring.nodes.map((each) => waitUntilJoined(each)));

@@ -8,10 +8,10 @@ import { readFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import type { Status } from '../../src/status.ts';
+import type { NodeStatus } from '../../src/status.ts';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined, waitUntilCaughtUp } from '@torc/testkit/processes/torc-ring';
@@ -28,7 +28,7 @@ const ELECTION_TIMEOUT_MS = 60_000;
 /** Reads all keys through the node, retrying until no read fails. */
 function found({ port }: TorcProcess): Promise<[string, string | undefined][]> {
   return until('every key has an answer', ELECTION_TIMEOUT_MS, async () => {
-    using client = await RawClient.connect(port);
+    using client = await RawRespClient.connect(port);
     // Read at `strict`. At `quorum`, a node that has not contacted its peers yet answers from its own replica.
     await client.command('TORC.LEVEL', 'READ', 'strict');
     const replies = await Promise.all(KEYS.map(([key]) => client.command('GET', key)));
@@ -61,9 +61,9 @@ describe('data from a release without leaders', { skip: skipUnlessTorc }, () => 
 
   test('a node with peers on the old release answers UNAVAILABLE, and logs the mismatch', async (context) => {
     await using node = await start(3);
-    using client = await RawClient.connect(node.port);
+    using client = await RawRespClient.connect(node.port);
     const clusterId =
-      (JSON.parse(((await client.command('TORC.STATUS')) as Buffer).toString()) as Status).ring?.clusterId ?? '';
+      (JSON.parse(((await client.command('TORC.STATUS')) as Buffer).toString()) as NodeStatus).ring?.clusterId ?? '';
     for (const number of [1, 2]) {
       // The handshake of that release names no features.
       const hello = helloFrame({ clusterId, node: `n${number}`, boot: 2, formatNumber: 1, features: [] });

@@ -4,7 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { LEADER_OPTIONS } from '@torc/cluster/replication/protocol-context';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -15,7 +15,7 @@ const KEYS = 8;
 const keyOf = (n: number): string => `counter-${n}`;
 
 /** Waits until every partition that the test uses has a leader. */
-async function waitForLeaders(client: RawClient): Promise<void> {
+async function waitForLeaders(client: RawRespClient): Promise<void> {
   await until('every key has a leader', ELECTED_MS, async () => {
     const replies = await Promise.all(Array.from({ length: KEYS }, (_, n) => client.command('INCRBY', keyOf(n), '0')));
     return replies.every((reply) => typeof reply === 'number') ? true : undefined;
@@ -33,7 +33,7 @@ describe('a ring whose nodes die and restart', { skip: skipUnlessTorc }, () => {
 
   test("each pipelined read after the leader's lease has expired gets its value, and no extra reply", async () => {
     for (const port of ring.ports) {
-      using client = await RawClient.connect(port);
+      using client = await RawRespClient.connect(port);
       await waitForLeaders(client);
       for (let n = 0; n < KEYS; n += 1) await client.command('SET', `read-${n}`, String(n));
       // Nothing is written for so long that every lease has run out.
@@ -48,13 +48,13 @@ describe('a ring whose nodes die and restart', { skip: skipUnlessTorc }, () => {
   });
 
   test('no increment is lost or applied twice while nodes die and return', async () => {
-    using client = await RawClient.connect(ring.node(1).port);
+    using client = await RawRespClient.connect(ring.node(1).port);
     await waitForLeaders(client);
     const acknowledged = new Array<number>(KEYS).fill(0);
     const unknown = new Array<number>(KEYS).fill(0);
     let isOver = false;
     const counting = acknowledged.map(async (_, n) => {
-      using counter = await RawClient.connect(ring.node(1).port);
+      using counter = await RawRespClient.connect(ring.node(1).port);
       while (!isOver) {
         const reply = await counter.command('INCR', keyOf(n));
         if (typeof reply === 'number') acknowledged[n] = (acknowledged[n] as number) + 1;
@@ -69,7 +69,7 @@ describe('a ring whose nodes die and restart', { skip: skipUnlessTorc }, () => {
       await node.restart();
       await waitUntilJoined(node);
       await ring.waitForNodesUp(1, 3);
-      using back = await RawClient.connect(node.port);
+      using back = await RawRespClient.connect(node.port);
       await waitForLeaders(back);
     }
     isOver = true;
@@ -85,7 +85,7 @@ describe('a ring whose nodes die and restart', { skip: skipUnlessTorc }, () => {
     const keys = Array.from({ length: 40 }, (_, n) => `rolling-${n}`).sort();
     let rounds = 0;
     for (const [at, node] of ring.nodes.entries()) {
-      using client = await RawClient.connect(ring.node(((at + 1) % 3) + 1).port);
+      using client = await RawRespClient.connect(ring.node(((at + 1) % 3) + 1).port);
       await waitUntilCaughtUp(ring.nodes);
       let isBack = false;
       const restart = async (): Promise<void> => {
@@ -113,7 +113,7 @@ describe('a ring whose nodes die and restart', { skip: skipUnlessTorc }, () => {
   });
 
   test('without a majority the surviving replica answers DBSIZE, except at strict consistency', async () => {
-    using client = await RawClient.connect(ring.node(1).port);
+    using client = await RawRespClient.connect(ring.node(1).port);
     await client.command('SELECT', '7');
     await client.command('TORC.LEVEL', 'write', 'all');
     await until(

@@ -2,26 +2,29 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { waitUntilJoined, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
 
-async function ask(client: RawClient, line: string): Promise<string> {
+async function ask(client: RawRespClient, line: string): Promise<string> {
   const reply = await client.command(...line.split(' '));
   return reply instanceof ErrorReply ? `-${reply.message}` : [reply].flat().map(String).join();
 }
 
-async function expect(client: RawClient, ...steps: readonly (readonly [line: string, reply: string])[]): Promise<void> {
+async function expect(
+  client: RawRespClient,
+  ...steps: readonly (readonly [line: string, reply: string])[]
+): Promise<void> {
   for (const [line, reply] of steps) {
     const text = await ask(client, line);
     assert.equal(text.split(' ')[0], reply, `${line}: ${text}`);
   }
 }
 
-async function eventually(client: RawClient, line: string, reply: string): Promise<void> {
+async function eventually(client: RawRespClient, line: string, reply: string): Promise<void> {
   await until(`${line} answers ${reply}`, LIMIT_MS, async () => (await ask(client, line)) === reply || undefined);
 }
 
@@ -30,7 +33,7 @@ test('a write at consistency level ONE is immediately visible through the same n
 }, async () => {
   await using ring = await TorcRing.start(3);
   for (const port of ring.ports) {
-    using client = await RawClient.connect(port);
+    using client = await RawRespClient.connect(port);
     await expect(
       client,
       ['TORC.LEVEL READ one WRITE one', 'read,one,write,one'],
@@ -52,7 +55,7 @@ test('the only surviving node accepts unconditional writes, and keeps them acros
   skip: skipUnlessTorc,
 }, async () => {
   await using ring = await TorcRing.start(3);
-  using client = await RawClient.connect(ring.node(1).port);
+  using client = await RawRespClient.connect(ring.node(1).port);
   await expect(client, ['TORC.LEVEL WRITE all', 'read,quorum,write,all'], ['MSET kept 1 gone 2 changed 3', 'OK']);
   await ring.node(2).kill();
   await ring.waitForFailover();
@@ -81,11 +84,11 @@ test('the only surviving node accepts unconditional writes, and keeps them acros
   await ring.node(1).kill();
   await ring.node(1).beginRestart();
   await ring.node(1).listening();
-  using again = await RawClient.connect(ring.node(1).port);
+  using again = await RawRespClient.connect(ring.node(1).port);
   await eventually(again, ...all);
   await Promise.all([2, 3].map((number) => ring.node(number).restart()));
   await waitUntilJoined(ring.node(2));
-  using other = await RawClient.connect(ring.node(2).port);
+  using other = await RawRespClient.connect(ring.node(2).port);
   await expect(other, ['TORC.LEVEL READ strict', 'read,strict,write,quorum']);
   await eventually(other, ...all);
   assert.ok(Number(await ask(other, 'TTL timed')) > 0);
@@ -93,7 +96,7 @@ test('the only surviving node accepts unconditional writes, and keeps them acros
 
 test('with --without-majority refuse, a minority serves only consistency ONE', { skip: skipUnlessTorc }, async () => {
   await using ring = await TorcRing.start(3, () => '', '--without-majority', 'refuse');
-  using client = await RawClient.connect(ring.node(1).port);
+  using client = await RawRespClient.connect(ring.node(1).port);
   await Promise.all([2, 3].map((number) => ring.node(number).kill()));
   await ring.waitForNodesUp(1, 1);
   await expect(

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 
@@ -20,7 +20,7 @@ test('the first member of a new ring reports ready only after the others have st
     TorcProcess.begin('--bootstrap', '--node', name, '--peers', list, '--port', String(port));
   await using n1 = await begin('n1', first);
   await n1.listening();
-  using client = await RawClient.connect(first);
+  using client = await RawRespClient.connect(first);
   assert.equal(await sendCommandLine(client, 'PING'), 'PONG');
   assert.match(await sendCommandLine(client, 'INCR early'), /^-UNAVAILABLE/);
   assert.doesNotMatch(n1.output, /^torc ready/m);

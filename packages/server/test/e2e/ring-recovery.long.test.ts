@@ -5,8 +5,8 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { waitUntilCaughtUp, statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { waitUntilCaughtUp, fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const MIB = 1024 * 1024;
@@ -25,7 +25,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
    * Asserts that the node returns every key at level `one`, which reads the node's own copy if that copy is complete.
    */
   async function assertHeld(number: number): Promise<void> {
-    using client = await RawClient.connect(ring.node(number).port);
+    using client = await RawRespClient.connect(ring.node(number).port);
     await client.command('TORC.LEVEL', 'READ', 'one');
     for (const key of KEYS) {
       const reply = textOf(await client.command('GET', key));
@@ -41,7 +41,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
 
   test('no request through another node fails when a node gets SIGTERM', async () => {
     const count = async (key: string): Promise<void> => {
-      using client = await RawClient.connect(ring.node(1).port);
+      using client = await RawRespClient.connect(ring.node(1).port);
       for (let n = 1; ring.node(2).isRunning; n += 1)
         assert.equal(textOf(await client.command('INCR', key)), String(n));
     };
@@ -52,7 +52,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
   });
 
   test('a follower that stalls during writes catches up', async () => {
-    using client = await RawClient.connect(ring.node(1).port);
+    using client = await RawRespClient.connect(ring.node(1).port);
     await client.command('TORC.LEVEL', 'write', 'strict');
     process.kill(ring.node(3).pid, 'SIGSTOP');
     try {
@@ -82,7 +82,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
 
   test('a node that restarts with a corrupt commit log has all its replicas rebuilt from its peers', async () => {
     const { folder } = ring.node(3);
-    const epoch = (await statusOf(ring.node(1))).ring?.epoch ?? 0;
+    const epoch = (await fetchTorcProcessStatus(ring.node(1))).ring?.epoch ?? 0;
     await ring.node(3).stop();
     for (const name of readdirSync(folder).filter((one) => /^log-\d+$/.test(one))) {
       const bytes = readFileSync(join(folder, name));
@@ -90,7 +90,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
     }
     await ring.node(3).restart();
     await waitUntilCaughtUp(ring.nodes);
-    const { ring: seen } = await statusOf(ring.node(3));
+    const { ring: seen } = await fetchTorcProcessStatus(ring.node(3));
     assert.ok(seen !== undefined && seen.epoch > epoch && (seen.exchanges['complete'] ?? 0) >= seen.partitions);
     await assertHeld(3);
   });
@@ -109,7 +109,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
     await until(
       'a partition was copied',
       LIMIT_MS,
-      async () => (await statusOf(ring.node(2))).ring?.exchanges['complete'],
+      async () => (await fetchTorcProcessStatus(ring.node(2))).ring?.exchanges['complete'],
     );
     await waitUntilCaughtUp(ring.nodes);
     await assertHeld(2);

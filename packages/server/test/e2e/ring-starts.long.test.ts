@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { expectStartFailure } from '@torc/testkit/processes/start-failure';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -110,8 +110,8 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
 
   test('a strict write without enough acknowledgements returns UNKNOWN with its id, and can be retried', async () => {
     const others = [ring.node(2), ring.node(3)];
-    using client = await RawClient.connect(ring.node(1).port);
-    const put = async (): Promise<string> => textOf(await client.command('torc.put', 'k', 'v', 'id', 'order-7'));
+    using client = await RawRespClient.connect(ring.node(1).port);
+    const put = async (): Promise<string> => replyToText(await client.command('torc.put', 'k', 'v', 'id', 'order-7'));
     await ring.waitUntilBalanced();
     await client.command('torc.level', 'write', 'strict');
     assert.equal(await client.command('set', 'k', 'before'), 'OK');
@@ -120,7 +120,7 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
       // Write immediately. No peer has been marked down yet, so the write starts and its outcome is unknown.
       assert.match(await put(), /^UNKNOWN id=order-7 /, 'the third outcome');
       await ring.waitForNodesUp(1, 1);
-      assert.match(textOf(await client.command('set', 'k', 'x')), /^UNAVAILABLE /);
+      assert.match(replyToText(await client.command('set', 'k', 'x')), /^UNAVAILABLE /);
     } finally {
       for (const { pid } of others) process.kill(pid, 'SIGCONT');
     }

@@ -9,20 +9,20 @@ import { randomInt } from 'node:crypto';
 import { test } from 'node:test';
 import { partitionOf, ringPositionOf } from '@torc/base/position';
 import { SimRandom } from '@torc/sim/random';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { ErrorReply, textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { ErrorReply, replyToText } from '@torc/testkit/clients/reply-reader';
 import { NemesisClient } from '@torc/testkit/nemesis/client';
 import { countUndeletedExpiredKeys, checkAllKeys } from '@torc/testkit/nemesis/final-check';
-import { isViolation } from '@torc/testkit/nemesis/key-history';
-import { NemesisLoad, SIBLINGS_DB } from '@torc/testkit/nemesis/load';
+import { isForbiddenAnomaly } from '@torc/testkit/nemesis/key-history';
+import { NemesisLoad, SIBLING_VALUES_DB_NUMBER } from '@torc/testkit/nemesis/load';
 import { leaderExecutedCommandMix, strictConsistencyCommandMix } from '@torc/testkit/nemesis/command-mixes';
 import { checkLinearizability, LinearizabilityLoad } from '@torc/testkit/nemesis/linearizability-load';
 import { QueueLoad } from '@torc/testkit/nemesis/queue-load';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { installRelease } from '@torc/testkit/processes/release';
+import { installEarlierRelease } from '@torc/testkit/processes/release';
 import { ShellSandbox } from '@torc/testkit/processes/running-torc';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined, statusOf, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const RELEASES = [
@@ -39,7 +39,7 @@ const TIMEOUT_MS = 120_000;
 const NO_LEADER = 0;
 
 /** A small memtable, so that the old release leaves tables and a log. */
-const FLAGS = ['--bucket', `db${SIBLINGS_DB}:siblings`, '--memtable', '1mb'];
+const FLAGS = ['--bucket', `db${SIBLING_VALUES_DB_NUMBER}:siblings`, '--memtable', '1mb'];
 
 class Loads implements AsyncDisposable {
   readonly #ports: readonly number[];
@@ -90,7 +90,7 @@ class Loads implements AsyncDisposable {
     await checkAllKeys(this.#ports, plain);
     const disorders = await checkLinearizability(ordered.histories, this.#caller(true));
     const jobs = (await this.#queues?.judge(this.#caller(true))) ?? [];
-    const wrong = [...plain.violations.filter(isViolation), ...plain.complaints, ...disorders, ...jobs];
+    const wrong = [...plain.violations.filter(isForbiddenAnomaly), ...plain.complaints, ...disorders, ...jobs];
     assert.deepEqual(wrong.slice(0, 10), [], `TORC_SEED=${seed}`);
     for (const name of ['INCR', 'GETDEL', 'MULTI']) assert.ok((ordered.answered.get(name) ?? 0) >= 50, name);
     assert.ok(plain.expiring >= 50, `only ${plain.expiring} values with an expiry were written`);
@@ -110,15 +110,15 @@ class Loads implements AsyncDisposable {
 
 /** Both old releases report the version 0.1.0. */
 async function isUpgraded({ port }: TorcProcess): Promise<boolean> {
-  using client = await RawClient.connect(port);
-  return !textOf(await client.command('INFO', 'server')).includes('torc_version:0.1.0');
+  using client = await RawRespClient.connect(port);
+  return !replyToText(await client.command('INFO', 'server')).includes('torc_version:0.1.0');
 }
 
 /** A hash tag for each member, of a partition that it leads. A restarted member leads again after ten seconds. */
 function tagsOfLeaders(ring: TorcRing): Promise<string[]> {
   const tags = Array.from({ length: 100 }, (_, n) => `tag${n}`);
   return until('every member leads a partition', TIMEOUT_MS, async () => {
-    const leaders = (await statusOf(ring.node(1))).ring?.classes[0]?.leaders ?? [];
+    const leaders = (await fetchTorcProcessStatus(ring.node(1))).ring?.classes[0]?.leaders ?? [];
     const leaderOf = (tag: string): number =>
       leaders[partitionOf(ringPositionOf(Buffer.from(tag), 0, tag.length), Math.log2(leaders.length))] ?? NO_LEADER;
     const byLeader = new Map(tags.map((tag) => [leaderOf(tag), tag]));
@@ -134,7 +134,7 @@ async function assertEveryNodeReachesEveryLeader(ring: TorcRing): Promise<void> 
     for (const tag of tags) {
       await until(`the node on port ${port} reaches the leader of ${tag}`, TIMEOUT_MS, async () => {
         const key = `{${tag}}${randomInt(2 ** 32)}`;
-        using client = await RawClient.connect(port);
+        using client = await RawRespClient.connect(port);
         const lines = [
           `INCR ${key}`,
           'MULTI',
@@ -163,7 +163,7 @@ async function assertEveryNodeReachesEveryLeader(ring: TorcRing): Promise<void> 
  */
 async function assertConditionalWrites(ring: TorcRing, areAvailable: boolean): Promise<void> {
   for (const port of ring.ports) {
-    using client = await RawClient.connect(port);
+    using client = await RawRespClient.connect(port);
     const hasNewRelease = !((await client.command('ROLE')) instanceof ErrorReply);
     for (let n = 0; n < 12; n += 1) {
       await until(`the node on port ${port} answers conditional writes`, TIMEOUT_MS, async () => {
@@ -177,7 +177,7 @@ async function assertConditionalWrites(ring: TorcRing, areAvailable: boolean): P
           `GETDEL ${key}`,
         ];
         const replies = await Promise.all(lines.map((line) => client.command(...line.split(' '))));
-        const texts = replies.map((reply) => textOf(reply));
+        const texts = replies.map((reply) => replyToText(reply));
         if (texts.some((text) => /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(text))) return undefined;
         const refusal = hasNewRelease ? /^ERR member \w+ runs an older release/ : /^ERR (syntax error|member)/;
         assert.match(texts[1] ?? '', areAvailable ? /^OK$/ : refusal);
@@ -190,7 +190,7 @@ async function assertConditionalWrites(ring: TorcRing, areAvailable: boolean): P
 
 /** An upgraded node refuses pub/sub as long as another member runs release 0.1. */
 async function assertPubSub({ port }: TorcProcess, isOffered: boolean): Promise<void> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   await until(`PUBLISH is ${isOffered ? 'accepted' : 'refused'}`, TIMEOUT_MS, async () => {
     const reply = await client.command('PUBLISH', 'news', 'hello');
     return (isOffered ? reply === 0 : reply instanceof ErrorReply && /older release/.test(reply.message)) || undefined;
@@ -199,7 +199,7 @@ async function assertPubSub({ port }: TorcProcess, isOffered: boolean): Promise<
 
 /** An upgraded node refuses scripts as long as another member runs release 0.1. */
 async function assertScripts({ port }: TorcProcess, areOffered: boolean): Promise<void> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   await until(`EVAL is ${areOffered ? 'accepted' : 'refused'}`, TIMEOUT_MS, async () => {
     const reply = await client.command('EVAL', 'return 7', '1', 'key');
     return (areOffered ? reply === 7 : reply instanceof ErrorReply && /older release/.test(reply.message)) || undefined;
@@ -209,9 +209,9 @@ async function assertScripts({ port }: TorcProcess, areOffered: boolean): Promis
 /** No node creates a collection while a member runs release 0.1. Afterwards, the very first attempt succeeds. */
 async function assertCollections({ ports }: TorcRing, areOffered: boolean): Promise<void> {
   for (const port of ports) {
-    using client = await RawClient.connect(port);
+    using client = await RawRespClient.connect(port);
     const reply = await until('HSET reaches a leader', TIMEOUT_MS, async () => {
-      const text = textOf(await client.command('HSET', `hash${randomInt(2 ** 32)}`, 'field', 'x'.repeat(5000)));
+      const text = replyToText(await client.command('HSET', `hash${randomInt(2 ** 32)}`, 'field', 'x'.repeat(5000)));
       return /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(text) ? undefined : text;
     });
     assert.match(reply, areOffered ? /^1$/ : /older release|^ERR unknown command/);
@@ -221,9 +221,9 @@ async function assertCollections({ ports }: TorcRing, areOffered: boolean): Prom
 /** Loads a library through each node. All nodes must be able to call these, and those of the earlier stages. */
 async function assertFunctions({ ports }: TorcRing, loaded: string[]): Promise<void> {
   const untilReply = async (port: number, expected: string, ...command: string[]): Promise<void> => {
-    using client = await RawClient.connect(port);
+    using client = await RawRespClient.connect(port);
     await until(`${command[0]} on port ${port} returns ${expected}`, TIMEOUT_MS, async () => {
-      const text = textOf(await client.command(...command));
+      const text = replyToText(await client.command(...command));
       if (/^(UNAVAILABLE|UNKNOWN|TIMEOUT|ERR Function not found)/.test(text)) return undefined;
       assert.equal(text, expected);
       return true;
@@ -239,7 +239,7 @@ async function assertFunctions({ ports }: TorcRing, loaded: string[]): Promise<v
 }
 
 for (const { name, commit, hasOnlyStrings } of RELEASES) {
-  const release = installRelease(commit);
+  const release = installEarlierRelease(commit);
 
   test(`a ring of release ${name} is upgraded node by node under load, and loses nothing`, {
     skip: skipUnlessTorc || release.missing,

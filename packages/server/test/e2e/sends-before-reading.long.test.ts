@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { test } from 'node:test';
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
@@ -11,9 +11,9 @@ const KEY = 'k'.repeat(1000);
 const VALUE = Buffer.alloc(1500, 'v');
 
 async function sendsFirst(port: number): Promise<void> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   assert.equal(await client.command('SET', KEY, VALUE), 'OK');
-  const get = Buffer.from(encode(['GET', KEY]));
+  const get = Buffer.from(encodeCommandAsResp(['GET', KEY]));
   const { socket } = client;
   const replies = client.sendMany(Buffer.concat(Array.from({ length: COUNT }, () => get)), COUNT);
   socket.pause();

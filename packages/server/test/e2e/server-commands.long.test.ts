@@ -9,26 +9,26 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { TorcServer } from '../../src/server.ts';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 test('SHUTDOWN exits cleanly, and keeps every acknowledged write', async () => {
   await using torc = await TorcProcess.start();
-  using client = await RawClient.connect(torc.port);
+  using client = await RawRespClient.connect(torc.port);
   assert.equal(await client.command('MSET', 'a', '1', 'b', '2'), 'OK');
   client.socket.write('SHUTDOWN\r\n');
   assert.equal(await torc.ended(), 0);
   await torc.restart();
-  using again = await RawClient.connect(torc.port);
-  assert.equal(textOf(await again.command('MGET', 'a', 'b')), '[1, 2]');
+  using again = await RawRespClient.connect(torc.port);
+  assert.equal(replyToText(await again.command('MGET', 'a', 'b')), '[1, 2]');
 });
 
 test('SAVE and BGSAVE keep only the newest checkpoint, which has the writes acknowledged before it', {
   skip: skipUnlessTorc,
 }, async () => {
   await using torc = await TorcProcess.start();
-  using client = await RawClient.connect(torc.port);
+  using client = await RawRespClient.connect(torc.port);
   const lastSave = async (): Promise<number> => Number(await client.command('LASTSAVE'));
   const started = await lastSave();
   for (const round of ['1', '2', '3']) {
@@ -45,28 +45,28 @@ test('SAVE and BGSAVE keep only the newest checkpoint, which has the writes ackn
     await cp(join(checkpoints, names[0] as string), folder, { recursive: true });
     const options = { dataDirectory: folder, host: '127.0.0.1', port: 0, maxConnections: 10, version: '0' };
     const copy = await TorcServer.start(options);
-    using reader = await RawClient.connect(copy.port);
-    assert.equal(textOf(await reader.command('GET', 'round')), '3');
+    using reader = await RawRespClient.connect(copy.port);
+    assert.equal(replyToText(await reader.command('GET', 'round')), '3');
     await copy.close();
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
   assert.equal(await client.command('BGSAVE'), 'Background saving started');
   // SAVE does not wait for the BGSAVE. It fails while that is running, and succeeds afterwards.
-  for (let tries = 0; textOf(await client.command('SAVE')) !== 'OK'; tries += 1) assert.ok(tries < 10_000);
+  for (let tries = 0; replyToText(await client.command('SAVE')) !== 'OK'; tries += 1) assert.ok(tries < 10_000);
   assert.equal((await readdir(checkpoints)).length, 1);
-  assert.match(textOf(await client.command('INFO', 'persistence')), /rdb_last_bgsave_status:ok/);
+  assert.match(replyToText(await client.command('INFO', 'persistence')), /rdb_last_bgsave_status:ok/);
 });
 
 test('DEBUG is rejected by default, and works with --enable-debug-command', { skip: skipUnlessTorc }, async () => {
   await using plain = await TorcProcess.start();
-  using refused = await RawClient.connect(plain.port);
-  assert.match(textOf(await refused.command('DEBUG', 'SLEEP', '0')), /^ERR DEBUG command not allowed/);
+  using refused = await RawRespClient.connect(plain.port);
+  assert.match(replyToText(await refused.command('DEBUG', 'SLEEP', '0')), /^ERR DEBUG command not allowed/);
   await using torc = await TorcProcess.start('--enable-debug-command');
-  using client = await RawClient.connect(torc.port);
-  using other = await RawClient.connect(torc.port);
-  assert.equal(textOf(await client.command('DEBUG', 'ERROR', 'MINE what I asked for')), 'MINE what I asked for');
-  assert.match(textOf(await client.command('DEBUG', 'NOPE')), /^ERR unknown subcommand/);
+  using client = await RawRespClient.connect(torc.port);
+  using other = await RawRespClient.connect(torc.port);
+  assert.equal(replyToText(await client.command('DEBUG', 'ERROR', 'MINE what I asked for')), 'MINE what I asked for');
+  assert.match(replyToText(await client.command('DEBUG', 'NOPE')), /^ERR unknown subcommand/);
   // Read the clock before sending, because this process may be descheduled at any time.
   const before = performance.now();
   const slept = client.command('DEBUG', 'SLEEP', '0.3');
@@ -77,8 +77,8 @@ test('DEBUG is rejected by default, and works with --enable-debug-command', { sk
 
 test('FLUSHDB survives a crash, as do concurrent writes to another database', async () => {
   await using torc = await TorcProcess.start();
-  using client = await RawClient.connect(torc.port);
-  using other = await RawClient.connect(torc.port);
+  using client = await RawRespClient.connect(torc.port);
+  using other = await RawRespClient.connect(torc.port);
   const pairs = Array.from({ length: 5000 }, (_, n) => [`key:${n}`, 'v']).flat();
   assert.equal(await client.command('MSET', ...pairs), 'OK');
   assert.equal(await other.command('SELECT', '1'), 'OK');
@@ -87,9 +87,9 @@ test('FLUSHDB survives a crash, as do concurrent writes to another database', as
   assert.equal(await flushed, 'OK');
   await torc.kill();
   await torc.restart();
-  using again = await RawClient.connect(torc.port);
+  using again = await RawRespClient.connect(torc.port);
   assert.equal(await again.command('DBSIZE'), 0);
-  assert.equal(textOf(await again.command('KEYS', '*')), '[]');
+  assert.equal(replyToText(await again.command('KEYS', '*')), '[]');
   await again.command('SELECT', '1');
   assert.equal(await again.command('DBSIZE'), 100);
 });

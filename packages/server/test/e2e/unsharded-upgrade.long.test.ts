@@ -1,23 +1,23 @@
 /** Database layouts while a ring is upgraded from release 0.2, and while a member returns to that release. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
-import { installRelease } from '@torc/testkit/processes/release';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
+import { installEarlierRelease } from '@torc/testkit/processes/release';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import type { DatabaseStatus } from '../../src/status.ts';
 
 const TIMEOUT_MS = 60_000;
-const release = installRelease('d78ca06f');
+const release = installEarlierRelease('d78ca06f');
 
 /** Runs the commands in database 1, and returns their replies. It repeats them if an election got in the way. */
 function ask({ port }: TorcProcess, ...lines: string[]): Promise<string[]> {
   return until(`the node on port ${port} answers`, TIMEOUT_MS, async () => {
-    using client = await RawClient.connect(port);
+    using client = await RawRespClient.connect(port);
     const texts: string[] = [];
-    for (const line of ['SELECT 1', ...lines]) texts.push(textOf(await client.command(...line.split(' '))));
+    for (const line of ['SELECT 1', ...lines]) texts.push(replyToText(await client.command(...line.split(' '))));
     return texts.some((text) => /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(text)) ? undefined : texts.slice(1);
   });
 }
@@ -47,8 +47,11 @@ test('a ring of 0.2 with data changes its layouts once all members are upgraded'
     await node.upgrade();
     await waitUntilCaughtUp(ring.nodes);
     if (node !== n1) continue;
-    using client = await RawClient.connect(n1.port);
-    assert.match(textOf(await client.command('TORC.DB', 'LAYOUT', '0', 'UNSHARDED')), /upgrade every member first/);
+    using client = await RawRespClient.connect(n1.port);
+    assert.match(
+      replyToText(await client.command('TORC.DB', 'LAYOUT', '0', 'UNSHARDED')),
+      /upgrade every member first/,
+    );
   }
   await changeLayout(n1, 1, 'sharded');
   await changeLayout(n1, 0, 'unsharded');

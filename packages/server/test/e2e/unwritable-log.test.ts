@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { launchCommandFor, skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { metricValueOf } from '@torc/testkit/processes/metrics';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { until } from '@torc/testkit/until';
 import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 
@@ -28,7 +28,7 @@ test('log lines are dropped and counted while the disk is full', { skip }, async
     return ready.exec(output)?.[1];
   });
 
-  using client = await RawClient.connect(Number(port));
+  using client = await RawRespClient.connect(Number(port));
   assert.equal(await client.command('SET', 'k', 'v'), 'OK');
   const page = await (await fetch(/^torc metrics (\S+)$/m.exec(output)?.[1] ?? '')).text();
   assert.ok((metricValueOf(page, 'torc_log_lines_dropped_total') ?? 0) >= 3, 'starting, created and ready');

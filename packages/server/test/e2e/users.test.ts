@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import {
   canLogIn,
@@ -20,7 +20,7 @@ import {
 describe('a node with users', { skip: skipUnlessTorc }, () => {
   const files = new TempSecretFiles();
   let node: TorcProcess;
-  let admin: RawClient;
+  let admin: RawRespClient;
   before(async () => {
     const acl = files.write('users.acl', 'user app on >app-secret ~app:* +@all -@admin +migrate\n');
     node = await TorcProcess.start('--requirepass-file', files.write('password', 'admin-secret\n'), '--aclfile', acl);
@@ -32,7 +32,7 @@ describe('a node with users', { skip: skipUnlessTorc }, () => {
     files[Symbol.dispose]();
   });
 
-  async function userWith(name: string, rules: string): Promise<RawClient> {
+  async function userWith(name: string, rules: string): Promise<RawRespClient> {
     assert.equal(await sendCommandLine(admin, `ACL SETUSER ${name} reset on >${name}-secret ${rules}`), 'OK');
     return connectAndLogIn(node.port, `${name} ${name}-secret`);
   }
@@ -91,19 +91,19 @@ describe('a node with users', { skip: skipUnlessTorc }, () => {
   });
 
   test('input is limited before AUTH, but a long pipeline that starts with AUTH is accepted', async () => {
-    const large = encode(['SET', 'large', 'x'.repeat(200_000)]);
-    using unauthenticated = await RawClient.connect(node.port);
+    const large = encodeCommandAsResp(['SET', 'large', 'x'.repeat(200_000)]);
+    using unauthenticated = await RawRespClient.connect(node.port);
     assert.match(flatReplyText(await unauthenticated.send(large)), /^-NOAUTH too much/);
     await unauthenticated.closed;
-    using known = await RawClient.connect(node.port);
+    using known = await RawRespClient.connect(node.port);
     assert.equal(
-      flatReplyText(await known.sendMany(Buffer.concat([encode(['AUTH', 'admin-secret']), large]), 2)),
+      flatReplyText(await known.sendMany(Buffer.concat([encodeCommandAsResp(['AUTH', 'admin-secret']), large]), 2)),
       'OK OK',
     );
   });
 
   test('wrong passwords get increasing delays, also in a pipeline, while other clients are served', async () => {
-    using guesser = await RawClient.connect(node.port);
+    using guesser = await RawRespClient.connect(node.port);
     const beganMs = performance.now();
     const guesses = guesser.sendMany('AUTH guess-secret\r\n'.repeat(6), 6);
     assert.ok(await canLogIn(node.port, 'app app-secret'));

@@ -5,7 +5,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { argsFromValues } from '@torc/commands/args';
-import { encodeForwarded, replyOfResult, encodeTransaction } from '@torc/commands/routing/wire-format';
+import {
+  encodeForwardedCommand,
+  replyBytesOfLeaderResult,
+  encodeTransaction,
+} from '@torc/commands/routing/wire-format';
 import type { CommandResult } from '@torc/node/request';
 import { coldValueOf } from '../simulated-server/cold-keys.ts';
 import { PlainClient } from '../simulated-server/plain-client.ts';
@@ -37,7 +41,7 @@ async function carry(world: RespWorld, body: Uint8Array): Promise<{ readonly rep
   for (let loads = 0; ; loads += 1) {
     const result: CommandResult | Promise<void> = world.server.runner.run(body, 0, 0);
     if (!(result instanceof Promise))
-      return { reply: Buffer.from(replyOfResult(result.reply).view()).toString(), loads };
+      return { reply: Buffer.from(replyBytesOfLeaderResult(result.reply).view()).toString(), loads };
     await world.scheduler.settle(result);
   }
 }
@@ -45,11 +49,11 @@ async function carry(world: RespWorld, body: Uint8Array): Promise<{ readonly rep
 test('a forwarded command or transaction loads its keys from disk once, and then runs', async () => {
   const world = await coldWorld();
   const value = coldValueOf(7);
-  const got = await carry(world, encodeForwarded(words('GET k7'), 0, 2));
+  const got = await carry(world, encodeForwardedCommand(words('GET k7'), 0, 2));
   assert.deepEqual(got, { reply: `$${value.length}\r\n${value}\r\n`, loads: 1 });
-  const appended = await carry(world, encodeForwarded(words('APPEND k8 x'), 0, 2));
+  const appended = await carry(world, encodeForwardedCommand(words('APPEND k8 x'), 0, 2));
   assert.deepEqual(appended, { reply: `:${coldValueOf(8).length + 1}\r\n`, loads: 1 });
-  const watched = await carry(world, encodeForwarded(words('WATCH k9 none'), 0, 2));
+  const watched = await carry(world, encodeForwardedCommand(words('WATCH k9 none'), 0, 2));
   assert.match(watched.reply, /^\*2\r\n:\d+\r\n:0\r\n$/);
   const commands = ['APPEND k10 x', 'STRLEN k11'].map((text) => ({ args: words(text), db: 0 }));
   const done = await carry(world, encodeTransaction([], commands, 2));
@@ -58,7 +62,7 @@ test('a forwarded command or transaction loads its keys from disk once, and then
 
 test('a forwarded command that is truncated or has an unknown version gets an error, and has no effect', async () => {
   const world = await coldWorld();
-  const sound = encodeForwarded(words('SET k1 changed'), 0, 2);
+  const sound = encodeForwardedCommand(words('SET k1 changed'), 0, 2);
   const strange = [
     new Uint8Array(0),
     Uint8Array.from([9, ...sound.slice(1)]),
@@ -68,16 +72,16 @@ test('a forwarded command that is truncated or has an unknown version gets an er
     assert.match((await carry(world, body)).reply, /^-ERR malformed forwarded command: /);
   }
   assert.match(
-    (await carry(world, encodeForwarded(words('STRLEN k1'), 0, 2))).reply,
+    (await carry(world, encodeForwardedCommand(words('STRLEN k1'), 0, 2))).reply,
     new RegExp(`^:${coldValueOf(1).length}\r`),
   );
 });
 
 test("a second, identical forwarded FLUSHDB runs again instead of returning the first one's result", async () => {
   const world = await coldWorld();
-  const flush = encodeForwarded(words('FLUSHDB'), 0, 2);
+  const flush = encodeForwardedCommand(words('FLUSHDB'), 0, 2);
   await carry(world, flush);
-  await carry(world, encodeForwarded(words('SET restored v'), 0, 2));
+  await carry(world, encodeForwardedCommand(words('SET restored v'), 0, 2));
   assert.equal((await carry(world, flush)).reply, '+OK\r\n');
   assert.equal(world.node.engine.valueCount(0), 0);
 });

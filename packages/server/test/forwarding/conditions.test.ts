@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { argsFromValues } from '@torc/commands/args';
-import { encodeForwarded } from '@torc/commands/routing/wire-format';
+import { encodeForwardedCommand } from '@torc/commands/routing/wire-format';
 import { MemberWithClient } from '../support/member-with-client.ts';
 
 const DIGEST = '0123456789abcdef';
@@ -30,7 +30,8 @@ describe('conditional commands on a ring', () => {
 
   test('only writes without a condition may be accepted without a leader', () => {
     const isHintable = (command: string): boolean =>
-      talk.node.server.runner.hintableKeys(encodeForwarded(argsFromValues(command.split(' ')), 0, 2)) !== undefined;
+      talk.node.server.runner.hintableKeys(encodeForwardedCommand(argsFromValues(command.split(' ')), 0, 2)) !==
+      undefined;
     assert.deepEqual([...CONDITIONAL_WRITES, ...UNCONDITIONAL].filter(isHintable), UNCONDITIONAL);
   });
 

@@ -4,7 +4,7 @@ import { after, before, describe, test } from 'node:test';
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import type { HotSpotReport } from '@torc/commands/admin/heat/hot-spot-report';
 import { InProcessRing } from '../support/in-process-ring.ts';
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 import { connectAndLogIn, sendCommandLine } from '@torc/testkit/clients/acl-client';
@@ -16,28 +16,28 @@ function plain(reply: unknown): unknown {
   return Buffer.isBuffer(reply) ? reply.toString('latin1') : reply;
 }
 
-async function report(client: RawClient): Promise<Fields> {
+async function report(client: RawRespClient): Promise<Fields> {
   const [flat = []] = plain(await client.command('HOTKEYS', 'GET')) as unknown[][];
   return Object.fromEntries(flat.flatMap((name, at) => (at % 2 === 0 ? [[String(name), flat[at + 1]]] : [])));
 }
 
 /** Runs the commands between HOTKEYS START and STOP, and returns the report. */
-async function tracked(client: RawClient, options: string, lines: readonly string[]): Promise<Fields> {
+async function tracked(client: RawRespClient, options: string, lines: readonly string[]): Promise<Fields> {
   assert.match(await sendCommandLine(client, `HOTKEYS START ${options}`), /OK/);
   await send(client, lines);
   assert.match(await sendCommandLine(client, 'HOTKEYS STOP'), /OK/);
   return report(client);
 }
 
-async function send(client: RawClient, lines: readonly string[]): Promise<void> {
-  await client.sendMany(Buffer.concat(lines.map((line) => encode(line.split(' ')))), lines.length);
+async function send(client: RawRespClient, lines: readonly string[]): Promise<void> {
+  await client.sendMany(Buffer.concat(lines.map((line) => encodeCommandAsResp(line.split(' ')))), lines.length);
 }
 
 function times(count: number, lineOf: (n: number) => string): string[] {
   return Array.from({ length: count }, (_, n) => lineOf(n));
 }
 
-async function heat(client: RawClient): Promise<HotSpotReport> {
+async function heat(client: RawRespClient): Promise<HotSpotReport> {
   return JSON.parse(String(plain(await client.command('TORC.HOT')))) as HotSpotReport;
 }
 
@@ -50,10 +50,10 @@ const MISS_BYTES = 25;
 
 describe('HOTKEYS on a standalone node', () => {
   let torc: TorcProcess;
-  let client: RawClient;
+  let client: RawRespClient;
   before(async () => {
     torc = await TorcProcess.start('--log-level', 'debug');
-    client = await RawClient.connect(torc.port);
+    client = await RawRespClient.connect(torc.port);
   });
   after(async () => {
     client[Symbol.dispose]();
@@ -119,7 +119,8 @@ describe('HOTKEYS on a standalone node', () => {
     await tracked(client, 'METRICS 1 NET COUNT 1', lines);
     using ops = await connectAndLogIn(torc.port, 'ops pw');
     using app = await connectAndLogIn(torc.port, 'app pw');
-    const topOf = async (user: RawClient): Promise<unknown> => ((await report(user))['by-net-bytes'] as unknown[])[0];
+    const topOf = async (user: RawRespClient): Promise<unknown> =>
+      ((await report(user))['by-net-bytes'] as unknown[])[0];
     assert.deepEqual([await topOf(client), await topOf(ops)], ['secret:1', 'app:1']);
     await send(client, lines);
     assert.ok(keysOf(await heat(client)).includes('secret:1'));
@@ -137,7 +138,7 @@ describe('hot keys on a ring member', () => {
   after(() => ring[Symbol.asyncDispose]());
 
   test('HOTKEYS SLOTS counts both local and forwarded commands, and only for keys in those slots', async () => {
-    using client = await RawClient.connect(ring.port);
+    using client = await RawRespClient.connect(ring.port);
     const letters = Array.from('abcdefghijkl');
     const slots = letters.slice(1).map((key) => slotOf(ringPositionOf(Buffer.from(key), 0, 1)));
     const lines = letters.map((key) => `GET ${key}`);
@@ -154,7 +155,7 @@ describe('hot keys on a ring member', () => {
   });
 
   test('sampling finds a key that every fourth command reads, and counts replica reads separately', async () => {
-    using client = await RawClient.connect(ring.nodes[1]?.port ?? 0);
+    using client = await RawRespClient.connect(ring.nodes[1]?.port ?? 0);
     await sendCommandLine(client, 'TORC.LEVEL READ one WRITE quorum');
     await send(
       client,

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
-import { type Host, type HostProcess, Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
+import { type Host, type ProcessOnHost, Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 
 const skip = netNamespacesUnavailable || redisCliMissing;
@@ -104,12 +104,12 @@ describe('five hosts with host names and a shared secret', { skip }, () => {
 });
 
 describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
-  const nodes = new Map<string, HostProcess>();
+  const nodes = new Map<string, ProcessOnHost>();
   let network: Network;
   let client: Host;
 
   /** The node of that name on a host, at the host's present address. */
-  function start(name: string, how: string, host: Host = network.host(name)): HostProcess {
+  function start(name: string, how: string, host: Host = network.host(name)): ProcessOnHost {
     const files = `--tls-cert-file ../certs/${name}.crt --tls-key-file ../certs/${name}.key --tls-ca-cert-file ../certs/ca.crt`;
     const node = host.begin(
       `${PASSWORD} torc start --node ${name} --bind 2001:db8::${host.number} ${how} --tls-cluster ${files}`,
@@ -130,7 +130,7 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
   after(() => network[Symbol.asyncDispose]());
 
   test('two nodes restart at new addresses, and find each other through the third', async () => {
-    await Promise.all(['n2', 'n3'].map((name) => (nodes.get(name) as HostProcess).stop()));
+    await Promise.all(['n2', 'n3'].map((name) => (nodes.get(name) as ProcessOnHost).stop()));
     await Promise.all([network.host('n2').moveTo(12), network.host('n3').moveTo(13)]);
     const joins = "--join '[2001:db8::1]:7379'";
     const moved = [start('n2', joins), start('n3', `${joins} --peer-port 7000`)];

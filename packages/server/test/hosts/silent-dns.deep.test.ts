@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { type HostProcess, Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
+import { type ProcessOnHost, Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { until } from '@torc/testkit/until';
 
@@ -26,11 +26,11 @@ test('unanswered DNS queries neither keep members from connecting nor delay shut
 
   // Two unanswered names are enough to occupy the runtime's own resolver.
   const peers = ['gone1', 'gone2', ...alive].map((name) => `${name}=${name}:17379`).join();
-  const start = (name: string): HostProcess =>
+  const start = (name: string): ProcessOnHost =>
     network
       .host(name)
       .begin(`torc start --node ${name} --peers ${peers} --partitions 4 --bootstrap --bind 0.0.0.0 --insecure`);
-  const stop = async (node: HostProcess): Promise<void> => {
+  const stop = async (node: ProcessOnHost): Promise<void> => {
     node.child.kill('SIGTERM');
     assert.equal(await until('the node exits', STOP_MS, () => node.child.exitCode ?? undefined), 0);
   };

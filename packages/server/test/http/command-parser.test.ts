@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { parseCommand, parseCommands } from '../../src/http/commands/command-parser.ts';
 import { HttpError } from '../../src/http/http-error.ts';
-import { MAX_ARGUMENTS, MAX_COMMANDS } from '../../src/http/limits.ts';
+import { MAX_ARGUMENTS_PER_REQUEST, MAX_COMMANDS_PER_REQUEST } from '../../src/http/limits.ts';
 
 const argument = fc.oneof(
   fc.string({ unit: 'binary' }),
@@ -64,7 +64,7 @@ test('a command is rejected unless it is a non-empty JSON array of strings, numb
 
 test('the numbers of commands and arguments are limited', () => {
   const list = (item: string, count: number): Buffer => Buffer.from(`[${`${item},`.repeat(count - 1)}${item}]`);
-  assert.equal(parseCommands(list('[1]', MAX_COMMANDS)).length, MAX_COMMANDS);
-  assert.throws(() => parseCommands(list('[1]', MAX_COMMANDS + 1)), { code: 'TOOLARGE' });
-  assert.throws(() => parseCommand(list('1', MAX_ARGUMENTS + 1)), { code: 'TOOLARGE' });
+  assert.equal(parseCommands(list('[1]', MAX_COMMANDS_PER_REQUEST)).length, MAX_COMMANDS_PER_REQUEST);
+  assert.throws(() => parseCommands(list('[1]', MAX_COMMANDS_PER_REQUEST + 1)), { code: 'TOOLARGE' });
+  assert.throws(() => parseCommand(list('1', MAX_ARGUMENTS_PER_REQUEST + 1)), { code: 'TOOLARGE' });
 });

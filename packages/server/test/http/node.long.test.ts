@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { after, before, describe, test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { scrape, metricValueOf } from '@torc/testkit/processes/metrics';
@@ -21,7 +21,7 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
   let node: TorcProcess;
   let port: number;
   let http: HttpClient;
-  let resp: RawClient;
+  let resp: RawRespClient;
   let slowHeaders: Promise<string>;
 
   before(async () => {
@@ -29,7 +29,7 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
     node = await TorcProcess.start(...flags, '--max-value-bytes', '16mb');
     port = httpPortOf(node);
     http = new HttpClient(port);
-    resp = await RawClient.connect(node.port);
+    resp = await RawRespClient.connect(node.port);
     slowHeaders = exchangeRaw(port, 'GET / HTTP/1.1\r\n');
   });
   after(async () => {
@@ -151,7 +151,7 @@ describe('HTTP on a standalone node', { timeout: 600_000 }, () => {
 
 test('HTTP clients count towards --max-connections, and shutdown answers blocked requests', async () => {
   await using node = await TorcProcess.start('--http-port', '0', '--max-connections', '3');
-  using resp = await RawClient.connect(node.port);
+  using resp = await RawRespClient.connect(node.port);
   using idle = new HttpClient(httpPortOf(node));
   using waiting = new HttpClient(httpPortOf(node));
   using third = new HttpClient(httpPortOf(node));
@@ -203,8 +203,8 @@ function message(line: string, body = '', headers = ''): string {
   return `${line} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${body.length}\r\n${headers}\r\n${body}`;
 }
 
-async function untilBlocked(resp: RawClient, count: number): Promise<void> {
+async function untilBlocked(resp: RawRespClient, count: number): Promise<void> {
   const isReached = async (): Promise<boolean> =>
-    textOf(await resp.command('INFO', 'clients')).includes(`blocked_clients:${count}\r`);
+    replyToText(await resp.command('INFO', 'clients')).includes(`blocked_clients:${count}\r`);
   await until(`${count} blocked clients`, LIMIT_MS, async () => (await isReached()) || undefined);
 }

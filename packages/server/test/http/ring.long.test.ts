@@ -1,8 +1,8 @@
 /** The HTTP interface of a ring: the key resources, Upstash's form and libraries, and the OpenAPI examples. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { Ratelimit } from '@upstash/ratelimit';
 import { Redis } from '@upstash/redis';
@@ -47,7 +47,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
   let ring: TorcRing;
   let first: HttpClient;
   let second: HttpClient;
-  let resp: RawClient;
+  let resp: RawRespClient;
   const urlOf = (node: number): string => `http://127.0.0.1:${httpPortOf(ring.node(node))}`;
 
   before(async () => {
@@ -57,7 +57,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     await ring.waitUntilBalanced();
     first = new HttpClient(httpPortOf(ring.node(1)));
     second = new HttpClient(httpPortOf(ring.node(2)));
-    resp = await RawClient.connect(ring.node(1).port);
+    resp = await RawRespClient.connect(ring.node(1).port);
   });
   after(async () => {
     for (const client of [first, second, resp]) client[Symbol.dispose]();
@@ -239,7 +239,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
       assert.match(answer.text, /needs a RESP connection/, command);
     }
     assert.equal((await first.get('/v1/keys/unwritten')).status, 404);
-    assert.match(textOf(await resp.command('CLIENT', 'LIST')), / lib-name=http /);
+    assert.match(replyToText(await resp.command('CLIENT', 'LIST')), / lib-name=http /);
   });
 
   test('a blocking command waits for a write through another node', async () => {

@@ -4,8 +4,8 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { readSmallText, replaceSmallFile } from '@torc/node/membership/small-file';
 import { memberListAnswer } from '../../src/join/join-answer.ts';
-import { ADDRESS_TAKEOVER_DELAY_MS, MemberAddresses } from '../../src/join/member-addresses.ts';
-import { addressText, parseAddress, parseAdvertised } from '../../src/settings/node-address.ts';
+import { MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS, MemberAddresses } from '../../src/join/member-addresses.ts';
+import { addressText, parseAddress, parseAdvertisedAddress } from '../../src/settings/node-address.ts';
 import { hostToAdvertise, ownAddress } from '../../src/settings/own-address.ts';
 import { memberText, parseMember, parsePeerList } from '../../src/settings/peer-list.ts';
 import { parseAddressReply, parsePeerRequest } from '../../src/join/peer-requests.ts';
@@ -23,7 +23,7 @@ test('host names, IPv6 addresses and peer ports are normalized, and invalid addr
   ] as const) {
     assert.equal(addressText(parseAddress(typed)), form);
   }
-  assert.deepEqual(['::1', '[::1]', 'db1:80'].map(parseAdvertised), [
+  assert.deepEqual(['::1', '[::1]', 'db1:80'].map(parseAdvertisedAddress), [
     { host: '::1' },
     { host: '::1' },
     { host: 'db1', respPort: 80 },
@@ -107,14 +107,14 @@ test('a node may rejoin from a new address only after its old one has been unrea
   };
   assert.equal(asks('n2=db2:17379', 0), 'formed');
   assert.throws(
-    () => asks('n2=new:17379', ADDRESS_TAKEOVER_DELAY_MS - 1),
+    () => asks('n2=new:17379', MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS - 1),
     /once the old one has been unreachable for 15 s/,
   );
-  assert.equal(asks('n2=new:17379', ADDRESS_TAKEOVER_DELAY_MS), 'formed');
-  assert.throws(() => asks('n2=new:17379/rack=r2', ADDRESS_TAKEOVER_DELAY_MS), /n2 is registered as/);
-  assert.throws(() => asks('n1=new:17379', ADDRESS_TAKEOVER_DELAY_MS), /n1 is registered as/);
-  book.recordAnnounced('n2', MOVED, ADDRESS_TAKEOVER_DELAY_MS);
-  assert.throws(() => asks('n2=db2:17379', ADDRESS_TAKEOVER_DELAY_MS + 1), /n2 is registered as/);
+  assert.equal(asks('n2=new:17379', MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS), 'formed');
+  assert.throws(() => asks('n2=new:17379/rack=r2', MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS), /n2 is registered as/);
+  assert.throws(() => asks('n1=new:17379', MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS), /n1 is registered as/);
+  book.recordAnnounced('n2', MOVED, MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS);
+  assert.throws(() => asks('n2=db2:17379', MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS + 1), /n2 is registered as/);
 });
 
 test('malformed peer requests and address replies parse to undefined, and invalid addresses are dropped', () => {

@@ -5,7 +5,7 @@
 import { BootstrapRegistry } from '../../src/join/bootstrap-registry.ts';
 import { memberListAnswer, JoinRefusal, type JoinAnswer } from '../../src/join/join-answer.ts';
 import { JoinStateMachine } from '../../src/join/join-state-machine.ts';
-import { parseMember, type ListedMember } from '../../src/settings/peer-list.ts';
+import { parseMember, type PeerListEntry } from '../../src/settings/peer-list.ts';
 
 export interface NodePlan {
   readonly name: string;
@@ -23,10 +23,10 @@ interface FormingProcess {
 const FIRST_PORT = 7000;
 
 export class BootstrapNodeModel {
-  readonly own: ListedMember;
+  readonly own: PeerListEntry;
   readonly plan: NodePlan;
   /** The contents of the node's members file, if it has written one. */
-  stored: readonly ListedMember[] | undefined;
+  stored: readonly PeerListEntry[] | undefined;
   /** The refusal that made the node exit, if any. */
   refusal: JoinRefusal | undefined;
   process: FormingProcess | undefined;
@@ -49,7 +49,7 @@ export class BootstrapNodeModel {
    * Answers a join request. A member answers from its stored member list. Any other node answers from its bootstrap or
    * join state.
    */
-  answer(asker: ListedMember, nowMs: number): JoinAnswer {
+  answer(asker: PeerListEntry, nowMs: number): JoinAnswer {
     if (this.stored !== undefined) return memberListAnswer(this.stored, asker);
     const { founding, joining } = this.process as FormingProcess;
     return (

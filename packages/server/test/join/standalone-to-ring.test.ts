@@ -6,8 +6,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { RingApi } from '@torc/node/admin/ring-api';
 import { composeNode, type NodePorts } from '@torc/node/compose';
-import type { Member, Membership } from '@torc/node/member';
-import { enrol } from '@torc/node/membership/enrol';
+import type { RingMember, JoinRingOptions } from '@torc/node/member';
+import { enrolDataDirectory } from '@torc/node/membership/enrol';
 import { readIdentity } from '@torc/node/membership/identity-file';
 import type { NodeListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
@@ -19,12 +19,12 @@ import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
-import { expectedMembership, parsePeerList } from '../../src/settings/peer-list.ts';
+import { membershipFromPeerList, parsePeerList } from '../../src/settings/peer-list.ts';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import { FakeSocket } from '../simulated-server/fake-socket.ts';
 
 const ENGINE = { ...DEFAULT_NODE_OPTIONS.engine, segmentBytes: 256 * 1024, reserveBytes: 64 * 1024 };
-const EXPECTED = { ...expectedMembership(parsePeerList('n1=db1:17379'), 'n1', true), keepsData: true };
+const EXPECTED = { ...membershipFromPeerList(parsePeerList('n1=db1:17379'), 'n1', true), keepsData: true };
 const WALL_MS = 1_800_000_000_000;
 
 /** One simulated node, and a client that sends INCRs one at a time. */
@@ -109,13 +109,13 @@ class World {
     this.#disk = this.#disk.restart('dropped', { label: String(this.#lives), clock: this.#clock });
   }
 
-  async #enrol(): Promise<Membership> {
+  async #enrol(): Promise<JoinRingOptions> {
     const clock = this.#clock;
-    const { identity, topology } = await enrol(this.#disk, EXPECTED);
+    const { identity, topology } = await enrolDataDirectory(this.#disk, EXPECTED);
     return { ...identity, topology, transport: (own) => this.#network.open({ host: 'n1', clock, identity: own }) };
   }
 
-  #enter(server: RespServer, member: Member): void {
+  #enter(server: RespServer, member: RingMember): void {
     server.enterRing({
       ring: new RingApi(member, this.#clock),
       placeOf: () => undefined,

@@ -1,10 +1,10 @@
 /** Tests that each event of a membership change is logged once. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ChangeStatus } from '@torc/node/admin/change-results';
+import type { MembershipChangeStatus } from '@torc/node/admin/change-results';
 import { MembershipChangeLogger } from '../../src/log/membership-change-logger.ts';
 
-function change(id: number, state: ChangeStatus['state']): ChangeStatus {
+function change(id: number, state: MembershipChangeStatus['state']): MembershipChangeStatus {
   const sizes = { replicas: 3, replicasLeft: 0, bytes: 9, bytesLeft: 0 };
   const times = { beganMs: 10, endedMs: state === 'done' ? 25 : null };
   return {

@@ -3,14 +3,14 @@
  */
 import assert from 'node:assert/strict';
 import { beforeEach, describe, mock, test } from 'node:test';
-import type { ComparisonStats } from '@torc/node/anti-entropy/anti-entropy';
+import type { ReplicaComparisonStats } from '@torc/node/anti-entropy/anti-entropy';
 import type { RingStats } from '@torc/node/admin/ring-api';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
-import { NodeStateLogger, type WatchedNode, type WatchedRing } from '../../src/log/node-state-logger.ts';
+import { NodeStateLogger, type NodeStatsSource, type RingStateSource } from '../../src/log/node-state-logger.ts';
 import { LogLines } from '../support/log-lines.ts';
 
-type EngineFigures = ReturnType<WatchedNode['figures']>['engine'];
+type EngineFigures = ReturnType<NodeStatsSource['figures']>['engine'];
 
 const WELL = { diskFull: false, damagedRanges: 0, pressure: 0, frozenMemtables: 0, runs: 1 };
 
@@ -19,7 +19,7 @@ describe('logging of node conditions', () => {
   let lines: LogLines;
   let engine: Partial<EngineFigures>;
   let clockAheadMs = 0;
-  const node: WatchedNode = {
+  const node: NodeStatsSource = {
     figures: () => ({ engine: engine as EngineFigures }),
     clockAheadMs: () => clockAheadMs,
   };
@@ -29,7 +29,7 @@ describe('logging of node conditions', () => {
     engine = WELL;
   });
 
-  function watch(ring?: WatchedRing): void {
+  function watch(ring?: RingStateSource): void {
     new NodeStateLogger(new SimClock(scheduler), lines.log, node, ring).begin();
   }
 
@@ -195,15 +195,15 @@ describe('logging of node conditions', () => {
 });
 
 /** A fake two-member ring of n1 and n2, as seen from n1. */
-class FakeRing implements WatchedRing {
-  comparisons: ComparisonStats = { equal: 0, differs: 0, unknown: 0 };
+class FakeRing implements RingStateSource {
+  comparisons: ReplicaComparisonStats = { equal: 0, differs: 0, unknown: 0 };
   readonly actor = 1;
   isUp = false;
   isOpen = false;
   isJoined = false;
   isIdle = false;
   fillingSeats = 0;
-  recoveryStatus: WatchedRing['recoveryStatus'] = 'new';
+  recoveryStatus: RingStateSource['recoveryStatus'] = 'new';
   leaders = { leaderless: 0, hints: 0, sloppyCommands: 0 };
 
   figures(): RingStats {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { metricsAddress } from '@torc/testkit/processes/metrics';
 import { ShellSandbox } from '@torc/testkit/processes/running-torc';
@@ -54,7 +54,7 @@ describe('the Grafana dashboard', { skip: skipUnlessTorc || prometheusMissing },
 
   test('every query returns data, with a distinct legend for each series', async () => {
     assert.ok(targets.length > 20);
-    using client = await RawClient.connect(ring.node(1).port);
+    using client = await RawRespClient.connect(ring.node(1).port);
     let defects: string[] = [];
     const check = async (): Promise<true | undefined> => {
       for (const command of [['SET', 'key', 'value'], ['GET', 'key'], ['GET']]) await client.command(...command);

@@ -8,7 +8,7 @@ import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { SimRandom } from '@torc/sim/random';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -67,7 +67,7 @@ const FAULTS: Readonly<Record<string, Fault>> = {
  */
 async function castOf(ring: TorcRing): Promise<Cast | undefined> {
   const asked = ring.node(1);
-  using client = await RawClient.connect(asked.port);
+  using client = await RawRespClient.connect(asked.port);
   const ranges = (await client.command('CLUSTER', 'SLOTS')) as [number, number, ...[Buffer, number][]][];
   const led = new Map(ring.nodes.slice(1).map((node): [TorcProcess, HashSlotCallHistory[]] => [node, []]));
   for (let n = 0; n < 4 * NODES * KEYS; n += 1) {

@@ -9,7 +9,7 @@ import { statfsSync } from 'node:fs';
 import process from 'node:process';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { until } from '@torc/testkit/until';
 import { NemesisRing } from '@torc/testkit/nemesis/faults/ring';
@@ -40,7 +40,7 @@ test('a ring on small disks frees the space of expired values that nobody reads'
   const beganMs = performance.now();
   let [sent, peakBytes] = [0, 0];
   const write = async (port: number): Promise<void> => {
-    using client = await RawClient.connect(port);
+    using client = await RawRespClient.connect(port);
     while (sent * VALUE_BYTES < WRITTEN_BYTES && errors.length === 0) {
       const n = sent++;
       await sleep(Math.max(0, beganMs + (1000 * n * VALUE_BYTES) / BYTES_PER_SECOND - performance.now()));

@@ -3,7 +3,12 @@ import assert from 'node:assert/strict';
 import type { LookupAddress } from 'node:dns';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { STALE_FALLBACK_DELAY_MS, HostResolver, MAX_CACHED_NAMES, type Resolver } from '../../src/net/host-resolver.ts';
+import {
+  STALE_DNS_FALLBACK_DELAY_MS,
+  HostResolver,
+  MAX_CACHED_NAMES,
+  type Resolver,
+} from '../../src/net/host-resolver.ts';
 
 class ManualResolver implements Resolver {
   readonly open: { resolve(addresses: LookupAddress[]): void; reject(error: Error): void }[] = [];
@@ -45,7 +50,7 @@ test('the last known address is used while DNS is silent, and a late answer repl
   const { dns, ask } = setUp();
   await ask('db1', '192.0.2.1');
   const first = ask('db1');
-  t.mock.timers.tick(STALE_FALLBACK_DELAY_MS);
+  t.mock.timers.tick(STALE_DNS_FALLBACK_DELAY_MS);
   assert.deepEqual([await first, await ask('db1'), dns.open.length], ['192.0.2.1', '192.0.2.1', 1]);
   dns.answer('192.0.2.2');
   await nextTurn();

@@ -1,7 +1,7 @@
 /** Keyspace events of an expired key, however its expiry is discovered. Redis 8.8 sends the same events. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VersionToWrite, ReadView } from '@torc/node/store/views';
+import { ValueVersionToWrite, ReadView } from '@torc/node/store/views';
 import { LAZY_EXPIRY_CASES } from '@torc/testkit/clients/lazy-expiry-cases';
 import { PlainClient } from '../simulated-server/plain-client.ts';
 import { RespWorld } from '../simulated-server/resp-world.ts';
@@ -75,6 +75,6 @@ test("no expired event is sent if a key expires between a command's read and its
   keyspace.prepare();
   assert.ok(keyspace.read(0, key, 0, 1, view));
   await listener.world.scheduler.runFor(100);
-  engine.withLoaded(() => keyspace.write(0, key, 0, 1, new VersionToWrite().value(key, 0, 1, 0)));
+  engine.withLoaded(() => keyspace.write(0, key, 0, 1, new ValueVersionToWrite().value(key, 0, 1, 0)));
   assert.equal(await listener.eventsOf([], SWEPT_MS), '');
 });

@@ -4,10 +4,10 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
 import { argsFromValues } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
-import { writeKeyFromArg } from '@torc/commands/key-access';
+import { setKeyToArgValue } from '@torc/commands/key-access';
 import { runCommand } from '@torc/commands/run-command';
 import { CommandTable } from '@torc/commands/table/command-table';
-import { defineCommandGroup, type Row } from '@torc/commands/table/row';
+import { defineCommandGroup, type CommandTableRow } from '@torc/commands/table/row';
 import { Subscriber } from '@torc/node/pubsub/subscriptions';
 import { until } from '@torc/testkit/until';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
@@ -15,7 +15,7 @@ import { RespConnection } from '../differential/pair.ts';
 import { MemberWithClient } from '../support/member-with-client.ts';
 
 /** Stands for a script: it has a key, and runs PUBLISH as a nested command. The value `fail` makes it throw. */
-const announce: Row = {
+const announce: CommandTableRow = {
   name: 'announce',
   since: '0.2.0',
   summary: 'Publishes a value and stores it.',
@@ -28,7 +28,7 @@ const announce: Row = {
       COMMANDS.findByName('publish') as Command,
     );
     if (call.isWord(2, 'fail')) throw new Refusal('value-too-long', 'the command failed');
-    writeKeyFromArg(call, 1, 2);
+    setKeyToArgValue(call, 1, 2);
   },
 };
 

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -17,8 +17,8 @@ const LIMIT_MS = 30_000;
 const SLOW_PING_MS = 1000;
 
 async function ask({ port }: TorcProcess, ...command: string[]): Promise<string> {
-  using client = await RawClient.connect(port);
-  return textOf(await client.command(...command));
+  using client = await RawRespClient.connect(port);
+  return replyToText(await client.command(...command));
 }
 
 const ENDLESS = [
@@ -48,7 +48,7 @@ test('a script at its memory limit takes no more memory than the sizing formula 
 
 test("another client's PING stays fast during scripts that never end or exceed a limit", options, async () => {
   await using node = await TorcProcess.start();
-  using pinger = await RawClient.connect(node.port);
+  using pinger = await RawRespClient.connect(node.port);
   const pingsMs: number[] = [];
   const ping = async (): Promise<void> => {
     const beganMs = performance.now();

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { describe, test } from 'node:test';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts, freePortRange } from '@torc/testkit/processes/free-ports';
@@ -13,7 +13,7 @@ import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { RespConnection } from '../differential/pair.ts';
-import { line } from '@torc/testkit/clients/reply-tree';
+import { replyLine } from '@torc/testkit/clients/reply-tree';
 
 const LIMIT_MS = 120_000;
 
@@ -70,7 +70,7 @@ async function repliesOf(port: number, ...commands: readonly string[]): Promise<
   const connection = await RespConnection.open(port);
   const replies = await connection.send(commands.map((command) => command.split(' ')));
   connection.socket.destroy();
-  return replies.map(line);
+  return replies.map(replyLine);
 }
 
 /** Hides ids, versions, ports and other numbers. Types, field names and their order remain. */
@@ -121,7 +121,7 @@ describe('with a password and TLS', { skip: skipUnlessTorc }, () => {
       const ca = readFileSync(`${authority.folder}/ca.crt`);
       for (const kind of ['client', 'tls', 'sentinel'] as const) {
         const port = nodes[0]?.[kind] ?? 0;
-        using client = await (kind === 'client' ? RawClient.connect(port) : RawClient.connectTls(port, { ca }));
+        using client = await (kind === 'client' ? RawRespClient.connect(port) : RawRespClient.connectTls(port, { ca }));
         const ask = (): Promise<unknown> => client.command('SENTINEL', 'get-master-addr-by-name', 'mymaster');
         assert.match(((await ask()) as Error).message, /^NOAUTH/);
         await client.command('AUTH', 'secret');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { parseBucketList } from '../../src/settings/bucket-list.ts';
-import { expectedMembership, parsePeerList, PeerListError } from '../../src/settings/peer-list.ts';
+import { membershipFromPeerList, parsePeerList, PeerListError } from '../../src/settings/peer-list.ts';
 
 test('a bucket list sets conflict rules and names, and other buckets keep their defaults', () => {
   const buckets = parseBucketList('db1:siblings, carts@3:siblings');
@@ -30,7 +30,8 @@ test('an invalid bucket list is rejected', () => {
 test('non-default bucket settings change the cluster id, and explicitly stated defaults do not', () => {
   const list = parsePeerList('n1=127.0.0.1:17379');
   const idOf = (buckets?: string): string =>
-    expectedMembership(list, 'n1', true, buckets === undefined ? {} : { buckets: parseBucketList(buckets) }).clusterId;
+    membershipFromPeerList(list, 'n1', true, buckets === undefined ? {} : { buckets: parseBucketList(buckets) })
+      .clusterId;
   assert.notEqual(idOf('db1:siblings'), idOf());
   assert.equal(idOf('db1:latest'), idOf());
 });

@@ -1,7 +1,7 @@
 /** Tests the parsing of the peer list: its contents, its independence of order, and the errors for invalid lists. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { expectedMembership, parsePeerList, PeerListError } from '../../src/settings/peer-list.ts';
+import { membershipFromPeerList, parsePeerList, PeerListError } from '../../src/settings/peer-list.ts';
 
 test("a peer list gives each member's address and location, with defaults for omitted fields", () => {
   assert.deepEqual(parsePeerList('n2=127.0.0.1:17380/rack=r2/dc=eu/host=box/weight=3/resp=9000, n1=127.0.0.1:17379'), [
@@ -29,7 +29,7 @@ test("a peer list gives each member's address and location, with defaults for om
 });
 
 test('the cluster id ignores the order of the members, and changes with any other difference', () => {
-  const idOf = (text: string): string => expectedMembership(parsePeerList(text), 'a', true).clusterId;
+  const idOf = (text: string): string => membershipFromPeerList(parsePeerList(text), 'a', true).clusterId;
   const id = idOf('a=127.0.0.1:20001,b=127.0.0.1:20002');
   assert.match(id, /^torc-[\da-f]{16}$/);
   assert.equal(idOf('b=127.0.0.1:20002,a=127.0.0.1:20001'), id);

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { LIST, COLLECTION_PAGE, STRING } from '@torc/base/record/value-type';
+import { LIST, COLLECTION_PAGE_VALUE_TYPE, STRING } from '@torc/base/record/value-type';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import {
   type BackupEntry,
   NO_BYTES,
-  COLLECTION_OWNER_ENTRY,
-  SIBLINGS_ENTRY,
+  PAGED_COLLECTION_ENTRY_KIND,
+  SIBLINGS_ENTRY_KIND,
   writeEntry,
 } from '../../src/backup/entry.ts';
 import { MAX_SNAPSHOTS } from '../../src/backup/open-snapshots.ts';
@@ -36,11 +36,15 @@ async function connect(): Promise<Ask> {
 
 function entry(kind: number, hex: string, number = 0): BackupEntry {
   const value = Buffer.from(hex.replaceAll(/\s/g, ''), 'hex');
-  return { kind, db: 0, number, key: kind === COLLECTION_PAGE ? NO_BYTES : Buffer.from('key'), value };
+  return { kind, db: 0, number, key: kind === COLLECTION_PAGE_VALUE_TYPE ? NO_BYTES : Buffer.from('key'), value };
 }
 
 function pagedList(page: string, number = 1): BackupEntry[] {
-  return [entry(COLLECTION_OWNER_ENTRY, ''), entry(COLLECTION_PAGE, page, number), entry(LIST, PAGED_HEAD)];
+  return [
+    entry(PAGED_COLLECTION_ENTRY_KIND, ''),
+    entry(COLLECTION_PAGE_VALUE_TYPE, page, number),
+    entry(LIST, PAGED_HEAD),
+  ];
 }
 
 function restore(ask: Ask, entries: readonly BackupEntry[]): Promise<string> {
@@ -77,7 +81,7 @@ test('RESTORE rejects a batch with too many entries, bytes or siblings, but acce
     /^ERR .*the batch is too large/,
   );
   assert.match(await restore(ask, [large, small]), /^ERR .*the batch is too large/);
-  assert.match(await restore(ask, [entry(SIBLINGS_ENTRY, '0000'.repeat(1025))]), /^ERR .*too many siblings/);
+  assert.match(await restore(ask, [entry(SIBLINGS_ENTRY_KIND, '0000'.repeat(1025))]), /^ERR .*too many siblings/);
   assert.equal(await ask('DBSIZE'), '0');
   assert.equal(await restore(ask, [small, large]), '0');
 });
@@ -111,6 +115,6 @@ for (const [fault, entries] of Object.entries(MALFORMED)) {
 }
 
 test('RESTORE rejects the pages of a key that is too long, before their head arrives', async () => {
-  const owner = { ...entry(COLLECTION_OWNER_ENTRY, ''), key: new Uint8Array(100_000) };
-  assert.match(await restore(await connect(), [owner, entry(COLLECTION_PAGE, LEAF, 1)]), /^ERR .*key/);
+  const owner = { ...entry(PAGED_COLLECTION_ENTRY_KIND, ''), key: new Uint8Array(100_000) };
+  assert.match(await restore(await connect(), [owner, entry(COLLECTION_PAGE_VALUE_TYPE, LEAF, 1)]), /^ERR .*key/);
 });

@@ -1,5 +1,5 @@
 /** A simulated client that sends encoded commands, and checks each reply at the moment the server sends it. */
-import { ErrorReply, ReplyReader, textOf, type Reply } from '@torc/testkit/clients/reply-reader';
+import { ErrorReply, ReplyReader, replyToText, type Reply } from '@torc/testkit/clients/reply-reader';
 import { writeNumberOf, type ReplyLedger } from './reply-ledger.ts';
 import { FakeSocket } from './fake-socket.ts';
 
@@ -45,7 +45,7 @@ export class CheckingClient {
     this.#reader.push(bytes);
     for (let reply = this.#reader.next(); reply !== undefined; reply = this.#reader.next()) {
       const command = this.#sent[this.replies.length];
-      const text = reply === null ? 'nothing' : textOf(reply);
+      const text = reply === null ? 'nothing' : replyToText(reply);
       this.replies.push(text);
       const what = `${this.name}, reply ${this.replies.length} (${text.slice(0, 20)})`;
       if (command === undefined) this.#ledger.accuse(`${what} answers no command`);

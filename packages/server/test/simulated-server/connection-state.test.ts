@@ -1,10 +1,10 @@
 /** Takes a connection through its states on a standalone node. The ring's tests pass through `awaiting-ring`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TURN_BUDGET_MS } from '@torc/node/time/turn-time-budget';
+import { EVENT_LOOP_TURN_BUDGET_MS } from '@torc/node/time/event-loop-turn-time-budget';
 import { Connection } from '../../src/resp/connection.ts';
-import { type ConnectionState, transition } from '../../src/resp/connection/connection-state.ts';
-import { REPLY_BYTES } from '../../src/resp/connection/reply-output.ts';
+import { type ConnectionState, checkedStateTransition } from '../../src/resp/connection/connection-state.ts';
+import { REPLY_FLUSH_THRESHOLD_BYTES } from '../../src/resp/connection/reply-output.ts';
 import { FakeSocket } from './fake-socket.ts';
 import { encodeCommands, PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
@@ -63,7 +63,7 @@ test("a blocked connection that is served by another's command resumes in the ne
 
 test('a client that half-closes with unread replies still has all its commands run', async () => {
   const client = await connect();
-  client.send(`SET large ${'x'.repeat(REPLY_BYTES)}`);
+  client.send(`SET large ${'x'.repeat(REPLY_FLUSH_THRESHOLD_BYTES)}`);
   await client.receives('+OK\r\n');
   client.socket.stall();
   client.send('GET large', 'GET large', 'GET large', 'PING');
@@ -76,7 +76,7 @@ test('a client that half-closes with unread replies still has all its commands r
 test('a connection awaits its client until the unread replies are read', async () => {
   const client = await connect();
   client.socket.stall();
-  client.send(`ECHO ${'x'.repeat(REPLY_BYTES)}`, 'PING');
+  client.send(`ECHO ${'x'.repeat(REPLY_FLUSH_THRESHOLD_BYTES)}`, 'PING');
   assert.equal(client.state, 'awaiting-client');
   client.socket.drain();
   await client.resumesAndAnswersPing();
@@ -84,7 +84,7 @@ test('a connection awaits its client until the unread replies are read', async (
 
 test('a connection awaits a commit while its reply buffer is full behind a write', async () => {
   const client = await connect();
-  client.send('SET k v', `ECHO ${'x'.repeat(REPLY_BYTES)}`, 'PING');
+  client.send('SET k v', `ECHO ${'x'.repeat(REPLY_FLUSH_THRESHOLD_BYTES)}`, 'PING');
   assert.equal(client.state, 'awaiting-commit');
   await client.resumesAndAnswersPing();
 });
@@ -92,7 +92,7 @@ test('a connection awaits a commit while its reply buffer is full behind a write
 test("a connection awaits the next turn once this turn's budget is used up", async () => {
   const client = await connect();
   const { clock, server } = client.world;
-  server.info.stats.ran = () => clock.block(TURN_BUDGET_MS);
+  server.info.stats.ran = () => clock.block(EVENT_LOOP_TURN_BUDGET_MS);
   client.send(...Array<string>(20).fill('ECHO a'), 'PING');
   assert.equal(client.state, 'awaiting-turn');
   await client.resumesAndAnswersPing();
@@ -109,7 +109,7 @@ test('at shutdown, a paused connection rejects its remaining commands and is not
 });
 
 test('a transition that is not in the table violates an invariant', () => {
-  assert.throws(() => transition('closing', 'running'), /^InvariantError: .* from closing to running/);
-  assert.throws(() => transition('blocked', 'running'), /^InvariantError/);
-  assert.throws(() => transition('awaiting-commit', 'blocked'), /^InvariantError/);
+  assert.throws(() => checkedStateTransition('closing', 'running'), /^InvariantError: .* from closing to running/);
+  assert.throws(() => checkedStateTransition('blocked', 'running'), /^InvariantError/);
+  assert.throws(() => checkedStateTransition('awaiting-commit', 'blocked'), /^InvariantError/);
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
 import { argsFromValues } from '@torc/commands/args';
-import { encodeForwarded } from '@torc/commands/routing/wire-format';
+import { encodeForwardedCommand } from '@torc/commands/routing/wire-format';
 import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
@@ -237,7 +237,7 @@ test('a large MSET that is retried without a leader does not reuse the work begu
   const world = await RespWorld.open();
   const { info } = world.server;
   const runner = new ForwardedCommandRunner(info, info.table);
-  const body = encodeForwarded(argsFromValues(['MSET', ...words(5000, (n) => `k${n} v`).split(' ')]), 0, 2);
+  const body = encodeForwardedCommand(argsFromValues(['MSET', ...words(5000, (n) => `k${n} v`).split(' ')]), 0, 2);
   await world.scheduler.settle(Promise.resolve(runner.run(body, 0, 0)));
   assert.ok(world.node.keyLocks.any);
   const copies = world.node.keyLocks.open({});

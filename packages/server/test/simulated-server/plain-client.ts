@@ -1,5 +1,5 @@
 /** A simple test client that sends any command and keeps every reply as text. It does not use the `ReplyLedger`. */
-import { ReplyReader, textOf } from '@torc/testkit/clients/reply-reader';
+import { ReplyReader, replyToText } from '@torc/testkit/clients/reply-reader';
 import type { RespWorld } from './resp-world.ts';
 import { FakeSocket } from './fake-socket.ts';
 
@@ -26,7 +26,7 @@ export class PlainClient {
   #left(bytes: Buffer): void {
     this.#reader.push(bytes);
     for (let reply = this.#reader.next(); reply !== undefined; reply = this.#reader.next()) {
-      this.replies.push(reply === null ? 'nothing' : textOf(reply));
+      this.replies.push(reply === null ? 'nothing' : replyToText(reply));
     }
   }
 }

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { VersionToWrite } from '@torc/node/store/views';
+import { ValueVersionToWrite } from '@torc/node/store/views';
 import { RespDecoder } from '@torc/wire/resp/decoder';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -24,7 +24,7 @@ import { rowOf, rowsOf, suiteOf, TYPED_SUITES } from '../differential/collection
 import { GENERIC_SUITE } from '../differential/collections/types/generic.ts';
 import { LEX_KEY } from '../differential/collections/types/sorted-set.ts';
 import { SeededRandom } from '../differential/random.ts';
-import { encode } from '@torc/testkit/clients/raw-client';
+import { encodeCommandAsResp } from '@torc/testkit/clients/raw-client';
 import { RespWorld } from './resp-world.ts';
 
 /** Limit on generated commands. Many are deliberately invalid, and fail before they access a key. */
@@ -94,7 +94,7 @@ for (const row of ROWS) {
 async function checkOnStrings(row: Command): Promise<void> {
   const world = await RespWorld.open();
   const random = new SeededRandom(11);
-  const next = new VersionToWrite();
+  const next = new ValueVersionToWrite();
   let answered = 0;
   for (let n = 0; n < MAX_TRIES && answered < STRING_ANSWERS; n += 1) {
     const args = decode(randomCommand(row, random));
@@ -188,7 +188,7 @@ function decodeText(words: CommandWords): RespDecoder {
 
 function decode(words: Buffer[]): RespDecoder {
   const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
-  decoder.feed(encode(words));
+  decoder.feed(encodeCommandAsResp(words));
   decoder.next();
   return decoder;
 }

@@ -12,7 +12,7 @@ import { SimProbe, type SimProbeOptions } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import { SimScriptWorkers } from '@torc/sim/script-workers';
-import { storageJobs } from '@torc/storage/jobs';
+import { createStorageJobs } from '@torc/storage/jobs';
 import type { EngineOptions } from '@torc/storage/options';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { ClientEviction } from '../../src/resp/connection/client-eviction.ts';
@@ -161,6 +161,6 @@ interface SimPorts {
 
 function portsOf(ports: SimPorts): NodePorts {
   const files = { ...ports, compressor: new SimCompressor() };
-  const jobs = storageJobs(files);
+  const jobs = createStorageJobs(files);
   return { ...files, executor: new SimExecutor({ clock: ports.clock, random: ports.random.fork('executor'), jobs }) };
 }

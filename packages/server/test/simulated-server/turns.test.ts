@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { TURN_BUDGET_MS } from '@torc/node/time/turn-time-budget';
+import { EVENT_LOOP_TURN_BUDGET_MS } from '@torc/node/time/event-loop-turn-time-budget';
 import { RespWorld } from './resp-world.ts';
 import { PlainClient, encodeCommands } from './plain-client.ts';
 
@@ -12,7 +12,7 @@ const COMMAND_MS = 0.1;
 /**
  * Maximum number of commands per event-loop turn. The 8 extra are allowed because the clock is read every 8 commands.
  */
-const MAX_A_TURN = TURN_BUDGET_MS / COMMAND_MS + 8;
+const MAX_A_TURN = EVENT_LOOP_TURN_BUDGET_MS / COMMAND_MS + 8;
 
 interface Turns {
   /** The number of commands that ran in each event-loop turn so far. */

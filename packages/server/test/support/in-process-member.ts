@@ -5,13 +5,13 @@
 import assert from 'node:assert/strict';
 import type { MemberAddress } from '@torc/base/address';
 import { RingApi } from '@torc/node/admin/ring-api';
-import { enrol } from '@torc/node/membership/enrol';
+import { enrolDataDirectory } from '@torc/node/membership/enrol';
 import { composeNode } from '@torc/node/compose';
 import { NodeRuntime } from '../../src/runtime.ts';
-import { expectedMembership, type ListedMember, parsePeerList } from '../../src/settings/peer-list.ts';
+import { membershipFromPeerList, type PeerListEntry, parsePeerList } from '../../src/settings/peer-list.ts';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import type { RespServerOptions } from '../../src/resp/resp-server-options.ts';
-import { respOptions, type ServeOptions } from '../../src/server.ts';
+import { toRespServerOptions, type ServeOptions } from '../../src/server.ts';
 import { MemoryNetwork } from '../../src/ports/transport-memory.ts';
 import { interceptLeaders, type InterceptedLeaders } from './intercepted-leaders.ts';
 import { until } from '@torc/testkit/until';
@@ -20,7 +20,7 @@ import { until } from '@torc/testkit/until';
 export class TestClusterState {
   readonly network: MemoryNetwork = new MemoryNetwork();
   readonly places = new Map<string, MemberAddress>();
-  readonly members: readonly ListedMember[];
+  readonly members: readonly PeerListEntry[];
 
   constructor(count: number) {
     // List fixed ports: they are part of the cluster's identity, whereas the ports really bound differ at each start.
@@ -64,7 +64,7 @@ export class InProcessMember implements AsyncDisposable {
     const { members, network, places } = cluster;
     const setting = await NodeRuntime.acquireSilently(options);
     const { clock, disk } = setting.ports;
-    const { identity, topology } = await enrol(disk, expectedMembership(members, name, true));
+    const { identity, topology } = await enrolDataDirectory(disk, membershipFromPeerList(members, name, true));
     const { actor, boot } = identity;
     const { member } = await composeNode(setting.ports, setting.listener, setting.options, {
       actor,
@@ -82,7 +82,7 @@ export class InProcessMember implements AsyncDisposable {
     };
     const serving = { ...options, host: '127.0.0.1', port: 0, maxConnections: 1000, version: '0.1.0' };
     const server = new RespServer(member.node, clock, {
-      ...respOptions(serving, setting),
+      ...toRespServerOptions(serving, setting),
       ringHost,
       table: options.table,
     });

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { composeNode } from '@torc/node/compose';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import { NodeRuntime } from '../../src/runtime.ts';
-import { respOptions, type ServeOptions } from '../../src/server.ts';
+import { toRespServerOptions, type ServeOptions } from '../../src/server.ts';
 
 interface Settings extends Pick<ServeOptions, 'engine' | 'treeSizes'> {
   /** Replaces the source of the commands' random choices. */
@@ -33,7 +33,7 @@ export class StandaloneNode implements AsyncDisposable {
     const options = { ...settings, ...place, maxConnections: 1000, version: '0.1.0' };
     const runtime = await NodeRuntime.acquireSilently(options);
     const node = await composeNode(runtime.ports, runtime.listener, runtime.options);
-    const resp = respOptions(options, runtime);
+    const resp = toRespServerOptions(options, runtime);
     const server = new RespServer(node, runtime.ports.clock, {
       ...resp,
       ...(settings.random && { random: settings.random }),

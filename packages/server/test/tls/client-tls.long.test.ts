@@ -17,16 +17,16 @@ import {
 } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { encode, RawClient } from '@torc/testkit/clients/raw-client';
-import { textOf } from '@torc/testkit/clients/reply-reader';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 30_000;
 
 async function ping(port: number, options: ConnectionOptions): Promise<string> {
-  using client = await RawClient.connectTls(port, options);
-  return textOf(await client.command('PING'));
+  using client = await RawRespClient.connectTls(port, options);
+  return replyToText(await client.command('PING'));
 }
 
 describe('the TLS port', { skip: skipUnlessTorc }, () => {
@@ -48,21 +48,24 @@ describe('the TLS port', { skip: skipUnlessTorc }, () => {
   });
 
   test('works alongside the plain port, with TLS 1.2 and 1.3, large values and long pipelines', async () => {
-    using plain = await RawClient.connect(node.port);
+    using plain = await RawRespClient.connect(node.port);
     for (const maxVersion of ['TLSv1.2', 'TLSv1.3'] as const) {
-      using client = await RawClient.connectTls(port, { ...app.pem, maxVersion });
+      using client = await RawRespClient.connectTls(port, { ...app.pem, maxVersion });
       const value = randomBytes(300_000);
-      assert.equal(textOf(await client.command('SET', 'k', value)), 'OK');
-      const replies = await client.sendMany(Buffer.concat(Array.from({ length: 40 }, () => encode(['GET', 'k']))), 40);
+      assert.equal(replyToText(await client.command('SET', 'k', value)), 'OK');
+      const replies = await client.sendMany(
+        Buffer.concat(Array.from({ length: 40 }, () => encodeCommandAsResp(['GET', 'k']))),
+        40,
+      );
       for (const reply of [...replies, await plain.command('GET', 'k')]) assert.ok(value.equals(reply as Buffer));
     }
   });
 
   test('answers a client that has half-closed', async () => {
-    using client = await RawClient.connectTls(port, app.pem);
+    using client = await RawRespClient.connectTls(port, app.pem);
     const reply = client.command('SET', 'last', 'word');
     client.socket.end();
-    assert.equal(textOf(await reply), 'OK');
+    assert.equal(replyToText(await reply), 'OK');
   });
 
   test('rejects a client with no certificate, a foreign or expired one, or no TLS', async () => {
@@ -71,22 +74,25 @@ describe('the TLS port', { skip: skipUnlessTorc }, () => {
     for (const options of [{ ca }, { ...(await other.client('app')).pem, ca }, expired.pem]) {
       await assert.rejects(ping(port, options));
     }
-    using plain = await RawClient.connect(port);
+    using plain = await RawRespClient.connect(port);
     await assert.rejects(plain.command('PING'));
-    using client = await RawClient.connectTls(port, app.pem);
-    assert.match(textOf(await client.command('INFO', 'torc')), /torc_tls_handshakes_failed:4\r/);
+    using client = await RawRespClient.connectTls(port, app.pem);
+    assert.match(replyToText(await client.command('INFO', 'torc')), /torc_tls_handshakes_failed:4\r/);
     await node.waitForOutput(
       /"event":"handshake-failed","client":"127.0.0.1","why":"the remote side sent no certificate"/,
     );
   });
 
   test('loads a renewed certificate without dropping connections, and reports the days until it expires', async () => {
-    using open = await RawClient.connectTls(port, app.pem);
-    assert.match(textOf(await open.command('INFO')), /torc_tls_certificate_days:100\r\ntorc_tls_authority_days:1000\r/);
+    using open = await RawRespClient.connectTls(port, app.pem);
+    assert.match(
+      replyToText(await open.command('INFO')),
+      /torc_tls_certificate_days:100\r\ntorc_tls_authority_days:1000\r/,
+    );
     await authority.node('n1', { endsMs: Date.now() + 5.5 * DAY_MS });
     await until('it is read', LIMIT_MS, () => node.output.includes('"certificates-end","days":5') || undefined);
-    assert.match(textOf(await open.command('TORC.STATUS')), /"tls":\{"certificateDays":5,"authorityDays":1000\}/);
-    using later = await RawClient.connectTls(port, app.pem);
+    assert.match(replyToText(await open.command('TORC.STATUS')), /"tls":\{"certificateDays":5,"authorityDays":1000\}/);
+    using later = await RawRespClient.connectTls(port, app.pem);
     const [first, second] = [open, later].map(({ socket }) => (socket as TLSSocket).getPeerCertificate().serialNumber);
     assert.notEqual(first, second);
     const metrics = await fetch(/^torc metrics (\S+)/m.exec(node.output)?.[1] ?? '');
@@ -106,7 +112,7 @@ describe('the TLS port', { skip: skipUnlessTorc }, () => {
     assert.equal(tlsOnly.port, only);
     assert.deepEqual([await ping(only, { ca }), await ping(only, app.pem)], ['PONG', 'PONG']);
     await assert.rejects(ping(only, { ...(await other.client('app')).pem, ca }));
-    using silent = await RawClient.connect(only);
+    using silent = await RawRespClient.connect(only);
     assert.equal(await tlsOnly.stop(), 0, 'a handshake that never comes does not hold up a stop');
     await silent.closed;
   });
@@ -114,14 +120,14 @@ describe('the TLS port', { skip: skipUnlessTorc }, () => {
   test('at the connection limit, a previously seen client displaces idle unauthenticated connections', async () => {
     await using small = await TorcProcess.start('--tls-port', '0', '--max-connections', '4', ...own.flags);
     const tlsPort = tlsPortOf(small);
-    using first = await RawClient.connectTls(tlsPort, app.pem);
+    using first = await RawRespClient.connectTls(tlsPort, app.pem);
     const silent = [1, 2, 3].map(() =>
       connectPlain({ host: '127.0.0.1', port: tlsPort, localAddress: '127.0.0.2' }).on('error', () => {}),
     );
     await until(
       'it is full',
       LIMIT_MS,
-      async () => textOf(await first.command('INFO')).includes('waiting:3') || undefined,
+      async () => replyToText(await first.command('INFO')).includes('waiting:3') || undefined,
     );
     await assert.rejects(
       ping(tlsPort, {

@@ -7,18 +7,18 @@ import type {
   ElectionMessage,
   Append,
   HintMessage,
-  ReplicaInventory,
+  ReplicaStateForNewLeader,
   Message,
 } from '@torc/cluster/replication/messages';
 import type { LogPosition } from '@torc/cluster/replication/position';
 import type { Term } from '@torc/cluster/replication/term';
 import { FAN_OUT, parentOf, ROOT } from '@torc/cluster/merkle/tree';
-import { ChangeReader } from '@torc/node/replication/replica-store/change-list';
+import { ChangeListReader } from '@torc/node/replication/replica-store/change-list';
 import { decodeCommandMessage, type ForwardedCommand } from '@torc/node/routing/command-codec';
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { decodeMessage } from '@torc/wire/peer/codec';
 import { decodeArgs } from '@torc/commands/routing/wire-format';
-import { ReplyReader, textOf } from '@torc/testkit/clients/reply-reader';
+import { ReplyReader, replyToText } from '@torc/testkit/clients/reply-reader';
 
 const MAX_LISTED = 3;
 
@@ -54,7 +54,7 @@ export function gossipLines(bytes: Uint8Array, actor: number): readonly string[]
 export function replyText(bytes: Uint8Array): string {
   const reader = new ReplyReader();
   reader.push(Buffer.from(bytes));
-  return textOf(reader.next());
+  return replyToText(reader.next());
 }
 
 function commandText({ body, isRetry: isAgain, isFetch }: ForwardedCommand): string {
@@ -105,13 +105,13 @@ function hintLines({ keep, kept, give, taken }: HintMessage): readonly string[] 
   ];
 }
 
-function inventoryText({ commit, tail }: ReplicaInventory): string {
+function inventoryText({ commit, tail }: ReplicaStateForNewLeader): string {
   return `committed to ${positionText(commit)}, tail ${changesText(tail)}`;
 }
 
 function changesText(changes: Uint8Array): string {
   const items: string[] = [];
-  for (const reader = new ChangeReader(changes); reader.next(); ) {
+  for (const reader = new ChangeListReader(changes); reader.next(); ) {
     if (reader.isRange) continue;
     const key = text(changes.subarray(reader.keyStart + KEY_PREFIX_BYTES, reader.keyEnd));
     const version = reader.isAbsent ? undefined : decodeRecord(changes, reader.keyEnd, reader.end).siblings[0];

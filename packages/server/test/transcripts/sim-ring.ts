@@ -18,7 +18,7 @@ import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
-import { NodeScanSlots } from '@torc/commands/routing/node-scan-slots';
+import { SlotsScannedByThisNode } from '@torc/commands/routing/slots-scanned-by-this-node';
 import { RespServer } from '../../src/resp/resp-server.ts';
 import type { RingHost, RingOptions } from '../../src/admin/ring-host.ts';
 import { FakeSocket } from '../simulated-server/fake-socket.ts';
@@ -262,7 +262,8 @@ function serve(node: TorcNode, { clock }: NodePorts, { keyScope = 'ring' }: SimR
   const { member } = node;
   assert(member !== undefined);
   const ring = new RingApi(member, clock);
-  const scanScope = keyScope === 'node' ? new NodeScanSlots({ leaders: member.router, ring }, clock) : undefined;
+  const scanScope =
+    keyScope === 'node' ? new SlotsScannedByThisNode({ leaders: member.router, ring }, clock) : undefined;
   const ringHost: RingHost = {
     ring,
     placeOf: (host) => ({ host, respPort: 7379, peerPort: 17379, tlsPort: 7380 }),

@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import type { Connection } from '@torc/base/ports/transport';
 import { pseudoRandomBytes } from '@torc/testkit/conformance/suite';
 import { SimRandom } from '@torc/sim/random';
-import { BYE, MESSAGE, LIVENESS_PROBE, type FrameKind } from '@torc/wire/frame/frame';
+import { FRAME_KIND_BYE, FRAME_KIND_MESSAGE, FRAME_KIND_LIVENESS_PROBE, type FrameKind } from '@torc/wire/frame/frame';
 import { until } from '@torc/testkit/until';
 import { identityOf } from './conformance-fixtures.ts';
 import { openPort } from './peer-port.ts';
@@ -23,11 +23,11 @@ const SEED = process.env['TORC_SEED'] ?? 'strangers';
 function said(random: SimRandom): Uint8Array {
   const frames = [
     helloFrame(identityOf('stranger', 1 + random.below(9))),
-    frameOf(MESSAGE, 1, pseudoRandomBytes(random.below(3000), 1 + random.below(1000))),
-    frameOf(LIVENESS_PROBE, 2, new Uint8Array(0)),
-    frameOf(MESSAGE, 3, pseudoRandomBytes(random.below(60), 1 + random.below(1000))),
+    frameOf(FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(random.below(3000), 1 + random.below(1000))),
+    frameOf(FRAME_KIND_LIVENESS_PROBE, 2, new Uint8Array(0)),
+    frameOf(FRAME_KIND_MESSAGE, 3, pseudoRandomBytes(random.below(60), 1 + random.below(1000))),
     frameOf(random.below(6) as FrameKind, 4, pseudoRandomBytes(random.below(100))),
-    frameOf(BYE, 5, Uint8Array.of(1 + random.below(8))),
+    frameOf(FRAME_KIND_BYE, 5, Uint8Array.of(1 + random.below(8))),
   ];
   const bytes = Buffer.concat(frames.slice(0, 1 + random.below(frames.length)));
   for (let n = random.below(4); n > 0; n -= 1) {

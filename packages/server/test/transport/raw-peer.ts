@@ -2,7 +2,7 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import type { PeerIdentity } from '@torc/base/ports/transport';
-import { HEADER_BYTES, HELLO, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
+import { HEADER_BYTES, FRAME_KIND_HELLO, writeFrame, type FrameKind } from '@torc/wire/frame/frame';
 import { encodeHello } from '@torc/wire/frame/hello';
 
 export class RawPeer {
@@ -33,7 +33,7 @@ export class RawPeer {
 export function helloFrame(identity: PeerIdentity, version?: number): Uint8Array {
   const payload = encodeHello({ kind: 'urgent', identity });
   if (version !== undefined) payload[8] = version;
-  return frameOf(HELLO, 0, payload);
+  return frameOf(FRAME_KIND_HELLO, 0, payload);
 }
 
 export function frameOf(kind: FrameKind, number: number, payload: Uint8Array): Uint8Array {

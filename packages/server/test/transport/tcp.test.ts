@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeBye } from '@torc/wire/frame/bye';
-import { BYE, HEADER_BYTES, HELLO, MESSAGE } from '@torc/wire/frame/frame';
+import { FRAME_KIND_BYE, HEADER_BYTES, FRAME_KIND_HELLO, FRAME_KIND_MESSAGE } from '@torc/wire/frame/frame';
 import { FRAME_READY, FrameReader } from '@torc/wire/frame/frame-reader';
 import { decodeHello } from '@torc/wire/frame/hello';
 import { PeerPort } from '../../src/ports/transport-tcp.ts';
@@ -22,7 +22,7 @@ function firstFrame(heard: Uint8Array): readonly [number, string | undefined] {
   reader.feed(heard);
   assert.equal(reader.next(), FRAME_READY, reader.problem);
   const { kind, bytes, start, end } = reader;
-  return [kind, kind === BYE ? decodeBye(bytes, start, end) : undefined];
+  return [kind, kind === FRAME_KIND_BYE ? decodeBye(bytes, start, end) : undefined];
 }
 
 test("a peer with another version, another cluster or this node's name is disconnected with the reason", async () => {
@@ -35,7 +35,7 @@ test("a peer with another version, another cluster or this node's name is discon
     const raw = await RawPeer.connect(port.port);
     raw.socket.write(hello);
     await raw.ended;
-    assert.deepEqual(firstFrame(raw.heard), [BYE, why]);
+    assert.deepEqual(firstFrame(raw.heard), [FRAME_KIND_BYE, why]);
   }
   assert.equal(port.taken.length, 0);
 });
@@ -69,7 +69,7 @@ test('pending handshakes are limited to a few dozen, and established peers stay 
   await until('most are turned away', LIMIT_MS, () =>
     unknownPeers.filter(({ socket }) => socket.destroyed).length >= 136 ? true : undefined,
   );
-  friend.socket.write(frameOf(MESSAGE, 1, Uint8Array.of(1, 2, 3)));
+  friend.socket.write(frameOf(FRAME_KIND_MESSAGE, 1, Uint8Array.of(1, 2, 3)));
   await until('the friend is answered', LIMIT_MS, () => (friend.heard.length > 60 ? true : undefined));
   for (const raw of [friend, ...unknownPeers]) raw.socket.destroy();
 });
@@ -77,12 +77,12 @@ test('pending handshakes are limited to a few dozen, and established peers stay 
 test('the handshake reply echoes the connection type, even if a message arrives together with the hello', async () => {
   await using port = await openPort(identityOf('a'));
   const raw = await RawPeer.connect(port.port);
-  raw.socket.write(Buffer.concat([helloFrame(identityOf('b')), frameOf(MESSAGE, 1, Uint8Array.of(7))]));
+  raw.socket.write(Buffer.concat([helloFrame(identityOf('b')), frameOf(FRAME_KIND_MESSAGE, 1, Uint8Array.of(7))]));
   await until('it is answered', LIMIT_MS, () => (raw.heard.length > 60 ? true : undefined));
   const reader = new FrameReader();
   reader.feed(raw.heard);
   assert.equal(reader.next(), FRAME_READY);
-  assert.equal(reader.kind, HELLO);
+  assert.equal(reader.kind, FRAME_KIND_HELLO);
   assert.deepEqual(decodeHello(reader.bytes, reader.start, reader.end), { kind: 'urgent', identity: identityOf('a') });
   raw.socket.destroy();
 });

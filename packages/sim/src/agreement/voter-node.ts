@@ -16,7 +16,7 @@ export interface VoterDisk {
   readonly vote: Vote;
 }
 
-export interface VoterEnvironment {
+export interface VoterNodeDependencies {
   readonly scheduler: Scheduler;
   readonly random: SimRandom;
   readonly probe: Probe;
@@ -44,9 +44,9 @@ export class VoterNode {
    */
   mayHaveLostVotes = false;
   incarnation: VoterProcess | undefined;
-  readonly #world: VoterEnvironment;
+  readonly #world: VoterNodeDependencies;
 
-  constructor(actor: number, world: VoterEnvironment) {
+  constructor(actor: number, world: VoterNodeDependencies) {
     this.actor = actor;
     this.#world = world;
     this.disk = { topology: world.first, vote: NO_VOTE };

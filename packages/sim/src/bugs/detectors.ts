@@ -3,27 +3,27 @@
  * report a violation with the bug enabled, and none without it.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { CRASH_MOMENTS } from '../disk/operations.ts';
-import { OneKeyModel, type InjectedVersioningBugs } from '../models/one-key.ts';
+import { CRASH_TIMINGS_IN_OPERATION } from '../disk/operations.ts';
+import { OneKeyVersioningModel, type InjectedVersioningBugs } from '../models/one-key.ts';
 import { SimRandom } from '../random.ts';
 import { TopologyConsensusSimulation } from '../agreement/agreement-run.ts';
 import { ClusterRun } from '../cluster/cluster-run.ts';
 import { generatePlan } from '../cluster/plan-generator.ts';
 import { ResurrectionRun, RESURRECTION_SCENARIOS } from '../deletes/resurrection-run.ts';
-import { runGossip } from '../gossip/gossip-run.ts';
+import { runGossipSimulation } from '../gossip/gossip-run.ts';
 import { runReplicationOnEngines } from '../replication/engine-replication-run.ts';
 import { ReplicationRun } from '../replication/replication-run.ts';
 import { type ReplicationRunOptions, clusterShapeForSeed } from '../replication/run-options.ts';
 import { EngineRun } from '../runs/engine-run.ts';
-import { TruncationRun } from '../runs/truncation-run.ts';
+import { FileTruncationRun } from '../runs/file-truncation-run.ts';
 import { BitFlipRun } from '../runs/bit-flip-run.ts';
 import { NodeRun } from '../runs/node-run.ts';
 import {
   FLUSH_STEP_WEIGHTS,
   COMPACTION_FAULT_STEP_WEIGHTS,
   DISK_FAULT_STEP_WEIGHTS,
-  type StepWeights,
-} from '../runs/script.ts';
+  type RandomWeightsByStepKind,
+} from '../runs/workload-script.ts';
 import { runBlockingPopWorkload } from '../workloads/blocking-pops.ts';
 import { runEmptyDbShardingWorkload } from '../workloads/empty-database-sharding.ts';
 import { runPageGarbageCollectionWorkload } from '../workloads/page-collector.ts';
@@ -31,7 +31,7 @@ import { type ContendedCollectionsOptions, runContendedCollections } from '../wo
 import { runCrashCatchUpWorkload } from '../workloads/crash-catch-up.ts';
 import { runPartitionSplitWorkload } from '../workloads/partition-split.ts';
 import { runReplicaRebuildWorkload } from '../workloads/replica-rebuild.ts';
-import { runStalledMovesWorkload } from '../workloads/stalled-replica-moves.ts';
+import { runStalledReplicaMovesWorkload } from '../workloads/stalled-replica-moves.ts';
 import { runHintedOverwriteWorkload } from '../workloads/hinted-overwrite.ts';
 import { runMemberRemovalWorkload } from '../workloads/member-removal.ts';
 import { runPatchReplicationWorkload } from '../workloads/patch-replication.ts';
@@ -39,7 +39,7 @@ import { runPipelineOrderWorkload } from '../workloads/pipeline-ordering.ts';
 import { runPubSubWorkload } from '../workloads/pubsub.ts';
 import { runRenameWhileSharding } from '../workloads/rename-while-sharding.ts';
 import { runMerkleCatchUpWorkload } from '../workloads/merkle-catch-up.ts';
-import { runOutdatedDiskScenario, runOnlineShardingWorkload } from '../workloads/online-sharding.ts';
+import { runRestartOnOutdatedDiskScenario, runOnlineShardingWorkload } from '../workloads/online-sharding.ts';
 import { runRollingUpgradeWorkload } from '../workloads/rolling-upgrade.ts';
 import {
   runLaggingFollowerHintScenario,
@@ -69,13 +69,13 @@ const nodeRun = nodeRunOf((seed) => (seed % 2 === 0 ? COMPACTION_FAULT_STEP_WEIG
 /** The single-node check `nodeRun`, with memtable flushes running in the background. */
 const flushingRun = nodeRunOf(() => FLUSH_STEP_WEIGHTS);
 
-function nodeRunOf(weightsOf: (seed: number) => StepWeights): BugDetector {
+function nodeRunOf(weightsOf: (seed: number) => RandomWeightsByStepKind): BugDetector {
   return {
     name: 'node run: durability and causality',
     cost: 1,
     async run(seed, planted) {
       const random = new SimRandom(seed).fork('bug run');
-      const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_MOMENTS) };
+      const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_TIMINGS_IN_OPERATION) };
       return (await new NodeRun({ seed, steps: 80, weights: weightsOf(seed), planted, crash }).run()).violations;
     },
   };
@@ -177,7 +177,7 @@ const cuts: BugDetector = {
   name: 'files cut short: the right value or an error',
   cost: 10,
   async run(seed, planted) {
-    return (await new TruncationRun(seed, planted).run()).violations;
+    return (await new FileTruncationRun(seed, planted).run()).violations;
   },
 };
 
@@ -188,7 +188,7 @@ function model(broken: InjectedVersioningBugs): BugDetector {
     cost: 1,
     run(seed, planted) {
       const options = { replicas: 3, steps: 30, broken: planted.length > 0 ? broken : {} };
-      return Promise.resolve(new OneKeyModel(new SimRandom(seed), options).run());
+      return Promise.resolve(new OneKeyVersioningModel(new SimRandom(seed), options).run());
     },
   };
 }
@@ -240,7 +240,7 @@ const engineLeaderRun: BugDetector = {
 const gossipRun: BugDetector = {
   name: 'gossip run: detection and recovery',
   cost: 1,
-  run: (seed, planted) => Promise.resolve(runGossip(seed, planted)),
+  run: (seed, planted) => Promise.resolve(runGossipSimulation(seed, planted)),
 };
 
 const agreementRun: BugDetector = {
@@ -289,7 +289,7 @@ const switchingRing: BugDetector = {
 const hinderedMoves: BugDetector = {
   name: 'moves under cuts: one step at a time',
   cost: 10,
-  run: runStalledMovesWorkload,
+  run: runStalledReplicaMovesWorkload,
 };
 
 const leavingMember: BugDetector = {
@@ -382,7 +382,7 @@ const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'switch-keeps-outdated-disk': {
     name: 'a disk from before a switch: rebuilt',
     cost: 10,
-    run: runOutdatedDiskScenario,
+    run: runRestartOnOutdatedDiskScenario,
   },
   'rename-ignores-relocation': {
     name: 'renamed collections are sharded: no page is lost',

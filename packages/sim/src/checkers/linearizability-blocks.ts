@@ -19,19 +19,19 @@
  */
 import { describeValue } from './history.ts';
 import {
-  INITIAL_TIME,
+  TIME_BEFORE_ALL_OPERATIONS,
   type RegisterAccesses,
   type OperationInterval,
-  type ValueAccesses,
+  type ReadsAndWritesOfValue,
 } from './linearizability-facts.ts';
 
-export interface AdjacentOperationBlock {
+export interface BlockOfAdjacentOperations {
   readonly entry: 'anything' | 'absence';
   readonly exit: 'free' | 'absence';
   /**
    * The values that this group of operations writes, in order, each with the period during which the register holds it.
    */
-  readonly periods: readonly RegisterValuePeriod[];
+  readonly periods: readonly PeriodRegisterHoldsValue[];
   readonly firstEnd: number;
   readonly lastStart: number;
   /** The start time of the first operation in this block. */
@@ -45,7 +45,7 @@ export interface AdjacentOperationBlock {
 }
 
 /** The period during which the register holds one value. */
-export interface RegisterValuePeriod {
+export interface PeriodRegisterHoldsValue {
   readonly value: string;
   readonly entryStart: number;
   /** The earliest end time among the operations that write or read the value. */
@@ -63,13 +63,13 @@ export interface RegisterValuePeriod {
   readonly nextFirstEnd: number;
 }
 
-export interface OperationBlocksOfHistory {
-  readonly blocks: readonly AdjacentOperationBlock[];
-  readonly optionalDeletes: readonly AdjacentOperationBlock[];
+export interface HistoryGroupedIntoBlocks {
+  readonly blocks: readonly BlockOfAdjacentOperations[];
+  readonly optionalDeletes: readonly BlockOfAdjacentOperations[];
   readonly contradiction: string | undefined;
 }
 
-export function groupOperationsIntoBlocks(facts: RegisterAccesses): OperationBlocksOfHistory {
+export function groupOperationsIntoBlocks(facts: RegisterAccesses): HistoryGroupedIntoBlocks {
   const builder = new ChainBuilder(facts);
   const chains = builder.build();
   const blocks = [...chains, ...facts.deletes.map(deleteBlock), ...facts.absenceSeen.map(absenceBlock)];
@@ -86,18 +86,18 @@ export function groupOperationsIntoBlocks(facts: RegisterAccesses): OperationBlo
  * register is never absent and no compare-and-set failed (Gibbons and Korach). Otherwise it still finds most
  * violations.
  */
-function describeClash(blocks: readonly AdjacentOperationBlock[]): string | undefined {
+function describeClash(blocks: readonly BlockOfAdjacentOperations[]): string | undefined {
   const byEnd = blocks.toSorted((a, b) => a.firstEnd - b.firstEnd);
   const ends = byEnd.map(({ firstEnd }) => firstEnd);
   // The blocks (groups of operations) in `byEnd` are sorted by end time. For each position in that list, find the two
   // blocks with the latest start times among the blocks up to that position.
-  let latest: readonly AdjacentOperationBlock[] = [];
+  let latest: readonly BlockOfAdjacentOperations[] = [];
   const latestUpTo = byEnd.map((block) => {
     latest = [...latest, block].sort((a, b) => b.lastStart - a.lastStart).slice(0, 2);
     return latest;
   });
   for (const block of byEnd) {
-    const earlier = latestUpTo[upperBound(ends, block.lastStart) - 1] ?? [];
+    const earlier = latestUpTo[indexOfFirstGreaterThan(ends, block.lastStart) - 1] ?? [];
     const other = earlier.find((each) => each !== block);
     if (other !== undefined && other.lastStart > block.firstEnd) {
       return `${describeBlock(block)} and ${describeBlock(other)} each must come before the other`;
@@ -106,7 +106,7 @@ function describeClash(blocks: readonly AdjacentOperationBlock[]): string | unde
   return undefined;
 }
 
-function describeBlock({ periods, entry }: AdjacentOperationBlock): string {
+function describeBlock({ periods, entry }: BlockOfAdjacentOperations): string {
   const [first] = periods;
   const last = periods.at(-1);
   if (first === undefined || last === undefined) return entry === 'absence' ? 'a read of absence' : 'a delete';
@@ -114,7 +114,7 @@ function describeBlock({ periods, entry }: AdjacentOperationBlock): string {
 }
 
 /** The index of the first element above `limit` in an ascending list. */
-export function upperBound(ascending: readonly number[], limit: number): number {
+export function indexOfFirstGreaterThan(ascending: readonly number[], limit: number): number {
   let low = 0;
   let high = ascending.length;
   while (low < high) {
@@ -129,35 +129,35 @@ export function upperBound(ascending: readonly number[], limit: number): number 
  * An index that answers one query: given a block, what is the earliest end time among the value-writing blocks that
  * must come after it? A block is a group of operations that must be adjacent in a linearization.
  */
-export class EarliestSuccessorEndIndex {
+export class SuccessorBlockEndTimeIndex {
   readonly #starts: readonly number[];
   /**
    * A precomputed table over the value-writing blocks (groups of operations), sorted by `lastStart`. Element `i` holds
    * the two blocks with the earliest `firstEnd` among the blocks from position `i` onwards.
    */
-  readonly #least: (readonly AdjacentOperationBlock[])[] = [];
+  readonly #least: (readonly BlockOfAdjacentOperations[])[] = [];
 
-  constructor(blocks: readonly AdjacentOperationBlock[]) {
+  constructor(blocks: readonly BlockOfAdjacentOperations[]) {
     const sorted = blocks.filter(({ periods }) => periods.length > 0).sort((a, b) => a.lastStart - b.lastStart);
     this.#starts = sorted.map(({ lastStart }) => lastStart);
-    let least: readonly AdjacentOperationBlock[] = [];
+    let least: readonly BlockOfAdjacentOperations[] = [];
     for (let at = sorted.length - 1; at >= 0; at -= 1) {
-      least = [...least, sorted[at] as AdjacentOperationBlock].sort((a, b) => a.firstEnd - b.firstEnd).slice(0, 2);
+      least = [...least, sorted[at] as BlockOfAdjacentOperations].sort((a, b) => a.firstEnd - b.firstEnd).slice(0, 2);
       this.#least[at] = least;
     }
   }
 
-  leastAfter(block: AdjacentOperationBlock): number {
-    const least = this.#least[upperBound(this.#starts, block.firstEnd)] ?? [];
+  leastAfter(block: BlockOfAdjacentOperations): number {
+    const least = this.#least[indexOfFirstGreaterThan(this.#starts, block.firstEnd)] ?? [];
     return least.find((other) => other !== block)?.firstEnd ?? Number.POSITIVE_INFINITY;
   }
 }
 
-function deleteBlock(span: OperationInterval): AdjacentOperationBlock {
+function deleteBlock(span: OperationInterval): BlockOfAdjacentOperations {
   return { ...absenceBlock(span), entry: 'anything' };
 }
 
-function absenceBlock({ start, end }: OperationInterval): AdjacentOperationBlock {
+function absenceBlock({ start, end }: OperationInterval): BlockOfAdjacentOperations {
   return {
     entry: 'absence',
     exit: 'absence',
@@ -178,8 +178,8 @@ class ChainBuilder {
     this.#facts = facts;
   }
 
-  build(): AdjacentOperationBlock[] {
-    const blocks: AdjacentOperationBlock[] = [];
+  build(): BlockOfAdjacentOperations[] {
+    const blocks: BlockOfAdjacentOperations[] = [];
     let placed = 0;
     for (const root of this.#facts.values.values()) {
       if (root.from !== 'anything' && root.from.value !== undefined) continue;
@@ -193,9 +193,9 @@ class ChainBuilder {
     return blocks;
   }
 
-  #chainFrom(root: ValueAccesses): ValueAccesses[] {
-    const chain: ValueAccesses[] = [];
-    for (let facts: ValueAccesses | undefined = root; facts !== undefined; ) {
+  #chainFrom(root: ReadsAndWritesOfValue): ReadsAndWritesOfValue[] {
+    const chain: ReadsAndWritesOfValue[] = [];
+    for (let facts: ReadsAndWritesOfValue | undefined = root; facts !== undefined; ) {
       chain.push(facts);
       if (facts.replacers.length > 1) {
         const ids = facts.replacers.map(({ operation }) => `#${operation?.id}`).join(' and ');
@@ -207,10 +207,10 @@ class ChainBuilder {
     return chain;
   }
 
-  #blockOf(root: ValueAccesses, chain: readonly ValueAccesses[]): AdjacentOperationBlock {
+  #blockOf(root: ReadsAndWritesOfValue, chain: readonly ReadsAndWritesOfValue[]): BlockOfAdjacentOperations {
     const exit = chain.at(-1)?.replacers[0];
     const groups = [...chain.flatMap(({ writer, readers }) => [asList(writer), readers]), asList(exit)];
-    let lastStart = INITIAL_TIME;
+    let lastStart = TIME_BEFORE_ALL_OPERATIONS;
     for (const group of groups) {
       const late = group.find(({ end }) => end < lastStart);
       if (late !== undefined) {
@@ -228,22 +228,28 @@ class ChainBuilder {
         Number.POSITIVE_INFINITY,
       ),
       lastStart,
-      entryStart: root.writer?.start ?? INITIAL_TIME,
-      exitStart: exit?.start ?? INITIAL_TIME,
+      entryStart: root.writer?.start ?? TIME_BEFORE_ALL_OPERATIONS,
+      exitStart: exit?.start ?? TIME_BEFORE_ALL_OPERATIONS,
       exitEnd: exit?.end ?? Number.POSITIVE_INFINITY,
     };
   }
 }
 
-function periodsOf(chain: readonly ValueAccesses[], exit: OperationInterval | undefined): RegisterValuePeriod[] {
+function periodsOf(
+  chain: readonly ReadsAndWritesOfValue[],
+  exit: OperationInterval | undefined,
+): PeriodRegisterHoldsValue[] {
   let nextFirstEnd = exit?.end ?? Number.POSITIVE_INFINITY;
   const periods = chain.toReversed().map(({ value, writer, readers, replacers }) => {
     const holders = [...asList(writer), ...readers];
     const firstEnd = holders.reduce((least, { end }) => Math.min(least, end), Number.POSITIVE_INFINITY);
-    const lastStart = [...holders, ...replacers].reduce((max, { start }) => Math.max(max, start), INITIAL_TIME);
-    const period: RegisterValuePeriod = {
+    const lastStart = [...holders, ...replacers].reduce(
+      (max, { start }) => Math.max(max, start),
+      TIME_BEFORE_ALL_OPERATIONS,
+    );
+    const period: PeriodRegisterHoldsValue = {
       value,
-      entryStart: writer?.start ?? INITIAL_TIME,
+      entryStart: writer?.start ?? TIME_BEFORE_ALL_OPERATIONS,
       firstEnd,
       lastStart,
       nextFirstEnd,

@@ -33,20 +33,20 @@
  */
 import { groupBy } from '@torc/base/group-by';
 import {
-  upperBound,
-  EarliestSuccessorEndIndex,
-  type AdjacentOperationBlock,
-  type OperationBlocksOfHistory,
-  type RegisterValuePeriod,
+  indexOfFirstGreaterThan,
+  SuccessorBlockEndTimeIndex,
+  type BlockOfAdjacentOperations,
+  type HistoryGroupedIntoBlocks,
+  type PeriodRegisterHoldsValue,
 } from './linearizability-blocks.ts';
-import { INITIAL_TIME, type FailedCas, type RegisterAccesses } from './linearizability-facts.ts';
+import { TIME_BEFORE_ALL_OPERATIONS, type FailedCas, type RegisterAccesses } from './linearizability-facts.ts';
 import type { RegisterValue } from './history.ts';
 
 /**
  * Computes the time by which the register must stop holding a value, given the failed compare-and-sets that expected
  * that value.
  */
-export class FailedCasOverwriteDeadline {
+export class OverwriteDeadlineFromFailedCas {
   readonly #starts: readonly number[];
   /** Element `i` is the earliest end time among the failed compare-and-sets that start at `#starts[i]` or later. */
   readonly #leastEnds: number[] = [];
@@ -67,33 +67,33 @@ export class FailedCasOverwriteDeadline {
    * value. The result is the earliest end time among such compare-and-sets.
    */
   leaveBy(firstEnd: number): number {
-    return this.#leastEnds[upperBound(this.#starts, firstEnd)] ?? Number.POSITIVE_INFINITY;
+    return this.#leastEnds[indexOfFirstGreaterThan(this.#starts, firstEnd)] ?? Number.POSITIVE_INFINITY;
   }
 }
 
 export interface FailedCasConstraints {
-  readonly limits: ReadonlyMap<RegisterValue, FailedCasOverwriteDeadline>;
+  readonly limits: ReadonlyMap<RegisterValue, OverwriteDeadlineFromFailedCas>;
   /** The end times, ascending, of the failed compare-and-sets that can constrain the order. */
   readonly ends: readonly number[];
 }
 
 export function buildFailedCasConstraints(
   facts: RegisterAccesses,
-  blocks: OperationBlocksOfHistory,
-  after: EarliestSuccessorEndIndex,
+  blocks: HistoryGroupedIntoBlocks,
+  after: SuccessorBlockEndTimeIndex,
 ): FailedCasConstraints {
   const filter = new FailedCasFilter(facts, blocks, after);
   const kept = filter.kept();
   const byValue = groupBy(kept, ({ expected }) => expected);
   return {
-    limits: new Map([...byValue].map(([value, conditions]) => [value, new FailedCasOverwriteDeadline(conditions)])),
+    limits: new Map([...byValue].map(([value, conditions]) => [value, new OverwriteDeadlineFromFailedCas(conditions)])),
     ends: kept.map(({ span }) => span.end).sort((a, b) => a - b),
   };
 }
 
 class FailedCasFilter {
   readonly #facts: RegisterAccesses;
-  readonly #chains: readonly AdjacentOperationBlock[];
+  readonly #chains: readonly BlockOfAdjacentOperations[];
   /**
    * One entry for each operation that may delete the register's value. `start` is its start time. `leastAfter` is the
    * earliest end time among the operations that must be linearized after it.
@@ -103,13 +103,13 @@ class FailedCasFilter {
    * Information about each written value. `period` is the time during which the register holds the value.
    * `leastAfter` is the earliest end time among the operations that must be linearized after that period.
    */
-  readonly #periods = new Map<string, { readonly period: RegisterValuePeriod; readonly leastAfter: number }>();
+  readonly #periods = new Map<string, { readonly period: PeriodRegisterHoldsValue; readonly leastAfter: number }>();
   readonly #spare: ReadonlySet<string>;
 
   constructor(
     facts: RegisterAccesses,
-    { blocks, optionalDeletes }: OperationBlocksOfHistory,
-    after: EarliestSuccessorEndIndex,
+    { blocks, optionalDeletes }: HistoryGroupedIntoBlocks,
+    after: SuccessorBlockEndTimeIndex,
   ) {
     this.#facts = facts;
     this.#chains = blocks.filter(({ periods }) => periods.length > 0);
@@ -118,7 +118,7 @@ class FailedCasFilter {
       return exit === 'absence' && (entry === 'anything' || periods.length > 0);
     });
     this.#arrivals = [
-      { start: INITIAL_TIME, leastAfter: first },
+      { start: TIME_BEFORE_ALL_OPERATIONS, leastAfter: first },
       ...arriving.map((block) => ({ start: block.exitStart, leastAfter: after.leastAfter(block) })),
     ];
     for (const block of this.#chains) {
@@ -139,7 +139,7 @@ class FailedCasFilter {
     const sorted = this.#facts.failedConditions.toSorted((a, b) => a.span.start - b.span.start);
     return sorted.filter((condition) => {
       if (!this.#isKept(condition, ends)) return false;
-      ends.splice(upperBound(ends, condition.span.end), 0, condition.span.end);
+      ends.splice(indexOfFirstGreaterThan(ends, condition.span.end), 0, condition.span.end);
       return true;
     });
   }
@@ -155,7 +155,7 @@ class FailedCasFilter {
     if (found === undefined) return this.#spare.has(expected);
     const { period, leastAfter } = found;
     if (leastAfter < span.end) return false;
-    const carried = ends[upperBound(ends, period.entryStart)] ?? Number.POSITIVE_INFINITY;
+    const carried = ends[indexOfFirstGreaterThan(ends, period.entryStart)] ?? Number.POSITIVE_INFINITY;
     return Math.min(period.firstEnd, carried) < span.start;
   }
 }

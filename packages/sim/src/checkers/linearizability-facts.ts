@@ -37,7 +37,7 @@ export interface OperationInterval {
 }
 
 /** The operations that wrote, read and replaced one value of the register. */
-export interface ValueAccesses {
+export interface ReadsAndWritesOfValue {
   readonly value: string;
   writer: OperationInterval | undefined;
   /**
@@ -69,12 +69,12 @@ export interface FailedCas {
 /** A write whose outcome is unknown and whose value was never read. A linearization may include it or leave it out. */
 export interface UnobservedWrite {
   readonly value: string;
-  readonly from: ValueAccesses['from'];
+  readonly from: ReadsAndWritesOfValue['from'];
   readonly start: number;
 }
 
 export interface RegisterAccesses {
-  readonly values: ReadonlyMap<string, ValueAccesses>;
+  readonly values: ReadonlyMap<string, ReadsAndWritesOfValue>;
   /** Reads and deletes that found the register absent. */
   readonly absenceSeen: readonly OperationInterval[];
   readonly deletes: readonly OperationInterval[];
@@ -90,14 +90,14 @@ export interface RegisterAccesses {
 }
 
 /** The logical time of the initial state, which precedes all operations. */
-export const INITIAL_TIME = -1;
+export const TIME_BEFORE_ALL_OPERATIONS = -1;
 
 export function collectRegisterAccesses(operations: readonly Operation[], initial: RegisterValue): RegisterAccesses {
   return new AccessCollector(operations, initial).facts();
 }
 
 class AccessCollector {
-  readonly #values = new Map<string, ValueAccesses>();
+  readonly #values = new Map<string, ReadsAndWritesOfValue>();
   readonly #absenceSeen: OperationInterval[] = [];
   readonly #deletes: OperationInterval[] = [];
   readonly #optionalDeletes: OperationInterval[] = [];
@@ -108,7 +108,12 @@ class AccessCollector {
 
   constructor(operations: readonly Operation[], initial: RegisterValue) {
     if (initial !== undefined) {
-      this.#wrote(initial, { operation: undefined, start: INITIAL_TIME, end: INITIAL_TIME }, 'anything', false);
+      this.#wrote(
+        initial,
+        { operation: undefined, start: TIME_BEFORE_ALL_OPERATIONS, end: TIME_BEFORE_ALL_OPERATIONS },
+        'anything',
+        false,
+      );
     }
     for (const span of ranked(operations)) this.#take(span);
   }
@@ -197,7 +202,7 @@ class AccessCollector {
     else this.#factsOf(value).readers.push(span);
   }
 
-  #wrote(value: string, span: OperationInterval, from: ValueAccesses['from'], optional: boolean): void {
+  #wrote(value: string, span: OperationInterval, from: ReadsAndWritesOfValue['from'], optional: boolean): void {
     this.#claim(value);
     const facts = this.#factsOf(value);
     facts.writer = span;
@@ -214,7 +219,7 @@ class AccessCollector {
    * Records that the register must have held this value at some time. If a conditional write produced the value, the
    * value that it replaced must have been held too, and so on backwards.
    */
-  #need(first: ValueAccesses): void {
+  #need(first: ReadsAndWritesOfValue): void {
     let facts = first;
     while (!facts.needed) {
       facts.needed = true;
@@ -227,7 +232,7 @@ class AccessCollector {
     }
   }
 
-  #describeMissing({ value, readers, replacers }: ValueAccesses): string {
+  #describeMissing({ value, readers, replacers }: ReadsAndWritesOfValue): string {
     const [seenBy] = [...readers, ...replacers];
     const by = seenBy?.operation === undefined ? '' : ` by #${seenBy.operation.id}`;
     const rejected = this.#rejected.get(value);
@@ -236,10 +241,10 @@ class AccessCollector {
     return `${describeValue(value)} was seen${by}, which ${why}`;
   }
 
-  #factsOf(value: string): ValueAccesses {
+  #factsOf(value: string): ReadsAndWritesOfValue {
     const known = this.#values.get(value);
     if (known !== undefined) return known;
-    const facts: ValueAccesses = {
+    const facts: ReadsAndWritesOfValue = {
       value,
       writer: undefined,
       from: 'anything',
@@ -270,7 +275,7 @@ function ranked(operations: readonly Operation[]): OperationInterval[] {
     );
   }
   const ranks = new Map(moments.map((moment, rank) => [moment, rank]));
-  const rankOf = (moment: HistoryMoment): number => ranks.get(moment) ?? INITIAL_TIME;
+  const rankOf = (moment: HistoryMoment): number => ranks.get(moment) ?? TIME_BEFORE_ALL_OPERATIONS;
   return operations.map((operation) => {
     const { invoked, replied, reply } = operation;
     const known = replied !== undefined && reply.outcome !== 'unknown';

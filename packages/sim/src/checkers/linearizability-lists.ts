@@ -3,10 +3,10 @@
  * lists: one sorted by latest start time (`lastStart`), one by earliest end time (`firstEnd`). Removing and restoring a
  * block takes constant time, provided that blocks are restored in reverse order (Knuth's dancing links).
  */
-import type { AdjacentOperationBlock } from './linearizability-blocks.ts';
+import type { BlockOfAdjacentOperations } from './linearizability-blocks.ts';
 
 export class NotYetLinearizedBlocks {
-  readonly #blocks: readonly AdjacentOperationBlock[];
+  readonly #blocks: readonly BlockOfAdjacentOperations[];
   readonly #byStart: LinkedOrder;
   readonly #byEnd: LinkedOrder;
   /**
@@ -17,9 +17,9 @@ export class NotYetLinearizedBlocks {
   readonly #isTaken: Uint8Array;
   #taken = 0;
 
-  constructor(blocks: readonly AdjacentOperationBlock[]) {
+  constructor(blocks: readonly BlockOfAdjacentOperations[]) {
     const numbers = blocks.map((_, at) => at);
-    const at = (number: number): AdjacentOperationBlock => blocks[number] as AdjacentOperationBlock;
+    const at = (number: number): BlockOfAdjacentOperations => blocks[number] as BlockOfAdjacentOperations;
     const byEnd = numbers.toSorted((a, b) => at(a).firstEnd - at(b).firstEnd);
     this.#blocks = blocks;
     this.#byStart = new LinkedOrder(numbers.toSorted((a, b) => at(a).lastStart - at(b).lastStart));
@@ -48,7 +48,7 @@ export class NotYetLinearizedBlocks {
     const first = this.firstEnd();
     const ready: number[] = [];
     for (let at = this.#byStart.first(); at !== this.#blocks.length; at = this.#byStart.after(at)) {
-      const { lastStart } = this.#blocks[at] as AdjacentOperationBlock;
+      const { lastStart } = this.#blocks[at] as BlockOfAdjacentOperations;
       if (lastStart > second) break;
       if (lastStart < (at === earliest ? second : first)) ready.push(at);
     }

@@ -31,13 +31,13 @@
  * A history without failed compare-and-sets therefore takes one step per block. Other histories branch only near them.
  */
 import {
-  upperBound,
-  EarliestSuccessorEndIndex,
-  type AdjacentOperationBlock,
-  type OperationBlocksOfHistory,
+  indexOfFirstGreaterThan,
+  SuccessorBlockEndTimeIndex,
+  type BlockOfAdjacentOperations,
+  type HistoryGroupedIntoBlocks,
 } from './linearizability-blocks.ts';
 import { buildFailedCasConstraints, type FailedCasConstraints } from './linearizability-conditions.ts';
-import { INITIAL_TIME, type RegisterAccesses, type UnobservedWrite } from './linearizability-facts.ts';
+import { TIME_BEFORE_ALL_OPERATIONS, type RegisterAccesses, type UnobservedWrite } from './linearizability-facts.ts';
 import type { RegisterValue } from './history.ts';
 import { NotYetLinearizedBlocks } from './linearizability-lists.ts';
 
@@ -106,7 +106,7 @@ interface Frame {
 
 export class LinearizationSearch {
   readonly #facts: RegisterAccesses;
-  readonly #blocks: OperationBlocksOfHistory;
+  readonly #blocks: HistoryGroupedIntoBlocks;
   readonly #conditions: FailedCasConstraints;
   readonly #lists: NotYetLinearizedBlocks;
   readonly #limits: SearchLimits;
@@ -120,12 +120,12 @@ export class LinearizationSearch {
   #memory = 0;
   states = 0;
 
-  constructor(facts: RegisterAccesses, blocks: OperationBlocksOfHistory, limits: SearchLimits) {
+  constructor(facts: RegisterAccesses, blocks: HistoryGroupedIntoBlocks, limits: SearchLimits) {
     this.#facts = facts;
     this.#blocks = blocks;
     this.#lists = new NotYetLinearizedBlocks(blocks.blocks);
     this.#limits = limits;
-    const after = new EarliestSuccessorEndIndex(blocks.blocks);
+    const after = new SuccessorBlockEndTimeIndex(blocks.blocks);
     this.#conditions = buildFailedCasConstraints(facts, blocks, after);
     this.#safe = blocks.blocks.map((block) => this.#isSafe(block, after));
   }
@@ -134,8 +134,8 @@ export class LinearizationSearch {
     const stack: Frame[] = [];
     let place: SearchState | undefined = {
       value: initial,
-      firstEnd: INITIAL_TIME,
-      leaveBy: initial === undefined ? this.#leaveBy(undefined, INITIAL_TIME) : Number.POSITIVE_INFINITY,
+      firstEnd: TIME_BEFORE_ALL_OPERATIONS,
+      leaveBy: initial === undefined ? this.#leaveBy(undefined, TIME_BEFORE_ALL_OPERATIONS) : Number.POSITIVE_INFINITY,
       usedDeletes: 0,
       usedSpare: [],
     };
@@ -167,7 +167,7 @@ export class LinearizationSearch {
         this.#lists.take(choice.number);
         return this.#after(this.#block(choice.number), place);
       case 'delete': {
-        const after = this.#after(this.#blocks.optionalDeletes[place.usedDeletes] as AdjacentOperationBlock, place);
+        const after = this.#after(this.#blocks.optionalDeletes[place.usedDeletes] as BlockOfAdjacentOperations, place);
         return after === undefined ? undefined : { ...after, usedDeletes: place.usedDeletes + 1 };
       }
       case 'spare': {
@@ -178,7 +178,7 @@ export class LinearizationSearch {
     }
   }
 
-  #after({ periods, exit, exitEnd }: AdjacentOperationBlock, place: SearchState): SearchState | undefined {
+  #after({ periods, exit, exitEnd }: BlockOfAdjacentOperations, place: SearchState): SearchState | undefined {
     let carried = place.leaveBy;
     let value: RegisterValue;
     for (const period of periods) {
@@ -331,8 +331,8 @@ export class LinearizationSearch {
 
   #only(
     numbers: readonly number[],
-    entry: AdjacentOperationBlock['entry'],
-    exit: AdjacentOperationBlock['exit'],
+    entry: BlockOfAdjacentOperations['entry'],
+    exit: BlockOfAdjacentOperations['exit'],
   ): number[] {
     return numbers.filter((at) => this.#block(at).entry === entry && this.#block(at).exit === exit);
   }
@@ -341,12 +341,12 @@ export class LinearizationSearch {
     return numbers.toSorted((a, b) => this.#block(a).firstEnd - this.#block(b).firstEnd);
   }
 
-  #block(at: number): AdjacentOperationBlock {
-    return this.#blocks.blocks[at] as AdjacentOperationBlock;
+  #block(at: number): BlockOfAdjacentOperations {
+    return this.#blocks.blocks[at] as BlockOfAdjacentOperations;
   }
 
   /** Whether no failed compare-and-set expects any of the block's values. */
-  #isQuiet({ periods }: AdjacentOperationBlock): boolean {
+  #isQuiet({ periods }: BlockOfAdjacentOperations): boolean {
     return periods.every(({ value }) => !this.#conditions.limits.has(value));
   }
 
@@ -361,9 +361,9 @@ export class LinearizationSearch {
    *    linearized up to that later block started before T, and so before the CAS ended. The CAS can be linearized among
    *    those operations.
    */
-  #isSafe(block: AdjacentOperationBlock, after: EarliestSuccessorEndIndex): boolean {
+  #isSafe(block: BlockOfAdjacentOperations, after: SuccessorBlockEndTimeIndex): boolean {
     if (!this.#isQuiet(block)) return false;
-    const end = this.#conditions.ends[upperBound(this.#conditions.ends, block.entryStart)];
+    const end = this.#conditions.ends[indexOfFirstGreaterThan(this.#conditions.ends, block.entryStart)];
     return end === undefined || end > after.leastAfter(block);
   }
 }

@@ -4,12 +4,12 @@
  */
 
 /** The values of a pipeline's keys. A list is its elements, separated by spaces. An absent key is empty. */
-export type KeyValues = Readonly<Record<string, string>>;
+export type ModelValuesByKey = Readonly<Record<string, string>>;
 
 export interface ModelCommand {
   readonly words: readonly string[];
   /** Returns the reply as text, and the keys that the command changes. */
-  run(values: KeyValues): { readonly reply: string; readonly changes?: KeyValues };
+  run(values: ModelValuesByKey): { readonly reply: string; readonly changes?: ModelValuesByKey };
 }
 
 /** Commands of one connection, and the replies that have arrived. */
@@ -18,24 +18,24 @@ export interface CommandsAndReplies {
   readonly replies: readonly string[];
 }
 
-export interface PipelineVerdict {
+export interface PipelineOrderVerdict {
   readonly violation: string | undefined;
   /** False if a command had an unknown outcome. Only the replies before that command have then been checked. */
   readonly isComplete: boolean;
 }
 
 /** Each of the `readers` has sent only reads. `last` is a reader that began after the writer's last reply. */
-export function checkPipeline(
+export function checkPipelineOrder(
   writer: CommandsAndReplies,
   readers: readonly CommandsAndReplies[],
   last: CommandsAndReplies,
-): PipelineVerdict {
-  const states: KeyValues[] = [{}];
+): PipelineOrderVerdict {
+  const states: ModelValuesByKey[] = [{}];
   for (const [at, command] of writer.commands.entries()) {
     const reply = writer.replies[at];
     if (isUnknownOutcome(reply)) return { violation: undefined, isComplete: false };
     if (isRejection(reply)) continue;
-    const values = states.at(-1) as KeyValues;
+    const values = states.at(-1) as ModelValuesByKey;
     const expected = command.run(values);
     if (reply !== expected.reply) {
       const violation = `command ${at}, ${textOf(command)}, answered "${reply}" instead of "${expected.reply}"`;
@@ -56,12 +56,15 @@ function isRejection(reply: string): boolean {
 }
 
 /** Each read must see one of the states, and no earlier state than the read before it. */
-function checkReader({ commands, replies }: CommandsAndReplies, states: readonly KeyValues[]): string | undefined {
+function checkReader(
+  { commands, replies }: CommandsAndReplies,
+  states: readonly ModelValuesByKey[],
+): string | undefined {
   let earliest = 0;
   for (const [at, command] of commands.entries()) {
     const reply = replies[at];
     if (isUnknownOutcome(reply) || isRejection(reply)) continue;
-    while (earliest < states.length && command.run(states[earliest] as KeyValues).reply !== reply) earliest += 1;
+    while (earliest < states.length && command.run(states[earliest] as ModelValuesByKey).reply !== reply) earliest += 1;
     if (earliest === states.length) return `a reader's command ${at}, ${textOf(command)}, saw "${reply}" out of order`;
   }
   return undefined;

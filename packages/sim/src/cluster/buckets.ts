@@ -9,7 +9,7 @@ import type { TorcNode } from '@torc/node/node';
 export const LWW_DB = 0;
 export const SIBLINGS_DB = 1;
 /** The database number of an optional third database, which uses last-write-wins and has its own replica count. */
-export const CUSTOM_REPLICATION_DB = 2;
+export const CUSTOM_REPLICA_COUNT_DB = 2;
 
 export interface DbAndKey {
   readonly db: number;

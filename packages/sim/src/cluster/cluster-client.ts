@@ -2,11 +2,11 @@
 import type { Level } from '@torc/base/consistency-level';
 import type { Probe } from '@torc/base/ports/probe';
 import type { SimRandom } from '../random.ts';
-import { LWW_DB, formatDbAndKey, CUSTOM_REPLICATION_DB, SIBLINGS_DB } from './buckets.ts';
+import { LWW_DB, formatDbAndKey, CUSTOM_REPLICA_COUNT_DB, SIBLINGS_DB } from './buckets.ts';
 import { describeCall, wasServedByLeader, type CompletedCall, type CallLog, type ClientRequest } from './call-log.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { FaultInjector } from './fault-injector.ts';
-import type { WriteWithDiskImages } from './write-durability.ts';
+import type { WriteDurabilityCheckInput } from './write-durability.ts';
 import { scanDatabase, type ScanResult } from './scans.ts';
 import type { ClientPlan, ClusterPlan } from './plan.ts';
 import type { RequestResult } from './requests.ts';
@@ -45,7 +45,7 @@ const STRONG: ReadonlySet<Level> = new Set(['quorum', 'strict', 'all']);
 
 type Drawn = Omit<ClientRequest, 'client' | 'level'>;
 
-export interface ClientContext {
+export interface ClusterClientDependencies {
   readonly plan: ClusterPlan;
   readonly world: ClusterWorld;
   readonly log: CallLog;
@@ -56,19 +56,19 @@ export interface ClientContext {
    * holds the completed database scans.
    */
   readonly scans: ScanResult[];
-  readonly samples: WriteWithDiskImages[];
+  readonly samples: WriteDurabilityCheckInput[];
   readonly violations: string[];
 }
 
 export class ClusterClient {
   readonly #plan: ClientPlan;
-  readonly #run: ClientContext;
+  readonly #run: ClusterClientDependencies;
   readonly #random: SimRandom;
   /** The last reply that carried a causal context, by key. */
   readonly #read = new Map<string, RequestResult>();
   readonly #connections = new Map<SimMember, SimConnection>();
 
-  constructor(plan: ClientPlan, run: ClientContext, random: SimRandom) {
+  constructor(plan: ClientPlan, run: ClusterClientDependencies, random: SimRandom) {
     this.#plan = plan;
     this.#run = run;
     this.#random = random;
@@ -232,6 +232,6 @@ export class ClusterClient {
   }
 
   #otherDb(): number {
-    return this.#run.plan.shape.otherCopies === undefined ? LWW_DB : CUSTOM_REPLICATION_DB;
+    return this.#run.plan.shape.otherCopies === undefined ? LWW_DB : CUSTOM_REPLICA_COUNT_DB;
   }
 }

@@ -18,10 +18,10 @@ import { ClusterClient } from './cluster-client.ts';
 import { ClusterWorld } from './cluster-world.ts';
 import type { FaultKind } from './fault-plan.ts';
 import { FaultInjector } from './fault-injector.ts';
-import { compactAll, stopOrphanedNodes, convergenceProblems } from './convergence.ts';
+import { flushAndCompactAllMembers, stopNodesWhosePeersAllLeft, convergenceProblems } from './convergence.ts';
 import { SimShardingOperator } from './sharding-operator.ts';
 import { checkMixedConsistencyLevels } from './mixed-keys.ts';
-import { checkWriteDurability, type WriteWithDiskImages } from './write-durability.ts';
+import { checkWriteDurability, type WriteDurabilityCheckInput } from './write-durability.ts';
 import { generatePlan, type GeneratePlanOptions } from './plan-generator.ts';
 import { topologyOfPlan } from './plan-topology.ts';
 import type { ClusterPlan } from './plan.ts';
@@ -69,7 +69,7 @@ export class ClusterRun {
   readonly #collections: CollectionWorkload | undefined;
   readonly #violations: string[] = [];
   readonly #scans: ScanResult[] = [];
-  readonly #samples: WriteWithDiskImages[] = [];
+  readonly #samples: WriteDurabilityCheckInput[] = [];
   readonly #registers: RegisterVerdictCounts = { legal: 0, illegal: 0, undecided: 0 };
 
   constructor(options: ClusterRunOptions) {
@@ -156,7 +156,7 @@ export class ClusterRun {
       // Wait for the cluster to settle, then compact. The final reads then run against replicas that have purged all
       // eligible tombstones.
       await this.#untilHealed(keys);
-      await compactAll(world);
+      await flushAndCompactAllMembers(world);
       left = await this.#untilHealed(keys);
     }
     this.#violations.push(...left.map((what) => `after healing: ${what}`));
@@ -175,7 +175,7 @@ export class ClusterRun {
     for (let waitedMs = 0; waitedMs < HEALED_WITHIN_MS; waitedMs += LOOK_EVERY_MS) {
       world.slack.wake();
       this.#faults.operator.resumeAll();
-      stopOrphanedNodes(world);
+      stopNodesWhosePeersAllLeft(world);
       await world.pass(LOOK_EVERY_MS);
       left = convergenceProblems(world, keys);
       if (left.length === 0) break;

@@ -4,7 +4,7 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
-import { leavingMemberOf, openChanges } from '@torc/cluster/moves/open-changes';
+import { leavingMemberOf, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { replicaEditsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
 import {
@@ -22,13 +22,13 @@ import {
   type PlacementClass,
   type Topology,
 } from '@torc/cluster/topology/topology';
-import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
+import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/node/hints/hint-policy';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { Partitions } from '@torc/node/replication/partitions';
 import { TopologyEpochChecker } from '../checkers/topology-epochs.ts';
 import { SimClock } from '../clock.ts';
-import { Crash } from '../crash.ts';
+import { SimulatedCrash } from '../crash.ts';
 import { SimNetwork } from '../network/network.ts';
 import { RELIABLE_NETWORK, type NetworkSettings } from '../network/settings.ts';
 import type { SimProbe } from '../probe.ts';
@@ -142,15 +142,15 @@ export class ClusterWorld {
   }
 
   /**
-   * Advances time until `work` settles. A `Crash` thrown from a scheduled event only ends its own node, so it is
-   * ignored.
+   * Advances time until `work` settles. A `SimulatedCrash` thrown from a scheduled event only ends its own node, so it
+   * is ignored.
    */
   async settle<T>(work: Promise<T>): Promise<T> {
     for (;;) {
       try {
         return await this.scheduler.settle(work);
       } catch (error) {
-        if (!(error instanceof Crash)) throw error;
+        if (!(error instanceof SimulatedCrash)) throw error;
       }
     }
   }
@@ -201,7 +201,7 @@ export class ClusterWorld {
     const last = this.#newest;
     if (topology.epoch <= last.epoch) return;
     this.#newest = topology;
-    for (const change of openChanges(last)) {
+    for (const change of unfinishedMemberChanges(last)) {
       const leaver = leavingMemberOf(last, change)?.actor;
       if (leaver === undefined || memberOf(topology, leaver) !== undefined) continue;
       this.#options.probe.reached(change.isDead ? 'members: removed as dead' : 'members: left');
@@ -231,7 +231,7 @@ export class ClusterWorld {
       place.actor > 1 && random.fork('sizes').chance(this.#options.roomyShare ?? 0) ? LARGE_ENGINE_SIZES : {};
     const engine = { ...randomEngineOptions(random.fork('engine')), ...sizes, scrubBytesPerSecond: 0 };
     for (const size of SCALED_SIZES) engine[size] *= this.#options.engineScale ?? 1;
-    const treeSizes = this.#options.hasTinyPages === true ? TINY_TREE_SIZE_LIMITS : DEFAULT_TREE_SIZE_LIMITS;
+    const treeSizes = this.#options.hasTinyPages === true ? TINY_TREE_SIZE_LIMITS_FOR_TESTS : DEFAULT_TREE_SIZE_LIMITS;
     return new SimMember({
       ...place,
       scheduler: this.scheduler,

@@ -2,10 +2,10 @@
  * Checks that a simulated cluster has recovered. It must do so without an operator's help once all faults have ended.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
-import { openChanges } from '@torc/cluster/moves/open-changes';
-import { hasStagingPlacementClass, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
+import { hasStagingPlacementClass, layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { memberOf } from '@torc/cluster/topology/topology';
-import type { Member } from '@torc/node/member';
+import type { RingMember } from '@torc/node/member';
 import { formatDbAndKey, readLocalRecord, bytesToText, type DbAndKey } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { SimMember } from './sim-member.ts';
@@ -15,7 +15,7 @@ import type { SimMember } from './sim-member.ts';
  */
 export function convergenceProblems(world: ClusterWorld, keys: readonly DbAndKey[]): readonly string[] {
   const { topology } = world;
-  const [change] = openChanges(topology);
+  const [change] = unfinishedMemberChanges(topology);
   if (change !== undefined) return [`change ${change.id}, ${change.kind} ${change.node}, is still ${change.state}`];
   const stray = world.members.find(({ actor }) => memberOf(topology, actor)?.state !== 'active');
   if (stray !== undefined) return [`${stray.id} has not left`];
@@ -34,7 +34,7 @@ export function convergenceProblems(world: ClusterWorld, keys: readonly DbAndKey
     return behind.size > 0 ? [`followers of ${id} are behind`] : [];
   });
   if (ofNodes.length > 0) return ofNodes;
-  const [request] = layoutRequestsOf(topology);
+  const [request] = layoutChangeRequestsOf(topology);
   if (request !== undefined) return [`database ${request.db} is not ${request.layout} yet`];
   if (hasStagingPlacementClass(topology)) return ['the staging class remains'];
   const leftOver = world.placements.checkFinalPlacement();
@@ -49,14 +49,14 @@ export function convergenceProblems(world: ClusterWorld, keys: readonly DbAndKey
  * Stops each node whose topology is so outdated that all members listed in it have left the cluster. Such a node has
  * been removed too, but has no peer from which to learn that.
  */
-export function stopOrphanedNodes(world: ClusterWorld): void {
+export function stopNodesWhosePeersAllLeft(world: ClusterWorld): void {
   const isMember = ({ actor }: { readonly actor: number }): boolean => memberOf(world.topology, actor) !== undefined;
   for (const sim of world.members)
     if (sim.member?.ring.topology.members.some(isMember) === false) void world.retire(sim);
 }
 
 /** Flushes and compacts all running members, so that they purge all eligible tombstones. */
-export async function compactAll(world: ClusterWorld): Promise<void> {
+export async function flushAndCompactAllMembers(world: ClusterWorld): Promise<void> {
   for (const { member, disk } of world.members) {
     if (member === undefined) continue;
     const compacted = disk.alive(member.node.flush().then(() => member.node.engine.compact()));
@@ -74,7 +74,7 @@ export async function compactAll(world: ClusterWorld): Promise<void> {
  * Whether the node is running and fully recovered: it has no suspected data loss or damage, and knows of no replica
  * that is being rebuilt.
  */
-export function isFullyRecovered(member: Member | undefined): boolean {
+export function isFullyRecovered(member: RingMember | undefined): boolean {
   if (member?.recoveryStatus.state !== 'sound' || member.ring.isRebuildingAnywhere) return false;
   const reports = member.leaders.recovery.reports();
   return (

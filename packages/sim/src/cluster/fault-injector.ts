@@ -1,5 +1,5 @@
 /** Injects the faults of a plan into a running cluster, and ends each one after its duration. */
-import { openChanges } from '@torc/cluster/moves/open-changes';
+import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import type { LossMode } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
@@ -11,7 +11,7 @@ import {
   isMembershipChange,
 } from './fault-plan.ts';
 import { isFullyRecovered } from './convergence.ts';
-import { SimOperator } from './operator.ts';
+import { SimClusterOperator } from './operator.ts';
 import type { SimMember } from './sim-member.ts';
 
 /** Maximum random delay before a node that crashed by itself is restarted. */
@@ -35,7 +35,7 @@ const FIRST_DIALS_MS = 2000;
 
 export class FaultInjector {
   readonly injected: Fault[] = [];
-  readonly operator: SimOperator;
+  readonly operator: SimClusterOperator;
   readonly #world: ClusterWorld;
   readonly #random: SimRandom;
   /** The active faults, keyed by the function that ends each. */
@@ -51,7 +51,7 @@ export class FaultInjector {
   constructor(world: ClusterWorld, random: SimRandom) {
     this.#random = random;
     this.#world = world;
-    this.operator = new SimOperator(world, random.fork('operator'));
+    this.operator = new SimClusterOperator(world, random.fork('operator'));
   }
 
   begin(faults: readonly Fault[]): void {
@@ -247,7 +247,7 @@ export class FaultInjector {
    */
   #mayLose(member: SimMember, knownBoot: number): boolean {
     const { members, topology } = this.#world;
-    const least = openChanges(topology).length > 0 ? 3 : 2;
+    const least = unfinishedMemberChanges(topology).length > 0 ? 3 : 2;
     const hasFew = topology.classes.some(({ placements }) =>
       placements.some(({ replicas }) => replicas.filter(({ counted }) => counted).length < least),
     );

@@ -2,10 +2,10 @@
  * Simulates the operator of a cluster. It requests membership changes as the command-line tool would, even while faults
  * are active.
  */
-import { openChanges } from '@torc/cluster/moves/open-changes';
+import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { memberOf } from '@torc/cluster/topology/topology';
 import { MembershipApi } from '@torc/node/admin/membership-api';
-import type { ChangeStatus, JoiningNode, RefusedChange } from '@torc/node/admin/change-results';
+import type { MembershipChangeStatus, JoiningNode, RefusedTopologyChange } from '@torc/node/admin/change-results';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { MembershipChangeKind } from './fault-plan.ts';
@@ -27,7 +27,7 @@ export function callMembershipApi<T>(
   return at.serve(() => ask(new MembershipApi(at.running, at.clock)), ANSWER_MS);
 }
 
-export class SimOperator {
+export class SimClusterOperator {
   readonly #world: ClusterWorld;
   readonly #random: SimRandom;
   readonly #pendingRequests = new Set<Promise<unknown>>();
@@ -59,7 +59,7 @@ export class SimOperator {
   }
 
   resumeAll(): void {
-    for (const { id, state } of openChanges(this.#world.topology)) {
+    for (const { id, state } of unfinishedMemberChanges(this.#world.topology)) {
       const at = state === 'paused' ? this.#anyRunning() : undefined;
       if (at !== undefined) void callMembershipApi(at, (growth) => growth.resume(id));
     }
@@ -74,10 +74,10 @@ export class SimOperator {
     growth: MembershipApi,
     kind: MembershipChangeKind,
     subject: SimMember,
-  ): Promise<ChangeStatus | RefusedChange> {
+  ): Promise<MembershipChangeStatus | RefusedTopologyChange> {
     const { topology } = this.#world;
     const node = subject.id;
-    const newest = openChanges(topology).at(-1)?.id ?? 0;
+    const newest = unfinishedMemberChanges(topology).at(-1)?.id ?? 0;
     switch (kind) {
       case 'add-node':
         if (topology.members.length >= MAX_MEMBERS) return growth.apply({ kind: 'remove', node });

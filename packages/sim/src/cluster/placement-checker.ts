@@ -18,15 +18,15 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { ringPositionOf } from '@torc/base/position';
-import type { ReplicaReport } from '@torc/cluster/replication/recovery-plan';
-import { leavingMemberOf, openChanges } from '@torc/cluster/moves/open-changes';
+import type { ReplicaStateForRecovery } from '@torc/cluster/replication/recovery-plan';
+import { leavingMemberOf, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { childPartitionsOf } from '@torc/cluster/ring/doubling';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { lastLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
-import { needsUnanimousVote, memberOf, type Placement, type Topology } from '@torc/cluster/topology/topology';
+import { needsUnanimousVote, memberOf, type PartitionPlacement, type Topology } from '@torc/cluster/topology/topology';
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
 import { Partitions } from '@torc/node/replication/partitions';
-import type { Member } from '@torc/node/member';
+import type { RingMember } from '@torc/node/member';
 import type { DbAndKey } from './buckets.ts';
 import type { SimMember } from './sim-member.ts';
 
@@ -45,7 +45,7 @@ export interface PlacementCheckerDependencies {
 export class PlacementChecker {
   readonly #world: PlacementCheckerDependencies;
   #partitions: Partitions;
-  #first: ReadonlyMap<number, Placement>;
+  #first: ReadonlyMap<number, PartitionPlacement>;
   /**
    * Tracks how many replicas the current membership change planned to copy, and how many it has copied. Undefined if
    * another change overlapped with it. Used to check rule 5 in the file header.
@@ -112,7 +112,7 @@ export class PlacementChecker {
       const placement = classes.find(({ name }) => name === placementClass)?.placements[index];
       return placement && textOf(placement);
     };
-    const knows = ({ leaders, ring }: Member): boolean =>
+    const knows = ({ leaders, ring }: RingMember): boolean =>
       leaders.partitions.bits === this.#partitions.bits &&
       leaders.partitions.at(db, 0) === this.#partitions.at(db, 0) &&
       at(ring.topology) === at(this.#newest);
@@ -143,7 +143,7 @@ export class PlacementChecker {
    * version number of its replica set must increase. Also records the split as a replica move of every partition,
    * because both end the term of a partition's leader.
    */
-  #onSplit(before: ReadonlyMap<number, Placement>, doublings: number, isNext: boolean): void {
+  #onSplit(before: ReadonlyMap<number, PartitionPlacement>, doublings: number, isNext: boolean): void {
     this.#first = halved(this.#first, doublings);
     this.#movedMs = new Map([...before.keys()].map((partition) => [partition, this.#world.nowMs()]));
     for (const [partition, now] of isNext ? placementsOf(this.#newest) : []) {
@@ -151,7 +151,7 @@ export class PlacementChecker {
         ([other]) => placementClassIndexOf(other) === placementClassIndexOf(partition),
       );
       const isAbove = ofClass.every(([, { number }]) => number < now.number);
-      if (!isAbove || textOf(now) !== textOf(before.get(partition) as Placement))
+      if (!isAbove || textOf(now) !== textOf(before.get(partition) as PartitionPlacement))
         this.#world.reportViolation(
           `partition ${partition} has the wrong placement after a split: ${textOf(now)}, number ${now.number}`,
         );
@@ -176,12 +176,12 @@ export class PlacementChecker {
   #homeOf(partition: number): readonly number[] {
     const { placementClass, index } = this.#partitions.nameOf(partition);
     const stored = this.#newest.classes.find(({ name }) => name === placementClass)?.homes?.[index];
-    return stored ?? countedOf(this.#first.get(partition) as Placement);
+    return stored ?? countedOf(this.#first.get(partition) as PartitionPlacement);
   }
 
   #updateCopyBudget(previous: Topology, topology: Topology): void {
     const homes = JSON.stringify(topology.classes.map((placed) => placed.homes));
-    const [change, ...others] = openChanges(topology);
+    const [change, ...others] = unfinishedMemberChanges(topology);
     if (change === undefined || homes !== this.#copyBudget?.homes) this.#copyBudget = undefined;
     const isNew = change !== undefined && previous.changes?.some(({ id }) => id === change.id) !== true;
     if (isNew && others.length === 0) this.#copyBudget = { homes, id: change.id, planned: change.replicas, copied: 0 };
@@ -191,7 +191,7 @@ export class PlacementChecker {
    * Checks that a membership change copies at most 1.1 times as many replicas as planned (rule 5 of the file header).
    * Returns the violation, if any.
    */
-  #faultOfCopying(last: Placement, now: Placement, home: readonly number[]): string | undefined {
+  #faultOfCopying(last: PartitionPlacement, now: PartitionPlacement, home: readonly number[]): string | undefined {
     const allowance = this.#copyBudget;
     if (allowance === undefined) return undefined;
     allowance.planned += dropped(last, now).filter((actor) => home.includes(actor)).length;
@@ -202,7 +202,7 @@ export class PlacementChecker {
       : undefined;
   }
 
-  #faultOfStep(partition: number, last: Placement, now: Placement): string | undefined {
+  #faultOfStep(partition: number, last: PartitionPlacement, now: PartitionPlacement): string | undefined {
     const counted = countedOf(last);
     const behind = counted.filter((actor) => {
       const report = this.#reportOf(actor, partition);
@@ -218,7 +218,7 @@ export class PlacementChecker {
    * Returns the state of the partition's replica on the member with numeric id `actor`. Returns undefined if the member
    * is not running, or if its disk has lost data since the partition's replicas last changed.
    */
-  #reportOf(actor: number, partition: number): ReplicaReport | undefined {
+  #reportOf(actor: number, partition: number): ReplicaStateForRecovery | undefined {
     const sim = this.#world.members().find((member) => member.actor === actor);
     if (sim === undefined || sim.lostAtMs >= (this.#movedMs.get(partition) ?? 0)) return undefined;
     const leaders = sim.member?.leaders;
@@ -233,24 +233,34 @@ export class PlacementChecker {
  * the file header). Returns the violation, if any. They are counted by host, so moving a replica between two members on
  * the same host does not change the count.
  */
-function faultOfSize(topology: Topology, last: Placement, now: Placement, home: readonly number[]): string | undefined {
+function faultOfSize(
+  topology: Topology,
+  last: PartitionPlacement,
+  now: PartitionPlacement,
+  home: readonly number[],
+): string | undefined {
   const filled = countedOf(now).filter((actor) => !countedOf(last).includes(actor));
   const steps = dropped(last, now).length + dropped(now, last).length + filled.length;
   if (steps > 1 || now.replicas.length > countedOf(now).length + 1) return 'two steps at once';
-  const hostsOf = (placement: Placement): number =>
+  const hostsOf = (placement: PartitionPlacement): number =>
     new Set(countedOf(placement).map((actor) => memberOf(topology, actor)?.host)).size;
   return hostsOf(now) < Math.min(hostsOf(last), home.length) ? 'too few copies' : undefined;
 }
 
-function dropped(last: Placement, now: Placement): number[] {
+function dropped(last: PartitionPlacement, now: PartitionPlacement): number[] {
   return last.replicas.map(({ actor }) => actor).filter((actor) => !now.replicas.some((one) => one.actor === actor));
 }
 
 function isGivenUp(topology: Topology, actor: number): boolean {
-  return openChanges(topology).some((change) => change.isDead && leavingMemberOf(topology, change)?.actor === actor);
+  return unfinishedMemberChanges(topology).some(
+    (change) => change.isDead && leavingMemberOf(topology, change)?.actor === actor,
+  );
 }
 
-function halved(placements: ReadonlyMap<number, Placement>, doublings: number): Map<number, Placement> {
+function halved(
+  placements: ReadonlyMap<number, PartitionPlacement>,
+  doublings: number,
+): Map<number, PartitionPlacement> {
   return new Map(
     [...placements].flatMap(([whole, placement]) =>
       childPartitionsOf(whole, doublings).map((part) => [part, placement] as const),
@@ -258,14 +268,14 @@ function halved(placements: ReadonlyMap<number, Placement>, doublings: number): 
   );
 }
 
-function placementsOf(topology: Topology): Map<number, Placement> {
+function placementsOf(topology: Topology): Map<number, PartitionPlacement> {
   return new Map([...new Partitions(topology).all()].map(({ partition, placement }) => [partition, placement]));
 }
 
-function countedOf({ replicas }: Placement): number[] {
+function countedOf({ replicas }: PartitionPlacement): number[] {
   return replicas.filter(({ counted }) => counted).map(({ actor }) => actor);
 }
 
-function textOf({ replicas }: Placement): string {
+function textOf({ replicas }: PartitionPlacement): string {
   return replicas.map(({ actor, counted }) => (counted ? actor : `(${actor})`)).join(' ');
 }

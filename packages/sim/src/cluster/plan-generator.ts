@@ -15,7 +15,7 @@ import { generateMembershipChanges, generateFaults, type Fault, isMembershipChan
 import type {
   ClientPlan,
   ClusterPlan,
-  CollectionsPlan,
+  CollectionWorkloadPlan,
   MemberPlan,
   RequestTimingPlan,
   ClusterShapePlan,
@@ -62,7 +62,7 @@ const MINUTE_MS = 60_000;
 const TRICKLE = 4;
 
 /** Whether a run of this seed by the tools changes layouts even if that was not requested. */
-export function seedChangesSharding(seed: number): boolean {
+export function isShardingChangeSeed(seed: number): boolean {
   return seed % 4 === 3;
 }
 
@@ -131,7 +131,11 @@ function generateLayoutChanges(
   return { layoutEveryMs: Math.ceil(Math.max(300, lastsMs / random.fork('layout pace').pick([10, 30, 60]))) };
 }
 
-function generateCollections(random: SimRandom, each: number, isWanted?: boolean): { collections?: CollectionsPlan } {
+function generateCollections(
+  random: SimRandom,
+  each: number,
+  isWanted?: boolean,
+): { collections?: CollectionWorkloadPlan } {
   if (!(isWanted ?? random.fork('wanted').chance(0.75))) return {};
   const hasTinyPages = random.chance(0.8);
   const operations = Math.ceil(each / 2);

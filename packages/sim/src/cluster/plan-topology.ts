@@ -5,7 +5,7 @@
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
 import { withLayout } from '@torc/cluster/topology/database-layout';
 import type { DcReplicaCount, Topology } from '@torc/cluster/topology/topology';
-import { LWW_DB, CUSTOM_REPLICATION_DB, SIBLINGS_DB } from './buckets.ts';
+import { LWW_DB, CUSTOM_REPLICA_COUNT_DB, SIBLINGS_DB } from './buckets.ts';
 import { buildInitialTopology } from './cluster-world.ts';
 import type { ClusterShapePlan } from './plan.ts';
 
@@ -31,7 +31,7 @@ export function topologyOfPlan({
       { name: 'all', db: SIBLINGS_DB, conflict: 'siblings', placementClass: 'main' },
       ...others.map(() => ({
         name: 'other',
-        db: CUSTOM_REPLICATION_DB,
+        db: CUSTOM_REPLICA_COUNT_DB,
         conflict: 'latest' as const,
         placementClass: 'other',
       })),

@@ -70,10 +70,10 @@ export interface WorkloadPlan {
   readonly hasScripts?: boolean;
   readonly clients: readonly ClientPlan[];
   /** Further clients, which use collections. Without this field the run has only strings. */
-  readonly collections?: CollectionsPlan | undefined;
+  readonly collections?: CollectionWorkloadPlan | undefined;
 }
 
-export interface CollectionsPlan {
+export interface CollectionWorkloadPlan {
   readonly clients: number;
   /** The number of operations of each client. */
   readonly operations: number;

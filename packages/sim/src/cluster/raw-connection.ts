@@ -5,18 +5,18 @@
 import type { Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import type { SimClock } from '../clock.ts';
-import { type MemberServer, SimSocket, COMMAND_TIMEOUT_MS } from './member-server.ts';
+import { type SimMemberRespServer, SimSocket, COMMAND_TIMEOUT_MS } from './member-resp-server.ts';
 
 export class RawConnection {
   /** All replies and messages so far. */
   readonly received: Reply[] = [];
-  readonly #server: MemberServer | undefined;
+  readonly #server: SimMemberRespServer | undefined;
   readonly #clock: SimClock;
   readonly #socket: SimSocket;
   readonly #unsent: Uint8Array[] = [];
 
   /** `server` is undefined if the node is down. `clock` is the node's clock. */
-  constructor(server: MemberServer | undefined, clock: SimClock) {
+  constructor(server: SimMemberRespServer | undefined, clock: SimClock) {
     const decoder = new ReplyDecoder();
     this.#server = server;
     this.#clock = clock;

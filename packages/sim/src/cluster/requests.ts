@@ -48,13 +48,13 @@ export interface RequestResult {
   /** The live values that were returned. A last-write-wins (`latest`) database returns at most one. */
   readonly values: readonly string[];
   readonly context?: VersionVector | undefined;
-  /** The code of the error reply, or `CONDITION_FAILED`, `EXEC_ABORTED` or `ABANDONED`. */
+  /** The code of the error reply, or `WRITE_CONDITION_FAILED_CODE`, `EXEC_ABORTED` or `ABANDONED`. */
   readonly code?: string;
   /** Whether the request was served without a leader, from replicas and hints. Undefined if the reply does not say. */
   readonly isLeaderless?: boolean | undefined;
 }
 
-export const CONDITION_FAILED = 'condition-failed';
+export const WRITE_CONDITION_FAILED_CODE = 'condition-failed';
 /** EXEC did nothing, because a watched key had changed. */
 export const EXEC_ABORTED = 'aborted';
 /**
@@ -165,11 +165,14 @@ function conditionalSet({ expected, key, value }: SimRequest, keys: readonly str
     assert(keys.length === 1, 'without WATCH, only one key can be compared with a value');
     return {
       args: ['SET', key, value, 'IFEQ', expected],
-      parse: (reply) => (reply === null ? rejected(CONDITION_FAILED) : parseOk(reply)),
+      parse: (reply) => (reply === null ? rejected(WRITE_CONDITION_FAILED_CODE) : parseOk(reply)),
     };
   }
   const args = [keys.length > 1 ? 'MSETNX' : 'SETNX', ...keys.flatMap((one) => [one, value])];
-  return { args, parse: (reply) => (reply === 1 ? applied() : reply === 0 ? rejected(CONDITION_FAILED) : undefined) };
+  return {
+    args,
+    parse: (reply) => (reply === 1 ? applied() : reply === 0 ? rejected(WRITE_CONDITION_FAILED_CODE) : undefined),
+  };
 }
 
 /** Runs the request's command for each key, in one script. */

@@ -4,7 +4,7 @@
  */
 import type { SeedResult } from './seed-run.ts';
 
-export interface RunTotalsJson {
+export interface MultiSeedRunTotalsJson {
   readonly seeds: number;
   /** Number of runs with enough activity to be a meaningful test. `countingMs` is their total simulated time. */
   readonly counting: number;
@@ -28,8 +28,8 @@ export interface RunTotalsJson {
 
 const HOUR_MS = 3_600_000;
 
-export class RunTotals {
-  #data: RunTotalsJson = {
+export class MultiSeedRunTotals {
+  #data: MultiSeedRunTotalsJson = {
     seeds: 0,
     counting: 0,
     countingMs: 0,
@@ -43,7 +43,7 @@ export class RunTotals {
     lacks: {},
   };
 
-  get data(): RunTotalsJson {
+  get data(): MultiSeedRunTotalsJson {
     return this.#data;
   }
 
@@ -72,7 +72,7 @@ export class RunTotals {
     });
   }
 
-  merge(other: RunTotalsJson): void {
+  merge(other: MultiSeedRunTotalsJson): void {
     const mine = this.#data;
     this.#data = {
       seeds: mine.seeds + other.seeds,

@@ -7,7 +7,7 @@ import type { Level } from '@torc/base/consistency-level';
 import { FINAL_READ_CLIENT_NAME, type CompletedCall } from './call-log.ts';
 import { ClusterRun } from './cluster-run.ts';
 import { DC_LOSS_SCENARIO } from './scenarios/dc-loss.ts';
-import type { Expectation, Scenario } from './scenarios/scenario.ts';
+import type { ExpectedRequestOutcome, Scenario } from './scenarios/scenario.ts';
 
 export const SCENARIOS: readonly Scenario[] = [DC_LOSS_SCENARIO];
 
@@ -15,7 +15,7 @@ export const SCENARIOS: readonly Scenario[] = [DC_LOSS_SCENARIO];
  * Counts of request outcomes for one combination of scenario phase, client data centre, request kind and consistency
  * level.
  */
-export interface ScenarioOutcomeCounts {
+export interface PhaseRequestOutcomeCounts {
   readonly phase: string;
   readonly dc: string;
   readonly kind: 'read' | 'write';
@@ -28,7 +28,7 @@ export interface ScenarioOutcomeCounts {
 }
 
 export interface ScenarioResult {
-  readonly rows: readonly ScenarioOutcomeCounts[];
+  readonly rows: readonly PhaseRequestOutcomeCounts[];
   /** Unmet expectations and violated guarantees. */
   readonly violations: readonly string[];
   readonly hash: string;
@@ -45,12 +45,12 @@ function rowsOf(
   { plan, phases }: Scenario,
   asked: readonly CompletedCall[],
   beganMs: number,
-): readonly ScenarioOutcomeCounts[] {
+): readonly PhaseRequestOutcomeCounts[] {
   const dcs = new Map(plan.workload.clients.map(({ name, dc }) => [name, dc ?? 'any']));
   const placed = asked.flatMap((row) => {
     const atMs = row.invoked.atMs - beganMs;
     const phase = phases.find(({ fromMs, toMs }) => atMs >= fromMs && atMs < toMs);
-    const kind: ScenarioOutcomeCounts['kind'] = row.kind === 'read' ? 'read' : 'write';
+    const kind: PhaseRequestOutcomeCounts['kind'] = row.kind === 'read' ? 'read' : 'write';
     return phase === undefined || row.client === FINAL_READ_CLIENT_NAME
       ? []
       : [{ ...row, kind, phase: phase.name, dc: dcs.get(row.client) ?? 'any' }];
@@ -65,7 +65,7 @@ function rowsOf(
   });
 }
 
-function judge(expected: Expectation, rows: readonly ScenarioOutcomeCounts[]): readonly string[] {
+function judge(expected: ExpectedRequestOutcome, rows: readonly PhaseRequestOutcomeCounts[]): readonly string[] {
   const { phase, dc, kind, level, minApplied = 0, maxApplied = 1 } = expected;
   const row = rows.find((one) => one.phase === phase && one.dc === dc && one.kind === kind && one.level === level);
   const share = row === undefined ? 0 : row.applied / row.asked;

@@ -13,7 +13,7 @@ import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import type { SimClock } from '../clock.ts';
 import type { TimerSlack } from '../timer-slack.ts';
-import { SimSocket, COMMAND_TIMEOUT_MS, type MemberServer } from './member-server.ts';
+import { SimSocket, COMMAND_TIMEOUT_MS, type SimMemberRespServer } from './member-resp-server.ts';
 import {
   interpretReply,
   mayRunLeaderless,
@@ -33,7 +33,7 @@ const SILENT: RequestResult = { outcome: 'silent', values: [] };
 
 export interface ConnectionOptions {
   /** The server to connect to, or undefined if its node is down. */
-  readonly server: Pick<MemberServer, 'accept' | 'deliver'> | undefined;
+  readonly server: Pick<SimMemberRespServer, 'accept' | 'deliver'> | undefined;
   /** The node's clock. Commands are delivered by timers on this clock, so a paused node receives no commands. */
   readonly clock: SimClock;
   readonly slack: TimerSlack | undefined;

@@ -9,10 +9,10 @@ import { ringPositionOf } from '@torc/base/position';
 import type { NodeListener } from '@torc/node/node-parts';
 import type { NodeOptions } from '@torc/node/options';
 import { composeNode } from '@torc/node/compose';
-import type { Member, Membership } from '@torc/node/member';
+import type { RingMember, JoinRingOptions } from '@torc/node/member';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { SimClock } from '../clock.ts';
-import { Crash } from '../crash.ts';
+import { SimulatedCrash } from '../crash.ts';
 import { SimDisk, type DiskImage } from '../disk/disk.ts';
 import type { LossMode } from '../disk/loss.ts';
 import type { SimNetwork } from '../network/network.ts';
@@ -22,7 +22,7 @@ import { createEnginePorts } from '../runs/engine-setup.ts';
 import type { Scheduler } from '../scheduler.ts';
 import type { TimerSlack } from '../timer-slack.ts';
 import type { DbAndKey } from './buckets.ts';
-import { MemberServer, COMMAND_TIMEOUT_MS } from './member-server.ts';
+import { SimMemberRespServer, COMMAND_TIMEOUT_MS } from './member-resp-server.ts';
 import { RawConnection } from './raw-connection.ts';
 import type { RequestResult, SimRequest } from './requests.ts';
 import { REPLY_WAIT_AFTER_DEADLINE_MS, SimConnection } from './sim-connection.ts';
@@ -55,8 +55,8 @@ export interface SimMemberOptions {
    * start, and then learns newer ones from its disk or its peers.
    */
   readonly topology: Topology;
-  readonly hintPolicy: Membership['hintPolicy'];
-  readonly spareAfterMs: Membership['spareAfterMs'];
+  readonly hintPolicy: JoinRingOptions['hintPolicy'];
+  readonly spareAfterMs: JoinRingOptions['spareAfterMs'];
   readonly partitionsPerMember: number;
   adopted(topology: Topology): void;
   reportViolation(what: string): void;
@@ -81,8 +81,8 @@ export class SimMember {
   readonly #options: SimMemberOptions;
   #clock: SimClock;
   #disk: SimDisk;
-  #member: Member | undefined;
-  #server: MemberServer | undefined;
+  #member: RingMember | undefined;
+  #server: SimMemberRespServer | undefined;
   #incarnation = 0;
   #isStarting = false;
   #isCorrupted = false;
@@ -105,12 +105,12 @@ export class SimMember {
   }
 
   /** The running node, or undefined while it is down. */
-  get member(): Member | undefined {
+  get member(): RingMember | undefined {
     return this.#member;
   }
 
   /** Like `member`, but asserts that the node is running. */
-  get running(): Member {
+  get running(): RingMember {
     assert(this.#member !== undefined, `${this.id} runs`);
     return this.#member;
   }
@@ -162,7 +162,7 @@ export class SimMember {
       clock.setTimer(0, () => {
         if (this.#member === undefined) return;
         work(clock.monotonicMs() + timeoutMs).then(resolve, (error: unknown) => {
-          if (!(error instanceof Crash)) reject(error);
+          if (!(error instanceof SimulatedCrash)) reject(error);
         });
       });
     });
@@ -187,13 +187,13 @@ export class SimMember {
     disk.onCrash(() => this.#died(incarnation));
     disk.faults.set({ shortWrites: 0.1 });
     const ports = createEnginePorts({ clock, disk, random: random.fork(`life ${incarnation}`), probe });
-    const transport: Membership['transport'] = (identity) => {
+    const transport: JoinRingOptions['transport'] = (identity) => {
       const features = identity.features.filter((feature) => !this.lacks.includes(feature));
       return network.open({ host, clock, identity: { ...identity, features } });
     };
     this.#options.note(() => `${this.id} starts, life ${incarnation}`);
     try {
-      let server: MemberServer | undefined;
+      let server: SimMemberRespServer | undefined;
       const events: NodeListener = {
         durable: (batch) => server?.resp.durable(batch),
         abandoned: (above) => server?.resp.abandoned(above),
@@ -220,7 +220,7 @@ export class SimMember {
       assert(member !== undefined, 'a node with a membership is a member');
       this.#options.adopted(member.ring.topology);
       member.ring.onChange((newer) => this.#options.adopted(newer));
-      server = new MemberServer(member, clock, random.fork(`server ${incarnation}`));
+      server = new SimMemberRespServer(member, clock, random.fork(`server ${incarnation}`));
       member.begin(server.resp.runner);
       if (incarnation === this.#incarnation && disk.crashed === undefined)
         [this.#member, this.#server] = [member, server];
@@ -263,7 +263,7 @@ export class SimMember {
     // the harder case in which commands are still running when the time is up.
     this.#server?.resp.finish();
     await disk.alive(member.node.close()).catch((error: unknown) => {
-      if (!(error instanceof Crash || error instanceof DiskError || error instanceof Refusal)) throw error;
+      if (!(error instanceof SimulatedCrash || error instanceof DiskError || error instanceof Refusal)) throw error;
     });
     if (disk.crashed === undefined) {
       disk.crash('stopped');
@@ -346,7 +346,7 @@ export class SimMember {
   }
 
   #handleStartError(error: unknown): void {
-    if (error instanceof Crash) return;
+    if (error instanceof SimulatedCrash) return;
     if (error instanceof DamageError && this.#isCorrupted) {
       this.#options.note(() => `${this.id} does not open: ${error.message}`);
       // An injected bit flip prevents the node from starting. Replace its disk with an empty one, as an operator would.

@@ -2,7 +2,7 @@
 import type { Operation, Reply, Request } from '../checkers/history.ts';
 import { checkRegister, type RegisterVerdict } from '../checkers/linearizability.ts';
 import { describeCall, happensBefore, type CompletedCall } from './call-log.ts';
-import { CONDITION_FAILED } from './requests.ts';
+import { WRITE_CONDITION_FAILED_CODE } from './requests.ts';
 
 export type RegisterVerdictCounts = Record<RegisterVerdict['verdict'], number>;
 
@@ -50,5 +50,7 @@ function requestOf({ kind, value, expected }: CompletedCall): Request {
 
 function replyOf({ answer: { outcome, values, code } }: CompletedCall): Reply {
   if (outcome === 'applied') return { outcome, returned: values[0] };
-  return outcome === 'rejected' ? { outcome, conditionFailed: code === CONDITION_FAILED } : { outcome: 'unknown' };
+  return outcome === 'rejected'
+    ? { outcome, conditionFailed: code === WRITE_CONDITION_FAILED_CODE }
+    : { outcome: 'unknown' };
 }

@@ -16,7 +16,7 @@ import { ClusterWorld } from './cluster-world.ts';
 import { respCommandsForRequest } from './requests.ts';
 import type { SimMember } from './sim-member.ts';
 
-export interface WriteLoad {
+export interface WriteLoadOptions {
   readonly connectionsPerNode: number;
   readonly pipeline: number;
   /**
@@ -27,7 +27,7 @@ export interface WriteLoad {
 }
 
 /** The measured cost of writes. Messages and syncs are summed over all nodes, and the messages include gossip. */
-export interface WriteCost {
+export interface MessagesAndSyncsPerWrite {
   readonly messagesPerSet: number;
   readonly syncsPerSet: number;
   readonly setsPerNodeSecond: number;
@@ -48,7 +48,11 @@ const ENGINE: EngineOptions = { ...DEFAULT_ENGINE_OPTIONS, reserveBytes: 4096, s
  * Simulates the given load, and returns the messages and disk syncs per SET. Throws if a SET fails. The result depends
  * only on the arguments.
  */
-export async function measureWriteCost(topology: Topology, load: WriteLoad, seed: number): Promise<WriteCost> {
+export async function measureWriteCost(
+  topology: Topology,
+  load: WriteLoadOptions,
+  seed: number,
+): Promise<MessagesAndSyncsPerWrite> {
   const random = new SimRandom(seed);
   const world = await startRing(topology, random);
   const clients = new Clients(world, load, random.fork('clients'));
@@ -87,7 +91,7 @@ class Clients {
   readonly #random: SimRandom;
   #goal: { readonly sets: number; resolve(): void; reject(error: unknown): void } | undefined;
 
-  constructor(world: ClusterWorld, { connectionsPerNode, pipeline }: WriteLoad, random: SimRandom) {
+  constructor(world: ClusterWorld, { connectionsPerNode, pipeline }: WriteLoadOptions, random: SimRandom) {
     this.#world = world;
     this.#random = random;
     for (const [leader, keys] of keysByLeader(world)) {

@@ -17,13 +17,13 @@ import { Scheduler } from '../scheduler.ts';
 import { formatDbAndKey, readLocalRecord } from './buckets.ts';
 import type { ClientRequest } from './call-log.ts';
 
-export interface WriteWithDiskImages {
+export interface WriteDurabilityCheckInput {
   /** The write whose durability is checked. No other write uses its key. */
   readonly write: ClientRequest;
   readonly disks: readonly { readonly dc: string; readonly image: DiskImage }[];
 }
 
-export async function checkWriteDurability({ write, disks }: WriteWithDiskImages): Promise<readonly string[]> {
+export async function checkWriteDurability({ write, disks }: WriteDurabilityCheckInput): Promise<readonly string[]> {
   const { level } = write;
   for (const group of groupBy(disks, ({ dc }) => (level === 'each_quorum' ? dc : '')).values()) {
     let missing = needed(level, group.length);

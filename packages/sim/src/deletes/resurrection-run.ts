@@ -11,7 +11,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { LWW_DB, readLocalRecord, SIBLINGS_DB, bytesToText } from '../cluster/buckets.ts';
 import { ClusterWorld } from '../cluster/cluster-world.ts';
-import { compactAll, convergenceProblems } from '../cluster/convergence.ts';
+import { flushAndCompactAllMembers, convergenceProblems } from '../cluster/convergence.ts';
 import { topologyOfPlan } from '../cluster/plan-topology.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import type { RequestResult, SimRequest } from '../cluster/requests.ts';
@@ -136,7 +136,7 @@ export class ResurrectionRun {
     if (hints !== undefined) hints.deliver = (): void => {};
     second.heal();
     await world.pass(LONG_MS);
-    await compactAll(world);
+    await flushAndCompactAllMembers(world);
     if (hints !== undefined) Reflect.deleteProperty(hints, 'deliver');
   }
 
@@ -157,11 +157,11 @@ export class ResurrectionRun {
     for (let n = 0; n < NEIGHBOURS; n += 1) {
       await this.#delete(`{${KEY}}${n}`, []);
       // Compact after every fifth key. The engine does not begin to purge tombstones until it has several sorted runs,
-      // and `compactAll` flushes a new run each time.
-      if (n % 5 === 0) await compactAll(this.#world);
+      // and `flushAndCompactAllMembers` flushes a new run each time.
+      if (n % 5 === 0) await flushAndCompactAllMembers(this.#world);
     }
     await this.#world.pass(LONG_MS);
-    await compactAll(this.#world);
+    await flushAndCompactAllMembers(this.#world);
   }
 
   /**
@@ -186,7 +186,7 @@ export class ResurrectionRun {
     for (let waitedMs = 0; this.#remains().length > 0 && waitedMs < HEALED_WITHIN_MS; waitedMs += LONG_MS / 3) {
       if (this.#violations.length > 0) return;
       await world.pass(LONG_MS / 3);
-      await compactAll(world);
+      await flushAndCompactAllMembers(world);
     }
     this.#violations.push(...this.#remains());
   }

@@ -2,9 +2,9 @@
  * The simulated disk. It implements the `Disk` interface, injects faults and crashes, and tracks which data is durable.
  *
  * 1. A crash occurs before, during or after the n-th mutating operation, even inside a synchronous call, and is thrown
- *    as a `Crash`. From then on this disk and its files are dead: synchronous calls throw the same `Crash`, and
- *    asynchronous calls never settle, as in a process that has died. To avoid waiting forever, a test harness wraps a
- *    promise in `alive`, which rejects with the crash.
+ *    as a `SimulatedCrash`. From then on this disk and its files are dead: synchronous calls throw the same
+ *    `SimulatedCrash`, and asynchronous calls never settle, as in a process that has died. To avoid waiting forever, a
+ *    test harness wraps a promise in `alive`, which rejects with the crash.
  * 2. `restart` returns a new disk with the data that survives the given mode of data loss. It does not modify the dead
  *    disk, so many different outcomes of one crash can be tested.
  * 3. Asynchronous calls (the methods whose names end in `Later`) take effect one at a time, in any order, after a
@@ -16,12 +16,12 @@
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import type { SimClock } from '../clock.ts';
-import { Crash } from '../crash.ts';
+import { SimulatedCrash } from '../crash.ts';
 import type { SimRandom } from '../random.ts';
 import { type FaultRates, DiskFaultInjector, type SyncFailureMode } from './faults.ts';
 import { SimDiskFile } from './file.ts';
 import type { Inode } from './inode.ts';
-import { type FileState, flipBit, inspectVolume, volumeDigest } from './inspect.ts';
+import { type FileDurabilityState, flipBit, inspectVolume, volumeDigest } from './inspect.ts';
 import { type LossMode, volumeAfterCrash } from './loss.ts';
 import { type CrashPoint, type Operation, OperationLog } from './operations.ts';
 import { checkPath } from '@torc/base/ports/disk-path';
@@ -68,7 +68,7 @@ export class DiskImage {
  * The effects of an operation on the stored files in three cases: it completes, a crash interrupts it, or its sync
  * fails.
  */
-export interface DiskOperationEffects<T> {
+export interface DiskOperationEffectsByOutcome<T> {
   whole(): T;
   partly?(random: SimRandom): void;
   syncFails?(how: SyncFailureMode): void;
@@ -81,8 +81,8 @@ export class SimDisk implements Disk {
   readonly #random: SimRandom;
   readonly #volume: Volume;
   readonly #log: OperationLog = new OperationLog();
-  readonly #listeners: ((crash: Crash) => void)[] = [];
-  #crash: Crash | undefined;
+  readonly #listeners: ((crash: SimulatedCrash) => void)[] = [];
+  #crash: SimulatedCrash | undefined;
 
   constructor(ports: SimDiskPorts, options: SimDiskOptions = {}) {
     this.clock = ports.clock;
@@ -178,7 +178,7 @@ export class SimDisk implements Disk {
   }
 
   /** The crash that ended this disk, if any. */
-  get crashed(): Crash | undefined {
+  get crashed(): SimulatedCrash | undefined {
     return this.#crash;
   }
 
@@ -187,22 +187,22 @@ export class SimDisk implements Disk {
     this.#log.arm(point);
   }
 
-  onCrash(listener: (crash: Crash) => void): void {
+  onCrash(listener: (crash: SimulatedCrash) => void): void {
     this.#listeners.push(listener);
   }
 
   /** Kills the process immediately, between two operations. Does not throw. */
-  crash(reason: string = 'killed'): Crash {
+  crash(reason: string = 'killed'): SimulatedCrash {
     if (this.#crash === undefined) {
-      this.#crash = new Crash(reason, this.trace());
+      this.#crash = new SimulatedCrash(reason, this.trace());
       for (const listener of this.#listeners) listener(this.#crash);
     }
     return this.#crash;
   }
 
   /**
-   * Returns a promise that settles like `work`, or rejects with the `Crash` if the disk crashes first. Callers may
-   * ignore that rejection without causing an unhandled-rejection error.
+   * Returns a promise that settles like `work`, or rejects with the `SimulatedCrash` if the disk crashes first. Callers
+   * may ignore that rejection without causing an unhandled-rejection error.
    */
   alive<T>(work: Promise<T>): Promise<T> {
     const watched = new Promise<T>((resolve, reject) => {
@@ -246,7 +246,7 @@ export class SimDisk implements Disk {
   }
 
   /** Describes every visible file, sorted by name. */
-  inspect(): FileState[] {
+  inspect(): FileDurabilityState[] {
     return inspectVolume(this.#volume);
   }
 
@@ -284,7 +284,7 @@ export class SimDisk implements Disk {
    * Runs a disk operation that changes stored data. Applies the simulated latency, any injected fault, and any crash
    * that is scheduled for this operation. Also used by `SimDiskFile`.
    */
-  change<T>(operation: Operation, now: boolean, effect: DiskOperationEffects<T>): T {
+  change<T>(operation: Operation, now: boolean, effect: DiskOperationEffectsByOutcome<T>): T {
     this.#refuseIfDead();
     const moment = this.#log.enter(operation);
     if (now) this.clock.block(this.faults.rates.nowMs);
@@ -312,7 +312,7 @@ export class SimDisk implements Disk {
           resolve(effect());
         } catch (error: unknown) {
           // After a crash the promise stays pending. Other errors go to the caller.
-          if (!(error instanceof Crash)) reject(error);
+          if (!(error instanceof SimulatedCrash)) reject(error);
         }
       });
     });
@@ -325,7 +325,7 @@ export class SimDisk implements Disk {
     return length - Math.max(0, growth - Math.max(0, this.freeBytes()));
   }
 
-  #attempt<T>(operation: Operation, effect: DiskOperationEffects<T>): T {
+  #attempt<T>(operation: Operation, effect: DiskOperationEffectsByOutcome<T>): T {
     this.faults.check(operation.kind, operation.path, (how) => effect.syncFails?.(how));
     return effect.whole();
   }

@@ -7,7 +7,7 @@ import type { Inode } from './inode.ts';
 import { PAGE_BYTES, type CopyOnWritePages } from './pages.ts';
 import type { Volume } from './volume.ts';
 
-export interface FileState {
+export interface FileDurabilityState {
   readonly path: string;
   readonly kind: 'file' | 'directory';
   /** Whether this name, referring to this file, would survive a crash. */
@@ -19,8 +19,8 @@ export interface FileState {
   readonly forgottenSectors: number;
 }
 
-export function inspectVolume(volume: Volume): FileState[] {
-  const states: FileState[] = [];
+export function inspectVolume(volume: Volume): FileDurabilityState[] {
+  const states: FileDurabilityState[] = [];
   for (const [path, entry] of volume.names) {
     const inode = entry === 'directory' ? undefined : entry;
     states.push({

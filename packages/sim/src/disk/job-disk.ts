@@ -3,14 +3,14 @@
  * attributed, since jobs make no others.
  */
 import type { Disk } from '@torc/base/ports/disk';
-import { WrappedDisk } from '@torc/base/ports/wrapped-disk';
+import { DiskDecorator } from '@torc/base/ports/disk-decorator';
 
 /** Names the job whose disk call is currently executing, if any. */
 export interface CurrentBackgroundJob {
   job: string | undefined;
 }
 
-export class JobTrackingDisk extends WrappedDisk {
+export class JobTrackingDisk extends DiskDecorator {
   readonly #job: string;
   readonly #activeJob: CurrentBackgroundJob;
 

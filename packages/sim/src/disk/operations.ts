@@ -8,13 +8,13 @@
  */
 import type { OperationKind } from './faults.ts';
 
-export type CrashMoment = 'before' | 'during' | 'after';
-export const CRASH_MOMENTS: readonly CrashMoment[] = ['before', 'during', 'after'];
+export type CrashTimingInOperation = 'before' | 'during' | 'after';
+export const CRASH_TIMINGS_IN_OPERATION: readonly CrashTimingInOperation[] = ['before', 'during', 'after'];
 
 export interface CrashPoint {
   /** The number of the mutating disk operation at which to crash. The first operation is number 1. */
   readonly operation: number;
-  readonly moment: CrashMoment;
+  readonly moment: CrashTimingInOperation;
 }
 
 export interface Operation {
@@ -45,7 +45,7 @@ export class OperationLog {
    * Counts a disk operation. If a crash is scheduled for this operation, returns whether the crash occurs before,
    * during or after it.
    */
-  enter(operation: Operation): CrashMoment | undefined {
+  enter(operation: Operation): CrashTimingInOperation | undefined {
     this.#recent[this.#count % TRACE_LENGTH] = operation;
     this.#count++;
     if (operation.kind === 'sync') this.syncs++;

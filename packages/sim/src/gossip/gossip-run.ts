@@ -19,7 +19,7 @@ const CUT_MS = 15_000;
 const HOUR_MS = 3_600_000;
 
 /** Returns the violations found. */
-export function runGossip(seed: number, planted: readonly PlantedBug[] = []): readonly string[] {
+export function runGossipSimulation(seed: number, planted: readonly PlantedBug[] = []): readonly string[] {
   const random = new SimRandom(seed).fork('gossip run');
   const world = new GossipWorld({ seed, nodes: random.pick(SIZES), loss: random.pick([0, 0.05]), planted });
   const violations: string[] = [];

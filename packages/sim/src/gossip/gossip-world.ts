@@ -5,7 +5,7 @@
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { decodeGossip, encodeGossip } from '@torc/cluster/gossip/codec';
 import { Gossip, ROUND_MS } from '@torc/cluster/gossip/gossip';
-import type { GossipEntry, PublishedStatus, GossipMessage, Health } from '@torc/cluster/gossip/messages';
+import type { GossipEntry, GossipedMemberStatus, GossipMessage, Health } from '@torc/cluster/gossip/messages';
 import { EventQueue } from '../event-queue.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
@@ -14,7 +14,7 @@ import { SimRandom } from '../random.ts';
  * The status that each simulated node gossips about itself. The values are typical of a busy node, so that the measured
  * message sizes are realistic.
  */
-const FACTS: PublishedStatus = {
+const FACTS: GossipedMemberStatus = {
   epoch: 12,
   formatNumber: 1,
   release: '0.1.0',
@@ -39,7 +39,7 @@ export interface GossipNode {
   gossip: Gossip | undefined;
   /** The boot counter, as stored on the node's disk. */
   boot: number;
-  facts: PublishedStatus;
+  facts: GossipedMemberStatus;
   wallOffsetMs: number;
   stalledUntilMs: number;
   sentBytes: number;

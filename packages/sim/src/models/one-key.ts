@@ -36,7 +36,7 @@ export interface InjectedVersioningBugs {
   readonly keepFloor?: boolean;
 }
 
-export interface OneKeyModelOptions {
+export interface OneKeyVersioningModelOptions {
   readonly replicas: number;
   readonly steps: number;
   readonly broken?: InjectedVersioningBugs;
@@ -57,15 +57,15 @@ interface Replica {
 
 const NOTHING: SeenWriteIds = new Set();
 
-export class OneKeyModel {
+export class OneKeyVersioningModel {
   readonly history: CausalHistory = new CausalHistory();
   readonly #random: SimRandom;
-  readonly #options: OneKeyModelOptions;
+  readonly #options: OneKeyVersioningModelOptions;
   readonly #broken: InjectedVersioningBugs;
   readonly #replicas: Replica[];
   #stamp = 0;
 
-  constructor(random: SimRandom, options: OneKeyModelOptions) {
+  constructor(random: SimRandom, options: OneKeyVersioningModelOptions) {
     this.#random = random;
     this.#options = options;
     this.#broken = options.broken ?? {};

@@ -27,7 +27,7 @@ import { MESSAGE_OVERHEAD_BYTES, type NetworkSettings } from './settings.ts';
 const MAX_PREFIX_BYTES = 7;
 
 /** The services of the network and the transport that one end of a connection uses. */
-export interface ConnectionOwner {
+export interface SimConnectionDependencies {
   readonly settings: NetworkSettings;
   readonly clock: SimClock;
   /**
@@ -41,7 +41,7 @@ export interface ConnectionOwner {
 }
 
 export interface SimConnectionOptions {
-  readonly owner: ConnectionOwner;
+  readonly owner: SimConnectionDependencies;
   readonly kind: ConnectionKind;
   /** A stable name for traces, unique within the network. */
   readonly name: string;

@@ -12,7 +12,7 @@ import type {
   TransportLimits,
 } from '@torc/base/ports/transport';
 import type { SimClock } from '../clock.ts';
-import type { ConnectionOwner, SimConnection } from './connection.ts';
+import type { SimConnectionDependencies, SimConnection } from './connection.ts';
 import type { Host } from './path.ts';
 import type { NetworkSettings } from './settings.ts';
 
@@ -34,7 +34,7 @@ export interface SimTransportOptions {
   readonly identity: PeerIdentity;
 }
 
-export class SimTransport implements Transport, ConnectionOwner {
+export class SimTransport implements Transport, SimConnectionDependencies {
   readonly limits: TransportLimits;
   readonly settings: NetworkSettings;
   readonly clock: SimClock;

@@ -4,7 +4,7 @@
  */
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
-import { EngineStore } from './engine-store.ts';
+import { SimEngineReplicaStore } from './sim-engine-replica-store.ts';
 import { ReplicationRun, type ReplicationRunResult } from './replication-run.ts';
 import { DEFAULT_RUN_OPTIONS, type ReplicationRunOptions } from './run-options.ts';
 
@@ -18,9 +18,9 @@ export async function runReplicationOnEngines(options: ReplicationRunOptions): P
   const { messageBytes, nodes, planted, seed } = { ...DEFAULT_RUN_OPTIONS, ...options };
   const random = new SimRandom(seed).fork('engines');
   const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0.2, planted });
-  const stores: EngineStore[] = [];
+  const stores: SimEngineReplicaStore[] = [];
   for (let node = 0; node < nodes; node += 1)
-    stores.push(await EngineStore.open(node, random.fork(`node ${node}`), probe));
+    stores.push(await SimEngineReplicaStore.open(node, random.fork(`node ${node}`), probe));
   const powerCuts = seed % 2 === 0 ? 0.0015 : 0;
   // The smallest message size limit is chosen for the in-memory store's records. The storage engine's records are
   // larger, so raise the limit until one of them fits.

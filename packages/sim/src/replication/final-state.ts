@@ -1,14 +1,14 @@
 /** Checks the invariants of the replication simulation after all faults have been healed. */
-import type { Placement } from '@torc/cluster/replication/replica';
+import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import type { History } from '../checkers/history.ts';
 import { checkRegister } from '../checkers/linearizability.ts';
 import type { SimProbe } from '../probe.ts';
 import type { ReplicationNode } from './replication-node.ts';
 import { formatRecords } from './replica-store.ts';
 
-export interface FinalState {
+export interface ReplicationRunFinalState {
   readonly nodes: readonly ReplicationNode[];
-  readonly placements: readonly Placement[];
+  readonly placements: readonly ReplicaConfiguration[];
   /**
    * Maps the operation number of each final read to the key that it read. The final reads are made after all faults
    * have ended.
@@ -19,17 +19,17 @@ export interface FinalState {
 }
 
 /** Runs all checks on the final state of the simulation, and returns the violations found. */
-export function checkFinalState(state: FinalState): string[] {
+export function checkReplicationRunFinalState(state: ReplicationRunFinalState): string[] {
   return [...unanswered(state), ...divergedReplicas(state), ...hintsLeft(state), ...linearizabilityViolations(state)];
 }
 
-function unanswered({ asked, history }: FinalState): string[] {
+function unanswered({ asked, history }: ReplicationRunFinalState): string[] {
   const operations = history.operations();
   const silent = [...asked].filter(([operation]) => operations[operation]?.replied === undefined);
   return silent.map(([, name]) => `no answer for ${name} after everything was healed`);
 }
 
-function divergedReplicas({ nodes, placements }: FinalState): string[] {
+function divergedReplicas({ nodes, placements }: ReplicationRunFinalState): string[] {
   const wrong: string[] = [];
   for (const [partition, { replicas }] of placements.entries()) {
     const replicaNodes = replicas.map(({ node }) => nodes[node] as ReplicationNode);
@@ -42,7 +42,7 @@ function divergedReplicas({ nodes, placements }: FinalState): string[] {
   return wrong;
 }
 
-function hintsLeft({ nodes, placements }: FinalState): string[] {
+function hintsLeft({ nodes, placements }: ReplicationRunFinalState): string[] {
   const wrong: string[] = [];
   for (const { node, leadership } of nodes) {
     const left = [...placements.keys()].flatMap((partition) => leadership.hints.of(partition));
@@ -51,7 +51,7 @@ function hintsLeft({ nodes, placements }: FinalState): string[] {
   return wrong;
 }
 
-function linearizabilityViolations({ history, probe }: FinalState): string[] {
+function linearizabilityViolations({ history, probe }: ReplicationRunFinalState): string[] {
   const wrong: string[] = [];
   for (const [name, ofKey] of history.byKey()) {
     const verdict = checkRegister(ofKey);

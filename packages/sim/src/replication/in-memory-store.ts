@@ -2,15 +2,15 @@
 import type {
   ChangesByteRange,
   Changes,
-  ReplicaMergeSource,
-  KeyPage,
+  ReplicaToMergeIntoLeader,
+  RecordPageForKeyList,
   KeyOutputBuffer,
   EncodedKeys,
   KeySet,
-  RecordPage,
+  RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
-import { type Entries, unpackEntries } from '@torc/cluster/replication/codec/entries';
-import type { StoredPartition } from '@torc/cluster/leadership';
+import { type PackedLogEntries, unpackEntries } from '@torc/cluster/replication/codec/entries';
+import type { PartitionStateAtStartup } from '@torc/cluster/leadership';
 import {
   tombstonePurgeHorizonOf,
   type PersistedPartitionState,
@@ -20,13 +20,19 @@ import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import { comparePositions, type LogPosition } from '@torc/cluster/replication/position';
 import { copyBetweenDataViews } from '@torc/base/bytes';
 import { hash32 } from '@torc/base/hash';
-import { isPurgeableTombstone, KEYS, type SimReplicaStore, formatRecords, type StampedValue } from './replica-store.ts';
+import {
+  isPurgeableTombstone,
+  KEY_NAMES_IN_EACH_PARTITION,
+  type SimReplicaStore,
+  formatRecords,
+  type TimestampedValue,
+} from './replica-store.ts';
 
 /** Versions by key. `null` means that the key has no record, not even a tombstone. */
-type Puts = Readonly<Record<string, StampedValue | null>>;
+type Puts = Readonly<Record<string, TimestampedValue | null>>;
 
 interface Stored {
-  readonly records: Map<string, StampedValue>;
+  readonly records: Map<string, TimestampedValue>;
   readonly log: { at: LogPosition; changes: Changes }[];
   mark: PersistedPartitionState | undefined;
 }
@@ -66,11 +72,11 @@ export class InMemoryStore implements SimReplicaStore {
     return [...this.#disk.hints.values()];
   }
 
-  versionOf(partition: number, key: string): StampedValue | undefined {
+  versionOf(partition: number, key: string): TimestampedValue | undefined {
     return this.#memory.partitions.get(partition)?.records.get(key);
   }
 
-  plant(partition: number, key: string, version: StampedValue): void {
+  plant(partition: number, key: string, version: TimestampedValue): void {
     if ((this.versionOf(partition, key)?.[1] ?? 0) >= version[1]) return;
     for (const image of [this.#memory, this.#disk]) putAll(image, partition, encode({ [key]: version }));
   }
@@ -80,14 +86,14 @@ export class InMemoryStore implements SimReplicaStore {
     return 1 + hash32(bytes, 0, bytes.length, 0);
   }
 
-  write(partition: number, key: string, version: StampedValue): Changes {
+  write(partition: number, key: string, version: TimestampedValue): Changes {
     const changes = this.recordOf(partition, key, version);
     this.#apply((image) => putAll(image, partition, changes));
     this.#own.push({ partition, changes });
     return changes;
   }
 
-  recordOf(_partition: number, key: string, version: StampedValue): Changes {
+  recordOf(_partition: number, key: string, version: TimestampedValue): Changes {
     return encode({ [key]: version });
   }
 
@@ -104,7 +110,7 @@ export class InMemoryStore implements SimReplicaStore {
   }
 
   merge(partition: number, changes: Changes, number: number): Changes | 'had' {
-    const [[key, version]] = Object.entries(decode(changes)) as [[string, StampedValue]];
+    const [[key, version]] = Object.entries(decode(changes)) as [[string, TimestampedValue]];
     const here = this.versionOf(partition, key);
     if (here !== undefined && here[1] >= version[1]) return 'had';
     this.touched.set(`${partition}/${key}`, number);
@@ -116,8 +122,8 @@ export class InMemoryStore implements SimReplicaStore {
   }
 
   gather(
-    { partition }: ReplicaMergeSource,
-    { changes: page }: RecordPage,
+    { partition }: ReplicaToMergeIntoLeader,
+    { changes: page }: RecordPageForKeyRange,
     changed: (changes: Changes) => number,
   ): boolean {
     for (const [key, version] of Object.entries(decode(page))) {
@@ -132,7 +138,7 @@ export class InMemoryStore implements SimReplicaStore {
     this.#log(partition, changes, at);
   }
 
-  putAll(entries: Entries, positionIn: (partition: number) => LogPosition): void {
+  putAll(entries: PackedLogEntries, positionIn: (partition: number) => LogPosition): void {
     for (const { partition, changes } of unpackEntries(entries))
       this.put(partition, changes.slice(), positionIn(partition));
   }
@@ -171,7 +177,7 @@ export class InMemoryStore implements SimReplicaStore {
     };
   }
 
-  pageOfKeys(partition: number, keys: EncodedKeys): KeyPage {
+  pageOfKeys(partition: number, keys: EncodedKeys): RecordPageForKeyList {
     const [first, ...rest] = Object.keys(decode(keys));
     const changes = this.valuesOf(partition, [keyList(first === undefined ? [] : [first])]);
     return { changes, rest: rest.length > 0 ? keyList(rest) : undefined };
@@ -182,10 +188,10 @@ export class InMemoryStore implements SimReplicaStore {
     return encode(Object.fromEntries(names.map((key) => [key, this.versionOf(partition, key) ?? null])));
   }
 
-  page(partition: number, from: Uint8Array | undefined): RecordPage {
+  page(partition: number, from: Uint8Array | undefined): RecordPageForKeyRange {
     const at = from?.[0] ?? 0;
-    const key = KEYS[at] as string;
-    const next = at + 1 < KEYS.length ? Uint8Array.of(at + 1) : undefined;
+    const key = KEY_NAMES_IN_EACH_PARTITION[at] as string;
+    const next = at + 1 < KEY_NAMES_IN_EACH_PARTITION.length ? Uint8Array.of(at + 1) : undefined;
     return { changes: encode({ [key]: this.versionOf(partition, key) ?? null }), next };
   }
 
@@ -244,7 +250,7 @@ export class InMemoryStore implements SimReplicaStore {
     return next;
   }
 
-  found(partition: number): StoredPartition | undefined {
+  found(partition: number): PartitionStateAtStartup | undefined {
     const stored = this.#disk.partitions.get(partition);
     if (stored?.mark === undefined) return undefined;
     const { promised, copy } = stored.mark;

@@ -2,12 +2,12 @@
  * The clients of the replication simulation. They record requests and replies, and track the acknowledged writes that
  * must survive.
  */
-import type { Placement } from '@torc/cluster/replication/replica';
+import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import type { History, Request } from '../checkers/history.ts';
 import type { SimProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import type { CompletedCommand, ForwardedCommand, ReplicationNode } from './replication-node.ts';
-import { KEYS } from './replica-store.ts';
+import { KEY_NAMES_IN_EACH_PARTITION } from './replica-store.ts';
 
 /**
  * A write that was stored for hinted handoff. It may be acknowledged to the client before any leader has received it.
@@ -24,16 +24,16 @@ interface HintedWrite {
   isAnswered: boolean;
 }
 
-export interface ReplicationClientsOptions {
+export interface ReplicationRunClientsOptions {
   readonly random: SimRandom;
   readonly probe: SimProbe;
   readonly history: History;
   readonly nodes: readonly ReplicationNode[];
-  readonly placements: readonly Placement[];
+  readonly placements: readonly ReplicaConfiguration[];
 }
 
-export class ReplicationClients {
-  readonly #parts: ReplicationClientsOptions;
+export class ReplicationRunClients {
+  readonly #parts: ReplicationRunClientsOptions;
   /**
    * The commands that await a reply, by operation id. `at` is the node to which the command was last sent. It is
    * undefined if that node has restarted since then.
@@ -42,7 +42,7 @@ export class ReplicationClients {
   readonly #hinted = new Map<number, HintedWrite>();
   #values = 0;
 
-  constructor(parts: ReplicationClientsOptions) {
+  constructor(parts: ReplicationRunClientsOptions) {
     this.#parts = parts;
   }
 
@@ -181,14 +181,14 @@ export class ReplicationClients {
     return gone.map(({ partition, key }) => `an acknowledged hint of ${partition}/${key} vanished`);
   }
 
-  #placementOf(partition: number): Placement {
-    return this.#parts.placements[partition] as Placement;
+  #placementOf(partition: number): ReplicaConfiguration {
+    return this.#parts.placements[partition] as ReplicaConfiguration;
   }
 
   #write(asked: ReplicationNode, partition: number, atMs: number): ForwardedCommand {
     const { random } = this.#parts;
     this.#values += 1;
-    const key = random.pick(KEYS);
+    const key = random.pick(KEY_NAMES_IN_EACH_PARTITION);
     const value = `v${this.#values}`;
     const request: Request = random.chance(0.7) ? { kind: 'write', value } : { kind: 'delete' };
     // Advance the node's clock, so that the new write's timestamp exceeds every version that a read at this node could

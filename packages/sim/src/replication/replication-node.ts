@@ -3,11 +3,11 @@
  */
 import { decodeReplicationMessage, encodeReplicationMessage } from '@torc/cluster/replication/codec/codec';
 import { byteRangeOfChanges } from '@torc/cluster/replication/changes';
-import { type RetriedRequestStatus, type StoredPartition, Leadership } from '@torc/cluster/leadership';
+import { type RetriedRequestStatus, type PartitionStateAtStartup, Leadership } from '@torc/cluster/leadership';
 import { LEADER_OPTIONS, type LeaderOptions } from '@torc/cluster/replication/protocol-context';
 import type { RequestId, Message } from '@torc/cluster/replication/messages';
 import type { ReplicationNotice, OutgoingMessage } from '@torc/cluster/replication/outbox';
-import { RESTORED_REPLICA_STATE, type Placement } from '@torc/cluster/replication/replica';
+import { RESTORED_REPLICA_STATE, type ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import { NO_TERM } from '@torc/cluster/replication/term';
 import type { Probe } from '@torc/base/ports/probe';
 import type { Reply, Request } from '../checkers/history.ts';
@@ -99,7 +99,7 @@ export class ReplicationNode {
     this.leadership = this.#start(atMs);
   }
 
-  place(partition: number, placement: Placement, isNew: boolean, atMs: number): void {
+  place(partition: number, placement: ReplicaConfiguration, isNew: boolean, atMs: number): void {
     const counts = placement.replicas.some((replica) => replica.node === this.node && replica.counts);
     const found = isNew ? 'new' : this.#found(partition, counts);
     this.leadership.place(partition, placement, found, this.ownMs(atMs));
@@ -111,7 +111,7 @@ export class ReplicationNode {
    * Older releases had no partition leaders, and stored no replication state. If a voting replica has only data from
    * such a release, this returns a placeholder state that marks the data as legacy.
    */
-  #found(partition: number, counts: boolean): StoredPartition | undefined {
+  #found(partition: number, counts: boolean): PartitionStateAtStartup | undefined {
     const unmarked = { mark: { promised: NO_TERM, copy: RESTORED_REPLICA_STATE }, backlog: [] };
     const found = this.store.found(partition) ?? (this.#isOld && counts ? unmarked : undefined);
     return found?.mark.copy.state === 'old' ? { ...found, base: this.store.baseOf(partition) } : found;

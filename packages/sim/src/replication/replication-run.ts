@@ -9,18 +9,18 @@
  */
 import { assert, InvariantError } from '@torc/base/assert';
 import type { ReplicationNotice } from '@torc/cluster/replication/outbox';
-import type { Placement } from '@torc/cluster/replication/replica';
+import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import { History, type Request } from '../checkers/history.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { SimTombstoneHorizonGossip } from './horizon-gossip.ts';
-import { ReplicationClients } from './replication-clients.ts';
+import { ReplicationRunClients } from './replication-clients.ts';
 import type { ReplicationNode } from './replication-node.ts';
-import { makeNodes, seedDataFromLeaderlessRelease } from './ring-nodes.ts';
+import { createReplicationNodes, preloadLegacyLeaderlessWrites } from './ring-nodes.ts';
 import { DEFAULT_RUN_OPTIONS, type ReplicationRunOptions } from './run-options.ts';
-import { checkFinalState } from './final-state.ts';
+import { checkReplicationRunFinalState } from './final-state.ts';
 import { SimNetworkLinks } from './link.ts';
-import { KEYS } from './replica-store.ts';
+import { KEY_NAMES_IN_EACH_PARTITION } from './replica-store.ts';
 
 export interface ReplicationRunResult {
   readonly violations: readonly string[];
@@ -39,12 +39,12 @@ export class ReplicationRun {
   readonly #history = new History();
   readonly #links: SimNetworkLinks;
   readonly #nodes: ReplicationNode[];
-  readonly #placements: Placement[];
+  readonly #placements: ReplicaConfiguration[];
   /** For each partition, the newest version of its replica set under which a leader has started to serve. */
   readonly #served: number[];
   readonly #trace: (line: string) => void;
   readonly #violations: string[] = [];
-  readonly #clients: ReplicationClients;
+  readonly #clients: ReplicationRunClients;
   readonly #gossip: SimTombstoneHorizonGossip;
   #nowMs = 1000;
   /** Pending restarts of crashed nodes. */
@@ -70,11 +70,11 @@ export class ReplicationRun {
       replicas: [...replicas.slice(at % replicaCount), ...replicas.slice(0, at % replicaCount)],
     }));
     this.#served = this.#placements.map(() => 0);
-    this.#nodes = makeNodes(this.#options, this.#random, this.#probe, this.#nowMs);
+    this.#nodes = createReplicationNodes(this.#options, this.#random, this.#probe, this.#nowMs);
     this.#gossip = new SimTombstoneHorizonGossip(this.#random.fork('gossip'), this.#nodes, (node) =>
       this.#clients.oldestOf(node),
     );
-    this.#clients = new ReplicationClients({
+    this.#clients = new ReplicationRunClients({
       random: this.#random,
       probe: this.#probe,
       history: this.#history,
@@ -110,7 +110,7 @@ export class ReplicationRun {
     const { isOld, powerCuts, steps } = this.#options;
     const random = this.#random;
     if (isOld)
-      seedDataFromLeaderlessRelease(this.#nodes, this.#placements, this.#history, random.fork('earlier'), this.#nowMs);
+      preloadLegacyLeaderlessWrites(this.#nodes, this.#placements, this.#history, random.fork('earlier'), this.#nowMs);
     for (const node of this.#nodes) {
       this.#sendPlacements(node, !isOld);
       node.sync(this.#nowMs);
@@ -234,7 +234,7 @@ export class ReplicationRun {
 
   #handOver(node: ReplicationNode): void {
     const partition = this.#random.below(this.#placements.length);
-    const { replicas } = this.#placements[partition] as Placement;
+    const { replicas } = this.#placements[partition] as ReplicaConfiguration;
     const successor = this.#random.pick(replicas);
     if (successor.node === node.node || !successor.counts || !node.leadership.canRun(partition)) return;
     this.#trace(`${this.#nowMs} n${node.node} hands p${partition} over to n${successor.node}`);
@@ -248,7 +248,7 @@ export class ReplicationRun {
    * served with the current replica set.
    */
   #move(partition: number): void {
-    const placement = this.#placements[partition] as Placement;
+    const placement = this.#placements[partition] as ReplicaConfiguration;
     const { number, replicas } = placement;
     if (this.#nodes.length === replicas.length && replicas.every(({ counts }) => counts)) return;
     if ((this.#served[partition] as number) < number || replicas.some(({ counts }) => !counts)) return;
@@ -261,8 +261,8 @@ export class ReplicationRun {
     this.#replace(partition, next);
   }
 
-  #replace(partition: number, replicas: Placement['replicas']): void {
-    const number = (this.#placements[partition] as Placement).number + 1;
+  #replace(partition: number, replicas: ReplicaConfiguration['replicas']): void {
+    const number = (this.#placements[partition] as ReplicaConfiguration).number + 1;
     this.#placements[partition] = { number, replicas };
     this.#probe.reached('replicas changed');
     this.#trace(
@@ -289,7 +289,7 @@ export class ReplicationRun {
     if (leaders.length > 1) this.#probe.reached('two leaders');
     const leader = random.pick(leaders);
     if (random.chance(0.25) && this.#clients.sendAgain(leader, partition, this.#nowMs)) return this.#flush(leader);
-    this.#ask(leader, partition, random.pick(KEYS), this.#clients.request(), random.chance(0.3));
+    this.#ask(leader, partition, random.pick(KEY_NAMES_IN_EACH_PARTITION), this.#clients.request(), random.chance(0.3));
   }
 
   #ask(leader: ReplicationNode, partition: number, key: string, request: Request, isStrict: boolean): number {
@@ -360,7 +360,7 @@ export class ReplicationRun {
     }
     if (notice.type === 'caught-up') {
       const { partition, node: follower } = notice;
-      const { number, replicas } = this.#placements[partition] as Placement;
+      const { number, replicas } = this.#placements[partition] as ReplicaConfiguration;
       if (this.#lost.node === follower) this.#lost.partitions.delete(partition);
       const isAdded = replicas.some((replica) => replica.node === follower && !replica.counts);
       if (isAdded && this.#served[partition] === number) {
@@ -393,12 +393,14 @@ export class ReplicationRun {
       if (leader === undefined)
         this.#violations.push(`partition ${partition} has no leader after everything was healed`);
       else
-        for (const key of KEYS)
+        for (const key of KEY_NAMES_IN_EACH_PARTITION)
           asked.set(this.#ask(leader, partition, key, { kind: 'read' }, true), `${partition}/${key}`);
     }
     yield* this.#quietRounds(40);
     const [nodes, placements] = [this.#nodes, this.#placements];
-    this.#violations.push(...checkFinalState({ nodes, placements, asked, history: this.#history, probe: this.#probe }));
+    this.#violations.push(
+      ...checkReplicationRunFinalState({ nodes, placements, asked, history: this.#history, probe: this.#probe }),
+    );
     this.#violations.push(...this.#clients.checkHintsSurvived());
   }
 

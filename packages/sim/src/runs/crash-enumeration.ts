@@ -1,14 +1,14 @@
 /** Enumerates every crash point of a script: one run for each combination of disk operation and loss mode. */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { CrashPoint } from '../disk/operations.ts';
-import { CRASH_LOSS_MODES, NodeRun, type CrashLossMode, type ActivityAtCrash } from './node-run.ts';
-import { COMPACTION_STEP_WEIGHTS, type StepWeights } from './script.ts';
+import { CRASH_LOSS_MODES, NodeRun, type CrashLossMode, type NodeActivityAtCrash } from './node-run.ts';
+import { COMPACTION_STEP_WEIGHTS, type RandomWeightsByStepKind } from './workload-script.ts';
 
 /**
  * Relative frequency of each kind of step in the workload. Restarts are disabled, so that one process runs the whole
  * workload and a crash can be injected at any of that process's disk operations.
  */
-const WEIGHTS: StepWeights = { ...COMPACTION_STEP_WEIGHTS, restart: 0, flush: 16, burst: 20, compact: 6 };
+const WEIGHTS: RandomWeightsByStepKind = { ...COMPACTION_STEP_WEIGHTS, restart: 0, flush: 16, burst: 20, compact: 6 };
 
 /**
  * Steps to run after the crash: enough to show that the recovered node works. Longer runs after a crash are covered by
@@ -20,7 +20,7 @@ export interface CrashRunResult {
   readonly seed: number;
   readonly crash: CrashPoint;
   readonly loss: CrashLossMode;
-  readonly struck: ActivityAtCrash | undefined;
+  readonly struck: NodeActivityAtCrash | undefined;
   readonly violations: readonly string[];
   readonly reached: ReadonlyMap<string, number>;
 }

@@ -7,7 +7,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
-import { VersionToWrite, ReadView } from '@torc/node/store/views';
+import { ValueVersionToWrite, ReadView } from '@torc/node/store/views';
 import type { EngineOptions } from '@torc/storage/options';
 import { SimClock } from '../clock.ts';
 import { SimDisk, type DiskImage } from '../disk/disk.ts';
@@ -16,7 +16,7 @@ import type { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
 import { retryAfterDiskRead } from './retry-after-disk-read.ts';
 import { createEnginePorts } from './engine-setup.ts';
-import { keyBytes } from './node-checker.ts';
+import { keyBytesForIndex } from './node-checker.ts';
 
 /**
  * Engine options under which no compaction runs, so that the tables stay unchanged during the checks. The test
@@ -90,7 +90,7 @@ export class DataDirectoryFixture {
       const value = `${n}:${'v'.repeat(this.#random.below(60))}`;
       await retryAfterDiskRead(
         node,
-        [keyBytes(key)],
+        [keyBytesForIndex(key)],
         (work) => scheduler.settle(work),
         () => this.#write(node, key, value),
       );
@@ -103,9 +103,9 @@ export class DataDirectoryFixture {
   }
 
   #write(node: TorcNode, key: number, value: string): void {
-    const bytes = keyBytes(key);
+    const bytes = keyBytesForIndex(key);
     const raw = Uint8Array.from(value, (c) => c.charCodeAt(0));
-    node.keyspace.write(0, bytes, 0, bytes.length, new VersionToWrite().value(raw, 0, raw.length, 0));
+    node.keyspace.write(0, bytes, 0, bytes.length, new ValueVersionToWrite().value(raw, 0, raw.length, 0));
     const expected = this.#expected.get(key) ?? { values: [], mayMiss: 0 };
     expected.values.push(value);
     this.#expected.set(key, expected);
@@ -135,7 +135,7 @@ export class DataDirectoryFixture {
   }
 
   #compare(node: TorcNode, key: number, { values, mayMiss }: Expected, change: string): void {
-    const bytes = keyBytes(key);
+    const bytes = keyBytesForIndex(key);
     const view = new ReadView();
     const found = node.keyspace.read(0, bytes, 0, bytes.length, view);
     const answer = found ? String.fromCharCode(...view.bytes.subarray(view.valueStart, view.valueEnd)) : undefined;

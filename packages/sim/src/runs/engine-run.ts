@@ -16,7 +16,7 @@ import type { TorcRecord } from '@torc/base/record/record';
 import { highestStamp } from '@torc/base/record/version-vector';
 import { recordAfterWrite } from '@torc/base/record/write';
 import { KEY_COUNT_INCREMENT, KEY_COUNT_DECREMENT, KEY_COUNT_UNCHANGED } from '@torc/storage/commit-log/entry';
-import { AT_END, type Cursor, NEEDS_DISK } from '@torc/storage/cursor';
+import { CURSOR_AT_END, type Cursor, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
 import { Engine } from '@torc/storage/engine';
 import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import type { EngineOptions } from '@torc/storage/options';
@@ -24,7 +24,7 @@ import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { SimClock } from '../clock.ts';
-import { Crash } from '../crash.ts';
+import { SimulatedCrash } from '../crash.ts';
 import { SimDisk } from '../disk/disk.ts';
 import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
@@ -128,7 +128,7 @@ export class EngineRun {
       if (this.#violations.length === 0) await this.#checkAll(engine, settle, 'before a restart');
       if (random.chance(0.5)) await settle(engine.close());
     } catch (error) {
-      if (!(error instanceof Crash)) this.#reportError(error);
+      if (!(error instanceof SimulatedCrash)) this.#reportError(error);
     }
     this.#held = undefined;
     this.#clock = new SimClock(this.#scheduler, { wallStartMs: clock.wallMs() });
@@ -261,13 +261,13 @@ export class EngineRun {
     const none = new Uint8Array(0);
     for (let left = entries; left > 0 && !held.ended; ) {
       const code = held.begun ? cursor.next() : cursor.seek(none, 0, 0);
-      if (code === NEEDS_DISK) {
+      if (code === CURSOR_NEEDS_DISK_READ) {
         await settle(engine.provide(cursor));
         continue;
       }
       held.begun = true;
       left -= 1;
-      held.ended = code === AT_END;
+      held.ended = code === CURSOR_AT_END;
       if (held.ended) break;
       const key = String.fromCharCode(...cursor.keyBytes.subarray(cursor.keyStart + KEY_PREFIX_BYTES, cursor.keyEnd));
       if (shown.has(key)) this.#violations.push(`a snapshot shows ${key} twice`);

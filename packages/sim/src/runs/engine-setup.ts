@@ -5,7 +5,7 @@
 import type { Disk } from '@torc/base/ports/disk';
 import type { Job } from '@torc/base/ports/executor';
 import type { EnginePorts } from '@torc/storage/engine-parts';
-import { storageJobs } from '@torc/storage/jobs';
+import { createStorageJobs } from '@torc/storage/jobs';
 import type { EngineOptions } from '@torc/storage/options';
 import type { SimClock } from '../clock.ts';
 import { SimCompressor } from '../compressor.ts';
@@ -67,7 +67,8 @@ export function createEnginePorts({
   atWork = { job: undefined },
 }: EngineEnvironment): EnginePorts {
   const compressor = new SimCompressor();
-  const jobsOn = (used: Disk): Readonly<Record<string, Job>> => storageJobs({ disk: used, compressor, clock, probe });
+  const jobsOn = (used: Disk): Readonly<Record<string, Job>> =>
+    createStorageJobs({ disk: used, compressor, clock, probe });
   const jobs: Record<string, Job> = {};
   for (const kind of Object.keys(jobsOn(disk)))
     jobs[kind] = jobsOn(new JobTrackingDisk(disk, kind, atWork))[kind] as Job;

@@ -32,15 +32,15 @@ interface ObservedRecord extends ObservedVersion {
   readonly isValue: boolean;
 }
 
-export function keyBytes(key: number): Uint8Array {
-  return asciiBytes(keyText(key));
+export function keyBytesForIndex(key: number): Uint8Array {
+  return asciiBytes(keyNameForIndex(key));
 }
 
-export function keyText(key: number): string {
+export function keyNameForIndex(key: number): string {
   return `key-${key}`;
 }
 
-export class NodeChecker {
+export class NodeDurabilityAndCausalityChecker {
   writes = 0;
   readonly #keys = new Map<number, KeyChecks>();
   readonly #violations: string[] = [];
@@ -93,7 +93,7 @@ export class NodeChecker {
   async settle(node: TorcNode, settle: RunUntilPromiseSettles): Promise<void> {
     const keys = [...this.#keys.keys()];
     // Read all keys and the node's key count in one event-loop turn, so that no record can be purged in between.
-    await retryAfterDiskRead(node, keys.map(keyBytes), settle, () => {
+    await retryAfterDiskRead(node, keys.map(keyBytesForIndex), settle, () => {
       const shown = keys.map((key) => this.#observe(node, key));
       const where = `after start ${node.identity.boot}`;
       for (const [at, key] of keys.entries()) {
@@ -107,7 +107,7 @@ export class NodeChecker {
   /** Checks that a running node's count of live keys matches the records that it stores. */
   async count(node: TorcNode, settle: RunUntilPromiseSettles): Promise<void> {
     const keys = [...this.#keys.keys()];
-    await retryAfterDiskRead(node, keys.map(keyBytes), settle, () => {
+    await retryAfterDiskRead(node, keys.map(keyBytesForIndex), settle, () => {
       const shown = keys.map((key) => this.#observe(node, key));
       this.#checkCount(node, shown, 'while it runs');
     });
@@ -115,7 +115,7 @@ export class NodeChecker {
 
   async read(node: TorcNode, key: number, settle: RunUntilPromiseSettles): Promise<void> {
     const checks = this.#checks(key);
-    await retryAfterDiskRead(node, [keyBytes(key)], settle, () => {
+    await retryAfterDiskRead(node, [keyBytesForIndex(key)], settle, () => {
       const shown = this.#observe(node, key);
       const durable = this.#view.pendingBatch === 0;
       const problem = checks.durability.checkRead(shown, node.wallMs(), durable);
@@ -128,14 +128,14 @@ export class NodeChecker {
     const durableWrites = new Map<string, DurableWrite>();
     for (const [key, { durability }] of this.#keys) {
       const expected = durability.durableWrite(takenMs);
-      if (expected !== undefined) durableWrites.set(keyText(key), expected);
+      if (expected !== undefined) durableWrites.set(keyNameForIndex(key), expected);
     }
     return durableWrites;
   }
 
   /** Merges the node's record of the key into a simulated peer replica, which the checker uses to verify causality. */
   replicate(node: TorcNode, key: number): void {
-    const record = node.keyspace.record(0, keyBytes(key), 0, keyBytes(key).length);
+    const record = node.keyspace.record(0, keyBytesForIndex(key), 0, keyBytesForIndex(key).length);
     if (record === undefined) return;
     const checks = this.#checks(key);
     checks.witness = checks.witness === undefined ? record : mergeRecords(checks.witness, record);
@@ -145,7 +145,7 @@ export class NodeChecker {
   }
 
   #observe(node: TorcNode, key: number): ObservedRecord | undefined {
-    const bytes = keyBytes(key);
+    const bytes = keyBytesForIndex(key);
     const record = node.keyspace.record(0, bytes, 0, bytes.length);
     const view = this.#view;
     const live = node.keyspace.read(0, bytes, 0, bytes.length, view);

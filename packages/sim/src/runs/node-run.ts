@@ -16,7 +16,7 @@ import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import { SimClock } from '../clock.ts';
-import { Crash } from '../crash.ts';
+import { SimulatedCrash } from '../crash.ts';
 import { SimDisk } from '../disk/disk.ts';
 import { LOSS_MODES, type LossMode } from '../disk/loss.ts';
 import type { CrashPoint } from '../disk/operations.ts';
@@ -25,9 +25,9 @@ import { SimProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
 import { randomEngineOptions, createEnginePorts } from './engine-setup.ts';
-import { NodeChecker } from './node-checker.ts';
-import { StepRunner } from './step-runner.ts';
-import { generateScript, type ScriptStep, type StepWeights } from './script.ts';
+import { NodeDurabilityAndCausalityChecker } from './node-checker.ts';
+import { WorkloadScriptRunner } from './workload-script-runner.ts';
+import { generateWorkloadScript, type WorkloadScriptStep, type RandomWeightsByStepKind } from './workload-script.ts';
 
 /** The data lost in a crash: one of the five modes of a power failure, or `process` if only the process died. */
 export type CrashLossMode = LossMode | 'process';
@@ -37,7 +37,7 @@ export const CRASH_LOSS_MODES: readonly CrashLossMode[] = [...LOSS_MODES, 'proce
 export interface NodeRunOptions {
   readonly seed: number;
   readonly steps: number;
-  readonly weights: StepWeights;
+  readonly weights: RandomWeightsByStepKind;
   readonly planted?: readonly PlantedBug[];
   /** The point at which the first process crashes. */
   readonly crash?: CrashPoint;
@@ -58,14 +58,14 @@ export interface NodeRunResult {
   readonly writes: number;
   readonly reached: ReadonlyMap<string, number>;
   /** What the node was doing at its first crash, or `undefined` if it did not crash. */
-  readonly struck: ActivityAtCrash | undefined;
+  readonly struck: NodeActivityAtCrash | undefined;
 }
 
 /**
  * What the node was doing when it crashed: running a background job of the named kind, starting up, or writing the
  * named kind of file.
  */
-export type ActivityAtCrash =
+export type NodeActivityAtCrash =
   | 'flush'
   | 'compact'
   | 'scrub'
@@ -81,11 +81,11 @@ const MAX_INCARNATIONS = 60;
 export class NodeRun {
   readonly #options: NodeRunOptions;
   readonly #random: SimRandom;
-  readonly #script: readonly ScriptStep[];
+  readonly #script: readonly WorkloadScriptStep[];
   readonly #settings: NodeOptions;
   readonly #scheduler = new Scheduler();
   readonly #probe: SimProbe;
-  readonly #checker = new NodeChecker();
+  readonly #checker = new NodeDurabilityAndCausalityChecker();
   #clock: SimClock;
   #disk: SimDisk;
   #next = 0;
@@ -95,13 +95,13 @@ export class NodeRun {
   #operations = 0;
   #activeJob: CurrentBackgroundJob = { job: undefined };
   #serving = false;
-  #activityAtCrash: ActivityAtCrash | undefined;
+  #activityAtCrash: NodeActivityAtCrash | undefined;
 
   constructor(options: NodeRunOptions) {
     this.#options = options;
     this.#random = new SimRandom(options.seed);
     this.#settings = { ...DEFAULT_NODE_OPTIONS, engine: randomEngineOptions(this.#random.fork('engine')) };
-    this.#script = generateScript(this.#random.fork('script'), options.steps, options.weights);
+    this.#script = generateWorkloadScript(this.#random.fork('script'), options.steps, options.weights);
     this.#end = this.#script.length;
     const random = this.#random.fork('probe');
     this.#probe = new SimProbe({ random, cruelty: 0.2, planted: options.planted ?? [] });
@@ -141,7 +141,7 @@ export class NodeRun {
     try {
       how = await this.#serve(disk);
     } catch (error) {
-      if (!(error instanceof Crash)) this.#reportError(error);
+      if (!(error instanceof SimulatedCrash)) this.#reportError(error);
     }
     if (this.#incarnation === 1) {
       this.#operations = disk.operations;
@@ -183,7 +183,7 @@ export class NodeRun {
     const node = await settle(composeNode(ports, listener, this.#settings));
     this.#serving = true;
     await this.#checker.settle(node, settle);
-    const steps = new StepRunner(
+    const steps = new WorkloadScriptRunner(
       node,
       disk,
       this.#scheduler,
@@ -191,7 +191,7 @@ export class NodeRun {
       this.#random.fork(`steps ${this.#incarnation}`),
     );
     for (; this.#next < this.#end && this.#checker.sound; this.#next += 1) {
-      const step = this.#script[this.#next] as ScriptStep;
+      const step = this.#script[this.#next] as WorkloadScriptStep;
       if (step.kind === 'restart') {
         this.#next += 1;
         return this.#stop(node, steps, step.how, settle);
@@ -207,7 +207,7 @@ export class NodeRun {
 
   async #stop(
     node: TorcNode,
-    steps: StepRunner,
+    steps: WorkloadScriptRunner,
     how: 'clean' | 'process' | 'power',
     settle: <T>(work: Promise<T>) => Promise<T>,
   ): Promise<'clean' | 'process' | 'power'> {
@@ -219,9 +219,9 @@ export class NodeRun {
     return how;
   }
 
-  #activity(disk: SimDisk): ActivityAtCrash {
+  #activity(disk: SimDisk): NodeActivityAtCrash {
     const { job } = this.#activeJob;
-    if (job !== undefined) return job as ActivityAtCrash;
+    if (job !== undefined) return job as NodeActivityAtCrash;
     if (!this.#serving) return 'start';
     const path = /^#\d+ \w+ (\S*)/.exec(disk.trace().at(-1) ?? '')?.[1] ?? '';
     if (path.startsWith('manifest-')) return 'manifest';

@@ -4,19 +4,19 @@
  */
 import { compareBytes } from '@torc/base/bytes';
 import type { TorcNode } from '@torc/node/node';
-import { bucketRange } from '@torc/node/store/ranges';
+import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { RecordWalk } from '@torc/node/store/record-walk';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { DurableWrite } from '../checkers/key-durability.ts';
 import type { RunUntilPromiseSettles } from './retry-after-disk-read.ts';
 
 /** The versions that a snapshot must contain, by key. */
-export type ExpectedVersions = ReadonlyMap<string, DurableWrite>;
+export type ExpectedSnapshotVersionsByKey = ReadonlyMap<string, DurableWrite>;
 
 export class SnapshotScanChecker {
   readonly #snapshot: Snapshot;
   readonly #walk: RecordWalk;
-  readonly #expected: ExpectedVersions;
+  readonly #expected: ExpectedSnapshotVersionsByKey;
   readonly #seen = new Set<string>();
   readonly #problems: string[] = [];
   #begun = false;
@@ -28,10 +28,10 @@ export class SnapshotScanChecker {
    * snapshot must contain. It is called after the snapshot is taken, because taking a snapshot may commit or reject
    * pending writes.
    */
-  constructor(node: TorcNode, expected: (takenMs: number) => ExpectedVersions) {
+  constructor(node: TorcNode, expected: (takenMs: number) => ExpectedSnapshotVersionsByKey) {
     this.#snapshot = node.engine.snapshots.take();
     this.#expected = expected(node.wallMs());
-    this.#walk = new RecordWalk(node.engine, this.#snapshot, bucketRange(0));
+    this.#walk = new RecordWalk(node.engine, this.#snapshot, keyRangeOfBucket(0));
   }
 
   async advance(entries: number, settle: RunUntilPromiseSettles): Promise<void> {

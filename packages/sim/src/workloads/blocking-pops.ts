@@ -15,7 +15,7 @@ import { callMembershipApi } from '../cluster/operator.ts';
 import type { RawConnection } from '../cluster/raw-connection.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
-import { type SmallRing, createSmallRing } from './small-ring.ts';
+import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const QUEUES = ['q0', 'q1', 'q2', 'q3'];
 const TIMEOUTS = ['0.001', '0.003', '0.01', '0.5'];
@@ -46,17 +46,17 @@ export interface BlockingPopResult {
 
 export function runBlockingPopWorkload({ seed, planted = [], faults }: BlockingPopOptions): Promise<BlockingPopResult> {
   const shape = { racks: ['r', 'r', 'r', 'r'], partitionBits: 2, partitionsPerMember: 2 };
-  return new BlockingPopWorkload(createSmallRing(seed, 'blocking', { ...shape, planted })).run(faults);
+  return new BlockingPopWorkload(createSmallRingFixture(seed, 'blocking', { ...shape, planted })).run(faults);
 }
 
 class BlockingPopWorkload {
-  readonly #ring: SmallRing;
+  readonly #ring: SmallRingFixture;
   readonly #pushed = new Set<string>();
   readonly #seen = new Set<string>();
   #elements = 0;
   #unknown = 0;
 
-  constructor(ring: SmallRing) {
+  constructor(ring: SmallRingFixture) {
     this.#ring = ring;
   }
 

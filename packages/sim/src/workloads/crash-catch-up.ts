@@ -10,7 +10,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
-import { type SmallRing, createSmallRing } from './small-ring.ts';
+import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const KEYS = Array.from({ length: 200 }, (_, n) => ({ db: 0, key: `key-${n}` }));
 const ROUNDS = 3;
@@ -29,7 +29,12 @@ export async function runCrashCatchUpWorkload(
   planted: readonly PlantedBug[],
 ): Promise<CrashCatchUpResult> {
   const always = [...(seed % 2 === 0 ? [] : ['short-backlogs']), ...(seed % 3 === 0 ? [] : ['frequent-bookmarks'])];
-  const ring = createSmallRing(seed, 'crashed ring', { always, planted, racks: ['a1', 'a2', 'a3'], partitionBits: 2 });
+  const ring = createSmallRingFixture(seed, 'crashed ring', {
+    always,
+    planted,
+    racks: ['a1', 'a2', 'a3'],
+    partitionBits: 2,
+  });
   const { probe, random, violations, world } = ring;
   await world.start();
   for (let round = 0; round < ROUNDS && violations.length === 0; round += 1) {
@@ -43,7 +48,7 @@ export async function runCrashCatchUpWorkload(
   return { violations, reached: probe.counts };
 }
 
-async function crashAll(ring: SmallRing): Promise<void> {
+async function crashAll(ring: SmallRingFixture): Promise<void> {
   const { random, world } = ring;
   const crash = (member: SimMember): void => member.crash(random.pick(LOSS_MODES));
   await underLoad(ring, () => inTurn(ring, crash));
@@ -57,7 +62,7 @@ async function crashAll(ring: SmallRing): Promise<void> {
  * Crashes a random node under load. Sometimes another node crashes afterwards, so that the node that crashed earlier
  * must catch up from a newly elected leader.
  */
-async function crashOne(ring: SmallRing): Promise<void> {
+async function crashOne(ring: SmallRingFixture): Promise<void> {
   const { random, world } = ring;
   await underLoad(ring, async () => {
     random.pick(world.members).crash(random.pick(LOSS_MODES));
@@ -66,7 +71,7 @@ async function crashOne(ring: SmallRing): Promise<void> {
   });
 }
 
-async function underLoad(ring: SmallRing, during: () => Promise<void>): Promise<void> {
+async function underLoad(ring: SmallRingFixture, during: () => Promise<void>): Promise<void> {
   const load = { isOver: false };
   const clients = Array.from({ length: CLIENTS }, () => write(ring, load));
   await ring.world.pass(300 + ring.random.below(300));
@@ -75,7 +80,7 @@ async function underLoad(ring: SmallRing, during: () => Promise<void>): Promise<
   await ring.world.settle(Promise.all(clients));
 }
 
-async function write({ random, world }: SmallRing, load: { readonly isOver: boolean }): Promise<void> {
+async function write({ random, world }: SmallRingFixture, load: { readonly isOver: boolean }): Promise<void> {
   while (!load.isOver) {
     const value = random.chance(0.3) ? undefined : `v${random.uint32()}`;
     const request = { kind: 'write', ...random.pick(KEYS), value, level: 'strict', isPlain: true } as const;
@@ -86,7 +91,10 @@ async function write({ random, world }: SmallRing, load: { readonly isOver: bool
 }
 
 /** Applies `act` to all members, in a random order and with random pauses. */
-async function inTurn({ random, world }: SmallRing, act: (member: SimMember) => Promise<void> | void): Promise<void> {
+async function inTurn(
+  { random, world }: SmallRingFixture,
+  act: (member: SimMember) => Promise<void> | void,
+): Promise<void> {
   for (const left = [...world.members]; left.length > 0; ) {
     for (const member of left.splice(random.below(left.length), 1)) await act(member);
     await world.pass(random.pick(GAPS_MS));

@@ -6,7 +6,11 @@
  * An acknowledged write must be readable until it is deleted, and no member may keep a key after its deletion.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { closedDatabasesOf, type Layout, layoutOf } from '@torc/cluster/topology/database-layout';
+import {
+  databasesClosedForLayoutChange,
+  type ShardingLayout,
+  databaseLayoutOf,
+} from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
@@ -15,7 +19,7 @@ import type { RequestResult, SimRequest } from '../cluster/requests.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
-import { createSmallRing } from './small-ring.ts';
+import { createSmallRingFixture } from './small-ring.ts';
 
 const DB = 1;
 const ROUNDS = 6;
@@ -52,7 +56,7 @@ class EmptyShardingWorkload {
 
   constructor({ planted = [], seed }: EmptyDbShardingOptions) {
     const shape = { racks: ['r', 'r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] };
-    const { random, world, violations } = createSmallRing(seed, 'changing layout', { ...shape, planted });
+    const { random, world, violations } = createSmallRingFixture(seed, 'changing layout', { ...shape, planted });
     this.#random = random;
     this.#world = world;
     this.#violations = violations;
@@ -101,7 +105,7 @@ class EmptyShardingWorkload {
 
   async #operate(): Promise<void> {
     for (; !this.#isOver; await this.#world.sleep(this.#random.below(400))) {
-      const wanted = layoutOf(this.#world.topology, DB) === 'sharded' ? 'unsharded' : 'sharded';
+      const wanted = databaseLayoutOf(this.#world.topology, DB) === 'sharded' ? 'unsharded' : 'sharded';
       if (await this.#setLayout(wanted)) this.#counts.changes += 1;
     }
   }
@@ -112,14 +116,14 @@ class EmptyShardingWorkload {
     const state = { areDone: false };
     void actors.then(() => Object.assign(state, { areDone: true }));
     const deadlineMs = world.scheduler.nowMs() + WITHIN_MS;
-    while (!state.areDone || closedDatabasesOf(world.topology) !== undefined) {
+    while (!state.areDone || databasesClosedForLayoutChange(world.topology) !== undefined) {
       if (world.scheduler.nowMs() > deadlineMs) return void this.#violations.push('the database stays closed');
-      await this.#setLayout(layoutOf(world.topology, DB));
+      await this.#setLayout(databaseLayoutOf(world.topology, DB));
       await world.sleep(500);
     }
   }
 
-  async #setLayout(layout: Layout): Promise<boolean> {
+  async #setLayout(layout: ShardingLayout): Promise<boolean> {
     const at = this.#anyMember();
     const change = (): Promise<object> =>
       new DatabaseApi(at.running, new MembershipApi(at.running, at.clock), at.clock).setLayout([DB], layout);

@@ -9,8 +9,8 @@ import type { TorcRecord } from '@torc/base/record/record';
 import { EngineKey } from '@torc/storage/key';
 import { readLocalRecord } from '../cluster/buckets.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { sendPipeline, listElements, findCollectionDamage } from './list-client.ts';
-import { createSmallRing } from './small-ring.ts';
+import { sendPipeline, generateListElements, findCollectionTreeCorruption } from './list-client.ts';
+import { createSmallRingFixture } from './small-ring.ts';
 
 const LENGTH = 100;
 const KEYS = ['set-wins', 'del-wins', 'set-loses', 'del-loses', 'expired', 'replaced'];
@@ -20,7 +20,11 @@ export async function runHintedOverwriteWorkload(
   seed: number,
   planted: readonly PlantedBug[],
 ): Promise<readonly string[]> {
-  const { violations, world } = createSmallRing(seed, 'hints', { planted, racks: ['r', 'r', 'r'], partitionBits: 0 });
+  const { violations, world } = createSmallRingFixture(seed, 'hints', {
+    planted,
+    racks: ['r', 'r', 'r'],
+    partitionBits: 0,
+  });
   const [first, , apart] = world.members as [SimMember, SimMember, SimMember];
   const expect = async (at: SimMember, line: string, wanted: RegExp): Promise<void> => {
     const [reply = 'nothing'] = await sendPipeline(world, at, line);
@@ -30,7 +34,7 @@ export async function runHintedOverwriteWorkload(
   await sendPipeline(
     world,
     first,
-    ...KEYS.map((key) => `RPUSH ${key} ${listElements('e', LENGTH)}`),
+    ...KEYS.map((key) => `RPUSH ${key} ${generateListElements('e', LENGTH)}`),
     'PEXPIRE expired 1000',
   );
   await sendPipeline(world, first, 'EXPIRE set-loses 1000', 'SET replaced text');
@@ -69,7 +73,7 @@ export async function runHintedOverwriteWorkload(
     for (const key of KEYS) {
       const fault = hasHead(readLocalRecord(member.running.node, { db: 0, key }), 1)
         ? 'a losing head'
-        : findCollectionDamage(member, 0, key);
+        : findCollectionTreeCorruption(member, 0, key);
       if (fault !== undefined) violations.push(`${key} on ${member.id}: ${fault}`);
     }
   }

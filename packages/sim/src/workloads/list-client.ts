@@ -22,12 +22,16 @@ export async function sendPipeline(world: ClusterWorld, member: SimMember, ...li
 }
 
 /** Returns `count` distinct elements, separated by spaces. About twenty of them fill a page. */
-export function listElements(name: string, count: number): string {
+export function generateListElements(name: string, count: number): string {
   return Array.from({ length: count }, (_, n) => `${name}${n}`.padEnd(40, '.')).join(' ');
 }
 
 /** Returns the first fault in the trees of a collection on this member's own disk, or `undefined` if there is none. */
-export function findCollectionDamage({ running: { node } }: SimMember, db: number, key: string): string | undefined {
+export function findCollectionTreeCorruption(
+  { running: { node } }: SimMember,
+  db: number,
+  key: string,
+): string | undefined {
   try {
     node.withLoaded(() => [
       ...(node.keyspace.openCollection(db, asciiBytes(key), 0, key.length, new ReadView())?.pages() ?? []),

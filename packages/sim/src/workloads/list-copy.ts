@@ -11,7 +11,7 @@ import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
-import { type SmallRing, createSmallRing } from './small-ring.ts';
+import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const ROUNDS = 2;
 const HEAL_MS = 4000;
@@ -19,31 +19,31 @@ const FIRST_ELEMENTS = 80;
 
 const PUSH = "return redis.call('RPUSH', KEYS[1], ARGV[1])";
 
-export interface ListCopyResult {
+export interface ListCopyWorkloadResult {
   readonly violations: readonly string[];
   /** The number of copies that were acknowledged. */
   readonly copies: number;
 }
 
-export function runListCopyWorkload(seed: number, planted: readonly PlantedBug[]): Promise<ListCopyResult> {
+export function runListCopyWorkload(seed: number, planted: readonly PlantedBug[]): Promise<ListCopyWorkloadResult> {
   const always = ['command-runs-long', 'tiny-slices'];
   return new ListCopyWorkload(
-    createSmallRing(seed, 'copies', { planted, always, racks: ['a1', 'a2', 'a3'], partitionBits: 1 }),
+    createSmallRingFixture(seed, 'copies', { planted, always, racks: ['a1', 'a2', 'a3'], partitionBits: 1 }),
   ).run();
 }
 
 class ListCopyWorkload {
-  readonly #ring: SmallRing;
+  readonly #ring: SmallRingFixture;
   readonly #acknowledged: string[] = [];
   readonly #seen: string[][] = [];
   #pushes = 0;
   #copies = 0;
 
-  constructor(ring: SmallRing) {
+  constructor(ring: SmallRingFixture) {
     this.#ring = ring;
   }
 
-  async run(): Promise<ListCopyResult> {
+  async run(): Promise<ListCopyWorkloadResult> {
     const { random, violations, world } = this.#ring;
     await world.start();
     await world.pass(HEAL_MS);

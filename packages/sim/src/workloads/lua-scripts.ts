@@ -15,7 +15,7 @@ import { bytesToText } from '../cluster/buckets.ts';
 import type { RawConnection } from '../cluster/raw-connection.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
-import { type SmallRing, createSmallRing } from './small-ring.ts';
+import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const ROUNDS = 3;
 const HEAL_MS = 4000;
@@ -31,15 +31,15 @@ export interface LuaScriptResult {
 
 export function runLuaScriptWorkload(seed: number, planted: readonly PlantedBug[]): Promise<LuaScriptResult> {
   return new LuaScriptWorkload(
-    createSmallRing(seed, 'scripts', { planted, racks: ['a1', 'a2', 'a3'], partitionBits: 2 }),
+    createSmallRingFixture(seed, 'scripts', { planted, racks: ['a1', 'a2', 'a3'], partitionBits: 2 }),
   ).run();
 }
 
 class LuaScriptWorkload {
-  readonly #ring: SmallRing;
+  readonly #ring: SmallRingFixture;
   readonly #clients: { readonly connection: RawConnection; readonly keys: string[] }[] = [];
 
-  constructor(ring: SmallRing) {
+  constructor(ring: SmallRingFixture) {
     this.#ring = ring;
   }
 

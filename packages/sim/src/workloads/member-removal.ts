@@ -6,7 +6,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import { callMembershipApi } from '../cluster/operator.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { createSmallRing } from './small-ring.ts';
+import { createSmallRingFixture } from './small-ring.ts';
 
 const WITHIN_MS = 30_000;
 const PLAIN = { db: 0, isPlain: true } as const;
@@ -16,7 +16,7 @@ export async function runMemberRemovalWorkload(
   planted: readonly PlantedBug[],
 ): Promise<readonly string[]> {
   const options = { planted, racks: ['r', 'r', 'r', 'r'], partitionBits: 3, lingersMs: 500 };
-  const { world, violations } = createSmallRing(seed, 'leaving member', options);
+  const { world, violations } = createSmallRingFixture(seed, 'leaving member', options);
   const [first, , , leaver] = world.members as [SimMember, SimMember, SimMember, SimMember];
   await world.start();
   await world.pass(1000);

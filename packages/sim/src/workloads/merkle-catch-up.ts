@@ -6,9 +6,9 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
-import { compactAll, convergenceProblems } from '../cluster/convergence.ts';
+import { flushAndCompactAllMembers, convergenceProblems } from '../cluster/convergence.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { createSmallRing } from './small-ring.ts';
+import { createSmallRingFixture } from './small-ring.ts';
 
 const KEYS = Array.from({ length: 120 }, (_, n) => ({ db: 0, key: `key-${n}` }));
 /**
@@ -25,7 +25,7 @@ export async function runMerkleCatchUpWorkload(
 ): Promise<readonly string[]> {
   const always = ['trees-for-small-copies'];
   const options = { always, planted, racks: ['a1', 'a2', 'a3'], partitionBits: PARTITION_BITS };
-  const { random, probe, world, violations } = createSmallRing(seed, 'returning follower', options);
+  const { random, probe, world, violations } = createSmallRingFixture(seed, 'returning follower', options);
   const [first, second, away] = world.members as [SimMember, SimMember, SimMember];
   const change = (keys: typeof KEYS): Promise<unknown> => {
     const value = random.chance(0.3) ? undefined : `v${random.uint32()}`;
@@ -38,7 +38,7 @@ export async function runMerkleCatchUpWorkload(
   await world.pass(500);
   // Flush and compact to discard the commit log. Otherwise a restarted leader would rebuild its backlog of recent
   // changes from that log.
-  await compactAll(world);
+  await flushAndCompactAllMembers(world);
   for (const member of [first, second]) member.crash('process');
   await world.settle(Promise.all([first.start(), second.start()]));
   await world.pass(3000);

@@ -6,8 +6,8 @@
  * may fail or take a second.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { layoutOf } from '@torc/cluster/topology/database-layout';
-import { pendingLayoutSwitchOf, layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { databaseLayoutOf } from '@torc/cluster/topology/database-layout';
+import { pendingLayoutSwitchOf, layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import type { Reply } from '@torc/wire/resp/reply';
 import { type DbAndKey, readLocalRecord, bytesToText } from '../cluster/buckets.ts';
@@ -18,7 +18,7 @@ import type { RequestResult } from '../cluster/requests.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
-import { createSmallRing } from './small-ring.ts';
+import { createSmallRingFixture } from './small-ring.ts';
 
 const DB = 0;
 const COUNTERS = 8;
@@ -50,13 +50,16 @@ export function runOnlineShardingWorkload(options: OnlineShardingOptions): Promi
 }
 
 /** A member starts on a copy of its disk from before a write and a switch, and must get that write nevertheless. */
-export function runOutdatedDiskScenario(seed: number, planted: readonly PlantedBug[] = []): Promise<readonly string[]> {
+export function runRestartOnOutdatedDiskScenario(
+  seed: number,
+  planted: readonly PlantedBug[] = [],
+): Promise<readonly string[]> {
   return new OnlineShardingWorkload({ seed, planted, members: 3, changes: 1, faults: [] }).runOutdated();
 }
 
 class OnlineShardingWorkload {
   readonly #options: OnlineShardingOptions;
-  readonly #ring: ReturnType<typeof createSmallRing>;
+  readonly #ring: ReturnType<typeof createSmallRingFixture>;
   readonly #random: SimRandom;
   readonly #world: ClusterWorld;
   readonly #written: DbAndKey[] = [];
@@ -70,7 +73,7 @@ class OnlineShardingWorkload {
     const { members, planted = [], seed } = options;
     const racks = Array.from({ length: members }, (_, n) => `r${n}`);
     this.#options = options;
-    this.#ring = createSmallRing(seed, 'switching ring', {
+    this.#ring = createSmallRingFixture(seed, 'switching ring', {
       racks,
       partitionBits: 2,
       engineScale: 16,
@@ -115,12 +118,12 @@ class OnlineShardingWorkload {
   /** Requests the other layout, disturbs the first attempts, and waits for the end of the change. */
   async #change(): Promise<void> {
     const world = this.#world;
-    const layout = layoutOf(world.topology, DB) === 'sharded' ? 'unsharded' : 'sharded';
+    const layout = databaseLayoutOf(world.topology, DB) === 'sharded' ? 'unsharded' : 'sharded';
     const deadlineMs = world.scheduler.nowMs() + HEALED_WITHIN_MS;
     let [seenEpoch, faultsLeft] = [0, this.#options.faults.length > 0 ? 2 : 0];
-    while (layoutOf(world.topology, DB) !== layout || layoutRequestsOf(world.topology).length > 0) {
+    while (databaseLayoutOf(world.topology, DB) !== layout || layoutChangeRequestsOf(world.topology).length > 0) {
       if (world.scheduler.nowMs() > deadlineMs) return this.#reportViolation(`the database does not become ${layout}`);
-      if (layoutRequestsOf(world.topology).length === 0) {
+      if (layoutChangeRequestsOf(world.topology).length === 0) {
         const at = this.#random.pick(world.members);
         const asked = callMembershipApi(at, (growth) =>
           new DatabaseApi(at.running, growth, at.clock).changeLayout([DB], layout, 0),

@@ -11,12 +11,12 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { ringPositionOf } from '@torc/base/position';
 import { checkCollections } from '@torc/node/collector/check-collections';
-import type { Member } from '@torc/node/member';
+import type { RingMember } from '@torc/node/member';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { type SmallRing, createSmallRing } from './small-ring.ts';
+import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const KEY = 'list';
 const HEAL_MS = 4000;
@@ -29,14 +29,14 @@ export function runPageGarbageCollectionWorkload(
   seed: number,
   planted: readonly PlantedBug[],
 ): Promise<readonly string[]> {
-  const ring = createSmallRing(seed, 'collector', { planted, racks: ['a1', 'a2', 'a3'], partitionBits: 1 });
+  const ring = createSmallRingFixture(seed, 'collector', { planted, racks: ['a1', 'a2', 'a3'], partitionBits: 1 });
   return new PageCollectorWorkload(ring).run();
 }
 
 class PageCollectorWorkload {
-  readonly #ring: SmallRing;
+  readonly #ring: SmallRingFixture;
 
-  constructor(ring: SmallRing) {
+  constructor(ring: SmallRingFixture) {
     this.#ring = ring;
   }
 
@@ -134,7 +134,8 @@ class PageCollectorWorkload {
 
   #leader(): SimMember {
     const position = ringPositionOf(asciiBytes(KEY), 0, KEY.length);
-    const leaderFor = ({ router }: Member): number | undefined => router.leaderOf(router.partitionAt(0, position) ?? 0);
+    const leaderFor = ({ router }: RingMember): number | undefined =>
+      router.leaderOf(router.partitionAt(0, position) ?? 0);
     return this.#ring.world.members.find(({ actor, running }) => leaderFor(running) === actor) as SimMember;
   }
 

@@ -10,7 +10,7 @@ import { callMembershipApi } from '../cluster/operator.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
-import { createSmallRing } from './small-ring.ts';
+import { createSmallRingFixture } from './small-ring.ts';
 
 /**
  * The base-2 logarithm of the number of partitions, at the start and at the end of the test. With four members, the
@@ -58,7 +58,7 @@ class PartitionSplitWorkload {
       partitionBits: BITS.first,
       partitionsPerMember: PARTITIONS_PER_MEMBER,
     };
-    const { random, world, violations } = createSmallRing(seed, 'doubling ring', { ...shape, planted });
+    const { random, world, violations } = createSmallRingFixture(seed, 'doubling ring', { ...shape, planted });
     this.#random = random;
     this.#world = world;
     this.#violations = violations;

@@ -9,9 +9,9 @@
 import { printableText } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { winnerIsTombstone, winnerStamp } from '@torc/base/record/encoded-record';
+import { winningSiblingIsTombstone, winningSiblingStamp } from '@torc/base/record/encoded-record';
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
-import { bucketRange } from '@torc/node/store/ranges';
+import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { RecordOverwriter } from '@torc/node/store/record-overwriter';
 import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
@@ -19,7 +19,7 @@ import { ErrorReply } from '@torc/wire/resp/reply';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
-import { type SmallRing, createSmallRing } from './small-ring.ts';
+import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 export const PATCH_REPLICATION_SCENARIOS = [
   'a follower flushes',
@@ -48,18 +48,18 @@ export function runPatchReplicationWorkload(
   planted: readonly PlantedBug[],
 ): Promise<PatchReplicationResult> {
   const always = scenario === 'a follower gets pieces' || seed % 2 === 0 ? ['short-backlogs'] : [];
-  const ring = createSmallRing(seed, scenario, { planted, always, racks: ['a1', 'a2', 'a3'], partitionBits: 1 });
+  const ring = createSmallRingFixture(seed, scenario, { planted, always, racks: ['a1', 'a2', 'a3'], partitionBits: 1 });
   return new PatchReplicationWorkload(ring).run(scenario);
 }
 
 class PatchReplicationWorkload {
-  readonly #ring: SmallRing;
+  readonly #ring: SmallRingFixture;
   readonly #leader: SimMember;
   readonly #follower: SimMember;
   #values = 0;
   #expectsUnfitPatch = false;
 
-  constructor(ring: SmallRing) {
+  constructor(ring: SmallRingFixture) {
     this.#ring = ring;
     [this.#leader, this.#follower] = ring.world.replicasOf({ db: 0, key: HASH }) as [SimMember, SimMember];
     // Only a record that is still in the active memtable is patched, so the memtables must hold both collections.
@@ -217,7 +217,7 @@ class PatchReplicationWorkload {
     const replicas = world.members.map((member) =>
       [...recordsOf(member, 0), ...recordsOf(member, collectionPageBucketOf(0))].map(
         ({ key, record }) =>
-          `${printableText(key, 0, key.length)} at stamp ${winnerStamp(record, 0)}, sum ${crc32c(record, 0, record.length)}`,
+          `${printableText(key, 0, key.length)} at stamp ${winningSiblingStamp(record, 0)}, sum ${crc32c(record, 0, record.length)}`,
       ),
     );
     for (const [at, copy] of replicas.entries()) {
@@ -230,8 +230,8 @@ class PatchReplicationWorkload {
 /** Returns copies of a bucket's records, except for tombstones. */
 function recordsOf({ running }: SimMember, bucket: number): { key: Uint8Array; record: Uint8Array }[] {
   const records: { key: Uint8Array; record: Uint8Array }[] = [];
-  forEachRecordSync(running.node.engine, [bucketRange(bucket)], (at) => {
-    if (winnerIsTombstone(at.recordBytes, at.recordStart)) return;
+  forEachRecordSync(running.node.engine, [keyRangeOfBucket(bucket)], (at) => {
+    if (winningSiblingIsTombstone(at.recordBytes, at.recordStart)) return;
     const key = at.keyBytes.slice(at.keyStart, at.keyEnd);
     records.push({ key, record: at.recordBytes.slice(at.recordStart, at.recordEnd) });
   });

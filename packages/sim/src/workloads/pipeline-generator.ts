@@ -1,6 +1,6 @@
 /** Draws the commands of a pipeline on a few keys with one hash tag, each with its model. */
 import { sha1Hex } from '@torc/base/sha1';
-import type { KeyValues, ModelCommand } from '../checkers/pipeline-order.ts';
+import type { ModelValuesByKey, ModelCommand } from '../checkers/pipeline-order.ts';
 import type { SimRandom } from '../random.ts';
 
 /** Copies the value of the key `ARGV[1]`, after `ARGV[2]` idle steps. */
@@ -93,7 +93,7 @@ export class PipelineGenerator {
   }
 }
 
-function shown(values: KeyValues, key: string): string {
+function shown(values: ModelValuesByKey, key: string): string {
   return values[key] || 'null';
 }
 
@@ -126,7 +126,7 @@ function remove(key: string): ModelCommand {
   return { words: ['DEL', key], run: (values) => ({ reply: values[key] ? '1' : '0', changes: { [key]: '' } }) };
 }
 
-function elementsOf(values: KeyValues, key: string): string[] {
+function elementsOf(values: ModelValuesByKey, key: string): string[] {
   return values[key] ? values[key].split(' ') : [];
 }
 

@@ -8,12 +8,12 @@
  *    were served without a leader.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { layoutOf } from '@torc/cluster/topology/database-layout';
+import { databaseLayoutOf } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import {
-  checkPipeline,
+  checkPipelineOrder,
   type CommandsAndReplies,
   isUnknownOutcome,
   type ModelCommand,
@@ -22,7 +22,7 @@ import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
 import { replyText } from './list-client.ts';
 import { PipelineGenerator } from './pipeline-generator.ts';
-import { type SmallRing, createSmallRing } from './small-ring.ts';
+import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 export const UNSHARDED_DB = 1;
 export const SHARDED_AND_UNSHARDED_DBS = { buckets: ['sharded', 'unsharded'], unsharded: [1] } as const;
@@ -62,7 +62,7 @@ export function runPipelineOrderWorkload(options: PipelineOrderOptions): Promise
   const racks = ['r', 'r', 'r', 'r'].slice(seed % 2);
   // A high `cruelty` ends turns early and so splits pipelines. Half of the seeds use a low one, to test long batches.
   const cruelty = seed % 4 < 2 ? 0.01 : 0.1;
-  const ring = createSmallRing(seed, 'pipelines', {
+  const ring = createSmallRingFixture(seed, 'pipelines', {
     planted,
     cruelty,
     racks,
@@ -74,12 +74,12 @@ export function runPipelineOrderWorkload(options: PipelineOrderOptions): Promise
 }
 
 class PipelineOrderWorkload {
-  readonly #ring: SmallRing;
+  readonly #ring: SmallRingFixture;
   readonly #trials: Trial[] = [];
   #tags = 0;
   #checked = 0;
 
-  constructor(ring: SmallRing) {
+  constructor(ring: SmallRingFixture) {
     this.#ring = ring;
   }
 
@@ -128,7 +128,7 @@ class PipelineOrderWorkload {
       const { running, clock } = random.pick(world.members);
       const databases = new DatabaseApi(running, new MembershipApi(running, clock), clock);
       await world.settle(databases.changeLayout([0], layout, REPLY_WITHIN_MS));
-      if (layoutOf(world.topology, 0) !== layout) violations.push(`database 0 did not become ${layout}`);
+      if (databaseLayoutOf(world.topology, 0) !== layout) violations.push(`database 0 did not become ${layout}`);
     }
     load.isOver = true;
     await world.settle(Promise.all(clients));
@@ -203,7 +203,7 @@ class PipelineOrderWorkload {
     const [value = ''] = last.replies;
     if (!possibleValues(writer, register).includes(value)) violations.push(`${register} ends with the value ${value}`);
     if (!writer.hadLeader) return;
-    const { violation, isComplete } = checkPipeline(writer, reader.hadLeader ? [reader] : [], last);
+    const { violation, isComplete } = checkPipelineOrder(writer, reader.hadLeader ? [reader] : [], last);
     if (violation !== undefined) violations.push(`in database ${db}, ${violation}`);
     if (isComplete) this.#checked += 1;
   }

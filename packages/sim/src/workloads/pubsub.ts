@@ -14,7 +14,7 @@ import type { Reply } from '@torc/wire/resp/reply';
 import type { RawConnection } from '../cluster/raw-connection.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
-import { type SmallRing, createSmallRing } from './small-ring.ts';
+import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const ROUNDS = 3;
 const HEAL_MS = 4000;
@@ -28,16 +28,16 @@ export interface PubSubResult {
 
 export function runPubSubWorkload(seed: number, planted: readonly PlantedBug[]): Promise<PubSubResult> {
   return new PubSubWorkload(
-    createSmallRing(seed, 'pub/sub', { planted, racks: ['a1', 'a2', 'a3'], partitionBits: 2 }),
+    createSmallRingFixture(seed, 'pub/sub', { planted, racks: ['a1', 'a2', 'a3'], partitionBits: 2 }),
   ).run();
 }
 
 class PubSubWorkload {
-  readonly #ring: SmallRing;
+  readonly #ring: SmallRingFixture;
   readonly #subscribers: RawConnection[] = [];
   #publishers = 0;
 
-  constructor(ring: SmallRing) {
+  constructor(ring: SmallRingFixture) {
     this.#ring = ring;
   }
 

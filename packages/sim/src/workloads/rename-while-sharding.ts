@@ -3,16 +3,16 @@
  * every list must have all its elements, and no member may have a broken tree or an unreachable page.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { type Layout, layoutOf } from '@torc/cluster/topology/database-layout';
-import { layoutRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { type ShardingLayout, databaseLayoutOf } from '@torc/cluster/topology/database-layout';
+import { layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import { callMembershipApi } from '../cluster/operator.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
-import { sendPipeline, listElements } from './list-client.ts';
-import { type SmallRing, createSmallRing } from './small-ring.ts';
+import { sendPipeline, generateListElements } from './list-client.ts';
+import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const DB = 0;
 const LISTS = 12;
@@ -43,7 +43,7 @@ export function runRenameWhileSharding(options: RenameWhileShardingOptions): Pro
 
 class RenameWhileSharding {
   readonly #options: RenameWhileShardingOptions;
-  readonly #ring: SmallRing;
+  readonly #ring: SmallRingFixture;
   readonly #lists: List[] = [];
   #renames = 0;
 
@@ -51,7 +51,7 @@ class RenameWhileSharding {
     const { members, planted = [], seed } = options;
     const racks = Array.from({ length: members }, (_, n) => `r${n}`);
     this.#options = options;
-    this.#ring = createSmallRing(seed, 'renaming ring', { racks, partitionBits: 2, planted });
+    this.#ring = createSmallRingFixture(seed, 'renaming ring', { racks, partitionBits: 2, planted });
   }
 
   async run(): Promise<RenameWhileShardingResult> {
@@ -79,7 +79,7 @@ class RenameWhileSharding {
   }
 
   async #create(key: string): Promise<void> {
-    const list = { keys: [key], elements: listElements(key, this.#ring.random.pick([5, 80, 200])) };
+    const list = { keys: [key], elements: generateListElements(key, this.#ring.random.pick([5, 80, 200])) };
     await this.#ask(`RPUSH ${key} ${list.elements}`);
     this.#lists.push(list);
     await this.#rename(list);
@@ -93,14 +93,14 @@ class RenameWhileSharding {
   }
 
   /** Requests a layout, and repeats `meanwhile` until the database has it. */
-  async #change(layout: Layout, meanwhile: () => Promise<void>): Promise<void> {
+  async #change(layout: ShardingLayout, meanwhile: () => Promise<void>): Promise<void> {
     const { violations, world } = this.#ring;
     const [at] = world.members as [SimMember];
     await world.settle(
       callMembershipApi(at, (growth) => new DatabaseApi(at.running, growth, at.clock).changeLayout([DB], layout, 0)),
     );
     const deadlineMs = world.scheduler.nowMs() + TIMEOUT_MS;
-    while (layoutOf(world.topology, DB) !== layout || layoutRequestsOf(world.topology).length > 0) {
+    while (databaseLayoutOf(world.topology, DB) !== layout || layoutChangeRequestsOf(world.topology).length > 0) {
       if (world.scheduler.nowMs() > deadlineMs) return void violations.push(`the database does not become ${layout}`);
       await meanwhile();
     }

@@ -9,7 +9,7 @@ import { convergenceProblems } from '../cluster/convergence.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
-import { createSmallRing } from './small-ring.ts';
+import { createSmallRingFixture } from './small-ring.ts';
 
 const KEYS = Array.from({ length: 240 }, (_, n) => ({ db: n % 8 === 0 ? 1 : 0, key: `key-${n}` }));
 const HEALED_WITHIN_MS = 60_000;
@@ -33,7 +33,11 @@ export async function runReplicaRebuildWorkload({
 }: ReplicaRebuildOptions): Promise<ReplicaRebuildResult> {
   const always = ['small-ranges-go-as-tables'];
   const shape = { racks: ['a1', 'a2', 'a3'], partitionBits: 2, buckets: ['db0', 'db1'], roomyShare: 0.5 };
-  const { random, probe, world, violations } = createSmallRing(seed, 'filled replica', { ...shape, always, planted });
+  const { random, probe, world, violations } = createSmallRingFixture(seed, 'filled replica', {
+    ...shape,
+    always,
+    planted,
+  });
   const [first, second, filled] = world.members as [SimMember, SimMember, SimMember];
   const change = (key: (typeof KEYS)[number]): Promise<unknown> => {
     const value = random.chance(0.2) ? undefined : `v${random.uint32()}`;

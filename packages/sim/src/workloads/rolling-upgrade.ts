@@ -6,14 +6,14 @@ import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { sendPipeline } from './list-client.ts';
-import { createSmallRing } from './small-ring.ts';
+import { createSmallRingFixture } from './small-ring.ts';
 
 export async function runRollingUpgradeWorkload(
   seed: number,
   planted: readonly PlantedBug[],
 ): Promise<readonly string[]> {
   const shape = { planted, racks: ['r', 'r', 'r'], partitionBits: 1, predatesCollections: true };
-  const { random, violations, world } = createSmallRing(seed, 'upgrade', shape);
+  const { random, violations, world } = createSmallRingFixture(seed, 'upgrade', shape);
   const [first, second, last] = world.members as [SimMember, SimMember, SimMember];
   const expect = async (when: string, line: string, wanted: RegExp): Promise<void> => {
     const [reply = 'nothing'] = await sendPipeline(world, random.pick([first, second]), line);

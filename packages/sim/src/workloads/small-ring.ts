@@ -8,7 +8,7 @@ import { ClusterWorld, buildInitialTopology, type ClusterWorldOptions } from '..
 import { SimProbe, type SimProbeOptions } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 
-export interface SmallRing {
+export interface SmallRingFixture {
   readonly random: SimRandom;
   readonly probe: SimProbe;
   readonly world: ClusterWorld;
@@ -27,7 +27,7 @@ type Options = Pick<SimProbeOptions, 'always' | 'planted'> &
     readonly predatesCollections?: boolean;
   };
 
-export function createSmallRing(seed: number, name: string, options: Options): SmallRing {
+export function createSmallRingFixture(seed: number, name: string, options: Options): SmallRingFixture {
   const { racks, partitionBits, buckets = ['default'], unsharded } = options;
   const random = new SimRandom(seed).fork(name);
   const probe = new SimProbe({ cruelty: 0.1, ...options, random: random.fork('probe') });

@@ -6,16 +6,16 @@
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { createSmallRing } from './small-ring.ts';
+import { createSmallRingFixture } from './small-ring.ts';
 
 const HEALED_WITHIN_MS = 30_000;
 
-export async function runStalledMovesWorkload(
+export async function runStalledReplicaMovesWorkload(
   seed: number,
   planted: readonly PlantedBug[],
 ): Promise<readonly string[]> {
   const options = { planted, racks: ['r', 'r', 'r', 'r'], partitionBits: 4, spareAfterMs: 1000 };
-  const { probe, world, violations } = createSmallRing(seed, 'hindered moves', options);
+  const { probe, world, violations } = createSmallRingFixture(seed, 'hindered moves', options);
   const away = world.members[3] as SimMember;
   await world.start();
   await world.pass(2000);

@@ -1,8 +1,8 @@
 /** Long turns on a simulated ring: an announced one costs no election, and a node that dies in one is replaced. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { FEATURE_BUSY_NOTICES } from '@torc/base/ports/transport';
-import { MAX_BUSY_NOTICE_MS } from '@torc/cluster/failure/busy-nodes';
+import { FEATURE_EVENT_LOOP_BUSY_NOTICES } from '@torc/base/ports/transport';
+import { MAX_ANNOUNCED_BUSY_TIME_MS } from '@torc/cluster/failure/busy-nodes';
 import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
 import { RecordStore } from '@torc/node/store/record-store';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
@@ -100,7 +100,7 @@ test('a leader that announces a long pause stays leader, and no command fails or
 });
 
 test('a long pause of the leader causes an election if the nodes do not support busy notices', async (t) => {
-  const { cluster, leader, followers, elections, ask } = await startRing([FEATURE_BUSY_NOTICES]);
+  const { cluster, leader, followers, elections, ask } = await startRing([FEATURE_EVENT_LOOP_BUSY_NOTICES]);
   whenApplying(t, () => cluster.sim(leader).clock.block(TURN_MS));
   await ask(followers[0], LARGE_WRITE);
   assert.ok(elections() > 0);
@@ -134,7 +134,7 @@ test('a leader that is isolated after its busy notice is replaced when the notic
   const beganMs = cluster.world.scheduler.nowMs();
   assert.equal(await ask(followers[0], [['INCR', 'k']]), 1);
   const tookMs = cluster.world.scheduler.nowMs() - beganMs;
-  assert.ok(tookMs > MAX_BUSY_NOTICE_MS - 100 && tookMs < MAX_BUSY_NOTICE_MS + 1000, `${tookMs} ms`);
+  assert.ok(tookMs > MAX_ANNOUNCED_BUSY_TIME_MS - 100 && tookMs < MAX_ANNOUNCED_BUSY_TIME_MS + 1000, `${tookMs} ms`);
 });
 
 for (const [title, fail] of [
@@ -167,7 +167,7 @@ test('a leader that is always busy still steps down without a majority', async (
   await cluster.until(() => {
     node.announceBusy(Number.POSITIVE_INFINITY);
     return cluster.leader('k') !== leader;
-  }, MAX_BUSY_NOTICE_MS + 2000);
+  }, MAX_ANNOUNCED_BUSY_TIME_MS + 2000);
 });
 
 /** Makes every MSET lock keys for `ms` before it runs, as a very large one does. Returns how often that work began. */

@@ -8,7 +8,7 @@ import { FEATURE_CONDITIONAL_WRITES, FEATURE_REDIS_8_COMMANDS } from '@torc/base
 import { RequestLog } from '@torc/cluster/replication/request-log';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { CallLog, type ClientRequest } from '../../src/cluster/call-log.ts';
-import { type RequestResult, CONDITION_FAILED, type RespCommand } from '../../src/cluster/requests.ts';
+import { type RequestResult, WRITE_CONDITION_FAILED_CODE, type RespCommand } from '../../src/cluster/requests.ts';
 import { checkRegisterCalls } from '../../src/cluster/strong-keys.ts';
 import { LWW_DB, nodesInDc, SIBLINGS_DB, TestCluster, valuesOf } from './test-cluster.ts';
 
@@ -60,7 +60,7 @@ async function swapThroughFailovers(): Promise<string> {
   await world.settle(Promise.all(clients));
   const swaps = log.calls.filter(({ kind }) => kind === 'compare-and-set').map(({ answer }) => answer);
   assert.ok(swaps.filter(({ outcome }) => outcome === 'applied').length >= 50, 'many swaps succeed');
-  assert.ok(swaps.filter(({ code }) => code === CONDITION_FAILED).length >= 5, 'the clients contend');
+  assert.ok(swaps.filter(({ code }) => code === WRITE_CONDITION_FAILED_CODE).length >= 5, 'the clients contend');
   return checkRegisterCalls(log.calls).verdict;
 }
 
@@ -88,7 +88,7 @@ test('SET IFEQ compares with the newest sibling, and its write replaces all sibl
   const db = SIBLINGS_DB;
   for (const value of ['older', 'old']) await cluster.write('a1', 'k', value, 'strict', { db, context: [] });
   const failed = await cluster.write('a2', 'k', 'new', 'strict', { ...SWAP, db, expected: 'older' });
-  assert.equal(failed.code, CONDITION_FAILED);
+  assert.equal(failed.code, WRITE_CONDITION_FAILED_CODE);
   assert.deepEqual(valuesOf(await cluster.read('a2', 'k', 'strict', { db })), ['old', 'older']);
   await cluster.write('a2', 'k', 'new', 'strict', { ...SWAP, db });
   assert.deepEqual(valuesOf(await cluster.read('a2', 'k', 'strict', { db })), ['new']);

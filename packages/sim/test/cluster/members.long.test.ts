@@ -7,7 +7,12 @@ import { test } from 'node:test';
 import { decodeTopology } from '@torc/cluster/topology/codec';
 import { memberOf } from '@torc/cluster/topology/topology';
 import { MembershipApi } from '@torc/node/admin/membership-api';
-import type { ChangeRequest, ChangeStatus, JoiningNode, RefusedChange } from '@torc/node/admin/change-results';
+import type {
+  MemberChangeRequest,
+  MembershipChangeStatus,
+  JoiningNode,
+  RefusedTopologyChange,
+} from '@torc/node/admin/change-results';
 import { isFullyRecovered, convergenceProblems } from '../../src/cluster/convergence.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
 import { nodesInDc, TestCluster, type TestClusterOptions, valuesOf } from './test-cluster.ts';
@@ -32,16 +37,16 @@ async function at<T>(cluster: TestCluster, id: string, ask: (growth: MembershipA
   return (await cluster.world.settle(callMembershipApi(cluster.sim(id), ask))) as T;
 }
 
-function accepted<T extends object>(answer: T | RefusedChange): T {
+function accepted<T extends object>(answer: T | RefusedTopologyChange): T {
   assert.ok(!('refused' in answer), JSON.stringify(answer));
   return answer;
 }
 
-async function apply(cluster: TestCluster, id: string, request: ChangeRequest): Promise<ChangeStatus> {
+async function apply(cluster: TestCluster, id: string, request: MemberChangeRequest): Promise<MembershipChangeStatus> {
   return accepted(await at(cluster, id, (growth) => growth.apply(request)));
 }
 
-function listAt(cluster: TestCluster, id: string): ChangeStatus[] {
+function listAt(cluster: TestCluster, id: string): MembershipChangeStatus[] {
   return new MembershipApi(cluster.node(id), cluster.sim(id).clock).list();
 }
 

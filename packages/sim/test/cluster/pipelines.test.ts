@@ -7,7 +7,7 @@ import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { sendPipeline, replyText } from '../../src/workloads/list-client.ts';
 import { SHARDED_AND_UNSHARDED_DBS, UNSHARDED_DB } from '../../src/workloads/pipeline-ordering.ts';
-import { createSmallRing } from '../../src/workloads/small-ring.ts';
+import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { RawConnection } from '../../src/cluster/raw-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -39,7 +39,7 @@ class Ring {
   }
 
   static async start(db: number, lacks: readonly string[] = []): Promise<Ring> {
-    const { world } = createSmallRing(1, 'pipelines', {
+    const { world } = createSmallRingFixture(1, 'pipelines', {
       racks: ['r', 'r', 'r'],
       partitionBits: 0,
       cruelty: 0,

@@ -1,10 +1,10 @@
 /** Tests that no write is lost in a rebalance that moves most replicas, including all three of some partitions. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { openChanges } from '@torc/cluster/moves/open-changes';
+import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { replicaPartnerCountsByNode } from '@torc/cluster/placement/copysets';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { createSmallRing } from '../../src/workloads/small-ring.ts';
+import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import { convergenceProblems } from '../../src/cluster/convergence.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -18,7 +18,7 @@ function rowsOf({ classes }: Topology): number[][] {
 
 test('a rebalance that moves most replicas loses no write, even if a member crashes', async () => {
   const racks = Array.from({ length: 13 }, () => 'r');
-  const { world, random, violations } = createSmallRing(Number(process.env['TORC_SEED'] ?? 1), 'regrouping', {
+  const { world, random, violations } = createSmallRingFixture(Number(process.env['TORC_SEED'] ?? 1), 'regrouping', {
     racks,
     partitionBits: 6,
   });
@@ -39,7 +39,7 @@ test('a rebalance that moves most replicas loses no write, even if a member cras
   const victim = random.pick(others);
   for (let ms = 0; ms < WITHIN_MS && convergenceProblems(world, []).length > 0; ms += 50) {
     if (ms === 1000) {
-      assert.equal(openChanges(world.topology).length, 1, 'the crash comes while replicas move');
+      assert.equal(unfinishedMemberChanges(world.topology).length, 1, 'the crash comes while replicas move');
       victim.crash('dropped');
     }
     if (ms === 2000) await world.settle(victim.start());

@@ -7,7 +7,7 @@ import { RequestLog } from '@torc/cluster/replication/request-log';
 import { Transaction } from '@torc/commands/transaction';
 import { HintMaker } from '@torc/node/hints/hint-maker';
 import { RunningCommand } from '@torc/node/store/running-command';
-import { Routes } from '@torc/node/routing/routes';
+import { PartitionRoutingTable } from '@torc/node/routing/partition-routing-table';
 import { CallLog, type CompletedCall, type ClientRequest } from '../../src/cluster/call-log.ts';
 import { checkMixedConsistencyLevels } from '../../src/cluster/mixed-keys.ts';
 import { EXEC_ABORTED } from '../../src/cluster/requests.ts';
@@ -109,8 +109,8 @@ test('a write at consistency level STRICT never uses hinted handoff, and so stay
     cut.heal();
   };
   assert.equal(checkRegisterCalls(await play(script)).verdict, 'legal');
-  const demandOf = Reflect.get(Routes.prototype, 'demandOf');
-  t.mock.method(Routes.prototype, 'demandOf', function (this: Routes, partition: number) {
+  const demandOf = Reflect.get(PartitionRoutingTable.prototype, 'demandOf');
+  t.mock.method(PartitionRoutingTable.prototype, 'demandOf', function (this: PartitionRoutingTable, partition: number) {
     return demandOf.call(this, partition, 'quorum');
   });
   assert.equal(checkRegisterCalls(await play(script)).verdict, 'illegal');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClusterRunResult } from '../../src/cluster/cluster-run.ts';
 import { generatePlan } from '../../src/cluster/plan-generator.ts';
-import { RunTotals, type RunTotalsJson } from '../../src/cluster/run-totals.ts';
+import { MultiSeedRunTotals, type MultiSeedRunTotalsJson } from '../../src/cluster/run-totals.ts';
 import { insufficientActivityWarnings, runSeed } from '../../src/cluster/seed-run.ts';
 
 const ENOUGH: ClusterRunResult = {
@@ -65,11 +65,11 @@ test('an exception in a run is reported as a violation of its seed, and is not r
 test('the totals of several runs can be merged, also after a round trip through JSON', async () => {
   const run = (): Promise<ClusterRunResult> => Promise.resolve(ENOUGH);
   const short = (): Promise<ClusterRunResult> => Promise.resolve({ ...ENOUGH, nodes: 1, violations: ['lost', 'more'] });
-  const totals = new RunTotals();
+  const totals = new MultiSeedRunTotals();
   totals.add(await runSeed(generatePlan({ seed: 5 }), { run }));
-  const others = new RunTotals();
+  const others = new MultiSeedRunTotals();
   others.add(await runSeed(generatePlan({ seed: 6 }), { run: short }));
-  totals.merge(JSON.parse(JSON.stringify(others.data)) as RunTotalsJson);
+  totals.merge(JSON.parse(JSON.stringify(others.data)) as MultiSeedRunTotalsJson);
   const { seeds, counting, twice, faults, violations, lacks } = totals.data;
   assert.deepEqual([seeds, counting, twice, totals.hours], [2, 1, 1, 2]);
   assert.deepEqual([faults, lacks], [{ kill: 20 }, { nodes: 1 }]);

@@ -7,7 +7,7 @@ import type { NewMember } from '@torc/cluster/topology/edits';
 import type { DcReplicaCount } from '@torc/cluster/topology/topology';
 import type { Level } from '@torc/base/consistency-level';
 import type { HintPolicy } from '@torc/node/hints/hint-policy';
-import type { Member } from '@torc/node/member';
+import type { RingMember } from '@torc/node/member';
 import { type ClusterShape, ClusterWorld, buildInitialTopology } from '../../src/cluster/cluster-world.ts';
 import type { RequestResult, SimRequest } from '../../src/cluster/requests.ts';
 import { readLocalRecord, bytesToText } from '../../src/cluster/buckets.ts';
@@ -98,7 +98,7 @@ export class TestCluster {
     return this.world.members.find((member) => member.id === id) as SimMember;
   }
 
-  node(id: string): Member {
+  node(id: string): RingMember {
     return this.sim(id).running;
   }
 

@@ -4,12 +4,12 @@ import { test, type TestContext } from 'node:test';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { RangeScan } from '@torc/node/replication/replica-store/record-scan';
-import { bucketRange } from '@torc/node/store/ranges';
+import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { RecordOverwriter } from '@torc/node/store/record-overwriter';
 import { encodeRecord } from '@torc/base/record/codec';
 import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
-import { createSmallRing } from '../../src/workloads/small-ring.ts';
+import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import { convergenceProblems } from '../../src/cluster/convergence.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -39,7 +39,7 @@ interface Ring {
 
 /** Starts a ring of one partition, and writes over 1 MiB with one hash tag. */
 async function filledRing(command: (n: number, value: string) => string): Promise<Ring> {
-  const { world } = createSmallRing(1, 'large leaves', { racks: ['a1', 'a2', 'a3'], partitionBits: 0 });
+  const { world } = createSmallRingFixture(1, 'large leaves', { racks: ['a1', 'a2', 'a3'], partitionBits: 0 });
   for (const member of world.members) member.engineOptions = ENGINE;
   await world.start();
   await world.pass(2500);
@@ -55,7 +55,7 @@ async function filledRing(command: (n: number, value: string) => string): Promis
 /** Makes the follower lose the bucket's 40th record, and gives it a key beside the 100th that the leader lacks. */
 function tamper({ follower }: Ring, bucket: number): void {
   const { engine } = follower.running.node;
-  const range = bucketRange(bucket);
+  const range = keyRangeOfBucket(bucket);
   const scan = new RangeScan(engine, [range], true);
   const keys: Uint8Array[] = [];
   for (let more = scan.begin(range); more; more = scan.next()) {

@@ -2,16 +2,16 @@
 import assert from 'node:assert/strict';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { collectionPageBucketOf } from '@torc/storage/key';
-import { sendPipeline, listElements } from '../../src/workloads/list-client.ts';
-import { createSmallRing } from '../../src/workloads/small-ring.ts';
+import { sendPipeline, generateListElements } from '../../src/workloads/list-client.ts';
+import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import { convergenceProblems } from '../../src/cluster/convergence.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
-export const LIST_ELEMENTS: string = listElements('e', 150);
+export const LIST_ELEMENTS: string = generateListElements('e', 150);
 
-export async function startRing(options: Parameters<typeof createSmallRing>[2]): Promise<ClusterWorld> {
-  const { world } = createSmallRing(1, 'lists', options);
+export async function startRing(options: Parameters<typeof createSmallRingFixture>[2]): Promise<ClusterWorld> {
+  const { world } = createSmallRingFixture(1, 'lists', options);
   await world.start();
   await world.pass(2500);
   return world;

@@ -1,8 +1,8 @@
 /** Every way of copying, moving or dropping a partition includes the pages of its collections. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { openChanges } from '@torc/cluster/moves/open-changes';
-import type { Layout } from '@torc/cluster/topology/database-layout';
+import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
+import type { ShardingLayout } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
@@ -34,7 +34,7 @@ async function assertLists(world: ClusterWorld): Promise<void> {
   for (const key of KEYS) await assertList(world, key, LIST_ELEMENTS);
 }
 
-async function setLayout(world: ClusterWorld, layout: Layout): Promise<string> {
+async function setLayout(world: ClusterWorld, layout: ShardingLayout): Promise<string> {
   const at = memberAt(world, 0);
   const api = new DatabaseApi(at.running, new MembershipApi(at.running, at.clock), at.clock);
   return JSON.stringify(await world.settle(at.serve(() => api.setLayout([1], layout), 20_000)));
@@ -47,7 +47,11 @@ test('collection pages follow their partitions through moves and splits, and KEY
   assert.ok(pages > 3 * 5 * KEYS.length);
   const node = { id: 'a4', host: 'a4', rack: 'r', dc: 'a', weight: 100, address: 'a4' };
   await world.settle(callMembershipApi(memberAt(world, 0), (growth) => growth.apply({ kind: 'add', node })));
-  await until(world, 'the move ends', () => world.members.length === 4 && openChanges(world.topology).length === 0);
+  await until(
+    world,
+    'the move ends',
+    () => world.members.length === 4 && unfinishedMemberChanges(world.topology).length === 0,
+  );
   await until(world, 'the partitions split', () => world.topology.partitionBits === 3);
   await until(world, 'the former replicas are dropped', () => allPages(world) === pages);
   await assertLists(world);

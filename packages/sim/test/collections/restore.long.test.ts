@@ -4,10 +4,10 @@ import { test } from 'node:test';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { AtomicFile } from '@torc/node/membership/atomic-file';
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
-import { bucketRange } from '@torc/node/store/ranges';
+import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { RecordOverwriter } from '@torc/node/store/record-overwriter';
 import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
-import { sendPipeline, listElements } from '../../src/workloads/list-client.ts';
+import { sendPipeline, generateListElements } from '../../src/workloads/list-client.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { assertList, assertCollectionsIntact, LIST_ELEMENTS, memberAt, startRing, until } from './list-ring.ts';
@@ -15,7 +15,7 @@ import { assertList, assertCollectionsIntact, LIST_ELEMENTS, memberAt, startRing
 const SHAPE = { racks: ['r', 'r', 'r'], partitionBits: 0 };
 /** Larger than one message of a merge or a full copy, so that both can be interrupted. */
 const BULK = Array.from({ length: 3 }, (_, n) => String(n).repeat(150_000)).join(' ');
-const MORE = listElements('more', 60);
+const MORE = generateListElements('more', 60);
 const LATER = `${LIST_ELEMENTS.split(' ').slice(70).join(' ')} ${MORE}`;
 
 /** Restores all members, but starts none. Only the backup of member `newest` has the list as `LATER`. */
@@ -106,7 +106,7 @@ test('while restored backups are merged, no replica that could lead has a broken
 function losePage({ running }: SimMember): void {
   const { engine } = running.node;
   const keys: Uint8Array[] = [];
-  forEachRecordSync(engine, [bucketRange(collectionPageBucketOf(0))], (at) =>
+  forEachRecordSync(engine, [keyRangeOfBucket(collectionPageBucketOf(0))], (at) =>
     keys.push(at.keyBytes.slice(at.keyStart, at.keyEnd)),
   );
   const key = keys[3] ?? assert.fail('the list has too few pages');

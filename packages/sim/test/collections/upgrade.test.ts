@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
-import { createSmallRing } from '../../src/workloads/small-ring.ts';
+import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import { runRollingUpgradeWorkload } from '../../src/workloads/rolling-upgrade.ts';
 
 test('a rolling upgrade enables collections only once all members support them, then bars older releases', async () => {
@@ -16,7 +16,7 @@ test('the first commands of a new ring wait until the voters allow collections',
   ];
   for (const [at, lines] of commands.entries()) {
     const shape = { racks: ['r', 'r', 'r'], partitionBits: 0, predatesCollections: true };
-    const { world } = createSmallRing(1, 'new ring', shape);
+    const { world } = createSmallRingFixture(1, 'new ring', shape);
     const [first, second, late] = world.members;
     assert.ok(first !== undefined && second !== undefined && late !== undefined);
     await world.start([late.id]);

@@ -1,7 +1,7 @@
 /** The autoscaler's view of an unsharded database, and its sharding of one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { layoutOf } from '@torc/cluster/topology/database-layout';
+import { databaseLayoutOf } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
 import { ScalableRingAdapter } from '@torc/node/admin/scalable-ring-adapter';
@@ -24,6 +24,6 @@ test('the autoscaler does not shard a busy database that has run a cross-slot RE
 
   await runPipeline(world, a2, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
   assert.equal(await world.settle(scaled.shard(UNSHARDED)), undefined);
-  assert.ok(await world.scheduler.runUntil(() => layoutOf(world.topology, UNSHARDED) === 'sharded', 30_000));
+  assert.ok(await world.scheduler.runUntil(() => databaseLayoutOf(world.topology, UNSHARDED) === 'sharded', 30_000));
   assert.deepEqual(await runPipeline(world, a2, UNSHARDED, 'GET k999', 'DBSIZE'), ['v', '1000']);
 });

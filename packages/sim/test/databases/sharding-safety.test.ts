@@ -1,7 +1,7 @@
 /** The record of the uses that sharding would affect, on a ring. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { shardingSafety } from '@torc/node/databases/sharding-safety';
+import { assessShardingSafety } from '@torc/node/databases/sharding-safety';
 import type { DatabaseMultiSlotUsage } from '@torc/node/databases/multi-slot-usage-record';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
@@ -81,7 +81,7 @@ test('the record of cross-slot commands survives crashes, and CLEARUSES also cle
   a3.loseDisk();
   await world.start();
   await agreeOn(world, 'fails');
-  const { isSafe, warnings } = await world.settle(shardingSafety(a3.running.node, UNSHARDED));
+  const { isSafe, warnings } = await world.settle(assessShardingSafety(a3.running.node, UNSHARDED));
   assert.equal(isSafe, false);
   assert.match(warnings.join(), /^database 1 has run commands that would fail .* RENAME with keys 'a' and 'b'$/);
 
@@ -95,8 +95,8 @@ test('sharding is judged safe after a cross-slot MGET, but unsafe while a majori
   const world = await startRingWithBothLayouts();
   const [a1, ...others] = world.members as [SimMember, SimMember, SimMember];
   await runPipeline(world, a1, UNSHARDED, 'MGET a b');
-  const safety = await world.settle(shardingSafety(a1.running.node, UNSHARDED));
+  const safety = await world.settle(assessShardingSafety(a1.running.node, UNSHARDED));
   assert.deepEqual([safety.isSafe, safety.warnings.length], [true, 1]);
   for (const member of others) member.crash('process');
-  assert.equal((await world.settle(shardingSafety(a1.running.node, UNSHARDED))).isSafe, false);
+  assert.equal((await world.settle(assessShardingSafety(a1.running.node, UNSHARDED))).isSafe, false);
 });

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compactAll } from '../../src/cluster/convergence.ts';
+import { flushAndCompactAllMembers } from '../../src/cluster/convergence.ts';
 import { readLocalRecord } from '../../src/cluster/buckets.ts';
 import { ResurrectionRun, RESURRECTION_SCENARIOS } from '../../src/deletes/resurrection-run.ts';
 import { LWW_DB, nodesInDc, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
@@ -26,7 +26,7 @@ async function ringWithTombstone(seed: string, nodes: number, tombstoneGraceMs: 
   const keys = ['key', ...Array.from({ length: 30 }, (_, n) => `{key}${n}`)];
   for (const [at, key] of keys.entries()) {
     for (const value of ['value', undefined]) await cluster.write('a1', key, value, 'all');
-    if (at % 3 === 0) await compactAll(cluster.world);
+    if (at % 3 === 0) await flushAndCompactAllMembers(cluster.world);
   }
   return cluster;
 }
@@ -34,7 +34,7 @@ async function ringWithTombstone(seed: string, nodes: number, tombstoneGraceMs: 
 /** Advances time, compacts, and returns the number of replicas that still have a record of the key. */
 async function recordsAfter(cluster: TestCluster, ms: number, key = 'key'): Promise<number> {
   await cluster.world.pass(ms);
-  await compactAll(cluster.world);
+  await flushAndCompactAllMembers(cluster.world);
   return cluster.replicas(key).filter((id) => readLocalRecord(cluster.node(id).node, { db: LWW_DB, key }) !== undefined)
     .length;
 }

@@ -2,13 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
-import { Crash } from '../../src/crash.ts';
-import { CRASH_MOMENTS } from '../../src/disk/operations.ts';
+import { SimulatedCrash } from '../../src/crash.ts';
+import { CRASH_TIMINGS_IN_OPERATION } from '../../src/disk/operations.ts';
 import { SimulationStuckError } from '../../src/scheduler.ts';
 import { contents, expectCrash, durableFile, filledBytes, makeDisk, writeFully, distinctBytes } from './fixtures.ts';
 
 test('a simulated crash is neither an Error nor a DiskError, so that error handlers do not catch it', () => {
-  const crash = new Crash('test');
+  const crash = new SimulatedCrash('test');
   assert.ok(!((crash as unknown) instanceof Error));
   assert.ok(!((crash as unknown) instanceof DiskError));
 });
@@ -46,7 +46,7 @@ test('every mutating disk operation counts as a crash point, and no read does', 
 
 test('a crash before, during or after a write leaves none, some or all of its bytes', () => {
   const lengths = { before: new Set<number>(), during: new Set<number>(), after: new Set<number>() };
-  for (const moment of CRASH_MOMENTS) {
+  for (const moment of CRASH_TIMINGS_IN_OPERATION) {
     for (let seed = 0; seed < 40; seed++) {
       const disk = makeDisk(seed);
       disk.armCrash({ operation: 2, moment });
@@ -62,7 +62,7 @@ test('a crash before, during or after a write leaves none, some or all of its by
 
 test('a crash before a sync persists none of its sectors, one during it some, and one after it all', () => {
   const kept = { before: new Set<number>(), during: new Set<number>(), after: new Set<number>() };
-  for (const moment of CRASH_MOMENTS) {
+  for (const moment of CRASH_TIMINGS_IN_OPERATION) {
     for (let seed = 0; seed < 40; seed++) {
       const disk = makeDisk(seed);
       const file = durableFile(disk, 'a', filledBytes(20 * 512, 1));
@@ -91,7 +91,7 @@ test('a crash during syncDirectory makes a prefix of the new names durable', () 
 
 test('a crash at a hard link keeps the file intact, with or without the new name', () => {
   const seen = { before: new Set<string>(), during: new Set<string>(), after: new Set<string>() };
-  for (const moment of CRASH_MOMENTS) {
+  for (const moment of CRASH_TIMINGS_IN_OPERATION) {
     for (let seed = 0; seed < 40; seed++) {
       const disk = makeDisk(seed);
       durableFile(disk, 'a', filledBytes(3000, 1));
@@ -161,7 +161,7 @@ test('a scheduled crash also occurs inside an asynchronous disk call', async () 
 
 test('an onCrash listener receives the Crash that is thrown', () => {
   const disk = makeDisk();
-  let heard: Crash | undefined;
+  let heard: SimulatedCrash | undefined;
   disk.onCrash((crash) => {
     heard = crash;
   });

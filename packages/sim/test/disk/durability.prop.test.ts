@@ -7,10 +7,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
 import type { DiskFile } from '@torc/base/ports/disk';
-import { Crash } from '../../src/crash.ts';
+import { SimulatedCrash } from '../../src/crash.ts';
 import type { SimDisk } from '../../src/disk/disk.ts';
 import { LOSS_MODES } from '../../src/disk/loss.ts';
-import { CRASH_MOMENTS } from '../../src/disk/operations.ts';
+import { CRASH_TIMINGS_IN_OPERATION } from '../../src/disk/operations.ts';
 import { contents, makeDisk } from './fixtures.ts';
 import { DiskModel } from './model.ts';
 
@@ -88,7 +88,7 @@ test('synced data, file sizes and names survive every crash, and no unwritten da
       fc.array(step, { minLength: 5, maxLength: 40 }),
       fc.nat(),
       fc.nat(1_000_000),
-      fc.constantFrom(...CRASH_MOMENTS),
+      fc.constantFrom(...CRASH_TIMINGS_IN_OPERATION),
       fc.constantFrom(0, 0.4),
       (steps, seed, point, moment, writeBack) => {
         const disk = makeDisk(seed, { faults: { writeBack } });
@@ -100,7 +100,7 @@ test('synced data, file sizes and names survive every crash, and no unwritten da
         try {
           steps.forEach((each, index) => run(disk, model, files, each, 1 + (index % 250)));
         } catch (error: unknown) {
-          if (!(error instanceof Crash)) throw error;
+          if (!(error instanceof SimulatedCrash)) throw error;
         }
         for (const mode of LOSS_MODES) {
           const restarted = disk.restart(mode);

@@ -1,7 +1,7 @@
 /** Helpers that create, fill and crash simulated disks for the tests in this folder. */
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { SimClock } from '../../src/clock.ts';
-import { Crash } from '../../src/crash.ts';
+import { SimulatedCrash } from '../../src/crash.ts';
 import { SimDisk, type SimDiskOptions } from '../../src/disk/disk.ts';
 import { SimRandom } from '../../src/random.ts';
 import { Scheduler } from '../../src/scheduler.ts';
@@ -36,11 +36,11 @@ export function durableFile(disk: SimDisk, path: string, bytes: Uint8Array): Dis
 }
 
 /** Runs until the expected crash. */
-export function expectCrash(run: () => void): Crash {
+export function expectCrash(run: () => void): SimulatedCrash {
   try {
     run();
   } catch (error: unknown) {
-    if (error instanceof Crash) return error;
+    if (error instanceof SimulatedCrash) return error;
     throw error;
   }
   throw new Error('no crash came');

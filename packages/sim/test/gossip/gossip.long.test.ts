@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runGossip } from '../../src/gossip/gossip-run.ts';
+import { runGossipSimulation } from '../../src/gossip/gossip-run.ts';
 import { GossipWorld } from '../../src/gossip/gossip-world.ts';
 import { measureCrashDetection, measureFalseAlarms, measureMassFailure } from '../../src/gossip/measurements.ts';
 
@@ -16,7 +16,7 @@ function warmWorld(nodes: number): { readonly world: GossipWorld; readonly chang
 }
 
 test('under faults, gossip detects crashes, marks no reachable member down, and converges', () => {
-  for (let seed = 0; seed < 10; seed += 1) assert.deepEqual(runGossip(seed), [], `seed ${seed}`);
+  for (let seed = 0; seed < 10; seed += 1) assert.deepEqual(runGossipSimulation(seed), [], `seed ${seed}`);
 });
 
 test('all nodes detect a crash within 5 s, and gossip traffic per node is equal at 10 and 100 nodes', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { OneKeyModel, type InjectedVersioningBugs } from '@torc/sim/models/one-key';
+import { OneKeyVersioningModel, type InjectedVersioningBugs } from '@torc/sim/models/one-key';
 import { SimRandom } from '@torc/sim/random';
 
 const SEEDS = 2000;
@@ -8,7 +8,7 @@ const SEEDS = 2000;
 /** The first seed whose run loses an acknowledged write, or -1. */
 function firstLoss(broken: InjectedVersioningBugs, seeds = SEEDS): number {
   for (let seed = 0; seed < seeds; seed += 1) {
-    const model = new OneKeyModel(new SimRandom(seed), { replicas: 3, steps: 30, broken });
+    const model = new OneKeyVersioningModel(new SimRandom(seed), { replicas: 3, steps: 30, broken });
     if (model.run().length > 0) return seed;
   }
   return -1;

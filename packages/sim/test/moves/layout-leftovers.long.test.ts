@@ -1,15 +1,19 @@
 /** Work that began under a database's old layout must not harm its keys under the new one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { closedDatabasesOf, type Layout, layoutOf } from '@torc/cluster/topology/database-layout';
+import {
+  databasesClosedForLayoutChange,
+  type ShardingLayout,
+  databaseLayoutOf,
+} from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
 import { decodeKeyRanges } from '@torc/node/replication/replica-store/change-list';
-import { readKeyBucket, collectionPageBucketOf } from '@torc/storage/key';
-import { STATE_HAS_STRAY_KEYS } from '@torc/storage/state-variable-ids';
+import { readBucketFromKeyPrefix, collectionPageBucketOf } from '@torc/storage/key';
+import { STATE_MAY_HAVE_OLD_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
-import { createSmallRing } from '../../src/workloads/small-ring.ts';
+import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
@@ -19,20 +23,20 @@ const SET_ALL = ['MSET', ...KEYS.flatMap((key) => [key, 'value'])];
 
 async function newRing(): Promise<ClusterWorld> {
   const shape = { racks: ['r', 'r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] };
-  const { world } = createSmallRing(1, 'layout leftovers', shape);
+  const { world } = createSmallRingFixture(1, 'layout leftovers', shape);
   await world.start();
   await world.pass(2500);
   return world;
 }
 
 /** Returns the result as JSON. */
-async function setLayout(world: ClusterWorld, layout: Layout): Promise<string> {
+async function setLayout(world: ClusterWorld, layout: ShardingLayout): Promise<string> {
   const at = world.members[0] as SimMember;
   const api = new DatabaseApi(at.running, new MembershipApi(at.running, at.clock), at.clock);
   return JSON.stringify(await world.settle(at.serve(() => api.setLayout([DB], layout), 20_000)));
 }
 
-async function changeLayout(world: ClusterWorld, layout: Layout): Promise<void> {
+async function changeLayout(world: ClusterWorld, layout: ShardingLayout): Promise<void> {
   assert.doesNotMatch(await setLayout(world, layout), /refused/);
   await world.pass(1500);
 }
@@ -76,7 +80,7 @@ test("a follower's catch-up stops copying a database once unsharding has moved i
   const covered = async (): Promise<number[]> => {
     for (; ; await world.pass(5)) {
       const page = leaders.store.page(0, undefined, ranges);
-      if (page !== undefined) return decodeKeyRanges(page.changes).map(({ from }) => readKeyBucket(from, 0));
+      if (page !== undefined) return decodeKeyRanges(page.changes).map(({ from }) => readBucketFromKeyPrefix(from, 0));
     }
   };
   assert.deepEqual(await covered(), [0, DB, collectionPageBucketOf(0), collectionPageBucketOf(DB)]);
@@ -87,12 +91,12 @@ test("a follower's catch-up stops copying a database once unsharding has moved i
 test('a database that is being unsharded stays unavailable while a member is still receiving a partition', async () => {
   const world = await newRing();
   let isCopying = true;
-  const get = (): boolean => isCopying && layoutOf(world.topology, DB) === 'unsharded';
+  const get = (): boolean => isCopying && databaseLayoutOf(world.topology, DB) === 'unsharded';
   Object.defineProperty((world.members[1] as SimMember).running.leaders, 'hasStagedCopy', { get });
   assert.match(await setLayout(world, 'unsharded'), /a2 is receiving a copy.*stay closed/);
   isCopying = false;
   await changeLayout(world, 'unsharded');
-  assert.equal(closedDatabasesOf(world.topology), undefined);
+  assert.equal(databasesClosedForLayoutChange(world.topology), undefined);
 });
 
 /** Starts a member, cut off, on a disk that has keys from before the database was emptied and sharded again. */
@@ -120,19 +124,19 @@ test('a member on a disk image from before sharding drops its stale keys, even i
   outdated.running.leaders.store.drop = (): void => {};
   outdated.running.node.engine.setStatesLater = (): void => {};
   cut.heal();
-  while (layoutOf(outdated.running.ring.topology, DB) === 'unsharded') await world.pass(1);
+  while (databaseLayoutOf(outdated.running.ring.topology, DB) === 'unsharded') await world.pass(1);
   outdated.crash('process');
   await world.settle(outdated.start());
   await world.pass(15_000);
   assert.equal(totalKeyCount(world), 0);
-  assert.equal(outdated.running.node.engine.state(STATE_HAS_STRAY_KEYS), 0);
+  assert.equal(outdated.running.node.engine.state(STATE_MAY_HAVE_OLD_LAYOUT_KEYS), 0);
 });
 
 test('a member on a disk image from before sharding drops stale keys, but keeps an MSET accepted in isolation', async () => {
   const world = await newRing();
   const { outdated, cut } = await startOutdated(world);
   await world.pass(12_000);
-  assert.equal(layoutOf(outdated.running.ring.topology, DB), 'unsharded');
+  assert.equal(databaseLayoutOf(outdated.running.ring.topology, DB), 'unsharded');
   assert.equal(await ask(world, SET_ALL, outdated), 'OK');
   cut.heal();
   await world.pass(15_000);

@@ -1,17 +1,17 @@
 /** Requests to change the layout of a database with data, and what its clients see meanwhile. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type Layout, layoutOf } from '@torc/cluster/topology/database-layout';
+import { type ShardingLayout, databaseLayoutOf } from '@torc/cluster/topology/database-layout';
 import {
   pendingLayoutSwitchOf,
   hasStagingPlacementClass,
-  layoutRequestsOf,
+  layoutChangeRequestsOf,
 } from '@torc/cluster/topology/layout-changes';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { requireDiskSpace } from '@torc/node/admin/layout-requests';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
-import { createSmallRing } from '../../src/workloads/small-ring.ts';
+import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
 import { convergenceProblems } from '../../src/cluster/convergence.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
@@ -22,7 +22,7 @@ const KEYS = Array.from({ length: 12 }, (_, n) => `key${n}`);
 
 async function filledRing(members: number, lacks: readonly string[] = []): Promise<ClusterWorld> {
   const racks = Array.from({ length: members }, (_, n) => `r${n}`);
-  const { world } = createSmallRing(1, 'layout requests', { racks, partitionBits: 2 });
+  const { world } = createSmallRingFixture(1, 'layout requests', { racks, partitionBits: 2 });
   memberAt(world, 1).lacks = lacks;
   await world.start();
   await world.pass(1500);
@@ -44,7 +44,7 @@ async function ask(world: ClusterWorld, work: (api: DatabaseApi) => Promise<unkn
   );
 }
 
-async function change(world: ClusterWorld, layout: Layout): Promise<void> {
+async function change(world: ClusterWorld, layout: ShardingLayout): Promise<void> {
   assert.equal(await ask(world, (api) => api.changeLayout([0], layout, 12_000)), '"done"');
 }
 
@@ -98,7 +98,7 @@ test('an unsharding whose initiator crashes stays pending, and completes when th
   assert.deepEqual(await sendPipeline(world, memberAt(world, 1), 'INCR n'), ['1']);
   assert.match(await ask(world, (api) => api.list(), 1), /"layout":"unsharded",.*"obstacle":"a1 is unreachable/);
   await world.settle(memberAt(world, 0).start());
-  await until(world, 'the change ends', () => layoutOf(world.topology, 0) === 'unsharded');
+  await until(world, 'the change ends', () => databaseLayoutOf(world.topology, 0) === 'unsharded');
 });
 
 test('a cancelled unsharding moves the data back, and a sharding that has taken effect cannot be cancelled', async () => {
@@ -126,11 +126,11 @@ test('a cancelled unsharding moves the data back, and a sharding that has taken 
 test('unsharding is refused, leaving the topology unchanged, while a member runs release 0.2', async () => {
   const world = await filledRing(3, ['layout-changes']);
   assert.match(await ask(world, (api) => api.setLayout([0], 'unsharded')), /a2 runs a release .*upgrade every member/);
-  assert.deepEqual([world.topology.formatNumber, layoutRequestsOf(world.topology)], [2, []]);
+  assert.deepEqual([world.topology.formatNumber, layoutChangeRequestsOf(world.topology)], [2, []]);
 });
 
 test('unsharding is refused if a member could not hold the whole database', () => {
-  const { topology } = createSmallRing(1, 'room', { racks: ['a', 'b', 'c', 'd', 'e'], partitionBits: 3 }).world;
+  const { topology } = createSmallRingFixture(1, 'room', { racks: ['a', 'b', 'c', 'd', 'e'], partitionBits: 3 }).world;
   // Five members with 6 GiB each hold three copies of 10 GiB. Three of them need 4 GiB more, and a reserve of 2.5 GiB.
   const check = (freeBytes: number): void => {
     const space = { storedBytes: 6 * GIB, freeBytes, databases: [{ db: 0, bytes: 6 * GIB }] };

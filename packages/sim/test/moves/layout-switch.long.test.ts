@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  runOutdatedDiskScenario,
+  runRestartOnOutdatedDiskScenario,
   runOnlineShardingWorkload,
   SHARDING_FAULTS,
 } from '../../src/workloads/online-sharding.ts';
@@ -32,5 +32,5 @@ for (const members of [3, 5]) {
 }
 
 test('a member that starts on a disk from before a layout change receives the writes that it lacks', async () => {
-  assert.deepEqual(await runOutdatedDiskScenario(1), []);
+  assert.deepEqual(await runRestartOnOutdatedDiskScenario(1), []);
 });

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
 import { runEmptyDbShardingWorkload } from '../../src/workloads/empty-database-sharding.ts';
-import { createSmallRing } from '../../src/workloads/small-ring.ts';
+import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
 test('resharding a mostly empty database loses no write while members crash or lose their disks', async () => {
@@ -13,7 +13,7 @@ test('resharding a mostly empty database loses no write while members crash or l
 });
 
 test('a database cannot be unsharded while a member runs an earlier release', async () => {
-  const { world } = createSmallRing(1, 'mixed releases', { racks: ['r', 'r', 'r'], partitionBits: 2 });
+  const { world } = createSmallRingFixture(1, 'mixed releases', { racks: ['r', 'r', 'r'], partitionBits: 2 });
   const [at, old] = world.members as [SimMember, SimMember];
   old.lacks = ['databases'];
   await world.start();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { moveStatus } from '@torc/node/admin/move-status';
-import { compactAll, convergenceProblems } from '../../src/cluster/convergence.ts';
+import { flushAndCompactAllMembers, convergenceProblems } from '../../src/cluster/convergence.ts';
 import { LWW_DB, nodesInDc, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
 
 const KEYS = Array.from({ length: 24 }, (_, n) => `key-${n}`);
@@ -132,7 +132,7 @@ describe('a spare member', () => {
       await cluster.world.settle(away.start());
       await ring.healed();
       await cluster.world.pass(10_000);
-      await compactAll(cluster.world);
+      await flushAndCompactAllMembers(cluster.world);
       if (how === 'restored from an old copy') away.restoreDisk(image);
       await cluster.world.settle(away.start());
       await ring.healed();

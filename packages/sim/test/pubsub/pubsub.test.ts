@@ -7,11 +7,11 @@ import { LAZY_EXPIRY_CASES } from '@torc/testkit/clients/lazy-expiry-cases';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
 import { runPubSubWorkload } from '../../src/workloads/pubsub.ts';
-import { type SmallRing, createSmallRing } from '../../src/workloads/small-ring.ts';
+import { type SmallRingFixture, createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 
-function newRing(): SmallRing & { readonly nodes: readonly [SimMember, SimMember, SimMember] } {
-  const ring = createSmallRing(1, 'pub/sub test', { planted: [], racks: ['a1', 'a2', 'a3'], partitionBits: 2 });
+function newRing(): SmallRingFixture & { readonly nodes: readonly [SimMember, SimMember, SimMember] } {
+  const ring = createSmallRingFixture(1, 'pub/sub test', { planted: [], racks: ['a1', 'a2', 'a3'], partitionBits: 2 });
   return { ...ring, nodes: ring.world.members as [SimMember, SimMember, SimMember] };
 }
 
@@ -21,7 +21,7 @@ function textOf(reply: Reply): string {
 }
 
 /** Sends a command on a new connection, which stays open, and returns the first reply. */
-async function ask({ world }: SmallRing, member: SimMember, command: string): Promise<string> {
+async function ask({ world }: SmallRingFixture, member: SimMember, command: string): Promise<string> {
   const connection = member.connectRaw();
   connection.send(encodeRespCommand(command.split(' ')));
   await world.pass(1200);

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import { REPLICATION_STATE_BUCKET } from '@torc/node/replication/replica-store/state-records';
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
-import { bucketRange } from '@torc/node/store/ranges';
+import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { damagedRanges } from '@torc/storage/maintenance/damage';
 import { LWW_DB, type TestCluster, valuesOf } from '../cluster/test-cluster.ts';
 import {
@@ -118,7 +118,7 @@ test('if a leader finds its own data corrupt while rebuilding a follower, both e
 test('a follower with many corrupt blocks is fully rebuilt after a read has found one of them', async () => {
   const cluster = await startRing('many', { partitionBits: 0 });
   const follower = cluster.replicas(KEY)[1] as string;
-  await corruptBlocks(cluster, follower, bucketRange(LWW_DB));
+  await corruptBlocks(cluster, follower, keyRangeOfBucket(LWW_DB));
   assert.throws(() => cluster.storedValues(follower, KEY), DamageError);
   await repaired(cluster, follower);
   assertStored(cluster, follower, 'a');
@@ -126,11 +126,11 @@ test('a follower with many corrupt blocks is fully rebuilt after a read has foun
 
 test('a running node rewrites its corrupt replication metadata', async () => {
   const cluster = await startRing('marks', { partitionBits: 0 });
-  await corruptBlocks(cluster, 'a2', bucketRange(REPLICATION_STATE_BUCKET));
+  await corruptBlocks(cluster, 'a2', keyRangeOfBucket(REPLICATION_STATE_BUCKET));
   // Read until no more corruption is reported. This finds the corrupt blocks one at a time, as the scrubber would.
   await cluster.until(() => {
     try {
-      forEachRecordSync(cluster.node('a2').node.engine, [bucketRange(REPLICATION_STATE_BUCKET)], () => {});
+      forEachRecordSync(cluster.node('a2').node.engine, [keyRangeOfBucket(REPLICATION_STATE_BUCKET)], () => {});
       return true;
     } catch (error) {
       assert.ok(error instanceof DamageError);
@@ -149,7 +149,7 @@ test('a running node rewrites its corrupt replication metadata', async () => {
 
 test('a node that starts with corrupt replication metadata is rebuilt as after a lost disk', async () => {
   const cluster = await startRing('marks at start');
-  await corruptBlocks(cluster, 'a2', bucketRange(REPLICATION_STATE_BUCKET));
+  await corruptBlocks(cluster, 'a2', keyRangeOfBucket(REPLICATION_STATE_BUCKET));
   await restart(cluster, 'a2');
   assert.equal(cluster.node('a2').recoveryStatus.suspicionCount, 1);
   assertStored(cluster, 'a2', 'a');

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { composeNode } from '@torc/node/compose';
-import type { Member, Membership } from '@torc/node/member';
+import type { RingMember, JoinRingOptions } from '@torc/node/member';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '../../src/clock.ts';
 import { type DiskImage, SimDisk } from '../../src/disk/disk.ts';
@@ -11,7 +11,7 @@ import type { TestCluster } from '../cluster/test-cluster.ts';
 import { assertAllKeysRead, isCaughtUp, restart, startRing, writeAll } from './ring.ts';
 
 interface Twin {
-  readonly member: Member;
+  readonly member: RingMember;
   /** The errors that stopped the process, if any. */
   readonly errors: readonly Error[];
 }
@@ -23,7 +23,7 @@ async function startTwin(cluster: TestCluster, host: string, image: DiskImage): 
   const random = cluster.random.fork(host);
   const clock = new SimClock(world.scheduler, { wallStartMs: original.clock.wallMs() - world.scheduler.nowMs() });
   const disk = new SimDisk({ clock, random }, { image });
-  const membership: Membership = {
+  const membership: JoinRingOptions = {
     actor: original.actor,
     topology: cluster.node('a1').ring.topology,
     transport: (identity) => world.network.open({ host, address: host, clock, identity }),

@@ -1,7 +1,7 @@
 /** Tests restarting all nodes of a cluster. Each node rebuilds its replication backlog from its commit log. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { compactAll } from '../../src/cluster/convergence.ts';
+import { flushAndCompactAllMembers } from '../../src/cluster/convergence.ts';
 import type { TestCluster } from '../cluster/test-cluster.ts';
 import { assertStored, assertAllKeysRead, isCaughtUp, start, startRing, writeAll } from './ring.ts';
 
@@ -48,7 +48,7 @@ async function flushedRing(seed: string): Promise<TestCluster> {
   const sizes = { memoryBytes: 1 << 20, memtableBytes: 1 << 17, segmentBytes: 1 << 16, logBytes: 1 << 20 };
   for (const id of ALL) cluster.sim(id).engineOptions = sizes;
   await startAll(cluster);
-  await compactAll(cluster.world);
+  await flushAndCompactAllMembers(cluster.world);
   await cluster.world.pass(1000);
   return cluster;
 }
@@ -63,7 +63,7 @@ for (const seed of [1, 2]) {
     assertStored(cluster, 'a3', 'b');
     // Crash again when idle. The log then holds no writes, only an entry with the replication positions.
     await cluster.world.pass(1500);
-    await compactAll(cluster.world);
+    await flushAndCompactAllMembers(cluster.world);
     await cluster.world.pass(1000);
     crashAll(cluster);
     await startAll(cluster);

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { asciiBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
-import { overlap, positionRange } from '@torc/node/store/ranges';
+import { keyRangesOverlap, keyRangeOfRingPositions } from '@torc/node/store/ranges';
 import type { KeyRange } from '@torc/storage/key';
-import { tableBlocks } from '@torc/storage/sstable/table-blocks';
-import { BLOCK_DATA } from '@torc/storage/sstable/table-format';
+import { listTableBlocks } from '@torc/storage/sstable/table-blocks';
+import { BLOCK_TYPE_DATA } from '@torc/storage/sstable/table-format';
 import { SimCompressor } from '../../src/compressor.ts';
 import { LWW_DB, nodesInDc, TestCluster, type TestClusterOptions, valuesOf } from '../cluster/test-cluster.ts';
 
@@ -114,8 +114,8 @@ export async function corruptBlocks(cluster: TestCluster, id: string, range: Key
   await cluster.world.settle(node.flush().then(() => node.engine.compact()));
   const { cache, memtables, records, versionSet } = node.engine.parts;
   for (const { table } of versionSet.current.runs.flatMap(({ tables }) => tables)) {
-    for (const block of tableBlocks(table, new SimCompressor())) {
-      if (block.type === BLOCK_DATA && overlap(block.range, range))
+    for (const block of listTableBlocks(table, new SimCompressor())) {
+      if (block.type === BLOCK_TYPE_DATA && keyRangesOverlap(block.range, range))
         cluster.sim(id).disk.flipBit(table.path, block.offset + 9, 3);
     }
     cache.dropTable(table.number);
@@ -126,5 +126,5 @@ export async function corruptBlocks(cluster: TestCluster, id: string, range: Key
 
 export function rangeOfKey(key: string): KeyRange {
   const position = ringPositionOf(asciiBytes(key), 0, key.length);
-  return positionRange(LWW_DB, position, position);
+  return keyRangeOfRingPositions(LWW_DB, position, position);
 }

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { byteRangeOfChanges } from '@torc/cluster/replication/changes';
-import type { Placement } from '@torc/cluster/replication/replica';
+import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import { Transcript } from './transcript.ts';
 
-function placement(number: number, ...nodes: readonly number[]): Placement {
+function placement(number: number, ...nodes: readonly number[]): ReplicaConfiguration {
   return { number, replicas: nodes.map((node) => ({ node, counts: true })) };
 }
 

@@ -1,8 +1,8 @@
 /** A few nodes whose messages each take one millisecond, and a readable transcript of those messages. */
 import { unpackEntries } from '@torc/cluster/replication/codec/entries';
-import type { ReplicaInventory, Message } from '@torc/cluster/replication/messages';
+import type { ReplicaStateForNewLeader, Message } from '@torc/cluster/replication/messages';
 import type { LogPosition } from '@torc/cluster/replication/position';
-import type { Placement } from '@torc/cluster/replication/replica';
+import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import type { Term } from '@torc/cluster/replication/term';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { Request } from '../../src/checkers/history.ts';
@@ -14,7 +14,7 @@ interface Travelling {
   readonly message: Message;
 }
 
-const PLACEMENT: Placement = { number: 1, replicas: [0, 1, 2].map((node) => ({ node, counts: true })) };
+const PLACEMENT: ReplicaConfiguration = { number: 1, replicas: [0, 1, 2].map((node) => ({ node, counts: true })) };
 
 export class Transcript {
   readonly lines: string[] = [];
@@ -125,7 +125,7 @@ function describe(message: Message): string[] {
   return [`append #${message.number}, committed to #${message.committed}${parts.map((part) => `; ${part}`).join('')}`];
 }
 
-function inventory({ commit, tail }: ReplicaInventory): string {
+function inventory({ commit, tail }: ReplicaStateForNewLeader): string {
   return `${position(commit)} committed, tail ${text(tail)}`;
 }
 

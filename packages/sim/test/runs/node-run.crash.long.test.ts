@@ -4,18 +4,18 @@ import process from 'node:process';
 import { test } from 'node:test';
 import { FRAME_HEADER_BYTES } from '@torc/storage/commit-log/frame';
 import { LOSS_MODES } from '../../src/disk/loss.ts';
-import { CRASH_MOMENTS } from '../../src/disk/operations.ts';
+import { CRASH_TIMINGS_IN_OPERATION } from '../../src/disk/operations.ts';
 import { SimRandom } from '../../src/random.ts';
 import { enumerateCrashes } from '../../src/runs/crash-enumeration.ts';
-import { TruncationRun } from '../../src/runs/truncation-run.ts';
+import { FileTruncationRun } from '../../src/runs/file-truncation-run.ts';
 import { BitFlipRun } from '../../src/runs/bit-flip-run.ts';
 import { NodeRun, type NodeRunResult } from '../../src/runs/node-run.ts';
 import {
   FLUSH_STEP_WEIGHTS,
   COMPACTION_FAULT_STEP_WEIGHTS,
   DISK_FAULT_STEP_WEIGHTS,
-  type StepWeights,
-} from '../../src/runs/script.ts';
+  type RandomWeightsByStepKind,
+} from '../../src/runs/workload-script.ts';
 
 const SCRIPTS = [11, 12];
 const STEPS = 18;
@@ -44,12 +44,21 @@ const RARE_BRANCHES = [
   'stopped-by-failed-sync',
 ];
 
-const SHAPES: readonly StepWeights[] = [COMPACTION_FAULT_STEP_WEIGHTS, DISK_FAULT_STEP_WEIGHTS, FLUSH_STEP_WEIGHTS];
+const SHAPES: readonly RandomWeightsByStepKind[] = [
+  COMPACTION_FAULT_STEP_WEIGHTS,
+  DISK_FAULT_STEP_WEIGHTS,
+  FLUSH_STEP_WEIGHTS,
+];
 
 function harshRun(seed: number): Promise<NodeRunResult> {
   const random = new SimRandom(seed).fork('harsh run');
-  const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_MOMENTS) };
-  return new NodeRun({ seed, steps: 80, weights: SHAPES[seed % SHAPES.length] as StepWeights, crash }).run();
+  const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_TIMINGS_IN_OPERATION) };
+  return new NodeRun({
+    seed,
+    steps: 80,
+    weights: SHAPES[seed % SHAPES.length] as RandomWeightsByStepKind,
+    crash,
+  }).run();
 }
 
 test('a crash at any disk operation, in any loss mode, violates neither durability nor causality', async () => {
@@ -119,7 +128,7 @@ for (const clean of [true, false]) {
 
 test('truncating or removing a file of a cleanly closed data directory never loses data silently', async () => {
   for (const seed of [1, 2, 3]) {
-    const { cuts, refused, violations } = await new TruncationRun(seed).run();
+    const { cuts, refused, violations } = await new FileTruncationRun(seed).run();
     assert.deepEqual(violations, []);
     assert.ok(cuts > 300 && refused > 300, `${refused} of ${cuts} refused`);
   }

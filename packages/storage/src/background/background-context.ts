@@ -3,7 +3,7 @@ import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/error
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Probe } from '@torc/base/ports/probe';
-import type { PendingCountChange } from '../compaction/key-count-changes.ts';
+import type { PendingKeyCountChange } from '../compaction/key-count-changes.ts';
 import type { CompactionPlan } from '../compaction/planner.ts';
 import type { PurgeRule } from '../compaction/purge-rule.ts';
 import type { KeyRange } from '../key.ts';
@@ -32,7 +32,7 @@ export interface BackgroundContext {
    * Called after a compaction has dropped the expired values of `keys`. Updates each database's count of live keys, and
    * returns the changes. A key is not subtracted if it has a version newer than the compaction's inputs.
    */
-  readonly dropped: (keys: readonly Uint8Array[], plan: CompactionPlan) => PendingCountChange;
+  readonly dropped: (keys: readonly Uint8Array[], plan: CompactionPlan) => PendingKeyCountChange;
   /** Returns the key range of a table's block, or `undefined` if the table has no block at that offset. */
   readonly damagedRange: (table: number, offset: number) => KeyRange | undefined;
   /** Tracks a promise that is not awaited, so that an unexpected rejection is rethrown instead of being lost. */

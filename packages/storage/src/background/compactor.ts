@@ -7,7 +7,7 @@
  */
 import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import type { PendingCountChange } from '../compaction/key-count-changes.ts';
+import type { PendingKeyCountChange } from '../compaction/key-count-changes.ts';
 import { LowGarbageTables } from '../compaction/table-shrink.ts';
 import type { PurgeRule } from '../compaction/purge-rule.ts';
 import { OverwrittenBytesEstimator } from '../compaction/overwritten-bytes.ts';
@@ -17,7 +17,7 @@ import { toInputTable, type CompactJob, type CompactResult } from '../jobs/job-c
 import type { KeyRange } from '../key.ts';
 import type { ManifestTable, VersionEdit } from '../manifest/edit.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-import { isKnownDamage, unionWithRange, coversKeyInterval } from '../version/key-ranges.ts';
+import { isRangeMarkedDamagedOrIgnored, unionWithRange, coversKeyInterval } from '../version/key-ranges.ts';
 import { tableNumbers } from '../sstable/names.ts';
 import type { LiveTable, SortedRun } from '../version/version.ts';
 import { compactionRate } from './job-rate-limits.ts';
@@ -267,7 +267,7 @@ export class Compactor {
       () => control.run<CompactResult>('compact', this.#jobOf(plan, rule, tableBytes), shared),
     );
     for (const { number } of result.metas) versionSet.prepare(number, keyFilter);
-    let dropped: PendingCountChange | undefined;
+    let dropped: PendingKeyCountChange | undefined;
     let isDurable = false;
     try {
       await manifest.append(() => {
@@ -275,7 +275,7 @@ export class Compactor {
         // inside this callback, which runs just as the manifest edit is written. Flushes also record the counts in the
         // manifest, and only the flushes that follow this edit may include the subtraction.
         dropped = this.#context.dropped(result.droppedValues, plan);
-        const edit = manifestEditOf(plan, result.metas, manifest.contents.tables);
+        const edit = manifestEditForCompaction(plan, result.metas, manifest.contents.tables);
         return { ...edit, countChanges: dropped.changes, nextTable: control.nextTable };
       });
       versionSet.install(manifest.contents.tables.values());
@@ -351,7 +351,7 @@ export class Compactor {
     const { manifest, versionSet, probe } = this.#context;
     const placed = manifest.contents.tables.get(number);
     if (placed === undefined) return false;
-    if (isKnownDamage(placed, range)) return false;
+    if (isRangeMarkedDamagedOrIgnored(placed, range)) return false;
     const marked: ManifestTable = { ...placed, damaged: unionWithRange(placed.damaged, range) };
     await manifest.append({ put: [marked] });
     versionSet.install(manifest.contents.tables.values());
@@ -394,7 +394,7 @@ function maxOutputs({ inputs }: CompactionPlan, tableBytes: number): number {
  * all its remaining keys were compacted. Otherwise it stays, and the compacted key range is added to its `holes`, the
  * ranges that reads of the table ignore.
  */
-export function manifestEditOf(
+export function manifestEditForCompaction(
   plan: CompactionPlan,
   outputs: readonly TableMeta[],
   current: ReadonlyMap<number, ManifestTable>,

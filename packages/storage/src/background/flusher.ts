@@ -5,11 +5,11 @@
  */
 import { DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import { withFirstRetainedSegment } from '../maintenance/log-retention.ts';
+import { stateWithFirstRetainedSegment } from '../maintenance/log-retention.ts';
 import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import type { FlushJob, FlushResult } from '../jobs/job-codec.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
-import type { StateAtFreeze, RefCountedMemtable } from '../memtable/memtable-set.ts';
+import type { EngineStateAtMemtableFreeze, RefCountedMemtable } from '../memtable/memtable-set.ts';
 import { freeDiskBytes, targetTableBytes } from './space-budget.ts';
 import { isStorageFailure, tableSettingsOf, type BackgroundContext } from './background-context.ts';
 
@@ -62,7 +62,7 @@ export class Flusher {
     for (let held = memtables.frozen.at(-1); held !== undefined && !isClosed(); held = memtables.frozen.at(-1)) {
       // A memtable can be flushed only when its log segments are durable, which happens when the log switches to a new
       // segment. If that switch is still pending, stop here. The switch wakes the flusher again.
-      if ((held.frozenAt as StateAtFreeze).logFloor > this.#context.logSegment()) return;
+      if ((held.frozenAt as EngineStateAtMemtableFreeze).logFloor > this.#context.logSegment()) return;
       try {
         await this.#flush(held);
       } catch (error) {
@@ -101,7 +101,7 @@ export class Flusher {
 
   async #flush(held: RefCountedMemtable): Promise<void> {
     const { clock, control, manifest, memtables, versionSet, probe } = this.#context;
-    const at = held.frozenAt as StateAtFreeze;
+    const at = held.frozenAt as EngineStateAtMemtableFreeze;
     const beganMs = clock.monotonicMs();
     if (probe.planted('memtable-dropped-before-its-table')) {
       memtables.flushed(held, this.#nextRank);
@@ -127,7 +127,7 @@ export class Flusher {
       await manifest.append(() => ({
         put,
         logFloor,
-        state: withFirstRetainedSegment(at.state, firstKept, logFloor),
+        state: stateWithFirstRetainedSegment(at.state, firstKept, logFloor),
         counts: new Map(at.counts),
         nextTable: control.nextTable,
       }));

@@ -6,11 +6,11 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { Executor } from '@torc/base/ports/executor';
 import type { Random } from '@torc/base/ports/random';
 import {
-  ABORT_FLAG_INDEX,
-  CONTROL_BUFFER_BYTES,
-  COMPACTION_RATE_INDEX,
-  SCRUB_RATE_INDEX,
-  PAUSE_FLAG_INDEX,
+  CONTROL_BUFFER_ABORT_INDEX,
+  JOB_CONTROL_BUFFER_BYTES,
+  CONTROL_BUFFER_COMPACTION_RATE_INDEX,
+  CONTROL_BUFFER_SCRUB_RATE_INDEX,
+  CONTROL_BUFFER_PAUSE_INDEX,
   decodeJob,
   encodeJob,
   type OutputFile,
@@ -37,7 +37,7 @@ export class JobControl {
   readonly #clock: Clock;
   readonly #inBackground: (work: Promise<unknown>) => void;
   readonly #random: Random;
-  readonly #shared = new SharedArrayBuffer(CONTROL_BUFFER_BYTES);
+  readonly #shared = new SharedArrayBuffer(JOB_CONTROL_BUFFER_BYTES);
   readonly #words = new Int32Array(this.#shared);
   #nextTable: number;
   #urgent = 0;
@@ -115,18 +115,18 @@ export class JobControl {
   setRate(job: RateLimitedJob, bytesPerSecond: number): void {
     Atomics.store(
       this.#words,
-      job === 'scrub' ? SCRUB_RATE_INDEX : COMPACTION_RATE_INDEX,
+      job === 'scrub' ? CONTROL_BUFFER_SCRUB_RATE_INDEX : CONTROL_BUFFER_COMPACTION_RATE_INDEX,
       Math.min(bytesPerSecond, 0x7fffffff),
     );
   }
 
   /** Makes running jobs fail at their next check of the abort flag. */
   abort(): void {
-    Atomics.store(this.#words, ABORT_FLAG_INDEX, 1);
+    Atomics.store(this.#words, CONTROL_BUFFER_ABORT_INDEX, 1);
   }
 
   #setUrgent(by: number): void {
     this.#urgent += by;
-    Atomics.store(this.#words, PAUSE_FLAG_INDEX, this.#urgent);
+    Atomics.store(this.#words, CONTROL_BUFFER_PAUSE_INDEX, this.#urgent);
   }
 }

@@ -8,7 +8,7 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 export type RateLimitedJob = 'compaction' | 'scrub';
 
 /** Returns the fraction of its configured rate that a job may use now, in (0, 1]. */
-export type JobRateFractionProvider = (job: RateLimitedJob) => number;
+export type JobRateLimitScaleFunction = (job: RateLimitedJob) => number;
 
 /** Interval between updates of a running job's rate. */
 const REVIEW_MS = 250;
@@ -45,7 +45,7 @@ export class JobRateLimits {
    * Callback through which the node's scheduler tells each job what fraction of its configured rate to use. If
    * undefined, jobs keep their initial rates.
    */
-  share: JobRateFractionProvider | undefined;
+  share: JobRateLimitScaleFunction | undefined;
   readonly #clock: Clock;
 
   constructor(clock: Clock) {

@@ -5,7 +5,7 @@
  * Counting the obsolete bytes at write time would not be enough. A follower applies a delete without reading the
  * deleted value, so it does not know the value's size. Such counts would also be lost in a restart.
  */
-import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { toInputTable, type GarbageSamplingJob, type GarbageSamplingResult } from '../jobs/job-codec.ts';
 import { EngineKey } from '../key.ts';
 import type { MemtableSet } from '../memtable/memtable-set.ts';
@@ -80,7 +80,7 @@ function freedShare({ active, frozen }: MemtableSet, keyBytes: Uint8Array, recor
   for (const { memtable } of [active, ...frozen]) {
     const ref = memtable.find(key);
     if (ref === 0) continue;
-    if (winnerIsTombstone(memtable.bytesOf(ref), memtable.recordAt(ref))) return 1;
+    if (winningSiblingIsTombstone(memtable.bytesOf(ref), memtable.recordAt(ref))) return 1;
     return Math.max(0, 1 - memtable.recordBytes(ref) / recordBytes);
   }
   return 0;

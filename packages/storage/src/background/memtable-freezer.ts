@@ -4,7 +4,7 @@
  */
 import { DiskError, Refusal } from '@torc/base/errors';
 import type { CommitLog } from '../commit-log/commit-log.ts';
-import { logName, logNumbers } from '../commit-log/names.ts';
+import { logSegmentFileName, logSegmentNumbers } from '../commit-log/names.ts';
 import type { EngineParts, EnginePorts } from '../engine-parts.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import type { RefCountedMemtable } from '../memtable/memtable-set.ts';
@@ -138,6 +138,6 @@ export class MemtableFreezer {
    */
   #dropLog(floor: number): void {
     const { disk } = this.#ports;
-    for (const number of logNumbers(disk.list(''))) if (number < floor) disk.remove(logName(number));
+    for (const number of logSegmentNumbers(disk.list(''))) if (number < floor) disk.remove(logSegmentFileName(number));
   }
 }

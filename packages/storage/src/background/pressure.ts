@@ -6,7 +6,7 @@ import { Refusal } from '@torc/base/errors';
 import type { EngineParts } from '../engine-parts.ts';
 import type { EngineOptions } from '../options.ts';
 
-export interface Backlog {
+export interface FlushAndCompactionBacklog {
   /** Bytes in unflushed memtables, including the active one. */
   readonly unflushedBytes: number;
   readonly memtableBytes: number;
@@ -17,10 +17,10 @@ export interface Backlog {
 }
 
 /** Returns the engine's backlog, or `undefined` if it has no tables and no frozen memtable. */
-export function backlogOf(
+export function flushAndCompactionBacklogOf(
   { memtables, versionSet, flusher }: Pick<EngineParts, 'memtables' | 'versionSet' | 'flusher'>,
   { memtableBytes }: Pick<EngineOptions, 'memtableBytes'>,
-): Backlog | undefined {
+): FlushAndCompactionBacklog | undefined {
   const runs = versionSet.current.runs.length;
   if (memtables.frozen.length === 0 && runs === 0) return undefined;
   return { unflushedBytes: memtables.usedBytes, memtableBytes, runs, flushBytesPerSecond: flusher.bytesPerSecond };
@@ -47,7 +47,7 @@ const SHARE_A_MEMTABLE = 1 / 3;
 const MAX_DELAY_MS = 500;
 
 /** Returns how long to delay a batch of `openBytes`, in ms. */
-export function writeDelayMs(openBytes: number, backlog: Backlog | undefined): number {
+export function writeDelayMs(openBytes: number, backlog: FlushAndCompactionBacklog | undefined): number {
   const pressure = writePressureOf(backlog);
   if (pressure <= 0 || backlog === undefined) return 0;
   const beyond = Math.max(backlog.unflushedBytes / backlog.memtableBytes - FULL_MEMTABLES, 0);
@@ -59,7 +59,7 @@ export function writeDelayMs(openBytes: number, backlog: Backlog | undefined): n
  * Returns how strongly writes should be throttled. 0 means not at all. 1 means that the unflushed memtables or the
  * sorted runs have reached their intended maximum.
  */
-export function writePressureOf(backlog: Backlog | undefined): number {
+export function writePressureOf(backlog: FlushAndCompactionBacklog | undefined): number {
   if (backlog === undefined) return 0;
   const { unflushedBytes, memtableBytes, runs } = backlog;
   const memtables = unflushedBytes / memtableBytes;
@@ -83,7 +83,7 @@ export function isMemoryFull(usedBytes: number, memtableBytes: number): boolean 
  */
 const OVERRUN_BYTES: number = 8 * 1024 * 1024;
 
-export function isOverHardLimit(usedBytes: number, memtableBytes: number): boolean {
+export function isOverMemtableHardLimit(usedBytes: number, memtableBytes: number): boolean {
   return usedBytes > MAX_MEMTABLES * memtableBytes + OVERRUN_BYTES;
 }
 

@@ -12,9 +12,9 @@ import type { Timer } from '@torc/base/ports/clock';
 import type { DamagedBlock } from '../inspect/table-check.ts';
 import type { ScrubJob, ScrubResult } from '../jobs/job-codec.ts';
 import type { KeyRange } from '../key.ts';
-import { rangeOfTable } from '../sstable/table-blocks.ts';
+import { keyRangeOfTable } from '../sstable/table-blocks.ts';
 import type { LiveTable } from '../version/version.ts';
-import { isKnownDamage } from '../version/key-ranges.ts';
+import { isRangeMarkedDamagedOrIgnored } from '../version/key-ranges.ts';
 import type { BackgroundContext } from './background-context.ts';
 
 /** Delay before the scrubber's first pass over the tables, to avoid adding load during startup. */
@@ -164,7 +164,7 @@ export class Scrubber {
     const { hashKey0, hashKey1 } = manifest.contents;
     const job: ScrubJob = {
       table: number,
-      range: rangeOfTable(table),
+      range: keyRangeOfTable(table),
       hashKey0,
       hashKey1,
       bytesPerSecond: options.scrubBytesPerSecond,
@@ -194,7 +194,7 @@ export class Scrubber {
     this.#damagedBlocks.add(`${number}:${offset}`);
     await this.#marker.exclusively(async () => {
       const placed = this.#context.manifest.contents.tables.get(number);
-      if (placed === undefined || this.#isOver() || isKnownDamage(placed, range)) return;
+      if (placed === undefined || this.#isOver() || isRangeMarkedDamagedOrIgnored(placed, range)) return;
       await this.#marker.markDamaged(number, range);
     });
   }

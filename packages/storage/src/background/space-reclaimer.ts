@@ -11,7 +11,7 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import { logName, logNumbers } from '../commit-log/names.ts';
+import { logSegmentFileName, logSegmentNumbers } from '../commit-log/names.ts';
 import type { Compactor } from './compactor.ts';
 import { type GarbageEstimate, measureGarbage } from './measure-garbage.ts';
 import { minGarbageBytesToReclaim } from './space-budget.ts';
@@ -40,7 +40,7 @@ const LOG_EXCESS = 1.5;
  */
 const BUSY_FACTOR = 2;
 
-export interface ReclaimableLog {
+export interface SpaceReclaimerLogPort {
   /** Bytes appended to the commit log since the engine opened. */
   writtenBytes(): number;
   /**
@@ -54,7 +54,7 @@ export interface ReclaimableLog {
 export class SpaceReclaimer {
   readonly #context: BackgroundContext;
   readonly #compactor: Compactor;
-  readonly #log: ReclaimableLog;
+  readonly #log: SpaceReclaimerLogPort;
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
   /** The total bytes written to the commit log, as of the last check for reclaimable space. */
@@ -67,7 +67,7 @@ export class SpaceReclaimer {
   #wasSampledIdle = false;
   #nextSampleMs = 0;
 
-  constructor(context: BackgroundContext, compactor: Compactor, log: ReclaimableLog) {
+  constructor(context: BackgroundContext, compactor: Compactor, log: SpaceReclaimerLogPort) {
     this.#context = context;
     this.#compactor = compactor;
     this.#log = log;
@@ -85,9 +85,9 @@ export class SpaceReclaimer {
   logFileBytes(): number {
     const { disk } = this.#context;
     let bytes = 0;
-    for (const number of logNumbers(disk.list(''))) {
+    for (const number of logSegmentNumbers(disk.list(''))) {
       try {
-        const file = disk.open(logName(number));
+        const file = disk.open(logSegmentFileName(number));
         bytes += file.sizeBytes();
         file.close();
       } catch (error) {

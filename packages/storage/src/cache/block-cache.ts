@@ -16,7 +16,7 @@
  */
 import { copyBytes } from '@torc/base/bytes';
 import { BlockBufferPool, bufferSizeFor } from './block-buffer-pool.ts';
-import { BlockSlots } from './block-slots.ts';
+import { BlockCacheSlots } from './block-cache-slots.ts';
 import { ShardedHashIndex } from './sharded-hash-index.ts';
 import { SegmentedLru } from './segmented-lru.ts';
 
@@ -37,7 +37,7 @@ const MAX_SPARE_SHARE = 1 / 3;
 const SPARE_TURNS = 256;
 
 /** Maximum number of blocks that `dropTable` removes per event-loop turn. */
-export const MAX_BLOCKS_FREED_PER_TURN = 512;
+export const MAX_BLOCKS_FREED_PER_LOOP_TURN = 512;
 
 /**
  * The cache remembers the blocks that its admission policy (`admits`) recently rejected. That history has one entry per
@@ -54,14 +54,14 @@ export interface BlockCacheOptions {
 
 export class BlockCache {
   readonly #index = new ShardedHashIndex();
-  readonly #slots = new BlockSlots();
+  readonly #slots = new BlockCacheSlots();
   readonly #memory: BlockBufferPool;
   readonly #eviction = new SegmentedLru();
   /** Numbers of the deleted tables that may still have blocks in the cache. */
   readonly #dropped: number[] = [];
   /** Direct-mapped table of the hashes of blocks that `admits` recently rejected. */
   #refused = new Uint32Array(0);
-  #removalsLeft = MAX_BLOCKS_FREED_PER_TURN;
+  #removalsLeft = MAX_BLOCKS_FREED_PER_LOOP_TURN;
   #limitBytes = 0;
   /** Maximum bytes of cached blocks. The rest of the cache's memory limit is reserved for spare buffers. */
   #blockLimit = 0;
@@ -179,7 +179,7 @@ export class BlockCache {
   /** Call at the end of an event-loop turn. Invalidates the blocks that `get` and `put` have returned. */
   turnEnded(): void {
     const leftBytes = this.#memory.turnEnded();
-    this.#removalsLeft = MAX_BLOCKS_FREED_PER_TURN;
+    this.#removalsLeft = MAX_BLOCKS_FREED_PER_LOOP_TURN;
     this.#largestTurnBytes = Math.max(this.#largestTurnBytes, leftBytes);
     this.#turns += 1;
     if (leftBytes > this.#spareLimit) this.#splitLimit(leftBytes);

@@ -1,8 +1,8 @@
 /**
- * A cache's hash index, sharded into 64 `RefHashTable`s by the top bits of the hash. Sharding keeps each rehash short,
- * even in a large cache. A shard that has become mostly empty can be shrunk.
+ * A cache's hash index, sharded into 64 `MemtableHashTable`s by the top bits of the hash. Sharding keeps each rehash
+ * short, even in a large cache. A shard that has become mostly empty can be shrunk.
  */
-import { RefHashTable, MIN_HASH_TABLE_BYTES } from '../memtable/ref-hash-table.ts';
+import { MemtableHashTable, MIN_HASH_TABLE_BYTES } from '../memtable/memtable-hash-table.ts';
 
 const TABLE_BITS = 6;
 const PAIR_BYTES = 8;
@@ -11,7 +11,7 @@ const PAIR_BYTES = 8;
 const SHRINK_BELOW = 1 / 8;
 
 export class ShardedHashIndex {
-  readonly #tables: RefHashTable[] = [];
+  readonly #tables: MemtableHashTable[] = [];
   #bytes = 0;
   #nextToShrink = 0;
 
@@ -24,8 +24,8 @@ export class ShardedHashIndex {
   }
 
   /** Returns the shard for `hash`, which is a u32. */
-  tableOf(hash: number): RefHashTable {
-    return this.#tables[hash >>> (32 - TABLE_BITS)] as RefHashTable;
+  tableOf(hash: number): MemtableHashTable {
+    return this.#tables[hash >>> (32 - TABLE_BITS)] as MemtableHashTable;
   }
 
   /** Inserts a (hash, ref) pair, which must not be present. */
@@ -43,16 +43,16 @@ export class ShardedHashIndex {
 
   clear(): void {
     this.#bytes = 0;
-    for (let i = 0; i < 1 << TABLE_BITS; i += 1) this.#tables[i] = new RefHashTable();
+    for (let i = 0; i < 1 << TABLE_BITS; i += 1) this.#tables[i] = new MemtableHashTable();
   }
 
   /** Checks the next shard in round-robin order, and shrinks it if it is mostly empty. */
   shrinkNext(): void {
     const index = this.#nextToShrink;
     this.#nextToShrink = (index + 1) % this.#tables.length;
-    const old = this.#tables[index] as RefHashTable;
+    const old = this.#tables[index] as MemtableHashTable;
     if (old.bytes <= MIN_HASH_TABLE_BYTES || old.count * PAIR_BYTES >= old.bytes * SHRINK_BELOW) return;
-    const fresh = new RefHashTable();
+    const fresh = new MemtableHashTable();
     for (let at = 0; at < old.bytes / PAIR_BYTES; at += 1) {
       if (old.refAt(at) !== 0) fresh.insert(old.hashAt(at), old.refAt(at));
     }

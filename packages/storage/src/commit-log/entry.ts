@@ -13,9 +13,9 @@
 import { readU32, readU53, writeU32, writeU53, copyBetweenDataViews } from '@torc/base/bytes';
 
 export const ENTRY_HEADER_BYTES = 8;
-export const ENTRY_FULL_RECORD = 1;
-export const ENTRY_PATCH = 2;
-export const ENTRY_STATE_VARIABLE = 3;
+export const ENTRY_TYPE_FULL_RECORD = 1;
+export const ENTRY_TYPE_RECORD_PATCH = 2;
+export const ENTRY_TYPE_STATE_VARIABLE = 3;
 
 /**
  * An entry's kind and its `change` field (its effect on the value count) share one byte. The kind is in the low four
@@ -58,7 +58,7 @@ export function writeEntryHeader(
  */
 export function encodeStateEntry(name: number, value: number): Uint8Array {
   const bytes = new Uint8Array(STATE_ENTRY_BYTES);
-  writeEntryHeader(bytes, 0, ENTRY_STATE_VARIABLE, KEY_COUNT_UNCHANGED, 1, 8);
+  writeEntryHeader(bytes, 0, ENTRY_TYPE_STATE_VARIABLE, KEY_COUNT_UNCHANGED, 1, 8);
   bytes[ENTRY_HEADER_BYTES] = name;
   writeU53(bytes, ENTRY_HEADER_BYTES + 1, value);
   return bytes;
@@ -90,12 +90,12 @@ export function readEntries(bytes: Uint8Array, start: number, end: number, count
     const recordStart = keyStart + (head & 0xffffff);
     const recordEnd = recordStart + readU32(bytes, at + 4);
     if (recordEnd > end) return false;
-    if (kind === ENTRY_STATE_VARIABLE) {
+    if (kind === ENTRY_TYPE_STATE_VARIABLE) {
       if (recordStart - keyStart !== 1 || recordEnd - recordStart !== 8) return false;
       sink.state(bytes[keyStart] as number, readU53(bytes, recordStart));
-    } else if (kind === ENTRY_FULL_RECORD) {
+    } else if (kind === ENTRY_TYPE_FULL_RECORD) {
       sink.record(change, bytes, keyStart, recordStart, recordEnd);
-    } else if (kind === ENTRY_PATCH && change === KEY_COUNT_UNCHANGED && recordEnd > recordStart) {
+    } else if (kind === ENTRY_TYPE_RECORD_PATCH && change === KEY_COUNT_UNCHANGED && recordEnd > recordStart) {
       sink.patch(bytes, keyStart, recordStart, recordEnd);
     } else {
       return false;

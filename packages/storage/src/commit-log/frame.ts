@@ -44,12 +44,12 @@ const MAGIC = {
 export type FileKind = keyof typeof MAGIC;
 
 /**
- * Frame types. `FRAME_TYPE_ENTRIES` holds a batch of entries. `FRAME_TYPE_CLOSED` marks a clean shutdown.
- * `FRAME_TYPE_END` marks the end of a legacy checkpoint file.
+ * Frame types. `FRAME_TYPE_ENTRIES` holds a batch of entries. `FRAME_TYPE_CLEAN_SHUTDOWN` marks a clean shutdown.
+ * `FRAME_TYPE_CHECKPOINT_END` marks the end of a legacy checkpoint file.
  */
 export const FRAME_TYPE_ENTRIES = 1;
-export const FRAME_TYPE_CLOSED = 2;
-export const FRAME_TYPE_END = 3;
+export const FRAME_TYPE_CLEAN_SHUTDOWN = 2;
+export const FRAME_TYPE_CHECKPOINT_END = 3;
 
 export interface FileHeader {
   readonly kind: FileKind;
@@ -132,7 +132,7 @@ export interface FrameHeader {
 }
 
 /** The size of a frame with its padding. */
-export function frameBytes(payloadBytes: number): number {
+export function paddedFrameBytes(payloadBytes: number): number {
   return FRAME_HEADER_BYTES + Math.ceil(payloadBytes / FRAME_ALIGNMENT) * FRAME_ALIGNMENT;
 }
 
@@ -151,7 +151,7 @@ export function sealFrame(
   checksumStart: number = CHECKSUM_START_OFFSET,
 ): number {
   const payloadEnd = start + FRAME_HEADER_BYTES + fields.payloadBytes;
-  const end = start + frameBytes(fields.payloadBytes);
+  const end = start + paddedFrameBytes(fields.payloadBytes);
   bytes.fill(0, payloadEnd, end);
   writeU32(bytes, start + 4, fields.payloadBytes);
   writeU32(bytes, start + 8, fields.entries);
@@ -177,14 +177,14 @@ export function readFrame(
   const room = end - start - FRAME_HEADER_BYTES;
   if (room < 0) return undefined;
   const payloadBytes = readU32(bytes, start + 4);
-  if (payloadBytes > room || frameBytes(payloadBytes) - FRAME_HEADER_BYTES > room) return undefined;
+  if (payloadBytes > room || paddedFrameBytes(payloadBytes) - FRAME_HEADER_BYTES > room) return undefined;
   const word = readU32(bytes, start + 12);
   const type = word & 0xff;
-  if (type < FRAME_TYPE_ENTRIES || type > FRAME_TYPE_END) return undefined;
+  if (type < FRAME_TYPE_ENTRIES || type > FRAME_TYPE_CHECKPOINT_END) return undefined;
   // Verify the header's own checksum before the checksum of the whole frame. When recovery searches for the next valid
   // frame, this avoids checksumming a payload whose length was read from garbage.
   if (checksumStart === CHECKSUM_START_OFFSET && headerCheck(bytes, start, seed) !== word >>> 8) return undefined;
-  const frameEnd = start + frameBytes(payloadBytes);
+  const frameEnd = start + paddedFrameBytes(payloadBytes);
   const sum = version === 1 ? crc32c : xxh32;
   if (sum(bytes, start + checksumStart, frameEnd, seed) !== readU32(bytes, start)) return undefined;
   return {

@@ -3,7 +3,7 @@
  * event loop, but avoids a round trip to another thread, which takes longer than the sync when all cores are busy.
  */
 import { DurationHistogram } from '@torc/base/duration-histogram';
-import { RecentP99 } from '../recent-p99.ts';
+import { RecentP99Latency } from '../recent-p99.ts';
 import { type LatencyLimits, InlineIoPolicy } from '../inline-io-policy.ts';
 
 export interface InlineSyncLimits {
@@ -53,7 +53,7 @@ export class InlineSyncPolicy {
    * are excluded.
    */
   readonly syncs: DurationHistogram = new DurationHistogram();
-  readonly #recent = new RecentP99({ window: 512, updateEvery: 64 });
+  readonly #recent = new RecentP99Latency({ window: 512, updateEvery: 64 });
   #limits = DEFAULT_SYNC_LIMITS;
   #policy = new InlineIoPolicy(DEFAULT_SYNC_LIMITS.fastMs);
 

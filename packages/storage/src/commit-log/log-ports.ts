@@ -42,7 +42,7 @@ export interface LogWritePosition {
  * Receives batch outcomes. Called inside `commitNow`, at the end of an event-loop turn, or when a sync on the thread
  * pool completes.
  */
-export interface LogListener {
+export interface BatchOutcomeListener {
   /** Every batch up to this one is durable. */
   durable(batch: number): void;
   /** The newest batch was rejected because the disk is full. None of it was stored, and it will not be retried. */

@@ -13,10 +13,10 @@ import {
   END_OF_LOG_MARKER_BYTES,
   FILE_HEADER_BYTES,
   FRAME_ALIGNMENT,
-  FRAME_TYPE_CLOSED,
+  FRAME_TYPE_CLEAN_SHUTDOWN,
   CHECKSUM_START_OFFSET,
   FRAME_HEADER_BYTES,
-  frameBytes,
+  paddedFrameBytes,
   readFrame,
   type DecodedFileHeader,
   type FileKind,
@@ -138,10 +138,10 @@ export function walkFrames(
     visit(offset, frame);
     // A clean shutdown ends the log with a closing frame. That frame does not use up its batch number: the first batch
     // after the restart has the same number.
-    if (frame.type !== FRAME_TYPE_CLOSED) nextBatch += 1;
+    if (frame.type !== FRAME_TYPE_CLEAN_SHUTDOWN) nextBatch += 1;
     syncedBytes = Math.max(syncedBytes, frame.synced);
-    offset += frameBytes(frame.payloadBytes);
-    if (frame.type === FRAME_TYPE_CLOSED) break;
+    offset += paddedFrameBytes(frame.payloadBytes);
+    if (frame.type === FRAME_TYPE_CLEAN_SHUTDOWN) break;
   }
   return { endBytes: offset, syncedBytes, nextBatch };
 }

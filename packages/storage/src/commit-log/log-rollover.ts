@@ -9,7 +9,7 @@
 import { DiskError } from '@torc/base/errors';
 import { LogFile, type FilePorts } from './log-file.ts';
 import type { LogPorts } from './log-ports.ts';
-import { logName } from './names.ts';
+import { logSegmentFileName } from './names.ts';
 
 type RolloverPorts = FilePorts & Pick<LogPorts, 'olderSegments' | 'makeRoom'>;
 
@@ -136,10 +136,10 @@ export class LogRollover {
       firstBatch: this.#firstBatch,
     } as const;
     try {
-      return LogFile.create(this.#ports, logName(this.number), header, this.#ports.olderSegments?.take());
+      return LogFile.create(this.#ports, logSegmentFileName(this.number), header, this.#ports.olderSegments?.take());
     } catch (error) {
-      if (!releaseReserveIfDiskFull(error, this.#ports)) throw error;
-      return LogFile.create(this.#ports, logName(this.number), header);
+      if (!releaseDiskReserveIfFull(error, this.#ports)) throw error;
+      return LogFile.create(this.#ports, logSegmentFileName(this.number), header);
     }
   }
 
@@ -175,6 +175,6 @@ export class LogRollover {
 }
 
 /** If `error` is a full disk, releases the space reserve and returns whether a retry may succeed. */
-export function releaseReserveIfDiskFull(error: unknown, ports: Pick<LogPorts, 'makeRoom'>): boolean {
+export function releaseDiskReserveIfFull(error: unknown, ports: Pick<LogPorts, 'makeRoom'>): boolean {
   return error instanceof DiskError && error.code === 'full' && ports.makeRoom?.() === true;
 }

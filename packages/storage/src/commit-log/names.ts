@@ -7,7 +7,7 @@ const LOG = 'log-';
 const CHECKPOINT = 'checkpoint-';
 const MANIFEST = 'manifest-';
 
-export function logName(number: number): string {
+export function logSegmentFileName(number: number): string {
   return numberedName(LOG, number);
 }
 
@@ -20,7 +20,7 @@ export function manifestName(number: number): string {
 }
 
 /** Returns the numbers of the log segments in a directory listing, in ascending order. */
-export function logNumbers(names: readonly string[]): number[] {
+export function logSegmentNumbers(names: readonly string[]): number[] {
   return parseNumberedNames(LOG, names);
 }
 

@@ -14,16 +14,16 @@ import type { EntrySink } from './entry.ts';
 import {
   FILE_FORMAT_VERSION,
   FILE_HEADER_BYTES,
-  FRAME_TYPE_CLOSED,
+  FRAME_TYPE_CLEAN_SHUTDOWN,
   FRAME_HEADER_BYTES,
-  frameBytes,
+  paddedFrameBytes,
   sealFrame,
   type FileHeader,
   type FrameHeader,
 } from './frame.ts';
 import { LogFile, type FilePorts } from './log-file.ts';
 import { checksumStartOffset, LogReader, readFileHeader, walkFrames, type FrameScanResult } from './log-reader.ts';
-import { logName, logNumbers } from './names.ts';
+import { logSegmentFileName, logSegmentNumbers } from './names.ts';
 import type { DamagePolicy } from './salvage.ts';
 
 export interface RecoveredLog {
@@ -62,7 +62,7 @@ interface LocatedFrame {
 }
 
 /** Thrown by a sink of recovery, which then reports damage at the frame that holds the patch. */
-export class PatchMismatchError extends Error {
+export class RecordPatchMismatchError extends Error {
   constructor() {
     super('a patch does not apply to the record that precedes it in the log');
   }
@@ -100,7 +100,7 @@ export class LogRecovery {
    */
   run(firstSegment: number, cleanEnd?: CleanShutdownMarker, version: number = FILE_FORMAT_VERSION): RecoveredLog {
     this.#version = version;
-    const numbers = logNumbers(this.#ports.disk.list('')).filter((number) => number >= firstSegment);
+    const numbers = logSegmentNumbers(this.#ports.disk.list('')).filter((number) => number >= firstSegment);
     const last = numbers.at(-1) ?? 0;
     // `cleanEnd` records where the log ended at the last clean shutdown. A startup that crashed since then may have
     // created a later segment, which makes `cleanEnd` outdated. In that case ignore it. The later segment's header
@@ -115,7 +115,7 @@ export class LogRecovery {
     for (const [at, header] of headers.entries()) {
       const following = headers[at + 1];
       // Only one segment is held in memory at a time.
-      const reader = LogReader.open(this.#ports.disk, logName(header.number), 'log', this.#checksumStart);
+      const reader = LogReader.open(this.#ports.disk, logSegmentFileName(header.number), 'log', this.#checksumStart);
       this.#requireBatch(reader, nextBatch);
       if (following === undefined && last >= mustReach) {
         return this.#replayLast(reader, last + 1, header.number === end?.segment ? end : undefined);
@@ -140,14 +140,14 @@ export class LogRecovery {
 
   #missing(number: number): void {
     const detail = 'the segment is missing';
-    this.#policy.handle(new DamageError(logName(number), 0, detail), { detail });
+    this.#policy.handle(new DamageError(logSegmentFileName(number), 0, detail), { detail });
   }
 
   /** Reads the segments' headers. A salvage skips segments whose header is invalid. */
   #headers(numbers: readonly number[]): FileHeader[] {
     const headers: FileHeader[] = [];
     for (const number of numbers) {
-      const path = logName(number);
+      const path = logSegmentFileName(number);
       try {
         const header = readFileHeader(this.#ports.disk, path, 'log');
         if (header.number !== number) throw new DamageError(path, 12, `the header belongs to segment ${header.number}`);
@@ -198,7 +198,7 @@ export class LogRecovery {
       walk = { endBytes: limit, syncedBytes: limit, nextBatch };
     }
     const keepBytes = this.#ports.probe.planted('tail-not-rewritten') ? walk.endBytes : walk.syncedBytes;
-    const tail = places.filter((place) => place.offset >= keepBytes && place.frame.type !== FRAME_TYPE_CLOSED);
+    const tail = places.filter((place) => place.offset >= keepBytes && place.frame.type !== FRAME_TYPE_CLEAN_SHUTDOWN);
     const firstBatch = tail[0]?.frame.batch ?? walk.nextBatch;
     if (tail.length > 0) this.#ports.probe.reached('tail-rewritten');
     // Any data after the frames, other than preallocated zeros or stale contents, is a torn tail.
@@ -262,8 +262,8 @@ export class LogRecovery {
       }
       if (next === undefined) return nextBatch;
       this.#deliver(reader, next.offset, next.frame);
-      endBytes = next.offset + frameBytes(next.frame.payloadBytes);
-      nextBatch = next.frame.batch + (next.frame.type === FRAME_TYPE_CLOSED ? 0 : 1);
+      endBytes = next.offset + paddedFrameBytes(next.frame.payloadBytes);
+      nextBatch = next.frame.batch + (next.frame.type === FRAME_TYPE_CLEAN_SHUTDOWN ? 0 : 1);
       if (endBytes >= limit) return nextBatch;
     }
   }
@@ -276,16 +276,16 @@ export class LogRecovery {
   }
 
   #deliver(reader: LogReader, offset: number, frame: FrameHeader): void {
-    if (frame.type === FRAME_TYPE_CLOSED) return;
+    if (frame.type === FRAME_TYPE_CLEAN_SHUTDOWN) return;
     this.#sink.batch?.(frame.batch);
     try {
       reader.deliver(offset, frame, this.#sink);
     } catch (error) {
-      if (!(error instanceof PatchMismatchError)) throw error;
+      if (!(error instanceof RecordPatchMismatchError)) throw error;
       throw new DamageError(reader.path, offset, error.message);
     }
     this.#batches += 1;
-    this.#batchBytes += frameBytes(frame.payloadBytes);
+    this.#batchBytes += paddedFrameBytes(frame.payloadBytes);
   }
 
   #createSegment(
@@ -298,9 +298,9 @@ export class LogRecovery {
     cutBytes = 0,
   ): RecoveredLog {
     const header = { kind: 'log', version: this.#version, number, previousBytes, firstBatch } as const;
-    const file = LogFile.create(this.#ports, logName(number), header);
+    const file = LogFile.create(this.#ports, logSegmentFileName(number), header);
     for (const { offset, frame } of tail) {
-      const bytes = (reader as LogReader).bytes.slice(offset, offset + frameBytes(frame.payloadBytes));
+      const bytes = (reader as LogReader).bytes.slice(offset, offset + paddedFrameBytes(frame.payloadBytes));
       sealFrame(bytes, 0, { ...frame, synced: FILE_HEADER_BYTES }, file.seed, this.#checksumStart);
       file.append(bytes, 0, bytes.length);
     }

@@ -2,7 +2,7 @@
 import type { DamageError } from '@torc/base/errors';
 
 /** A damaged region that a salvage skipped. It is reported so that an operator can see which data may be missing. */
-export interface SalvageGap {
+export interface SkippedDamagedRegion {
   readonly path: string;
   readonly fromBytes: number;
   readonly toBytes: number;
@@ -17,7 +17,7 @@ export interface SalvageGap {
 
 export class DamagePolicy {
   readonly salvage: boolean;
-  readonly gaps: SalvageGap[] = [];
+  readonly gaps: SkippedDamagedRegion[] = [];
 
   constructor(salvage: boolean) {
     this.salvage = salvage;
@@ -27,7 +27,7 @@ export class DamagePolicy {
    * Handles damage found during recovery. Normally it throws `error`. In salvage mode it instead records the damaged
    * region in `gaps`, using the error's location and message for any field that `gap` omits.
    */
-  handle(error: DamageError, gap: Partial<SalvageGap>): void {
+  handle(error: DamageError, gap: Partial<SkippedDamagedRegion>): void {
     if (!this.salvage) throw error;
     const { path, offset, message } = error;
     this.gaps.push({ path, fromBytes: offset, toBytes: offset, firstBatch: 0, detail: message, ...gap });

@@ -11,7 +11,7 @@
 import type { Disk } from '@torc/base/ports/disk';
 import type { EngineOptions } from '../options.ts';
 import { removeIfPossible } from '../remove-files.ts';
-import { logName, logNumbers } from './names.ts';
+import { logSegmentFileName, logSegmentNumbers } from './names.ts';
 
 export class SegmentRecycler {
   readonly #disk: Disk;
@@ -46,7 +46,7 @@ export class SegmentRecycler {
    * the other names, whose files the caller must delete.
    */
   keep(names: readonly string[]): string[] {
-    for (const number of logNumbers(names)) {
+    for (const number of logSegmentNumbers(names)) {
       // Decide only once whether to keep a segment for reuse. A segment that an earlier call did not keep may already
       // be queued for deletion.
       if (number <= this.#lastSeen) continue;
@@ -54,7 +54,7 @@ export class SegmentRecycler {
       if (!this.#isFull && number >= this.#firstRecyclable && this.#kept.length < this.#maxFiles)
         this.#kept.push(number);
     }
-    const kept = new Set(this.#kept.map(logName));
+    const kept = new Set(this.#kept.map(logSegmentFileName));
     return names.filter((name) => !kept.has(name));
   }
 
@@ -64,7 +64,7 @@ export class SegmentRecycler {
    */
   take(): string | undefined {
     const number = this.#kept.shift();
-    return number === undefined ? undefined : logName(number);
+    return number === undefined ? undefined : logSegmentFileName(number);
   }
 
   /**
@@ -78,7 +78,7 @@ export class SegmentRecycler {
 
   /** Empties the pool of log segment files kept for reuse. Returns their names, and the caller must delete them. */
   release(): string[] {
-    return this.#kept.splice(0).map(logName);
+    return this.#kept.splice(0).map(logSegmentFileName);
   }
 
   /** Deletes all pooled files. */

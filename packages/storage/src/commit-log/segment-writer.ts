@@ -12,17 +12,17 @@ import type { CleanShutdownMarker } from './clean-shutdown-marker.ts';
 import {
   END_OF_LOG_MARKER_BYTES,
   FILE_HEADER_BYTES,
-  FRAME_TYPE_CLOSED,
+  FRAME_TYPE_CLEAN_SHUTDOWN,
   FRAME_TYPE_ENTRIES,
   FRAME_HEADER_BYTES,
-  frameBytes,
+  paddedFrameBytes,
   type FrameHeader,
   sealFrame,
 } from './frame.ts';
 import type { LogFile } from './log-file.ts';
 import { checksumStartOffset } from './log-reader.ts';
 import type { LogPorts, CommitLogOptions } from './log-ports.ts';
-import { LogRollover, releaseReserveIfDiskFull } from './log-rollover.ts';
+import { LogRollover, releaseDiskReserveIfFull } from './log-rollover.ts';
 
 export interface SegmentWriterHooks {
   /** Called during a rollover to a new log segment, once all data in the old segment is durable. */
@@ -119,7 +119,7 @@ export class SegmentWriter {
    * must remove it with `truncatePartial`.
    */
   write(batch: BatchBuffer, mode: AppendMode): void {
-    const bytes = frameBytes(batch.payloadBytes);
+    const bytes = paddedFrameBytes(batch.payloadBytes);
     this.#file.preallocate(bytes, this.#sizes.aheadBytes, this.#sizes.segmentBytes, mode);
     const { entries, payloadBytes } = batch;
     const fields = {
@@ -132,7 +132,7 @@ export class SegmentWriter {
     try {
       this.#append(batch.bytes, fields, mode);
     } catch (error) {
-      if (!releaseReserveIfDiskFull(error, this.#ports)) throw error;
+      if (!releaseDiskReserveIfFull(error, this.#ports)) throw error;
       this.#append(batch.bytes, fields, mode);
     }
     this.nextFrame += 1;
@@ -242,7 +242,7 @@ export class SegmentWriter {
     let end: CleanShutdownMarker | undefined;
     try {
       const fields = {
-        type: FRAME_TYPE_CLOSED,
+        type: FRAME_TYPE_CLEAN_SHUTDOWN,
         entries: 0,
         payloadBytes: 0,
         synced: this.#file.endBytes,

@@ -21,14 +21,14 @@ export interface FullCompactionRequest {
 
 export const NO_COMPACTION_REQUEST: FullCompactionRequest = { maxRank: 0, rewritesBelow: 0 };
 
-export function upperRunsToCompact(
+export function upperSortedRunsToCompact(
   runs: readonly SortedRun[],
   { maxRank }: FullCompactionRequest,
 ): readonly SortedRun[] {
   return runs.filter(({ rank }) => rank !== 0 && rank <= maxRank);
 }
 
-export function bottomTablesToCompact(
+export function bottomRunTablesToCompact(
   runs: readonly SortedRun[],
   { rewritesBelow }: FullCompactionRequest,
   { horizon, wallMs }: PurgeRule,
@@ -49,8 +49,8 @@ export function bytesLeftToCompact(
   rule: PurgeRule,
 ): number | undefined {
   const tables = [
-    ...upperRunsToCompact(runs, request).flatMap((run) => run.tables),
-    ...bottomTablesToCompact(runs, request, rule),
+    ...upperSortedRunsToCompact(runs, request).flatMap((run) => run.tables),
+    ...bottomRunTablesToCompact(runs, request, rule),
   ];
   return tables.length === 0 ? undefined : Math.ceil(tables.reduce((sum, live) => sum + estimateLiveBytes(live), 0));
 }

@@ -7,21 +7,21 @@ import { engineKeyHash } from '../key-hash.ts';
 import type { Manifest } from '../manifest/manifest.ts';
 import type { MemtableSet } from '../memtable/memtable-set.ts';
 import type { BlockStore } from '../read/block-store.ts';
-import { NEEDS_DISK, NOT_FOUND, TableLookup } from '../sstable/table-lookup.ts';
+import { CURSOR_NEEDS_DISK_READ, KEY_NOT_IN_TABLE, TableLookup } from '../sstable/table-lookup.ts';
 import type { LiveKeyCounts } from '../live-key-counts.ts';
 import type { VersionSet } from '../version/version-set.ts';
-import { isInRanges, findTableForKey, type SortedRun } from '../version/version.ts';
+import { isKeyInRanges, findTableForKey, type SortedRun } from '../version/version.ts';
 import type { RecordCache } from '../cache/record-cache.ts';
-import type { DropWriteBarrier } from './drop-write-barrier.ts';
+import type { KeyRemovalWriteBarrier } from './key-removal-write-barrier.ts';
 import type { CompactionPlan } from './planner.ts';
 
-export interface KeyCountParts {
+export interface KeyCountDeps {
   readonly memtables: MemtableSet;
   readonly versionSet: VersionSet;
   readonly blocks: BlockStore;
   readonly counts: LiveKeyCounts;
   readonly records: RecordCache;
-  readonly dropping: DropWriteBarrier;
+  readonly dropping: KeyRemovalWriteBarrier;
   readonly manifest: Manifest;
 }
 
@@ -29,7 +29,7 @@ export interface KeyCountParts {
  * A provisional change to the per-database key counts, for the expired values that a compaction dropped. It becomes
  * final when the compaction's manifest edit is durable.
  */
-export interface PendingCountChange {
+export interface PendingKeyCountChange {
   /** Maps each database (bucket) to the change in its number of keys. */
   readonly changes: ReadonlyMap<number, number>;
   /**
@@ -51,30 +51,30 @@ export interface PendingCountChange {
 export function subtractDroppedKeys(
   keys: readonly Uint8Array[],
   plan: CompactionPlan,
-  parts: KeyCountParts,
-): PendingCountChange {
+  deps: KeyCountDeps,
+): PendingKeyCountChange {
   const changes = new Map<number, number>();
   const oldest = plan.inputs[0]?.rank ?? 0;
-  const newer = parts.versionSet.current.runs.filter(({ rank }) => rank > oldest);
+  const newer = deps.versionSet.current.runs.filter(({ rank }) => rank > oldest);
   for (const bytes of keys) {
-    const key = keyOf(bytes, parts);
-    if (!isInNewerData(key, newer, parts)) changes.set(key.bucket, (changes.get(key.bucket) ?? 0) - 1);
+    const key = keyOf(bytes, deps);
+    if (!isInNewerData(key, newer, deps)) changes.set(key.bucket, (changes.get(key.bucket) ?? 0) - 1);
   }
-  adjustKeyCounts(changes, 1, parts);
-  parts.dropping.begin(keys);
+  adjustKeyCounts(changes, 1, deps);
+  deps.dropping.begin(keys);
   return {
     changes,
     end: (isDurable) => {
-      if (!isDurable) adjustKeyCounts(changes, -1, parts);
+      if (!isDurable) adjustKeyCounts(changes, -1, deps);
       // Evict the dropped values from the record cache. Otherwise a later write would find one there, and count as an
       // overwrite instead of an insert.
       for (const bytes of isDurable ? keys : []) {
-        const key = keyOf(bytes, parts);
-        parts.records.remove(key, key.hash);
+        const key = keyOf(bytes, deps);
+        deps.records.remove(key, key.hash);
       }
-      parts.dropping.end();
+      deps.dropping.end();
     },
-    fail: () => parts.dropping.fail(),
+    fail: () => deps.dropping.fail(),
   };
 }
 
@@ -85,7 +85,7 @@ export function subtractDroppedKeys(
 export function adjustKeyCounts(
   changes: ReadonlyMap<number, number>,
   times: number,
-  { counts, memtables }: KeyCountParts,
+  { counts, memtables }: KeyCountDeps,
 ): void {
   for (const [bucket, by] of changes) {
     counts.add(bucket, times * by);
@@ -95,23 +95,23 @@ export function adjustKeyCounts(
   }
 }
 
-function keyOf(bytes: Uint8Array, { manifest }: KeyCountParts): EngineKey {
+function keyOf(bytes: Uint8Array, { manifest }: KeyCountDeps): EngineKey {
   const key = new EngineKey().pointAtEncoded(bytes, 0, bytes.length);
   key.hash = engineKeyHash(bytes, 0, bytes.length, manifest.contents);
   return key;
 }
 
 /** Whether the key is in a memtable, or in a sorted run newer than the run numbered `rank`. Higher ranks are newer. */
-export function hasNewerVersion(bytes: Uint8Array, parts: KeyCountParts, rank: number): boolean {
-  const newer = parts.versionSet.current.runs.filter((run) => run.rank > rank);
-  return isInNewerData(keyOf(bytes, parts), newer, parts);
+export function hasNewerVersion(bytes: Uint8Array, deps: KeyCountDeps, rank: number): boolean {
+  const newer = deps.versionSet.current.runs.filter((run) => run.rank > rank);
+  return isInNewerData(keyOf(bytes, deps), newer, deps);
 }
 
-function isInNewerData(key: EngineKey, newer: readonly SortedRun[], parts: KeyCountParts): boolean {
-  const { memtables } = parts;
+function isInNewerData(key: EngineKey, newer: readonly SortedRun[], deps: KeyCountDeps): boolean {
+  const { memtables } = deps;
   if (memtables.active.memtable.find(key) !== 0) return true;
   if (memtables.frozen.some(({ memtable }) => memtable.find(key) !== 0)) return true;
-  return newer.some((run) => isInRun(run, key.bytes, key.hash, parts.blocks));
+  return newer.some((run) => isInRun(run, key.bytes, key.hash, deps.blocks));
 }
 
 /**
@@ -120,9 +120,9 @@ function isInNewerData(key: EngineKey, newer: readonly SortedRun[], parts: KeyCo
  */
 function isInRun(run: SortedRun, bytes: Uint8Array, hash: number, blocks: BlockStore): boolean {
   const live = findTableForKey(run, bytes, 0, bytes.length);
-  if (live === undefined || isInRanges(live.placed.holes, bytes, 0, bytes.length)) return false;
+  if (live === undefined || isKeyInRanges(live.placed.holes, bytes, 0, bytes.length)) return false;
   const lookup = new TableLookup().pointAt(bytes, 0, bytes.length, hash);
   const find = (): number => live.table.find(lookup, blocks);
   const code = find();
-  return (code === NEEDS_DISK ? blocks.loadUntilAnswered(lookup, find) : code) !== NOT_FOUND;
+  return (code === CURSOR_NEEDS_DISK_READ ? blocks.loadUntilAnswered(lookup, find) : code) !== KEY_NOT_IN_TABLE;
 }

@@ -6,8 +6,8 @@
  * that a newer table replaces may be omitted from any run. All other entries are copied unchanged.
  */
 import { DamageError } from '@torc/base/errors';
-import { winnerIsTombstone } from '@torc/base/record/encoded-record';
-import { AT_END, type Cursor, type CursorResultCode, NEEDS_DISK } from '../cursor.ts';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
+import { CURSOR_AT_END, type Cursor, type CursorResultCode, CURSOR_NEEDS_DISK_READ } from '../cursor.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { type PurgeRule, isPurgeable } from './purge-rule.ts';
@@ -85,8 +85,8 @@ export class TableMerge {
     const until = this.bytesIn + maxBytes;
     while (!this.#isDone) {
       const code = this.#read();
-      if (code === NEEDS_DISK) return 'needs-disk';
-      if (code === AT_END) {
+      if (code === CURSOR_NEEDS_DISK_READ) return 'needs-disk';
+      if (code === CURSOR_AT_END) {
         this.#isDone = true;
         break;
       }
@@ -99,7 +99,7 @@ export class TableMerge {
   #read(): CursorResultCode {
     if (this.#hasBegun) return this.#input.next();
     const code = this.#input.seek(NO_BYTES, 0, 0);
-    this.#hasBegun = code !== NEEDS_DISK;
+    this.#hasBegun = code !== CURSOR_NEEDS_DISK_READ;
     return code;
   }
 
@@ -122,14 +122,14 @@ export class TableMerge {
   #purge(): void {
     this.purged += 1;
     const { keyBytes, keyStart, keyEnd, recordBytes, recordStart } = this.#input;
-    if (winnerIsTombstone(recordBytes, recordStart)) return;
+    if (winningSiblingIsTombstone(recordBytes, recordStart)) return;
     if (keyEnd - keyStart < KEY_PREFIX_BYTES) throw new DamageError('a stored key', keyStart, 'it is too short');
     this.purgedKeys.push(keyBytes.slice(keyStart, keyEnd));
   }
 }
 
 /** The part of the table writer's interface that a merge uses. */
-export interface TableOutput extends MergeOutput {
+export interface SingleTableMergeOutput extends MergeOutput {
   readonly writtenBytes: number;
   finish(): TableMeta;
   /** Discards the partly written table. */
@@ -137,14 +137,14 @@ export interface TableOutput extends MergeOutput {
 }
 
 /** Splits a stream of entries into tables. A table is created only when it has an entry, so none is empty. */
-export class TableSplittingOutput implements MergeOutput {
-  readonly #begin: () => TableOutput;
+export class MultiTableMergeOutput implements MergeOutput {
+  readonly #begin: () => SingleTableMergeOutput;
   readonly #targetBytes: number;
   readonly #finished: TableMeta[] = [];
-  #table: TableOutput | undefined;
+  #table: SingleTableMergeOutput | undefined;
 
   /** A new table is started once the current one has reached `targetBytes`. */
-  constructor(begin: () => TableOutput, targetBytes: number) {
+  constructor(begin: () => SingleTableMergeOutput, targetBytes: number) {
     this.#begin = begin;
     this.#targetBytes = targetBytes;
   }

@@ -24,7 +24,7 @@ export class OverwrittenBytesEstimator {
   begin(runs: readonly SortedRun[], values: number): void {
     const entries = runs.reduce((sum, { tables }) => sum + sumTableMeta(tables, (meta) => meta.entries), 0);
     if (entries <= values) return;
-    for (const { rank, tables } of runs) if (rank !== 0) this.#bytes += sumTableMeta(tables, uncompressedBytes);
+    for (const { rank, tables } of runs) if (rank !== 0) this.#bytes += sumTableMeta(tables, uncompressedTableBytes);
   }
 
   add(bytes: number): void {
@@ -34,13 +34,13 @@ export class OverwrittenBytesEstimator {
   /** Reduces the estimate of overwritten data by the bytes that a compaction step freed. */
   merged(inputs: readonly SortedRun[], inBytes: number, outBytes: number, runs: readonly SortedRun[]): void {
     const files = inputs.reduce((sum, run) => sum + sumTableMeta(run.tables, (meta) => meta.fileBytes), 0);
-    const raw = inputs.reduce((sum, run) => sum + sumTableMeta(run.tables, uncompressedBytes), 0);
+    const raw = inputs.reduce((sum, run) => sum + sumTableMeta(run.tables, uncompressedTableBytes), 0);
     const freed = Math.max(0, inBytes - outBytes) * (raw / Math.max(files, 1));
     // If only the bottom run is left, each key is stored once, so no superseded records remain.
     this.#bytes = runs.every(({ rank }) => rank === 0) ? 0 : Math.max(0, this.#bytes - freed);
   }
 }
 
-export function uncompressedBytes({ keyBytes, recordBytes }: TableMeta): number {
+export function uncompressedTableBytes({ keyBytes, recordBytes }: TableMeta): number {
   return keyBytes + recordBytes;
 }

@@ -22,11 +22,15 @@ import type { KeyRange } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { coversKeyInterval, overlapsKeyInterval } from '../version/key-ranges.ts';
 import { sumTableMeta, type LiveTable, type SortedRun } from '../version/version.ts';
-import { uncompressedBytes } from './overwritten-bytes.ts';
+import { uncompressedTableBytes } from './overwritten-bytes.ts';
 import { planSingleTableCompaction } from './table-shrink.ts';
-import { nextCompactionSlice } from './slice.ts';
+import { nextCompactionKeyRange } from './slice.ts';
 import { estimateLiveBytes, estimateRangeBytes } from './range-size.ts';
-import { bottomTablesToCompact, upperRunsToCompact, type FullCompactionRequest } from './full-compaction-request.ts';
+import {
+  bottomRunTablesToCompact,
+  upperSortedRunsToCompact,
+  type FullCompactionRequest,
+} from './full-compaction-request.ts';
 
 export interface PlanOptions {
   readonly tierRuns: number;
@@ -166,7 +170,7 @@ function fullCompactionRuns(
   // On a full disk, start a full compaction only if there are tombstones or enough overwritten data for it to free
   // space.
   if (options.isDiskFull) return tombstones > 0 || options.liveShare < MOSTLY_LIVE ? upper : [];
-  const requested = upperRunsToCompact(upper, options.requested);
+  const requested = upperSortedRunsToCompact(upper, options.requested);
   // Detect a full compaction that has begun but not finished. Each step of a full compaction merges one key range, and
   // adds that range to the `holes` field of its input tables. So find the newest sorted run that has a table with
   // `holes`. That run and all older runs are being compacted.
@@ -184,7 +188,7 @@ function fullCompactionRuns(
   ) {
     return upper;
   }
-  return reclaimableBytes(upper, options) >= options.upperShare * sum([bottom], uncompressedBytes) ? upper : [];
+  return reclaimableBytes(upper, options) >= options.upperShare * sum([bottom], uncompressedTableBytes) ? upper : [];
 }
 
 /** Whether tombstones that are old enough to be dropped make up a large fraction of the sorted runs. */
@@ -194,19 +198,20 @@ function hasDroppableTombstones(upper: readonly SortedRun[], options: PlanOption
   // estimate if the table also holds large values.
   const tombstoneBytes = (meta: TableMeta): number => meta.keyBytes + meta.entries * RECORD_HEADER_BYTES;
   const bytes = sum(upper, (meta) => share(meta) * tombstoneBytes(meta));
-  return bytes >= Math.max(options.minReclaimBytes, options.upperShare * sum(upper, uncompressedBytes));
+  return bytes >= Math.max(options.minReclaimBytes, options.upperShare * sum(upper, uncompressedTableBytes));
 }
 
 function mayWait(runs: readonly SortedRun[], upper: readonly SortedRun[], options: PlanOptions): boolean {
   if (runs.length >= FEW_TIERS * options.tierRuns || options.isDiskFull || sum(upper, (meta) => meta.tombstones) > 0)
     return false;
-  return reclaimableBytes(upper, options) < options.upperShare * sum(upper, uncompressedBytes);
+  return reclaimableBytes(upper, options) < options.upperShare * sum(upper, uncompressedTableBytes);
 }
 
 /** Estimates the uncompressed bytes that merging the runs into the bottom run would free. */
 function reclaimableBytes(upper: readonly SortedRun[], options: PlanOptions): number {
   return (
-    Math.min(options.replacedBytes, sum(upper, uncompressedBytes)) + sum(upper, (meta) => expiredBytes(meta, options))
+    Math.min(options.replacedBytes, sum(upper, uncompressedTableBytes)) +
+    sum(upper, (meta) => expiredBytes(meta, options))
   );
 }
 
@@ -226,9 +231,10 @@ function planStep(
   // runs. An upper table is deleted only once it is fully merged, and until then its live data is stored twice.
   if (options.liveShare >= MOSTLY_LIVE && estimateRangeBytes(fullRuns, { from: NO_KEY }) > roomBytes) return undefined;
   const maxBytes = Math.min(options.stepBytes, roomBytes);
-  let slice = nextCompactionSlice(fullRuns, tables, NO_KEY, maxBytes);
+  let slice = nextCompactionKeyRange(fullRuns, tables, NO_KEY, maxBytes);
   while (slice !== undefined && slice.bytes > roomBytes) {
-    slice = slice.range.to === undefined ? undefined : nextCompactionSlice(fullRuns, tables, slice.range.to, maxBytes);
+    slice =
+      slice.range.to === undefined ? undefined : nextCompactionKeyRange(fullRuns, tables, slice.range.to, maxBytes);
   }
   if (slice === undefined) return undefined;
   const { range } = slice;
@@ -276,7 +282,7 @@ function planSingleTable(bottom: SortedRun | undefined, options: PlanOptions): C
 }
 
 function planRequested(bottom: SortedRun | undefined, options: PlanOptions): CompactionPlan | undefined {
-  for (const live of bottomTablesToCompact(bottom === undefined ? [] : [bottom], options.requested, options)) {
+  for (const live of bottomRunTablesToCompact(bottom === undefined ? [] : [bottom], options.requested, options)) {
     const bytes = estimateLiveBytes(live);
     if (live.placed.damaged.length === 0 && bytes <= options.roomBytes) return rewriteOf(live, 'expired', bytes);
   }
@@ -340,7 +346,7 @@ function hasTables(run: SortedRun): boolean {
  */
 function expiredBytes(meta: TableMeta, { wallMs }: PlanOptions): number {
   const mayHave = meta.expiring > 0 && meta.lowExpiryMs <= wallMs;
-  return mayHave ? (uncompressedBytes(meta) * meta.expiring) / meta.entries : 0;
+  return mayHave ? (uncompressedTableBytes(meta) * meta.expiring) / meta.entries : 0;
 }
 
 function bytesOf(runs: readonly SortedRun[]): number {

@@ -6,7 +6,7 @@ import { CodecError, DamageError } from '@torc/base/errors';
 import { decodeRecord, RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import { isLive } from '@torc/base/record/visibility';
 import type { TorcRecord } from '@torc/base/record/record';
-import { siblingCount, winnerIsLive, winnerStamp } from '@torc/base/record/encoded-record';
+import { siblingCount, winningSiblingIsLive, winningSiblingStamp } from '@torc/base/record/encoded-record';
 
 /**
  * Says which records a compaction may drop. A record may be dropped if every version in it meets both of these
@@ -27,7 +27,8 @@ export interface PurgeRule {
  */
 export function isPurgeable(recordBytes: Uint8Array, start: number, end: number, rule: PurgeRule): boolean {
   if (end - start < RECORD_HEADER_BYTES) throw new DamageError('a stored record', start, 'it is too short');
-  if (winnerIsLive(recordBytes, start, rule.wallMs) || winnerStamp(recordBytes, start) > rule.horizon) return false;
+  if (winningSiblingIsLive(recordBytes, start, rule.wallMs) || winningSiblingStamp(recordBytes, start) > rule.horizon)
+    return false;
   if (siblingCount(recordBytes, start) === 1) return true;
   const { siblings } = decodeStored(recordBytes, start, end);
   return siblings.every((sibling) => !isLive(sibling, rule.wallMs) && sibling.dot.stamp <= rule.horizon);

@@ -7,7 +7,7 @@ import { compareKeys, type KeyRange } from '../key.ts';
 import {
   readBlockHandleSize,
   readBlockHandleOffset,
-  indexCount,
+  indexEntryCount,
   indexEntryAt,
   indexLowerBound,
   TOP_INDEX_ENTRY_BYTES,
@@ -51,7 +51,7 @@ function bytesBelow({ placed: { meta }, table }: LiveTable, key: Uint8Array): nu
   if (compareKeys(key, meta.firstKey) <= 0) return 0;
   if (compareKeys(key, meta.lastKey) > 0) return meta.fileBytes;
   const { topIndex } = table;
-  const count = indexCount(topIndex);
+  const count = indexEntryCount(topIndex);
   const partition = indexLowerBound(topIndex, TOP_INDEX_ENTRY_BYTES, key, 0, key.length);
   const before = partition === 0 ? 0 : endOf(topIndex, count, partition - 1);
   return (before + endOf(topIndex, count, Math.min(partition, count - 1))) / 2;
@@ -59,7 +59,7 @@ function bytesBelow({ placed: { meta }, table }: LiveTable, key: Uint8Array): nu
 
 /** Yields the keys at which a table can be split, in order from `from`. Each is the end of an index partition. */
 export function* tableSplitPoints({ table: { topIndex } }: LiveTable, from: Uint8Array): Generator<Uint8Array> {
-  const count = indexCount(topIndex);
+  const count = indexEntryCount(topIndex);
   for (let i = indexLowerBound(topIndex, TOP_INDEX_ENTRY_BYTES, from, 0, from.length); i < count; i += 1) {
     yield indexSeparatorKeyAt(topIndex, count, i, TOP_INDEX_ENTRY_BYTES);
   }

@@ -4,7 +4,7 @@
  * bottom run has no table, a slice may end at any key.
  */
 import { compareKeys, type KeyRange } from '../key.ts';
-import { firstKeyOutside, keyRangeOf } from '../version/key-ranges.ts';
+import { firstKeyOutsideRanges, keyRangeOf } from '../version/key-ranges.ts';
 import { successorKey } from '../sstable/separators.ts';
 import { type LiveTable, type SortedRun, sumTableMeta } from '../version/version.ts';
 import { estimateRangeBytes, tableSplitPoints } from './range-size.ts';
@@ -30,7 +30,7 @@ const SMALL_SHARE = 1 / 8;
  * Returns the key range for the next compaction step. The range contains the lowest key at or above `from` in the
  * `upper` sorted runs, and holds at most `maxBytes` of data if possible.
  */
-export function nextCompactionSlice(
+export function nextCompactionKeyRange(
   upper: readonly SortedRun[],
   bottom: readonly LiveTable[],
   from: Uint8Array,
@@ -105,7 +105,7 @@ function lowestLive(runs: readonly SortedRun[], from: Uint8Array): Uint8Array | 
   for (const { tables } of runs) {
     for (const { placed } of tables) {
       const { firstKey, lastKey } = placed.meta;
-      const key = firstKeyOutside(placed.holes, compareKeys(firstKey, from) < 0 ? from : firstKey);
+      const key = firstKeyOutsideRanges(placed.holes, compareKeys(firstKey, from) < 0 ? from : firstKey);
       if (key === undefined || compareKeys(key, lastKey) > 0) continue;
       if (lowest === undefined || compareKeys(key, lowest) < 0) lowest = key;
     }

@@ -24,7 +24,7 @@ import type { BlockStore } from '../read/block-store.ts';
 import type { Table } from '../sstable/table.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import type { LiveTable } from '../version/version.ts';
-import { ExpiredKeys, type ExpiredKeyQuery } from './expiry-search.ts';
+import { ExpiredKeyCollector, type ExpiredKeyQuery } from './expiry-search.ts';
 import { TableExpiryTracker } from './table-expiry-tracker.ts';
 
 const EVERYTHING: readonly KeyRange[] = [{ from: new Uint8Array(0) }];
@@ -119,7 +119,7 @@ function* searchMemtable(held: RefCountedMemtable, search: ExpiredKeyQuery): Gen
     for (let chunk = 0, chunks = expiries.earliestMs.length; chunk < chunks; chunk += 1) {
       if ((expiries.earliestMs[chunk] as number) > search.cutoffMs) continue;
       const bytes = arena.chunks[chunk] as Uint8Array;
-      const found = new ExpiredKeys(search);
+      const found = new ExpiredKeyCollector(search);
       for (let at = FIRST_ENTRY_OFFSET, end = arena.filledBytes(chunk); at < end; at += entryBytes(bytes, at)) {
         if (entryIsDead(bytes, at)) continue;
         const recordAt = at + ENTRY_HEADER_BYTES + entryKeyBytes(bytes, at);

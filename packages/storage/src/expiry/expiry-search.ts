@@ -1,6 +1,6 @@
 /** One search for expired values: its parameters, and the test that it applies to each entry. */
 import { decodeRecord } from '@torc/base/record/codec';
-import { siblingCount, winnerExpiresAtMs, winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { siblingCount, winningSiblingExpiresAtMs, winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { keyPrefixAsNumber } from '../key.ts';
 
 export interface ExpiredKeyQuery {
@@ -19,7 +19,7 @@ export interface ExpiredKeyQuery {
  * Collects the expired keys of one table block or memtable chunk. It also tracks the earliest expiry time among the
  * entries that have not expired yet.
  */
-export class ExpiredKeys {
+export class ExpiredKeyCollector {
   /** Copies of the expired engine keys. */
   readonly keys: Uint8Array[] = [];
   nextExpiryMs: number = Number.POSITIVE_INFINITY;
@@ -46,7 +46,9 @@ export class ExpiredKeys {
 /** Returns the earliest expiry time among a record's values, or infinity if none expires. */
 function earliestExpiryMs(bytes: Uint8Array, start: number, end: number): number {
   if (siblingCount(bytes, start) === 1) {
-    return (!winnerIsTombstone(bytes, start) && winnerExpiresAtMs(bytes, start)) || Number.POSITIVE_INFINITY;
+    return (
+      (!winningSiblingIsTombstone(bytes, start) && winningSiblingExpiresAtMs(bytes, start)) || Number.POSITIVE_INFINITY
+    );
   }
   const values = decodeRecord(bytes, start, end).siblings.filter(({ tombstone }) => tombstone !== true);
   return Math.min(...values.map(({ expiresAtMs = Number.POSITIVE_INFINITY }) => expiresAtMs));

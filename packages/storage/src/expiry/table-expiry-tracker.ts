@@ -9,21 +9,21 @@ import { DamageError } from '@torc/base/errors';
 import { KEY_PREFIX_BYTES, type KeyRange, keyPrefixAsNumber } from '../key.ts';
 import type { BlockStore } from '../read/block-store.ts';
 import { BlockCursor } from '../sstable/block-cursor.ts';
-import { ObsoleteBlocks } from '../sstable/obsolete-blocks.ts';
+import { ObsoleteBlockDetector } from '../sstable/obsolete-block-detector.ts';
 import {
   readBlockHandleSize,
   readBlockHandleOffset,
   INDEX_ENTRY_BYTES,
-  indexCount,
+  indexEntryCount,
   indexEntryAt,
   isValidIndex,
   TOP_INDEX_ENTRY_BYTES,
   INDEX_HANDLE_OFFSET,
 } from '../sstable/index-block.ts';
 import { indexSeparatorKeyAt } from '../sstable/separators.ts';
-import { BLOCK_DATA, BLOCK_INDEX } from '../sstable/table-format.ts';
+import { BLOCK_TYPE_DATA, BLOCK_TYPE_INDEX } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
-import { ExpiredKeys, type ExpiredKeyQuery } from './expiry-search.ts';
+import { ExpiredKeyCollector, type ExpiredKeyQuery } from './expiry-search.ts';
 
 /** Times are stored as u32 seconds since 1970, rounded up, to use four bytes per block. The maximum is in 2106. */
 const NEVER = 0xffffffff;
@@ -74,10 +74,10 @@ export class TableExpiryTracker {
 
   /** Yields the expired keys of an index partition, block by block. The caller must keep the table open. */
   async *search(partition: number, holes: readonly KeyRange[], search: ExpiredKeyQuery): AsyncGenerator<Uint8Array[]> {
-    const inHoles = new ObsoleteBlocks(this.#table, holes);
+    const inHoles = new ObsoleteBlockDetector(this.#table, holes);
     const index = inHoles.hasPartition(partition) ? undefined : await this.#readIndex(partition);
     if (index === undefined) return this.#settle(partition, NEVER);
-    const count = indexCount(index);
+    const count = indexEntryCount(index);
     const seconds = this.#blockSeconds.get(partition) ?? new Uint32Array(count);
     this.#blockSeconds.set(partition, seconds);
     const cursor = new BlockCursor(this.#table);
@@ -88,7 +88,7 @@ export class TableExpiryTracker {
       const isWanted =
         search.owns(prefixOf(before), prefixOf(indexSeparatorKeyAt(index, count, block, INDEX_ENTRY_BYTES))) &&
         !inHoles.hasBlock(index, partition, block);
-      const found = new ExpiredKeys(search);
+      const found = new ExpiredKeyCollector(search);
       if (isWanted) await this.#searchBlock(index, indexEntryAt(index, count, block), cursor, found);
       seconds[block] = secondsOf(found.nextExpiryMs);
       if (isWanted) yield found.keys;
@@ -117,7 +117,7 @@ export class TableExpiryTracker {
     await this.#read(
       topIndex,
       indexEntryAt(topIndex, partitions, partition) + INDEX_HANDLE_OFFSET,
-      BLOCK_INDEX,
+      BLOCK_TYPE_INDEX,
       (block) => {
         if (isValidIndex(block, INDEX_ENTRY_BYTES)) index = block.slice();
       },
@@ -125,8 +125,8 @@ export class TableExpiryTracker {
     return index;
   }
 
-  #searchBlock(index: Uint8Array, handleAt: number, cursor: BlockCursor, found: ExpiredKeys): Promise<void> {
-    return this.#read(index, handleAt, BLOCK_DATA, (block) => {
+  #searchBlock(index: Uint8Array, handleAt: number, cursor: BlockCursor, found: ExpiredKeyCollector): Promise<void> {
+    return this.#read(index, handleAt, BLOCK_TYPE_DATA, (block) => {
       cursor.load(block, readBlockHandleOffset(index, handleAt), true);
       for (let more: boolean = cursor.first(); more; more = cursor.next()) {
         const { recordStart, recordEnd } = cursor.entry;

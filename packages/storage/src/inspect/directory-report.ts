@@ -2,7 +2,7 @@
  * Inspects a data directory offline, without writing to it. Damage is reported, and the rest is read where possible.
  */
 import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
-import { logNumbers, manifestNumbers } from '../commit-log/names.ts';
+import { logSegmentNumbers, manifestNumbers } from '../commit-log/names.ts';
 import { tableNumbers } from '../sstable/names.ts';
 import { listFiles, type FileKind, type FileReport } from './files.ts';
 import type { InspectOptions, InspectPorts } from './inspect-ports.ts';
@@ -47,7 +47,7 @@ export function inspectDirectory(ports: InspectPorts, options: InspectOptions): 
     ...(manifest === undefined ? {} : { manifest }),
     tables: numbers.map((number) => inspectTable(ports, number, options, manifest?.contents)),
     orphans: there.filter((number) => !named.has(number)),
-    logs: inspectLogs(ports, logNumbers(names), manifest?.contents?.cleanEnd),
+    logs: inspectLogs(ports, logSegmentNumbers(names), manifest?.contents?.cleanEnd),
     others: files.filter(({ path, kind }) => !plain.includes(kind) && path !== manifest?.path),
     totals: totalsOf(files, manifest),
   };

@@ -21,7 +21,7 @@ export interface DryRunPorts {
  * Checks that the engine could open the data directory, and otherwise throws the error that startup would throw. No
  * process may write to the directory during the check.
  */
-export function requireRecoverable(ports: DryRunPorts, options: EngineOptions): void {
+export function requireRecoverableDirectory(ports: DryRunPorts, options: EngineOptions): void {
   withDryRunRecovery(ports, options, () => {});
 }
 

@@ -2,7 +2,7 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { CHECKPOINTS_DIRECTORY } from '../maintenance/checkpoint.ts';
-import { checkpointNumbers, logNumbers, manifestNumbers, TEMPORARY_SUFFIX } from '../commit-log/names.ts';
+import { checkpointNumbers, logSegmentNumbers, manifestNumbers, TEMPORARY_SUFFIX } from '../commit-log/names.ts';
 import { tableNumbers } from '../sstable/names.ts';
 
 export type FileKind =
@@ -81,7 +81,7 @@ function kindOf(path: string): FileKind {
   if (path === CHECKPOINTS_DIRECTORY) return 'copies';
   const names = [path];
   if (tableNumbers(names).length > 0) return 'table';
-  if (logNumbers(names).length > 0) return 'log';
+  if (logSegmentNumbers(names).length > 0) return 'log';
   if (manifestNumbers(names).length > 0) return 'manifest';
   return checkpointNumbers(names).length > 0 ? 'checkpoint' : 'unknown';
 }

@@ -25,9 +25,9 @@ const ABSENT_KEY_BYTES = 16;
 
 /**
  * Measures the size and the false positive rate of a table's Bloom filters. Returns `undefined` if the table has no
- * readable filter. Unreadable filters are reported by `TableCheck`.
+ * readable filter. Unreadable filters are reported by `TableIntegrityCheck`.
  */
-export function reportFilters(
+export function measureBloomFilters(
   ports: InspectPorts,
   table: Table,
   handles: readonly TableBlock[],

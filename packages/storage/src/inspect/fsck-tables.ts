@@ -13,7 +13,7 @@ import { errorDetail } from './files.ts';
 import type { Findings } from './findings.ts';
 import { keyText, rangeText } from './key-text.ts';
 import { sortedRunsOf } from './manifest-report.ts';
-import { TableCheck } from './table-check.ts';
+import { TableIntegrityCheck } from './table-check.ts';
 
 export interface TableCheckCounts {
   tables: number;
@@ -77,7 +77,7 @@ export class TablesFsck {
   }
 
   #checkBlocks(table: Table, contents: ManifestContents | undefined, placed: ManifestTable | undefined): void {
-    const check = new TableCheck(table, this.#compressor, contents);
+    const check = new TableIntegrityCheck(table, this.#compressor, contents);
     for (const bytes of check.steps()) this.#onProgress(bytes);
     this.checked.blocks += check.blocks;
     this.checked.entries += table.meta.entries;

@@ -13,13 +13,13 @@ import type { EntrySink } from '../commit-log/entry.ts';
 import {
   checkpointName,
   checkpointNumbers,
-  logName,
-  logNumbers,
+  logSegmentFileName,
+  logSegmentNumbers,
   manifestName,
   manifestNumbers,
 } from '../commit-log/names.ts';
 import { LogRecovery } from '../commit-log/recovery.ts';
-import { DamagePolicy, type SalvageGap } from '../commit-log/salvage.ts';
+import { DamagePolicy, type SkippedDamagedRegion } from '../commit-log/salvage.ts';
 import { readCheckpoint } from '../legacy/checkpoint-reader.ts';
 import type { ManifestContents } from '../manifest/edit.ts';
 import { recoverManifest } from '../manifest/manifest-recovery.ts';
@@ -137,16 +137,20 @@ class Fsck {
   }
 
   #checkLog(contents: ManifestContents | undefined): void {
-    const numbers = logNumbers(this.#names);
+    const numbers = logSegmentNumbers(this.#names);
     const floor = contents?.logFloor ?? this.#floorWithoutManifest(numbers);
     for (const number of numbers) {
       if (number >= floor) continue;
-      this.#findings.add('orphan', { path: logName(number) }, `already flushed: recovery starts at segment ${floor}`);
+      this.#findings.add(
+        'orphan',
+        { path: logSegmentFileName(number) },
+        `already flushed: recovery starts at segment ${floor}`,
+      );
     }
     for (const number of numbers)
       if (number >= floor) this.#checkEntries(number, number === numbers.at(-1), contents?.cleanEnd);
     const policy = new DamagePolicy(true);
-    const last = logName(numbers.at(-1) ?? floor);
+    const last = logSegmentFileName(numbers.at(-1) ?? floor);
     this.#guarded('logDamaged', last, policy, () => {
       const recovered = new LogRecovery(this.#ports(), policy, NO_SINK).run(floor, contents?.cleanEnd);
       // Subtract the new segment that recovery creates and counts. In fsck, that segment is never written to disk.
@@ -201,7 +205,7 @@ class Fsck {
     }
   }
 
-  #addGaps(kind: FindingKind, gaps: readonly SalvageGap[]): void {
+  #addGaps(kind: FindingKind, gaps: readonly SkippedDamagedRegion[]): void {
     for (const { path, fromBytes, toBytes, firstBatch, lastBatch, detail } of gaps) {
       const batches =
         firstBatch > 0 ? `; from batch ${firstBatch} ${lastBatch === undefined ? 'on' : `to ${lastBatch}`}` : '';

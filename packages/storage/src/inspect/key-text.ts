@@ -5,7 +5,7 @@
 import { printableText, readU32BigEndian } from '@torc/base/bytes';
 import { encodeHex } from '@torc/base/hex';
 import { ringPositionOf } from '@torc/base/position';
-import { databaseOf, isCollectionPageBucket, KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
+import { databaseOfBucket, isCollectionPageBucket, KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
 
 const SHOWN_BYTES = 40;
 /** A page's key is a u32 actor, a u64 stamp and a u48 page number (`docs/internals/formats/collection.md`). */
@@ -18,7 +18,7 @@ export function rangeText({ from, to }: KeyRange): string {
 export function keyText(key: Uint8Array): string {
   if (key.length === 0) return 'the start';
   const bucket = ((key[0] as number) << 8) | (key[1] ?? 0);
-  if (isCollectionPageBucket(bucket)) return `${databaseOf(bucket)}:${pageText(key)}`;
+  if (isCollectionPageBucket(bucket)) return `${databaseOfBucket(bucket)}:${pageText(key)}`;
   // A key this short is an index separator with no user key, only a full or partial ring position. Show that position
   // in hex.
   if (key.length <= KEY_PREFIX_BYTES && !isEmptyKey(key)) return `${bucket}:@${encodeHex(key.subarray(2))}`;

@@ -1,12 +1,12 @@
 /** Inspects one log segment offline, using the rules of recovery. Reports its frames, its entries and how it ends. */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { Patch } from '@torc/base/record/patch';
+import { RecordPatchView } from '@torc/base/record/patch';
 import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
 import type { EntrySink } from '../commit-log/entry.ts';
-import { FRAME_TYPE_CLOSED, FRAME_TYPE_ENTRIES } from '../commit-log/frame.ts';
+import { FRAME_TYPE_CLEAN_SHUTDOWN, FRAME_TYPE_ENTRIES } from '../commit-log/frame.ts';
 import { LogReader, walkFrames } from '../commit-log/log-reader.ts';
-import { logName } from '../commit-log/names.ts';
+import { logSegmentFileName } from '../commit-log/names.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import { MAX_LOG_FILE_BYTES, errorDetailWithOffset, fileSizeOf } from './files.ts';
 import { decodeRecordOrError, toDisplayEntry, type DisplayEntry } from './display-entry.ts';
@@ -19,7 +19,7 @@ import { decodeRecordOrError, toDisplayEntry, type DisplayEntry } from './displa
  * - `followed`: exactly at the length recorded in the next segment's header.
  * - `damaged`: data that was durable is unreadable.
  */
-export type SegmentEndState = 'closed' | 'whole' | 'torn' | 'followed' | 'damaged';
+export type SegmentTailStatus = 'closed' | 'whole' | 'torn' | 'followed' | 'damaged';
 
 export interface LogReport {
   readonly path: string;
@@ -42,7 +42,7 @@ export interface LogReport {
    */
   readonly endBytes: number;
   readonly syncedBytes: number;
-  readonly end: SegmentEndState;
+  readonly end: SegmentTailStatus;
   /** Invalid entries inside frames with a valid checksum, which were therefore written incorrectly. */
   readonly malformed: readonly { readonly offset: number; readonly detail: string }[];
   readonly entries: readonly DisplayEntry[];
@@ -62,7 +62,7 @@ export interface InspectLogOptions {
 const MAX_MALFORMED = 100;
 
 export function inspectLog(disk: Disk, number: number, options: InspectLogOptions): LogReport {
-  const path = logName(number);
+  const path = logSegmentFileName(number);
   const fileBytes = fileSizeOf(disk, path) ?? 0;
   const nothing = { firstBatch: 0, previousBytes: 0, nextBatch: 0, frames: 0, whole: 0, parts: 0, states: 0 };
   const none = { ...nothing, endBytes: 0, syncedBytes: 0, end: 'damaged' as const, malformed: [], entries: [] };
@@ -87,7 +87,7 @@ function inspect(reader: LogReader, number: number, options: InspectLogOptions):
   let closed = false;
   const walk = walkFrames(reader, limit, (offset, frame) => {
     frames += 1;
-    closed = frame.type === FRAME_TYPE_CLOSED;
+    closed = frame.type === FRAME_TYPE_CLEAN_SHUTDOWN;
     if (frame.type === FRAME_TYPE_ENTRIES) seen.read(reader, offset, () => reader.deliver(offset, frame, seen));
   });
   const { firstBatch, previousBytes } = header;
@@ -117,7 +117,7 @@ function endOf(
   endBytes: number,
   closed: boolean,
   { countedBytes, cleanEnd }: InspectLogOptions,
-): SegmentEndState {
+): SegmentTailStatus {
   const { bytes, header } = reader;
   if (countedBytes !== undefined) return endBytes === countedBytes ? 'followed' : 'damaged';
   if (cleanEnd?.segment === header.number && cleanEnd.endBytes !== endBytes) return 'damaged';
@@ -137,7 +137,7 @@ class SeenEntries implements EntrySink {
   whole = 0;
   parts = 0;
   states = 0;
-  readonly #patch = new Patch();
+  readonly #patch = new RecordPatchView();
   readonly #wanted: number;
 
   constructor(wanted: number) {

@@ -12,9 +12,9 @@ import { isValidFilter, filterMayContain } from '../filter/bloom.ts';
 import type { KeyRange } from '../key.ts';
 import { type KeyHashSeed, engineKeyHash } from '../key-hash.ts';
 import { readBlockSync } from '../sstable/block-io.ts';
-import { rangeOfTable, tableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
+import { keyRangeOfTable, listTableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
 import { addEntryStats, emptyTableStats, type TableStats } from '../sstable/table-stats.ts';
-import { BLOCK_DATA, BLOCK_FILTER, TABLE_HEADER_BYTES } from '../sstable/table-format.ts';
+import { BLOCK_TYPE_DATA, BLOCK_TYPE_FILTER, TABLE_HEADER_BYTES } from '../sstable/table-format.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import type { Table } from '../sstable/table.ts';
 import { errorDetail } from './files.ts';
@@ -28,7 +28,7 @@ export interface DamagedBlock {
   readonly range: KeyRange;
 }
 
-export class TableCheck {
+export class TableIntegrityCheck {
   readonly damaged: DamagedBlock[] = [];
   /** Blocks that could not be read because of a disk error. They may or may not be intact. */
   readonly unreadable: DamagedBlock[] = [];
@@ -87,11 +87,11 @@ export class TableCheck {
   /** Lists the table's blocks. If the table's footer is unreadable, reports the table's whole key range as affected. */
   *#listed(): Generator<TableBlock> {
     try {
-      yield* tableBlocks(this.#table, this.#compressor);
+      yield* listTableBlocks(this.#table, this.#compressor);
     } catch (error) {
       if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
       const offset = error instanceof DamageError ? error.offset : 0;
-      this.#note(error, { offset, detail: `footer: ${errorDetail(error)}`, range: rangeOfTable(this.#table) });
+      this.#note(error, { offset, detail: `footer: ${errorDetail(error)}`, range: keyRangeOfTable(this.#table) });
     }
   }
 
@@ -113,8 +113,8 @@ export class TableCheck {
   }
 
   #problemOf(block: TableBlock, bytes: Uint8Array): string | undefined {
-    if (block.type === BLOCK_DATA) return this.#problemOfData(block.range, bytes);
-    if (block.type === BLOCK_FILTER) return this.#problemOfFilter(bytes);
+    if (block.type === BLOCK_TYPE_DATA) return this.#problemOfData(block.range, bytes);
+    if (block.type === BLOCK_TYPE_FILTER) return this.#problemOfFilter(bytes);
     return undefined;
   }
 

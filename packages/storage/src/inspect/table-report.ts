@@ -2,12 +2,12 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import { readBlockSync } from '../sstable/block-io.ts';
 import { tableName } from '../sstable/names.ts';
-import { tableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
-import { BLOCK_DATA, BLOCK_FILTER, BLOCK_TRAILER_BYTES } from '../sstable/table-format.ts';
+import { listTableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
+import { BLOCK_TYPE_DATA, BLOCK_TYPE_FILTER, BLOCK_TRAILER_BYTES } from '../sstable/table-format.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { Table } from '../sstable/table.ts';
 import { errorDetailWithOffset } from './files.ts';
-import { reportFilters, type FilterReport } from './filter-report.ts';
+import { measureBloomFilters, type FilterReport } from './filter-report.ts';
 import type { InspectOptions, InspectPorts } from './inspect-ports.ts';
 import { toDisplayEntry, type DisplayEntry } from './display-entry.ts';
 import { BlockValidator } from './block-validator.ts';
@@ -95,7 +95,7 @@ class TableInspection {
     this.#walk();
     const { path, number, meta, partitions, topIndex } = this.#table;
     const { probes } = this.#options;
-    const filter = reportFilters(this.#ports, this.#table, this.#filters, { probes, hashKeys });
+    const filter = measureBloomFilters(this.#ports, this.#table, this.#filters, { probes, hashKeys });
     return {
       path,
       number,
@@ -112,10 +112,10 @@ class TableInspection {
   #walk(): void {
     const every = Math.max(1, Math.ceil(this.#table.meta.blocks / Math.max(1, this.#options.blocks)));
     let met = 0;
-    for (const block of tableBlocks(this.#table, this.#ports.compressor)) {
+    for (const block of listTableBlocks(this.#table, this.#ports.compressor)) {
       if (block.damage !== undefined) this.#damaged.push(describeDamage(block, block.damage));
-      if (block.type === BLOCK_FILTER) this.#filters.push(block);
-      if (block.type !== BLOCK_DATA) continue;
+      if (block.type === BLOCK_TYPE_FILTER) this.#filters.push(block);
+      if (block.type !== BLOCK_TYPE_DATA) continue;
       if (met % every === 0 || this.#entries.length < this.#options.entries) this.#read(block);
       met += 1;
     }

@@ -1,7 +1,7 @@
 /** The compaction job, run in the worker. It merges a key range of the input tables into new tables. */
 import { assert } from '@torc/base/assert';
 import { DiskError } from '@torc/base/errors';
-import { TableSplittingOutput, TableMerge } from '../compaction/merge-tables.ts';
+import { MultiTableMergeOutput, TableMerge } from '../compaction/merge-tables.ts';
 import type { Cursor } from '../cursor.ts';
 import { compareKeys } from '../key.ts';
 import { BoundedCursor } from '../read/bounded-cursor.ts';
@@ -21,7 +21,7 @@ import {
   type OutputFile,
 } from './job-codec.ts';
 import { JobThrottle } from './job-throttle.ts';
-import { type TableJobResources, withGlobalKeyFilter, type WorkerResources } from './job-resources.ts';
+import { type TableJobResources, jobResourcesWithGlobalKeyFilter, type WorkerResources } from './job-resources.ts';
 import { SupersededKeyChecker } from './superseded-key-checker.ts';
 import { publishTables, temporaryTableName } from './publish-table.ts';
 import { ReadAhead } from './read-ahead.ts';
@@ -39,7 +39,7 @@ export async function compactJob(
   const runs = job.runs.map(({ tables }) => new InputRun(ports, tables, job.range.from));
   const newer = new SupersededKeyChecker(ports, job.newer, job.settings);
   try {
-    return encodeJob(await merge(withGlobalKeyFilter(ports, shared[1]), job, pace, runs, newer));
+    return encodeJob(await merge(jobResourcesWithGlobalKeyFilter(ports, shared[1]), job, pace, runs, newer));
   } finally {
     newer.close();
     for (const run of runs) run.close();
@@ -90,7 +90,7 @@ async function merge(
 ): Promise<CompactResult> {
   const cursor = new BoundedCursor(new MergeCursor(inputs.map((input) => input.cursor)), job.range, []);
   const used: number[] = [];
-  const output = new TableSplittingOutput(() => begin(ports, job, used), job.targetBytes);
+  const output = new MultiTableMergeOutput(() => begin(ports, job, used), job.targetBytes);
   const work = new TableMerge(cursor, output, job, job.newer.length === 0 ? undefined : newer);
   try {
     for (let progress = work.step(PIECE_BYTES); progress !== 'done'; progress = work.step(PIECE_BYTES)) {

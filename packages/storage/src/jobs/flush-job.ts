@@ -4,10 +4,10 @@
  */
 import { chunkOfArenaRef, offsetOfArenaRef, prefetchEntries } from '../memtable/arena.ts';
 import { ENTRY_HEADER_BYTES, entryKeyBytes, entryRecordBytes } from '../memtable/entry-layout.ts';
-import { TableSplittingOutput } from '../compaction/merge-tables.ts';
+import { MultiTableMergeOutput } from '../compaction/merge-tables.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
-import { withGlobalKeyFilter, type TableJobResources, type WorkerResources } from './job-resources.ts';
+import { jobResourcesWithGlobalKeyFilter, type TableJobResources, type WorkerResources } from './job-resources.ts';
 import { decodeJob, encodeJob, type FlushJob, type FlushResult, type OutputFile } from './job-codec.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import { JobThrottle } from './job-throttle.ts';
@@ -29,7 +29,9 @@ export async function flushJob(
   const chunks = buffers.map((buffer) => new Uint8Array(buffer));
   const pace = new JobThrottle(ports.clock, control as SharedArrayBuffer, false);
   const refs = sortedEntryRefs(chunks, job.filled, job.entries);
-  const result: FlushResult = { metas: await write(withGlobalKeyFilter(ports, keyFilter), job, pace, chunks, refs) };
+  const result: FlushResult = {
+    metas: await write(jobResourcesWithGlobalKeyFilter(ports, keyFilter), job, pace, chunks, refs),
+  };
   return encodeJob(result);
 }
 
@@ -41,7 +43,7 @@ async function write(
   refs: Int32Array,
 ): Promise<readonly TableMeta[]> {
   const used: number[] = [];
-  const output = new TableSplittingOutput(() => {
+  const output = new MultiTableMergeOutput(() => {
     const file = job.outputs[used.length] as OutputFile;
     used.push(file.number);
     return new TableWriter(ports, { ...file, path: temporaryTableName(file.number) }, job.settings);
@@ -62,7 +64,12 @@ async function write(
 }
 
 /** Adds about `PIECE_BYTES` of entries, starting at index `from`. Returns the index of the next entry. */
-function addPiece(output: TableSplittingOutput, chunks: readonly Uint8Array[], refs: Int32Array, from: number): number {
+function addPiece(
+  output: MultiTableMergeOutput,
+  chunks: readonly Uint8Array[],
+  refs: Int32Array,
+  from: number,
+): number {
   let at = from;
   for (let bytes = 0; at < refs.length && bytes < PIECE_BYTES; at += 1) {
     if (at % PREFETCH_ENTRIES === 0) prefetchEntries(chunks, refs, at, Math.min(refs.length, at + PREFETCH_ENTRIES));
@@ -71,7 +78,7 @@ function addPiece(output: TableSplittingOutput, chunks: readonly Uint8Array[], r
   return at;
 }
 
-function addEntry(output: TableSplittingOutput, chunks: readonly Uint8Array[], ref: number): number {
+function addEntry(output: MultiTableMergeOutput, chunks: readonly Uint8Array[], ref: number): number {
   const bytes = chunks[chunkOfArenaRef(ref)] as Uint8Array;
   const at = offsetOfArenaRef(ref);
   const keyStart = at + ENTRY_HEADER_BYTES;

@@ -8,7 +8,7 @@ import { readBlockSync } from '../sstable/block-io.ts';
 import { tableName } from '../sstable/names.ts';
 import { dataBlockAt, type TableBlock } from '../sstable/table-blocks.ts';
 import { Table } from '../sstable/table.ts';
-import { isInRanges } from '../version/version.ts';
+import { isKeyInRanges } from '../version/version.ts';
 import {
   decodeJob,
   encodeJob,
@@ -44,7 +44,7 @@ export async function garbageSamplingJob(
           const { key } = entry;
           // Skip samples in key ranges that have already been compacted or dropped from this table (`holes`). The
           // compaction planner counts those ranges as garbage separately.
-          if (isInRanges(table.holes, key, 0, key.length)) continue;
+          if (isKeyInRanges(table.holes, key, 0, key.length)) continue;
           if (newer.covers(key, 0, key.length)) superseded += 1;
           else current.push(entry);
         }

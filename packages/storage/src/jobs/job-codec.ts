@@ -14,27 +14,27 @@ import type { LiveTable } from '../version/version.ts';
  * Size of the control buffer, through which the engine controls a running job. It is the first shared buffer passed to
  * the job. The engine writes 32-bit words to it, and the worker thread polls them.
  */
-export const CONTROL_BUFFER_BYTES = 16;
+export const JOB_CONTROL_BUFFER_BYTES = 16;
 /**
  * Index of the abort flag in the control buffer, which the engine shares with a job. If the flag is nonzero, the job
  * fails the next time it polls the buffer.
  */
-export const ABORT_FLAG_INDEX = 0;
+export const CONTROL_BUFFER_ABORT_INDEX = 0;
 /**
  * Index of the word in the shared control buffer that holds the compaction rate limit. The limit is in bytes per
  * second, and 0 means no limit.
  */
-export const COMPACTION_RATE_INDEX = 1;
+export const CONTROL_BUFFER_COMPACTION_RATE_INDEX = 1;
 /**
  * Index of a flag in the control buffer, which the engine shares with its background jobs. The flag is nonzero while a
  * flush is running, and compactions pause until it is cleared.
  */
-export const PAUSE_FLAG_INDEX = 2;
+export const CONTROL_BUFFER_PAUSE_INDEX = 2;
 /**
  * Index of the word in the shared control buffer that holds the scrub rate limit. The limit is in bytes per second, and
  * 0 means that the job uses the rate given in its own input.
  */
-export const SCRUB_RATE_INDEX = 3;
+export const CONTROL_BUFFER_SCRUB_RATE_INDEX = 3;
 
 export interface OutputFile {
   readonly number: number;

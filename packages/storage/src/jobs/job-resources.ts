@@ -30,6 +30,9 @@ export interface TableJobResources extends WorkerResources {
  * Returns the job's resources plus the engine-wide Bloom filter, whose bits are in `buffer`. The job adds the keys that
  * it writes to this filter. `buffer` is undefined if the filter already contains all of those keys.
  */
-export function withGlobalKeyFilter(parts: WorkerResources, buffer: SharedArrayBuffer | undefined): TableJobResources {
+export function jobResourcesWithGlobalKeyFilter(
+  parts: WorkerResources,
+  buffer: SharedArrayBuffer | undefined,
+): TableJobResources {
   return buffer === undefined ? parts : { ...parts, keyFilter: new GlobalKeyFilter(buffer) };
 }

@@ -4,7 +4,12 @@
  */
 import { ExecutorError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
-import { ABORT_FLAG_INDEX, COMPACTION_RATE_INDEX, SCRUB_RATE_INDEX, PAUSE_FLAG_INDEX } from './job-codec.ts';
+import {
+  CONTROL_BUFFER_ABORT_INDEX,
+  CONTROL_BUFFER_COMPACTION_RATE_INDEX,
+  CONTROL_BUFFER_SCRUB_RATE_INDEX,
+  CONTROL_BUFFER_PAUSE_INDEX,
+} from './job-codec.ts';
 
 /** Polling interval while the job is paused for a flush. */
 const YIELD_MS = 2;
@@ -51,7 +56,7 @@ export class JobThrottle {
       this.#throwIfAborted();
       aheadMs = this.#aheadMs();
     } while (aheadMs >= 1);
-    while (this.#yields && Atomics.load(this.#control, PAUSE_FLAG_INDEX) !== 0) {
+    while (this.#yields && Atomics.load(this.#control, CONTROL_BUFFER_PAUSE_INDEX) !== 0) {
       await this.#pause(YIELD_MS);
       this.#throwIfAborted();
       // Restart the rate measurement. Otherwise the paused time would count as unused allowance and permit a burst.
@@ -76,12 +81,12 @@ export class JobThrottle {
   }
 
   #rateNow(): number {
-    if (this.#ownRate === undefined) return Atomics.load(this.#control, COMPACTION_RATE_INDEX);
-    return Atomics.load(this.#control, SCRUB_RATE_INDEX) || this.#ownRate;
+    if (this.#ownRate === undefined) return Atomics.load(this.#control, CONTROL_BUFFER_COMPACTION_RATE_INDEX);
+    return Atomics.load(this.#control, CONTROL_BUFFER_SCRUB_RATE_INDEX) || this.#ownRate;
   }
 
   #throwIfAborted(): void {
-    if (Atomics.load(this.#control, ABORT_FLAG_INDEX) !== 0) throw new ExecutorError('the engine is closing');
+    if (Atomics.load(this.#control, CONTROL_BUFFER_ABORT_INDEX) !== 0) throw new ExecutorError('the engine is closing');
   }
 
   #pause(ms: number): Promise<void> {

@@ -8,7 +8,7 @@ import type { Probe } from '@torc/base/ports/probe';
 import { checkBlock, readBlockSync, type TypedBlockHandle } from '../sstable/block-io.ts';
 import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
 import { IO_BUFFER_BYTES, type IoBufferPool } from '../sstable/io-buffer-pool.ts';
-import { BLOCK_DATA } from '../sstable/table-format.ts';
+import { BLOCK_TYPE_DATA } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
 
 /** Data blocks up to this size are decompressed into a reused buffer. */
@@ -47,7 +47,7 @@ export class ReadAhead implements BlockSource {
   #read(owner: TableIdentity, handle: TypedBlockHandle): Uint8Array {
     // Bypass the read-ahead buffer for index blocks and oversized blocks. An index is stored after its data blocks, so
     // moving the buffer to the index and back would read the table twice.
-    if (handle.type !== BLOCK_DATA || handle.storedBytes > IO_BUFFER_BYTES) {
+    if (handle.type !== BLOCK_TYPE_DATA || handle.storedBytes > IO_BUFFER_BYTES) {
       return readBlockSync(this.#table.file, owner, handle, this.#compressor);
     }
     if (handle.offset < this.#windowAt || handle.offset + handle.storedBytes > this.#windowAt + this.#window.length) {

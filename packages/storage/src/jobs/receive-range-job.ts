@@ -14,9 +14,9 @@ import { MergeCursor } from '../read/merge-cursor.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
-import { RECEIVED_TABLE_LABEL, ReceivedRunCursor } from './received-run-cursor.ts';
+import { RECEIVED_TABLE_PATH_PLACEHOLDER, TransferredSortedRunCursor } from './transferred-sorted-run-cursor.ts';
 import { areAllBlocksUncompressed, decodeTransferSlice, type TransferSlice } from './transfer-slice.ts';
-import { isInRanges } from '../version/version.ts';
+import { isKeyInRanges } from '../version/version.ts';
 import { decodeJob, encodeJob, type OutputFile } from './job-codec.ts';
 import { publishTables, temporaryTableName } from './publish-table.ts';
 import type { TableJobResources } from './job-resources.ts';
@@ -99,7 +99,7 @@ export class IncomingTransfers {
 
 class IncomingTransfer {
   readonly #parts: TableJobResources;
-  readonly #sources: readonly ReceivedRunCursor[];
+  readonly #sources: readonly TransferredSortedRunCursor[];
   readonly #merge: TableMerge;
   readonly #used: number[] = [];
   readonly #metas: TableMeta[] = [];
@@ -111,7 +111,7 @@ class IncomingTransfer {
   constructor(parts: TableJobResources, job: ReceiveRangeJob, sources: number) {
     this.#parts = parts;
     this.#job = job;
-    this.#sources = Array.from({ length: sources }, () => new ReceivedRunCursor(parts.compressor));
+    this.#sources = Array.from({ length: sources }, () => new TransferredSortedRunCursor(parts.compressor));
     this.#merge = new TableMerge(new MergeCursor(this.#sources), this, KEEP_ALL_RECORDS);
   }
 
@@ -132,7 +132,7 @@ class IncomingTransfer {
     const isDone = this.#merge.step(Number.POSITIVE_INFINITY) === 'done';
     const isOutputUsed = this.#used.at(-1) === job.output.number;
     if (this.#sources.reduce((sum, { heldBytes }) => sum + heldBytes, 0) > MAX_HELD_BYTES) {
-      throw new DamageError(RECEIVED_TABLE_LABEL, 0, 'the blocks of the table did not arrive in key order');
+      throw new DamageError(RECEIVED_TABLE_PATH_PLACEHOLDER, 0, 'the blocks of the table did not arrive in key order');
     }
     for (const source of this.#sources) source.copyOutOfSlice();
     if (!isDone) return { isOutputUsed };
@@ -170,8 +170,9 @@ class IncomingTransfer {
     const meta = this.#table?.finish();
     this.#table = undefined;
     if (meta === undefined) return;
-    const isInside = [meta.firstKey, meta.lastKey].every((key) => isInRanges([this.#job.range], key, 0, key.length));
-    if (!isInside) throw new DamageError(RECEIVED_TABLE_LABEL, 0, 'the table has keys outside the transferred range');
+    const isInside = [meta.firstKey, meta.lastKey].every((key) => isKeyInRanges([this.#job.range], key, 0, key.length));
+    if (!isInside)
+      throw new DamageError(RECEIVED_TABLE_PATH_PLACEHOLDER, 0, 'the table has keys outside the transferred range');
     this.#metas.push(meta);
   }
 }

@@ -3,7 +3,7 @@
  * of damaged blocks. It modifies nothing.
  */
 import { DamageError } from '@torc/base/errors';
-import { TableCheck } from '../inspect/table-check.ts';
+import { TableIntegrityCheck } from '../inspect/table-check.ts';
 import { tableName } from '../sstable/names.ts';
 import { Table } from '../sstable/table.ts';
 import { decodeJob, encodeJob, type ScrubJob, type ScrubResult } from './job-codec.ts';
@@ -30,7 +30,7 @@ export async function scrubJob(
 }
 
 async function scrub({ compressor }: JobPorts, job: ScrubJob, pace: JobThrottle, table: Table): Promise<ScrubResult> {
-  const check = new TableCheck(table, compressor, job);
+  const check = new TableIntegrityCheck(table, compressor, job);
   let piece = 0;
   for (const bytes of check.steps()) {
     piece += bytes;

@@ -9,10 +9,10 @@ import { type KeyHashSeed, engineKeyHash } from '../key-hash.ts';
 import { readBlockSync, type TypedBlockHandle } from '../sstable/block-io.ts';
 import type { TableIdentity, BlockSource } from '../sstable/block-source.ts';
 import { tableName } from '../sstable/names.ts';
-import { BLOCK_DATA } from '../sstable/table-format.ts';
-import { FOUND, TableLookup } from '../sstable/table-lookup.ts';
+import { BLOCK_TYPE_DATA } from '../sstable/table-format.ts';
+import { KEY_IN_TABLE, TableLookup } from '../sstable/table-lookup.ts';
 import { Table } from '../sstable/table.ts';
-import { isInRanges } from '../version/version.ts';
+import { isKeyInRanges } from '../version/version.ts';
 import type { InputTable } from './job-codec.ts';
 
 type Ports = { readonly disk: Disk; readonly compressor: Compressor };
@@ -67,9 +67,9 @@ class NewerRun {
     // Ignore this table's records in key ranges that have been compacted or dropped (`holes`). A compaction may have
     // moved such a record into an older sorted run. The stale copy in this table would otherwise make the moved record
     // look overwritten.
-    if (isInRanges(input.holes, keyBytes, keyStart, keyEnd)) return false;
+    if (isKeyInRanges(input.holes, keyBytes, keyStart, keyEnd)) return false;
     const { table, blocks } = (this.#open ??= this.#opened(input.number));
-    return table.find(lookup, blocks) === FOUND;
+    return table.find(lookup, blocks) === KEY_IN_TABLE;
   }
 
   close(): void {
@@ -96,7 +96,7 @@ class LastBlocks implements BlockSource {
   }
 
   peek(owner: TableIdentity, handle: TypedBlockHandle): Uint8Array {
-    const { offset, type = BLOCK_DATA } = handle;
+    const { offset, type = BLOCK_TYPE_DATA } = handle;
     const last = this.#last.get(type);
     if (last?.offset === offset) return last.block;
     this.#table.requireInside(handle);

@@ -46,9 +46,9 @@ export interface TransferSlice {
 
 const NO_KEY = new Uint8Array(0);
 
-export const END_OF_SOURCE_MARKER: BlockExtent = { seed: 0, offset: 0, range: { from: NO_KEY }, sizes: [] };
+export const END_OF_TRANSFER_SOURCE_MARKER: BlockExtent = { seed: 0, offset: 0, range: { from: NO_KEY }, sizes: [] };
 
-export function extentBytes({ sizes }: Pick<BlockExtent, 'sizes'>): number {
+export function blockExtentBytes({ sizes }: Pick<BlockExtent, 'sizes'>): number {
   return sizes.reduce((sum, size) => sum + size, 0);
 }
 
@@ -80,7 +80,7 @@ export function writeExtent(writer: ByteWriter, source: number, extent: BlockExt
   }
   writer.varint(sizes.length);
   for (const size of sizes) writer.varint(size);
-  return writer.grow(extentBytes(extent));
+  return writer.grow(blockExtentBytes(extent));
 }
 
 /**
@@ -100,7 +100,7 @@ export function decodeTransferSlice(bytes: Uint8Array): TransferSlice {
     reader.need(count);
     const sizes = Array.from({ length: count }, () => reader.varint());
     const range = keyRangeOf(from, to.length === 0 ? undefined : to);
-    extents.push({ source, seed, offset, range, sizes, bytes: reader.raw(extentBytes({ sizes })) });
+    extents.push({ source, seed, offset, range, sizes, bytes: reader.raw(blockExtentBytes({ sizes })) });
   }
   return { sources, extents };
 }

@@ -10,9 +10,9 @@ import { readEntries, type EntrySink } from '../commit-log/entry.ts';
 import {
   decodeFileHeader,
   FILE_HEADER_BYTES,
-  FRAME_TYPE_END,
+  FRAME_TYPE_CHECKPOINT_END,
   FRAME_HEADER_BYTES,
-  frameBytes,
+  paddedFrameBytes,
   CHECKSUM_START_OFFSET,
   readFrame,
   type DecodedFileHeader,
@@ -61,14 +61,14 @@ class CheckpointReader {
     const header = decodeFileHeader(this.#bytes.subarray(0, Math.min(FILE_HEADER_BYTES, this.#size)), 'checkpoint');
     if (typeof header === 'string') throw new DamageError(this.#path, 0, header);
     this.#offset = FILE_HEADER_BYTES;
-    while (this.#frame(header).type !== FRAME_TYPE_END);
+    while (this.#frame(header).type !== FRAME_TYPE_CHECKPOINT_END);
     if (this.#offset !== this.#size) this.#damaged('bytes follow the end of the checkpoint');
   }
 
   #frame({ seed, version }: DecodedFileHeader): FrameHeader {
     if (this.#size - this.#offset < FRAME_HEADER_BYTES) this.#damaged('the checkpoint is truncated');
     this.#fill(0, FRAME_HEADER_BYTES);
-    const length = frameBytes(readU32(this.#bytes, 4));
+    const length = paddedFrameBytes(readU32(this.#bytes, 4));
     if (length > this.#size - this.#offset) this.#damaged('invalid frame');
     this.#fill(FRAME_HEADER_BYTES, length);
     const frame = readFrame(this.#bytes, 0, length, seed, CHECKSUM_START_OFFSET, version);
@@ -108,6 +108,6 @@ function salvageCheckpoint(disk: Disk, path: string, from: number, sink: EntrySi
     const next = reader.resync(at, reader.bytes.length, 0);
     if (next === undefined) return;
     reader.deliver(next.offset, next.frame, sink);
-    at = next.offset + frameBytes(next.frame.payloadBytes) - 8;
+    at = next.offset + paddedFrameBytes(next.frame.payloadBytes) - 8;
   }
 }

@@ -8,13 +8,13 @@
  */
 import { copyBytes, dataViewOf } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
-import { Patch } from '@torc/base/record/patch';
+import { RecordPatchView } from '@torc/base/record/patch';
 import type { EntrySink } from '../commit-log/entry.ts';
-import { FRAME_TYPE_CLOSED } from '../commit-log/frame.ts';
+import { FRAME_TYPE_CLEAN_SHUTDOWN } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import type { LogWritePosition } from '../commit-log/log-ports.ts';
 import { checksumStartOffset, LogReader, walkFrames } from '../commit-log/log-reader.ts';
-import { logName } from '../commit-log/names.ts';
+import { logSegmentFileName } from '../commit-log/names.ts';
 import { EngineKey } from '../key.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 
@@ -82,7 +82,11 @@ export class BatchRollback {
     let { number, endBytes: limit } = this.#log.end;
     for (; ; number -= 1) {
       if (number < firstSegment)
-        throw new DamageError(logName(number + 1), 0, 'the commit log lacks records needed to undo a write batch');
+        throw new DamageError(
+          logSegmentFileName(number + 1),
+          0,
+          'the commit log lacks records needed to undo a write batch',
+        );
       const previousBytes = this.#read(number, limit, sink);
       if (sink.records.size === missing.size) break;
       newer.unshift({ number, limit });
@@ -92,7 +96,7 @@ export class BatchRollback {
     for (const segment of newer) this.#read(segment.number, segment.limit, sink);
     for (const [ref, { bytes, sizeBytes }] of sink.records) {
       if (sizeBytes !== memtable.recordBytes(ref))
-        throw new DamageError(logName(number), 0, 'a record in the commit log does not match the memtable');
+        throw new DamageError(logSegmentFileName(number), 0, 'a record in the commit log does not match the memtable');
       copyBytes(bytes, 0, sizeBytes, memtable.bytesOf(ref), memtable.recordAt(ref));
       missing.delete(ref);
     }
@@ -100,9 +104,14 @@ export class BatchRollback {
 
   /** Passes a segment's entries to `sink`, and returns the valid length of the previous segment. */
   #read(number: number, limit: number, sink: EntrySink): number {
-    const reader = LogReader.open(this.#ports.disk, logName(number), 'log', checksumStartOffset(this.#ports.probe));
+    const reader = LogReader.open(
+      this.#ports.disk,
+      logSegmentFileName(number),
+      'log',
+      checksumStartOffset(this.#ports.probe),
+    );
     const walk = walkFrames(reader, limit, (offset, frame) => {
-      if (frame.type !== FRAME_TYPE_CLOSED) reader.deliver(offset, frame, sink);
+      if (frame.type !== FRAME_TYPE_CLEAN_SHUTDOWN) reader.deliver(offset, frame, sink);
     });
     if (walk.endBytes !== limit) throw new DamageError(reader.path, walk.endBytes, 'invalid frame');
     return reader.header.previousBytes;
@@ -122,7 +131,7 @@ class LoggedRecord {
     this.sizeBytes = end - start;
   }
 
-  apply(patch: Patch): void {
+  apply(patch: RecordPatchView): void {
     if (this.sizeBytes < 0 || !patch.fits(this.words, 0, this.sizeBytes)) {
       this.sizeBytes = -1;
       return;
@@ -148,7 +157,7 @@ class ReplacedSink implements EntrySink {
   readonly #memtable: Memtable;
   readonly #missing: ReadonlySet<number>;
   readonly #key = new EngineKey();
-  readonly #patch = new Patch();
+  readonly #patch = new RecordPatchView();
   /**
    * A filter for the keys being restored, indexed by the low 16 bits of a key's position on the hash ring. It avoids a
    * memtable lookup for nearly all log entries.

@@ -12,10 +12,10 @@ import { readU32 } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
-import { FILE_HEADER_BYTES, FRAME_TYPE_CLOSED, FRAME_HEADER_BYTES, sealFrame } from '../commit-log/frame.ts';
+import { FILE_HEADER_BYTES, FRAME_TYPE_CLEAN_SHUTDOWN, FRAME_HEADER_BYTES, sealFrame } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import { readFileHeader } from '../commit-log/log-reader.ts';
-import { logName, logNumbers, manifestName, manifestNumbers } from '../commit-log/names.ts';
+import { logSegmentFileName, logSegmentNumbers, manifestName, manifestNumbers } from '../commit-log/names.ts';
 import { DamagePolicy } from '../commit-log/salvage.ts';
 import { withShutdownMarker } from '../manifest/contents.ts';
 import { type Manifest, writeSnapshotManifest } from '../manifest/manifest.ts';
@@ -56,10 +56,10 @@ export async function writeCheckpoint(
   disk.makeDirectory(path);
   // Create all links synchronously, so that no file can be deleted in between.
   for (const number of contents.tables.keys()) disk.link(tableName(number), `${path}/${tableName(number)}`);
-  const segments = logNumbers(disk.list('')).filter((number) => number >= contents.logFloor && number < segment);
-  for (const number of segments) disk.link(logName(number), `${path}/${logName(number)}`);
+  const segments = logSegmentNumbers(disk.list('')).filter((number) => number >= contents.logFloor && number < segment);
+  for (const number of segments) disk.link(logSegmentFileName(number), `${path}/${logSegmentFileName(number)}`);
   for (const file of disk.list('')) if (otherFiles.includes(file)) disk.link(file, `${path}/${file}`);
-  const cleanEnd = writeLastSegment(disk, segment, `${path}/${logName(segment)}`);
+  const cleanEnd = writeLastSegment(disk, segment, `${path}/${logSegmentFileName(segment)}`);
   disk.syncDirectory(path);
   disk.syncDirectory(CHECKPOINTS_DIRECTORY);
   disk.syncDirectory('');
@@ -92,15 +92,21 @@ export function isCheckpoint(ports: FilePorts): boolean {
  * This ensures that the first log segment named by the manifest exists, and that a truncated copy is detected.
  */
 function writeLastSegment(disk: Disk, segment: number, to: string): CleanShutdownMarker {
-  const { seed, firstBatch } = readFileHeader(disk, logName(segment), 'log');
+  const { seed, firstBatch } = readFileHeader(disk, logSegmentFileName(segment), 'log');
   const bytes = new Uint8Array(FILE_HEADER_BYTES + FRAME_HEADER_BYTES);
-  const from = disk.open(logName(segment));
+  const from = disk.open(logSegmentFileName(segment));
   try {
     from.readNow(bytes, 0, FILE_HEADER_BYTES, 0);
   } finally {
     from.close();
   }
-  const fields = { type: FRAME_TYPE_CLOSED, batch: firstBatch, entries: 0, payloadBytes: 0, synced: FILE_HEADER_BYTES };
+  const fields = {
+    type: FRAME_TYPE_CLEAN_SHUTDOWN,
+    batch: firstBatch,
+    entries: 0,
+    payloadBytes: 0,
+    synced: FILE_HEADER_BYTES,
+  };
   sealFrame(bytes, FILE_HEADER_BYTES, fields, seed);
   const file = disk.create(to);
   try {

@@ -38,7 +38,7 @@ export async function discardDamagedRanges(engine: Engine, isSelected: (range: K
  * Like `discardDamagedRanges`, for the parts of damaged ranges that lie within `garbage`, whose records nothing needs
  * any more. Resolves to whether there were any.
  */
-export function discardDamageWithin(engine: Engine, garbage: KeyRange): Promise<boolean> {
+export function discardDamagedRangesWithin(engine: Engine, garbage: KeyRange): Promise<boolean> {
   const elsewhere = subtractRanges([garbage], { from: new Uint8Array(0) });
   return discard(engine, ({ damaged, holes }) =>
     damaged.flatMap((range) => subtractRanges(elsewhere, range)).filter((part) => !coversRange(holes, part)),

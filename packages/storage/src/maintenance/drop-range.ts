@@ -8,12 +8,12 @@
 import { ByteWriter } from '@torc/base/byte-writer';
 import { readU32 } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
-import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import type { Engine } from '../engine.ts';
-import { readKeyBucket, type KeyRange } from '../key.ts';
+import { readBucketFromKeyPrefix, type KeyRange } from '../key.ts';
 import type { ManifestTable, VersionEdit } from '../manifest/edit.ts';
 import type { RefCountedMemtable } from '../memtable/memtable-set.ts';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type Cursor } from '../cursor.ts';
+import { CURSOR_AT_END, CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ, type Cursor } from '../cursor.ts';
 import { adjustKeyCounts, hasNewerVersion } from '../compaction/key-count-changes.ts';
 import { MemtableCursor } from '../memtable/memtable-cursor.ts';
 import { BoundedCursor } from '../read/bounded-cursor.ts';
@@ -129,7 +129,7 @@ function mayHaveNewer({ parts: { memtables, versionSet } }: Engine, range: KeyRa
   if (versionSet.current.runs.some((run) => run.rank > rank)) return true;
   return [memtables.active, ...memtables.frozen].some(({ memtable }) => {
     const cursor = new BoundedCursor(new MemtableCursor(memtable), range, []);
-    return cursor.seek(range.from, 0, range.from.length) === AT_ENTRY;
+    return cursor.seek(range.from, 0, range.from.length) === CURSOR_AT_ENTRY;
   });
 }
 
@@ -141,7 +141,7 @@ function withoutNewer({ keys }: LiveKeys, engine: Engine, rank: number): Readonl
   const changes = new Map<number, number>();
   for (let at = 0; at < keys.end; ) {
     const key = keys.bytes.subarray(at + 4, at + 4 + readU32(keys.bytes, at));
-    if (!hasNewerVersion(key, engine.parts, rank)) countDown(changes, readKeyBucket(key, 0));
+    if (!hasNewerVersion(key, engine.parts, rank)) countDown(changes, readBucketFromKeyPrefix(key, 0));
     at += 4 + key.length;
   }
   return changes;
@@ -167,17 +167,17 @@ function editFor(tables: Iterable<ManifestTable>, range: KeyRange, rank: number)
 async function valuesOf(engine: Engine, cursor: Cursor, { from }: KeyRange): Promise<LiveKeys> {
   const values: LiveKeys = { count: 0, changes: new Map(), keys: new ByteWriter() };
   let [hasBegun, turnBytes] = [false, 0];
-  for (let code = cursor.seek(from, 0, from.length); code !== AT_END; ) {
-    if (code === NEEDS_DISK) {
+  for (let code = cursor.seek(from, 0, from.length); code !== CURSOR_AT_END; ) {
+    if (code === CURSOR_NEEDS_DISK_READ) {
       await engine.provide(cursor);
       code = hasBegun ? cursor.next() : cursor.seek(from, 0, from.length);
       continue;
     }
     hasBegun = true;
     const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = cursor;
-    if (!winnerIsTombstone(recordBytes, recordStart)) {
+    if (!winningSiblingIsTombstone(recordBytes, recordStart)) {
       values.count += 1;
-      countDown(values.changes, readKeyBucket(keyBytes, keyStart));
+      countDown(values.changes, readBucketFromKeyPrefix(keyBytes, keyStart));
       values.keys.u32(keyEnd - keyStart);
       values.keys.raw(keyBytes.subarray(keyStart, keyEnd));
     }

@@ -8,11 +8,11 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { EntrySink } from '../commit-log/entry.ts';
-import { FRAME_TYPE_CLOSED, type DecodedFileHeader } from '../commit-log/frame.ts';
+import { FRAME_TYPE_CLEAN_SHUTDOWN, type DecodedFileHeader } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import type { LogWritePosition } from '../commit-log/log-ports.ts';
 import { checksumStartOffset, LogReader, readFileHeader, walkFrames } from '../commit-log/log-reader.ts';
-import { logName } from '../commit-log/names.ts';
+import { logSegmentFileName } from '../commit-log/names.ts';
 import { STATE_FIRST_RETAINED_SEGMENT } from '../state-variable-ids.ts';
 
 /** The number of a log segment, and the length of its valid data. */
@@ -113,9 +113,14 @@ export class LogRetention {
 
   #readPart({ number, endBytes }: Part, batch: number, sink: EntrySink): boolean {
     try {
-      const reader = LogReader.open(this.#ports.disk, logName(number), 'log', checksumStartOffset(this.#ports.probe));
+      const reader = LogReader.open(
+        this.#ports.disk,
+        logSegmentFileName(number),
+        'log',
+        checksumStartOffset(this.#ports.probe),
+      );
       const walk = walkFrames(reader, endBytes, (offset, frame) => {
-        if (frame.type === FRAME_TYPE_CLOSED || frame.batch < batch) return;
+        if (frame.type === FRAME_TYPE_CLEAN_SHUTDOWN || frame.batch < batch) return;
         sink.batch?.(frame.batch);
         reader.deliver(offset, frame, sink);
       });
@@ -142,7 +147,7 @@ export class LogRetention {
   /** Returns undefined if the segment is missing or its header is invalid. */
   #header(number: number): DecodedFileHeader | undefined {
     try {
-      const header = readFileHeader(this.#ports.disk, logName(number), 'log');
+      const header = readFileHeader(this.#ports.disk, logSegmentFileName(number), 'log');
       return header.number === number ? header : undefined;
     } catch (error) {
       if (error instanceof DamageError || (error instanceof DiskError && error.code === 'missing')) return undefined;
@@ -155,7 +160,7 @@ export class LogRetention {
  * Returns a copy of the manifest's state variables that records `firstKept` as the oldest log segment to keep. Older
  * segments are deleted on startup.
  */
-export function withFirstRetainedSegment(
+export function stateWithFirstRetainedSegment(
   state: ReadonlyMap<number, number>,
   firstKept: number,
   floor: number,

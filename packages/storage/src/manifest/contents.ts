@@ -27,7 +27,7 @@ export function emptyManifestContents({ hashKey0, hashKey1 }: KeyHashSeed): Mani
 }
 
 /** Returns the edit that recreates `contents` from empty contents. */
-export function snapshotEdit(contents: ManifestContents): VersionEdit {
+export function contentsToSnapshotEdit(contents: ManifestContents): VersionEdit {
   const { tables, logFloor, state, cleanEnd, counts, nextTable } = contents;
   return { put: [...tables.values()], logFloor, state, ...endField(cleanEnd), counts, nextTable };
 }

@@ -18,7 +18,7 @@ import {
   encodeFileHeader,
   FILE_HEADER_BYTES,
   FRAME_ALIGNMENT,
-  FRAME_TYPE_CLOSED,
+  FRAME_TYPE_CLEAN_SHUTDOWN,
   FRAME_TYPE_ENTRIES,
   FRAME_HEADER_BYTES,
   sealFrame,
@@ -26,7 +26,7 @@ import {
 import type { FilePorts } from '../commit-log/log-file.ts';
 import { manifestNumbers, TEMPORARY_SUFFIX } from '../commit-log/names.ts';
 import { removeIfPossible } from '../remove-files.ts';
-import { snapshotEdit } from './contents.ts';
+import { contentsToSnapshotEdit } from './contents.ts';
 import { writeEdit } from './edit-codec.ts';
 import type { ManifestContents, VersionEdit } from './edit.ts';
 
@@ -63,7 +63,7 @@ export class ManifestFile {
     this.#continueShortWrites = !ports.probe.planted('short-write-not-continued');
     this.#syncDirectory = !ports.probe.planted('directory-not-synced');
     const writer = new ByteWriter(512, FILE_HEADER_BYTES + FRAME_HEADER_BYTES);
-    const items = writeEdit(writer, snapshotEdit(contents), contents);
+    const items = writeEdit(writer, contentsToSnapshotEdit(contents), contents);
     const header = {
       kind: 'manifest' as const,
       version,
@@ -174,7 +174,7 @@ export class ManifestFile {
   markClosed(): void {
     const bytes = new Uint8Array(FRAME_HEADER_BYTES);
     const fields = {
-      type: FRAME_TYPE_CLOSED,
+      type: FRAME_TYPE_CLEAN_SHUTDOWN,
       batch: this.#nextFrame,
       entries: 0,
       payloadBytes: 0,

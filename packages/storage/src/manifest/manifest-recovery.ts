@@ -10,7 +10,7 @@ import { DamageError } from '@torc/base/errors';
 import { FILE_FORMAT_VERSION, FILE_HEADER_BYTES } from '../commit-log/frame.ts';
 import type { FilePorts } from '../commit-log/log-file.ts';
 import { manifestName, manifestNumbers } from '../commit-log/names.ts';
-import type { DamagePolicy, SalvageGap } from '../commit-log/salvage.ts';
+import type { DamagePolicy, SkippedDamagedRegion } from '../commit-log/salvage.ts';
 import { applyEdit, emptyManifestContents, salvageablePartOfEdit } from './contents.ts';
 import type { KeyHashSeed } from '../key-hash.ts';
 import type { DecodedEdit } from './edit-codec.ts';
@@ -138,7 +138,7 @@ class ManifestReplay {
   }
 }
 
-function gapOf(error: DamageError, facts: Omit<SalvageGap, 'path' | 'fromBytes'>): SalvageGap {
+function gapOf(error: DamageError, facts: Omit<SkippedDamagedRegion, 'path' | 'fromBytes'>): SkippedDamagedRegion {
   const toBytes = Math.max(facts.toBytes, error.offset === 0 ? FILE_HEADER_BYTES : error.offset);
   return { path: error.path, fromBytes: error.offset, ...facts, toBytes };
 }

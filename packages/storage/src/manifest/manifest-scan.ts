@@ -9,10 +9,10 @@ import { DamageError, CodecError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import {
   FILE_HEADER_BYTES,
-  FRAME_TYPE_CLOSED,
+  FRAME_TYPE_CLEAN_SHUTDOWN,
   FRAME_TYPE_ENTRIES,
   FRAME_HEADER_BYTES,
-  frameBytes,
+  paddedFrameBytes,
   type FrameHeader,
 } from '../commit-log/frame.ts';
 import { LogReader, walkFrames } from '../commit-log/log-reader.ts';
@@ -63,7 +63,7 @@ export class ManifestScan {
     const places: FrameWithOffset[] = [];
     const walk = walkFrames(this.#reader, bytes.length, (offset, frame) => void places.push({ offset, frame }));
     this.endBytes = walk.endBytes;
-    this.isClosed = places.at(-1)?.frame.type === FRAME_TYPE_CLOSED;
+    this.isClosed = places.at(-1)?.frame.type === FRAME_TYPE_CLEAN_SHUTDOWN;
     if (this.isClosed) places.pop();
     if (places.length === 0) throw new DamageError(path, FILE_HEADER_BYTES, 'the snapshot frame is invalid');
     this.places = places;
@@ -103,9 +103,9 @@ export class ManifestScan {
     for (;;) {
       const next = this.#reader.resync(at, this.fileBytes, nextNumber);
       if (next === undefined) return places;
-      if (next.frame.type !== FRAME_TYPE_CLOSED) places.push(next);
+      if (next.frame.type !== FRAME_TYPE_CLEAN_SHUTDOWN) places.push(next);
       nextNumber = next.frame.batch + 1;
-      at = next.offset + frameBytes(next.frame.payloadBytes) - 8;
+      at = next.offset + paddedFrameBytes(next.frame.payloadBytes) - 8;
     }
   }
 

@@ -7,7 +7,7 @@ import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { FILE_HEADER_BYTES, FRAME_HEADER_BYTES } from '../commit-log/frame.ts';
 import { readFileHeader } from '../commit-log/log-reader.ts';
-import { checkpointNumbers, logName, logNumbers, manifestNumbers } from '../commit-log/names.ts';
+import { checkpointNumbers, logSegmentFileName, logSegmentNumbers, manifestNumbers } from '../commit-log/names.ts';
 import { tableNumbers } from '../sstable/names.ts';
 
 /**
@@ -23,7 +23,7 @@ const FIRST_VERSION = 2;
 export function describeMissingManifest(disk: Disk, names: readonly string[]): string | undefined {
   if (manifestNumbers(names).length > 0) return undefined;
   if (tableNumbers(names).length > 0) return 'the directory has tables but no manifest';
-  const segments = logNumbers(names).map(logName);
+  const segments = logSegmentNumbers(names).map(logSegmentFileName);
   const [first] = segments;
   if (first === undefined || checkpointNumbers(names).length > 0 || versionOf(disk, first) < FIRST_VERSION) {
     return undefined;

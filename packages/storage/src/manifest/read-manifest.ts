@@ -1,7 +1,7 @@
 /** Reads a manifest's frames for offline inspection. It checks only their encoding, and does not apply the edits. */
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import { frameBytes } from '../commit-log/frame.ts';
+import { paddedFrameBytes } from '../commit-log/frame.ts';
 import type { DecodedEdit } from './edit-codec.ts';
 import { ManifestScan } from './manifest-scan.ts';
 
@@ -21,7 +21,7 @@ export interface ManifestEntry extends DecodedEdit {
  * - `torn`: with a partial write, left by a crash.
  * - `damaged`: data that was durable is unreadable.
  */
-export type ManifestEndState = 'closed' | 'whole' | 'torn' | 'damaged';
+export type ManifestTailStatus = 'closed' | 'whole' | 'torn' | 'damaged';
 
 export interface ManifestReadResult {
   readonly path: string;
@@ -30,7 +30,7 @@ export interface ManifestReadResult {
   readonly fileBytes: number;
   readonly entries: readonly ManifestEntry[];
   readonly endBytes: number;
-  readonly end: ManifestEndState;
+  readonly end: ManifestTailStatus;
   /** The location and description of the damage, if any. */
   readonly damage?: DamageError;
 }
@@ -42,7 +42,7 @@ export function readManifest(disk: Disk, path: string): ManifestReadResult {
     scan = new ManifestScan(disk, path);
     for (const place of scan.places) {
       const { offset, frame } = place;
-      const sizeBytes = frameBytes(frame.payloadBytes);
+      const sizeBytes = paddedFrameBytes(frame.payloadBytes);
       entries.push({ ...scan.decode(place), frame: frame.batch, offset, sizeBytes, syncedBytes: frame.synced });
     }
     if (scan.damage !== undefined) throw scan.damage;
@@ -63,7 +63,7 @@ export function readManifest(disk: Disk, path: string): ManifestReadResult {
   return { path, number, fileBytes, entries, endBytes, end: endOf(scan) };
 }
 
-function endOf(scan: ManifestScan): ManifestEndState {
+function endOf(scan: ManifestScan): ManifestTailStatus {
   if (scan.tailBytes > 0) return 'torn';
   return scan.isClosed ? 'closed' : 'whole';
 }

@@ -44,7 +44,7 @@ export class Arena {
 
   /** Allocates `length` uninitialized bytes and returns their address in the arena (a ref). */
   allocate(length: number): number {
-    const padded = paddedBytes(length);
+    const padded = roundUpToEntryAlignment(length);
     this.#usedBytes += padded;
     if (padded > CHUNK_BYTES / 2) return this.#allocateOwnChunk(padded);
     if (this.#cursor + padded > CHUNK_BYTES) this.#beginChunk();
@@ -145,6 +145,6 @@ export function prefetchEntries(chunks: readonly Uint8Array[], refs: Int32Array,
   SINK[0] = seen;
 }
 
-export function paddedBytes(length: number): number {
+export function roundUpToEntryAlignment(length: number): number {
   return (length + ENTRY_ALIGNMENT - 1) & -ENTRY_ALIGNMENT;
 }

@@ -5,7 +5,7 @@
 export const CHUNK_BYTES: number = 1024 * 1024;
 
 export class ChunkPool {
-  /** Reusable arrays for the memtables' hash tables (`RefHashTable`). */
+  /** Reusable arrays for the memtables' hash tables (`MemtableHashTable`). */
   readonly spareTables: Uint32Array[] = [];
   readonly #spare: Uint8Array<SharedArrayBuffer>[] = [];
   readonly #keepChunks: number;

@@ -7,23 +7,23 @@
  *     u32  length of the record
  *     engine key, record
  *
- * A nonzero `capacity` is the space reserved for the record, in units of `CAPACITY_UNIT_BYTES`. It lets patches change
- * the record's length in place.
+ * A nonzero `capacity` is the space reserved for the record, in units of `ENTRY_CAPACITY_UNIT_BYTES`. It lets patches
+ * change the record's length in place.
  *
  * Both the memtable and the flush job depend on this layout. The flush job scans the memtable's memory directly, in a
  * worker thread.
  */
 import { readU32 } from '@torc/base/bytes';
-import { paddedBytes } from './arena.ts';
+import { roundUpToEntryAlignment } from './arena.ts';
 
 export const ENTRY_HEADER_BYTES = 16;
 export const KEY_LENGTH_MASK = 0x00ffffff;
 
-export const CAPACITY_UNIT_BYTES = 64;
+export const ENTRY_CAPACITY_UNIT_BYTES = 64;
 const CAPACITY_MASK = 0x7f;
 
 /** Flag in the top byte of the key length: the entry was replaced or rolled back. */
-export const DEAD_BIT = 0x80;
+export const DEAD_ENTRY_FLAG = 0x80;
 
 export function entryKeyBytes(bytes: Uint8Array, at: number): number {
   return readU32(bytes, at + 8) & KEY_LENGTH_MASK;
@@ -35,12 +35,12 @@ export function entryRecordBytes(bytes: Uint8Array, at: number): number {
 
 export function entryBytes(bytes: Uint8Array, at: number): number {
   const recordBytes = entryCapacityBytes(bytes, at) || entryRecordBytes(bytes, at);
-  return paddedBytes(ENTRY_HEADER_BYTES + entryKeyBytes(bytes, at) + recordBytes);
+  return roundUpToEntryAlignment(ENTRY_HEADER_BYTES + entryKeyBytes(bytes, at) + recordBytes);
 }
 
 /** Returns the space reserved for the record, or 0 if it has no spare capacity. */
 export function entryCapacityBytes(bytes: Uint8Array, at: number): number {
-  return ((bytes[at + 11] as number) & CAPACITY_MASK) * CAPACITY_UNIT_BYTES;
+  return ((bytes[at + 11] as number) & CAPACITY_MASK) * ENTRY_CAPACITY_UNIT_BYTES;
 }
 
 /**
@@ -57,5 +57,5 @@ export function entryHasKey(words: DataView, at: number, key: DataView, keyStart
 }
 
 export function entryIsDead(bytes: Uint8Array, at: number): boolean {
-  return ((bytes[at + 11] as number) & DEAD_BIT) !== 0;
+  return ((bytes[at + 11] as number) & DEAD_ENTRY_FLAG) !== 0;
 }

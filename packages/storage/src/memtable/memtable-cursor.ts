@@ -9,8 +9,15 @@
  */
 import { assert } from '@torc/base/assert';
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorResultCode, NEEDS_DISK } from '../cursor.ts';
-import { KEY_RANGES_PER_BUCKET } from './ordered-key-index.ts';
+import {
+  CURSOR_AT_END,
+  CURSOR_AT_ENTRY,
+  type BlockRequest,
+  type Cursor,
+  type CursorResultCode,
+  CURSOR_NEEDS_DISK_READ,
+} from '../cursor.ts';
+import { INDEX_KEY_RANGES_PER_BUCKET } from './ordered-key-index.ts';
 import type { Memtable } from './memtable.ts';
 import type { LazilySortedKeys } from './lazily-sorted-keys.ts';
 
@@ -48,8 +55,8 @@ export class MemtableCursor implements Cursor {
 
   /**
    * `snapshotBatch` is the newest log batch whose writes the cursor may see. Pass -1 to see all writes. If `mayPause`
-   * is set, the cursor returns `NEEDS_DISK`, without wanting a block, between the slices of a long sort. It may then
-   * miss any key that is added after its creation.
+   * is set, the cursor returns `CURSOR_NEEDS_DISK_READ`, without wanting a block, between the slices of a long sort. It
+   * may then miss any key that is added after its creation.
    */
   constructor(memtable: Memtable, snapshotBatch = -1, mayPause = false) {
     this.#memtable = memtable;
@@ -58,11 +65,11 @@ export class MemtableCursor implements Cursor {
   }
 
   seek(key: Uint8Array, start: number, end: number): CursorResultCode {
-    return this.#position(key, start, end) ? this.#advanceToVisible() : NEEDS_DISK;
+    return this.#position(key, start, end) ? this.#advanceToVisible() : CURSOR_NEEDS_DISK_READ;
   }
 
   next(): CursorResultCode {
-    if (!this.#isPositioned) return AT_END;
+    if (!this.#isPositioned) return CURSOR_AT_END;
     this.#index += 1;
     return this.#advanceToVisible();
   }
@@ -118,16 +125,16 @@ export class MemtableCursor implements Cursor {
 
   #advanceToVisible(): CursorResultCode {
     for (;;) {
-      for (; this.#index < this.#refs.length; this.#index += 1) if (this.#loadEntry()) return AT_ENTRY;
+      for (; this.#index < this.#refs.length; this.#index += 1) if (this.#loadEntry()) return CURSOR_AT_ENTRY;
       if (this.#bucketIndex >= this.#buckets.length) {
         this.#isPositioned = false;
-        return AT_END;
+        return CURSOR_AT_END;
       }
-      const isLastPart = this.#part + 1 === KEY_RANGES_PER_BUCKET;
+      const isLastPart = this.#part + 1 === INDEX_KEY_RANGES_PER_BUCKET;
       const hasEntered = isLastPart
         ? this.#enter(this.#bucketIndex + 1, 0)
         : this.#enter(this.#bucketIndex, this.#part + 1);
-      if (!hasEntered) return NEEDS_DISK;
+      if (!hasEntered) return CURSOR_NEEDS_DISK_READ;
     }
   }
 

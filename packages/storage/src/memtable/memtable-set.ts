@@ -16,7 +16,7 @@ import { Memtable } from './memtable.ts';
  * new commit log segment, numbered `logFloor`. By the time that segment accepts writes, the copied values are durable
  * in the log.
  */
-export interface StateAtFreeze {
+export interface EngineStateAtMemtableFreeze {
   /**
    * The number of the first log segment that is still needed once this memtable has been flushed. Earlier segments
    * contain only data of this memtable or older ones.
@@ -32,7 +32,7 @@ export interface StateAtFreeze {
 
 export class RefCountedMemtable {
   readonly memtable: Memtable;
-  frozenAt: StateAtFreeze | undefined;
+  frozenAt: EngineStateAtMemtableFreeze | undefined;
   /**
    * Locates this memtable's data among the sorted runs of SSTables, after it has been flushed. Sorted runs are numbered
    * by rank, from oldest to newest. This is the rank of the newest sorted run that holds no data newer than this
@@ -127,7 +127,7 @@ export class MemtableSet {
   }
 
   /** Freezes the active memtable and replaces it with a new one. */
-  freeze(at: StateAtFreeze): RefCountedMemtable {
+  freeze(at: EngineStateAtMemtableFreeze): RefCountedMemtable {
     const held = this.#active;
     // Stay within the memory budget, which allows three memtables. If a frozen memtable already exists, there will now
     // be two frozen ones and a new active one. That leaves no room for the last flushed memtable, which was kept as a

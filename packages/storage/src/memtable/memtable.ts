@@ -18,28 +18,28 @@
  */
 import { assert } from '@torc/base/assert';
 import { copyBytes, copyBetweenDataViews, equalBytes } from '@torc/base/bytes';
-import { readIsTombstone, readSiblingCount, readWinnerExpiresAtMs } from '@torc/base/record/in-place';
-import { MAX_PATCHED_RECORD_BYTES, type Patch } from '@torc/base/record/patch';
-import { winnerType } from '@torc/base/record/encoded-record';
-import { COLLECTION_PAGE } from '@torc/base/record/value-type';
+import { readIsTombstone, readSiblingCount, readWinningSiblingExpiresAtMs } from '@torc/base/record/in-place';
+import { MAX_PATCHED_RECORD_BYTES, type RecordPatchView } from '@torc/base/record/patch';
+import { winningSiblingType } from '@torc/base/record/encoded-record';
+import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 import type { PendingBatches } from '../commit-log/pending-batches.ts';
 import { keyHash } from '../key-hash.ts';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
-import { Arena, chunkOfArenaRef, offsetOfArenaRef, paddedBytes, prefetchEntries } from './arena.ts';
+import { Arena, chunkOfArenaRef, offsetOfArenaRef, roundUpToEntryAlignment, prefetchEntries } from './arena.ts';
 import { BatchUndo, type UndoableMemtable } from './batch-undo.ts';
 import { OrderedKeyIndex } from './ordered-key-index.ts';
 import type { ChunkPool } from './chunk-pool.ts';
 import {
-  DEAD_BIT,
+  DEAD_ENTRY_FLAG,
   ENTRY_HEADER_BYTES,
   entryBytes,
   entryHasKey,
   entryIsDead,
   entryCapacityBytes,
   KEY_LENGTH_MASK,
-  CAPACITY_UNIT_BYTES,
+  ENTRY_CAPACITY_UNIT_BYTES,
 } from './entry-layout.ts';
-import { RefHashTable } from './ref-hash-table.ts';
+import { MemtableHashTable } from './memtable-hash-table.ts';
 
 const TABLE_BITS = 6;
 
@@ -72,7 +72,7 @@ export class Memtable implements UndoableMemtable {
   readonly orderedKeys: OrderedKeyIndex;
   readonly expiries: ChunkExpiries = new ChunkExpiries();
   readonly #arena: Arena;
-  readonly #tables: RefHashTable[] = [];
+  readonly #tables: MemtableHashTable[] = [];
   readonly #undo = new BatchUndo();
   readonly #key0: number;
   readonly #key1: number;
@@ -92,7 +92,7 @@ export class Memtable implements UndoableMemtable {
     this.#key1 = hashKey1;
     this.#arena = new Arena(pool);
     this.orderedKeys = new OrderedKeyIndex(this.#arena);
-    for (let i = 0; i < 1 << TABLE_BITS; i += 1) this.#tables.push(new RefHashTable(pool.spareTables));
+    for (let i = 0; i < 1 << TABLE_BITS; i += 1) this.#tables.push(new MemtableHashTable(pool.spareTables));
   }
 
   /** Keys held, tombstones included. */
@@ -121,7 +121,7 @@ export class Memtable implements UndoableMemtable {
   }
 
   /** The shards of the hash index, which together hold the ref of every key's newest entry. */
-  get tables(): readonly RefHashTable[] {
+  get tables(): readonly MemtableHashTable[] {
     return this.#tables;
   }
 
@@ -141,7 +141,7 @@ export class Memtable implements UndoableMemtable {
   isNewestOf(ref: number, key: DataView): boolean {
     const words = this.#arena.wordsOf(ref);
     const at = offsetOfArenaRef(ref);
-    return (words.getUint8(at + 11) & DEAD_BIT) === 0 && entryHasKey(words, at, key, 0, key.byteLength);
+    return (words.getUint8(at + 11) & DEAD_ENTRY_FLAG) === 0 && entryHasKey(words, at, key, 0, key.byteLength);
   }
 
   /**
@@ -157,13 +157,13 @@ export class Memtable implements UndoableMemtable {
       TABLES[i] = key.position >>> (32 - TABLE_BITS);
     }
     for (let i = 0; i < count; i += 1) {
-      const table = tables[TABLES[i] as number] as RefHashTable;
+      const table = tables[TABLES[i] as number] as MemtableHashTable;
       REFS[i] = table.refAt(table.first(HASHES[i] as number));
     }
     // Find each key's entry by probing until the stored hash matches. Checking only the first slot is not enough,
     // because collisions displace about a quarter of the keys.
     for (let i = 0; i < count; i += 1)
-      REFS[i] = (tables[TABLES[i] as number] as RefHashTable).firstWith(HASHES[i] as number);
+      REFS[i] = (tables[TABLES[i] as number] as MemtableHashTable).firstWith(HASHES[i] as number);
     prefetchEntries(this.#arena.chunks, REFS, 0, count);
   }
 
@@ -280,7 +280,7 @@ export class Memtable implements UndoableMemtable {
    * Returns the entry of the result, which is a new one with spare capacity if the record could not be changed in
    * place.
    */
-  patch(found: number, patch: Patch, batch: number): number {
+  patch(found: number, patch: RecordPatchView, batch: number): number {
     const bytes = this.#arena.bytesOf(found);
     const words = this.#arena.wordsOf(found);
     const at = offsetOfArenaRef(found);
@@ -292,11 +292,11 @@ export class Memtable implements UndoableMemtable {
       patch.applyTo(bytes, words, recordAt);
       return found;
     }
-    const roomBytes = capacityFor(peakBytes, winnerType(bytes, recordAt) === COLLECTION_PAGE);
+    const roomBytes = capacityFor(peakBytes, winningSiblingType(bytes, recordAt) === COLLECTION_PAGE_VALUE_TYPE);
     const key = this.keyOf(found, this.#scratch);
     const ref = this.stage(key, found, roomBytes, batch, false);
     const into = this.#arena.wordsOf(ref);
-    into.setUint8(offsetOfArenaRef(ref) + 11, roomBytes / CAPACITY_UNIT_BYTES);
+    into.setUint8(offsetOfArenaRef(ref) + 11, roomBytes / ENTRY_CAPACITY_UNIT_BYTES);
     into.setUint32(offsetOfArenaRef(ref) + 12, sizeBytes, true);
     copyBetweenDataViews(words, recordAt, recordAt + oldBytes, into, this.recordAt(ref));
     patch.applyTo(this.#arena.bytesOf(ref), into, this.recordAt(ref));
@@ -395,7 +395,11 @@ export class Memtable implements UndoableMemtable {
   #claim(ref: number, words: DataView, at: number, recordBytes: number, batch: number): boolean {
     const oldBytes = words.getInt32(at + 12, true);
     const fixed = ENTRY_HEADER_BYTES + (words.getInt32(at + 8, true) & KEY_LENGTH_MASK);
-    if (recordBytes !== oldBytes && paddedBytes(fixed + recordBytes) !== paddedBytes(fixed + oldBytes)) return false;
+    if (
+      recordBytes !== oldBytes &&
+      roundUpToEntryAlignment(fixed + recordBytes) !== roundUpToEntryAlignment(fixed + oldBytes)
+    )
+      return false;
     return this.#beginRewrite(ref, words, at, recordBytes, batch);
   }
 
@@ -426,13 +430,13 @@ export class Memtable implements UndoableMemtable {
   #markDead(ref: number, dead: boolean): void {
     const bytes = this.#arena.bytesOf(ref);
     const at = offsetOfArenaRef(ref) + 11;
-    bytes[at] = dead ? (bytes[at] as number) | DEAD_BIT : (bytes[at] as number) & ~DEAD_BIT;
+    bytes[at] = dead ? (bytes[at] as number) | DEAD_ENTRY_FLAG : (bytes[at] as number) & ~DEAD_ENTRY_FLAG;
     const sizeBytes = entryBytes(bytes, offsetOfArenaRef(ref));
     this.#deadBytes += dead ? sizeBytes : -sizeBytes;
   }
 
-  #tableOf(position: number): RefHashTable {
-    return this.#tables[position >>> (32 - TABLE_BITS)] as RefHashTable;
+  #tableOf(position: number): MemtableHashTable {
+    return this.#tables[position >>> (32 - TABLE_BITS)] as MemtableHashTable;
   }
 
   /**
@@ -445,7 +449,7 @@ export class Memtable implements UndoableMemtable {
   }
 
   /** Returns the key's slot in the hash table, or -1 if the key is absent. */
-  #slotOf(table: RefHashTable, key: EngineKey, hash: number): number {
+  #slotOf(table: MemtableHashTable, key: EngineKey, hash: number): number {
     for (let at = table.first(hash); ; at = table.next(at)) {
       const ref = table.refAt(at);
       if (ref === 0) return -1;
@@ -472,7 +476,7 @@ export class Memtable implements UndoableMemtable {
  */
 function capacityFor(peakBytes: number, isPage: boolean): number {
   const wantedBytes = isPage ? peakBytes : peakBytes + Math.min(peakBytes, HEAD_SPARE_BYTES);
-  const stepBytes = isPage ? PAGE_CAPACITY_BYTES : CAPACITY_UNIT_BYTES;
+  const stepBytes = isPage ? PAGE_CAPACITY_BYTES : ENTRY_CAPACITY_UNIT_BYTES;
   return Math.min(Math.ceil(wantedBytes / stepBytes) * stepBytes, MAX_PATCHED_RECORD_BYTES);
 }
 
@@ -502,7 +506,7 @@ class ChunkExpiries {
   note(ref: number, words: DataView, recordAt: number): void {
     // A record with several concurrent versions would have to be decoded to find its expiry time. To avoid that, treat
     // it as already expired (time 1), so that the next search for expired values examines its memory chunk.
-    const expiryMs = readSiblingCount(words, recordAt) > 1 ? 1 : readWinnerExpiresAtMs(words, recordAt);
+    const expiryMs = readSiblingCount(words, recordAt) > 1 ? 1 : readWinningSiblingExpiresAtMs(words, recordAt);
     if (expiryMs !== 0) this.#lower(chunkOfArenaRef(ref), expiryMs);
   }
 

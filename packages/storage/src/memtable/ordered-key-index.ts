@@ -8,7 +8,7 @@ import { LazilySortedKeys } from './lazily-sorted-keys.ts';
 const PART_BITS = 8;
 
 /** Part n holds the keys whose ring position has n as its first byte. */
-export const KEY_RANGES_PER_BUCKET: number = 1 << PART_BITS;
+export const INDEX_KEY_RANGES_PER_BUCKET: number = 1 << PART_BITS;
 
 type Parts = (LazilySortedKeys | undefined)[];
 
@@ -40,7 +40,7 @@ export class OrderedKeyIndex {
   #selectBucket(bucket: number): void {
     let parts = this.#parts.get(bucket);
     if (parts === undefined) {
-      parts = Array.from({ length: KEY_RANGES_PER_BUCKET }, () => undefined);
+      parts = Array.from({ length: INDEX_KEY_RANGES_PER_BUCKET }, () => undefined);
       this.#parts.set(bucket, parts);
       this.buckets = [...this.buckets, bucket].sort((a, b) => a - b);
     }

@@ -23,10 +23,10 @@ import {
   type TypedBlockHandle,
 } from '../sstable/block-io.ts';
 import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
-import { BLOCK_DATA } from '../sstable/table-format.ts';
+import { BLOCK_TYPE_DATA } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
 import { InlineIoPolicy } from '../inline-io-policy.ts';
-import { type BlockRequest, NEEDS_DISK } from '../cursor.ts';
+import { type BlockRequest, CURSOR_NEEDS_DISK_READ } from '../cursor.ts';
 
 export interface BlockStorePorts {
   readonly clock: Clock;
@@ -56,7 +56,7 @@ const RENEWED_ENTRIES = 1024;
  * A callback that waits to read from the disk. It is called once, with `true` if it may read synchronously now, or
  * `false` if it must use the thread pool.
  */
-export type DeferredRead = (isInline: boolean) => void;
+export type DeferredDiskReadCallback = (isInline: boolean) => void;
 
 export class BlockStore implements BlockSource {
   readonly pace: InlineIoPolicy = new InlineIoPolicy(FAST_READ_MS);
@@ -95,7 +95,7 @@ export class BlockStore implements BlockSource {
   #turnMs = 0;
   #turnBlocks = 0;
   /** Readers waiting for an event-loop turn with read budget left. There is at most one per pending load. */
-  #readers: DeferredRead[] = [];
+  #readers: DeferredDiskReadCallback[] = [];
   readonly #serve = (): void => this.#serveReaders();
   #poolReads = 0;
   /** Reads waiting for a free slot on the thread pool. */
@@ -147,7 +147,7 @@ export class BlockStore implements BlockSource {
    * otherwise in a later turn, in FIFO order. The first reader of each turn may exceed the budget, so no reader
    * starves.
    */
-  readSoon(read: DeferredRead): void {
+  readSoon(read: DeferredDiskReadCallback): void {
     if (!this.readsInline) return read(false);
     if (this.#readers.length === 0 && this.#turnHasBudget) return read(true);
     this.#ports.probe.reached('read-in-a-later-turn');
@@ -162,7 +162,7 @@ export class BlockStore implements BlockSource {
     // the back of the queue.
     this.#readers = [];
     while (served < readers.length && (served === 0 || this.#turnHasBudget)) {
-      const read = readers[served] as DeferredRead;
+      const read = readers[served] as DeferredDiskReadCallback;
       served += 1;
       read(this.readsInline);
     }
@@ -196,7 +196,7 @@ export class BlockStore implements BlockSource {
   loadForLookup(owner: TableIdentity, handle: TypedBlockHandle): Uint8Array {
     (owner as Table).requireInside(handle);
     const block = this.#readInto(owner, handle);
-    const isKept = handle.type !== BLOCK_DATA || this.#cache.admits(owner.number, handle.offset, block.length);
+    const isKept = handle.type !== BLOCK_TYPE_DATA || this.#cache.admits(owner.number, handle.offset, block.length);
     if (isKept) this.#keep(owner, handle, block);
     else this.#count(handle);
     return block;
@@ -215,7 +215,7 @@ export class BlockStore implements BlockSource {
     this.pin(want, this.loadNow(want));
     try {
       const code = retry(want);
-      return code === NEEDS_DISK ? this.loadUntilAnswered(lookup, retry) : code;
+      return code === CURSOR_NEEDS_DISK_READ ? this.loadUntilAnswered(lookup, retry) : code;
     } finally {
       this.unpin(want);
     }

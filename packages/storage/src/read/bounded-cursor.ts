@@ -3,7 +3,14 @@
  * called windows. The cursor seeks from one window to the next instead of stepping through the entries in between.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockRequest, type Cursor, type CursorResultCode } from '../cursor.ts';
+import {
+  CURSOR_AT_END,
+  CURSOR_AT_ENTRY,
+  CURSOR_NEEDS_DISK_READ,
+  type BlockRequest,
+  type Cursor,
+  type CursorResultCode,
+} from '../cursor.ts';
 import type { KeyRange } from '../key.ts';
 import type { KeyBuffer } from './key-buffer.ts';
 import { NO_PENDING_CURSOR_CALL, InterruptedCursorCall } from './interrupted-cursor-call.ts';
@@ -65,13 +72,13 @@ export class BoundedCursor implements Cursor {
   seek(key: Uint8Array, start: number, end: number): CursorResultCode {
     const { target } = this.#interrupted;
     if (this.#interrupted.beginsSeek(key, start, end)) this.#beginSeek(target);
-    if (this.#window() === undefined) return this.#finish(AT_END);
+    if (this.#window() === undefined) return this.#finish(CURSOR_AT_END);
     return this.#forward(this.#jumps ? this.#toFirst() : this.#inner.seek(target.bytes, 0, target.end));
   }
 
   next(): CursorResultCode {
     if (this.#interrupted.beginsStep()) this.#jumps = false;
-    if (this.#isAtEnd) return this.#finish(AT_END);
+    if (this.#isAtEnd) return this.#finish(CURSOR_AT_END);
     return this.#forward(this.#jumps ? this.#toFirst() : this.#inner.next());
   }
 
@@ -88,13 +95,13 @@ export class BoundedCursor implements Cursor {
    */
   #forward(answer: CursorResultCode): CursorResultCode {
     let code = answer;
-    while (code === AT_ENTRY) {
+    while (code === CURSOR_AT_ENTRY) {
       const { keyBytes, keyStart, keyEnd } = this.#inner;
       if (!isOver(this.#window(), keyBytes, keyStart, keyEnd)) break;
       do this.#at += 1;
       while (isOver(this.#window(), keyBytes, keyStart, keyEnd));
       const window = this.#window();
-      if (window === undefined) return this.#finish(AT_END);
+      if (window === undefined) return this.#finish(CURSOR_AT_END);
       if (compareKey(keyBytes, keyStart, keyEnd, window.from) >= 0) break;
       this.#jumps = true;
       code = this.#toFirst();
@@ -103,9 +110,9 @@ export class BoundedCursor implements Cursor {
   }
 
   #finish(code: CursorResultCode): CursorResultCode {
-    if (code === NEEDS_DISK) return code;
+    if (code === CURSOR_NEEDS_DISK_READ) return code;
     this.#interrupted.call = NO_PENDING_CURSOR_CALL;
-    this.#isAtEnd = code === AT_END;
+    this.#isAtEnd = code === CURSOR_AT_END;
     return code;
   }
 

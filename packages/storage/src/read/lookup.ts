@@ -2,14 +2,14 @@
  * The point lookup. It searches the active memtable, the frozen memtables, the last flushed memtable, the record cache,
  * and then the tables from the newest sorted run to the oldest. The first record found is the result.
  *
- * `peek` uses only data in memory. If it needs a block from disk, it returns `NEEDS_DISK` and names the block in
- * `wants`. The caller then loads that block and calls `peek` again. Alternatively, the caller can pass a block source
- * that loads blocks itself. A lookup that is answered from memory allocates nothing.
+ * `peek` uses only data in memory. If it needs a block from disk, it returns `LOOKUP_NEEDS_DISK_READ` and names the
+ * block in `wants`. The caller then loads that block and calls `peek` again. Alternatively, the caller can pass a block
+ * source that loads blocks itself. A lookup that is answered from memory allocates nothing.
  */
 import { copyBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Probe } from '@torc/base/ports/probe';
-import { winnerIsLive } from '@torc/base/record/encoded-record';
+import { winningSiblingIsLive } from '@torc/base/record/encoded-record';
 import { RecordCache } from '../cache/record-cache.ts';
 import type { PendingBatches } from '../commit-log/pending-batches.ts';
 import type { BlockRequest } from '../cursor.ts';
@@ -20,25 +20,25 @@ import type { Memtable } from '../memtable/memtable.ts';
 import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
 import { TableLookup } from '../sstable/table-lookup.ts';
 import type { VersionSet } from '../version/version-set.ts';
-import { isInRanges, type LiveTable, type SortedRun, findTableForKey } from '../version/version.ts';
+import { isKeyInRanges, type LiveTable, type SortedRun, findTableForKey } from '../version/version.ts';
 import type { ReadTrace } from './read-trace.ts';
 import {
-  FROM_ACTIVE_MEMTABLE,
-  FROM_FROZEN_MEMTABLE,
-  FROM_FLUSHED_MEMTABLE,
-  FROM_RECORD_CACHE,
-  FROM_TABLES,
+  RECORD_FROM_ACTIVE_MEMTABLE,
+  RECORD_FROM_FROZEN_MEMTABLE,
+  RECORD_FROM_FLUSHED_MEMTABLE,
+  RECORD_FROM_RECORD_CACHE,
+  RECORD_FROM_TABLES,
   type RecordView,
 } from './record-view.ts';
 
-export const ABSENT = 0;
-export const FOUND = 1;
-export const NEEDS_DISK = 2;
+export const LOOKUP_KEY_ABSENT = 0;
+export const LOOKUP_KEY_FOUND = 1;
+export const LOOKUP_NEEDS_DISK_READ = 2;
 
-export type LookupResultCode = typeof ABSENT | typeof FOUND | typeof NEEDS_DISK;
+export type LookupResultCode = typeof LOOKUP_KEY_ABSENT | typeof LOOKUP_KEY_FOUND | typeof LOOKUP_NEEDS_DISK_READ;
 
 /** The components that a lookup searches. */
-export interface LookupParts {
+export interface LookupDeps {
   readonly memtables: MemtableSet;
   readonly versionSet: VersionSet;
   readonly records: RecordCache;
@@ -49,10 +49,10 @@ export interface LookupParts {
   readonly pending: PendingBatches;
 }
 
-export class Lookup {
-  /** The block to load. Set after `NEEDS_DISK`. */
+export class PointLookup {
+  /** The block to load. Set after `LOOKUP_NEEDS_DISK_READ`. */
   wants: BlockRequest | undefined;
-  readonly #parts: LookupParts;
+  readonly #deps: LookupDeps;
   readonly #frozenIsDurable: boolean;
   readonly #inTable = new TableLookup();
   readonly #tracing: TracingSource;
@@ -67,43 +67,45 @@ export class Lookup {
   /** The address at which the last lookup found its record in the last flushed memtable or the record cache. */
   #cachedRef = 0;
 
-  constructor(parts: LookupParts) {
-    this.#parts = parts;
-    this.#frozenIsDurable = parts.probe.planted('frozen-memtable-called-durable');
-    this.#tracing = new TracingSource(parts.blocks);
+  constructor(deps: LookupDeps) {
+    this.#deps = deps;
+    this.#frozenIsDurable = deps.probe.planted('frozen-memtable-called-durable');
+    this.#tracing = new TracingSource(deps.blocks);
   }
 
   peek(key: EngineKey, view: RecordView, trace?: ReadTrace, blocks?: BlockSource): LookupResultCode {
-    const { active } = this.#parts.memtables;
+    const { active } = this.#deps.memtables;
     const { memtable } = active;
     const expectsNew = this.#wasAbsent && trace === undefined;
     this.#wasAbsent = false;
     if (expectsNew) this.#prefetchOlder(key);
     const ref = memtable.find(key);
     if (ref !== 0) {
-      view.from = FROM_ACTIVE_MEMTABLE;
-      memtable.fillView(ref, view, this.#parts.pending);
+      view.from = RECORD_FROM_ACTIVE_MEMTABLE;
+      memtable.fillView(ref, view, this.#deps.pending);
       trace?.memtable(0, 'whole');
-      return FOUND;
+      return LOOKUP_KEY_FOUND;
     }
     trace?.memtable(0, 'absent');
     view.clear();
     if (!expectsNew || !this.#isCertainlyAbsent(key))
-      return this.#searchOlder(key, view, trace, blocks ?? this.#parts.blocks);
-    view.pendingBatch = this.#parts.pending.forUnknownBatch;
+      return this.#searchOlder(key, view, trace, blocks ?? this.#deps.blocks);
+    view.pendingBatch = this.#deps.pending.forUnknownBatch;
     this.#wasAbsent = true;
-    return ABSENT;
+    return LOOKUP_KEY_ABSENT;
   }
 
   /** Implements `Engine.lend`. */
   lend({ from }: RecordView): DataView | undefined {
-    if (from === FROM_RECORD_CACHE) return this.#parts.records.lend(this.#cachedRef);
-    return from === FROM_FLUSHED_MEMTABLE ? this.#parts.memtables.lastFlushed?.wordsOf(this.#cachedRef) : undefined;
+    if (from === RECORD_FROM_RECORD_CACHE) return this.#deps.records.lend(this.#cachedRef);
+    return from === RECORD_FROM_FLUSHED_MEMTABLE
+      ? this.#deps.memtables.lastFlushed?.wordsOf(this.#cachedRef)
+      : undefined;
   }
 
   /** Implements `Engine.prefetch`. */
   prefetch(keys: readonly EngineKey[], count: number): void {
-    this.#parts.memtables.active.memtable.prefetch(keys, count);
+    this.#deps.memtables.active.memtable.prefetch(keys, count);
     if (this.#wasAbsent) for (let i = 0; i < count; i += 1) this.#prefetchOlder(keys[i] as EngineKey);
   }
 
@@ -112,42 +114,48 @@ export class Lookup {
    * loaded while the active memtable is being searched, and are then read by `#isCertainlyAbsent`.
    */
   #prefetchOlder(key: EngineKey): void {
-    this.#parts.versionSet.current.keyFilter.prefetch(this.#hash(key));
-    for (const { memtable } of this.#parts.memtables.frozen) memtable.prefetchSlot(key);
+    this.#deps.versionSet.current.keyFilter.prefetch(this.#hash(key));
+    for (const { memtable } of this.#deps.memtables.frozen) memtable.prefetchSlot(key);
   }
 
   /** Whether the key is certainly in no frozen memtable or table. The record cache may still hold its tombstone. */
   #isCertainlyAbsent(key: EngineKey): boolean {
-    const { keyFilter, unfilteredRuns: unknownRuns } = this.#parts.versionSet.current;
+    const { keyFilter, unfilteredRuns: unknownRuns } = this.#deps.versionSet.current;
     if (unknownRuns.length > 0 || keyFilter.mayHave(key.hash)) return false;
-    for (const { memtable } of this.#parts.memtables.frozen) if (memtable.find(key) !== 0) return false;
+    for (const { memtable } of this.#deps.memtables.frozen) if (memtable.find(key) !== 0) return false;
     return true;
   }
 
   /** Continues a lookup that missed the active memtable. Searches the frozen memtables, the caches and the tables. */
   #searchOlder(key: EngineKey, view: RecordView, trace: ReadTrace | undefined, blocks: BlockSource): LookupResultCode {
-    const { memtables, versionSet, records } = this.#parts;
-    view.pendingBatch = Math.max(view.pendingBatch, this.#parts.pending.forUnknownBatch);
+    const { memtables, versionSet, records } = this.#deps;
+    view.pendingBatch = Math.max(view.pendingBatch, this.#deps.pending.forUnknownBatch);
     for (let at = 0; at < memtables.frozen.length; at += 1) {
       const { memtable } = memtables.frozen[at] as RefCountedMemtable;
       const ref = memtable.find(key);
       trace?.memtable(at + 1, ref === 0 ? 'absent' : 'whole');
       if (ref === 0) continue;
       this.#setPendingBatch(view, memtable.batchOf(ref));
-      return showEntry(view, memtable, ref, FROM_FROZEN_MEMTABLE);
+      return showEntry(view, memtable, ref, RECORD_FROM_FROZEN_MEMTABLE);
     }
     if (memtables.lastFlushed !== undefined) {
       const ref = (this.#cachedRef = findInLastFlushed(memtables.lastFlushed, key));
       trace?.keptMemtable(ref === 0 ? 'absent' : 'hit');
-      if (ref !== 0) return showEntry(view, memtables.lastFlushed, ref, FROM_FLUSHED_MEMTABLE);
+      if (ref !== 0) return showEntry(view, memtables.lastFlushed, ref, RECORD_FROM_FLUSHED_MEMTABLE);
     }
     if (records.count > 0) {
       const ref = (this.#cachedRef = records.find(key, this.#hash(key)));
       trace?.recordCache(ref === 0 ? 'absent' : 'hit');
       if (ref !== 0)
-        return show(view, records.bytesOf(ref), records.recordAt(ref), records.recordEnd(ref), FROM_RECORD_CACHE);
+        return show(
+          view,
+          records.bytesOf(ref),
+          records.recordAt(ref),
+          records.recordEnd(ref),
+          RECORD_FROM_RECORD_CACHE,
+        );
     }
-    return versionSet.current.runs.length > 0 ? this.#tables(key, view, trace, blocks) : ABSENT;
+    return versionSet.current.runs.length > 0 ? this.#tables(key, view, trace, blocks) : LOOKUP_KEY_ABSENT;
   }
 
   /**
@@ -157,28 +165,29 @@ export class Lookup {
    */
   #setPendingBatch(view: RecordView, batchLow: number): void {
     if (this.#frozenIsDurable) return;
-    view.pendingBatch = Math.max(view.pendingBatch, this.#parts.pending.of(batchLow));
+    view.pendingBatch = Math.max(view.pendingBatch, this.#deps.pending.of(batchLow));
   }
 
   #tables(key: EngineKey, view: RecordView, trace: ReadTrace | undefined, blocks: BlockSource): LookupResultCode {
-    const version = this.#parts.versionSet.current;
+    const version = this.#deps.versionSet.current;
     const lookup = this.#inTable;
     lookup.hash = this.#hash(key);
     // Check the Bloom filter that covers all tables, to rule out an absent key without searching each sorted run. A
     // traced read omits this shortcut, so that its trace shows every sorted run.
     const isNew = trace === undefined && !version.keyFilter.mayHave(lookup.hash);
     this.#wasAbsent = isNew && version.unfilteredRuns.length === 0;
-    if (this.#wasAbsent) return ABSENT;
+    if (this.#wasAbsent) return LOOKUP_KEY_ABSENT;
     this.#writeKey(key);
     for (const run of isNew ? version.unfilteredRuns : version.runs) {
       const code = this.#inRun(run, trace, blocks);
-      if (code === NEEDS_DISK) {
+      if (code === LOOKUP_NEEDS_DISK_READ) {
         this.wants = lookup.wants;
-        return NEEDS_DISK;
+        return LOOKUP_NEEDS_DISK_READ;
       }
-      if (code === FOUND) return show(view, lookup.recordBytes, lookup.recordStart, lookup.recordEnd, FROM_TABLES);
+      if (code === LOOKUP_KEY_FOUND)
+        return show(view, lookup.recordBytes, lookup.recordStart, lookup.recordEnd, RECORD_FROM_TABLES);
     }
-    return ABSENT;
+    return LOOKUP_KEY_ABSENT;
   }
 
   #inRun(run: SortedRun, trace: ReadTrace | undefined, blocks: BlockSource): LookupResultCode {
@@ -187,12 +196,12 @@ export class Lookup {
     if (live === undefined) {
       if (trace !== undefined)
         for (const { placed } of run.tables) trace.table(placed.meta.number, run.rank, 'outside its bounds');
-      return ABSENT;
+      return LOOKUP_KEY_ABSENT;
     }
     const { holes } = live.placed;
-    if (holes.length > 0 && isInRanges(holes, lookup.keyBytes, lookup.keyStart, lookup.keyEnd)) {
+    if (holes.length > 0 && isKeyInRanges(holes, lookup.keyBytes, lookup.keyStart, lookup.keyEnd)) {
       trace?.table(live.placed.meta.number, run.rank, 'in a dropped range');
-      return ABSENT;
+      return LOOKUP_KEY_ABSENT;
     }
     return trace === undefined ? live.table.find(lookup, blocks) : this.#traced(live, trace);
   }
@@ -208,8 +217,8 @@ export class Lookup {
       if (error instanceof DamageError) trace.table(number, live.placed.rank, 'damaged');
       throw error;
     }
-    if (code === FOUND) trace.table(number, live.placed.rank, 'whole');
-    if (code === ABSENT) {
+    if (code === LOOKUP_KEY_FOUND) trace.table(number, live.placed.rank, 'whole');
+    if (code === LOOKUP_KEY_ABSENT) {
       const verdict =
         lookup.filterVerdict === 'absent'
           ? 'absent by its filter'
@@ -230,7 +239,7 @@ export class Lookup {
   }
 
   #hash(key: EngineKey): number {
-    const { hashKey0, hashKey1 } = this.#parts;
+    const { hashKey0, hashKey1 } = this.#deps;
     if (key.hash < 0) key.hash = keyHash(key.bucket, key.bytes, key.start, key.end, hashKey0, hashKey1);
     return key.hash;
   }
@@ -262,7 +271,7 @@ class TracingSource implements BlockSource {
  */
 function findInLastFlushed(kept: Memtable, key: EngineKey): number {
   const ref = kept.find(key);
-  return ref !== 0 && winnerIsLive(kept.bytesOf(ref), kept.recordAt(ref), Number.POSITIVE_INFINITY) ? ref : 0;
+  return ref !== 0 && winningSiblingIsLive(kept.bytesOf(ref), kept.recordAt(ref), Number.POSITIVE_INFINITY) ? ref : 0;
 }
 
 function showEntry(view: RecordView, memtable: Memtable, ref: number, from: number): LookupResultCode {
@@ -275,5 +284,5 @@ function show(view: RecordView, bytes: Uint8Array, start: number, end: number, f
   view.start = start;
   view.end = end;
   view.from = from;
-  return FOUND;
+  return LOOKUP_KEY_FOUND;
 }

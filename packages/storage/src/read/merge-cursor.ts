@@ -8,7 +8,8 @@
  *
  * `next` advances each of those `#group` sources, starting with the last, and moves it to its new place in `#order`.
  * The move takes only one comparison if the source still has the lowest key. `#group` is decremented after each source.
- * So if a source needs a disk read and `next` returns `NEEDS_DISK`, calling `next` again continues with that source.
+ * So if a source needs a disk read and `next` returns `CURSOR_NEEDS_DISK_READ`, calling `next` again continues with
+ * that source.
  *
  * Invariants:
  * 1. `#order` is sorted from index `#group` on. The whole array is sorted unless a call is waiting for a disk read.
@@ -16,7 +17,14 @@
  * 3. Where `#order` is sorted, `#ties[i]` says whether `#order[i]` and `#order[i + 1]` have the same key.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorResultCode, NEEDS_DISK } from '../cursor.ts';
+import {
+  CURSOR_AT_END,
+  CURSOR_AT_ENTRY,
+  type BlockRequest,
+  type Cursor,
+  type CursorResultCode,
+  CURSOR_NEEDS_DISK_READ,
+} from '../cursor.ts';
 import { KEY_PREFIX_BYTES, keyPrefixAsNumber } from '../key.ts';
 import type { KeyBuffer } from './key-buffer.ts';
 import { NO_PENDING_CURSOR_CALL, InterruptedCursorCall } from './interrupted-cursor-call.ts';
@@ -126,8 +134,8 @@ export class MergeCursor implements Cursor {
       const source = this.#sources[this.#sought] as Source;
       const { cursor } = source;
       const code = cursor.seek(key.bytes, 0, key.end);
-      if (code === NEEDS_DISK) return this.#waitFor(cursor);
-      source.isAtEntry = code === AT_ENTRY;
+      if (code === CURSOR_NEEDS_DISK_READ) return this.#waitFor(cursor);
+      source.isAtEntry = code === CURSOR_AT_ENTRY;
     }
     for (const source of this.#sources) {
       if (!source.isAtEntry) continue;
@@ -145,9 +153,9 @@ export class MergeCursor implements Cursor {
       const at = this.#group - 1;
       const source = this.#sourceAt(at);
       const code = source.cursor.next();
-      if (code === NEEDS_DISK) return this.#waitFor(source.cursor);
+      if (code === CURSOR_NEEDS_DISK_READ) return this.#waitFor(source.cursor);
       this.#group = at;
-      if (code === AT_ENTRY) {
+      if (code === CURSOR_AT_ENTRY) {
         this.#prefixes[source.age] = source.readKey();
         this.#sift(at);
       } else {
@@ -163,7 +171,7 @@ export class MergeCursor implements Cursor {
 
   #waitFor(cursor: Cursor): CursorResultCode {
     this.#waiting = cursor;
-    return NEEDS_DISK;
+    return CURSOR_NEEDS_DISK_READ;
   }
 
   /**
@@ -216,7 +224,7 @@ export class MergeCursor implements Cursor {
   #settle(): CursorResultCode {
     this.#interrupted.call = NO_PENDING_CURSOR_CALL;
     this.#waiting = undefined;
-    if (this.#active === 0) return AT_END;
+    if (this.#active === 0) return CURSOR_AT_END;
     const front = this.#sourceAt(0);
     this.keyBytes = front.keyBytes;
     this.keyStart = front.keyStart;
@@ -228,7 +236,7 @@ export class MergeCursor implements Cursor {
     this.recordBytes = cursor.recordBytes;
     this.recordStart = cursor.recordStart;
     this.recordEnd = cursor.recordEnd;
-    return AT_ENTRY;
+    return CURSOR_AT_ENTRY;
   }
 }
 

@@ -10,10 +10,10 @@ import type { BlockRequest, Cursor } from '../cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
 import type { EngineKey } from '../key.ts';
 import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
-import { ABSENT, FOUND, NEEDS_DISK } from './lookup.ts';
+import { LOOKUP_KEY_ABSENT, LOOKUP_KEY_FOUND, LOOKUP_NEEDS_DISK_READ } from './lookup.ts';
 import { NEEDS_DISK_ERROR } from './needs-disk.ts';
 import type { ReadTrace } from './read-trace.ts';
-import { FROM_FLUSHED_MEMTABLE, FROM_TABLES, type RecordView } from './record-view.ts';
+import { RECORD_FROM_FLUSHED_MEMTABLE, RECORD_FROM_TABLES, type RecordView } from './record-view.ts';
 
 /** Number of keys that one `load` reads concurrently. */
 const CONCURRENT_KEYS = 16;
@@ -46,7 +46,7 @@ export class PointReader {
   /** Implements `Engine.read`. */
   read(key: EngineKey, view: RecordView): boolean {
     const found = this.readForWrite(key, view);
-    if (view.from >= FROM_TABLES) this.#cacheRecord(key, view);
+    if (view.from >= RECORD_FROM_TABLES) this.#cacheRecord(key, view);
     return found;
   }
 
@@ -69,12 +69,12 @@ export class PointReader {
   #find(key: EngineKey, view: RecordView): boolean {
     const code = this.#parts.lookup.peek(key, view, undefined, this.#loading);
     if (this.#loaded !== undefined) this.#copyOutOfLoaded(view);
-    if (code === NEEDS_DISK) throw NEEDS_DISK_ERROR;
-    if (view.from >= FROM_FLUSHED_MEMTABLE) {
+    if (code === LOOKUP_NEEDS_DISK_READ) throw NEEDS_DISK_ERROR;
+    if (view.from >= RECORD_FROM_FLUSHED_MEMTABLE) {
       const { dropping } = this.#parts;
       if (dropping.any && !this.#blocking && dropping.has(key)) throw NEEDS_DISK_ERROR;
     }
-    return code === FOUND;
+    return code === LOOKUP_KEY_FOUND;
   }
 
   #loadForLookup(owner: TableIdentity, handle: BlockHandle): Uint8Array | undefined {
@@ -172,19 +172,19 @@ export class PointReader {
   #fetch(key: EngineKey, view: RecordView, held: BlockRequest[], own: boolean): void {
     const { lookup, blocks } = this.#parts;
     this.#requireOpen();
-    while (lookup.peek(key, view) === NEEDS_DISK) {
+    while (lookup.peek(key, view) === LOOKUP_NEEDS_DISK_READ) {
       const want = lookup.wants as BlockRequest;
       blocks.pin(want, own ? blocks.loadOwned(want) : blocks.loadNow(want));
       held.push(want);
     }
-    if (view.from >= FROM_TABLES) this.#cacheRecord(key, view);
+    if (view.from >= RECORD_FROM_TABLES) this.#cacheRecord(key, view);
   }
 
   async #loadOnThePool(key: EngineKey, view: RecordView, held: BlockRequest[]): Promise<void> {
     const { versionSet, lookup, blocks } = this.#parts;
     for (;;) {
       this.#requireOpen();
-      if (lookup.peek(key, view) !== NEEDS_DISK) break;
+      if (lookup.peek(key, view) !== LOOKUP_NEEDS_DISK_READ) break;
       const want = lookup.wants as BlockRequest;
       // Pin the current set of tables, so that the table stays open during the read.
       const version = versionSet.current;
@@ -196,7 +196,7 @@ export class PointReader {
         version.unpin();
       }
     }
-    if (view.from >= FROM_TABLES) this.#cacheRecord(key, view);
+    if (view.from >= RECORD_FROM_TABLES) this.#cacheRecord(key, view);
   }
 
   /** Implements `Engine.provide`. */
@@ -229,7 +229,7 @@ export class PointReader {
       beganMs = this.#clock.monotonicMs();
       return lookup.peek(key, view, trace);
     };
-    return (code === NEEDS_DISK ? blocks.loadUntilAnswered(lookup, retry) : code) !== ABSENT;
+    return (code === LOOKUP_NEEDS_DISK_READ ? blocks.loadUntilAnswered(lookup, retry) : code) !== LOOKUP_KEY_ABSENT;
   }
 
   #requireOpen(): void {

@@ -4,17 +4,18 @@
  */
 const NO_BYTES = new Uint8Array(0);
 
-/** The `FROM_` constants say where a lookup found the record. `RECORD_NOT_FOUND` means that it found none. */
+/** The `RECORD_FROM_` constants say where a lookup found the record. `RECORD_NOT_FOUND` means that it found none. */
 export const RECORD_NOT_FOUND = 0;
-export const FROM_ACTIVE_MEMTABLE = 1;
-export const FROM_FROZEN_MEMTABLE = 2;
+export const RECORD_FROM_ACTIVE_MEMTABLE = 1;
+export const RECORD_FROM_FROZEN_MEMTABLE = 2;
 /**
- * The record was found in the most recently flushed memtable, which is kept as a read cache. The order of the `FROM_`
- * constants matters: a value >= `FROM_FLUSHED_MEMTABLE` means that the record is also stored in an SSTable.
+ * The record was found in the most recently flushed memtable, which is kept as a read cache. The order of the
+ * `RECORD_FROM_` constants matters: a value >= `RECORD_FROM_FLUSHED_MEMTABLE` means that the record is also stored in
+ * an SSTable.
  */
-export const FROM_FLUSHED_MEMTABLE = 3;
-export const FROM_RECORD_CACHE = 4;
-export const FROM_TABLES = 5;
+export const RECORD_FROM_FLUSHED_MEMTABLE = 3;
+export const RECORD_FROM_RECORD_CACHE = 4;
+export const RECORD_FROM_TABLES = 5;
 
 export class RecordView {
   bytes: Uint8Array = NO_BYTES;
@@ -43,7 +44,7 @@ export class RecordView {
   assume(ref: number, recordBytes: number): void {
     this.clear();
     this.ref = ref;
-    this.from = ref === 0 ? FROM_TABLES : FROM_ACTIVE_MEMTABLE;
+    this.from = ref === 0 ? RECORD_FROM_TABLES : RECORD_FROM_ACTIVE_MEMTABLE;
     this.end = recordBytes;
   }
 

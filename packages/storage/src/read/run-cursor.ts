@@ -3,7 +3,13 @@
  * time, so its cost does not depend on the number of tables.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, NEEDS_DISK, type BlockRequest, type Cursor, type CursorResultCode } from '../cursor.ts';
+import {
+  CURSOR_AT_END,
+  CURSOR_NEEDS_DISK_READ,
+  type BlockRequest,
+  type Cursor,
+  type CursorResultCode,
+} from '../cursor.ts';
 import type { KeyBuffer } from './key-buffer.ts';
 import { NO_PENDING_CURSOR_CALL, InterruptedCursorCall } from './interrupted-cursor-call.ts';
 import { MergeCursor } from './merge-cursor.ts';
@@ -76,13 +82,13 @@ export class RunCursor implements Cursor {
       this.#crosses = false;
       this.#at = this.#tablesBelow(target);
     }
-    if (this.#tables[this.#at] === undefined) return this.#finish(AT_END);
+    if (this.#tables[this.#at] === undefined) return this.#finish(CURSOR_AT_END);
     return this.#forward(this.#crosses ? this.#atFirst() : this.#open().seek(target.bytes, 0, target.end));
   }
 
   next(): CursorResultCode {
     if (this.#interrupted.beginsStep()) this.#crosses = false;
-    if (this.#isAtEnd) return this.#finish(AT_END);
+    if (this.#isAtEnd) return this.#finish(CURSOR_AT_END);
     return this.#forward(this.#crosses ? this.#atFirst() : this.#cursor.next());
   }
 
@@ -92,14 +98,14 @@ export class RunCursor implements Cursor {
    */
   #forward(answer: CursorResultCode): CursorResultCode {
     let code = answer;
-    while (code === AT_END && this.#cross(this.#at + 1)) code = this.#atFirst();
+    while (code === CURSOR_AT_END && this.#cross(this.#at + 1)) code = this.#atFirst();
     return this.#finish(code);
   }
 
   #finish(code: CursorResultCode): CursorResultCode {
-    if (code === NEEDS_DISK) return code;
+    if (code === CURSOR_NEEDS_DISK_READ) return code;
     this.#interrupted.call = NO_PENDING_CURSOR_CALL;
-    this.#isAtEnd = code === AT_END;
+    this.#isAtEnd = code === CURSOR_AT_END;
     return code;
   }
 

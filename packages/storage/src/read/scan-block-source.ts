@@ -8,7 +8,7 @@ import type { Compressor } from '@torc/base/ports/compressor';
 import type { BlockRequest } from '../cursor.ts';
 import { checkBlock, type TypedBlockHandle } from '../sstable/block-io.ts';
 import type { TableIdentity, BlockSource } from '../sstable/block-source.ts';
-import { BLOCK_DATA } from '../sstable/table-format.ts';
+import { BLOCK_TYPE_DATA } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
 import type { BlockStore } from './block-store.ts';
 
@@ -90,5 +90,5 @@ export class ScanBlockSource implements BlockSource {
 }
 
 function fitsWindow({ type, storedBytes }: TypedBlockHandle): boolean {
-  return type === BLOCK_DATA && storedBytes <= WINDOW_BYTES;
+  return type === BLOCK_TYPE_DATA && storedBytes <= WINDOW_BYTES;
 }

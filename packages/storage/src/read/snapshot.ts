@@ -19,7 +19,7 @@ import type { SortedRun } from '../version/version.ts';
 
 const EVERYTHING: KeyRange = { from: new Uint8Array(0) };
 
-export class Snapshots {
+export class SnapshotRegistry {
   readonly #parts: EngineParts;
   readonly #settledBatch: () => number;
   readonly #open = new Set<Snapshot>();

@@ -10,7 +10,7 @@ import type { CompressionCodec, Compressor } from '@torc/base/ports/compressor';
 import type { DiskFile } from '@torc/base/ports/disk';
 import type { BlockHandle, TableIdentity } from './block-source.ts';
 import { MAX_RAW_BLOCK_BYTES } from './limits.ts';
-import { BLOCK_TRAILER_BYTES, decodeTrailer, checksumSeedAt } from './table-format.ts';
+import { BLOCK_TRAILER_BYTES, decodeTrailer, checksumSeedForOffset } from './table-format.ts';
 
 /** Blocks up to this size are read into reusable buffers. */
 const ROOM_BYTES = 64 * 1024;
@@ -77,7 +77,7 @@ export function checkBlock(
   if (end - start !== handle.storedBytes || end - start < BLOCK_TRAILER_BYTES) {
     throw damage(owner, handle, 'the file ends inside a block');
   }
-  const trailer = decodeTrailer(bytes, start, end, checksumSeedAt(owner.seed, handle.offset));
+  const trailer = decodeTrailer(bytes, start, end, checksumSeedForOffset(owner.seed, handle.offset));
   if (typeof trailer === 'string') throw damage(owner, handle, trailer);
   const { codec, type, rawBytes } = trailer;
   if (handle.type !== undefined && handle.type !== type) {

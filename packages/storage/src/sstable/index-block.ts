@@ -72,7 +72,7 @@ export class IndexBlockBuilder {
 }
 
 /** Returns the number of entries, or -1 if the block is malformed. */
-export function indexCount(block: Uint8Array): number {
+export function indexEntryCount(block: Uint8Array): number {
   if (block.length < 8) return -1;
   const count = readU32(block, block.length - 4);
   return count >= 1 && 4 * count + 4 < block.length ? count : -1;
@@ -102,7 +102,7 @@ export function indexLowerBound(
   start: number,
   end: number,
 ): number {
-  const count = indexCount(block);
+  const count = indexEntryCount(block);
   if (count < 0) return -1;
   const entriesEnd = block.length - 4 - 4 * count;
   let low = 0;
@@ -120,7 +120,7 @@ export function indexLowerBound(
 
 /** Whether the entries are contiguous and their separators ascend. */
 export function isValidIndex(block: Uint8Array, entryBytes: number): boolean {
-  const count = indexCount(block);
+  const count = indexEntryCount(block);
   if (count < 0 || indexEntryAt(block, count, 0) !== 0) return false;
   const entriesEnd = block.length - 4 - 4 * count;
   let before = -1;

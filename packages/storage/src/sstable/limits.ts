@@ -25,4 +25,4 @@ export interface IndexPartitionLimits {
 export const INDEX_PARTITION_LIMITS: IndexPartitionLimits = { entries: 4096, dataBytes: 2 * 1024 * 1024 };
 
 /** Minimum size of each write to a table file, except the last. */
-export const MIN_WRITE_BYTES: number = 256 * 1024;
+export const MIN_TABLE_FILE_WRITE_BYTES: number = 256 * 1024;

@@ -15,7 +15,7 @@ import {
   readBlockHandleSize,
   readBlockHandleOffset,
   INDEX_ENTRY_BYTES,
-  indexCount,
+  indexEntryCount,
   indexEntryAt,
   isValidIndex,
   TOP_INDEX_ENTRY_BYTES,
@@ -23,11 +23,11 @@ import {
 } from './index-block.ts';
 import { successorKey, indexSeparatorKeyAt } from './separators.ts';
 import {
-  BLOCK_DATA,
-  BLOCK_FILTER,
-  BLOCK_INDEX,
-  BLOCK_PROPERTIES,
-  BLOCK_TOP_INDEX,
+  BLOCK_TYPE_DATA,
+  BLOCK_TYPE_FILTER,
+  BLOCK_TYPE_INDEX,
+  BLOCK_TYPE_PROPERTIES,
+  BLOCK_TYPE_TOP_INDEX,
   decodeTableFooter,
   TABLE_FOOTER_BYTES,
   TABLE_HEADER_BYTES,
@@ -50,7 +50,7 @@ export interface TableBlock {
 }
 
 /** Lists all blocks, reading only the indexes and the footer. Throws a `DamageError` if the footer is invalid. */
-export function* tableBlocks(table: Table, compressor: Compressor): Generator<TableBlock, void, undefined> {
+export function* listTableBlocks(table: Table, compressor: Compressor): Generator<TableBlock, void, undefined> {
   for (let i = 0; i < table.partitions; i += 1) yield* partitionBlocks(partitionAt(table, i), table, compressor);
   const bytes = new Uint8Array(TABLE_FOOTER_BYTES);
   const footerAt = table.meta.fileBytes - TABLE_FOOTER_BYTES;
@@ -58,13 +58,17 @@ export function* tableBlocks(table: Table, compressor: Compressor): Generator<Ta
   const footer =
     read < bytes.length ? 'the footer is truncated' : decodeTableFooter(bytes, table.seed, table.meta.fileBytes);
   if (typeof footer === 'string') throw new DamageError(table.path, footerAt, footer);
-  const range = rangeOfTable(table);
-  yield { ...footer.topIndex, type: BLOCK_TOP_INDEX, partition: -1, range };
-  yield { ...footer.properties, type: BLOCK_PROPERTIES, partition: -1, range };
+  const range = keyRangeOfTable(table);
+  yield { ...footer.topIndex, type: BLOCK_TYPE_TOP_INDEX, partition: -1, range };
+  yield { ...footer.properties, type: BLOCK_TYPE_PROPERTIES, partition: -1, range };
 }
 
 /** Lists the data blocks that overlap a key range. Throws if one of their indexes cannot be read. */
-export function* dataBlocksWithin(table: Table, { from, to }: KeyRange, compressor: Compressor): Generator<TableBlock> {
+export function* dataBlocksOverlappingRange(
+  table: Table,
+  { from, to }: KeyRange,
+  compressor: Compressor,
+): Generator<TableBlock> {
   const isBeyond = ({ range }: Partition | TableBlock): boolean => to !== undefined && compare(range.from, to) >= 0;
   for (let i = table.partitionOf(from, 0, from.length); i < table.partitions; i += 1) {
     const partition = partitionAt(table, i);
@@ -80,8 +84,8 @@ export function* dataBlocksWithin(table: Table, { from, to }: KeyRange, compress
  * Returns the key range of the block at `offset`, or `undefined` if no block starts there. The header, footer, top
  * index and properties cover the whole table.
  */
-export function rangeOfBlock(table: Table, offset: number, compressor: Compressor): KeyRange | undefined {
-  if (offset < TABLE_HEADER_BYTES) return rangeOfTable(table);
+export function keyRangeOfBlock(table: Table, offset: number, compressor: Compressor): KeyRange | undefined {
+  if (offset < TABLE_HEADER_BYTES) return keyRangeOfTable(table);
   for (let i = 0; i < table.partitions; i += 1) {
     const partition = partitionAt(table, i);
     if (offset >= partition.index.offset + partition.index.storedBytes) continue;
@@ -92,7 +96,7 @@ export function rangeOfBlock(table: Table, offset: number, compressor: Compresso
     }
     return undefined;
   }
-  return rangeOfTable(table);
+  return keyRangeOfTable(table);
 }
 
 /** Returns the data block that contains a file offset, or else the nearest one before it. Reads one index. */
@@ -108,7 +112,7 @@ export function dataBlockAt(table: Table, offset: number, compressor: Compressor
 }
 
 /** Returns the range from the table's first key to its last, inclusive. */
-export function rangeOfTable({ meta }: Pick<Table, 'meta'>): KeyRange {
+export function keyRangeOfTable({ meta }: Pick<Table, 'meta'>): KeyRange {
   return { from: meta.firstKey, to: successorKey(meta.lastKey) };
 }
 
@@ -130,8 +134,8 @@ function partitionAt(table: Table, i: number): Partition {
       : successorKey(indexSeparatorKeyAt(topIndex, partitions, i - 1, TOP_INDEX_ENTRY_BYTES));
   return {
     number: i,
-    filter: handleAt(topIndex, at, BLOCK_FILTER),
-    index: handleAt(topIndex, at + INDEX_HANDLE_OFFSET, BLOCK_INDEX),
+    filter: handleAt(topIndex, at, BLOCK_TYPE_FILTER),
+    index: handleAt(topIndex, at + INDEX_HANDLE_OFFSET, BLOCK_TYPE_INDEX),
     separator,
     range: { from, to: successorKey(separator) },
   };
@@ -142,8 +146,8 @@ function* partitionBlocks(partition: Partition, table: Table, compressor: Compre
   const blocks = dataBlocks(partition, table, compressor);
   const isListed = Array.isArray(blocks);
   if (isListed) yield* blocks;
-  if (filter.storedBytes !== 0) yield { ...filter, type: BLOCK_FILTER, partition: number, range };
-  yield { ...index, type: BLOCK_INDEX, partition: number, range, ...(isListed ? {} : { damage: blocks }) };
+  if (filter.storedBytes !== 0) yield { ...filter, type: BLOCK_TYPE_FILTER, partition: number, range };
+  yield { ...index, type: BLOCK_TYPE_INDEX, partition: number, range, ...(isListed ? {} : { damage: blocks }) };
 }
 
 /** Returns a partition's data blocks, or the error from reading its index. */
@@ -166,7 +170,7 @@ function* listedBlocks(partition: Partition, table: Table, compressor: Compresso
   table.requireInside(index);
   const bytes = readBlockSync(table.file, table, index, compressor);
   if (!isValidIndex(bytes, INDEX_ENTRY_BYTES)) throw damaged(table, index, 'malformed index block');
-  const count = indexCount(bytes);
+  const count = indexEntryCount(bytes);
   const last = indexSeparatorKeyAt(bytes, count, count - 1, INDEX_ENTRY_BYTES);
   if (!equalBytes(last, 0, last.length, separator, 0, separator.length)) {
     throw damaged(table, index, 'an index block does not match the top-level index of the table');
@@ -174,11 +178,11 @@ function* listedBlocks(partition: Partition, table: Table, compressor: Compresso
   let { from } = range;
   for (let i = 0; i < count; i += 1) {
     const to = successorKey(indexSeparatorKeyAt(bytes, count, i, INDEX_ENTRY_BYTES));
-    const handle = handleAt(bytes, indexEntryAt(bytes, count, i), BLOCK_DATA);
+    const handle = handleAt(bytes, indexEntryAt(bytes, count, i), BLOCK_TYPE_DATA);
     requireListed(table, index, handle);
     if (compare(from, to) >= 0) throw damaged(table, index, 'an index block has keys below the start of its key range');
     const { offset, storedBytes } = handle;
-    yield { offset, storedBytes, type: BLOCK_DATA, partition: number, range: { from, to } };
+    yield { offset, storedBytes, type: BLOCK_TYPE_DATA, partition: number, range: { from, to } };
     from = to;
   }
 }

@@ -1,31 +1,38 @@
 /**
  * A cursor over one SSTable. It implements the interface in `../cursor.ts`.
  *
- * If a `seek` or `next` needs a block that is not in memory, it returns `NEEDS_DISK` and leaves the position unchanged.
- * To make that possible, a new block is loaded into a spare block cursor, which replaces the current one only on
- * success. The caller then supplies the missing block through `provide`, and retries. Supplied blocks are held until
- * the call succeeds, so retries make progress even without a block cache.
+ * If a `seek` or `next` needs a block that is not in memory, it returns `CURSOR_NEEDS_DISK_READ` and leaves the
+ * position unchanged. To make that possible, a new block is loaded into a spare block cursor, which replaces the
+ * current one only on success. The caller then supplies the missing block through `provide`, and retries. Supplied
+ * blocks are held until the call succeeds, so retries make progress even without a block cache.
  *
  * The cursor owns the memory of its current block. A block from the cache is copied, because cached blocks are valid
  * for only one event-loop turn.
  */
 import { assert } from '@torc/base/assert';
 import { DamageError } from '@torc/base/errors';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type BlockRequest, type Cursor, type CursorResultCode } from '../cursor.ts';
+import {
+  CURSOR_AT_END,
+  CURSOR_AT_ENTRY,
+  CURSOR_NEEDS_DISK_READ,
+  type BlockRequest,
+  type Cursor,
+  type CursorResultCode,
+} from '../cursor.ts';
 import type { KeyRange } from '../key.ts';
 import { BlockCursor } from './block-cursor.ts';
-import { ObsoleteBlocks } from './obsolete-blocks.ts';
+import { ObsoleteBlockDetector } from './obsolete-block-detector.ts';
 import type { BlockSource } from './block-source.ts';
 import {
   readBlockHandleSize,
   readBlockHandleOffset,
   INDEX_ENTRY_BYTES,
-  indexCount,
+  indexEntryCount,
   indexEntryAt,
   indexLowerBound,
   INDEX_HANDLE_OFFSET,
 } from './index-block.ts';
-import { BLOCK_DATA, BLOCK_INDEX } from './table-format.ts';
+import { BLOCK_TYPE_DATA, BLOCK_TYPE_INDEX } from './table-format.ts';
 import type { Table } from './table.ts';
 
 /**
@@ -39,7 +46,7 @@ export class TableCursor implements Cursor {
   wants: BlockRequest | undefined = undefined;
   readonly #table: Table;
   readonly #source: BlockSource;
-  readonly #holes: ObsoleteBlocks;
+  readonly #holes: ObsoleteBlockDetector;
   #current: BlockCursor;
   #spare: BlockCursor;
   #isAtEntry = false;
@@ -84,7 +91,7 @@ export class TableCursor implements Cursor {
    */
   constructor(table: Table, source: BlockSource, holes: readonly KeyRange[] = NO_HOLES) {
     this.#table = table;
-    this.#holes = new ObsoleteBlocks(table, holes);
+    this.#holes = new ObsoleteBlockDetector(table, holes);
     this.#source = source;
     this.#current = new BlockCursor(table);
     this.#spare = new BlockCursor(table);
@@ -118,14 +125,14 @@ export class TableCursor implements Cursor {
     const partition = this.#table.partitionOf(key, start, end);
     if (partition === this.#table.partitions) return this.#end();
     if (this.#holes.hasPartition(partition)) return this.#following(partition, 0, 0);
-    if (!this.#toKey(partition, key, start, end)) return NEEDS_DISK;
+    if (!this.#toKey(partition, key, start, end)) return CURSOR_NEEDS_DISK_READ;
     if (!this.#isInHole && this.#spare.seek(key, start, end)) return this.#switchBlock();
     return this.#following(partition, this.#toBlock, this.#toBlocks);
   }
 
   next(): CursorResultCode {
-    if (!this.#isAtEntry) return AT_END;
-    if (this.#current.next()) return AT_ENTRY;
+    if (!this.#isAtEntry) return CURSOR_AT_END;
+    if (this.#current.next()) return CURSOR_AT_ENTRY;
     return this.#following(this.#partition, this.#block, this.#blocks);
   }
 
@@ -155,7 +162,7 @@ export class TableCursor implements Cursor {
         if (partition >= this.#table.partitions) return this.#end();
         block = 0;
       }
-      if (!this.#toPlace(partition, block)) return NEEDS_DISK;
+      if (!this.#toPlace(partition, block)) return CURSOR_NEEDS_DISK_READ;
       if (!this.#isInHole) {
         this.#spare.first();
         return this.#switchBlock();
@@ -188,7 +195,7 @@ export class TableCursor implements Cursor {
   }
 
   #load(index: Uint8Array, partition: number, block: number): boolean {
-    const count = indexCount(index);
+    const count = indexEntryCount(index);
     // In a valid table, the search always finds a block. The top-level index selects an index partition whose separator
     // key is at or above the search key, and that partition's last block has the same separator key.
     if (block < 0 || block >= count) {
@@ -196,7 +203,7 @@ export class TableCursor implements Cursor {
     }
     this.#isInHole = this.#holes.hasBlock(index, partition, block);
     if (!this.#isInHole) {
-      const bytes = this.#fetch(index, indexEntryAt(index, count, block), BLOCK_DATA);
+      const bytes = this.#fetch(index, indexEntryAt(index, count, block), BLOCK_TYPE_DATA);
       if (bytes === undefined) return false;
       this.#spare.load(bytes, this.#handle.offset, this.#ownsBlock);
     }
@@ -209,7 +216,7 @@ export class TableCursor implements Cursor {
   #fetchIndex(partition: number): Uint8Array | undefined {
     const top = this.#table.topIndex;
     const at = indexEntryAt(top, this.#table.partitions, partition) + INDEX_HANDLE_OFFSET;
-    return this.#fetch(top, at, BLOCK_INDEX);
+    return this.#fetch(top, at, BLOCK_TYPE_INDEX);
   }
 
   /**
@@ -233,7 +240,7 @@ export class TableCursor implements Cursor {
     return undefined;
   }
 
-  #switchBlock(): typeof AT_ENTRY {
+  #switchBlock(): typeof CURSOR_AT_ENTRY {
     const left = this.#current;
     this.#current = this.#spare;
     this.#spare = left;
@@ -242,13 +249,13 @@ export class TableCursor implements Cursor {
     this.#block = this.#toBlock;
     this.#blocks = this.#toBlocks;
     this.#settle();
-    return AT_ENTRY;
+    return CURSOR_AT_ENTRY;
   }
 
-  #end(): typeof AT_END {
+  #end(): typeof CURSOR_AT_END {
     this.#isAtEntry = false;
     this.#settle();
-    return AT_END;
+    return CURSOR_AT_END;
   }
 
   /**

@@ -3,13 +3,13 @@ import { copyBytes } from '@torc/base/bytes';
 import type { CompressionCodec, Compressor } from '@torc/base/ports/compressor';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import type { BlockHandle } from './block-source.ts';
-import { MIN_WRITE_BYTES } from './limits.ts';
+import { MIN_TABLE_FILE_WRITE_BYTES } from './limits.ts';
 import { IO_BUFFER_BYTES, type IoBufferPool } from './io-buffer-pool.ts';
 import {
   BLOCK_TRAILER_BYTES,
   encodeTableFooter,
   encodeTableHeader,
-  checksumSeedAt,
+  checksumSeedForOffset,
   writeBlockTrailer,
   TABLE_FOOTER_BYTES,
   TABLE_HEADER_BYTES,
@@ -66,9 +66,9 @@ export class TableFile {
     const at = this.#reserve(handle.storedBytes);
     copyBytes(stored, 0, stored.length, this.#buffer, at);
     const trailer = { codec: used, type, rawBytes: payload.length };
-    writeBlockTrailer(this.#buffer, at, at + stored.length, trailer, checksumSeedAt(this.#seed, handle.offset));
+    writeBlockTrailer(this.#buffer, at, at + stored.length, trailer, checksumSeedForOffset(this.#seed, handle.offset));
     this.#used += handle.storedBytes;
-    if (this.#used >= MIN_WRITE_BYTES) this.#write();
+    if (this.#used >= MIN_TABLE_FILE_WRITE_BYTES) this.#write();
     return handle;
   }
 

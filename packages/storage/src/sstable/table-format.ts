@@ -22,11 +22,11 @@ export const MAX_TABLE_NUMBER = 0xffffffff;
 const MAGIC_LOW = 0x43524f54;
 const MAGIC_HIGH = 0x314c4254;
 
-export const BLOCK_DATA = 1;
-export const BLOCK_FILTER = 2;
-export const BLOCK_INDEX = 3;
-export const BLOCK_TOP_INDEX = 4;
-export const BLOCK_PROPERTIES = 5;
+export const BLOCK_TYPE_DATA = 1;
+export const BLOCK_TYPE_FILTER = 2;
+export const BLOCK_TYPE_INDEX = 3;
+export const BLOCK_TYPE_TOP_INDEX = 4;
+export const BLOCK_TYPE_PROPERTIES = 5;
 
 export interface TableFileId {
   readonly number: number;
@@ -76,14 +76,14 @@ export function encodeTableFooter(footer: TableFooter, seed: number, into: Uint8
   writeU32(into, at + 32, TABLE_FORMAT_VERSION);
   writeU32(into, at + 52, MAGIC_LOW);
   writeU32(into, at + 56, MAGIC_HIGH);
-  const placed = checksumSeedAt(seed, footer.fileBytes - TABLE_FOOTER_BYTES);
+  const placed = checksumSeedForOffset(seed, footer.fileBytes - TABLE_FOOTER_BYTES);
   writeU32(into, at + 60, crc32c(into, at, at + 60, placed));
 }
 
 /** Decodes the footer from the last bytes of a file. Returns an error description if it is invalid. */
 export function decodeTableFooter(bytes: Uint8Array, seed: number, fileBytes: number): TableFooter | string {
   if (readU32(bytes, 52) !== MAGIC_LOW || readU32(bytes, 56) !== MAGIC_HIGH) return 'the footer is missing';
-  const placed = checksumSeedAt(seed, fileBytes - TABLE_FOOTER_BYTES);
+  const placed = checksumSeedForOffset(seed, fileBytes - TABLE_FOOTER_BYTES);
   if (crc32c(bytes, 0, 60, placed) !== readU32(bytes, 60)) return 'the checksum of the footer is wrong';
   const version = readU32(bytes, 32);
   if (version !== TABLE_FORMAT_VERSION)
@@ -104,7 +104,7 @@ export interface BlockTrailer {
 
 /**
  * Completes a block by appending its trailer after the payload, which is in `[start, payloadEnd)`. `placed` is the seed
- * for the trailer's checksum, which `checksumSeedAt` derives from the block's file offset.
+ * for the trailer's checksum, which `checksumSeedForOffset` derives from the block's file offset.
  */
 export function writeBlockTrailer(
   bytes: Uint8Array,
@@ -122,13 +122,13 @@ export function writeBlockTrailer(
 
 /**
  * Verifies the block in `[start, end)`, and returns its trailer or an error description. `placed` is the checksum seed
- * for the block's file offset, from `checksumSeedAt`.
+ * for the block's file offset, from `checksumSeedForOffset`.
  */
 export function decodeTrailer(bytes: Uint8Array, start: number, end: number, placed: number): BlockTrailer | string {
   const at = end - BLOCK_TRAILER_BYTES;
   if (crc32c(bytes, start, end - 4, placed) !== readU32(bytes, end - 4)) return 'the checksum of a block is wrong';
   const type = bytes[at + 1] as number;
-  if (type < BLOCK_DATA || type > BLOCK_PROPERTIES) return `a block has the unknown type ${type}`;
+  if (type < BLOCK_TYPE_DATA || type > BLOCK_TYPE_PROPERTIES) return `a block has the unknown type ${type}`;
   if (readU16(bytes, at + 2) !== 0) return 'the reserved bytes of a block are not zero';
   return { codec: bytes[at] as number, type, rawBytes: readU32(bytes, at + 4) };
 }
@@ -136,7 +136,7 @@ export function decodeTrailer(bytes: Uint8Array, start: number, end: number, pla
 const OFFSET = new Uint8Array(8);
 
 /** Derives the checksum seed for a file offset from the file's seed. */
-export function checksumSeedAt(seed: number, offset: number): number {
+export function checksumSeedForOffset(seed: number, offset: number): number {
   writeU53(OFFSET, 0, offset);
   return crc32c(OFFSET, 0, 8, seed);
 }

@@ -1,10 +1,10 @@
 /** The input and result of a point lookup in a table. One object is reused for many lookups. */
 import type { BlockRequest } from '../cursor.ts';
 
-export const NOT_FOUND = 0;
-export const FOUND = 1;
-/** The same value as the cursors' `NEEDS_DISK`. */
-export { NEEDS_DISK } from '../cursor.ts';
+export const KEY_NOT_IN_TABLE = 0;
+export const KEY_IN_TABLE = 1;
+/** The same value as the cursors' `CURSOR_NEEDS_DISK_READ`. */
+export { CURSOR_NEEDS_DISK_READ } from '../cursor.ts';
 
 export type TableFindResultCode = 0 | 1 | 2;
 
@@ -22,13 +22,13 @@ export class TableLookup {
   hash = 0;
 
   /**
-   * The array that contains the record, set when the lookup returns `FOUND`. It is the data block itself, not a copy,
-   * so it is valid only as long as the `BlockSource` keeps that block in memory.
+   * The array that contains the record, set when the lookup returns `KEY_IN_TABLE`. It is the data block itself, not a
+   * copy, so it is valid only as long as the `BlockSource` keeps that block in memory.
    */
   recordBytes: Uint8Array = NO_BYTES;
   recordStart = 0;
   recordEnd = 0;
-  /** The block to load. Set after `NEEDS_DISK`. */
+  /** The block to load. Set after `CURSOR_NEEDS_DISK_READ`. */
   wants: BlockRequest | undefined = undefined;
 
   filterVerdict: FilterVerdict = 'none';

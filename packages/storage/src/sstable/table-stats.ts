@@ -2,7 +2,7 @@
  * Accumulates statistics about a table's entries while the table is written. They are stored in the table's properties
  * block.
  */
-import { readIsTombstone, readWinnerExpiresAtMs, readWinnerStamp } from '@torc/base/record/in-place';
+import { readIsTombstone, readWinningSiblingExpiresAtMs, readWinningSiblingStamp } from '@torc/base/record/in-place';
 import type { NumericTableMeta } from './table-meta.ts';
 
 type LayoutNumber = 'number' | 'fileBytes' | 'blocks' | 'filterBytes' | 'indexBytes';
@@ -33,10 +33,10 @@ export function addEntryStats(stats: TableStats, keyBytes: number, record: DataV
   stats.keyBytes += keyBytes;
   stats.recordBytes += end - start;
   if (readIsTombstone(record, start)) stats.tombstones += 1;
-  const stamp = readWinnerStamp(record, start);
+  const stamp = readWinningSiblingStamp(record, start);
   if (stamp < stats.lowStamp) stats.lowStamp = stamp;
   if (stamp > stats.highStamp) stats.highStamp = stamp;
-  const expiresAtMs = readWinnerExpiresAtMs(record, start);
+  const expiresAtMs = readWinningSiblingExpiresAtMs(record, start);
   if (expiresAtMs === 0) return;
   stats.expiring += 1;
   if (stats.lowExpiryMs === 0 || expiresAtMs < stats.lowExpiryMs) stats.lowExpiryMs = expiresAtMs;

@@ -34,11 +34,11 @@ import { encodeTableMeta, tableMetaBytes } from './properties.ts';
 import { addEntryStats, emptyTableStats } from './table-stats.ts';
 import { TableFile } from './table-file.ts';
 import {
-  BLOCK_DATA,
-  BLOCK_FILTER,
-  BLOCK_INDEX,
-  BLOCK_PROPERTIES,
-  BLOCK_TOP_INDEX,
+  BLOCK_TYPE_DATA,
+  BLOCK_TYPE_FILTER,
+  BLOCK_TYPE_INDEX,
+  BLOCK_TYPE_PROPERTIES,
+  BLOCK_TYPE_TOP_INDEX,
   BLOCK_TRAILER_BYTES,
   MAX_TABLE_NUMBER,
   TABLE_FOOTER_BYTES,
@@ -163,12 +163,12 @@ export class TableWriter {
     );
     if (this.#data.entries > 0) this.#closeBlock();
     this.#addIndexEntry(this.#lastKey, 0, this.#lastKeyBytes, true);
-    const topIndex = this.#append(BLOCK_TOP_INDEX, this.#top.finish());
+    const topIndex = this.#append(BLOCK_TYPE_TOP_INDEX, this.#top.finish());
     this.#indexBytes += topIndex.storedBytes;
     const meta = this.#meta();
     const bytes = encodeTableMeta(meta);
     // The properties block is never compressed: it records the file's size, so its own size must be known in advance.
-    const properties = this.#file.appendBlock(BLOCK_PROPERTIES, bytes, 0, this.#ports.compressor);
+    const properties = this.#file.appendBlock(BLOCK_TYPE_PROPERTIES, bytes, 0, this.#ports.compressor);
     this.#file.finish(topIndex, properties);
     this.#ended = true;
     return meta;
@@ -219,7 +219,7 @@ export class TableWriter {
 
   #closeBlock(): void {
     const block = this.#data.finish();
-    this.#unindexedBlock = this.#append(BLOCK_DATA, block);
+    this.#unindexedBlock = this.#append(BLOCK_TYPE_DATA, block);
     this.#data.clear();
     this.#blocks += 1;
     this.#partitionBytes += block.length;
@@ -240,7 +240,7 @@ export class TableWriter {
     this.#unindexedBlock = undefined;
     if (!partitionDue) return;
     const filter = this.#settings.filterBitsPerKey > 0 ? this.#appendFilter() : NO_HANDLE;
-    const index = this.#append(BLOCK_INDEX, this.#index.finish());
+    const index = this.#append(BLOCK_TYPE_INDEX, this.#index.finish());
     this.#indexBytes += index.storedBytes;
     this.#top.begin();
     this.#top.handle(filter);
@@ -255,14 +255,14 @@ export class TableWriter {
     this.#ports.keyFilter?.addAll(this.#hashes, this.#partitionEntries);
     const filter = buildFilter(this.#hashes, this.#partitionEntries, this.#settings.filterBitsPerKey);
     // A Bloom filter is incompressible, because about half of its bits are set at random.
-    const handle = this.#file.appendBlock(BLOCK_FILTER, filter, 0, this.#ports.compressor);
+    const handle = this.#file.appendBlock(BLOCK_TYPE_FILTER, filter, 0, this.#ports.compressor);
     this.#filterBytes += handle.storedBytes;
     return handle;
   }
 
   #append(type: number, payload: Uint8Array): BlockHandle {
     assert(payload.length <= MAX_RAW_BLOCK_BYTES, 'a table block must not exceed 64 MiB');
-    const codec = this.skipsCodec && type === BLOCK_DATA ? 0 : this.#settings.codec;
+    const codec = this.skipsCodec && type === BLOCK_TYPE_DATA ? 0 : this.#settings.codec;
     return this.#file.appendBlock(type, payload, codec, this.#ports.compressor);
   }
 

@@ -1,6 +1,6 @@
 /**
  * A table (SSTable) that is open for reading. Its properties and top index stay in memory. All other blocks come from a
- * `BlockSource`, or are requested from the caller with `NEEDS_DISK`.
+ * `BlockSource`, or are requested from the caller with `CURSOR_NEEDS_DISK_READ`.
  *
  * A table is complete before the manifest records it, so any failed check means damage.
  */
@@ -18,7 +18,7 @@ import {
   readBlockHandleSize,
   readBlockHandleOffset,
   INDEX_ENTRY_BYTES,
-  indexCount,
+  indexEntryCount,
   indexEntryAt,
   isValidIndex,
   indexLowerBound,
@@ -27,18 +27,24 @@ import {
 } from './index-block.ts';
 import { decodeTableMeta } from './properties.ts';
 import {
-  BLOCK_DATA,
-  BLOCK_FILTER,
-  BLOCK_INDEX,
-  BLOCK_PROPERTIES,
-  BLOCK_TOP_INDEX,
+  BLOCK_TYPE_DATA,
+  BLOCK_TYPE_FILTER,
+  BLOCK_TYPE_INDEX,
+  BLOCK_TYPE_PROPERTIES,
+  BLOCK_TYPE_TOP_INDEX,
   BLOCK_TRAILER_BYTES,
   decodeTableFooter,
   decodeTableHeader,
   TABLE_FOOTER_BYTES,
   TABLE_HEADER_BYTES,
 } from './table-format.ts';
-import { FOUND, NEEDS_DISK, NOT_FOUND, type TableFindResultCode, type TableLookup } from './table-lookup.ts';
+import {
+  KEY_IN_TABLE,
+  CURSOR_NEEDS_DISK_READ,
+  KEY_NOT_IN_TABLE,
+  type TableFindResultCode,
+  type TableLookup,
+} from './table-lookup.ts';
 import type { TableMeta } from './table-meta.ts';
 
 /**
@@ -71,7 +77,7 @@ export class Table implements TableIdentity {
     this.meta = meta;
     this.file = file;
     this.topIndex = topIndex;
-    this.#partitions = indexCount(topIndex);
+    this.#partitions = indexEntryCount(topIndex);
   }
 
   /** Opens a table and keeps its file open. The compressor is used only during this call. */
@@ -107,11 +113,11 @@ export class Table implements TableIdentity {
         throw new DamageError(path, footerAt, 'a block is not inside the file: its recorded offset or size is invalid');
       return readBlockSync(file, owner, handle, compressor);
     };
-    const meta = decodeTableMeta(read({ ...footer.properties, type: BLOCK_PROPERTIES }));
+    const meta = decodeTableMeta(read({ ...footer.properties, type: BLOCK_TYPE_PROPERTIES }));
     if (meta === undefined || meta.number !== number || meta.fileBytes !== fileBytes) {
       throw new DamageError(path, footer.properties.offset, 'the properties block does not match this table');
     }
-    const topIndex = read({ ...footer.topIndex, type: BLOCK_TOP_INDEX });
+    const topIndex = read({ ...footer.topIndex, type: BLOCK_TYPE_TOP_INDEX });
     if (!isValidIndex(topIndex, TOP_INDEX_ENTRY_BYTES))
       throw new DamageError(path, footer.topIndex.offset, 'malformed top index');
     return new Table(file, owner, meta, topIndex);
@@ -130,42 +136,44 @@ export class Table implements TableIdentity {
     this.file.close();
   }
 
-  /** Looks up a key. After `NEEDS_DISK`, make the wanted block available to `source` and repeat the call. */
+  /**
+   * Looks up a key. After `CURSOR_NEEDS_DISK_READ`, make the wanted block available to `source` and repeat the call.
+   */
   find(lookup: TableLookup, source: BlockSource): TableFindResultCode {
     const { keyBytes, keyStart, keyEnd } = lookup;
     lookup.wants = undefined;
     lookup.filterVerdict = 'none';
     lookup.found = false;
     const { firstKey } = this.meta;
-    if (compareBytes(keyBytes, keyStart, keyEnd, firstKey, 0, firstKey.length) < 0) return NOT_FOUND;
+    if (compareBytes(keyBytes, keyStart, keyEnd, firstKey, 0, firstKey.length) < 0) return KEY_NOT_IN_TABLE;
     const partition = this.partitionOf(keyBytes, keyStart, keyEnd);
-    if (partition === this.#partitions) return NOT_FOUND;
+    if (partition === this.#partitions) return KEY_NOT_IN_TABLE;
     const entryAt = indexEntryAt(this.topIndex, this.#partitions, partition);
     if (readBlockHandleSize(this.topIndex, entryAt) !== 0) {
-      const filter = this.#peek(source, this.topIndex, entryAt, BLOCK_FILTER);
+      const filter = this.#peek(source, this.topIndex, entryAt, BLOCK_TYPE_FILTER);
       if (filter === undefined) return this.#requestBlock(lookup);
       if (!isValidFilter(filter, 0, filter.length)) throw this.#damaged('malformed Bloom filter');
       const maybe = filterMayContain(filter, 0, filter.length, lookup.hash);
       lookup.filterVerdict = maybe ? 'maybe' : 'absent';
-      if (!maybe) return NOT_FOUND;
+      if (!maybe) return KEY_NOT_IN_TABLE;
     }
-    const index = this.#peek(source, this.topIndex, entryAt + INDEX_HANDLE_OFFSET, BLOCK_INDEX);
+    const index = this.#peek(source, this.topIndex, entryAt + INDEX_HANDLE_OFFSET, BLOCK_TYPE_INDEX);
     if (index === undefined) return this.#requestBlock(lookup);
     const i = indexLowerBound(index, INDEX_ENTRY_BYTES, keyBytes, keyStart, keyEnd);
-    const count = indexCount(index);
+    const count = indexEntryCount(index);
     // In a valid table, the search always finds a block. The top-level index selects an index partition whose separator
     // key is at or above the search key, and that partition's last block has the same separator key.
     if (i < 0 || i >= count) throw this.#damaged('malformed index block');
-    const block = this.#peek(source, index, indexEntryAt(index, count, i), BLOCK_DATA);
+    const block = this.#peek(source, index, indexEntryAt(index, count, i), BLOCK_TYPE_DATA);
     if (block === undefined) return this.#requestBlock(lookup);
     const answer = findInBlock(block, this.#entry, keyBytes, keyStart, keyEnd);
     if (answer < 0) throw this.#damaged('malformed data block');
-    if (answer === 0) return NOT_FOUND;
+    if (answer === 0) return KEY_NOT_IN_TABLE;
     lookup.found = true;
     lookup.recordBytes = block;
     lookup.recordStart = this.#entry.recordStart;
     lookup.recordEnd = this.#entry.recordEnd;
-    return FOUND;
+    return KEY_IN_TABLE;
   }
 
   /** Returns the index partition that may hold the key, or the partition count if the key is above all of them. */
@@ -180,11 +188,11 @@ export class Table implements TableIdentity {
     return source.peek(this, this.#handle);
   }
 
-  #requestBlock(lookup: TableLookup): typeof NEEDS_DISK {
+  #requestBlock(lookup: TableLookup): typeof CURSOR_NEEDS_DISK_READ {
     const handle = { ...this.#handle };
     this.requireInside(handle);
     lookup.wants = { owner: this, handle };
-    return NEEDS_DISK;
+    return CURSOR_NEEDS_DISK_READ;
   }
 
   /** Throws a `DamageError` unless the handle lies within the file. */

@@ -4,18 +4,23 @@
  */
 import { copyBytes, dataViewOf } from '@torc/base/bytes';
 import type { Compressor } from '@torc/base/ports/compressor';
-import { AT_ENTRY, type Cursor } from '../cursor.ts';
+import { CURSOR_AT_ENTRY, type Cursor } from '../cursor.ts';
 import type { KeyRange } from '../key.ts';
 import { DataBlockBuilder } from '../sstable/data-block.ts';
 import { MAX_KEY_BYTES } from '../sstable/limits.ts';
-import { dataBlocksWithin } from '../sstable/table-blocks.ts';
-import { BLOCK_DATA, BLOCK_TRAILER_BYTES, checksumSeedAt, writeBlockTrailer } from '../sstable/table-format.ts';
+import { dataBlocksOverlappingRange } from '../sstable/table-blocks.ts';
+import {
+  BLOCK_TYPE_DATA,
+  BLOCK_TRAILER_BYTES,
+  checksumSeedForOffset,
+  writeBlockTrailer,
+} from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
 import { overlapsKeyInterval, subtractRanges } from '../version/key-ranges.ts';
 import type { SortedRun } from '../version/version.ts';
 import type { BlockExtent } from '../jobs/transfer-slice.ts';
 
-export interface SourceBlockExtent extends BlockExtent {
+export interface OutgoingBlockExtent extends BlockExtent {
   /** A lower bound for the extent's keys. */
   readonly lowest: Uint8Array;
   /** Where the extent's blocks are: the table to read them from, or their bytes if they were built from a memtable. */
@@ -31,7 +36,7 @@ export function* blockExtentsOfSortedRun(
   within: KeyRange,
   compressor: Compressor,
   maxBytes: number,
-): Generator<SourceBlockExtent, void> {
+): Generator<OutgoingBlockExtent, void> {
   for (const { placed, table } of run.tables) {
     const { firstKey, lastKey } = placed.meta;
     if (!overlapsKeyInterval(within, firstKey, lastKey)) continue;
@@ -46,10 +51,10 @@ function* extentsOfTable(
   range: KeyRange,
   compressor: Compressor,
   maxBytes: number,
-): Generator<SourceBlockExtent, void> {
-  let open: (SourceBlockExtent & { readonly sizes: number[] }) | undefined;
+): Generator<OutgoingBlockExtent, void> {
+  let open: (OutgoingBlockExtent & { readonly sizes: number[] }) | undefined;
   let end = 0;
-  for (const { offset, storedBytes, range: keys } of dataBlocksWithin(table, range, compressor)) {
+  for (const { offset, storedBytes, range: keys } of dataBlocksOverlappingRange(table, range, compressor)) {
     // An extent is a contiguous sequence of data blocks. Start a new one if this one is full, or if the next data block
     // is not adjacent because a filter block and an index block lie in between.
     if (open !== undefined && (offset !== end || end - open.offset >= maxBytes)) {
@@ -68,15 +73,15 @@ export function* blockExtentsOfMemtables(
   cursor: Cursor,
   range: KeyRange,
   maxBytes: number,
-): Generator<SourceBlockExtent, void> {
+): Generator<OutgoingBlockExtent, void> {
   let code = cursor.seek(range.from, 0, range.from.length);
-  if (code !== AT_ENTRY) return;
+  if (code !== CURSOR_AT_ENTRY) return;
   const builder = new DataBlockBuilder();
   const key = new Uint8Array(MAX_KEY_BYTES);
   const keyWords = dataViewOf(key);
-  while (code === AT_ENTRY) {
+  while (code === CURSOR_AT_ENTRY) {
     const lowest = cursor.keyBytes.slice(cursor.keyStart, cursor.keyEnd);
-    for (; code === AT_ENTRY && (builder.entries === 0 || builder.rawBytes < maxBytes); code = cursor.next()) {
+    for (; code === CURSOR_AT_ENTRY && (builder.entries === 0 || builder.rawBytes < maxBytes); code = cursor.next()) {
       const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = cursor;
       copyBytes(keyBytes, keyStart, keyEnd, key, 0);
       builder.key(keyWords, keyEnd - keyStart, 0, recordEnd - recordStart);
@@ -95,8 +100,8 @@ function sealed(payload: Uint8Array): Uint8Array {
     block,
     0,
     payload.length,
-    { codec: 0, type: BLOCK_DATA, rawBytes: payload.length },
-    checksumSeedAt(0, 0),
+    { codec: 0, type: BLOCK_TYPE_DATA, rawBytes: payload.length },
+    checksumSeedForOffset(0, 0),
   );
   return block;
 }

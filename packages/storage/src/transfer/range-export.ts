@@ -13,8 +13,13 @@ import type { Compressor } from '@torc/base/ports/compressor';
 import { compareKeys, type KeyRange } from '../key.ts';
 import type { Snapshot } from '../read/snapshot.ts';
 import type { Table } from '../sstable/table.ts';
-import { blockExtentsOfMemtables, blockExtentsOfSortedRun, type SourceBlockExtent } from './extents.ts';
-import { writeTransferSliceHeader, END_OF_SOURCE_MARKER, extentBytes, writeExtent } from '../jobs/transfer-slice.ts';
+import { blockExtentsOfMemtables, blockExtentsOfSortedRun, type OutgoingBlockExtent } from './extents.ts';
+import {
+  writeTransferSliceHeader,
+  END_OF_TRANSFER_SOURCE_MARKER,
+  blockExtentBytes,
+  writeExtent,
+} from '../jobs/transfer-slice.ts';
 
 const EXTENTS_PER_SLICE = 4;
 
@@ -23,13 +28,13 @@ const HEADS_BYTES = 16 * 1024;
 
 interface Source {
   readonly number: number;
-  readonly extents: Generator<SourceBlockExtent, void>;
-  next: SourceBlockExtent | undefined;
+  readonly extents: Generator<OutgoingBlockExtent, void>;
+  next: OutgoingBlockExtent | undefined;
 }
 
 interface Read {
   readonly table: Table;
-  readonly extent: SourceBlockExtent;
+  readonly extent: OutgoingBlockExtent;
   readonly at: number;
 }
 
@@ -42,7 +47,7 @@ export function rangeHasAtLeastBytes(
   let bytes = 0;
   for (const run of snapshot.runs) {
     for (const extent of blockExtentsOfSortedRun(run, range, compressor, least)) {
-      bytes += extentBytes(extent);
+      bytes += blockExtentBytes(extent);
       if (bytes >= least) return true;
     }
   }
@@ -92,15 +97,15 @@ export class RangeExport {
     writeTransferSliceHeader(writer, this.#count);
     for (let [source, bytes] = [this.#lowest(), 0]; source?.next !== undefined; source = this.#lowest()) {
       const extent = source.next;
-      if (bytes > 0 && bytes + extentBytes(extent) > this.#sliceBytes) break;
-      bytes += extentBytes(extent);
+      if (bytes > 0 && bytes + blockExtentBytes(extent) > this.#sliceBytes) break;
+      bytes += blockExtentBytes(extent);
       const at = writeExtent(writer, source.number, extent);
       if (extent.from instanceof Uint8Array) writer.bytes.set(extent.from, at);
       else reads.push({ table: extent.from, extent, at });
       source.next = nextOf(source.extents);
     }
     for (const { number, next } of this.#sources)
-      if (next === undefined) writeExtent(writer, number, END_OF_SOURCE_MARKER);
+      if (next === undefined) writeExtent(writer, number, END_OF_TRANSFER_SOURCE_MARKER);
     this.#sources = this.#sources.filter(({ next }) => next !== undefined);
     return reads;
   }
@@ -115,13 +120,13 @@ export class RangeExport {
   }
 
   async #read({ table, extent, at }: Read): Promise<void> {
-    const length = extentBytes(extent);
+    const length = blockExtentBytes(extent);
     const read = await table.file.readLater(this.#writer.bytes, at, length, extent.offset);
     if (read < length) throw new DamageError(table.path, extent.offset, 'the file ends inside a block');
   }
 }
 
-function nextOf(extents: Generator<SourceBlockExtent, void>): SourceBlockExtent | undefined {
+function nextOf(extents: Generator<OutgoingBlockExtent, void>): OutgoingBlockExtent | undefined {
   const { done, value } = extents.next();
   return done === true ? undefined : value;
 }

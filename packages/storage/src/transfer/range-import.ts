@@ -8,17 +8,17 @@
  * 2. The new tables need no further compaction. They shadow no existing entries, so they can join a sorted run of any
  *    age. They join the oldest sorted run in which no table overlaps the range, which is usually the bottom one.
  * 3. The caller must not write to the range during the manifest edit, because the edit counts every imported value as a
- *    new key. The engine marks the range as blocked for that time (`DropWriteBarrier`).
+ *    new key. The engine marks the range as blocked for that time (`KeyRemovalWriteBarrier`).
  */
 import { assert } from '@torc/base/assert';
 import { tableSettingsOf } from '../background/background-context.ts';
 import { adjustKeyCounts } from '../compaction/key-count-changes.ts';
-import { AT_ENTRY, type BlockRequest, NEEDS_DISK } from '../cursor.ts';
+import { CURSOR_AT_ENTRY, type BlockRequest, CURSOR_NEEDS_DISK_READ } from '../cursor.ts';
 import type { Engine } from '../engine.ts';
 import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import type { OutputFile } from '../jobs/job-codec.ts';
 import { encodeReceiveRangeJob, type ReceiveRangeJob, type ReceiveRangeResult } from '../jobs/receive-range-job.ts';
-import { readKeyBucket, type KeyRange } from '../key.ts';
+import { readBucketFromKeyPrefix, type KeyRange } from '../key.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
 import { cursorOverCurrentData } from '../read/snapshot.ts';
 import { tableName } from '../sstable/names.ts';
@@ -35,11 +35,11 @@ const NO_SLICE = new Uint8Array(0);
 const clearedAtSteps = new WeakMap<Engine, number>();
 
 /** Whether a range has no entries, not even tombstones. Reads the disk synchronously. */
-export function isEmptyRange({ parts }: Engine, range: KeyRange): boolean {
+export function rangeHasNoEntries({ parts }: Engine, range: KeyRange): boolean {
   const cursor = cursorOverCurrentData(parts, range);
   for (;;) {
     const code = cursor.seek(range.from, 0, range.from.length);
-    if (code !== NEEDS_DISK) return code !== AT_ENTRY;
+    if (code !== CURSOR_NEEDS_DISK_READ) return code !== CURSOR_AT_ENTRY;
     cursor.provide(parts.blocks.loadOwned(cursor.wants as BlockRequest));
   }
 }
@@ -89,7 +89,7 @@ export class RangeImport {
    */
   async install(isDue: () => boolean): Promise<boolean> {
     const engine = this.#engine;
-    const mayGoIn = (): boolean => isDue() && isEmptyRange(engine, this.#range);
+    const mayGoIn = (): boolean => isDue() && rangeHasNoEntries(engine, this.#range);
     // If no memtable has ever been flushed in this data directory, force a flush. The import needs one, because until
     // the first flush, recovery computes the key counts by counting the values in the log. Dropping a key range forces
     // a flush, and dropping the import's own range is harmless because it is empty.
@@ -125,7 +125,7 @@ export class RangeImport {
     try {
       for (const { number } of metas) versionSet.prepare(number, this.#keyFilter);
       await manifest.append(() => {
-        countChanges = new Map([[readKeyBucket(this.#range.from, 0), isCounted ? values : 0]]);
+        countChanges = new Map([[readBucketFromKeyPrefix(this.#range.from, 0), isCounted ? values : 0]]);
         adjustKeyCounts(countChanges, 1, parts);
         const rank = lowestFreeRank(manifest.contents.tables.values(), this.#range) ?? parts.flusher.takeRank();
         const put = metas.map((meta) => ({ rank, meta, holes: [], damaged: [] }));

@@ -25,7 +25,7 @@ export function keyRangeOf(from: Uint8Array, to: Uint8Array | undefined): KeyRan
 }
 
 /** Returns the first key at or above `key` that is outside all ranges, or `undefined` if there is none. */
-export function firstKeyOutside(ranges: readonly KeyRange[], key: Uint8Array): Uint8Array | undefined {
+export function firstKeyOutsideRanges(ranges: readonly KeyRange[], key: Uint8Array): Uint8Array | undefined {
   let at = key;
   for (const { from, to } of ranges) {
     if (compareKeys(from, at) > 0) break;
@@ -39,18 +39,18 @@ export function firstKeyOutside(ranges: readonly KeyRange[], key: Uint8Array): U
 export function subtractRanges(ranges: readonly KeyRange[], within: KeyRange): KeyRange[] {
   const parts: KeyRange[] = [];
   const isWithin = (key: Uint8Array): boolean => within.to === undefined || compareKeys(key, within.to) < 0;
-  for (let from = firstKeyOutside(ranges, within.from); from !== undefined && isWithin(from); ) {
+  for (let from = firstKeyOutsideRanges(ranges, within.from); from !== undefined && isWithin(from); ) {
     const start = from;
     const next = ranges.find((range) => compareKeys(range.from, start) > 0 && isWithin(range.from));
     parts.push(keyRangeOf(from, next?.from ?? within.to));
-    from = next && firstKeyOutside(ranges, next.from);
+    from = next && firstKeyOutsideRanges(ranges, next.from);
   }
   return parts;
 }
 
 /** Whether the ranges cover every key from `first` to `last`, inclusive. */
 export function coversKeyInterval(ranges: readonly KeyRange[], first: Uint8Array, last: Uint8Array): boolean {
-  const outside = firstKeyOutside(ranges, first);
+  const outside = firstKeyOutsideRanges(ranges, first);
   return outside === undefined || compareKeys(outside, last) > 0;
 }
 
@@ -64,12 +64,12 @@ export function overlapsKeyInterval(range: KeyRange, first: Uint8Array, last: Ui
  * Whether damage in this key range of the table needs no new record. That is the case if the range is already marked as
  * damaged, or if the table's entries in that range are ignored anyway (`holes`).
  */
-export function isKnownDamage({ damaged, holes }: ManifestTable, range: KeyRange): boolean {
+export function isRangeMarkedDamagedOrIgnored({ damaged, holes }: ManifestTable, range: KeyRange): boolean {
   return coversRange(damaged, range) || coversRange(holes, range);
 }
 
 export function coversRange(ranges: readonly KeyRange[], { from, to }: KeyRange): boolean {
-  const outside = firstKeyOutside(ranges, from);
+  const outside = firstKeyOutsideRanges(ranges, from);
   return outside === undefined || (to !== undefined && compareKeys(outside, to) >= 0);
 }
 

@@ -61,7 +61,7 @@ export function findTableForKey(run: SortedRun, key: Uint8Array, start: number, 
   return compareBytes(firstKey, 0, firstKey.length, key, start, end) <= 0 ? found : undefined;
 }
 
-export function isInRanges(ranges: readonly KeyRange[], key: Uint8Array, start: number, end: number): boolean {
+export function isKeyInRanges(ranges: readonly KeyRange[], key: Uint8Array, start: number, end: number): boolean {
   for (const { from, to } of ranges) {
     if (compareBytes(from, 0, from.length, key, start, end) > 0) continue;
     if (to === undefined || compareBytes(key, start, end, to, 0, to.length) < 0) return true;

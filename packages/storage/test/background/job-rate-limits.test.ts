@@ -8,7 +8,11 @@ import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
 import { compactionRate, JobRateLimits } from '../../src/background/job-rate-limits.ts';
 import { writePressureOf } from '../../src/background/pressure.ts';
-import { CONTROL_BUFFER_BYTES, COMPACTION_RATE_INDEX, SCRUB_RATE_INDEX } from '../../src/jobs/job-codec.ts';
+import {
+  JOB_CONTROL_BUFFER_BYTES,
+  CONTROL_BUFFER_COMPACTION_RATE_INDEX,
+  CONTROL_BUFFER_SCRUB_RATE_INDEX,
+} from '../../src/jobs/job-codec.ts';
 import { JobThrottle } from '../../src/jobs/job-throttle.ts';
 
 const AT_EASE = { runs: 4, isDiskFull: false, isAwaited: false };
@@ -24,13 +28,13 @@ test('compaction is unthrottled at 10 sorted runs or on a full disk, and gets it
 });
 
 for (const [job, word, ownRate] of [
-  ['compaction', COMPACTION_RATE_INDEX, undefined],
-  ['scrub', SCRUB_RATE_INDEX, 1000],
+  ['compaction', CONTROL_BUFFER_COMPACTION_RATE_INDEX, undefined],
+  ['scrub', CONTROL_BUFFER_SCRUB_RATE_INDEX, 1000],
 ] as const) {
   test(`a new rate limit slows only the remaining bytes of a ${job}, and rate polling ends with the job`, async () => {
     const scheduler = new Scheduler();
     const clock = new SimClock(scheduler);
-    const control = new SharedArrayBuffer(CONTROL_BUFFER_BYTES);
+    const control = new SharedArrayBuffer(JOB_CONTROL_BUFFER_BYTES);
     const rates = new JobRateLimits(clock);
     let asked = 0;
     rates.share = (): number => {

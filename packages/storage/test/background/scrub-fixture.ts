@@ -8,7 +8,7 @@ import { Scrubber, type DamageRecorder } from '../../src/background/scrubber.ts'
 import type { BackgroundContext } from '../../src/background/background-context.ts';
 import { decodeJob, type ScrubJob } from '../../src/jobs/job-codec.ts';
 import { GlobalKeyFilter } from '../../src/filter/global-key-filter.ts';
-import { storageJobs } from '../../src/jobs.ts';
+import { createStorageJobs } from '../../src/jobs.ts';
 import type { KeyRange } from '../../src/key.ts';
 import { DEFAULT_ENGINE_OPTIONS } from '../../src/options.ts';
 import { VersionSet } from '../../src/version/version-set.ts';
@@ -54,7 +54,7 @@ export class ScrubFixture implements DamageRecorder {
     const { clock, disk } = this.directory;
     const random: SimRandom = this.directory.random.fork('jobs');
     const probe = new SimProbe({ random, cruelty: 0 });
-    const jobs = storageJobs({ disk, compressor, clock, probe });
+    const jobs = createStorageJobs({ disk, compressor, clock, probe });
     const executor = new RecordingExecutor(new SimExecutor({ clock, random, jobs }));
     this.scrubbedTables = executor.scrubbedTables;
     this.versionSet = new VersionSet(

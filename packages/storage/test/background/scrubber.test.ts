@@ -5,8 +5,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SCRUB_START_DELAY_MS, SCRUB_PAUSE_MS } from '../../src/background/scrubber.ts';
 import { tableName } from '../../src/sstable/names.ts';
-import { rangeOfTable, tableBlocks } from '../../src/sstable/table-blocks.ts';
-import { BLOCK_DATA } from '../../src/sstable/table-format.ts';
+import { keyRangeOfTable, listTableBlocks } from '../../src/sstable/table-blocks.ts';
+import { BLOCK_TYPE_DATA } from '../../src/sstable/table-format.ts';
 import type { Table } from '../../src/sstable/table.ts';
 import { compressor, fileBytes } from '../inspect/directory-fixture.ts';
 import { ScrubFixture } from './scrub-fixture.ts';
@@ -66,7 +66,7 @@ test('the scrubber records the key range of each corrupt block as damaged once, 
   const bench = new ScrubFixture(0);
   for (const number of [1, 2]) await bench.add(number);
   const table = bench.versionSet.table(1) as Table;
-  const blocks = [...tableBlocks(table, compressor)].filter(({ type }) => type === BLOCK_DATA);
+  const blocks = [...listTableBlocks(table, compressor)].filter(({ type }) => type === BLOCK_TYPE_DATA);
   const broken = [blocks[2], blocks[7]].map((block) => block as (typeof blocks)[0]);
   for (const { offset } of broken) bench.directory.disk.flipBit(tableName(1), offset + 20, 5);
   const first = await bench.settle(bench.scrubber.scrubAll());
@@ -90,7 +90,7 @@ test('a table that no longer opens has its whole key range marked as damaged', a
   const size = fileBytes(bench.directory.disk, tableName(1));
   bench.directory.disk.flipBit(tableName(1), size - 10, 1);
   await bench.settle(bench.scrubber.scrubAll());
-  assert.deepEqual(bench.marks, [{ number: 1, range: rangeOfTable(bench.versionSet.table(1) as Table) }]);
+  assert.deepEqual(bench.marks, [{ number: 1, range: keyRangeOfTable(bench.versionSet.table(1) as Table) }]);
 });
 
 test('a corrupt block that holds only obsolete keys is counted, but no key range is recorded as damaged', async () => {
@@ -99,7 +99,7 @@ test('a corrupt block that holds only obsolete keys is counted, but no key range
   const { manifest, disk } = bench.directory;
   const placed = manifest.contents.tables.get(1);
   assert.ok(placed !== undefined);
-  const block = [...tableBlocks(bench.versionSet.table(1) as Table, compressor)][3];
+  const block = [...listTableBlocks(bench.versionSet.table(1) as Table, compressor)][3];
   assert.ok(block !== undefined);
   await bench.directory.append({ put: [{ ...placed, holes: [block.range] }] });
   disk.flipBit(tableName(1), block.offset, 0);

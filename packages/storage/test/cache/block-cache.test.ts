@@ -1,7 +1,7 @@
 /** Tests the block cache when it is full: eviction order, dropping a table's blocks, and buffer reuse. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BLOCK_OVERHEAD_BYTES, BlockCache, MAX_BLOCKS_FREED_PER_TURN } from '../../src/cache/block-cache.ts';
+import { BLOCK_OVERHEAD_BYTES, BlockCache, MAX_BLOCKS_FREED_PER_LOOP_TURN } from '../../src/cache/block-cache.ts';
 import { BlockBufferPool, bufferSizeFor } from '../../src/cache/block-buffer-pool.ts';
 
 const BLOCK = new Uint8Array(1024);
@@ -73,25 +73,25 @@ test('dropping a table removes all of its cached blocks and no others', () => {
 });
 
 test('cached blocks of deleted tables are freed up to a limit per event-loop turn, then one per insertion', () => {
-  const cache = cacheFor(4 * MAX_BLOCKS_FREED_PER_TURN);
-  for (const table of [1, 2, 3]) for (let n = 0; n < MAX_BLOCKS_FREED_PER_TURN; n += 1) cache.put(table, n, BLOCK);
+  const cache = cacheFor(4 * MAX_BLOCKS_FREED_PER_LOOP_TURN);
+  for (const table of [1, 2, 3]) for (let n = 0; n < MAX_BLOCKS_FREED_PER_LOOP_TURN; n += 1) cache.put(table, n, BLOCK);
   cache.dropTable(1);
   cache.dropTable(2);
-  assert.equal(cache.count, 2 * MAX_BLOCKS_FREED_PER_TURN);
-  for (let n = 0; n < MAX_BLOCKS_FREED_PER_TURN; n += 1) cache.put(4, n, BLOCK);
-  assert.equal(cache.count, 2 * MAX_BLOCKS_FREED_PER_TURN);
+  assert.equal(cache.count, 2 * MAX_BLOCKS_FREED_PER_LOOP_TURN);
+  for (let n = 0; n < MAX_BLOCKS_FREED_PER_LOOP_TURN; n += 1) cache.put(4, n, BLOCK);
+  assert.equal(cache.count, 2 * MAX_BLOCKS_FREED_PER_LOOP_TURN);
   for (const table of [3, 4])
-    assert.equal(present(cache, table, MAX_BLOCKS_FREED_PER_TURN).length, MAX_BLOCKS_FREED_PER_TURN);
+    assert.equal(present(cache, table, MAX_BLOCKS_FREED_PER_LOOP_TURN).length, MAX_BLOCKS_FREED_PER_LOOP_TURN);
 });
 
 test('the cache frees the blocks of deleted tables before it evicts any block of a live table', () => {
-  const cache = cacheFor(4 * MAX_BLOCKS_FREED_PER_TURN);
-  for (let n = 0; n < MAX_BLOCKS_FREED_PER_TURN; n += 1) cache.put(1, n, BLOCK);
-  for (let n = 0; n < 3 * MAX_BLOCKS_FREED_PER_TURN; n += 1) cache.put(2, n, BLOCK);
+  const cache = cacheFor(4 * MAX_BLOCKS_FREED_PER_LOOP_TURN);
+  for (let n = 0; n < MAX_BLOCKS_FREED_PER_LOOP_TURN; n += 1) cache.put(1, n, BLOCK);
+  for (let n = 0; n < 3 * MAX_BLOCKS_FREED_PER_LOOP_TURN; n += 1) cache.put(2, n, BLOCK);
   cache.dropTable(2);
-  for (let n = 0; n < 3 * MAX_BLOCKS_FREED_PER_TURN; n += 1) cache.put(3, n, BLOCK);
+  for (let n = 0; n < 3 * MAX_BLOCKS_FREED_PER_LOOP_TURN; n += 1) cache.put(3, n, BLOCK);
   assert.equal(cache.evictions, 0);
-  assert.equal(present(cache, 1, MAX_BLOCKS_FREED_PER_TURN).length, MAX_BLOCKS_FREED_PER_TURN);
+  assert.equal(present(cache, 1, MAX_BLOCKS_FREED_PER_LOOP_TURN).length, MAX_BLOCKS_FREED_PER_LOOP_TURN);
 });
 
 test('lowering the limit evicts blocks immediately, cold blocks first', () => {

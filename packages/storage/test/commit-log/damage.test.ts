@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import type { DiskImage } from '@torc/sim/disk/disk';
 import { FILE_HEADER_BYTES } from '../../src/commit-log/frame.ts';
-import { logName } from '../../src/commit-log/names.ts';
+import { logSegmentFileName } from '../../src/commit-log/names.ts';
 import { appendEach, readFileBytes, frameOffsets, openLog, overwrite, tamper } from '../support/log-fixture.ts';
 import { World } from '../support/world.ts';
 
@@ -36,7 +36,7 @@ function refuses(from: DiskImage, change: (world: World) => void, path: string, 
 }
 
 test('a flipped bit in a log frame known to have been synced fails recovery with the offset of that frame', () => {
-  const path = logName(1);
+  const path = logSegmentFileName(1);
   const offsets = frameOffsets(World.from(ONE).disk, path);
   assert.equal(offsets.length, BATCHES.length + 1);
   for (let frame = 0; frame + 1 < BATCHES.length; frame += 1) {
@@ -48,7 +48,7 @@ test('a flipped bit in a log frame known to have been synced fails recovery with
 });
 
 test('several damaged frames are reported at the first of them', () => {
-  const path = logName(1);
+  const path = logSegmentFileName(1);
   const offsets = frameOffsets(World.from(ONE).disk, path);
   const change = ({ disk }: World): void => {
     disk.flipBit(path, (offsets[1] as number) + 9, 1);
@@ -62,8 +62,8 @@ test('a flipped bit in the header of any segment is reported as damage at byte 0
     for (let at = 0; at < FILE_HEADER_BYTES; at += 1) {
       refuses(
         MANY,
-        ({ disk }) => disk.flipBit(logName(number), at, at & 7),
-        logName(number),
+        ({ disk }) => disk.flipBit(logSegmentFileName(number), at, at & 7),
+        logSegmentFileName(number),
         0,
         `${number} byte ${at}`,
       );
@@ -73,7 +73,7 @@ test('a flipped bit in the header of any segment is reported as damage at byte 0
 
 test('a flipped bit or a truncation in any segment but the last is reported as damage', () => {
   for (let number = 1; number < BATCHES.length; number += 1) {
-    const path = logName(number);
+    const path = logSegmentFileName(number);
     const { length } = readFileBytes(World.from(MANY).disk, path);
     for (let at = FILE_HEADER_BYTES; at < length; at += 1) {
       refuses(MANY, ({ disk }) => disk.flipBit(path, at, at & 7), path, FILE_HEADER_BYTES, `${number} byte ${at}`);
@@ -85,15 +85,21 @@ test('a flipped bit or a truncation in any segment but the last is reported as d
 
 test('a missing first or middle segment is reported as damage, with its file name', () => {
   for (let number = 1; number < BATCHES.length; number += 1) {
-    refuses(MANY, ({ disk }) => disk.remove(logName(number)), logName(number), 0, `segment ${number}`);
+    refuses(
+      MANY,
+      ({ disk }) => disk.remove(logSegmentFileName(number)),
+      logSegmentFileName(number),
+      0,
+      `segment ${number}`,
+    );
   }
 });
 
 test('a segment overwritten with a copy of another is reported as damage', () => {
   const change = ({ disk }: World): void => {
-    const bytes = readFileBytes(disk, logName(1));
-    tamper(disk, logName(2), (file) => file.truncate(0));
-    overwrite(disk, logName(2), 0, bytes);
+    const bytes = readFileBytes(disk, logSegmentFileName(1));
+    tamper(disk, logSegmentFileName(2), (file) => file.truncate(0));
+    overwrite(disk, logSegmentFileName(2), 0, bytes);
   };
   const world = World.from(MANY);
   change(world);
@@ -105,7 +111,7 @@ test('after a clean close, a flipped bit in the last batch is reported as damage
   const { log } = openLog(world);
   appendEach(log, BATCHES);
   await world.scheduler.settle(log.close());
-  const path = logName(1);
+  const path = logSegmentFileName(1);
   const offsets = frameOffsets(world.disk, path);
   const from = offsets[BATCHES.length - 1] as number;
   const closed = world.disk.snapshot();

@@ -5,11 +5,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dataViewOf } from '@torc/base/bytes';
 import { KEY_COUNT_UNCHANGED } from '../../src/commit-log/entry.ts';
-import { logName } from '../../src/commit-log/names.ts';
+import { logSegmentFileName } from '../../src/commit-log/names.ts';
 import { append, readFileBytes, forgeFrame, frameOffsets, openLog, tamper } from '../support/log-fixture.ts';
 import { World } from '../support/world.ts';
 
-const PATH = logName(1);
+const PATH = logSegmentFileName(1);
 const line = 'evil=never written by anybody';
 
 /**
@@ -70,7 +70,7 @@ test('recovery does not replay frames of an earlier segment that are embedded in
   const value = readFileBytes(world.disk, PATH);
   log.boundaryNow();
   appendAligned(log, value);
-  const second = logName(2);
+  const second = logSegmentFileName(2);
   const [from] = frameOffsets(world.disk, second) as [number];
   const torn = World.from(world.disk.snapshot());
   torn.disk.flipBit(second, from + 2, 1);

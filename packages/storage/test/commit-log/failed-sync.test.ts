@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
 import { SYNC_FAILURE_MODES } from '@torc/sim/disk/faults';
 import type { CommitLog } from '../../src/commit-log/commit-log.ts';
-import { logName } from '../../src/commit-log/names.ts';
+import { logSegmentFileName } from '../../src/commit-log/names.ts';
 import { append, openLog } from '../support/log-fixture.ts';
 import { RecordingListener, World } from '../support/world.ts';
 
@@ -135,7 +135,7 @@ for (const how of SYNC_FAILURE_MODES) {
     assert.deepEqual(events.lines, ['stopped']);
     await assertStopped(world, log, events);
     assert.ok((await world.scheduler.settle(told)) instanceof Refusal);
-    assert.ok(!world.names().includes(logName(2)), 'the next segment has no name');
+    assert.ok(!world.names().includes(logSegmentFileName(2)), 'the next segment has no name');
     world.restart('dropped');
     openLog(world);
   });

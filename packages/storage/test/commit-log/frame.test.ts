@@ -5,7 +5,7 @@ import fc from 'fast-check';
 import { asciiBytes } from '@torc/base/bytes';
 import {
   KEY_COUNT_INCREMENT,
-  ENTRY_FULL_RECORD,
+  ENTRY_TYPE_FULL_RECORD,
   type EntrySink,
   readEntries,
   KEY_COUNT_DECREMENT,
@@ -20,11 +20,11 @@ import {
   FILE_HEADER_BYTES,
   type FileHeader,
   FRAME_ALIGNMENT,
-  FRAME_TYPE_CLOSED,
-  FRAME_TYPE_END,
+  FRAME_TYPE_CLEAN_SHUTDOWN,
+  FRAME_TYPE_CHECKPOINT_END,
   FRAME_TYPE_ENTRIES,
   FRAME_HEADER_BYTES,
-  frameBytes,
+  paddedFrameBytes,
   readFrame,
   sealFrame,
 } from '../../src/commit-log/frame.ts';
@@ -44,7 +44,7 @@ const headers: fc.Arbitrary<FileHeader> = fc.record({
 const frames = fc.record({
   payload: fc.uint8Array({ maxLength: 200 }),
   start: fc.integer({ min: 0, max: 40 }),
-  type: fc.constantFrom(FRAME_TYPE_ENTRIES, FRAME_TYPE_CLOSED, FRAME_TYPE_END),
+  type: fc.constantFrom(FRAME_TYPE_ENTRIES, FRAME_TYPE_CLEAN_SHUTDOWN, FRAME_TYPE_CHECKPOINT_END),
   batch: u53,
   entries: u32,
   synced: u53,
@@ -92,7 +92,7 @@ test('a frame round-trips, and is zero-padded to a multiple of eight bytes', () 
     fc.property(frames, (drawn) => {
       const { bytes, end } = seal(drawn);
       const { payload, start, type, batch, entries, synced, seed } = drawn;
-      assert.equal(end, start + frameBytes(payload.length));
+      assert.equal(end, start + paddedFrameBytes(payload.length));
       assert.equal((end - start) % FRAME_ALIGNMENT, 0);
       const fields = { type, batch, entries, payloadBytes: payload.length, synced };
       assert.deepEqual(readFrame(bytes, start, end, seed), fields);
@@ -162,10 +162,10 @@ function entryOf(kind: number, change: number, key: string, record: string): Uin
 
 test('log entries encode to the expected bytes, and old-format entries decode with no key count change', () => {
   for (const [entry, hex] of [
-    [entryOf(ENTRY_FULL_RECORD, KEY_COUNT_UNCHANGED, 'ab', 'xyz'), '0200000103000000616278797a'],
-    [entryOf(ENTRY_FULL_RECORD, KEY_COUNT_INCREMENT, 'ab', 'xyz'), '0200001103000000616278797a'],
-    [entryOf(ENTRY_FULL_RECORD, KEY_COUNT_DECREMENT, 'a', ''), '010000210000000061'],
-    [entryOf(ENTRY_FULL_RECORD, KEY_COUNT_UNCHANGED, '', ''), '0000000100000000'],
+    [entryOf(ENTRY_TYPE_FULL_RECORD, KEY_COUNT_UNCHANGED, 'ab', 'xyz'), '0200000103000000616278797a'],
+    [entryOf(ENTRY_TYPE_FULL_RECORD, KEY_COUNT_INCREMENT, 'ab', 'xyz'), '0200001103000000616278797a'],
+    [entryOf(ENTRY_TYPE_FULL_RECORD, KEY_COUNT_DECREMENT, 'a', ''), '010000210000000061'],
+    [entryOf(ENTRY_TYPE_FULL_RECORD, KEY_COUNT_UNCHANGED, '', ''), '0000000100000000'],
     [encodeStateEntry(7, 258), '0100000308000000070201000000000000'],
   ] as const) {
     assert.equal(hexOf(entry), hex);
@@ -178,9 +178,9 @@ test('log entries encode to the expected bytes, and old-format entries decode wi
 
 test('entries decode in order, and a truncated payload or trailing bytes are rejected', () => {
   const entries = [
-    entryOf(ENTRY_FULL_RECORD, KEY_COUNT_INCREMENT, 'ab', 'xyz'),
+    entryOf(ENTRY_TYPE_FULL_RECORD, KEY_COUNT_INCREMENT, 'ab', 'xyz'),
     encodeStateEntry(7, Number.MAX_SAFE_INTEGER),
-    entryOf(ENTRY_FULL_RECORD, KEY_COUNT_DECREMENT, 'c', ''),
+    entryOf(ENTRY_TYPE_FULL_RECORD, KEY_COUNT_DECREMENT, 'c', ''),
   ];
   const payload = Uint8Array.from(entries.flatMap((entry) => [...entry]));
   const sink = new Told();
@@ -197,7 +197,7 @@ test('an entry with an unknown kind or change code is rejected', () => {
     const [kind, change] = [byte & 0x0f, byte >>> 4];
     const entry = new Uint8Array(8);
     writeEntryHeader(entry, 0, kind, change, 0, 0);
-    const known = kind === ENTRY_FULL_RECORD && change <= KEY_COUNT_DECREMENT;
+    const known = kind === ENTRY_TYPE_FULL_RECORD && change <= KEY_COUNT_DECREMENT;
     assert.equal(readEntries(entry, 0, entry.length, 1, new Told()), known, `kind ${kind}, change ${change}`);
   }
 });

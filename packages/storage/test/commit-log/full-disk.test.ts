@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import { Crash } from '@torc/sim/crash';
+import { SimulatedCrash } from '@torc/sim/crash';
 import { SimRandom } from '@torc/sim/random';
 import type { Engine } from '../../src/engine.ts';
-import { logName } from '../../src/commit-log/names.ts';
+import { logSegmentFileName } from '../../src/commit-log/names.ts';
 import { frameOffsets } from '../support/log-fixture.ts';
 import { RecordingListener, keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
@@ -35,7 +35,7 @@ async function bench(room: number, options: object = RESERVE): Promise<Bench> {
 
 test('a batch that does not fit is refused entirely, truncated from the log and rolled back in memory', async () => {
   const { world, engine, events } = await bench(200);
-  const path = logName(engine.recovery.segments);
+  const path = logSegmentFileName(engine.recovery.segments);
   const before = frameOffsets(world.disk, path);
   const { count } = engine.parts.memtables.active.memtable;
   const values = engine.valueCount(0);
@@ -168,7 +168,7 @@ test('after a crash at any point of startup, the next start restores the reserve
     const started = world.disk.alive(world.opening(RESERVE));
     const crashed = await world.scheduler.settle(started).then(
       () => false,
-      (error: unknown) => error instanceof Crash,
+      (error: unknown) => error instanceof SimulatedCrash,
     );
     world.restart('kept');
     await world.open(RESERVE);

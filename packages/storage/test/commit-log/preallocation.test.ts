@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { logName } from '../../src/commit-log/names.ts';
+import { logSegmentFileName } from '../../src/commit-log/names.ts';
 import { RecordingListener, keyOf, put, recordOf, TEST_ENGINE_OPTIONS, readValue, World } from '../support/world.ts';
 
 const AHEAD = { ...TEST_ENGINE_OPTIONS, aheadBytes: 4096 };
@@ -18,13 +18,13 @@ test('a segment is preallocated while it is written, and trimmed on close', asyn
   const engine = await world.open(AHEAD);
   put(engine, keyOf('a'), recordOf(1, '1'));
   engine.commitNow();
-  const open = sizeOf(world, logName(1));
+  const open = sizeOf(world, logSegmentFileName(1));
   put(engine, keyOf('a'), recordOf(2, '2'));
   engine.commitNow();
   assert.ok(open > 4096);
-  assert.equal(sizeOf(world, logName(1)), open, 'the second frame stands where zeros stood');
+  assert.equal(sizeOf(world, logSegmentFileName(1)), open, 'the second frame stands where zeros stood');
   await world.scheduler.settle(engine.close());
-  assert.ok(sizeOf(world, logName(1)) < 1000);
+  assert.ok(sizeOf(world, logSegmentFileName(1)) < 1000);
 });
 
 test('preallocated zeros after the last frame are not reported as a torn tail', async () => {
@@ -58,21 +58,21 @@ test('salvage recovery does not report preallocated zeros as lost data if the ne
   const engine = await world.open(AHEAD);
   put(engine, keyOf('a'), recordOf(5, '1'));
   engine.commitNow();
-  const open = sizeOf(world, logName(1));
+  const open = sizeOf(world, logSegmentFileName(1));
   // A checkpoint starts a new segment, and leaves the previous one unchanged.
   await world.scheduler.settle(engine.checkpoint('copy'));
-  assert.equal(sizeOf(world, logName(1)), open);
+  assert.equal(sizeOf(world, logSegmentFileName(1)), open);
   put(engine, keyOf('b'), recordOf(6, '1'));
   engine.commitNow();
   await world.scheduler.settle(engine.checkpoint('another'));
   put(engine, keyOf('c'), recordOf(7, '1'));
   engine.commitNow();
   world.restart('dropped');
-  world.disk.flipBit(logName(2), 20, 0);
+  world.disk.flipBit(logSegmentFileName(2), 20, 0);
   const again = await world.open({ ...AHEAD, salvage: true });
   assert.deepEqual(
     again.recovery.gaps.map(({ path }) => path),
-    [logName(2), logName(3)],
+    [logSegmentFileName(2), logSegmentFileName(3)],
     'its header, and the batches that are missing before the third',
   );
   assert.deepEqual(

@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
-import { Crash } from '@torc/sim/crash';
+import { SimulatedCrash } from '@torc/sim/crash';
 import type { DiskImage } from '@torc/sim/disk/disk';
-import type { SalvageGap } from '../../src/commit-log/salvage.ts';
-import { logName, logNumbers } from '../../src/commit-log/names.ts';
+import type { SkippedDamagedRegion } from '../../src/commit-log/salvage.ts';
+import { logSegmentFileName, logSegmentNumbers } from '../../src/commit-log/names.ts';
 import { FILE_HEADER_BYTES } from '../../src/commit-log/frame.ts';
 import { readFileBytes, frameOffsets } from '../support/log-fixture.ts';
 import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
@@ -34,7 +34,7 @@ async function salvages(
   damage: (world: World) => void,
   lost: readonly string[],
   aside: readonly string[],
-): Promise<readonly SalvageGap[]> {
+): Promise<readonly SkippedDamagedRegion[]> {
   const world = World.from(image);
   damage(world);
   await assert.rejects(World.from(world.disk.snapshot()).open(TWO_PER_SEGMENT), DamageError);
@@ -59,53 +59,53 @@ async function salvages(
   return engine.recovery.gaps;
 }
 
-const ranges = (gaps: readonly SalvageGap[]): unknown[] =>
+const ranges = (gaps: readonly SkippedDamagedRegion[]): unknown[] =>
   gaps.map(({ path, fromBytes, toBytes, firstBatch, lastBatch }) => [path, fromBytes, toBytes, firstBatch, lastBatch]);
 
 test('a salvage of a damaged frame in the last segment keeps all other frames', async () => {
   const image = (await written({})).disk.snapshot();
-  const offsets = frameOffsets(World.from(image).disk, logName(1));
+  const offsets = frameOffsets(World.from(image).disk, logSegmentFileName(1));
   for (let frame = 0; frame + 1 < KEYS.length; frame += 1) {
     const [from, to] = [offsets[frame] as number, offsets[frame + 1] as number];
     for (let at = from; at < to; at += 5) {
       const gaps = await salvages(
         image,
-        ({ disk }) => disk.flipBit(logName(1), at, 2),
+        ({ disk }) => disk.flipBit(logSegmentFileName(1), at, 2),
         [KEYS[frame] as string],
-        [logName(1)],
+        [logSegmentFileName(1)],
       );
-      assert.deepEqual(ranges(gaps), [[logName(1), from, to, frame + 1, frame + 1]], `byte ${at}`);
+      assert.deepEqual(ranges(gaps), [[logSegmentFileName(1), from, to, frame + 1, frame + 1]], `byte ${at}`);
     }
   }
 });
 
 test('a salvage reports separate damaged frames as two gaps, and adjacent ones as one', async () => {
   const image = (await written({})).disk.snapshot();
-  const offsets = frameOffsets(World.from(image).disk, logName(1));
+  const offsets = frameOffsets(World.from(image).disk, logSegmentFileName(1));
   const flip = (frames: number[]) => (world: World) => {
-    for (const frame of frames) world.disk.flipBit(logName(1), (offsets[frame] as number) + 33, 1);
+    for (const frame of frames) world.disk.flipBit(logSegmentFileName(1), (offsets[frame] as number) + 33, 1);
   };
-  const apart = await salvages(image, flip([1, 4]), ['b', 'e'], [logName(1)]);
+  const apart = await salvages(image, flip([1, 4]), ['b', 'e'], [logSegmentFileName(1)]);
   assert.deepEqual(ranges(apart), [
-    [logName(1), offsets[1], offsets[2], 2, 2],
-    [logName(1), offsets[4], offsets[5], 5, 5],
+    [logSegmentFileName(1), offsets[1], offsets[2], 2, 2],
+    [logSegmentFileName(1), offsets[4], offsets[5], 5, 5],
   ]);
-  const together = await salvages(image, flip([1, 2]), ['b', 'c'], [logName(1)]);
-  assert.deepEqual(ranges(together), [[logName(1), offsets[1], offsets[3], 2, 3]]);
+  const together = await salvages(image, flip([1, 2]), ['b', 'c'], [logSegmentFileName(1)]);
+  assert.deepEqual(ranges(together), [[logSegmentFileName(1), offsets[1], offsets[3], 2, 3]]);
 });
 
 test('a salvage of a damaged frame in an earlier segment keeps all other frames', async () => {
   const image = (await written(TWO_PER_SEGMENT)).disk.snapshot();
   for (const segment of [1, 2, 3]) {
-    const offsets = frameOffsets(World.from(image).disk, logName(segment));
+    const offsets = frameOffsets(World.from(image).disk, logSegmentFileName(segment));
     assert.equal(offsets.length, 3, 'two frames in a segment');
     for (const frame of [0, 1]) {
       const [from, to] = [offsets[frame] as number, offsets[frame + 1] as number];
       const batch = segment * 2 - 1 + frame;
-      const damage = ({ disk }: World): void => disk.flipBit(logName(segment), from + 40, 0);
-      const gaps = await salvages(image, damage, [KEYS[batch - 1] as string], [logName(segment)]);
+      const damage = ({ disk }: World): void => disk.flipBit(logSegmentFileName(segment), from + 40, 0);
+      const gaps = await salvages(image, damage, [KEYS[batch - 1] as string], [logSegmentFileName(segment)]);
       const [first] = ranges(gaps) as [unknown[]];
-      assert.deepEqual(first.slice(0, 4), [logName(segment), from, to, batch]);
+      assert.deepEqual(first.slice(0, 4), [logSegmentFileName(segment), from, to, batch]);
     }
   }
 });
@@ -115,9 +115,11 @@ test('a salvage of a damaged segment header loses only that segment', async () =
   for (const segment of [1, 2, 3, 4]) {
     for (const at of [0, 9, 13, 20, 30, 35, FILE_HEADER_BYTES - 1]) {
       const lost = KEYS.slice(segment * 2 - 2, segment * 2);
-      const gaps = await salvages(image, ({ disk }) => disk.flipBit(logName(segment), at, 0), lost, [logName(segment)]);
+      const gaps = await salvages(image, ({ disk }) => disk.flipBit(logSegmentFileName(segment), at, 0), lost, [
+        logSegmentFileName(segment),
+      ]);
       assert.ok(
-        gaps.some(({ path }) => path === logName(segment)),
+        gaps.some(({ path }) => path === logSegmentFileName(segment)),
         `segment ${segment} byte ${at}`,
       );
     }
@@ -128,8 +130,8 @@ test('a salvage of a missing segment loses only the batches of that segment', as
   const image = (await written(TWO_PER_SEGMENT)).disk.snapshot();
   for (const segment of [1, 2, 3]) {
     const lost = KEYS.slice(segment * 2 - 2, segment * 2);
-    const gaps = await salvages(image, ({ disk }) => disk.remove(logName(segment)), lost, []);
-    const named = gaps.filter(({ path }) => path === logName(segment));
+    const gaps = await salvages(image, ({ disk }) => disk.remove(logSegmentFileName(segment)), lost, []);
+    const named = gaps.filter(({ path }) => path === logSegmentFileName(segment));
     assert.equal(named.length, 1);
     if (segment > 1) assert.ok(gaps.some((gap) => gap.firstBatch === segment * 2 - 1 && gap.lastBatch === segment * 2));
     assert.equal(gaps.length, segment > 1 ? 2 : 1, JSON.stringify(gaps));
@@ -159,10 +161,10 @@ test('when a segment is missing, salvage recovery keeps all of the previous segm
 
 test('a salvage flushes the recovered data to tables, so the next start replays no log', async () => {
   const world = World.from((await written(TWO_PER_SEGMENT)).disk.snapshot());
-  world.disk.flipBit(logName(2), 100, 1);
+  world.disk.flipBit(logSegmentFileName(2), 100, 1);
   const engine = await world.open({ ...TWO_PER_SEGMENT, salvage: true });
   await world.scheduler.runFor(100);
-  assert.deepEqual(logNumbers(world.names()).length, 1);
+  assert.deepEqual(logSegmentNumbers(world.names()).length, 1);
   assert.equal(engine.parts.versionSet.current.runs.length, 1);
   world.restart('dropped');
   const next = await world.open(TWO_PER_SEGMENT);
@@ -171,15 +173,15 @@ test('a salvage flushes the recovered data to tables, so the next start replays 
 
 test('a crash at any point of salvage recovery loses no undamaged data', async () => {
   const image = (await written({})).disk.snapshot();
-  const [, from] = frameOffsets(World.from(image).disk, logName(1));
+  const [, from] = frameOffsets(World.from(image).disk, logSegmentFileName(1));
   for (let operation = 1; ; operation += 1) {
     const world = World.from(image);
-    world.disk.flipBit(logName(1), (from as number) + 40, 0);
+    world.disk.flipBit(logSegmentFileName(1), (from as number) + 40, 0);
     world.disk.armCrash({ operation, moment: 'after' });
     const salvaging = world.disk.alive(world.open({ salvage: true }));
     const crashed = await world.scheduler.settle(salvaging).then(
       () => false,
-      (error: unknown) => error instanceof Crash,
+      (error: unknown) => error instanceof SimulatedCrash,
     );
     world.restart('kept', String(operation));
     const image2 = world.disk.snapshot();

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DiskError, Refusal } from '@torc/base/errors';
-import { logName } from '../../src/commit-log/names.ts';
+import { logSegmentFileName } from '../../src/commit-log/names.ts';
 import { append, frameOffsets, openLog } from '../support/log-fixture.ts';
 import { SyncCounter } from '../support/sync-counter.ts';
 import { RecordingListener, World } from '../support/world.ts';
@@ -14,7 +14,7 @@ const SLOW = { cruelty: 1, faults: { laterMs: [10, 10] } } as const;
 
 /** Returns the number of batches in a segment. */
 function batchesIn(world: World, segment: number): number {
-  return frameOffsets(world.disk, logName(segment)).length - 1;
+  return frameOffsets(world.disk, logSegmentFileName(segment)).length - 1;
 }
 
 test('entries appended before a rollover request go to the old segment, and later ones to the new', async () => {

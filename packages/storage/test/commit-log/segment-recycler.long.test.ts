@@ -8,7 +8,7 @@ import { DiskError } from '@torc/base/errors';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
 import { END_OF_LOG_MARKER_BYTES } from '../../src/commit-log/frame.ts';
 import { LogReader, walkFrames } from '../../src/commit-log/log-reader.ts';
-import { logName, logNumbers } from '../../src/commit-log/names.ts';
+import { logSegmentFileName, logSegmentNumbers } from '../../src/commit-log/names.ts';
 import type { Engine } from '../../src/engine.ts';
 import { keyOf, put, recordOf, TEST_ENGINE_OPTIONS, readValue, World } from '../support/world.ts';
 
@@ -46,10 +46,10 @@ test('repeated flushes recycle old segment files, so the number of files stays b
   const engine = await world.open(OPTIONS);
   const values = await write(world, engine, 0, 1500);
   assert.ok(writtenOver(world) > 30, `${writtenOver(world)} segments were written over`);
-  assert.ok(logNumbers(world.names()).length < 20, world.names().join(' '));
+  assert.ok(logSegmentNumbers(world.names()).length < 20, world.names().join(' '));
   check(engine, values, 'now');
   await world.scheduler.settle(engine.close());
-  assert.equal(logNumbers(world.names()).length, 1, 'a clean close leaves none');
+  assert.equal(logSegmentNumbers(world.names()).length, 1, 'a clean close leaves none');
   world.restart('dropped');
   const again = await world.open(OPTIONS);
   assert.equal(again.recovery.cutBytes, 0);
@@ -77,7 +77,7 @@ test('salvage recovery keeps the frames after a corrupt one in a reused segment 
   const options = { ...OPTIONS, memtableBytes: 40_000 };
   const engine = await world.open(options);
   const live = (): number[] =>
-    logNumbers(world.names()).filter((number) => number >= engine.parts.manifest.contents.logFloor);
+    logSegmentNumbers(world.names()).filter((number) => number >= engine.parts.manifest.contents.logFloor);
   let written = 0;
   for (const until of [600, 700]) {
     for (; written < until; written += 1) {
@@ -89,15 +89,17 @@ test('salvage recovery keeps the frames after a corrupt one in a reused segment 
   }
   assert.ok(live().length >= 4);
   const [, number = 0] = live();
-  const reader = LogReader.open(world.disk, logName(number), 'log');
+  const reader = LogReader.open(world.disk, logSegmentFileName(number), 'log');
   assert.ok(reader.header.olderBytes >= 2000, 'it was written over');
   const frames: number[] = [];
   walkFrames(reader, reader.bytes.length, (offset) => frames.push(offset));
-  world.disk.flipBit(logName(number), (frames[1] as number) + 40, 1);
-  world.disk.flipBit(logName(number + 1), 20, 1);
+  world.disk.flipBit(logSegmentFileName(number), (frames[1] as number) + 40, 1);
+  world.disk.flipBit(logSegmentFileName(number + 1), 20, 1);
   world.restart('kept');
   const again = await world.open({ ...options, salvage: true });
-  assert.ok(again.recovery.gaps.some(({ path, fromBytes }) => path === logName(number) && fromBytes === frames[1]));
+  assert.ok(
+    again.recovery.gaps.some(({ path, fromBytes }) => path === logSegmentFileName(number) && fromBytes === frames[1]),
+  );
   const lost = Array.from({ length: written }, (_, n) => n).filter((n) => readValue(again, `k${n}`) === undefined);
   // At most the damaged frame is lost, plus all frames of the segment whose header was destroyed.
   assert.ok(lost.length <= 1 + frames.length + 1, `${lost.join(' ')} are lost, of ${frames.length} frames a segment`);
@@ -111,7 +113,7 @@ test('a flipped bit in the last frame of a recycled segment is not mistaken for 
   let [begin, end, path] = [0, 0, ''];
   for (let n = 600; begin < 500 || end > 1400; n += 1) {
     await write(world, engine, n, 1);
-    path = logName(logNumbers(world.names()).at(-1) as number);
+    path = logSegmentFileName(logSegmentNumbers(world.names()).at(-1) as number);
     const reader = LogReader.open(world.disk, path, 'log');
     end = walkFrames(reader, reader.bytes.length, (offset) => {
       begin = offset;
@@ -143,7 +145,7 @@ test('a segment file that has another hard link is never overwritten', async () 
   let values = await write(world, engine, 0, 400);
   for (let n = 400; n < 1500; n += 100) {
     // Link every segment except the active one, which would keep growing under both names.
-    for (const name of logNumbers(world.names()).slice(0, -1).map(logName)) {
+    for (const name of logSegmentNumbers(world.names()).slice(0, -1).map(logSegmentFileName)) {
       if (linkedFiles.has(`copy-of-${name}`)) continue;
       world.disk.link(name, `copy-of-${name}`);
       linkedFiles.set(`copy-of-${name}`, bytesOf(name));
@@ -161,7 +163,7 @@ test('segment files kept for recycling are deleted when the disk fills up', asyn
   await write(world, engine, 0, 600);
   await world.scheduler.settle(engine.flush());
   await world.scheduler.runFor(100);
-  const before = logNumbers(world.names()).length;
+  const before = logSegmentNumbers(world.names()).length;
   assert.ok(before > 2, `${before} segments`);
   world.disk.capacityBytes = world.disk.usedBytes();
   assert.throws(() => world.disk.create('more').writeNow(new Uint8Array(100), 0, 100, 0), DiskError);
@@ -171,7 +173,7 @@ test('segment files kept for recycling are deleted when the disk fills up', asyn
   }
   assert.ok(engine.isFull);
   await world.scheduler.runFor(50);
-  assert.ok(logNumbers(world.names()).length < before, world.names().join(' '));
+  assert.ok(logSegmentNumbers(world.names()).length < before, world.names().join(' '));
 });
 
 test('startup on a full disk frees space by deleting obsolete segments', async () => {
@@ -191,13 +193,13 @@ test('startup on a full disk frees space by deleting obsolete segments', async (
   assert.ok(engine.isFull);
   // The engine has released its reserved space. Fill that space too, as another program might.
   fill();
-  const older = logNumbers(world.names()).filter((number) => number < floor);
+  const older = logSegmentNumbers(world.names()).filter((number) => number < floor);
   assert.ok(older.length > 1, `${older.length} older segments`);
   world.restart('kept');
   const again = await world.open(OPTIONS);
   check(again, values, 'after the start');
   assert.deepEqual(
-    logNumbers(world.names()).filter((number) => number < floor),
+    logSegmentNumbers(world.names()).filter((number) => number < floor),
     [],
   );
 });

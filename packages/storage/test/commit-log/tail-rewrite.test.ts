@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Crash } from '@torc/sim/crash';
+import { SimulatedCrash } from '@torc/sim/crash';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
 import { append, appendEach, openLog } from '../support/log-fixture.ts';
 import { RecordingListener, World } from '../support/world.ts';
@@ -18,7 +18,7 @@ test('an unsynced batch that is recovered after a process crash survives a later
     world.disk.armCrash({ operation: world.disk.operations + 2, moment: 'before' });
     assert.throws(
       () => log.commitNow(),
-      (error) => error instanceof Crash,
+      (error) => error instanceof SimulatedCrash,
     );
     world.restartProcess();
     const { lines, recovered } = openLog(world);
@@ -54,7 +54,7 @@ test('a crash at any disk operation of log recovery loses no entry, whichever un
       try {
         openLog(world);
       } catch (error) {
-        if (!(error instanceof Crash)) throw error;
+        if (!(error instanceof SimulatedCrash)) throw error;
       }
       const done = world.disk.crashed === undefined;
       world.restart(mode, String(operation));

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { DiskImage } from '@torc/sim/disk/disk';
-import { logName } from '../../src/commit-log/names.ts';
+import { logSegmentFileName } from '../../src/commit-log/names.ts';
 import {
   append,
   appendEach,
@@ -15,7 +15,7 @@ import {
 } from '../support/log-fixture.ts';
 import { World } from '../support/world.ts';
 
-const PATH = logName(1);
+const PATH = logSegmentFileName(1);
 const EARLIER = ['a=1', 'b=22', 'c=333'];
 const LAST = ['d=the last batch', 'e=of several entries'];
 

@@ -5,9 +5,9 @@ import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { isLive } from '@torc/base/record/visibility';
 import {
   type MergeOutput,
-  TableSplittingOutput,
+  MultiTableMergeOutput,
   TableMerge,
-  type TableOutput,
+  type SingleTableMergeOutput,
 } from '../../src/compaction/merge-tables.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import type { TableMeta } from '../../src/sstable/table-meta.ts';
@@ -107,7 +107,7 @@ test('a merge drops a tombstone only at the bottom level', () => {
 });
 
 /** A table writer that only counts. */
-class Counted implements TableOutput {
+class Counted implements SingleTableMergeOutput {
   writtenBytes = 0;
   abandoned = false;
   #entries = 0;
@@ -128,7 +128,7 @@ class Counted implements TableOutput {
 
 test('the output starts a new table at the target size, and never creates an empty one', () => {
   const tables: Counted[] = [];
-  const split = new TableSplittingOutput(() => {
+  const split = new MultiTableMergeOutput(() => {
     tables.push(new Counted());
     return tables.at(-1) as Counted;
   }, 100);

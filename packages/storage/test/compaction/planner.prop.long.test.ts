@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { manifestEditOf } from '../../src/background/compactor.ts';
+import { manifestEditForCompaction } from '../../src/background/compactor.ts';
 import { LowGarbageTables } from '../../src/compaction/table-shrink.ts';
 import { planCompaction, type CompactionPlan, type PlanOptions } from '../../src/compaction/planner.ts';
 import { NO_COMPACTION_REQUEST } from '../../src/compaction/full-compaction-request.ts';
@@ -13,7 +13,7 @@ import type { ManifestTable } from '../../src/manifest/edit.ts';
 import type { TableMeta } from '../../src/sstable/table-meta.ts';
 import { IndexBlockBuilder } from '../../src/sstable/index-block.ts';
 import type { Table } from '../../src/sstable/table.ts';
-import { isInRanges, groupIntoRuns, type LiveTable, type SortedRun } from '../../src/version/version.ts';
+import { isKeyInRanges, groupIntoRuns, type LiveTable, type SortedRun } from '../../src/version/version.ts';
 
 const KEY_BYTES = 8;
 const TABLE_KEYS = 8;
@@ -131,7 +131,7 @@ class Paper {
       for (const { placed } of run.tables) {
         for (const [key, time] of this.held.get(placed.meta.number) as Map<number, number>) {
           const bytes = keyBytes(key);
-          if (!shown.has(key) && !isInRanges(placed.holes, bytes, 0, bytes.length)) shown.set(key, time);
+          if (!shown.has(key) && !isKeyInRanges(placed.holes, bytes, 0, bytes.length)) shown.set(key, time);
         }
       }
     }
@@ -145,7 +145,7 @@ class Paper {
       for (const { placed } of tables) {
         for (const [key, time] of this.held.get(placed.meta.number) as Map<number, number>) {
           const bytes = keyBytes(key);
-          const counts = isInRanges([plan.range], bytes, 0, 7) && !isInRanges(placed.holes, bytes, 0, 7);
+          const counts = isKeyInRanges([plan.range], bytes, 0, 7) && !isKeyInRanges(placed.holes, bytes, 0, 7);
           if (counts && !merged.has(key)) merged.set(key, time);
         }
       }
@@ -157,7 +157,7 @@ class Paper {
       metas.push(this.#table(new Map(sorted.slice(at, at + TABLE_KEYS))));
     }
     if (plan.why === 'covered' || plan.atBottom) for (const { number } of metas) this.lean.wrote(number);
-    const { put, removed } = manifestEditOf(plan, metas, this.tables);
+    const { put, removed } = manifestEditForCompaction(plan, metas, this.tables);
     for (const number of removed) assert.ok(this.tables.delete(number), 'what goes was there');
     for (const placed of put) this.tables.set(placed.meta.number, placed);
   }
@@ -183,7 +183,7 @@ class Paper {
         for (const { placed } of run.tables) {
           for (const key of (this.held.get(placed.meta.number) as Map<number, number>).keys()) {
             const bytes = keyBytes(key);
-            const isMoved = isInRanges([plan.range], bytes, 0, 7) && !isInRanges(placed.holes, bytes, 0, 7);
+            const isMoved = isKeyInRanges([plan.range], bytes, 0, 7) && !isKeyInRanges(placed.holes, bytes, 0, 7);
             assert.ok(!isMoved, `a run that is left out has key ${key} in the range`);
           }
         }

@@ -2,16 +2,21 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LogFile } from '../../src/commit-log/log-file.ts';
-import { logName } from '../../src/commit-log/names.ts';
+import { logSegmentFileName } from '../../src/commit-log/names.ts';
 import type { Engine } from '../../src/engine.ts';
 import { KEY_PREFIX_BYTES } from '../../src/key.ts';
-import { AT_ENTRY } from '../../src/cursor.ts';
+import { CURSOR_AT_ENTRY } from '../../src/cursor.ts';
 import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
 /** Creates a data directory whose next batch number is `firstBatch`. */
 function worldAt(firstBatch: number): World {
   const world = new World();
-  const file = LogFile.create(world.ports(), logName(1), { kind: 'log', number: 1, previousBytes: 0, firstBatch });
+  const file = LogFile.create(world.ports(), logSegmentFileName(1), {
+    kind: 'log',
+    number: 1,
+    previousBytes: 0,
+    firstBatch,
+  });
   file.publish();
   file.close();
   return world;
@@ -22,7 +27,7 @@ function walk(engine: Engine): string[] {
   const snapshot = engine.snapshots.take();
   const cursor = snapshot.cursor();
   const found: string[] = [];
-  for (let code = cursor.seek(new Uint8Array(0), 0, 0); code === AT_ENTRY; code = cursor.next()) {
+  for (let code = cursor.seek(new Uint8Array(0), 0, 0); code === CURSOR_AT_ENTRY; code = cursor.next()) {
     const key = cursor.keyBytes.subarray(cursor.keyStart + KEY_PREFIX_BYTES, cursor.keyEnd);
     const value = cursor.recordBytes.subarray(cursor.recordEnd - 3, cursor.recordEnd);
     found.push(`${String.fromCharCode(...key)}=${String.fromCharCode(...value)}`);
@@ -49,7 +54,7 @@ for (const firstBatch of [1, 2 ** 31 + 5, 2 ** 32 - 2, 2 ** 32 + 5, 2 ** 32 + 2 
     put(again, keyOf('a'), recordOf(2, 'new'));
     again.commitNow();
     const cursor = snapshot.cursor();
-    for (let code = cursor.seek(new Uint8Array(0), 0, 0); code === AT_ENTRY; code = cursor.next()) {
+    for (let code = cursor.seek(new Uint8Array(0), 0, 0); code === CURSOR_AT_ENTRY; code = cursor.next()) {
       const value = cursor.recordBytes.subarray(cursor.recordEnd - 3, cursor.recordEnd);
       assert.equal(
         String.fromCharCode(...value),

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { logName } from '../../src/commit-log/names.ts';
+import { logSegmentFileName } from '../../src/commit-log/names.ts';
 import type { Engine } from '../../src/engine.ts';
 import { RecordingListener, keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
@@ -107,7 +107,7 @@ test('the engine stops if a refused batch cannot be undone because the log is co
     await story.world.turn();
   }
   const { disk } = story.world;
-  const file = disk.open(logName(1));
+  const file = disk.open(logSegmentFileName(1));
   const byte = new Uint8Array(1);
   file.readNow(byte, 0, 1, 400);
   byte[0] = (byte[0] as number) ^ 1;

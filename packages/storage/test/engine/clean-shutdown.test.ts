@@ -5,10 +5,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimCompressor } from '@torc/sim/compressor';
-import { Crash } from '@torc/sim/crash';
+import { SimulatedCrash } from '@torc/sim/crash';
 import type { DiskImage } from '@torc/sim/disk/disk';
 import type { Engine } from '../../src/engine.ts';
-import { logName, logNumbers, manifestName, manifestNumbers } from '../../src/commit-log/names.ts';
+import { logSegmentFileName, logSegmentNumbers, manifestName, manifestNumbers } from '../../src/commit-log/names.ts';
 import { fsckDirectory } from '../../src/inspect/fsck.ts';
 import { tableName } from '../../src/sstable/names.ts';
 import { tamper } from '../support/log-fixture.ts';
@@ -49,7 +49,7 @@ async function stopped(flushed = false): Promise<World> {
 }
 
 function last(world: World): string {
-  return logName(logNumbers(world.names()).at(-1) as number);
+  return logSegmentFileName(logSegmentNumbers(world.names()).at(-1) as number);
 }
 
 function sizeOf(world: World, path: string): number {
@@ -72,7 +72,10 @@ test('after a clean shutdown, a truncated last log segment fails startup, and sa
     // If the salvage crashes before it has flushed the recovered data, the next start must still report the damage.
     const crashed = World.from(world.disk.snapshot());
     crashed.disk.armCrash({ operation: crashed.disk.operations + 14, moment: 'after' });
-    await assert.rejects(crashed.scheduler.settle(crashed.disk.alive(crashed.opening({ salvage: true }))), Crash);
+    await assert.rejects(
+      crashed.scheduler.settle(crashed.disk.alive(crashed.opening({ salvage: true }))),
+      SimulatedCrash,
+    );
     crashed.restart('random');
     await assert.rejects(World.from(crashed.disk.snapshot()).open(), { name: 'DamageError' }, `${size} bytes, crashed`);
     const saved = await world.open({ salvage: true });
@@ -190,7 +193,7 @@ async function crashEverywhere(image: DiskImage, work: (world: World) => Promise
       struck = await ended.then(
         () => false,
         (error: unknown) => {
-          if (!(error instanceof Crash)) throw error;
+          if (!(error instanceof SimulatedCrash)) throw error;
           return true;
         },
       );

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import type { Engine } from '../../src/engine.ts';
 import type { EngineOptions } from '../../src/options.ts';
 import { RecordView } from '../../src/read/record-view.ts';
@@ -77,7 +77,7 @@ class SmallDisk {
     const view = new RecordView();
     for (let n = 0; n < this.next; n += 1) {
       const found = this.#engine.withLoaded(() => this.#engine.read(keyOf(`key ${n}`), view));
-      assert.equal(found && !winnerIsTombstone(view.bytes, view.start), this.held.has(n), `key ${n}`);
+      assert.equal(found && !winningSiblingIsTombstone(view.bytes, view.start), this.held.has(n), `key ${n}`);
     }
   }
 }

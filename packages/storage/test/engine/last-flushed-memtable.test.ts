@@ -7,7 +7,12 @@ import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import { discardDamagedRanges, markDamage } from '../../src/maintenance/damage.ts';
 import type { Engine } from '../../src/engine.ts';
-import { FROM_ACTIVE_MEMTABLE, FROM_FLUSHED_MEMTABLE, FROM_TABLES, RecordView } from '../../src/read/record-view.ts';
+import {
+  RECORD_FROM_ACTIVE_MEMTABLE,
+  RECORD_FROM_FLUSHED_MEMTABLE,
+  RECORD_FROM_TABLES,
+  RecordView,
+} from '../../src/read/record-view.ts';
 import { tableName, tableNumbers } from '../../src/sstable/names.ts';
 import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
@@ -34,7 +39,7 @@ test('the last flushed memtable serves reads of values without a TTL, not of tom
   assert.equal(engine.isInMemory, false);
   assert.deepEqual(
     ['lives', 'expires', 'deleted'].map((name) => from(engine, name)),
-    [FROM_FLUSHED_MEMTABLE, FROM_TABLES, FROM_TABLES],
+    [RECORD_FROM_FLUSHED_MEMTABLE, RECORD_FROM_TABLES, RECORD_FROM_TABLES],
   );
   assert.equal(readValue(engine, 'lives'), 'old');
 });
@@ -42,10 +47,10 @@ test('the last flushed memtable serves reads of values without a TTL, not of tom
 test('a newer record hides the one in the last flushed memtable, and replaces it when flushed', async () => {
   const { world, engine } = await flushed();
   put(engine, keyOf('lives'), recordOf(4, 'new'));
-  assert.equal(from(engine, 'lives'), FROM_ACTIVE_MEMTABLE);
+  assert.equal(from(engine, 'lives'), RECORD_FROM_ACTIVE_MEMTABLE);
   await world.scheduler.settle(engine.flush());
-  assert.deepEqual([from(engine, 'lives'), readValue(engine, 'lives')], [FROM_FLUSHED_MEMTABLE, 'new']);
-  assert.equal(from(engine, 'expires'), FROM_TABLES);
+  assert.deepEqual([from(engine, 'lives'), readValue(engine, 'lives')], [RECORD_FROM_FLUSHED_MEMTABLE, 'new']);
+  assert.equal(from(engine, 'expires'), RECORD_FROM_TABLES);
 });
 
 test('the last flushed memtable does not serve keys of a dropped range', async () => {

@@ -3,9 +3,9 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Crash } from '@torc/sim/crash';
+import { SimulatedCrash } from '@torc/sim/crash';
 import type { Engine } from '../../src/engine.ts';
-import { checkpointNumbers, logNumbers } from '../../src/commit-log/names.ts';
+import { checkpointNumbers, logSegmentNumbers } from '../../src/commit-log/names.ts';
 import { expectedListing, keysOf, listingOf, countListedValues, worldFromFixture } from '../support/directory.ts';
 import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
@@ -31,7 +31,7 @@ for (const directory of ['directory-0/log', 'directory-0/checkpoint']) {
     await world.scheduler.settle(third.flush());
     await world.scheduler.runFor(100);
     assert.deepEqual(checkpointNumbers(world.names()), []);
-    assert.equal(logNumbers(world.names()).length, 1);
+    assert.equal(logSegmentNumbers(world.names()).length, 1);
     check(third, expected, 'flushed');
     world.restart('dropped');
     const fourth = await world.open();
@@ -55,7 +55,7 @@ for (const directory of ['directory-0/log', 'directory-0/checkpoint']) {
       const crashed = await world.scheduler.settle(world.disk.alive(work)).then(
         () => false,
         (error: unknown) => {
-          if (!(error instanceof Crash)) throw error;
+          if (!(error instanceof SimulatedCrash)) throw error;
           return true;
         },
       );

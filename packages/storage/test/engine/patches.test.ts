@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import { decodeRecord } from '@torc/base/record/codec';
 import { SimCompressor } from '@torc/sim/compressor';
-import { Crash } from '@torc/sim/crash';
+import { SimulatedCrash } from '@torc/sim/crash';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
-import { CRASH_MOMENTS } from '@torc/sim/disk/operations';
+import { CRASH_TIMINGS_IN_OPERATION } from '@torc/sim/disk/operations';
 import { readFileHeader } from '../../src/commit-log/log-reader.ts';
-import { logName, logNumbers, manifestName, manifestNumbers } from '../../src/commit-log/names.ts';
-import { AT_ENTRY } from '../../src/cursor.ts';
+import { logSegmentFileName, logSegmentNumbers, manifestName, manifestNumbers } from '../../src/commit-log/names.ts';
+import { CURSOR_AT_ENTRY } from '../../src/cursor.ts';
 import { fsckDirectory } from '../../src/inspect/fsck.ts';
 import { inspectLog } from '../../src/inspect/log-report.ts';
 import { KEY_PREFIX_BYTES } from '../../src/key.ts';
@@ -22,7 +22,7 @@ function versionsOf({ disk }: World, directory = ''): [log: number, manifest: nu
   const names = disk.list(directory);
   const prefix = directory === '' ? '' : `${directory}/`;
   return [
-    readFileHeader(disk, prefix + logName(logNumbers(names).at(-1) as number), 'log').version,
+    readFileHeader(disk, prefix + logSegmentFileName(logSegmentNumbers(names).at(-1) as number), 'log').version,
     readFileHeader(disk, prefix + manifestName(manifestNumbers(names).at(-1) as number), 'manifest').version,
   ];
 }
@@ -82,7 +82,7 @@ test('a snapshot does not see later patches', async () => {
   story.change(60);
   const seen: RecordModel = new Map();
   const cursor = snapshot.cursor();
-  for (let code = cursor.seek(new Uint8Array(0), 0, 0); code === AT_ENTRY; code = cursor.next()) {
+  for (let code = cursor.seek(new Uint8Array(0), 0, 0); code === CURSOR_AT_ENTRY; code = cursor.next()) {
     const name = String.fromCharCode(...cursor.keyBytes.subarray(cursor.keyStart + KEY_PREFIX_BYTES, cursor.keyEnd));
     seen.set(name, decodeRecord(cursor.recordBytes.slice(cursor.recordStart, cursor.recordEnd)));
   }
@@ -97,7 +97,7 @@ test('after a crash at any point, batches are atomic and files with collections 
     const { world } = story;
     world.disk.armCrash({
       operation: world.disk.operations + operation,
-      moment: CRASH_MOMENTS[operation % CRASH_MOMENTS.length] ?? 'after',
+      moment: CRASH_TIMINGS_IN_OPERATION[operation % CRASH_TIMINGS_IN_OPERATION.length] ?? 'after',
     });
     let durable = new Map(story.model);
     try {
@@ -110,7 +110,7 @@ test('after a crash at any point, batches are atomic and files with collections 
       isOver = true;
       assert.ok(operation > 30 && story.patches > 10, `${operation} operations, ${story.patches} patches`);
     } catch (error) {
-      if (!(error instanceof Crash)) throw error;
+      if (!(error instanceof SimulatedCrash)) throw error;
     }
     world.restart(LOSS_MODES[operation % LOSS_MODES.length] ?? 'dropped');
     const versions = versionsOf(world);
@@ -165,7 +165,7 @@ test('salvage recovery skips the delta records that follow a lost one, and keeps
     return story.model.get('key 0');
   });
   assert.equal(story.patches, 5);
-  world.disk.flipBit(logName(engine.log.end.number), (ends[2] as number) + 40, 0);
+  world.disk.flipBit(logSegmentFileName(engine.log.end.number), (ends[2] as number) + 40, 0);
   world.restart('kept');
   await assert.rejects(story.open(), /damaged/);
   await story.open({ salvage: true });

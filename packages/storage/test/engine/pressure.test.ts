@@ -5,10 +5,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import { writeDelayMs, writePressureOf, type Backlog } from '../../src/background/pressure.ts';
+import { writeDelayMs, writePressureOf, type FlushAndCompactionBacklog } from '../../src/background/pressure.ts';
 import { keyOf, put, recordOf, World } from '../support/world.ts';
 
-const NOTHING: Backlog = { unflushedBytes: 0, memtableBytes: 1000, runs: 0, flushBytesPerSecond: 1e6 };
+const NOTHING: FlushAndCompactionBacklog = {
+  unflushedBytes: 0,
+  memtableBytes: 1000,
+  runs: 0,
+  flushBytesPerSecond: 1e6,
+};
 
 test('the write delay is 0 without a backlog, rises smoothly with it, and is at most 500 ms', () => {
   for (const unflushedBytes of [0, 500, 1000, 2000]) {

@@ -14,7 +14,7 @@ import type { Engine } from '../../src/engine.ts';
 import type { EngineKey, KeyRange } from '../../src/key.ts';
 import { tableNumbers } from '../../src/sstable/names.ts';
 import { rangeHasAtLeastBytes, RangeExport } from '../../src/transfer/range-export.ts';
-import { isEmptyRange, RangeImport } from '../../src/transfer/range-import.ts';
+import { rangeHasNoEntries, RangeImport } from '../../src/transfer/range-import.ts';
 import { decodeTransferSlice } from '../../src/jobs/transfer-slice.ts';
 import { SliceBufferPool } from '../../src/transfer/slice-buffer-pool.ts';
 import { keyOf, put, recordOf, readRecord, readValue, World } from '../support/world.ts';
@@ -130,7 +130,7 @@ test('after a crash at any point of an import, the range is complete or empty, w
     }
     world.restart('random');
     const engine = await world.open(TINY);
-    if (isOver || !isEmptyRange(engine, RANGE)) assertEqual(engine, from.engine, `operation ${operation}`);
+    if (isOver || !rangeHasNoEntries(engine, RANGE)) assertEqual(engine, from.engine, `operation ${operation}`);
     else assert.equal(engine.valueCount(1), 0);
     assert.deepEqual(tableNumbers(world.names()), [...engine.parts.manifest.contents.tables.keys()]);
   }

@@ -10,20 +10,20 @@ import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import {
   ENTRY_HEADER_BYTES,
-  ENTRY_FULL_RECORD,
+  ENTRY_TYPE_FULL_RECORD,
   encodeStateEntry,
   writeEntryHeader,
 } from '../../src/commit-log/entry.ts';
 import {
   FRAME_ALIGNMENT,
-  FRAME_TYPE_CLOSED,
+  FRAME_TYPE_CLEAN_SHUTDOWN,
   FRAME_TYPE_ENTRIES,
   FRAME_HEADER_BYTES,
-  frameBytes,
+  paddedFrameBytes,
   sealFrame,
 } from '../../src/commit-log/frame.ts';
 import { type FilePorts, LogFile } from '../../src/commit-log/log-file.ts';
-import { logName } from '../../src/commit-log/names.ts';
+import { logSegmentFileName } from '../../src/commit-log/names.ts';
 import { DamagePolicy } from '../../src/commit-log/salvage.ts';
 import { fsckDirectory, type FsckReport } from '../../src/inspect/fsck.ts';
 import type { ManifestTable, VersionEdit } from '../../src/manifest/edit.ts';
@@ -104,10 +104,15 @@ export class TestDirectory {
     place: { firstBatch: number; previousBytes: number; batches: number; closes?: boolean },
   ): number {
     const { firstBatch, previousBytes, batches, closes = false } = place;
-    const file = LogFile.create(this.ports, logName(number), { kind: 'log', number, previousBytes, firstBatch });
+    const file = LogFile.create(this.ports, logSegmentFileName(number), {
+      kind: 'log',
+      number,
+      previousBytes,
+      firstBatch,
+    });
     for (let i = 0; i < batches; i += 1)
       appendFrame(file, FRAME_TYPE_ENTRIES, firstBatch + i, 2, batchOf(firstBatch + i));
-    if (closes) appendFrame(file, FRAME_TYPE_CLOSED, firstBatch + batches, 0, new Uint8Array(0));
+    if (closes) appendFrame(file, FRAME_TYPE_CLEAN_SHUTDOWN, firstBatch + batches, 0, new Uint8Array(0));
     file.publish();
     const { endBytes } = file;
     file.close();
@@ -120,7 +125,7 @@ export class TestDirectory {
 }
 
 function appendFrame(file: LogFile, type: number, batch: number, entries: number, payload: Uint8Array): void {
-  const bytes = new Uint8Array(frameBytes(payload.length) + FRAME_ALIGNMENT);
+  const bytes = new Uint8Array(paddedFrameBytes(payload.length) + FRAME_ALIGNMENT);
   bytes.set(payload, FRAME_HEADER_BYTES);
   const fields = { type, batch, entries, payloadBytes: payload.length, synced: file.endBytes };
   file.append(bytes, 0, sealFrame(bytes, 0, fields, file.seed));
@@ -132,7 +137,7 @@ function batchOf(batch: number): Uint8Array {
   const record = encodeRecord(recordOf(batch, `value ${batch}`));
   const state = encodeStateEntry(1, batch * 1000);
   const bytes = new Uint8Array(ENTRY_HEADER_BYTES + key.length + record.length + state.length);
-  writeEntryHeader(bytes, 0, ENTRY_FULL_RECORD, 1, key.length, record.length);
+  writeEntryHeader(bytes, 0, ENTRY_TYPE_FULL_RECORD, 1, key.length, record.length);
   bytes.set(key, ENTRY_HEADER_BYTES);
   bytes.set(record, ENTRY_HEADER_BYTES + key.length);
   bytes.set(state, ENTRY_HEADER_BYTES + key.length + record.length);

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { logName, manifestName } from '../../src/commit-log/names.ts';
+import { logSegmentFileName, manifestName } from '../../src/commit-log/names.ts';
 import type { Finding } from '../../src/inspect/findings.ts';
 import { fsckDirectory, type FsckReport } from '../../src/inspect/fsck.ts';
 import { tableName } from '../../src/sstable/names.ts';
@@ -64,10 +64,10 @@ test('fsck reports any flipped byte of a table as an error in that file', async 
 
 test('fsck reports any flipped byte of a manifest or log as an error, except in the closing frame', async () => {
   const { image } = await healthyDirectory();
-  for (const path of [manifestName(1), logName(4), logName(5)]) {
+  for (const path of [manifestName(1), logSegmentFileName(4), logSegmentFileName(5)]) {
     const directory = TestDirectory.from(image);
     const size = fileBytes(directory.disk, path);
-    const closes = path !== logName(4);
+    const closes = path !== logSegmentFileName(4);
     for (let offset = 0; offset < size; offset += 1) {
       directory.disk.flipBit(path, offset, offset % 8);
       const { errors, notes } = directory.fsck();
@@ -83,7 +83,7 @@ test('fsck reports any flipped byte of a manifest or log as an error, except in 
 
 test('fsck reports a table, manifest or log segment that is truncated at any length', async () => {
   const { image } = await healthyDirectory();
-  for (const path of [tableName(2), manifestName(1), logName(4)]) {
+  for (const path of [tableName(2), manifestName(1), logSegmentFileName(4)]) {
     const size = fileBytes(TestDirectory.from(image).disk, path);
     for (let cut = 0; cut < size; cut += 7) {
       const directory = TestDirectory.from(image);
@@ -101,7 +101,7 @@ test('fsck reports a table, manifest or log segment that is truncated at any len
 
 test('fsck reports a missing table, log segment or manifest as an error that names the file', async () => {
   const { image } = await healthyDirectory();
-  for (const path of [tableName(3), logName(4)]) {
+  for (const path of [tableName(3), logSegmentFileName(4)]) {
     const directory = TestDirectory.from(image);
     directory.disk.remove(path);
     const { errors } = directory.fsck();
@@ -119,8 +119,8 @@ test('fsck reports a missing table, log segment or manifest as an error that nam
 
 test('fsck reports a log segment whose header does not match its file name', async () => {
   const directory = TestDirectory.from((await healthyDirectory()).image);
-  directory.disk.remove(logName(5));
-  directory.disk.link(logName(4), logName(5));
+  directory.disk.remove(logSegmentFileName(5));
+  directory.disk.link(logSegmentFileName(4), logSegmentFileName(5));
   assert.ok(brief(directory.fsck().errors).some((line) => line.includes('the header belongs to segment 4')));
 });
 
@@ -193,16 +193,16 @@ test('fsck reports crash leftovers and unknown files as notes', async () => {
   for (const path of ['table-0000000009.tmp', 'salvaged-log-0000000001', 'notes.txt', ...known])
     disk.create(path).close();
   disk.link(tableName(1), tableName(8));
-  disk.link(logName(4), logName(3));
-  const end = fileBytes(disk, logName(5)) - CLOSING_MARK_BYTES;
-  tamper(disk, logName(5), (file) => file.writeNow(new Uint8Array(40).fill(9), 0, 40, end));
+  disk.link(logSegmentFileName(4), logSegmentFileName(3));
+  const end = fileBytes(disk, logSegmentFileName(5)) - CLOSING_MARK_BYTES;
+  tamper(disk, logSegmentFileName(5), (file) => file.writeNow(new Uint8Array(40).fill(9), 0, 40, end));
   const { errors, warnings, notes } = directory.fsck();
   assert.deepEqual(brief([...errors, ...warnings]), []);
   assert.deepEqual(brief(notes), [
     `${tableName(8)}: the table is not in the manifest`,
-    `${logName(3)}: already flushed: recovery starts at segment 4`,
-    `${logName(5)}: no record of a clean shutdown`,
-    `${logName(5)}: 40 bytes follow the last complete frame`,
+    `${logSegmentFileName(3)}: already flushed: recovery starts at segment 4`,
+    `${logSegmentFileName(5)}: no record of a clean shutdown`,
+    `${logSegmentFileName(5)}: 40 bytes follow the last complete frame`,
     'checkpoints: saved copies were not checked',
     'notes.txt: unrecognized file name',
     'salvaged-log-0000000001: damaged file kept by a salvage',

@@ -1,7 +1,7 @@
 /** Tests the inspection reports for healthy and for damaged data directories. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { logName, manifestName } from '../../src/commit-log/names.ts';
+import { logSegmentFileName, manifestName } from '../../src/commit-log/names.ts';
 import { inspectDirectory } from '../../src/inspect/directory-report.ts';
 import type { InspectPorts } from '../../src/inspect/inspect-ports.ts';
 import { inspectLog } from '../../src/inspect/log-report.ts';
@@ -90,7 +90,7 @@ test('a directory with a flipped byte in any file can still be inspected', async
   const { image } = await healthyDirectory();
   const directory = TestDirectory.from(image);
   const ports = portsOf(directory);
-  for (const path of [tableName(2), manifestName(1), logName(5)]) {
+  for (const path of [tableName(2), manifestName(1), logSegmentFileName(5)]) {
     const size = fileBytes(directory.disk, path);
     for (let offset = 0; offset < size; offset += 5) {
       directory.disk.flipBit(path, offset, 3);
@@ -102,7 +102,7 @@ test('a directory with a flipped byte in any file can still be inspected', async
       if (path === manifestName(1) && offset < size - 32) {
         assert.ok(manifest?.problem !== undefined || manifest?.reading?.end === 'damaged', `byte ${offset}`);
       }
-      if (path === logName(5) && offset < size - 32) {
+      if (path === logSegmentFileName(5) && offset < size - 32) {
         assert.ok(logs[1]?.problem !== undefined || logs[1]?.end === 'damaged', `byte ${offset}`);
       }
       directory.disk.flipBit(path, offset, 3);
@@ -117,12 +117,12 @@ test('inspecting a log or manifest tells a clean close from an unclosed file and
   assert.equal(inspectManifest(disk, 2).problem, 'no such file');
   const shown = inspectLog(disk, 5, { entries: 1 });
   assert.equal(String.fromCharCode(...(shown.entries[0]?.key.subarray(6) ?? [])), 'log 12');
-  const size = fileBytes(disk, logName(5));
+  const size = fileBytes(disk, logSegmentFileName(5));
   const end = (): string => inspectLog(disk, 5, { entries: 0 }).end;
-  tamper(disk, logName(5), (file) => file.truncate(size - 32));
+  tamper(disk, logSegmentFileName(5), (file) => file.truncate(size - 32));
   assert.equal(end(), 'whole');
-  tamper(disk, logName(5), (file) => file.truncate(size + 4096));
+  tamper(disk, logSegmentFileName(5), (file) => file.truncate(size + 4096));
   assert.equal(end(), 'whole', 'zeros were written ahead');
-  tamper(disk, logName(5), (file) => file.truncate(size - 40));
+  tamper(disk, logSegmentFileName(5), (file) => file.truncate(size - 40));
   assert.equal(end(), 'torn');
 });

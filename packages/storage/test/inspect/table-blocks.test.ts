@@ -5,10 +5,15 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { BlockValidator } from '../../src/inspect/block-validator.ts';
-import { TableCheck } from '../../src/inspect/table-check.ts';
+import { TableIntegrityCheck } from '../../src/inspect/table-check.ts';
 import { readBlockSync } from '../../src/sstable/block-io.ts';
-import { rangeOfBlock, rangeOfTable, tableBlocks, type TableBlock } from '../../src/sstable/table-blocks.ts';
-import { BLOCK_DATA, BLOCK_INDEX, TABLE_FOOTER_BYTES, TABLE_HEADER_BYTES } from '../../src/sstable/table-format.ts';
+import { keyRangeOfBlock, keyRangeOfTable, listTableBlocks, type TableBlock } from '../../src/sstable/table-blocks.ts';
+import {
+  BLOCK_TYPE_DATA,
+  BLOCK_TYPE_INDEX,
+  TABLE_FOOTER_BYTES,
+  TABLE_HEADER_BYTES,
+} from '../../src/sstable/table-format.ts';
 import type { Table } from '../../src/sstable/table.ts';
 import {
   compareKeys,
@@ -54,12 +59,12 @@ test('the listed blocks cover the table file and its keys without gaps, and each
     let endBytes = TABLE_HEADER_BYTES;
     let from = table.meta.firstKey;
     const found: Uint8Array[] = [];
-    for (const block of tableBlocks(table, compressor)) {
+    for (const block of listTableBlocks(table, compressor)) {
       assert.equal(block.offset, endBytes);
       endBytes += block.storedBytes;
-      assert.deepEqual(rangeOfBlock(table, block.offset, compressor), block.range);
-      assert.equal(rangeOfBlock(table, block.offset + 1, compressor) === undefined, block.partition >= 0);
-      if (block.type !== BLOCK_DATA) continue;
+      assert.deepEqual(keyRangeOfBlock(table, block.offset, compressor), block.range);
+      assert.equal(keyRangeOfBlock(table, block.offset + 1, compressor) === undefined, block.partition >= 0);
+      if (block.type !== BLOCK_TYPE_DATA) continue;
       assert.deepEqual(block.range.from, from);
       from = block.range.to as Uint8Array;
       const inside = keysIn(table, block);
@@ -69,45 +74,45 @@ test('the listed blocks cover the table file and its keys without gaps, and each
       found.push(...inside);
     }
     assert.equal(endBytes, table.meta.fileBytes - TABLE_FOOTER_BYTES);
-    assert.deepEqual(from, rangeOfTable(table).to);
+    assert.deepEqual(from, keyRangeOfTable(table).to);
     assert.deepEqual(found, keys);
     for (const offset of [0, 12, table.meta.fileBytes - TABLE_FOOTER_BYTES]) {
-      assert.deepEqual(rangeOfBlock(table, offset, compressor), rangeOfTable(table));
+      assert.deepEqual(keyRangeOfBlock(table, offset, compressor), keyRangeOfTable(table));
     }
   }
 });
 
 test('a damaged index block is listed with the key range of its partition, and iteration continues', () => {
   const { world, table } = make(3);
-  const before = [...tableBlocks(table, compressor)];
-  const indexes = before.filter(({ type }) => type === BLOCK_INDEX);
+  const before = [...listTableBlocks(table, compressor)];
+  const indexes = before.filter(({ type }) => type === BLOCK_TYPE_INDEX);
   assert.ok(indexes.length > 2);
   const broken = indexes[1] as TableBlock;
   world.disk.flipBit(TABLE_PATH, broken.offset + 3, 2);
-  const after = [...tableBlocks(table, compressor)];
-  const lost = before.filter(({ partition, type }) => partition === broken.partition && type === BLOCK_DATA);
+  const after = [...listTableBlocks(table, compressor)];
+  const lost = before.filter(({ partition, type }) => partition === broken.partition && type === BLOCK_TYPE_DATA);
   assert.equal(after.length, before.length - lost.length);
   assert.deepEqual(
     after.filter(({ damage }) => damage !== undefined).map(({ offset, range }) => [offset, range]),
     [[broken.offset, broken.range]],
   );
-  assert.deepEqual(rangeOfBlock(table, (lost[0] as TableBlock).offset, compressor), broken.range);
+  assert.deepEqual(keyRangeOfBlock(table, (lost[0] as TableBlock).offset, compressor), broken.range);
   assert.deepEqual(broken.range.from, (lost[0] as TableBlock).range.from);
   assert.deepEqual(broken.range.to, lost.at(-1)?.range.to);
 });
 
 test('a table check reports exactly the damaged blocks, each with its key range', () => {
   const { world, table } = make(5);
-  const blocks = [...tableBlocks(table, compressor)].filter(({ type }) => type === BLOCK_DATA);
+  const blocks = [...listTableBlocks(table, compressor)].filter(({ type }) => type === BLOCK_TYPE_DATA);
   const random = new SimRandom(9);
   const broken = blocks.filter(() => random.chance(0.2));
   for (const { offset, storedBytes } of broken) world.disk.flipBit(TABLE_PATH, offset + random.below(storedBytes), 1);
-  const check = new TableCheck(table, compressor, SETTINGS);
+  const check = new TableIntegrityCheck(table, compressor, SETTINGS);
   for (const bytes of check.steps()) assert.ok(bytes > 0);
   assert.deepEqual(
     check.damaged.map(({ offset, range }) => ({ offset, range })),
     broken.map(({ offset, range }) => ({ offset, range })),
   );
   assert.ok(broken.length > 3 && broken.length < blocks.length);
-  assert.equal(check.blocks, [...tableBlocks(table, compressor)].length);
+  assert.equal(check.blocks, [...listTableBlocks(table, compressor)].length);
 });

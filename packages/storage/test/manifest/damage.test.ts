@@ -7,10 +7,10 @@ import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import type { DiskImage } from '@torc/sim/disk/disk';
 import {
-  FRAME_TYPE_END,
+  FRAME_TYPE_CHECKPOINT_END,
   FRAME_TYPE_ENTRIES,
   FRAME_HEADER_BYTES,
-  frameBytes,
+  paddedFrameBytes,
   sealFrame,
 } from '../../src/commit-log/frame.ts';
 import { LogReader } from '../../src/commit-log/log-reader.ts';
@@ -135,7 +135,7 @@ test('a manifest truncated in its snapshot fails recovery; one truncated later l
 function withForged({ image, bytes, entries }: Made, payload: readonly number[], type = FRAME_TYPE_ENTRIES): World {
   const world = World.from(image);
   const { seed } = LogReader.open(world.disk, PATH, 'manifest').header;
-  const frame = new Uint8Array(frameBytes(payload.length));
+  const frame = new Uint8Array(paddedFrameBytes(payload.length));
   frame.set(payload, FRAME_HEADER_BYTES);
   const fields = { type, batch: entries.length + 1, entries: 1, payloadBytes: payload.length, synced: bytes.length };
   sealFrame(frame, 0, fields, seed);
@@ -150,7 +150,7 @@ test('a malformed or inconsistent edit with a valid checksum fails recovery, eve
     [[3, 77], FRAME_TYPE_ENTRIES, 'a table that does not live is removed'],
     [[4, 1], FRAME_TYPE_ENTRIES, 'the log floor goes back'],
     [[1, 0, 0, 0, 0, 0, 0, 0, 0], FRAME_TYPE_ENTRIES, 'an edit with a secret'],
-    [[4, 9], FRAME_TYPE_END, 'a frame of another type'],
+    [[4, 9], FRAME_TYPE_CHECKPOINT_END, 'a frame of another type'],
   ];
   assert.ok(!(outcome(withForged(made, [4, 9])) instanceof DamageError));
   for (const [payload, type, what] of forged) {

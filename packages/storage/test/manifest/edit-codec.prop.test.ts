@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
-import { applyEdit, emptyManifestContents, snapshotEdit } from '../../src/manifest/contents.ts';
+import { applyEdit, emptyManifestContents, contentsToSnapshotEdit } from '../../src/manifest/contents.ts';
 import { readEdit, writeEdit } from '../../src/manifest/edit-codec.ts';
 import type { VersionEdit } from '../../src/manifest/edit.ts';
 import { SAMPLE_EDITS, edits, pairs, anyManifestTable } from './manifest-fixture.ts';
@@ -33,7 +33,7 @@ test('the manifest state and the hash seed round-trip through an encoded snapsho
       const empty = emptyManifestContents({ hashKey0, hashKey1 });
       const contents = applyEdit(empty, { put, state, counts, logFloor: 7, nextTable: 600 });
       const writer = new ByteWriter(512, 96);
-      const items = writeEdit(writer, snapshotEdit(contents), contents);
+      const items = writeEdit(writer, contentsToSnapshotEdit(contents), contents);
       const { edit, hashKeys } = readEdit(writer.bytes, 96, writer.end, items);
       assert.deepEqual(hashKeys, { hashKey0, hashKey1 });
       assert.deepEqual(applyEdit(empty, edit), contents);

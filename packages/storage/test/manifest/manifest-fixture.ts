@@ -4,7 +4,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import fc from 'fast-check';
 import { readWholeFile } from '../../src/commit-log/log-reader.ts';
 import type { FilePorts } from '../../src/commit-log/log-file.ts';
-import { DamagePolicy, type SalvageGap } from '../../src/commit-log/salvage.ts';
+import { DamagePolicy, type SkippedDamagedRegion } from '../../src/commit-log/salvage.ts';
 import type { KeyRange } from '../../src/key.ts';
 import type { ManifestTable, VersionEdit } from '../../src/manifest/edit.ts';
 import { Manifest } from '../../src/manifest/manifest.ts';
@@ -51,7 +51,7 @@ export const SAMPLE_EDITS: readonly VersionEdit[] = [
 
 export interface OpenedManifest {
   readonly manifest: Manifest;
-  readonly gaps: readonly SalvageGap[];
+  readonly gaps: readonly SkippedDamagedRegion[];
 }
 
 export interface OpenOptions {

@@ -6,9 +6,9 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { Crash } from '@torc/sim/crash';
+import { SimulatedCrash } from '@torc/sim/crash';
 import { LOSS_MODES, type LossMode } from '@torc/sim/disk/loss';
-import { CRASH_MOMENTS, type CrashPoint } from '@torc/sim/disk/operations';
+import { CRASH_TIMINGS_IN_OPERATION, type CrashPoint } from '@torc/sim/disk/operations';
 import { SimProbe } from '@torc/sim/probe';
 import { manifestNumbers } from '../../src/commit-log/names.ts';
 import type { FilePorts } from '../../src/commit-log/log-file.ts';
@@ -57,7 +57,7 @@ class CrashRun {
     try {
       for (const edits of INCARNATIONS) await this.#runIncarnation(edits);
     } catch (error) {
-      if (!(error instanceof Crash)) throw error;
+      if (!(error instanceof SimulatedCrash)) throw error;
     }
     return world.disk.operations;
   }
@@ -120,7 +120,7 @@ async function enumerate(
   const violations: string[] = [];
   let points = 0;
   for (let operation = 1; operation <= operations; operation += 1) {
-    for (const moment of CRASH_MOMENTS) {
+    for (const moment of CRASH_TIMINGS_IN_OPERATION) {
       for (const loss of LOSSES) {
         const run = new CrashRun(planted);
         await run.live({ operation, moment });

@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
-import { AT_ENTRY, type CursorResultCode, NEEDS_DISK } from '../../src/cursor.ts';
-import { readKeyBucket, EngineKey, KEY_PREFIX_BYTES } from '../../src/key.ts';
+import { CURSOR_AT_ENTRY, type CursorResultCode, CURSOR_NEEDS_DISK_READ } from '../../src/cursor.ts';
+import { readBucketFromKeyPrefix, EngineKey, KEY_PREFIX_BYTES } from '../../src/key.ts';
 import { ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { MemtableCursor } from '../../src/memtable/memtable-cursor.ts';
 import { Memtable } from '../../src/memtable/memtable.ts';
@@ -29,7 +29,7 @@ function tagged(count: number): { memtable: Memtable; names: string[]; part: Laz
 function namesOf(cursor: MemtableCursor, paused: () => void = () => assert.fail('the cursor paused')): string[] {
   const settle = (move: () => CursorResultCode): boolean => {
     for (let code = move(); ; code = move()) {
-      if (code !== NEEDS_DISK) return code === AT_ENTRY;
+      if (code !== CURSOR_NEEDS_DISK_READ) return code === CURSOR_AT_ENTRY;
       paused();
     }
   };
@@ -45,8 +45,8 @@ test('a seek into an empty bucket does not sort the keys of a large bucket', () 
   const parts = Array.from({ length: 3000 }, (_, n) => write(memtable, 0, `key ${n}`));
   write(memtable, 9, 'foo');
   const cursor = new MemtableCursor(memtable);
-  assert.equal(cursor.seek(Uint8Array.of(0, 1), 0, 2), AT_ENTRY);
-  assert.equal(readKeyBucket(cursor.keyBytes, cursor.keyStart), 9);
+  assert.equal(cursor.seek(Uint8Array.of(0, 1), 0, 2), CURSOR_AT_ENTRY);
+  assert.equal(readBucketFromKeyPrefix(cursor.keyBytes, cursor.keyStart), 9);
   assert.ok(parts.every(({ sorted }) => sorted.length === 0));
 });
 
@@ -81,7 +81,7 @@ for (const earlier of [[], ['earlier']]) {
 test('a key that is rolled back during a sort and written again appears once', () => {
   const { memtable, names } = tagged(6000);
   write(memtable, 1, '{tag}z', 2);
-  assert.equal(new MemtableCursor(memtable, -1, true).seek(FIRST, 0, 0), NEEDS_DISK);
+  assert.equal(new MemtableCursor(memtable, -1, true).seek(FIRST, 0, 0), CURSOR_NEEDS_DISK_READ);
   memtable.undoBatch(2);
   write(memtable, 1, '{tag}y', 3);
   write(memtable, 1, '{tag}z', 3);

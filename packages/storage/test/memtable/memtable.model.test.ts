@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { asciiBytes, compareBytes, dataViewOf } from '@torc/base/bytes';
 import { FLAG_TOMBSTONE } from '@torc/base/record/codec';
 import { SimRandom } from '@torc/sim/random';
-import { AT_END, AT_ENTRY, type CursorResultCode } from '../../src/cursor.ts';
+import { CURSOR_AT_END, CURSOR_AT_ENTRY, type CursorResultCode } from '../../src/cursor.ts';
 import { EngineKey, writeKeyPrefix } from '../../src/key.ts';
 import { CHUNK_BYTES, ChunkPool } from '../../src/memtable/chunk-pool.ts';
 import { MemtableCursor } from '../../src/memtable/memtable-cursor.ts';
@@ -154,20 +154,20 @@ class Run {
         code = open.cursor.next();
       }
       expect(open.cursor, code, open.shown[open.at]);
-      if (code === AT_END) open.at = -1;
+      if (code === CURSOR_AT_END) open.at = -1;
     }
   }
 
   #walk(batch: number, shown: readonly Held[], seeks: number): void {
     const cursor = new MemtableCursor(this.#table, batch);
-    assert.equal(cursor.next(), AT_END, 'a cursor that was not sought');
+    assert.equal(cursor.next(), CURSOR_AT_END, 'a cursor that was not sought');
     for (let n = 0; n < seeks; n += 1) {
       const [code, at] = this.#seek(cursor, shown);
       expect(cursor, code, shown[at]);
     }
     expect(cursor, cursor.seek(NO_KEY, 0, 0), shown[0]);
     for (let at = 1; at <= shown.length; at += 1) expect(cursor, cursor.next(), shown[at]);
-    assert.equal(cursor.next(), AT_END, 'past the end it stays there');
+    assert.equal(cursor.next(), CURSOR_AT_END, 'past the end it stays there');
   }
 
   #seek(cursor: MemtableCursor, shown: readonly Held[]): [CursorResultCode, number] {
@@ -227,7 +227,7 @@ function compare(a: Uint8Array, b: Uint8Array): number {
 }
 
 function expect(cursor: MemtableCursor, code: CursorResultCode, held: Held | undefined): void {
-  assert.equal(code, held === undefined ? AT_END : AT_ENTRY);
+  assert.equal(code, held === undefined ? CURSOR_AT_END : CURSOR_AT_ENTRY);
   if (held === undefined) return;
   const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = cursor;
   assert.equal(compare(keyBytes.subarray(keyStart, keyEnd), held.key), 0, 'another key');
@@ -303,7 +303,7 @@ test('undoing the first write of a key removes it from lookups and cursors', () 
   write(table, 1, RECORDS[0] as Uint8Array);
   table.undoBatch(1);
   assert.deepEqual([table.find(keyOf('k')), table.count], [0, 0]);
-  assert.equal(new MemtableCursor(table).seek(NO_KEY, 0, 0), AT_END);
+  assert.equal(new MemtableCursor(table).seek(NO_KEY, 0, 0), CURSOR_AT_END);
 });
 
 function overwrite(table: Memtable, key: Uint8Array, record: Uint8Array, batch: number, hash = -1): boolean {

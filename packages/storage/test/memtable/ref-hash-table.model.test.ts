@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { RefHashTable } from '../../src/memtable/ref-hash-table.ts';
+import { MemtableHashTable } from '../../src/memtable/memtable-hash-table.ts';
 
 /** Generates hashes with few distinct home slots, so that probe sequences grow long, wrap around and overlap. */
 const hashes = fc.oneof(
@@ -21,7 +21,7 @@ const steps = fc.array(
   { maxLength: 120, size: 'max' },
 );
 
-function placeOf(table: RefHashTable, hash: number, ref: number): number {
+function placeOf(table: MemtableHashTable, hash: number, ref: number): number {
   let at = table.first(hash);
   for (let walked = 0; table.refAt(at) !== 0; walked += 1) {
     assert.ok(walked <= table.bytes / 8, 'a walk ends');
@@ -31,7 +31,7 @@ function placeOf(table: RefHashTable, hash: number, ref: number): number {
   return -1;
 }
 
-function check(table: RefHashTable, model: ReadonlyMap<number, number>): void {
+function check(table: MemtableHashTable, model: ReadonlyMap<number, number>): void {
   assert.equal(table.count, model.size);
   assert.ok(table.count <= (table.bytes / 8) * 0.625);
   for (const [ref, hash] of model) {
@@ -48,7 +48,7 @@ function check(table: RefHashTable, model: ReadonlyMap<number, number>): void {
 test('after random inserts, replacements and removals, probing finds exactly the stored refs', () => {
   fc.assert(
     fc.property(steps, (script) => {
-      const table = new RefHashTable();
+      const table = new MemtableHashTable();
       const model = new Map<number, number>();
       let nextRef = 1;
       for (const step of script) {
@@ -79,7 +79,7 @@ test('after random inserts, replacements and removals, probing finds exactly the
 
 test('colliding entries that wrap around the end of the array can be removed in any order', () => {
   for (let first = 0; first < 8; first += 1) {
-    const table = new RefHashTable();
+    const table = new MemtableHashTable();
     const model = new Map<number, number>();
     for (let ref = 1; ref <= 8; ref += 1) {
       table.insert(13, ref);
@@ -95,7 +95,7 @@ test('colliding entries that wrap around the end of the array can be removed in 
 });
 
 test('growing the table preserves refs up to the largest u32', () => {
-  const table = new RefHashTable();
+  const table = new MemtableHashTable();
   const model = new Map<number, number>();
   for (let n = 0; n < 1000; n += 1) {
     const ref = 0xffffffff - n;
@@ -108,7 +108,7 @@ test('growing the table preserves refs up to the largest u32', () => {
 test('a hash table reuses a pooled array, and returns it to the pool only if it used enough of its slots', () => {
   const spares: Uint32Array[] = [];
   const seen = [2000, 2100, 100].map((count) => {
-    const table = new RefHashTable(spares);
+    const table = new MemtableHashTable(spares);
     const model = new Map(Array.from({ length: count }, (_, n) => [count + n, (n * 2654435761) >>> 0]));
     for (const [ref, hash] of model) table.insert(hash, ref);
     check(table, model);

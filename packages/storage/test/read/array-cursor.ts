@@ -1,6 +1,12 @@
 /** A cursor over a small, possibly empty array of entries. It never needs a disk read. */
 import { compareBytes } from '@torc/base/bytes';
-import { AT_END, AT_ENTRY, type BlockRequest, type Cursor, type CursorResultCode } from '../../src/cursor.ts';
+import {
+  CURSOR_AT_END,
+  CURSOR_AT_ENTRY,
+  type BlockRequest,
+  type Cursor,
+  type CursorResultCode,
+} from '../../src/cursor.ts';
 
 export interface ArrayEntry {
   readonly key: Uint8Array;
@@ -56,7 +62,7 @@ export class ArrayCursor implements Cursor {
   }
 
   next(): CursorResultCode {
-    return this.#isAtEntry() ? this.#goTo(this.#at + 1) : AT_END;
+    return this.#isAtEntry() ? this.#goTo(this.#at + 1) : CURSOR_AT_END;
   }
 
   provide(): void {}
@@ -67,7 +73,7 @@ export class ArrayCursor implements Cursor {
 
   #goTo(at: number): CursorResultCode {
     this.#at = at;
-    return this.#isAtEntry() ? AT_ENTRY : AT_END;
+    return this.#isAtEntry() ? CURSOR_AT_ENTRY : CURSOR_AT_END;
   }
 
   /** Returns the index of the first entry whose key is at or above `key`. */

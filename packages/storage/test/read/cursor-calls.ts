@@ -6,7 +6,13 @@ import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { compareBytes } from '@torc/base/bytes';
 import { encodeRecord } from '@torc/base/record/codec';
-import { AT_END, AT_ENTRY, type Cursor, type CursorResultCode, NEEDS_DISK } from '../../src/cursor.ts';
+import {
+  CURSOR_AT_END,
+  CURSOR_AT_ENTRY,
+  type Cursor,
+  type CursorResultCode,
+  CURSOR_NEEDS_DISK_READ,
+} from '../../src/cursor.ts';
 import { ArrayCursor, type ArrayEntry } from './array-cursor.ts';
 import { fakeBlockFor, entryAt, retryWithBlocks } from './flaky-cursor.ts';
 import { recordHistoryOf } from './history.ts';
@@ -96,7 +102,7 @@ export function checkCursorCalls(
     if (mayGiveUp) {
       const code = make(cursor, step);
       make(model, step);
-      if (code !== NEEDS_DISK) check(cursor, code, model);
+      if (code !== CURSOR_NEEDS_DISK_READ) check(cursor, code, model);
       else if (at % 2 === 0) cursor.provide(fakeBlockFor(cursor.wants));
       continue;
     }
@@ -115,6 +121,6 @@ function make(cursor: Cursor, step: CursorCall): CursorResultCode {
 
 function check(cursor: Cursor, code: CursorResultCode, model: ArrayCursor): void {
   const there = model.isAtEntry;
-  assert.equal(code, there ? AT_ENTRY : AT_END);
+  assert.equal(code, there ? CURSOR_AT_ENTRY : CURSOR_AT_END);
   if (there) assert.deepEqual(entryAt(cursor), entryAt(model));
 }

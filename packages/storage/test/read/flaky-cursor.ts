@@ -1,17 +1,23 @@
 /**
  * A cursor over an array that strictly enforces the contract in `cursor.ts` on its callers:
  *
- * - Any new call may first return `NEEDS_DISK`, and proceeds only when given exactly the requested block. With
- *   `ALWAYS_NEEDS_DISK`, every call does so, as if nothing were cached. A caller that restarts instead of resuming then
- *   never finishes.
- * - After `NEEDS_DISK`, the caller must repeat the same call or seek.
+ * - Any new call may first return `CURSOR_NEEDS_DISK_READ`, and proceeds only when given exactly the requested block.
+ *   With `ALWAYS_NEEDS_DISK`, every call does so, as if nothing were cached. A caller that restarts instead of resuming
+ *   then never finishes.
+ * - After `CURSOR_NEEDS_DISK_READ`, the caller must repeat the same call or seek.
  * - Keys and records are returned in scratch buffers that every call overwrites.
  */
 import assert from 'node:assert/strict';
 import { ArrayCursor, type ArrayEntry } from './array-cursor.ts';
-import { AT_ENTRY, NEEDS_DISK, type BlockRequest, type Cursor, type CursorResultCode } from '../../src/cursor.ts';
+import {
+  CURSOR_AT_ENTRY,
+  CURSOR_NEEDS_DISK_READ,
+  type BlockRequest,
+  type Cursor,
+  type CursorResultCode,
+} from '../../src/cursor.ts';
 
-/** Returns how many times the next cursor call returns `NEEDS_DISK` before it proceeds. */
+/** Returns how many times the next cursor call returns `CURSOR_NEEDS_DISK_READ` before it proceeds. */
 export type DiskMissSchedule = () => number;
 
 export const NEVER_NEEDS_DISK: DiskMissSchedule = () => 0;
@@ -70,12 +76,12 @@ export class FlakyCursor implements Cursor {
     const isSeek = name !== 'next';
     assert.ok(!waited || isSeek || name === this.#lastCall, 'the same call or a seek');
     if (!waited || name !== this.#lastCall) this.#left = this.#delays();
-    else if (!this.#provided) return NEEDS_DISK;
+    else if (!this.#provided) return CURSOR_NEEDS_DISK_READ;
     this.#lastCall = name;
     if (this.#left > 0) return this.#wait();
     this.wants = undefined;
     const code = move();
-    if (code === AT_ENTRY) this.#show();
+    if (code === CURSOR_AT_ENTRY) this.#show();
     return code;
   }
 
@@ -87,7 +93,7 @@ export class FlakyCursor implements Cursor {
       owner: { number: wantCount, path: 'table', seed: 0 },
       handle: { offset: wantCount, storedBytes: 1 },
     };
-    return NEEDS_DISK;
+    return CURSOR_NEEDS_DISK_READ;
   }
 
   #scribble(): void {
@@ -118,11 +124,11 @@ export function fakeBlockFor(want: BlockRequest | undefined): Uint8Array {
 
 const MAX_LOADS = 1000;
 
-/** Repeats a cursor call, supplying each requested block, until it no longer returns `NEEDS_DISK`. */
+/** Repeats a cursor call, supplying each requested block, until it no longer returns `CURSOR_NEEDS_DISK_READ`. */
 export function retryWithBlocks(cursor: Cursor, call: () => CursorResultCode): CursorResultCode {
   for (let loads = 0; loads < MAX_LOADS; loads += 1) {
     const code = call();
-    if (code !== NEEDS_DISK) return code;
+    if (code !== CURSOR_NEEDS_DISK_READ) return code;
     cursor.provide(fakeBlockFor(cursor.wants));
   }
   return assert.fail('a call wants blocks for ever');
@@ -140,6 +146,6 @@ export function entryAt(cursor: Cursor): ArrayEntry {
 export function allEntriesOf(cursor: Cursor): ArrayEntry[] {
   const entries: ArrayEntry[] = [];
   let code = retryWithBlocks(cursor, () => cursor.seek(new Uint8Array(0), 0, 0));
-  for (; code === AT_ENTRY; code = retryWithBlocks(cursor, () => cursor.next())) entries.push(entryAt(cursor));
+  for (; code === CURSOR_AT_ENTRY; code = retryWithBlocks(cursor, () => cursor.next())) entries.push(entryAt(cursor));
   return entries;
 }

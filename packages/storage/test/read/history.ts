@@ -5,7 +5,7 @@
  */
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import { recordAfterWrite, type NewVersion } from '@torc/base/record/write';
+import { recordAfterWrite, type SiblingWithoutDot } from '@torc/base/record/write';
 import { SimRandom } from '@torc/sim/random';
 
 /** The generated expiry times lie just before and just after this time. */
@@ -13,7 +13,7 @@ export const EXPIRY_MIDPOINT_MS = 1_000;
 /** The number of steps in a history. Their timestamps run from 1 to this value. */
 export const HISTORY_STEPS = 120;
 
-function versionAt(stamp: number, random: SimRandom): NewVersion {
+function versionAt(stamp: number, random: SimRandom): SiblingWithoutDot {
   if (random.chance(0.3)) return { tombstone: true, value: new Uint8Array(0) };
   const value = new Uint8Array(random.below(6)).fill(stamp);
   return random.chance(0.5) ? { value, expiresAtMs: EXPIRY_MIDPOINT_MS - 10 + random.below(20) } : { value };

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { AT_ENTRY } from '../../src/cursor.ts';
+import { CURSOR_AT_ENTRY } from '../../src/cursor.ts';
 import { KeyBuffer } from '../../src/read/key-buffer.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import { ALWAYS_NEEDS_DISK, entryAt, FlakyCursor, retryWithBlocks } from './flaky-cursor.ts';
@@ -30,7 +30,7 @@ test('a merge cursor seeks correctly among keys of 64 KiB', () => {
     const { key } = entries[at] ?? assert.fail();
     assert.equal(
       retryWithBlocks(cursor, () => cursor.seek(key, 0, key.length)),
-      AT_ENTRY,
+      CURSOR_AT_ENTRY,
     );
     assert.deepEqual(entryAt(cursor), entries[at]);
   }

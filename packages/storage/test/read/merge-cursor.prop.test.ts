@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { InvariantError } from '@torc/base/assert';
-import { AT_ENTRY, NEEDS_DISK } from '../../src/cursor.ts';
+import { CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ } from '../../src/cursor.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
 import {
   ALWAYS_NEEDS_DISK,
@@ -44,7 +44,7 @@ test('a source with higher keys is not advanced until the merge reaches them', (
   const far = new FlakyCursor([12].map(entry), NEVER_NEEDS_DISK);
   const cursor = new MergeCursor([near, far]);
   cursor.seek(new Uint8Array(0), 0, 0);
-  for (let i = 0; i < 5; i += 1) assert.equal(cursor.next(), AT_ENTRY);
+  for (let i = 0; i < 5; i += 1) assert.equal(cursor.next(), CURSOR_AT_ENTRY);
   assert.equal(far.calls, 1);
 });
 
@@ -52,11 +52,11 @@ test('while a seek is waiting for a disk read, next() throws but a new seek is a
   const entries = KEYS.map((key) => ({ key, record: new Uint8Array(40) }));
   const cursor = new MergeCursor([new FlakyCursor(entries, ALWAYS_NEEDS_DISK)]);
   const [first, second] = KEYS as [Uint8Array, Uint8Array];
-  assert.equal(cursor.seek(second, 0, second.length), NEEDS_DISK);
+  assert.equal(cursor.seek(second, 0, second.length), CURSOR_NEEDS_DISK_READ);
   assert.throws(() => cursor.next(), InvariantError);
   assert.equal(
     retryWithBlocks(cursor, () => cursor.seek(first, 0, first.length)),
-    AT_ENTRY,
+    CURSOR_AT_ENTRY,
   );
   assert.deepEqual(entryAt(cursor).key, first);
 });

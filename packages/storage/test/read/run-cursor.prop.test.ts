@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import type { ArrayEntry } from './array-cursor.ts';
-import { AT_END, AT_ENTRY } from '../../src/cursor.ts';
+import { CURSOR_AT_END, CURSOR_AT_ENTRY } from '../../src/cursor.ts';
 import { RunCursor, type SortedRunTable } from '../../src/read/run-cursor.ts';
 import {
   ALWAYS_NEEDS_DISK,
@@ -69,15 +69,15 @@ test('a run cursor opens each table once, when it reaches that table', () => {
   const cursor = new RunCursor(tables);
   assert.equal(opened, 0);
   const third = KEYS[2] as Uint8Array;
-  assert.equal(cursor.seek(third, 0, third.length), AT_ENTRY);
+  assert.equal(cursor.seek(third, 0, third.length), CURSOR_AT_ENTRY);
   assert.equal(opened, 1);
-  assert.equal(cursor.next(), AT_ENTRY);
+  assert.equal(cursor.next(), CURSOR_AT_ENTRY);
   assert.equal(opened, 2);
-  assert.equal(cursor.seek(Uint8Array.of(0xff), 0, 1), AT_END);
+  assert.equal(cursor.seek(Uint8Array.of(0xff), 0, 1), CURSOR_AT_END);
   assert.equal(opened, 2);
 });
 
 test('a run cursor is at its end before its first seek', () => {
   const cursor = new RunCursor(tablesOf([], { lengths: [], hidden: [] }, NEVER_NEEDS_DISK));
-  assert.deepEqual([cursor.next(), cursor.keyEnd], [AT_END, 0]);
+  assert.deepEqual([cursor.next(), cursor.keyEnd], [CURSOR_AT_END, 0]);
 });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DamageError, DiskError } from '@torc/base/errors';
 import { SimRandom } from '@torc/sim/random';
-import { AT_END, NEEDS_DISK } from '../../src/cursor.ts';
+import { CURSOR_AT_END, CURSOR_NEEDS_DISK_READ } from '../../src/cursor.ts';
 import type { Engine } from '../../src/engine.ts';
 import { ScanBlockSource } from '../../src/read/scan-block-source.ts';
 import { keyOf, put, recordOf, World } from '../support/world.ts';
@@ -32,8 +32,8 @@ async function scan(engine: Engine, readsAhead: boolean): Promise<{ records: str
   let windows = 0;
   for (;;) {
     const code = records.length === 0 ? cursor.seek(new Uint8Array(0), 0, 0) : cursor.next();
-    if (code === AT_END) break;
-    if (code !== NEEDS_DISK) {
+    if (code === CURSOR_AT_END) break;
+    if (code !== CURSOR_NEEDS_DISK_READ) {
       records.push(Buffer.from(cursor.recordBytes.subarray(cursor.recordStart, cursor.recordEnd)).toString('latin1'));
     } else if (cursor.wants !== undefined && (await blocks?.load(cursor.wants)) === true) windows += 1;
     else await engine.provide(cursor);

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
-import { Crash } from '@torc/sim/crash';
+import { SimulatedCrash } from '@torc/sim/crash';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
-import type { LogListener } from '../../src/commit-log/commit-log.ts';
+import type { BatchOutcomeListener } from '../../src/commit-log/commit-log.ts';
 import type { Engine } from '../../src/engine.ts';
 import { RecordingListener, keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
@@ -104,7 +104,7 @@ test('a crash during a salvage loses no intact data, in any loss mode', async ()
     trial.disk.armCrash({ operation, moment: 'during' });
     const crashed = await trial.scheduler.settle(trial.disk.alive(trial.opening({ salvage: true }))).then(
       () => false,
-      (error: unknown) => error instanceof Crash,
+      (error: unknown) => error instanceof SimulatedCrash,
     );
     for (const mode of LOSS_MODES) {
       const again = await World.from(trial.disk.snapshot(mode)).open({ salvage: true });
@@ -119,7 +119,11 @@ test('a crash during a salvage loses no intact data, in any loss mode', async ()
 
 test('steady overwrites with thread-pool syncs keep memory and the log bounded', async () => {
   let durable = 0;
-  const events: LogListener = { durable: (batch) => void (durable = batch), refused(): void {}, stopped(): void {} };
+  const events: BatchOutcomeListener = {
+    durable: (batch) => void (durable = batch),
+    refused(): void {},
+    stopped(): void {},
+  };
   const world = new World({ cruelty: 1 });
   const engine = await world.open({ logBytes: 2 * MIB, memtableBytes: 4 * MIB, codec: 0, bottomCodec: 0 }, events);
   const value = 'v'.repeat(64 * 1024);

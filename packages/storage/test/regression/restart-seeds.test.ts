@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NodeRun } from '@torc/sim/runs/node-run';
-import { BASE_STEP_WEIGHTS } from '@torc/sim/runs/script';
+import { BASE_STEP_WEIGHTS } from '@torc/sim/runs/workload-script';
 
 const STEPS = 120;
 const RESTLESS = { ...BASE_STEP_WEIGHTS, jump: 10, restart: 4 };

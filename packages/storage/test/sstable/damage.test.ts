@@ -6,17 +6,17 @@ import { DamageError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import { SimRandom } from '@torc/sim/random';
 import { BoundedCursor } from '../../src/read/bounded-cursor.ts';
-import { AT_END, NEEDS_DISK } from '../../src/cursor.ts';
+import { CURSOR_AT_END, CURSOR_NEEDS_DISK_READ } from '../../src/cursor.ts';
 import { checkBlock } from '../../src/sstable/block-io.ts';
 import type { BlockHandle, TableIdentity, BlockSource } from '../../src/sstable/block-source.ts';
 import { MAX_RAW_BLOCK_BYTES } from '../../src/sstable/limits.ts';
-import { tableBlocks } from '../../src/sstable/table-blocks.ts';
+import { listTableBlocks } from '../../src/sstable/table-blocks.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
 import {
-  BLOCK_DATA,
-  BLOCK_INDEX,
+  BLOCK_TYPE_DATA,
+  BLOCK_TYPE_INDEX,
   BLOCK_TRAILER_BYTES,
-  checksumSeedAt,
+  checksumSeedForOffset,
   writeBlockTrailer,
 } from '../../src/sstable/table-format.ts';
 import { TableLookup } from '../../src/sstable/table-lookup.ts';
@@ -108,7 +108,7 @@ function walk(table: Table, source: BlockSource, max: number): string[] {
 
 function drive(cursor: TableCursor, table: Table, call: () => number): number {
   let code = call();
-  for (let loads = 0; code === NEEDS_DISK; loads += 1) {
+  for (let loads = 0; code === CURSOR_NEEDS_DISK_READ; loads += 1) {
     assert.ok(loads < 4, 'a call comes to an end');
     cursor.provide(loadBlock(table, cursor.wants));
     code = call();
@@ -221,7 +221,10 @@ test('a block from another table or another offset fails its checksum', () => {
   const table = openTable(world.disk);
   const lookup = new TableLookup();
   const key = table.meta.lastKey;
-  assert.equal(table.find(lookup.pointAt(key, 0, key.length, hashOf(key)), { peek: () => undefined }), NEEDS_DISK);
+  assert.equal(
+    table.find(lookup.pointAt(key, 0, key.length, hashOf(key)), { peek: () => undefined }),
+    CURSOR_NEEDS_DISK_READ,
+  );
   const { handle } = lookup.wants as { handle: BlockHandle };
   const bytes = new Uint8Array(handle.storedBytes);
   table.file.readNow(bytes, 0, bytes.length, handle.offset);
@@ -247,23 +250,29 @@ test('a block trailer with a valid checksum but invalid fields is reported as da
   const owner = { number: 7, path: TABLE_PATH, seed: 5 };
   const sealed = (codec: number, type: number, rawBytes: number, unpack: Compressor = compressor): unknown => {
     const bytes = new Uint8Array(20 + BLOCK_TRAILER_BYTES);
-    writeBlockTrailer(bytes, 0, 20, { codec, type, rawBytes }, checksumSeedAt(owner.seed, 64));
-    const handle = { offset: 64, storedBytes: bytes.length, type: BLOCK_DATA };
+    writeBlockTrailer(bytes, 0, 20, { codec, type, rawBytes }, checksumSeedForOffset(owner.seed, 64));
+    const handle = { offset: 64, storedBytes: bytes.length, type: BLOCK_TYPE_DATA };
     return damagedOr(() => checkBlock(bytes, 0, bytes.length, owner, handle, unpack).length);
   };
-  assert.equal(sealed(0, BLOCK_DATA, 20), 20);
-  assert.equal(sealed(0, BLOCK_DATA, 21), 'damaged');
+  assert.equal(sealed(0, BLOCK_TYPE_DATA, 20), 20);
+  assert.equal(sealed(0, BLOCK_TYPE_DATA, 21), 'damaged');
   const never: Compressor = { codecs: [0, 1], compress: fail, decompress: fail };
-  assert.throws(() => sealed(1, BLOCK_DATA, MAX_RAW_BLOCK_BYTES, never), { message: 'asked' });
-  assert.equal(sealed(1, BLOCK_DATA, MAX_RAW_BLOCK_BYTES + 1, never), 'damaged');
-  assert.equal(sealed(1, BLOCK_DATA, 4000), 'damaged', 'it does not decompress');
-  assert.equal(sealed(9, BLOCK_DATA, 20), 'damaged', 'a codec that is not known');
+  assert.throws(() => sealed(1, BLOCK_TYPE_DATA, MAX_RAW_BLOCK_BYTES, never), { message: 'asked' });
+  assert.equal(sealed(1, BLOCK_TYPE_DATA, MAX_RAW_BLOCK_BYTES + 1, never), 'damaged');
+  assert.equal(sealed(1, BLOCK_TYPE_DATA, 4000), 'damaged', 'it does not decompress');
+  assert.equal(sealed(9, BLOCK_TYPE_DATA, 20), 'damaged', 'a codec that is not known');
   assert.equal(sealed(0, 0, 20), 'damaged');
   assert.equal(sealed(0, 6, 20), 'damaged');
   assert.equal(sealed(0, 3, 20), 'damaged', 'an index where data belong');
   const reserved = new Uint8Array(20 + BLOCK_TRAILER_BYTES);
-  writeBlockTrailer(reserved, 0, 20, { codec: 0, type: BLOCK_DATA, rawBytes: 20 }, checksumSeedAt(owner.seed, 64));
-  writeU32(reserved, 20, 0x10000 | (BLOCK_DATA << 8));
+  writeBlockTrailer(
+    reserved,
+    0,
+    20,
+    { codec: 0, type: BLOCK_TYPE_DATA, rawBytes: 20 },
+    checksumSeedForOffset(owner.seed, 64),
+  );
+  writeU32(reserved, 20, 0x10000 | (BLOCK_TYPE_DATA << 8));
   const handle = { offset: 64, storedBytes: reserved.length };
   assert.throws(() => checkBlock(reserved, 0, reserved.length, owner, handle, compressor), DamageError);
 });
@@ -285,8 +294,8 @@ test('a cursor skips blocks in a dropped key range without reading them', () => 
   for (const [seed, shape] of SHAPES.entries()) {
     const { world, entries } = bench(shape, seed + 100);
     const table = openTable(world.disk);
-    for (const { offset, range, type } of tableBlocks(table, compressor)) {
-      if (type !== BLOCK_DATA && type !== BLOCK_INDEX) continue;
+    for (const { offset, range, type } of listTableBlocks(table, compressor)) {
+      if (type !== BLOCK_TYPE_DATA && type !== BLOCK_TYPE_INDEX) continue;
       const read: number[] = [];
       const source: BlockSource = {
         peek(_owner, handle) {
@@ -303,7 +312,7 @@ test('a cursor skips blocks in a dropped key range without reading them', () => 
       const edge = new Uint8Array(7);
       const lines: string[] = [];
       let code = cursor.seek(edge, 0, 7);
-      for (; code !== AT_END; code = cursor.next()) {
+      for (; code !== CURSOR_AT_END; code = cursor.next()) {
         lines.push(hex(cursor.recordBytes.subarray(cursor.recordStart, cursor.recordEnd)));
       }
       assert.deepEqual(lines, outside, `${seed} ${offset}`);

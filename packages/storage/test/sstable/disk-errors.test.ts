@@ -9,7 +9,7 @@ import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import type { OperationKind } from '@torc/sim/disk/faults';
 import { SimRandom } from '@torc/sim/random';
 import { readBlockAsync } from '../../src/sstable/block-io.ts';
-import { MIN_WRITE_BYTES } from '../../src/sstable/limits.ts';
+import { MIN_TABLE_FILE_WRITE_BYTES } from '../../src/sstable/limits.ts';
 import { tableName, tableNumbers } from '../../src/sstable/names.ts';
 import type { BlockRequest } from '../../src/cursor.ts';
 import { TableLookup } from '../../src/sstable/table-lookup.ts';
@@ -112,7 +112,7 @@ test('the table writer writes at least 256 KiB at a time, except at the end', ()
   };
   const meta = writeTable(counting as Disk, ENTRIES);
   assert.ok(lengths.length > 1);
-  for (const length of lengths.slice(0, -1)) assert.ok(length >= MIN_WRITE_BYTES);
+  for (const length of lengths.slice(0, -1)) assert.ok(length >= MIN_TABLE_FILE_WRITE_BYTES);
   assert.equal(
     lengths.reduce((sum, length) => sum + length, 0),
     meta.fileBytes,

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { encodeRecord } from '@torc/base/record/codec';
 import { SimRandom } from '@torc/sim/random';
-import { AT_END } from '../../src/cursor.ts';
+import { CURSOR_AT_END } from '../../src/cursor.ts';
 import { ReadAhead } from '../../src/jobs/read-ahead.ts';
 import { IO_BUFFER_BYTES, IoBufferPool } from '../../src/sstable/io-buffer-pool.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
@@ -76,7 +76,7 @@ test('a read-ahead reader holds a pooled buffer only from its first read until r
   for (let round = 0; round < 2; round += 1) {
     const cursor = new TableCursor(table, reader);
     let count = 0;
-    for (let code = cursor.seek(NO_KEY, 0, 0); code !== AT_END; code = cursor.next()) count += 1;
+    for (let code = cursor.seek(NO_KEY, 0, 0); code !== CURSOR_AT_END; code = cursor.next()) count += 1;
     assert.equal(count, ENTRIES.length);
     assert.equal(bufferPool.spares, 0);
     reader.release();

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { AT_END, AT_ENTRY, NEEDS_DISK } from '../../src/cursor.ts';
+import { CURSOR_AT_END, CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ } from '../../src/cursor.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
 import {
   type Entry,
@@ -27,12 +27,12 @@ test('a table cursor is at its end before its first seek and after its last entr
   writeTable(world.disk, entries);
   const table = openTable(world.disk);
   const cursor = new TableCursor(table, { peek: (_owner, handle) => loadBlock(table, { owner: table, handle }) });
-  assert.equal(cursor.next(), AT_END);
+  assert.equal(cursor.next(), CURSOR_AT_END);
   const { key } = entries.at(-1) as Entry;
-  assert.equal(cursor.seek(key, 0, key.length), AT_ENTRY);
-  assert.deepEqual([cursor.next(), cursor.next()], [AT_END, AT_END]);
-  assert.equal(cursor.seek(key, 0, 0), AT_ENTRY);
-  assert.equal(cursor.next(), AT_ENTRY);
+  assert.equal(cursor.seek(key, 0, key.length), CURSOR_AT_ENTRY);
+  assert.deepEqual([cursor.next(), cursor.next()], [CURSOR_AT_END, CURSOR_AT_END]);
+  assert.equal(cursor.seek(key, 0, 0), CURSOR_AT_ENTRY);
+  assert.equal(cursor.next(), CURSOR_AT_ENTRY);
 });
 
 test('a scan without a cache loads each data block and index block once', () => {
@@ -45,8 +45,8 @@ test('a scan without a cache loads each data block and index block once', () => 
   let loads = 0;
   let seen = 0;
   let code = cursor.seek(edge, 0, 7);
-  while (code !== AT_END) {
-    if (code === NEEDS_DISK) {
+  while (code !== CURSOR_AT_END) {
+    if (code === CURSOR_NEEDS_DISK_READ) {
       loads += 1;
       cursor.provide(loadBlock(table, cursor.wants));
       if (seen === 0) code = cursor.seek(edge, 0, 7);
@@ -69,7 +69,7 @@ test('a scan of cached blocks does not look up the index block again for every d
     },
   });
   cursor.seek(table.meta.firstKey, 0, table.meta.firstKey.length);
-  while (cursor.next() === AT_ENTRY);
+  while (cursor.next() === CURSOR_AT_ENTRY);
   assert.ok(meta.blocks > 20);
   assert.equal(peeks, meta.blocks + 2);
 });
@@ -92,12 +92,12 @@ test('a scan is unaffected when the block source overwrites blocks that it retur
   for (const { key, record } of entries) {
     for (const block of given) block.fill(0xee);
     given = [];
-    assert.equal(code, AT_ENTRY);
+    assert.equal(code, CURSOR_AT_ENTRY);
     assert.deepEqual(cursor.keyBytes.slice(cursor.keyStart, cursor.keyEnd), key);
     assert.deepEqual(cursor.recordBytes.slice(cursor.recordStart, cursor.recordEnd), record);
     code = cursor.next();
   }
-  assert.equal(code, AT_END);
+  assert.equal(code, CURSOR_AT_END);
 });
 
 test('a lookup does not match a prefix-compressed entry that only has the same suffix as the key', () => {

@@ -10,7 +10,7 @@ import { SimDisk } from '@torc/sim/disk/disk';
 import type { FaultRates } from '@torc/sim/disk/faults';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
-import { type BlockRequest, NEEDS_DISK } from '../../src/cursor.ts';
+import { type BlockRequest, CURSOR_NEEDS_DISK_READ } from '../../src/cursor.ts';
 import { keyHash } from '../../src/key-hash.ts';
 import { KEY_PREFIX_BYTES, writeKeyPrefix } from '../../src/key.ts';
 import { readBlockSync } from '../../src/sstable/block-io.ts';
@@ -152,7 +152,7 @@ export function find(table: Table, source: EvictingBlockSource, key: Uint8Array)
   const lookup = new TableLookup().pointAt(key, 0, key.length, hashOf(key));
   for (let loads = 0; loads < 200; loads += 1) {
     const code = table.find(lookup, source);
-    if (code !== NEEDS_DISK) return code === 1 ? lookup : undefined;
+    if (code !== CURSOR_NEEDS_DISK_READ) return code === 1 ? lookup : undefined;
     const want = lookup.wants as BlockRequest;
     source.blocks.set(want.handle.offset, loadBlock(table, want));
   }

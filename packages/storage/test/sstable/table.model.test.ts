@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type CursorResultCode } from '../../src/cursor.ts';
+import { CURSOR_AT_END, CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ, type CursorResultCode } from '../../src/cursor.ts';
 import { INDEX_PARTITION_LIMITS } from '../../src/sstable/limits.ts';
 import { TableCursor } from '../../src/sstable/table-cursor.ts';
 import type { TableMeta, TableSettings } from '../../src/sstable/table-meta.ts';
@@ -104,7 +104,7 @@ class Walk {
 
   #go(call: () => CursorResultCode, to: number): void {
     let code = call();
-    for (let loads = 0; code === NEEDS_DISK; loads += 1) {
+    for (let loads = 0; code === CURSOR_NEEDS_DISK_READ; loads += 1) {
       assert.ok(loads < 4, 'each block is wanted once');
       const block = loadBlock(this.#table, this.#cursor.wants);
       if (this.#random.chance(0.5)) this.#source.blocks.set(this.#cursor.wants?.handle.offset ?? 0, block);
@@ -118,7 +118,7 @@ class Walk {
     }
     const expected = this.#entries[to];
     this.at = expected === undefined ? -1 : to;
-    assert.equal(code, expected === undefined ? AT_END : AT_ENTRY);
+    assert.equal(code, expected === undefined ? CURSOR_AT_END : CURSOR_AT_ENTRY);
     if (expected !== undefined) this.#same(expected);
   }
 

@@ -4,12 +4,18 @@ import { Refusal } from '@torc/base/errors';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import { recordAfterWrite, type NewVersion } from '@torc/base/record/write';
+import { recordAfterWrite, type SiblingWithoutDot } from '@torc/base/record/write';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
 import { SimRandom } from '@torc/sim/random';
 import type { Engine } from '../../src/engine.ts';
 import type { EngineOptions } from '../../src/options.ts';
-import { AT_END, AT_ENTRY, NEEDS_DISK, type Cursor, type CursorResultCode } from '../../src/cursor.ts';
+import {
+  CURSOR_AT_END,
+  CURSOR_AT_ENTRY,
+  CURSOR_NEEDS_DISK_READ,
+  type Cursor,
+  type CursorResultCode,
+} from '../../src/cursor.ts';
 import { NEEDS_DISK_ERROR } from '../../src/read/needs-disk.ts';
 import { RecordView } from '../../src/read/record-view.ts';
 import type { Snapshot } from '../../src/read/snapshot.ts';
@@ -134,7 +140,7 @@ export class EngineModelRun {
     this.model.put(key, record, engine.openBatch, merges);
   }
 
-  #version(): NewVersion {
+  #version(): SiblingWithoutDot {
     const random = this.#random;
     if (random.chance(0.25)) return { tombstone: true, value: new Uint8Array(0) };
     // Often use a fixed length. Such values are overwritten in place, which a refused batch has to undo from the log.
@@ -144,11 +150,11 @@ export class EngineModelRun {
     return { value, expiresAtMs: this.world.clock.wallMs() + random.pick([1, 100, 5000, 1_000_000]) };
   }
 
-  #localWrite(local: TorcRecord | undefined, version: NewVersion): TorcRecord {
+  #localWrite(local: TorcRecord | undefined, version: SiblingWithoutDot): TorcRecord {
     return recordAfterWrite(local, version, { actor: 1, stamp: this.#stamp }, { lineageFloor: 0 });
   }
 
-  #remoteWrite(key: ModelKey, local: TorcRecord | undefined, version: NewVersion): TorcRecord {
+  #remoteWrite(key: ModelKey, local: TorcRecord | undefined, version: SiblingWithoutDot): TorcRecord {
     let remote = this.#remote.get(key);
     if (local !== undefined && this.#random.chance(0.3)) {
       remote = remote === undefined ? local : mergeRecords(remote, local);
@@ -227,7 +233,7 @@ export class EngineModelRun {
   async #expect(open: OpenSnapshot, call: () => CursorResultCode, at: number): Promise<void> {
     const { cursor, shown } = open;
     let code = call();
-    for (let loads = 0; code === NEEDS_DISK; loads += 1) {
+    for (let loads = 0; code === CURSOR_NEEDS_DISK_READ; loads += 1) {
       assert.ok(loads < 200, 'a walk gets on');
       await this.world.scheduler.settle(this.#live.provide(cursor));
       code = call();
@@ -235,11 +241,11 @@ export class EngineModelRun {
     open.at = at;
     const held = shown[at];
     if (held === undefined) {
-      assert.equal(code, AT_END);
+      assert.equal(code, CURSOR_AT_END);
       open.at = -1;
       return;
     }
-    assert.equal(code, AT_ENTRY);
+    assert.equal(code, CURSOR_AT_ENTRY);
     const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = cursor;
     const shownKey = keyBytes.subarray(keyStart, keyEnd);
     assert.equal(

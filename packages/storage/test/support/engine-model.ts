@@ -8,7 +8,7 @@ import { encodeRecord } from '@torc/base/record/codec';
 import { isLive } from '@torc/base/record/visibility';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import type { LogListener } from '../../src/commit-log/commit-log.ts';
+import type { BatchOutcomeListener } from '../../src/commit-log/commit-log.ts';
 import type { PurgeRule } from '../../src/compaction/purge-rule.ts';
 import type { Engine } from '../../src/engine.ts';
 import { writeKeyPrefix } from '../../src/key.ts';
@@ -31,7 +31,7 @@ export function modelKey(name: string, bucket: number): ModelKey {
   return { name, bucket, bytes };
 }
 
-export class EngineModel implements LogListener {
+export class EngineModel implements BatchOutcomeListener {
   readonly keys: readonly ModelKey[];
   /** Returns the current rule for which records a compaction may purge. */
   rule: () => PurgeRule = () => ({ horizon: 0, wallMs: 0 });

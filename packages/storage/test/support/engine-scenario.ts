@@ -9,11 +9,11 @@
  */
 import assert from 'node:assert/strict';
 import { DiskError, Refusal } from '@torc/base/errors';
-import { Crash } from '@torc/sim/crash';
+import { SimulatedCrash } from '@torc/sim/crash';
 import { SYNC_FAILURE_MODES } from '@torc/sim/disk/faults';
 import { LOSS_MODES, type LossMode } from '@torc/sim/disk/loss';
 import { SimRandom } from '@torc/sim/random';
-import type { LogListener } from '../../src/commit-log/commit-log.ts';
+import type { BatchOutcomeListener } from '../../src/commit-log/commit-log.ts';
 import type { Engine } from '../../src/engine.ts';
 import type { EngineOptions } from '../../src/options.ts';
 import { RecordView } from '../../src/read/record-view.ts';
@@ -32,7 +32,7 @@ const KEYS: readonly string[] = Array.from({ length: 25 }, (_, n) => `k${n}`);
 const NOTHING: State = { batch: 0, values: new Map() };
 
 /** Tracks the last durable state, every later state, and the writes of the open batch. */
-class Ledger implements LogListener {
+class Ledger implements BatchOutcomeListener {
   hasStopped = false;
   #states: State[] = [NOTHING];
   #open = new Map<string, string | undefined>();
@@ -179,7 +179,7 @@ export class EngineScenario {
     };
     call.then(ended, (error: unknown) => {
       // The call was interrupted by a crash, so it is not expected to complete.
-      if (error instanceof Crash) return;
+      if (error instanceof SimulatedCrash) return;
       if (!(error instanceof DiskError || error instanceof Refusal)) throw error;
       ended();
     });
@@ -216,8 +216,8 @@ export class EngineScenario {
     if (this.#random.below(4) === 0) await this.#startOnFullDisk();
     this.#world.disk.capacityBytes = Number.POSITIVE_INFINITY;
     this.#calls = { begun: 0, ended: 0 };
-    const told: LogListener[] = [];
-    const tell = (how: (ledger: LogListener) => void): void => told.forEach(how);
+    const told: BatchOutcomeListener[] = [];
+    const tell = (how: (ledger: BatchOutcomeListener) => void): void => told.forEach(how);
     this.#engine = await this.#world.open(this.#options, {
       durable: (batch) => tell((ledger) => ledger.durable(batch)),
       refused: (batch) => tell((ledger) => ledger.refused(batch)),
@@ -236,7 +236,7 @@ export class EngineScenario {
     const moment = this.#random.pick(['before', 'during', 'after'] as const);
     disk.armCrash({ operation: disk.operations + 1 + this.#random.below(25), moment });
     await scheduler.settle(disk.alive(this.#world.opening(this.#options))).catch((error: unknown) => {
-      if (!(error instanceof Crash || isFull(error))) throw error;
+      if (!(error instanceof SimulatedCrash || isFull(error))) throw error;
     });
     this.#restart(this.#options.syncEveryMs > 0 ? 'process' : this.#random.pick(LOSS_MODES));
   }

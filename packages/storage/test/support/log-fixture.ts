@@ -2,18 +2,18 @@
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { asciiBytes, dataViewOf } from '@torc/base/bytes';
 import type { SimDisk } from '@torc/sim/disk/disk';
-import { CommitLog, type LogListener, type LogPorts } from '../../src/commit-log/commit-log.ts';
+import { CommitLog, type BatchOutcomeListener, type LogPorts } from '../../src/commit-log/commit-log.ts';
 import {
   ENTRY_HEADER_BYTES,
-  ENTRY_FULL_RECORD,
+  ENTRY_TYPE_FULL_RECORD,
   KEY_COUNT_UNCHANGED,
   writeEntryHeader,
   type EntrySink,
 } from '../../src/commit-log/entry.ts';
-import { FRAME_TYPE_ENTRIES, FRAME_HEADER_BYTES, frameBytes, sealFrame } from '../../src/commit-log/frame.ts';
+import { FRAME_TYPE_ENTRIES, FRAME_HEADER_BYTES, paddedFrameBytes, sealFrame } from '../../src/commit-log/frame.ts';
 import { LogReader, readWholeFile, walkFrames } from '../../src/commit-log/log-reader.ts';
 import { LogRecovery, type RecoveredLog } from '../../src/commit-log/recovery.ts';
-import { DamagePolicy, type SalvageGap } from '../../src/commit-log/salvage.ts';
+import { DamagePolicy, type SkippedDamagedRegion } from '../../src/commit-log/salvage.ts';
 import { RecordingListener, World } from './world.ts';
 
 /** Collects the entries replayed by a recovery, as `key=record` lines. */
@@ -37,13 +37,13 @@ export interface OpenLog {
   readonly log: CommitLog;
   readonly recovered: RecoveredLog;
   readonly lines: readonly string[];
-  readonly gaps: readonly SalvageGap[];
+  readonly gaps: readonly SkippedDamagedRegion[];
 }
 
 export interface LogOptions {
   readonly segmentBytes?: number;
   readonly salvage?: boolean;
-  readonly listener?: LogListener;
+  readonly listener?: BatchOutcomeListener;
   readonly ports?: LogPorts;
 }
 
@@ -110,8 +110,8 @@ export function forgeFrame(
   const at = line.indexOf('=');
   const raw = asciiBytes(line.slice(0, at) + line.slice(at + 1));
   const payloadBytes = ENTRY_HEADER_BYTES + raw.length;
-  const bytes = new Uint8Array(frameBytes(payloadBytes));
-  writeEntryHeader(bytes, FRAME_HEADER_BYTES, ENTRY_FULL_RECORD, KEY_COUNT_UNCHANGED, at, raw.length - at);
+  const bytes = new Uint8Array(paddedFrameBytes(payloadBytes));
+  writeEntryHeader(bytes, FRAME_HEADER_BYTES, ENTRY_TYPE_FULL_RECORD, KEY_COUNT_UNCHANGED, at, raw.length - at);
   bytes.set(raw, FRAME_HEADER_BYTES + ENTRY_HEADER_BYTES);
   sealFrame(bytes, 0, { type: FRAME_TYPE_ENTRIES, batch, entries: 1, payloadBytes, synced }, seed);
   return bytes;

@@ -1,10 +1,10 @@
 /** Writes heads and pages to an engine, as patches where it allows them, and keeps a model of the records. */
 import assert from 'node:assert/strict';
-import { Patch } from '@torc/base/record/patch';
+import { RecordPatchView } from '@torc/base/record/patch';
 import type { TorcRecord } from '@torc/base/record/record';
-import { LIST, COLLECTION_PAGE } from '@torc/base/record/value-type';
+import { LIST, COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 import { SimRandom } from '@torc/sim/random';
-import { randomBytesOf, randomRecordPatch, makeCollectionRecord } from '@torc/testkit/patches';
+import { seededRandomBytes, randomRecordPatch, makeCollectionRecord } from '@torc/testkit/patches';
 import type { Engine } from '../../src/engine.ts';
 import type { EngineOptions } from '../../src/options.ts';
 import { RecordingListener, keyOf, put, readRecord, World } from './world.ts';
@@ -44,16 +44,16 @@ export class PatchScenario {
     this.#stamp += 1;
     if (base === undefined || ref === 0 || this.#stamp % 29 === 0) {
       const record = makeCollectionRecord(
-        random.pick([LIST, COLLECTION_PAGE] as const),
+        random.pick([LIST, COLLECTION_PAGE_VALUE_TYPE] as const),
         this.#stamp,
-        randomBytesOf(random, random.below(200)),
+        seededRandomBytes(random, random.below(200)),
       );
       put(engine, key, record);
       this.model.set(name, record);
       return;
     }
     const { patch, result } = randomRecordPatch(random, base, this.#stamp);
-    assert.ok(engine.patch(ref, new Patch().pointAt(patch, 0, patch.length)));
+    assert.ok(engine.patch(ref, new RecordPatchView().pointAt(patch, 0, patch.length)));
     this.model.set(name, result);
     this.patches += 1;
   }

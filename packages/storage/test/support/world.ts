@@ -7,7 +7,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import { winnerIsTombstone } from '@torc/base/record/encoded-record';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { SimClock } from '@torc/sim/clock';
 import { SimCompressor } from '@torc/sim/compressor';
 import { type DiskImage, SimDisk, type SimDiskOptions } from '@torc/sim/disk/disk';
@@ -16,11 +16,11 @@ import { SimExecutor } from '@torc/sim/executor';
 import { SimProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
-import type { LogListener } from '../../src/commit-log/commit-log.ts';
+import type { BatchOutcomeListener } from '../../src/commit-log/commit-log.ts';
 import { KEY_COUNT_INCREMENT, KEY_COUNT_DECREMENT, KEY_COUNT_UNCHANGED } from '../../src/commit-log/entry.ts';
 import type { EnginePorts } from '../../src/engine-parts.ts';
 import { Engine } from '../../src/engine.ts';
-import { storageJobs } from '../../src/jobs.ts';
+import { createStorageJobs } from '../../src/jobs.ts';
 import { EngineKey } from '../../src/key.ts';
 import type { EngineOptions } from '../../src/options.ts';
 import { RecordView } from '../../src/read/record-view.ts';
@@ -49,7 +49,7 @@ export const TEST_ENGINE_OPTIONS: EngineOptions = {
 };
 
 /** Records the events that a log or an engine reports to its listener, as readable lines. */
-export class RecordingListener implements LogListener {
+export class RecordingListener implements BatchOutcomeListener {
   readonly lines: string[] = [];
 
   durable(batch: number): void {
@@ -103,7 +103,7 @@ export class World {
     const { clock, disk, probe, jobMs } = this;
     const random = this.random.fork(`life ${this.#incarnations}`);
     const compressor = new SimCompressor();
-    const jobs = storageJobs({ disk, compressor, clock, probe });
+    const jobs = createStorageJobs({ disk, compressor, clock, probe });
     const executor = new SimExecutor({ clock, random: random.fork('executor'), jobs, takesMs: jobMs });
     disk.onCrash(() => clock.kill());
     return { clock, disk, probe, random, compressor, executor };
@@ -123,14 +123,17 @@ export class World {
     this.disk = this.disk.restartProcess({ clock: this.clock });
   }
 
-  open(options: Partial<EngineOptions> = {}, events: LogListener = new RecordingListener()): Promise<Engine> {
+  open(options: Partial<EngineOptions> = {}, events: BatchOutcomeListener = new RecordingListener()): Promise<Engine> {
     return this.scheduler.settle(this.opening(options, events));
   }
 
   /**
    * Like `open`, but does not run the scheduler. Use it inside another `settle` call, because those cannot be nested.
    */
-  opening(options: Partial<EngineOptions> = {}, events: LogListener = new RecordingListener()): Promise<Engine> {
+  opening(
+    options: Partial<EngineOptions> = {},
+    events: BatchOutcomeListener = new RecordingListener(),
+  ): Promise<Engine> {
     return Engine.open(this.ports(), { ...TEST_ENGINE_OPTIONS, ...options }, events);
   }
 
@@ -176,7 +179,7 @@ export function put(engine: Engine, key: EngineKey, record: TorcRecord, { merges
   const view = new RecordView();
   return engine.withLoaded(() => {
     const found = engine.read(key, view);
-    const had = found && !winnerIsTombstone(view.bytes, view.start);
+    const had = found && !winningSiblingIsTombstone(view.bytes, view.start);
     const after = merges && found ? mergeRecords(decode(view), record) : record;
     const has = after.siblings[0]?.tombstone !== true;
     const bytes = encodeRecord(after);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { RawClient } from './raw-client.ts';
+import { RawRespClient } from './raw-client.ts';
 import { ErrorReply, type Reply } from './reply-reader.ts';
 
 /** Formats a reply. Errors are prefixed with `-`, and list elements are separated by spaces. */
@@ -14,19 +14,19 @@ export function flatReplyText(reply: Reply): string {
 }
 
 /** Splits a line at spaces, and sends it as one command. */
-export async function sendCommandLine(client: RawClient, line: string): Promise<string> {
+export async function sendCommandLine(client: RawRespClient, line: string): Promise<string> {
   return flatReplyText(await client.command(...line.split(' ')));
 }
 
 /** Opens an authenticated connection. `login` holds the arguments of AUTH. */
-export async function connectAndLogIn(port: number, login: string): Promise<RawClient> {
-  const client = await RawClient.connect(port);
+export async function connectAndLogIn(port: number, login: string): Promise<RawRespClient> {
+  const client = await RawRespClient.connect(port);
   assert.equal(await sendCommandLine(client, `AUTH ${login}`), 'OK');
   return client;
 }
 
 export async function canLogIn(port: number, login: string): Promise<boolean> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   return (await sendCommandLine(client, `AUTH ${login}`)) === 'OK';
 }
 

@@ -3,7 +3,7 @@
  * and later, Valkey and Torc. Byte strings are Latin-1 text.
  */
 import assert from 'node:assert/strict';
-import type { RawClient } from './raw-client.ts';
+import type { RawRespClient } from './raw-client.ts';
 import { ErrorReply, type Reply } from './reply-reader.ts';
 
 export interface ConsumerGroupContents {
@@ -44,17 +44,17 @@ const LONG = [63, 64, 125, 126, 253, 254, 4095, 4096, 16_377, 16_378, 16_379, 16
 const SCORES = ['0', '1', '-1', '0.1', '-2.5e-300', '1e300', '9007199254740992', '3.141592653589793', 'inf', '-inf'];
 
 /** Sends a command, and fails on an error reply. */
-export async function runCommand(client: RawClient, ...words: readonly (Word | Uint8Array)[]): Promise<Reply> {
+export async function runCommand(client: RawRespClient, ...words: readonly (Word | Uint8Array)[]): Promise<Reply> {
   const reply = await attempt(client, words);
   assert.ok(!(reply instanceof ErrorReply), `${String(words[0])}: ${JSON.stringify(reply)}`);
   return reply;
 }
 
-function attempt(client: RawClient, words: readonly (Word | Uint8Array)[]): Promise<Reply> {
+function attempt(client: RawRespClient, words: readonly (Word | Uint8Array)[]): Promise<Reply> {
   return client.command(...words.map((word) => (typeof word === 'object' ? word : Buffer.from(`${word}`, 'latin1'))));
 }
 
-export async function writeEveryType(client: RawClient): Promise<void> {
+export async function writeEveryType(client: RawRespClient): Promise<void> {
   const many = Array.from({ length: 3000 }, (_, index) => `element ${index}`);
   const pairs = (words: readonly string[]): string[] => words.flatMap((word, at) => [word, words.at(-at) as string]);
   const scored = (words: readonly string[]): string[] => words.flatMap((word, at) => [SCORES[at % 10] as string, word]);
@@ -108,7 +108,7 @@ function streamCommands(): Word[][] {
 }
 
 /** Adds hashes with field expiries. Call it after `writeEveryType`. */
-export async function writeFieldExpiries(client: RawClient): Promise<void> {
+export async function writeFieldExpiries(client: RawRespClient): Promise<void> {
   await runCommand(client, 'HSET', 'hash:expiring', 'a', 1, 'b', 2);
   for (const [key, ...fields] of [
     ['hash:expiring', 'a', 'b'],
@@ -122,7 +122,7 @@ export async function writeFieldExpiries(client: RawClient): Promise<void> {
 }
 
 /** Reads the selected database. The client must use RESP2. */
-export async function readDatabaseContents(client: RawClient): Promise<Map<string, KeyContents>> {
+export async function readDatabaseContents(client: RawRespClient): Promise<Map<string, KeyContents>> {
   const contents = new Map<string, KeyContents>();
   for (const key of plain(await runCommand(client, 'KEYS', '*')) as string[]) {
     const type = (await runCommand(client, 'TYPE', key)) as string;
@@ -131,7 +131,7 @@ export async function readDatabaseContents(client: RawClient): Promise<Map<strin
   return contents;
 }
 
-async function expiryOf(client: RawClient, key: string): Promise<number | undefined> {
+async function expiryOf(client: RawRespClient, key: string): Promise<number | undefined> {
   const exact = await attempt(client, ['PEXPIRETIME', key]);
   if (typeof exact === 'number') return exact < 0 ? undefined : exact;
   // Redis 6.2 has only the remaining time. The expiries above are multiples of 100 s.
@@ -139,7 +139,7 @@ async function expiryOf(client: RawClient, key: string): Promise<number | undefi
   return leftMs < 0 ? undefined : Math.round((Date.now() + leftMs) / 100_000) * 100_000;
 }
 
-async function valueOf(client: RawClient, key: string, type: string): Promise<KeyContents['value']> {
+async function valueOf(client: RawRespClient, key: string, type: string): Promise<KeyContents['value']> {
   const strings = async (...words: Word[]): Promise<string[]> => plain(await runCommand(client, ...words)) as string[];
   if (type === 'string') return plain(await runCommand(client, 'GET', key)) as string;
   if (type === 'list') return strings('LRANGE', key, 0, -1);

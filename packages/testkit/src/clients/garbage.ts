@@ -3,21 +3,21 @@
  * gives the same bytes, so a failure can be reproduced.
  */
 import type { Random } from '@torc/base/ports/random';
-import { encode } from './raw-client.ts';
+import { encodeCommandAsResp } from './raw-client.ts';
 
 const seeds: readonly Buffer[] = [
-  encode(['SET', 'garbage:a', 'value']),
-  encode(['SET', 'garbage:b', 'x'.repeat(300), 'EX', '100', 'NX']),
-  encode(['GET', 'garbage:a']),
-  encode(['DEL', 'garbage:a', 'garbage:b', 'garbage:c']),
-  encode(['EXISTS', '', '\0', 'garbage:b']),
-  encode(['HELLO', '3', 'SETNAME', 'garbage']),
-  encode(['SELECT', '1']),
-  encode(['CLIENT', 'SETINFO', 'LIB-NAME', 'garbage']),
-  encode(['COMMAND', 'DOCS', 'get']),
-  encode(['INFO']),
-  encode(['TTL', 'garbage:b']),
-  encode([]),
+  encodeCommandAsResp(['SET', 'garbage:a', 'value']),
+  encodeCommandAsResp(['SET', 'garbage:b', 'x'.repeat(300), 'EX', '100', 'NX']),
+  encodeCommandAsResp(['GET', 'garbage:a']),
+  encodeCommandAsResp(['DEL', 'garbage:a', 'garbage:b', 'garbage:c']),
+  encodeCommandAsResp(['EXISTS', '', '\0', 'garbage:b']),
+  encodeCommandAsResp(['HELLO', '3', 'SETNAME', 'garbage']),
+  encodeCommandAsResp(['SELECT', '1']),
+  encodeCommandAsResp(['CLIENT', 'SETINFO', 'LIB-NAME', 'garbage']),
+  encodeCommandAsResp(['COMMAND', 'DOCS', 'get']),
+  encodeCommandAsResp(['INFO']),
+  encodeCommandAsResp(['TTL', 'garbage:b']),
+  encodeCommandAsResp([]),
   Buffer.from('PING\r\n'),
   Buffer.from('SET garbage:inline "quoted \\x00 value"\r\n'),
   Buffer.from('*-1\r\n$-1\r\n'),

@@ -1,10 +1,10 @@
 /** Reads the feed of a node's live page as a browser would, for tests and benchmarks. */
-import type { DashboardSnapshot, FeedUpdate } from '@torc/dashboard/model';
+import type { DashboardSnapshot, DashboardFeedEvent } from '@torc/dashboard/model';
 import { until } from '../until.ts';
 
 export class LiveWebPageFeedClient implements Disposable {
   /** All updates so far. */
-  readonly updates: FeedUpdate[] = [];
+  readonly updates: DashboardFeedEvent[] = [];
   /** Resolves when the stream has ended, for whatever reason. */
   readonly ended: Promise<void>;
   readonly #stop: AbortController;
@@ -43,7 +43,7 @@ export class LiveWebPageFeedClient implements Disposable {
     for await (const text of body.pipeThrough(new TextDecoderStream())) {
       const events = (unfinished + text).split('\n\n');
       unfinished = events.pop() ?? '';
-      this.updates.push(...events.map((event) => JSON.parse(event.slice('data: '.length)) as FeedUpdate));
+      this.updates.push(...events.map((event) => JSON.parse(event.slice('data: '.length)) as DashboardFeedEvent));
     }
   }
 }

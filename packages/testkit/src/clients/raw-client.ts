@@ -12,7 +12,7 @@ type Argument = string | Uint8Array;
 const connectLimitMs = 60_000;
 const replyLimitMs = 60_000;
 
-export class RawClient implements Disposable {
+export class RawRespClient implements Disposable {
   readonly socket: Socket;
   /** Resolves when the connection closes, with the error that closed it, if any. */
   readonly closed: Promise<Error | undefined>;
@@ -30,23 +30,23 @@ export class RawClient implements Disposable {
     void this.closed.then((error) => this.#abandon(error ?? new Error('the connection closed')));
   }
 
-  static async connect(port: number, options: { halfOpen?: boolean } = {}): Promise<RawClient> {
+  static async connect(port: number, options: { halfOpen?: boolean } = {}): Promise<RawRespClient> {
     const socket = connect({ host: '127.0.0.1', port, allowHalfOpen: options.halfOpen ?? false });
-    const client = new RawClient(socket);
+    const client = new RawRespClient(socket);
     await once(socket, 'connect', { signal: AbortSignal.timeout(connectLimitMs) });
     return client;
   }
 
-  static async connectTls(port: number, options: ConnectionOptions): Promise<RawClient> {
+  static async connectTls(port: number, options: ConnectionOptions): Promise<RawRespClient> {
     const socket = connectTls({ host: '127.0.0.1', port, ...options });
-    const client = new RawClient(socket);
+    const client = new RawRespClient(socket);
     await once(socket, 'secureConnect', { signal: AbortSignal.timeout(connectLimitMs) });
     return client;
   }
 
   /** Sends one command and resolves to its reply, even an error reply. Rejects on a lost connection or a timeout. */
   command(...args: readonly Argument[]): Promise<Reply> {
-    return this.send(encode(args));
+    return this.send(encodeCommandAsResp(args));
   }
 
   /** Sends raw bytes, and resolves to the next reply that no earlier request is waiting for. */
@@ -114,7 +114,7 @@ export class RawClient implements Disposable {
 }
 
 /** Encodes a command as an array of bulk strings. */
-export function encode(args: readonly Argument[]): Buffer {
+export function encodeCommandAsResp(args: readonly Argument[]): Buffer {
   if (args.every((arg) => typeof arg === 'string')) {
     // One string is much faster than three buffers for each of many arguments.
     return Buffer.from(`*${args.length}\r\n${args.map((arg) => `$${Buffer.byteLength(arg)}\r\n${arg}\r\n`).join('')}`);

@@ -10,7 +10,7 @@ export interface ReplyTree {
   readonly parts: readonly ReplyTree[];
 }
 
-export class TreeReader {
+export class ReplyTreeReader {
   #bytes: Buffer = Buffer.alloc(0);
   #at = 0;
 
@@ -31,12 +31,12 @@ export class TreeReader {
     const end = this.#bytes.indexOf('\r\n', this.#at, 'latin1');
     if (end < 0) return undefined;
     const kind = String.fromCharCode(this.#bytes[this.#at] as number);
-    const line = this.#bytes.toString('latin1', this.#at + 1, end);
+    const replyLine = this.#bytes.toString('latin1', this.#at + 1, end);
     this.#at = end + 2;
-    if ('$=!'.includes(kind)) return this.#bulk(kind, Number(line));
-    if ('*~>%'.includes(kind)) return this.#list(kind, Number(line));
-    if ('+-:_,#('.includes(kind)) return { kind, text: line, parts: [] };
-    throw new Error(`not RESP: ${JSON.stringify(kind + line.slice(0, 100))}`);
+    if ('$=!'.includes(kind)) return this.#bulk(kind, Number(replyLine));
+    if ('*~>%'.includes(kind)) return this.#list(kind, Number(replyLine));
+    if ('+-:_,#('.includes(kind)) return { kind, text: replyLine, parts: [] };
+    throw new Error(`not RESP: ${JSON.stringify(kind + replyLine.slice(0, 100))}`);
   }
 
   #bulk(kind: string, size: number): ReplyTree | undefined {
@@ -63,13 +63,14 @@ export class TreeReader {
 }
 
 /** Formats a reply as one line. Two replies give the same line exactly when their bytes are equal. */
-export function line({ kind, text, parts }: ReplyTree): string {
-  if ('*~>%'.includes(kind) && text !== undefined) return `${kind}[${parts.map((part) => line(part)).join(' ')}]`;
+export function replyLine({ kind, text, parts }: ReplyTree): string {
+  if ('*~>%'.includes(kind) && text !== undefined) return `${kind}[${parts.map((part) => replyLine(part)).join(' ')}]`;
   return text === undefined ? `${kind}null` : `${kind}${JSON.stringify(text)}`;
 }
 
 /** Formats only the types of a reply's elements, without their text. */
-export function shapeOf({ kind, text, parts }: ReplyTree): string {
-  if ('*~>%'.includes(kind) && text !== undefined) return `${kind}[${parts.map((part) => shapeOf(part)).join(' ')}]`;
+export function formatReplyTypes({ kind, text, parts }: ReplyTree): string {
+  if ('*~>%'.includes(kind) && text !== undefined)
+    return `${kind}[${parts.map((part) => formatReplyTypes(part)).join(' ')}]`;
   return text === undefined ? `${kind}null` : kind;
 }

@@ -3,7 +3,7 @@ import { InvariantError } from '@torc/base/assert';
 import { type DiskFixture, defineDiskTestCase, readAll, writeAll } from './disk-fixture.ts';
 import { type ConformanceCase, expectBytesEqual, expectEqual, expectThrows, pseudoRandomBytes } from './suite.ts';
 
-export const FILE_CASES: readonly ConformanceCase<DiskFixture>[] = [
+export const DISK_FILE_CASES: readonly ConformanceCase<DiskFixture>[] = [
   defineDiskTestCase('a new file is empty and knows its path', async ({ disk }) => {
     disk.makeDirectory('d');
     const file = disk.create('d/a');

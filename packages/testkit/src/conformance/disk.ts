@@ -10,7 +10,7 @@
  */
 import { InvariantError } from '@torc/base/assert';
 import { ASYNC_FILE_CASES } from './disk-async.ts';
-import { FILE_CASES } from './disk-file.ts';
+import { DISK_FILE_CASES } from './disk-file.ts';
 import {
   type DiskFixture,
   defineDiskTestCase,
@@ -222,6 +222,6 @@ const NAME_CASES: readonly ConformanceCase<DiskFixture>[] = [
 export const DISK_CASES: readonly ConformanceCase<DiskFixture>[] = [
   ...NAME_CASES,
   ...HARD_LINK_CASES,
-  ...FILE_CASES,
+  ...DISK_FILE_CASES,
   ...ASYNC_FILE_CASES,
 ];

@@ -4,7 +4,7 @@
 import { PLANTED_BUGS, type PlantedBug, type Probe } from '@torc/base/ports/probe';
 import { type ConformanceCase, type Closable, expect, expectEqual, defineCase } from './suite.ts';
 
-export interface ProbeFixture extends Closable {
+export interface FaultProbeFixture extends Closable {
   readonly probe: Probe;
   /** The deliberately planted bugs that this probe enables. There are none in production. */
   readonly planted: readonly PlantedBug[];
@@ -15,9 +15,9 @@ export interface ProbeFixture extends Closable {
   readonly production: boolean;
 }
 
-const probeCase = defineCase<ProbeFixture>;
+const probeCase = defineCase<FaultProbeFixture>;
 
-export const PROBE_CASES: readonly ConformanceCase<ProbeFixture>[] = [
+export const FAULT_PROBE_CASES: readonly ConformanceCase<FaultProbeFixture>[] = [
   probeCase('`reached` accepts any branch name, any number of times', async ({ probe }) => {
     for (const branch of ['a', 'a', '', '__proto__', 'a branch with spaces']) probe.reached(branch);
   }),

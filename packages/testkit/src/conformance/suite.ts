@@ -65,13 +65,13 @@ export function expectBytesEqual(actual: Uint8Array, wanted: Uint8Array, what: s
 }
 
 /** An error class with any constructor arguments. */
-export interface ErrorType<E extends Error> {
+export interface ErrorClass<E extends Error> {
   readonly name: string;
   readonly prototype: E;
 }
 
 /** Asserts that `run` throws an error of this type, and returns the error. */
-export function expectThrows<E extends Error>(type: ErrorType<E>, run: () => unknown, what: string): E {
+export function expectThrows<E extends Error>(type: ErrorClass<E>, run: () => unknown, what: string): E {
   try {
     run();
   } catch (error: unknown) {
@@ -82,7 +82,7 @@ export function expectThrows<E extends Error>(type: ErrorType<E>, run: () => unk
 
 /** Asserts that `run` rejects with or throws an error of this type, and resolves to the error. */
 export async function expectRejects<E extends Error>(
-  type: ErrorType<E>,
+  type: ErrorClass<E>,
   run: () => Promise<unknown>,
   what: string,
 ): Promise<E> {
@@ -107,7 +107,7 @@ export function pseudoRandomBytes(length: number, seed: number = 1): Uint8Array 
   return bytes;
 }
 
-function narrowed<E extends Error>(type: ErrorType<E>, error: unknown, what: string): E {
+function narrowed<E extends Error>(type: ErrorClass<E>, error: unknown, what: string): E {
   if (Object.prototype.isPrototypeOf.call(type.prototype, error as object)) return error as E;
   throw new SuiteFailure(`${what}: threw ${String(error)} instead of a ${type.name}`);
 }

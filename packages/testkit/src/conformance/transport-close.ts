@@ -11,7 +11,7 @@ import {
   defineTransportTestCase,
 } from './transport-fixture.ts';
 
-export const CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
+export const CONNECTION_CLOSE_CASES: readonly ConformanceCase<TransportFixture>[] = [
   defineTransportTestCase('close calls `closed` exactly once on each side', async (world) => {
     const { near, far } = await world.pair();
     near.close();

@@ -28,7 +28,7 @@ import {
   defineCase,
 } from './suite.ts';
 
-export interface IdentityOverrides {
+export interface NodeIdentityOverrides {
   readonly clusterId?: string;
   readonly boot?: number;
   readonly features?: readonly string[];
@@ -50,7 +50,7 @@ export interface TransportFixture extends Closable {
    * Opens a transport for a node. Its limits are small enough for a test to reach: the send queue holds a few hundred
    * KiB, and a silent connection times out within seconds. An address can be reused once its transport is closed.
    */
-  open(node: string, changes?: IdentityOverrides): TransportNode;
+  open(node: string, changes?: NodeIdentityOverrides): TransportNode;
   /** Runs the network until the condition holds. Resolves to false if it never does. */
   until(condition: () => boolean): Promise<boolean>;
   /** Lets in-flight events complete, without waiting for timeouts. */
@@ -62,7 +62,7 @@ export interface TransportFixture extends Closable {
   release(): void;
 }
 
-export type EndpointHooks = Partial<ConnectionHandler>;
+export type ConnectionHandlerHooks = Partial<ConnectionHandler>;
 
 /** One end of a connection, which records its callbacks for a case to inspect. */
 export class RecordingEndpoint implements ConnectionHandler {
@@ -70,7 +70,7 @@ export class RecordingEndpoint implements ConnectionHandler {
   readonly reasons: CloseReason[] = [];
   opens = 0;
   drains = 0;
-  hooks: EndpointHooks = {};
+  hooks: ConnectionHandlerHooks = {};
   readonly #world: TransportHarness;
   #connection: Connection | undefined;
 
@@ -168,7 +168,7 @@ export class TransportHarness {
     from: TransportNode,
     address: string,
     kind: ConnectionKind = 'urgent',
-    hooks: EndpointHooks = {},
+    hooks: ConnectionHandlerHooks = {},
   ): RecordingEndpoint {
     const end = new RecordingEndpoint(this);
     end.hooks = hooks;

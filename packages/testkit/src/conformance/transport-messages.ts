@@ -18,7 +18,7 @@ import {
 
 const KINDS: readonly ConnectionKind[] = ['urgent', 'bulk'];
 
-export const MESSAGE_CASES: readonly ConformanceCase<TransportFixture>[] = [
+export const MESSAGE_DELIVERY_CASES: readonly ConformanceCase<TransportFixture>[] = [
   ...KINDS.map((kind) =>
     defineTransportTestCase(`messages arrive in order, whole and once: ${kind}`, async (world) => {
       const { near, far } = await world.pair(kind);

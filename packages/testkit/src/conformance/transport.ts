@@ -4,7 +4,7 @@
  * connections at random.
  */
 import { InvariantError } from '@torc/base/assert';
-import { COMMON_PEER_FEATURES } from '@torc/base/ports/transport';
+import { DEFAULT_PEER_PROTOCOL_FEATURES } from '@torc/base/ports/transport';
 import { type ConformanceCase, expectEqual, expectListsEqual, expectThrows, pseudoRandomBytes } from './suite.ts';
 import {
   type RecordingEndpoint,
@@ -13,8 +13,8 @@ import {
   defineTransportTestCase,
 } from './transport-fixture.ts';
 import { BACKPRESSURE_CASES } from './transport-backpressure.ts';
-import { CLOSE_CASES } from './transport-close.ts';
-import { MESSAGE_CASES } from './transport-messages.ts';
+import { CONNECTION_CLOSE_CASES } from './transport-close.ts';
+import { MESSAGE_DELIVERY_CASES } from './transport-messages.ts';
 
 const PEER_CASES: readonly ConformanceCase<TransportFixture>[] = [
   defineTransportTestCase(
@@ -47,7 +47,7 @@ const PEER_CASES: readonly ConformanceCase<TransportFixture>[] = [
   }),
   defineTransportTestCase('peers refuse each other if only one supports leader-based replication', async (world) => {
     const [a, b] = [
-      world.fixture.open('a', { features: COMMON_PEER_FEATURES }),
+      world.fixture.open('a', { features: DEFAULT_PEER_PROTOCOL_FEATURES }),
       world.fixture.open('b', { features: ['more'] }),
     ];
     const [takenA, takenB] = [world.listen(a), world.listen(b)];
@@ -180,7 +180,7 @@ const LIFECYCLE_CASES: readonly ConformanceCase<TransportFixture>[] = [
 export const TRANSPORT_CASES: readonly ConformanceCase<TransportFixture>[] = [
   ...PEER_CASES,
   ...LIFECYCLE_CASES,
-  ...MESSAGE_CASES,
+  ...MESSAGE_DELIVERY_CASES,
   ...BACKPRESSURE_CASES,
-  ...CLOSE_CASES,
+  ...CONNECTION_CLOSE_CASES,
 ];

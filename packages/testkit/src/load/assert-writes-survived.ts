@@ -3,16 +3,16 @@
  * acknowledged.
  */
 import assert from 'node:assert/strict';
-import { RawClient } from '../clients/raw-client.ts';
-import { textOf } from '../clients/reply-reader.ts';
+import { RawRespClient } from '../clients/raw-client.ts';
+import { replyToText } from '../clients/reply-reader.ts';
 import { describeViolation, type WriteLedger } from './write-ledger.ts';
 
 /** Fails with the first ten violations. `where` identifies the restart and the seed in the failure message. */
 export async function assertWritesSurvived(ledger: WriteLedger, port: number, where: string): Promise<void> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   const found = await Promise.all(ledger.keys.map(async (key) => ({ key, reply: await client.command('GET', key) })));
   const violations = found.flatMap(({ key, reply }) => {
-    assert.ok(reply === null || Buffer.isBuffer(reply), `${where}: GET ${key} answered ${textOf(reply)}`);
+    assert.ok(reply === null || Buffer.isBuffer(reply), `${where}: GET ${key} answered ${replyToText(reply)}`);
     return ledger.recover(key, reply === null ? null : reply.toString('latin1')) ?? [];
   });
   assert.deepEqual(

@@ -6,8 +6,8 @@
  * value of a failed write whose outcome is unknown. `check` reads every key again at the end.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { RawClient } from '../clients/raw-client.ts';
-import { ErrorReply, type Reply, textOf } from '../clients/reply-reader.ts';
+import { RawRespClient } from '../clients/raw-client.ts';
+import { ErrorReply, type Reply, replyToText } from '../clients/reply-reader.ts';
 
 export interface LoadOptions {
   /** Returns the ports of the nodes that are currently serving. */
@@ -104,7 +104,7 @@ export class ReadVerifyingWorkload {
 
   async #read(line: RetryConnection, { key, acknowledged, open }: KeyState): Promise<void> {
     const reply = await this.#sendWithRetry(line, ['GET', key]);
-    const value = reply === null ? 0 : Number(reply && textOf(reply));
+    const value = reply === null ? 0 : Number(reply && replyToText(reply));
     if (reply === undefined || value === acknowledged || open.has(value)) return;
     this.violations.push(`${key} is ${value}, and ${acknowledged} was acknowledged`);
   }
@@ -131,7 +131,7 @@ export class ReadVerifyingWorkload {
 /** A client connection to a randomly chosen node. After a failed request, it reconnects to another node. */
 class RetryConnection implements Disposable {
   readonly #ports: () => readonly number[];
-  #client: RawClient | undefined;
+  #client: RawRespClient | undefined;
   #port = 0;
 
   constructor(ports: () => readonly number[]) {
@@ -158,7 +158,7 @@ class RetryConnection implements Disposable {
     if (this.#client === undefined) {
       const others = this.#ports().filter((port) => port !== this.#port);
       this.#port = others[Math.floor(Math.random() * others.length)] ?? this.#port;
-      this.#client = await RawClient.connect(this.#port);
+      this.#client = await RawRespClient.connect(this.#port);
       await this.#client.command('TORC.LEVEL', 'READ', 'strict', 'WRITE', 'strict');
     }
     if (this.#client.socket.destroyed) throw new Error('closed');

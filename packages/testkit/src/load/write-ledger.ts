@@ -26,7 +26,7 @@ export type ViolationKind =
   /** A value that was never written to this key. */
   | 'invented';
 
-export interface Violation {
+export interface WriteLedgerViolation {
   readonly fault: ViolationKind;
   readonly key: string;
   readonly found: ValueOrNull;
@@ -122,7 +122,7 @@ export class WriteLedger {
    * Checks the result of a read. `from` is what `floorOf` returned when the read was sent. From now on, the key must
    * not revert to a state older than the observed one.
    */
-  observe(key: string, found: ValueOrNull, from: number): Violation | undefined {
+  observe(key: string, found: ValueOrNull, from: number): WriteLedgerViolation | undefined {
     const history = this.#history(key);
     const seen = indexFrom(history, found, from);
     if (seen < 0) return violation(history, key, found, from);
@@ -134,7 +134,7 @@ export class WriteLedger {
    * Checks the value that a key holds after a server restart. Later checks take this value as the key's state, even if
    * it is a violation.
    */
-  recover(key: string, found: ValueOrNull): Violation | undefined {
+  recover(key: string, found: ValueOrNull): WriteLedgerViolation | undefined {
     const history = this.#history(key);
     const wrong =
       indexFrom(history, found, history.floor) < 0 ? violation(history, key, found, history.floor) : undefined;
@@ -156,7 +156,7 @@ export class WriteLedger {
 }
 
 /** Formats a violation as one line for a failure message. */
-export function describeViolation({ fault, key, found, allowed }: Violation): string {
+export function describeViolation({ fault, key, found, allowed }: WriteLedgerViolation): string {
   const may = allowed.slice(0, 5).map((state) => show(state));
   const more = allowed.length > 5 ? ` and ${allowed.length - 5} more` : '';
   return `${fault}: ${key} holds ${show(found)}; it may hold ${may.join(' or ')}${more}`;
@@ -175,7 +175,7 @@ function indexFrom(history: History, found: ValueOrNull, from: number): number {
   return history.states.indexOf(found, Math.max(0, from - history.first));
 }
 
-function violation(history: History, key: string, found: ValueOrNull, from: number): Violation {
+function violation(history: History, key: string, found: ValueOrNull, from: number): WriteLedgerViolation {
   const allowed = history.states.slice(Math.max(0, from - history.first));
   const fault = faultOf(history, found, allowed[0] ?? null);
   return { fault, key, found, allowed };

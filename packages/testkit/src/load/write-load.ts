@@ -7,8 +7,8 @@
  * regardless of crashes (an error, a wrong DEL count, a stale read) is added to `complaints` immediately.
  */
 import type { Random } from '@torc/base/ports/random';
-import { encode, RawClient } from '../clients/raw-client.ts';
-import { textOf } from '../clients/reply-reader.ts';
+import { encodeCommandAsResp, RawRespClient } from '../clients/raw-client.ts';
+import { replyToText } from '../clients/reply-reader.ts';
 import { describeViolation, type ValueOrNull, type WriteLedger } from './write-ledger.ts';
 
 const writers = 4;
@@ -22,7 +22,7 @@ export class WriteLoad {
   readonly complaints: string[] = [];
   readonly #ledger: WriteLedger;
   readonly #round: number;
-  readonly #clients: RawClient[] = [];
+  readonly #clients: RawRespClient[] = [];
   #acknowledged = 0;
   #trigger: { readonly count: number; readonly run: () => void } | undefined;
   #running = true;
@@ -38,7 +38,7 @@ export class WriteLoad {
    */
   static async start(port: number, ledger: WriteLedger, random: Random, round: number): Promise<WriteLoad> {
     const load = new WriteLoad(ledger, round);
-    for (let n = 0; n <= writers; n++) load.#clients.push(await RawClient.connect(port));
+    for (let n = 0; n <= writers; n++) load.#clients.push(await RawRespClient.connect(port));
     for (const [n, client] of load.#clients.entries()) {
       const draw = random.fork(`connection ${n}`);
       const next = n < writers ? load.#writer(n, draw) : load.#reader(draw);
@@ -72,7 +72,7 @@ export class WriteLoad {
    * Keeps `depth` commands in flight. Each reply triggers a new command, and the commands of one event-loop turn are
    * sent in a single write.
    */
-  #keepFull(client: RawClient, depth: number, next: (client: RawClient, answered: () => void) => void): void {
+  #keepFull(client: RawRespClient, depth: number, next: (client: RawRespClient, answered: () => void) => void): void {
     let scheduled = false;
     const top = (): void => {
       scheduled = false;
@@ -89,7 +89,7 @@ export class WriteLoad {
     top();
   }
 
-  #writer(writer: number, draw: Random): (client: RawClient, answered: () => void) => void {
+  #writer(writer: number, draw: Random): (client: RawRespClient, answered: () => void) => void {
     let sequence = 0;
     return (client, answered) => {
       const hot = draw.fraction() < 0.5;
@@ -101,17 +101,17 @@ export class WriteLoad {
     };
   }
 
-  #reader(draw: Random): (client: RawClient, answered: () => void) => void {
+  #reader(draw: Random): (client: RawRespClient, answered: () => void) => void {
     return (client, answered) => {
       const key = `w${draw.below(writers)}:${draw.below(hotKeys * 2)}`;
       this.#get(client, key, this.#ledger.floorOf(key), answered);
     };
   }
 
-  #write(client: RawClient, key: string, value: ValueOrNull, answered: () => void): void {
+  #write(client: RawRespClient, key: string, value: ValueOrNull, answered: () => void): void {
     const expected = value !== null ? 'OK' : this.#ledger.latest(key) === null ? 0 : 1;
     const attempt = this.#ledger.attempt(key, value);
-    client.request(encode(value === null ? ['DEL', key] : ['SET', key, value]), (reply) => {
+    client.request(encodeCommandAsResp(value === null ? ['DEL', key] : ['SET', key, value]), (reply) => {
       if (reply instanceof Error) return;
       answered();
       if (reply === expected) {
@@ -120,7 +120,7 @@ export class WriteLoad {
         this.#fire();
       } else {
         this.complaints.push(
-          `${value === null ? 'DEL' : 'SET'} ${key} answered ${textOf(reply).slice(0, 80)}, not ${expected}`,
+          `${value === null ? 'DEL' : 'SET'} ${key} answered ${replyToText(reply).slice(0, 80)}, not ${expected}`,
         );
       }
     });
@@ -133,12 +133,12 @@ export class WriteLoad {
     run();
   }
 
-  #get(client: RawClient, key: string, from: number, answered: () => void): void {
-    client.request(encode(['GET', key]), (reply) => {
+  #get(client: RawRespClient, key: string, from: number, answered: () => void): void {
+    client.request(encodeCommandAsResp(['GET', key]), (reply) => {
       if (reply instanceof Error) return;
       answered();
       if (reply !== null && !Buffer.isBuffer(reply)) {
-        this.complaints.push(`GET ${key} answered ${textOf(reply).slice(0, 80)}`);
+        this.complaints.push(`GET ${key} answered ${replyToText(reply).slice(0, 80)}`);
         return;
       }
       const wrong = this.#ledger.observe(key, reply === null ? null : reply.toString('latin1'), from);

@@ -3,8 +3,8 @@
  * timeout or a lost connection, the command's outcome is unknown.
  */
 import type { Random } from '@torc/base/ports/random';
-import { encode, RawClient } from '../clients/raw-client.ts';
-import { ErrorReply, textOf, type Reply } from '../clients/reply-reader.ts';
+import { encodeCommandAsResp, RawRespClient } from '../clients/raw-client.ts';
+import { ErrorReply, replyToText, type Reply } from '../clients/reply-reader.ts';
 import type { TransactionClient, TransactionOutcome } from './slot-history.ts';
 import type { Transaction } from './string-model.ts';
 
@@ -38,7 +38,7 @@ export class NemesisClient implements TransactionClient, Disposable {
   readonly isStrict: boolean;
   readonly #ports: readonly number[];
   readonly #random: Random;
-  #connection: RawClient | undefined;
+  #connection: RawRespClient | undefined;
 
   constructor(ports: readonly number[], random: Random, isStrict: boolean) {
     this.#ports = ports;
@@ -64,7 +64,7 @@ export class NemesisClient implements TransactionClient, Disposable {
     if (answer.kind !== 'answered') return answer;
     const replies = Array.isArray(answer.reply) ? answer.reply : [answer.reply];
     if (replies.some((reply) => reply instanceof ErrorReply)) return { kind: 'wrong', text: JSON.stringify(replies) };
-    const results = replies.map((reply) => (reply === null || typeof reply === 'number' ? reply : textOf(reply)));
+    const results = replies.map((reply) => (reply === null || typeof reply === 'number' ? reply : replyToText(reply)));
     return { kind: 'answered', results };
   }
 
@@ -92,12 +92,12 @@ export class NemesisClient implements TransactionClient, Disposable {
     return classifyErrorReply(commands.flat().slice(0, 20).join(' '), reply.message, this.expectsLongRuns);
   }
 
-  async #connected(): Promise<RawClient | undefined> {
+  async #connected(): Promise<RawRespClient | undefined> {
     if (this.#connection !== undefined && !this.#connection.socket.destroyed) return this.#connection;
     const port = this.#ports[this.#random.below(this.#ports.length)] as number;
-    let connection: RawClient | undefined;
+    let connection: RawRespClient | undefined;
     try {
-      connection = await RawClient.connect(port);
+      connection = await RawRespClient.connect(port);
     } catch {
       return undefined;
     }
@@ -119,14 +119,14 @@ export function classifyErrorReply(command: string, message: string, mayBeBusy: 
 }
 
 /** Sends the commands, and resolves to the reply of the last one. */
-function answerOf(connection: RawClient, commands: Transaction, timeoutMs: number): Promise<Reply | Error> {
+function answerOf(connection: RawRespClient, commands: Transaction, timeoutMs: number): Promise<Reply | Error> {
   return new Promise((resolve) => {
     const timer = setTimeout(() => {
       resolve(new Error('no answer'));
       connection.socket.destroy();
     }, timeoutMs);
-    for (const words of commands.slice(0, -1)) connection.request(encode(words), () => undefined);
-    connection.request(encode(commands.at(-1) ?? []), (reply) => {
+    for (const words of commands.slice(0, -1)) connection.request(encodeCommandAsResp(words), () => undefined);
+    connection.request(encodeCommandAsResp(commands.at(-1) ?? []), (reply) => {
       clearTimeout(timer);
       resolve(reply instanceof Error ? new Error('connection lost') : reply);
     });

@@ -2,7 +2,7 @@
  * Many clients that send the same large read at once. Replies are compared as bytes, because decoding them would block
  * this process, which also runs the proxies between the nodes.
  */
-import { encode, RawClient } from '../clients/raw-client.ts';
+import { encodeCommandAsResp, RawRespClient } from '../clients/raw-client.ts';
 import { type CallResult, classifyErrorReply, LONG_REPLY_TIMEOUT_MS } from './client.ts';
 
 const MINUS = 0x2d;
@@ -21,15 +21,15 @@ export async function sendConcurrentReads(
   const clients = await Promise.all(
     Array.from({ length: count }, (_, n) => connect(ports[n % ports.length] as number)),
   );
-  // RESP encodes a command as an array of bulk strings, so `encode` also produces the expected reply.
-  const [request, expected] = [encode(command), encode(elements)];
+  // RESP encodes a command as an array of bulk strings, so `encodeCommandAsResp` also produces the expected reply.
+  const [request, expected] = [encodeCommandAsResp(command), encodeCommandAsResp(elements)];
   const unreachable = Promise.resolve<CallResult>({ kind: 'unreachable' });
   return Promise.all(clients.map((client) => (client === undefined ? unreachable : read(client, request, expected))));
 }
 
 /** Gives up on a node that does not answer soon, so that a stalled node does not delay the burst. */
-async function connect(port: number): Promise<RawClient | undefined> {
-  const client = await RawClient.connect(port).catch(() => undefined);
+async function connect(port: number): Promise<RawRespClient | undefined> {
+  const client = await RawRespClient.connect(port).catch(() => undefined);
   client?.socket.setTimeout(2000, () => client.socket.destroy());
   const reply = await client?.command('TORC.LEVEL', 'READ', 'strict').catch(() => undefined);
   client?.socket.setTimeout(0);
@@ -39,7 +39,7 @@ async function connect(port: number): Promise<RawClient | undefined> {
 }
 
 /** Compares the reply with `expected` as it arrives, and closes the connection once the outcome is known. */
-function read({ closed, socket }: RawClient, request: Buffer, expected: Buffer): Promise<CallResult> {
+function read({ closed, socket }: RawRespClient, request: Buffer, expected: Buffer): Promise<CallResult> {
   let answer: CallResult = { kind: 'unknown', code: 'no answer' };
   let received = 0;
   let error = '';

@@ -2,7 +2,7 @@
  * Records the INCRs of one counter during a nemesis run, and checks its value: it must be at least the number of
  * acknowledged INCRs, and at most the number that were sent and not rejected. This file does no I/O.
  */
-import type { Violation } from './key-history.ts';
+import type { ConsistencyAnomaly } from './key-history.ts';
 
 export class CounterHistory {
   readonly key: string;
@@ -28,7 +28,7 @@ export class CounterHistory {
     this.possible -= 1;
   }
 
-  acknowledged(reply: number, before: number): Violation | undefined {
+  acknowledged(reply: number, before: number): ConsistencyAnomaly | undefined {
     const isRepeated = this.replies.includes(reply);
     this.replies.push(reply);
     if (isRepeated) return { fault: 'lost', key: this.key, text: `two INCRs both returned ${reply}` };
@@ -36,11 +36,11 @@ export class CounterHistory {
   }
 
   /** Checks the final value, after all faults have healed. An absent counter is 0. */
-  checkFinalValue(found: number): Violation | undefined {
+  checkFinalValue(found: number): ConsistencyAnomaly | undefined {
     return this.#checkBounds(found, Math.max(this.replies.length, ...this.replies));
   }
 
-  #checkBounds(found: number, least: number): Violation | undefined {
+  #checkBounds(found: number, least: number): ConsistencyAnomaly | undefined {
     const { key, possible } = this;
     if (!Number.isInteger(found)) return { fault: 'forged', key, text: 'the counter is not an integer' };
     if (found < least)

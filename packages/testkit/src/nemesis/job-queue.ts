@@ -1,7 +1,7 @@
 /** One job queue of the nemesis: its commands, the record of their outcomes, and the final check. */
 import type { Random } from '@torc/base/ports/random';
 import { type OperationOutcome, JobQueueChecker } from '@torc/sim/checkers/job-queue';
-import { type Reply, textOf } from '../clients/reply-reader.ts';
+import { type Reply, replyToText } from '../clients/reply-reader.ts';
 import type { CallResult, NemesisClient } from './client.ts';
 
 type Words = readonly string[];
@@ -134,5 +134,5 @@ export class JobQueue {
 }
 
 function textsOf(reply: Reply): string[] {
-  return reply === null ? [] : (Array.isArray(reply) ? reply : [reply]).map(textOf);
+  return reply === null ? [] : (Array.isArray(reply) ? reply : [reply]).map(replyToText);
 }

@@ -48,11 +48,11 @@ export type AnomalyKind =
    */
   | 'reordered';
 
-export function isViolation({ fault }: Violation): boolean {
+export function isForbiddenAnomaly({ fault }: ConsistencyAnomaly): boolean {
   return fault !== 'behind' && fault !== 'reordered';
 }
 
-export interface Violation {
+export interface ConsistencyAnomaly {
   readonly fault: AnomalyKind;
   readonly key: string;
   readonly text: string;
@@ -64,11 +64,11 @@ type Outcome = 'pending' | 'acknowledged' | 'rejected' | 'unknown';
  * The values that a client had read when it obtained the causal context for a write. The write is allowed to replace
  * these values.
  */
-export interface CausalContextValues {
+export interface ValuesSeenBeforeWrite {
   readonly values: readonly string[];
 }
 
-export interface Write {
+export interface RecordedWrite {
   /** The value that was written, or null if the write is a delete. */
   readonly value: ValueOrNull;
   /**
@@ -78,7 +78,7 @@ export interface Write {
   isThroughLeader: boolean;
   /** True for a delete for which the leader found no value, and therefore wrote nothing. */
   isVoid: boolean;
-  readonly basis: CausalContextValues | undefined;
+  readonly basis: ValuesSeenBeforeWrite | undefined;
   readonly sent: number;
   outcome: Outcome;
   /** The time at which the write completed, or Infinity if it may still take effect. */
@@ -94,7 +94,7 @@ interface Floor {
   set: number;
 }
 
-export interface OldestAllowedRead {
+export interface ReadStalenessBound {
   readonly isStrict: boolean;
   readonly strict: Readonly<Floor>;
   readonly quorum: Readonly<Floor>;
@@ -102,8 +102,8 @@ export interface OldestAllowedRead {
 
 export class KeyHistory {
   readonly key: string;
-  readonly #writes: Write[] = [];
-  readonly #byValue = new Map<string, Write>();
+  readonly #writes: RecordedWrite[] = [];
+  readonly #byValue = new Map<string, RecordedWrite>();
   /**
    * The send times of the newest writes that a read starting now must observe, for each consistency level. `#strict`
    * considers only the writes that a leader has acknowledged or returned to a reader. `#quorum` considers all
@@ -122,12 +122,12 @@ export class KeyHistory {
     this.#reordersHints = reordersHints;
   }
 
-  get writes(): readonly Write[] {
+  get writes(): readonly RecordedWrite[] {
     return this.#writes;
   }
 
-  sent(at: number, value: ValueOrNull, isStrict: boolean, basis?: CausalContextValues): Write {
-    const write: Write = {
+  sent(at: number, value: ValueOrNull, isStrict: boolean, basis?: ValuesSeenBeforeWrite): RecordedWrite {
+    const write: RecordedWrite = {
       value,
       isThroughLeader: isStrict,
       isVoid: false,
@@ -142,7 +142,7 @@ export class KeyHistory {
   }
 
   /** Records an acknowledgement. Until then the write may or may not take effect. */
-  acknowledged(write: Write, at: number, isThroughLeader: boolean = write.isThroughLeader): void {
+  acknowledged(write: RecordedWrite, at: number, isThroughLeader: boolean = write.isThroughLeader): void {
     write.isThroughLeader = isThroughLeader;
     write.outcome = 'acknowledged';
     write.over = at;
@@ -154,17 +154,17 @@ export class KeyHistory {
    * So an older write can survive this delete, if that write was accepted without a leader and reaches the leader only
    * afterwards.
    */
-  foundNothing(write: Write, at: number): void {
+  foundNothing(write: RecordedWrite, at: number): void {
     write.isVoid = write.isThroughLeader;
     write.outcome = 'acknowledged';
     write.over = at;
   }
 
-  unknown(write: Write): void {
+  unknown(write: RecordedWrite): void {
     write.outcome = 'unknown';
   }
 
-  rejected(write: Write): void {
+  rejected(write: RecordedWrite): void {
     write.outcome = 'rejected';
   }
 
@@ -172,7 +172,7 @@ export class KeyHistory {
    * Call this before sending a read. It returns the send times of the newest writes that the read must observe. When
    * the reply arrives, pass that result to the method `checkRead`, which checks the value that was read.
    */
-  mark(isStrict: boolean): OldestAllowedRead {
+  mark(isStrict: boolean): ReadStalenessBound {
     return { isStrict, strict: { ...this.#strict }, quorum: { ...this.#quorum } };
   }
 
@@ -180,7 +180,7 @@ export class KeyHistory {
    * Checks the value that a read returned, and returns the anomaly if there is one. The second argument says how recent
    * the value must be. The caller obtains it from the method `mark` before sending the read.
    */
-  checkRead(found: ValueOrNull, { isStrict, strict, quorum }: OldestAllowedRead): Violation | undefined {
+  checkRead(found: ValueOrNull, { isStrict, strict, quorum }: ReadStalenessBound): ConsistencyAnomaly | undefined {
     const write = found === null ? undefined : this.#byValue.get(found);
     if (found !== null && (write === undefined || write.outcome === 'rejected')) return this.#forged(found, 'a read');
     const isStale = isStrict && this.#isOutdated(write, strict);
@@ -191,7 +191,7 @@ export class KeyHistory {
   }
 
   /** Checks the final value, after all faults have healed. */
-  checkFinalValue(found: ValueOrNull): Violation | undefined {
+  checkFinalValue(found: ValueOrNull): ConsistencyAnomaly | undefined {
     const write = found === null ? undefined : this.#byValue.get(found);
     if (found !== null && (write === undefined || write.outcome === 'rejected')) return this.#forged(found, 'the key');
     if (!this.#isOutdated(write, this.#quorum)) return undefined;
@@ -202,8 +202,8 @@ export class KeyHistory {
    * Checks the final siblings (concurrent values) of a key whose writes all carried a causal context. `held` lists the
    * values found on all of the key's replicas.
    */
-  checkFinalSiblings(held: readonly string[]): Violation[] {
-    const violations: Violation[] = [];
+  checkFinalSiblings(held: readonly string[]): ConsistencyAnomaly[] {
+    const violations: ConsistencyAnomaly[] = [];
     for (const value of held) {
       const outcome = this.#byValue.get(value)?.outcome ?? 'rejected';
       if (outcome === 'rejected') violations.push(this.#forged(value, 'a version'));
@@ -219,7 +219,7 @@ export class KeyHistory {
     return violations;
   }
 
-  #raise({ value, sent }: Write, strictly: boolean): void {
+  #raise({ value, sent }: RecordedWrite, strictly: boolean): void {
     for (const floor of strictly ? [this.#strict, this.#quorum] : [this.#quorum]) {
       floor.any = Math.max(floor.any, sent);
       if (value !== null) floor.set = Math.max(floor.set, sent);
@@ -233,14 +233,14 @@ export class KeyHistory {
    * A returned value is outdated if its write completed before one of those newest writes was sent. A missing value is
    * outdated if the read had to observe a SET, and every delete completed before that SET was sent.
    */
-  #isOutdated(write: Write | undefined, floor: Readonly<Floor>): boolean {
+  #isOutdated(write: RecordedWrite | undefined, floor: Readonly<Floor>): boolean {
     if (write !== undefined) return write.over < floor.any;
     if (floor.set === 0) return false;
     return !this.#deletes().some(({ over }) => over > floor.set);
   }
 
   /** The deletes that may have taken effect. */
-  #deletes(): Write[] {
+  #deletes(): RecordedWrite[] {
     return this.#writes.filter(({ value, outcome, isVoid }) => value === null && outcome !== 'rejected' && !isVoid);
   }
 
@@ -251,10 +251,10 @@ export class KeyHistory {
    */
   #outdated(
     fault: 'lost' | 'stale',
-    write: Write | undefined,
+    write: RecordedWrite | undefined,
     floor: Readonly<Floor>,
     led: Readonly<Floor>,
-  ): Violation {
+  ): ConsistencyAnomaly {
     const found = write?.value ?? null;
     if (this.#reordersHints && this.#clockSkewExplains(write, led)) return this.#violation('reordered', found, floor);
     const broken = this.#reordersHints && this.#isOutdated(write, led) ? led : floor;
@@ -262,7 +262,7 @@ export class KeyHistory {
     return this.#violation(isRisen ? 'risen' : fault, found, broken);
   }
 
-  #clockSkewExplains(write: Write | undefined, led: Readonly<Floor>): boolean {
+  #clockSkewExplains(write: RecordedWrite | undefined, led: Readonly<Floor>): boolean {
     if (write === undefined) {
       const deletes = this.#deletes();
       return (
@@ -277,13 +277,13 @@ export class KeyHistory {
     return !write.isThroughLeader && this.#byValue.size > 1;
   }
 
-  #forged(value: string, where: string): Violation {
+  #forged(value: string, where: string): ConsistencyAnomaly {
     const outcome = this.#byValue.get(value)?.outcome;
     const why = outcome === undefined ? 'which was never written to it' : 'whose write was rejected';
     return { fault: 'forged', key: this.key, text: `${where} has ${value}, ${why}` };
   }
 
-  #violation(fault: AnomalyKind, found: ValueOrNull, floor: Readonly<Floor>): Violation {
+  #violation(fault: AnomalyKind, found: ValueOrNull, floor: Readonly<Floor>): ConsistencyAnomaly {
     const sent = found === null ? floor.set : floor.any;
     const missed = this.#writes.find((write) => write.sent === sent);
     const name = missed?.value ?? 'a delete';
@@ -295,7 +295,7 @@ export class KeyHistory {
   }
 }
 
-function hadSeen({ basis }: Write, { value }: Write): boolean {
+function hadSeen({ basis }: RecordedWrite, { value }: RecordedWrite): boolean {
   if (basis === undefined) return false;
   return value !== null && basis.values.includes(value);
 }

@@ -6,7 +6,7 @@
  * 2. Every transaction and script increments a counter of its own, which shows how often it has run.
  */
 import { isDeepStrictEqual } from 'node:util';
-import { ErrorReply, type Reply, textOf } from '../clients/reply-reader.ts';
+import { ErrorReply, type Reply, replyToText } from '../clients/reply-reader.ts';
 import { until } from '../until.ts';
 import type { CallResult, NemesisClient } from './client.ts';
 import { sendConcurrentReads } from './concurrent-reads.ts';
@@ -230,7 +230,7 @@ async function retryUntilAnswered(client: Client, command: Words): Promise<Reply
 function plain(reply: Reply): Plain {
   if (Array.isArray(reply)) return reply.map(plain);
   if (reply instanceof ErrorReply) return `error: ${reply.message}`;
-  return reply === null || typeof reply === 'number' ? reply : textOf(reply);
+  return reply === null || typeof reply === 'number' ? reply : replyToText(reply);
 }
 
 function nameOf(index: number): string {

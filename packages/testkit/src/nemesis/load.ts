@@ -15,10 +15,10 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
-import { textOf, type Reply } from '../clients/reply-reader.ts';
+import { replyToText, type Reply } from '../clients/reply-reader.ts';
 import { NemesisClient, type CallResult } from './client.ts';
 import { CounterHistory } from './counter-history.ts';
-import { KeyHistory, type CausalContextValues, type Violation, type Write } from './key-history.ts';
+import { KeyHistory, type ValuesSeenBeforeWrite, type ConsistencyAnomaly, type RecordedWrite } from './key-history.ts';
 
 const LIVE_KEYS = 48;
 const MAX_OPERATIONS = 400;
@@ -31,10 +31,10 @@ const KINDS = ['set', 'delete', 'context', 'siblings', 'counter', 'once', 'expir
  */
 const MAX_AWAITING_DELETE = 200;
 
-export const SIBLINGS_DB = 1;
+export const SIBLING_VALUES_DB_NUMBER = 1;
 /** The database that holds only the keys that are written once and left to expire. */
-export const EXPIRING_DB = 2;
-export const MAX_LIFETIME_MS = 3000;
+export const EXPIRING_KEYS_DB_NUMBER = 2;
+export const MAX_KEY_TTL_MS = 3000;
 
 export type KeyAccessPattern = (typeof KINDS)[number];
 
@@ -70,7 +70,7 @@ export class NemesisLoad {
   /** Every key that the clients have used so far, with its history of operations. */
   readonly keys: NemesisKey[] = [];
   readonly counters: CounterHistory[] = [];
-  readonly violations: Violation[] = [];
+  readonly violations: ConsistencyAnomaly[] = [];
   readonly complaints: string[] = [];
   /** Counts by operation, level and outcome, such as `write strict answered` or `read quorum rejected UNAVAILABLE`. */
   readonly counts = new Map<string, number>();
@@ -154,7 +154,7 @@ export class NemesisLoad {
   }
 
   async #expiring(client: NemesisClient, draw: Random): Promise<boolean> {
-    client.db = EXPIRING_DB;
+    client.db = EXPIRING_KEYS_DB_NUMBER;
     const { kind } = await this.#setBriefly(client, `expiring:${this.#values}`, draw);
     return kind !== 'unreachable';
   }
@@ -178,7 +178,7 @@ export class NemesisLoad {
    * relative expiry would depend on the node's clock, which a fault may have set an hour ahead.
    */
   async #setBriefly(client: NemesisClient, key: string, draw: Random): Promise<CallResult> {
-    const expiresAtMs = Date.now() + 100 + draw.below(MAX_LIFETIME_MS - 100);
+    const expiresAtMs = Date.now() + 100 + draw.below(MAX_KEY_TTL_MS - 100);
     const answer = await client.ask(['SET', key, this.#value(draw), 'PXAT', String(expiresAtMs)]);
     if (this.#take('write', client, answer) !== undefined) this.expiring += 1;
     return answer;
@@ -201,7 +201,7 @@ export class NemesisLoad {
     const answer = await client.ask(['GET', history.key]);
     const reply = this.#take('read', client, answer);
     if (reply === undefined) return answer.kind !== 'unreachable';
-    this.#note(history.checkRead(reply === null ? null : textOf(reply), mark));
+    this.#note(history.checkRead(reply === null ? null : replyToText(reply), mark));
     return true;
   }
 
@@ -227,7 +227,7 @@ export class NemesisLoad {
     const answer = await client.ask(['TORC.GET', history.key]);
     const reply = this.#take('read', client, answer);
     if (!Array.isArray(reply)) return answer.kind !== 'unreachable';
-    const [context, ...values] = reply.map((item) => textOf(item));
+    const [context, ...values] = reply.map((item) => replyToText(item));
     this.#note(history.checkRead(values[0] ?? null, mark));
     if (draw.fraction() < 0.3) return true;
     await sleep(draw.below(4) === 0 ? draw.fraction() * 100 : 0);
@@ -241,15 +241,15 @@ export class NemesisLoad {
     history: KeyHistory,
     args: readonly string[],
     value: string | null,
-    basis?: CausalContextValues,
+    basis?: ValuesSeenBeforeWrite,
   ): Promise<boolean> {
-    let write: Write | undefined;
+    let write: RecordedWrite | undefined;
     const answer = await client.ask(args, () => {
       write = history.sent(this.#event(), value, client.isStrict, basis);
     });
     if (write === undefined) return false;
     const reply = this.#take('write', client, answer);
-    const met = Array.isArray(reply) ? textOf(reply.at(-1) ?? null) : undefined;
+    const met = Array.isArray(reply) ? replyToText(reply.at(-1) ?? null) : undefined;
     if (met === 'eventual') this.hints += 1;
     if (reply === 0) history.foundNothing(write, this.#event());
     else if (reply !== undefined) history.acknowledged(write, this.#event(), client.isStrict || met === 'linearizable');
@@ -271,7 +271,7 @@ export class NemesisLoad {
     return answer.kind === 'answered' ? answer.reply : undefined;
   }
 
-  #note(violation: Violation | undefined): void {
+  #note(violation: ConsistencyAnomaly | undefined): void {
     if (violation !== undefined) this.violations.push(violation);
   }
 
@@ -300,7 +300,7 @@ export class NemesisLoad {
 
   #newKey(kind: KeyAccessPattern): NemesisKey {
     const history = new KeyHistory(`${kind}:${this.keys.length}`, this.#options.reordersHints);
-    const key = { kind, db: kind === 'siblings' ? SIBLINGS_DB : 0, history };
+    const key = { kind, db: kind === 'siblings' ? SIBLING_VALUES_DB_NUMBER : 0, history };
     this.keys.push(key);
     return key;
   }

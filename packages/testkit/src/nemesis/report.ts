@@ -1,10 +1,10 @@
 /** The result of a nemesis run, as data and as human-readable lines. */
-import { writeLogLinesOf } from './write-log.ts';
+import { formatRecordedWrites } from './write-log.ts';
 import { formatEventLoopPause } from './faults/election-monitor.ts';
 import type { CommandResult, NemesisRing } from './faults/ring.ts';
 import type { FaultCount, FaultScheduler } from './faults/fault-scheduler.ts';
-import type { FinalCheckCounts } from './final-check.ts';
-import { type AnomalyKind, isViolation, type Violation } from './key-history.ts';
+import type { FinalKeyCheckCounts } from './final-check.ts';
+import { type AnomalyKind, isForbiddenAnomaly, type ConsistencyAnomaly } from './key-history.ts';
 import type { LargeCollectionCallStats, LargeCollectionLoad } from './large-load.ts';
 import type { NemesisLoad } from './load.ts';
 import type { LinearizabilityLoad } from './linearizability-load.ts';
@@ -72,7 +72,7 @@ export interface NemesisReport {
   readonly elections: { readonly calmSeconds: number; readonly unprovoked: readonly string[] };
   /** Describes the pause of a node's event loop that used the most CPU time. */
   readonly busiestPause: string;
-  readonly violations: readonly Violation[];
+  readonly violations: readonly ConsistencyAnomaly[];
   /** Descriptions of unexpected replies, which none of the injected faults can explain. */
   readonly complaints: readonly string[];
   /** Nodes that exited unexpectedly. */
@@ -91,7 +91,7 @@ export interface FinalCheckResults {
   converge?: CommandResult;
   verify?: CommandResult;
   unswept?: number;
-  verdict?: FinalCheckCounts;
+  verdict?: FinalKeyCheckCounts;
   disorders: readonly LinearizabilityViolation[];
   queueViolations: readonly string[];
 }
@@ -112,7 +112,7 @@ export function nemesisReport(outcome: NemesisRunState): NemesisReport {
   const { ring, load, ordered, converge, verify, verdict, disorders, failures } = outcome;
   const findings = { lost: 0, stale: 0, risen: 0, forged: 0, countedTwice: 0, behind: 0, reordered: 0 };
   for (const { fault } of load.violations) findings[fault] += 1;
-  const violations = load.violations.filter(isViolation);
+  const violations = load.violations.filter(isForbiddenAnomaly);
   const crashes = ring.machines.flatMap((machine) => machine.crashes);
   const [strict, quorum] = [load.count('write strict answered'), load.count('write quorum answered')];
   const { calmMs, unprovoked } = outcome.trouble.elections;
@@ -161,7 +161,7 @@ export function nemesisReport(outcome: NemesisRunState): NemesisReport {
     crashes,
     failures,
     evidence: [
-      ...writeLogLinesOf(load, new Set(violations.slice(0, MAX_LISTED).map(({ key }) => key))),
+      ...formatRecordedWrites(load, new Set(violations.slice(0, MAX_LISTED).map(({ key }) => key))),
       ...disorders.slice(0, MAX_LISTED).flatMap(({ evidence }) => evidence),
     ],
   };

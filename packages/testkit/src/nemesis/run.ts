@@ -14,9 +14,9 @@ import { NemesisRing } from './faults/ring.ts';
 import { whyTmpfsIsUnavailable } from './faults/fillable-tmpfs.ts';
 import { FaultScheduler } from './faults/fault-scheduler.ts';
 import { countUndeletedExpiredKeys, FINAL_READ_CONNECTIONS, checkAllKeys } from './final-check.ts';
-import { isViolation } from './key-history.ts';
+import { isForbiddenAnomaly } from './key-history.ts';
 import { LargeCollectionLoad, type LargeCollectionLoadOptions } from './large-load.ts';
-import { NemesisLoad, SIBLINGS_DB } from './load.ts';
+import { NemesisLoad, SIBLING_VALUES_DB_NUMBER } from './load.ts';
 import { leaderExecutedCommandMix, strictConsistencyCommandMix } from './command-mixes.ts';
 import { checkLinearizability, LinearizabilityLoad } from './linearizability-load.ts';
 import { QueueLoad } from './queue-load.ts';
@@ -26,7 +26,16 @@ import { type FinalCheckResults, nemesisReport, type NemesisReport } from './rep
  * Flags for every node. The memtable, the log and the reserved disk space are small, so that a run of a few minutes
  * includes flushes and compactions, and so that nodes notice a full disk quickly.
  */
-const FLAGS = ['--bucket', `db${SIBLINGS_DB}:siblings`, '--memtable', '1mb', '--log-bytes', '2mb', '--reserve', '4mb'];
+const FLAGS = [
+  '--bucket',
+  `db${SIBLING_VALUES_DB_NUMBER}:siblings`,
+  '--memtable',
+  '1mb',
+  '--log-bytes',
+  '2mb',
+  '--reserve',
+  '4mb',
+];
 
 export interface NemesisOptions {
   readonly seed: string;
@@ -142,7 +151,7 @@ async function runLoadWithFaults(cast: RunParts, options: NemesisOptions): Promi
     await sleep((left > 0 ? Math.min(left, 5) : 1) * 1000);
     left = seconds - (performance.now() - beganMs) / 1000;
     const acknowledged = plainWrites().reduce((sum, count) => sum + count, ordered.acknowledgedWrites);
-    const wrong = load.violations.filter(isViolation).length + large.violations.length;
+    const wrong = load.violations.filter(isForbiddenAnomaly).length + large.violations.length;
     const figures = `${acknowledged} writes acknowledged, ${trouble.struck} faults, ${wrong} violations`;
     const elections = `${trouble.elections.unprovoked.length} elections without a fault`;
     progress?.(`${(seconds - left).toFixed(0)} s of ${seconds}: ${figures}, ${elections}`);

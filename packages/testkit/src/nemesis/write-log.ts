@@ -13,7 +13,7 @@ export function saveWriteLog(file: string, load: NemesisLoad, ordered: Lineariza
 }
 
 /** Returns the recorded writes to the given keys and their outcomes, formatted as lines of text. */
-export function writeLogLinesOf(load: NemesisLoad, keys: ReadonlySet<string>): string[] {
+export function formatRecordedWrites(load: NemesisLoad, keys: ReadonlySet<string>): string[] {
   return [
     ...load.keys.flatMap(({ history }) => (keys.has(history.key) ? linesOf(history) : [])),
     ...load.counters.filter(({ key }) => keys.has(key)).map(counterLine),

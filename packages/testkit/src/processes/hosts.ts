@@ -29,7 +29,7 @@ process.on('exit', () => {
 });
 
 /** A process on a host. */
-export class HostProcess {
+export class ProcessOnHost {
   output = '';
   readonly child: ChildProcess;
   /** Resolves to the exit code. */
@@ -80,10 +80,10 @@ export class Host {
    * Starts a bash script in the host's folder, with `torc` on the PATH. If the script is a single command, bash
    * replaces itself with that command, so signals reach the command directly.
    */
-  begin(lines: string): HostProcess {
+  begin(lines: string): ProcessOnHost {
     const env = { ...process.env, HOME: this.folder, PATH: `${this.#network.bin}:${process.env['PATH'] ?? ''}` };
     const enter = ['--target', `${this.pid}`, '--net', '--mount', '--uts', 'env', `--chdir=${this.folder}`];
-    return this.#network.adopt(new HostProcess('nsenter', [...enter, 'bash', '--norc', '-ec', lines], env));
+    return this.#network.adopt(new ProcessOnHost('nsenter', [...enter, 'bash', '--norc', '-ec', lines], env));
   }
 
   /** Runs a script, asserts that it succeeds, and returns its output. */
@@ -134,7 +134,7 @@ export class Network implements AsyncDisposable {
   readonly bin: string = join(this.folder, 'bin');
   readonly hostsFile: string = join(this.folder, 'hosts');
   readonly #hosts: Host[] = [];
-  readonly #processes: HostProcess[] = [];
+  readonly #processes: ProcessOnHost[] = [];
   readonly #domain: string;
   #bridgePid = 0;
 
@@ -172,7 +172,7 @@ export class Network implements AsyncDisposable {
     writeFileSync(this.hostsFile, `127.0.0.1 localhost\n${lines.join('')}`);
   }
 
-  adopt(one: HostProcess): HostProcess {
+  adopt(one: ProcessOnHost): ProcessOnHost {
     this.#processes.push(one);
     return one;
   }
@@ -195,7 +195,7 @@ export class Network implements AsyncDisposable {
 
   async #hold(setUp: string): Promise<number> {
     const script = `${setUp} && echo held && exec cat`;
-    const holder = this.adopt(new HostProcess('unshare', ['--net', '--mount', '--uts', 'sh', '-c', script]));
+    const holder = this.adopt(new ProcessOnHost('unshare', ['--net', '--mount', '--uts', 'sh', '-c', script]));
     await holder.waitForOutput(/^held$/m);
     return holder.child.pid as number;
   }

@@ -25,7 +25,7 @@ function missing(): string | false {
 }
 
 /** A server that has commands which Redis 7.0 lacks. */
-export interface NewerRedisServer {
+export interface VersionedRedisServer {
   readonly name: string;
   readonly program: string;
   /** A reason to skip the test if the server cannot be run here, or false. */
@@ -33,7 +33,7 @@ export interface NewerRedisServer {
 }
 
 /** Finds a server through the environment variable that holds its path, or else on the PATH. */
-export function findNewerRedisServer(command: string, version: string, variable: string): NewerRedisServer {
+export function findRedisServerOfVersion(command: string, version: string, variable: string): VersionedRedisServer {
   const name = `${command} ${version}`;
   const program = process.env[variable] ?? command;
   const { status, stdout } = spawnSync(program, ['--version'], { encoding: 'utf8' });

@@ -11,13 +11,13 @@ import { REPOSITORY_ROOT } from './launch.ts';
 
 const TIMEOUT_MS = 300_000;
 
-export interface Release {
+export interface EarlierTorcRelease {
   readonly checkout: string;
   /** The reason why the release is unavailable, or false if it is installed. Pass it as a test's `skip` option. */
   readonly missing: string | false;
 }
 
-export function installRelease(commit: string): Release {
+export function installEarlierRelease(commit: string): EarlierTorcRelease {
   const checkout = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'torc', 'releases', commit);
   const missing = installOnce(checkout, commit, () => {
     mkdirSync(checkout);

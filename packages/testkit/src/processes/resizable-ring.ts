@@ -1,13 +1,13 @@
 /** A ring of Torc processes whose membership is changed with the operator's commands. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ChangeStatus } from '@torc/server/status';
+import type { MembershipChangeStatus } from '@torc/server/status';
 import { freePortRange } from './free-ports.ts';
-import { RawClient } from '../clients/raw-client.ts';
-import { textOf } from '../clients/reply-reader.ts';
+import { RawRespClient } from '../clients/raw-client.ts';
+import { replyToText } from '../clients/reply-reader.ts';
 import { defaultShardingFlags } from './layout-flags.ts';
 import { TorcProcess } from './torc-process.ts';
-import { waitUntilJoined, statusOf } from './torc-ring.ts';
+import { waitUntilJoined, fetchTorcProcessStatus } from './torc-ring.ts';
 import { until } from '../until.ts';
 import { ShellSandbox, type ShellResult } from './running-torc.ts';
 
@@ -90,10 +90,12 @@ export class ResizableRing implements AsyncDisposable {
    * Reads the status of a membership change from the oldest running node. It pauses briefly first, because it is used
    * for polling.
    */
-  async change(id: number): Promise<ChangeStatus | undefined> {
+  async change(id: number): Promise<MembershipChangeStatus | undefined> {
     await sleep(20);
-    using client = await RawClient.connect(this.ports[0] ?? 0);
-    return (JSON.parse(textOf(await client.command('TORC.MOVES'))) as ChangeStatus[]).find((one) => one.id === id);
+    using client = await RawRespClient.connect(this.ports[0] ?? 0);
+    return (JSON.parse(replyToText(await client.command('TORC.MOVES'))) as MembershipChangeStatus[]).find(
+      (one) => one.id === id,
+    );
   }
 
   /** Waits until a removed node has exited on its own, and drops it from `nodes`. */
@@ -114,7 +116,9 @@ export class ResizableRing implements AsyncDisposable {
     const wanted = keys * Math.min(3, this.nodes.length);
     let held: number[] = [];
     await until('the copies add up', LIMIT_MS, async () => {
-      held = (await Promise.all(this.nodes.map(({ process }) => statusOf(process)))).map(({ engine }) => engine.keys);
+      held = (await Promise.all(this.nodes.map(({ process }) => fetchTorcProcessStatus(process)))).map(
+        ({ engine }) => engine.keys,
+      );
       return held.reduce((sum, count) => sum + count, 0) === wanted || undefined;
     }).catch((error: unknown) => assert.fail(`${String(error)}: ${held.join(' + ')} is not ${wanted}`));
   }

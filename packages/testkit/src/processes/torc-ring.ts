@@ -1,8 +1,8 @@
 /** A ring of Torc processes on free local ports, whose nodes can be killed and restarted during a test. */
-import type { Status } from '@torc/server/status';
+import type { NodeStatus } from '@torc/server/status';
 import { freePorts } from './free-ports.ts';
-import { RawClient } from '../clients/raw-client.ts';
-import { textOf } from '../clients/reply-reader.ts';
+import { RawRespClient } from '../clients/raw-client.ts';
+import { replyToText } from '../clients/reply-reader.ts';
 import { REPOSITORY_ROOT } from './launch.ts';
 import { defaultShardingFlags } from './layout-flags.ts';
 import { TorcProcess } from './torc-process.ts';
@@ -80,8 +80,8 @@ export class TorcRing implements AsyncDisposable {
   /** Waits until the node reports `up` nodes as up, including itself. */
   async waitForNodesUp(number: number, up: number): Promise<void> {
     await until(`node ${number} sees ${up} nodes`, joinLimitMs, async () => {
-      using client = await RawClient.connect(this.node(number).port);
-      const info = textOf(await client.command('CLUSTER', 'INFO'));
+      using client = await RawRespClient.connect(this.node(number).port);
+      const info = replyToText(await client.command('CLUSTER', 'INFO'));
       return info.includes(`torc_nodes_up:${up}\r\n`) ? true : undefined;
     });
   }
@@ -113,20 +113,24 @@ export async function waitUntilCaughtUp(nodes: readonly TorcProcess[]): Promise<
   await untilAll('all replicas are caught up', nodes, isCaughtUp);
 }
 
-export async function statusOf({ port }: TorcProcess): Promise<Status> {
-  using client = await RawClient.connect(port);
-  return JSON.parse(((await client.command('TORC.STATUS')) as Buffer).toString()) as Status;
+export async function fetchTorcProcessStatus({ port }: TorcProcess): Promise<NodeStatus> {
+  using client = await RawRespClient.connect(port);
+  return JSON.parse(((await client.command('TORC.STATUS')) as Buffer).toString()) as NodeStatus;
 }
 
 async function untilAll(
   what: string,
   nodes: readonly TorcProcess[],
-  holds: (status: Status) => boolean,
+  holds: (status: NodeStatus) => boolean,
 ): Promise<void> {
-  await until(what, catchUpLimitMs, async () => (await Promise.all(nodes.map(statusOf))).every(holds) || undefined);
+  await until(
+    what,
+    catchUpLimitMs,
+    async () => (await Promise.all(nodes.map(fetchTorcProcessStatus))).every(holds) || undefined,
+  );
 }
 
-function isCaughtUp({ engine, ring }: Status): boolean {
+function isCaughtUp({ engine, ring }: NodeStatus): boolean {
   return (
     engine.damagedRanges === 0 &&
     ring?.standing === 'sound' &&
@@ -136,7 +140,7 @@ function isCaughtUp({ engine, ring }: Status): boolean {
   );
 }
 
-function isBalanced({ ring }: Status): boolean {
+function isBalanced({ ring }: NodeStatus): boolean {
   if (ring === undefined) return false;
   return ring.classes.every(({ leaders, seats }) =>
     seats.every((replicas, at) => !replicas.includes(ring.actor) || leaders?.[at] === replicas[0]),

@@ -2,12 +2,12 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { CounterHistory } from '../../src/nemesis/counter-history.ts';
-import { KeyHistory, type Write } from '../../src/nemesis/key-history.ts';
+import { KeyHistory, type RecordedWrite } from '../../src/nemesis/key-history.ts';
 
 let at = 0;
 const next = (): number => (at += 1);
 
-function put(history: KeyHistory, value: string | null, isStrict = true): Write {
+function put(history: KeyHistory, value: string | null, isStrict = true): RecordedWrite {
   const write = history.sent(next(), value, isStrict);
   history.acknowledged(write, next());
   return write;

@@ -8,15 +8,15 @@ import type { CallClock } from '@torc/client/api/call';
 import { TorcError } from '@torc/client/api/errors';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
-import { enrol, type EnrolOptions } from '@torc/node/membership/enrol';
+import { enrolDataDirectory, type EnrolOptions } from '@torc/node/membership/enrol';
 import { composeNode } from '@torc/node/compose';
-import { isInSyncWith } from '@torc/node/admin/readiness';
+import { isInSyncWithMembers } from '@torc/node/admin/readiness';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { CommandDriver } from '@torc/client/driver/command-driver';
 import { bucketNamed } from '../embedded/buckets.ts';
 import { createEmbeddedChannel, EmbeddedNode } from '../embedded/embedded-node.ts';
-import { type Listening, loopbackAddressOf, type ListenOptions, portOf } from '../embedded/listening.ts';
+import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from '../embedded/listening.ts';
 
 export type NodeState = 'up' | 'stopped' | 'killed';
 
@@ -76,7 +76,7 @@ export class ClusterNode {
    */
   async listen(options: ListenOptions = {}): Promise<Listening> {
     const { directory, name, ports } = this.#parts;
-    const wanted = ports.get(name) ?? portOf(options);
+    const wanted = ports.get(name) ?? validatedListenPort(options);
     const port = await this.#requireRunning().embedded.listen({
       port: wanted,
       directory,
@@ -104,7 +104,7 @@ export class ClusterNode {
   /** Whether this node is ready to serve and in contact with all of the given nodes. @internal */
   hasMet(others: readonly string[]): boolean {
     const member = this.#running?.embedded.node.member;
-    return member !== undefined && isInSyncWith(member, others);
+    return member !== undefined && isInSyncWithMembers(member, others);
   }
 
   async #start(): Promise<void> {
@@ -115,7 +115,7 @@ export class ClusterNode {
     const { clock } = runtime.ports;
     let embedded: EmbeddedNode | undefined;
     try {
-      const { identity, topology } = await enrol(runtime.ports.disk, { ...expected, node: name });
+      const { identity, topology } = await enrolDataDirectory(runtime.ports.disk, { ...expected, node: name });
       const node = await composeNode(
         runtime.ports,
         {

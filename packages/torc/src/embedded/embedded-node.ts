@@ -2,7 +2,7 @@
 import type { PendingCall } from '@torc/client/api/call';
 import type { MessageSink, SubscriptionTopics } from '@torc/client/api/driver';
 import { TorcError } from '@torc/client/api/errors';
-import { errorOfReply, toUnknownOutcome } from '@torc/client/driver/reply-parsers';
+import { errorOfReply, toUnknownOutcomeError } from '@torc/client/driver/reply-parsers';
 import type { CommandChannel, Request } from '@torc/client/driver/channel';
 import { DecodingReplyBuffer } from '@torc/commands/embedded/decoding-reply-buffer';
 import { type EmbeddedHost, startEmbeddedHost } from '@torc/commands/embedded/embedded-host';
@@ -157,7 +157,7 @@ export class EmbeddedNode implements NodeListener {
 
   #wait(coming: Promise<Reply>, call: PendingCall): Promise<Reply> {
     return new Promise((resolve, reject) => {
-      const abort = (why: TorcError): void => reject(call.isWrite ? toUnknownOutcome(why, call) : why);
+      const abort = (why: TorcError): void => reject(call.isWrite ? toUnknownOutcomeError(why, call) : why);
       // Register the call as pending, so that it is rejected if the node stops. If the node has already stopped, reject
       // the call at once. That can happen when executing this very command made the node fail.
       if (this.#stopReason === undefined) this.#pendingCalls.add(abort);

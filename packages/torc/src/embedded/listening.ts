@@ -14,7 +14,7 @@ export interface Listening {
   readonly url: string;
 }
 
-export function portOf({ port = 0 }: ListenOptions): number {
+export function validatedListenPort({ port = 0 }: ListenOptions): number {
   if (Number.isInteger(port) && port >= 0 && port <= 65_535) return port;
   throw new TorcError('invalid', 'the option port must be an integer from 0 to 65535');
 }

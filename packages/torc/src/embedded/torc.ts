@@ -11,7 +11,7 @@ import { requireStandalone } from '@torc/server/directory/directory-check';
 import { NodeRuntime } from '@torc/server/runtime';
 import { createEmbeddedChannel, EmbeddedNode } from './embedded-node.ts';
 import { toTorcError } from './failures.ts';
-import { type Listening, loopbackAddressOf, type ListenOptions, portOf } from './listening.ts';
+import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from './listening.ts';
 import { bucketNamed, resolveBucketOptions, type BucketOptions } from './buckets.ts';
 
 export interface OpenOptions {
@@ -105,7 +105,7 @@ export class Torc extends Store {
    */
   async listen(options: ListenOptions = {}): Promise<Listening> {
     const { directory, runtime } = this.#opened;
-    const port = portOf(options);
+    const port = validatedListenPort(options);
     return loopbackAddressOf(await nodeOf(this.#opened).listen({ port, directory, mayReply: runtime.holdsDirectory }));
   }
 }

@@ -12,14 +12,14 @@
 import { assert } from '@torc/base/assert';
 import { copyBytes } from '@torc/base/bytes';
 import {
-  BYE,
+  FRAME_KIND_BYE,
   HEADER_BYTES,
-  HELLO,
+  FRAME_KIND_HELLO,
   hasValidHeaderChecksum,
   hasValidPayloadChecksum,
   frameKindByte,
   payloadLength,
-  LIVENESS_PROBE,
+  FRAME_KIND_LIVENESS_PROBE,
   type FrameKind,
 } from './frame.ts';
 import { FRAME_LIMITS } from './limits.ts';
@@ -39,7 +39,7 @@ const FIRST_KEEP_BYTES = 1024;
 const MAX_RETAINED_BYTES = 512 * 1024;
 
 export class FrameReader {
-  kind: FrameKind = HELLO;
+  kind: FrameKind = FRAME_KIND_HELLO;
   bytes: Uint8Array = NO_BYTES;
   start = 0;
   end = 0;
@@ -56,7 +56,10 @@ export class FrameReader {
   /** Whether the next frame's header has been read and verified. */
   #isHeaderRead = false;
 
-  /** Starts accepting messages of up to `maxBytes`. Until then, only `HELLO` and `BYE` frames are accepted. */
+  /**
+   * Starts accepting messages of up to `maxBytes`. Until then, only `FRAME_KIND_HELLO` and `FRAME_KIND_BYE` frames are
+   * accepted.
+   */
   allowMessages(maxBytes: number): void {
     this.#messageBytes = maxBytes;
   }
@@ -121,10 +124,10 @@ export class FrameReader {
 
   /** Returns the maximum payload size for a frame of this kind, or `undefined` if the kind is not allowed now. */
   #maxBytes(kind: number): number | undefined {
-    if (kind === BYE) return 1;
-    if (this.#number === 0) return kind === HELLO ? FRAME_LIMITS.helloBytes : undefined;
-    if (this.#messageBytes === 0 || kind === HELLO || kind > BYE || kind === 0) return undefined;
-    return kind === LIVENESS_PROBE ? 0 : this.#messageBytes;
+    if (kind === FRAME_KIND_BYE) return 1;
+    if (this.#number === 0) return kind === FRAME_KIND_HELLO ? FRAME_LIMITS.helloBytes : undefined;
+    if (this.#messageBytes === 0 || kind === FRAME_KIND_HELLO || kind > FRAME_KIND_BYE || kind === 0) return undefined;
+    return kind === FRAME_KIND_LIVENESS_PROBE ? 0 : this.#messageBytes;
   }
 
   #deliver(bytes: Uint8Array, at: number, frameBytes: number): FrameReadResult {

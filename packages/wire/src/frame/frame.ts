@@ -14,12 +14,16 @@ import { FRAME_LIMITS } from './limits.ts';
 
 export const HEADER_BYTES = 12;
 
-export const HELLO = 1;
-export const MESSAGE = 2;
-export const LIVENESS_PROBE = 3;
-export const BYE = 4;
+export const FRAME_KIND_HELLO = 1;
+export const FRAME_KIND_MESSAGE = 2;
+export const FRAME_KIND_LIVENESS_PROBE = 3;
+export const FRAME_KIND_BYE = 4;
 
-export type FrameKind = typeof HELLO | typeof MESSAGE | typeof LIVENESS_PROBE | typeof BYE;
+export type FrameKind =
+  | typeof FRAME_KIND_HELLO
+  | typeof FRAME_KIND_MESSAGE
+  | typeof FRAME_KIND_LIVENESS_PROBE
+  | typeof FRAME_KIND_BYE;
 
 /** Offsets of the header's fields. */
 const KIND_AT = 4;

@@ -10,8 +10,8 @@ import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
 import type { Field } from './fields.ts';
-import { opaqueBodyField, MESSAGE_LAYOUTS } from './layouts.ts';
-import { requireWithinLimit } from './limits.ts';
+import { opaqueMessageBodyCodec, MESSAGE_LAYOUTS } from './layouts.ts';
+import { requireLengthWithinPeerLimit } from './limits.ts';
 import type { PeerMessage } from './messages.ts';
 
 const VERSION = 1;
@@ -42,7 +42,7 @@ export function encodedMessageBytes(message: PeerMessage): number {
  */
 export function encodeMessageInto(message: PeerMessage, into: Uint8Array, at: number): number {
   const { kind, stamp } = message;
-  const length = requireWithinLimit('messageBytes', encodedMessageBytes(message));
+  const length = requireLengthWithinPeerLimit('messageBytes', encodedMessageBytes(message));
   assert(at >= 0 && length <= into.length - at, 'the buffer is too small for the message');
   assert(Number.isSafeInteger(stamp) && stamp >= 0, 'the stamp of a message is out of range');
   const writer = new ByteWriter(into, at);
@@ -62,7 +62,7 @@ export function encodeMessageInto(message: PeerMessage, into: Uint8Array, at: nu
  */
 export function decodeMessage(bytes: Uint8Array, start: number, end: number): PeerMessage {
   assert(start >= 0 && start <= end && end <= bytes.length, 'the message range is outside its buffer');
-  requireWithinLimit('messageBytes', end - start);
+  requireLengthWithinPeerLimit('messageBytes', end - start);
   const reader = new ByteReader('peer message', bytes, start, end);
   const version = reader.u8();
   if (version !== VERSION) {
@@ -76,8 +76,8 @@ export function decodeMessage(bytes: Uint8Array, start: number, end: number): Pe
   // Replication messages are built without an object spread. A spread calls into the V8 runtime, which takes longer
   // than all other work in decoding a small message.
   const message =
-    body === opaqueBodyField
-      ? { kind, stamp, body: opaqueBodyField.read(reader).body }
+    body === opaqueMessageBodyCodec
+      ? { kind, stamp, body: opaqueMessageBodyCodec.read(reader).body }
       : { kind, stamp, ...body.read(reader) };
   reader.finish();
   return message as PeerMessage;

@@ -7,7 +7,7 @@ export interface DatabaseStatsRequest extends Request {
 }
 
 /** The sender's share of one database, counting every replica that it holds. */
-export interface StoredDatabase {
+export interface NodeDatabaseStats {
   readonly db: number;
   /** The number of keys that are not deleted: u53. */
   readonly keys: number;
@@ -27,28 +27,28 @@ export interface DatabaseStatsReply extends Reply {
   readonly hasStagedCopy: boolean;
   /** The number by which backups recognize the sender's store, or 0: u53. */
   readonly storeId: number;
-  readonly stored: readonly StoredDatabase[];
+  readonly stored: readonly NodeDatabaseStats[];
 }
 
 /** Sends the sender's record of database uses for the receiver to merge. It needs the protocol feature `uses`. */
-export interface MergeDatabaseUsageRequest extends Request {
+export interface MergeMultiSlotUsageRequest extends Request {
   readonly kind: 'merge-uses';
   readonly document: Uint8Array;
 }
 
 /** Confirms that the record was merged and is durable. */
-export interface MergeDatabaseUsageReply extends Reply {
+export interface MergeMultiSlotUsageReply extends Reply {
   readonly kind: 'uses-merged';
   /** The record after the merge. Present only if it differs from the one in the request. */
   readonly document?: Uint8Array;
 }
 
-export const LAYOUT_SWITCH_STEPS = ['check', 'drain', 'freeze', 'confirm'] as const;
+export const DATABASE_LAYOUT_SWITCH_STEPS = ['check', 'drain', 'freeze', 'confirm'] as const;
 
 /** Sent only to nodes that advertise the protocol feature `layout-changes`. */
-export interface LayoutSwitchRequest extends Request {
+export interface DatabaseLayoutSwitchRequest extends Request {
   readonly kind: 'prepare-switch';
-  readonly step: (typeof LAYOUT_SWITCH_STEPS)[number];
+  readonly step: (typeof DATABASE_LAYOUT_SWITCH_STEPS)[number];
   /** The epoch of the topology that the receiver must use: u53. For `check`, a later one will do. */
   readonly epoch: number;
   readonly db: number;
@@ -56,7 +56,7 @@ export interface LayoutSwitchRequest extends Request {
   readonly to: string;
 }
 
-export interface LayoutSwitchReply extends Reply {
+export interface DatabaseLayoutSwitchReply extends Reply {
   readonly kind: 'switch-prepared';
   /** The reason why the sender has not completed the step, or an empty text. */
   readonly obstacle: string;

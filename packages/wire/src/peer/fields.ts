@@ -8,7 +8,7 @@ import { assert } from '@torc/base/assert';
 import type { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText } from '@torc/base/bytes';
-import { PEER_LIMITS, type PeerLimit, requireWithinLimit } from './limits.ts';
+import { PEER_LIMITS, type PeerLimit, requireLengthWithinPeerLimit } from './limits.ts';
 
 export interface Field<T> {
   /** Returns the exact number of bytes that `write` produces. */
@@ -34,11 +34,11 @@ export const u16: Field<number> = unsigned('u16', 2);
 export const u32: Field<number> = unsigned('u32', 4);
 export const u53: Field<number> = unsigned('u53', 8);
 
-export function limitedCount(count: Field<number>, limit: PeerLimit): Field<number> {
+export function boundedCountField(count: Field<number>, limit: PeerLimit): Field<number> {
   return {
     bytes: count.bytes,
-    write: (writer, value) => count.write(writer, requireWithinLimit(limit, value)),
-    read: (reader) => requireWithinLimit(limit, count.read(reader)),
+    write: (writer, value) => count.write(writer, requireLengthWithinPeerLimit(limit, value)),
+    read: (reader) => requireLengthWithinPeerLimit(limit, count.read(reader)),
   };
 }
 
@@ -70,17 +70,17 @@ export function oneOf<T>(choices: readonly T[], what: string, first = 1): Field<
   };
 }
 
-export const flag: Field<boolean> = oneOf([false, true], 'flags', 0);
+export const booleanField: Field<boolean> = oneOf([false, true], 'flags', 0);
 
 /** A u32 length, then the bytes. Reading returns a view, not a copy. */
 export function blob(limit: PeerLimit): Field<Uint8Array> {
   return {
     bytes: (value) => 4 + value.length,
     write(writer, value) {
-      writer.u32(requireWithinLimit(limit, value.length));
+      writer.u32(requireLengthWithinPeerLimit(limit, value.length));
       writer.raw(value);
     },
-    read: (reader) => reader.raw(requireWithinLimit(limit, reader.u32())),
+    read: (reader) => reader.raw(requireLengthWithinPeerLimit(limit, reader.u32())),
   };
 }
 
@@ -96,7 +96,7 @@ function printable(length: Field<number>, limit: PeerLimit): Field<string> {
       writer.raw(bytes);
     },
     read(reader) {
-      const bytes = reader.raw(requireWithinLimit(limit, length.read(reader)));
+      const bytes = reader.raw(requireLengthWithinPeerLimit(limit, length.read(reader)));
       if (bytes.some((byte) => byte < 0x20 || byte > 0x7e))
         throw reader.error('a text field of a peer message is not printable ASCII');
       return printableText(bytes);
@@ -121,10 +121,10 @@ export function optional<T>(field: Field<T>): Field<T | undefined> {
   return {
     bytes: (value) => 1 + (value === undefined ? 0 : field.bytes(value)),
     write(writer, value) {
-      flag.write(writer, value !== undefined);
+      booleanField.write(writer, value !== undefined);
       if (value !== undefined) field.write(writer, value);
     },
-    read: (reader) => (flag.read(reader) ? field.read(reader) : undefined),
+    read: (reader) => (booleanField.read(reader) ? field.read(reader) : undefined),
   };
 }
 
@@ -133,10 +133,11 @@ export function list<T>(item: Field<T>, limit: PeerLimit): Field<readonly T[]> {
   return {
     bytes: (items) => items.reduce((sum, one) => sum + item.bytes(one), 2),
     write(writer, items) {
-      writer.u16(requireWithinLimit(limit, items.length));
+      writer.u16(requireLengthWithinPeerLimit(limit, items.length));
       for (const one of items) item.write(writer, one);
     },
-    read: (reader) => Array.from({ length: requireWithinLimit(limit, reader.u16()) }, () => item.read(reader)),
+    read: (reader) =>
+      Array.from({ length: requireLengthWithinPeerLimit(limit, reader.u16()) }, () => item.read(reader)),
   };
 }
 

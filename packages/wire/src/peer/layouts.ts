@@ -1,12 +1,12 @@
 /** The layout of each kind of message after the common header. See `docs/internals/protocols/peer-messages.md`. */
-import { type StoredDatabase, LAYOUT_SWITCH_STEPS } from './database-messages.ts';
+import { type NodeDatabaseStats, DATABASE_LAYOUT_SWITCH_STEPS } from './database-messages.ts';
 import {
   blob,
   validatedField,
   asciiIdentifier,
   type Field,
-  flag,
-  limitedCount,
+  booleanField,
+  boundedCountField,
   list,
   oneOf,
   optional,
@@ -20,14 +20,14 @@ import type { LoadMetricsReply, AssignLeadersMessage } from './load-messages.ts'
 import {
   PEER_REFUSAL_CODES,
   type PeerMessage,
-  type PositionRange,
-  type ReplicaReference,
-  type BootIdentity,
+  type RingPositionRange,
+  type PartitionReplicaReference,
+  type BootCountAndId,
 } from './messages.ts';
 import { type ReplicaPlacementVersion, DISK_SPACE_LEVELS, type PartitionReplicaStatus } from './move-messages.ts';
 import { TOPIC_KINDS } from './pubsub-messages.ts';
-import { SCRIPT_ACTIONS } from './script-messages.ts';
-import type { RefusedBlockingWait, BlockingWaitRequest } from './wait-messages.ts';
+import { SCRIPT_SUBCOMMANDS } from './script-messages.ts';
+import type { BlockingWaitRefusedByNonLeader, BlockingWaitRequest } from './wait-messages.ts';
 import type { KeyDigestsReply, RangeDigestsReply, MerkleNodesReply, MerkleTreeScope } from './merkle-messages.ts';
 
 type Kind = PeerMessage['kind'];
@@ -38,15 +38,15 @@ const reply = { id: u32 };
 const key = blob('keyBytes');
 const document = blob('documentBytes');
 const start = { boot: u53, bootId: u32 };
-const otherStart = optional(struct<BootIdentity>(start));
+const otherStart = optional(struct<BootCountAndId>(start));
 const change = oneOf(['rebuilding', 'filled'] as const, 'replica change');
 const replicas = list(
-  struct<ReplicaReference>({ placementClass: asciiIdentifier, partition: u16, placement: u32 }),
+  struct<PartitionReplicaReference>({ placementClass: asciiIdentifier, partition: u16, placement: u32 }),
   'replicas',
 );
-const limit = limitedCount(u16, 'pageEntries');
+const limit = boundedCountField(u16, 'pageEntries');
 const ranges = validatedField(
-  list(struct<PositionRange>({ from: u32, to: u32 }), 'pageEntries'),
+  list(struct<RingPositionRange>({ from: u32, to: u32 }), 'pageEntries'),
   (all) => all.length > 0 && all.every(({ from, to }, at) => from <= to && from > (all[at - 1]?.to ?? -1)),
   'invalid peer message: the list of hash ranges is empty or out of order',
 );
@@ -54,13 +54,13 @@ const term = struct<MerkleTreeScope['term']>({ placement: u53, count: u53, node:
 const subject = {
   partition: u32,
   term,
-  isCaughtUp: flag,
-  isUrgent: flag,
+  isCaughtUp: booleanField,
+  isUrgent: booleanField,
   horizon: u53,
   key0: u32,
   key1: u32,
 };
-const stored = list(struct<StoredDatabase>({ db: u16, keys: u53, pages: u53, bytes: u53 }), 'pageEntries');
+const stored = list(struct<NodeDatabaseStats>({ db: u16, keys: u53, pages: u53, bytes: u53 }), 'pageEntries');
 const nodeNumbers = list(u32, 'openedNodes');
 const treeNodes = list(struct<MerkleNodesReply['nodes'][0]>({ node: u32, low: u32, high: u32 }), 'pageEntries');
 const digests = list(
@@ -75,7 +75,7 @@ const served = list(
 );
 const waitIds = list(u53, 'pageEntries');
 const waits = list(struct<BlockingWaitRequest>({ wait: u53, since: u53, body: document }), 'pageEntries');
-const refusedWaits = list(struct<RefusedBlockingWait>({ wait: u53, leader: u53 }), 'pageEntries');
+const refusedWaits = list(struct<BlockingWaitRefusedByNonLeader>({ wait: u53, leader: u53 }), 'pageEntries');
 const load = {
   epoch: u53,
   commandsPerSecond: u32,
@@ -85,8 +85,8 @@ const load = {
   freeBytes: u53,
   leads: u32,
   lagging: u32,
-  refusesSteering: flag,
-  canAutoscale: flag,
+  refusesSteering: booleanField,
+  canAutoscale: booleanField,
   partitions: list(struct<LoadMetricsReply['partitions'][0]>({ partition: u32, heat: u32 }), 'replicas'),
 };
 const steered = list(struct<AssignLeadersMessage['leaders'][0]>({ partition: u32, node: u32 }), 'replicas');
@@ -99,7 +99,12 @@ const reached = list(struct<ReplicaPlacementVersion>({ partition: u32, placement
  */
 function refusal(): Field<Body<'refused'>> {
   type Head = Omit<Body<'refused'>, 'topology'> & { readonly hasTopology: boolean };
-  const head = struct<Head>({ ...reply, code: oneOf(PEER_REFUSAL_CODES, 'refusal code', 2), hasTopology: flag, text });
+  const head = struct<Head>({
+    ...reply,
+    code: oneOf(PEER_REFUSAL_CODES, 'refusal code', 2),
+    hasTopology: booleanField,
+    text,
+  });
   return {
     bytes: ({ topology, ...rest }) =>
       head.bytes({ ...rest, hasTopology: false }) + (topology === undefined ? 0 : document.bytes(topology)),
@@ -120,7 +125,7 @@ const payload = blob('messageBytes');
  * The codec for messages whose only field is an opaque byte array. These messages carry every replicated write and
  * every forwarded command, so the codec is written by hand, which is faster than the generic `struct` codec.
  */
-export const opaqueBodyField: Field<Body<'lead'>> = {
+export const opaqueMessageBodyCodec: Field<Body<'lead'>> = {
   bytes: ({ body }) => payload.bytes(body),
   write: (writer, { body }) => payload.write(writer, body),
   read: (reader) => ({ body: payload.read(reader) }),
@@ -139,25 +144,25 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   greeted: [15, struct({ ...reply, epoch: u53, knows: otherStart })],
   'change-replicas': [16, struct({ ...request, change, replicas })],
   'replicas-changed': [17, struct({ ...reply, document })],
-  lead: [18, opaqueBodyField],
-  run: [19, opaqueBodyField],
-  'list-keys': [20, struct({ ...request, bucket: u16, fromAnyReplica: flag, place: u32, limit, ranges })],
+  lead: [18, opaqueMessageBodyCodec],
+  run: [19, opaqueMessageBodyCodec],
+  'list-keys': [20, struct({ ...request, bucket: u16, fromAnyReplica: booleanField, place: u32, limit, ranges })],
   'list-typed-keys': [
     150,
-    struct({ ...request, bucket: u16, fromAnyReplica: flag, place: u32, limit, ranges, type: u16 }),
+    struct({ ...request, bucket: u16, fromAnyReplica: booleanField, place: u32, limit, ranges, type: u16 }),
   ],
   'listed-keys': [21, struct({ ...reply, next: u53, keys: list(key, 'pageEntries') })],
   fetch: [22, struct({ ...request, bucket: u16, key })],
   fetched: [23, struct({ ...reply, record: optional(blob('recordBytes')) })],
   busy: [24, struct({ sequence: u53, durationMs: u32 })],
-  gossip: [32, opaqueBodyField],
+  gossip: [32, opaqueMessageBodyCodec],
   'merge-users': [40, struct({ ...request, document })],
   'users-merged': [41, struct({ ...reply, document: optional(document) })],
   'build-tree': [50, struct({ ...request, ...subject })],
   'open-tree': [51, struct({ ...request, key0: u32, nodes: nodeNumbers })],
   'tree-nodes': [52, struct({ ...reply, nodes: treeNodes })],
   'digest-keys': [53, struct({ ...request, ...subject, leaves: nodeNumbers })],
-  'key-digests': [54, struct({ ...reply, digests, isCut: flag })],
+  'key-digests': [54, struct({ ...reply, digests, isCut: booleanField })],
   'digest-ranges': [130, struct({ ...request, ...subject, bounds })],
   'range-digests': [131, struct({ ...reply, digests: rangeDigests })],
   'put-slice': [55, struct({ ...request, partition: u32, term, append: u53, bucket: u16, index: u32, slice: payload })],
@@ -167,7 +172,7 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   'ask-load': [90, struct(request)],
   load: [91, struct({ ...reply, ...load })],
   steer: [92, struct({ leaders: steered })],
-  'ask-report': [93, struct({ ...request, isDetailed: flag })],
+  'ask-report': [93, struct({ ...request, isDetailed: booleanField })],
   report: [94, struct({ ...reply, document })],
   'ask-time': [100, struct(request)],
   time: [101, struct({ ...reply, wallMs: u53 })],
@@ -179,23 +184,23 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   subscribers: [112, struct({ ...reply, body: payload })],
   'set-events': [113, struct({ ...request, classes: u32, version: u53 })],
   'events-set': [114, struct(reply)],
-  'manage-scripts': [120, struct({ ...request, action: oneOf(SCRIPT_ACTIONS, 'script action'), source: document })],
-  'scripts-managed': [121, struct({ ...reply, hasKilled: flag })],
+  'manage-scripts': [120, struct({ ...request, action: oneOf(SCRIPT_SUBCOMMANDS, 'script action'), source: document })],
+  'scripts-managed': [121, struct({ ...reply, hasKilled: booleanField })],
   'merge-functions': [122, struct({ ...request, document })],
   'functions-merged': [123, struct({ ...reply, document: optional(document) })],
   wait: [140, struct({ bootId: u32, waits, ended: waitIds })],
   wake: [141, struct({ woken: waitIds, refused: refusedWaits })],
   survey: [70, struct({ ...request, partitions: list(u32, 'replicas') })],
-  surveyed: [71, struct({ ...reply, room: oneOf(DISK_SPACE_LEVELS, 'room'), hasOldCopies: flag, served })],
+  surveyed: [71, struct({ ...reply, room: oneOf(DISK_SPACE_LEVELS, 'room'), hasOldCopies: booleanField, served })],
   'take-stock': [72, struct({ ...request, partitions: list(u32, 'replicas') })],
   stock: [73, struct({ ...reply, storedBytes: u53, freeBytes: u53, drainedFor: u32, reached })],
   'merge-uses': [124, struct({ ...request, document })],
   'uses-merged': [125, struct({ ...reply, document: optional(document) })],
   'ask-databases': [74, struct(request)],
-  databases: [75, struct({ ...reply, epoch: u53, hints: u53, hasStagedCopy: flag, storeId: u53, stored })],
+  databases: [75, struct({ ...reply, epoch: u53, hints: u53, hasStagedCopy: booleanField, storeId: u53, stored })],
   'prepare-switch': [
     76,
-    struct({ ...request, step: oneOf(LAYOUT_SWITCH_STEPS, 'step'), epoch: u53, db: u16, to: asciiIdentifier }),
+    struct({ ...request, step: oneOf(DATABASE_LAYOUT_SWITCH_STEPS, 'step'), epoch: u53, db: u16, to: asciiIdentifier }),
   ],
   'switch-prepared': [77, struct({ ...reply, obstacle: text, led: list(u32, 'switchedPartitions') })],
 };

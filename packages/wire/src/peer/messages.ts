@@ -12,10 +12,10 @@
 import type {
   DatabaseStatsRequest,
   DatabaseStatsReply,
-  MergeDatabaseUsageRequest,
-  LayoutSwitchRequest,
-  LayoutSwitchReply,
-  MergeDatabaseUsageReply,
+  MergeMultiSlotUsageRequest,
+  DatabaseLayoutSwitchRequest,
+  DatabaseLayoutSwitchReply,
+  MergeMultiSlotUsageReply,
 } from './database-messages.ts';
 import type { Reply, Request, MessageHeader } from './envelope.ts';
 import type { LoadBalancingMessage } from './load-messages.ts';
@@ -28,7 +28,7 @@ import type {
 import type { PubSubMessage } from './pubsub-messages.ts';
 import type { DashboardReportRequest, DashboardReportReply } from './report-messages.ts';
 import type { ScriptMessage } from './script-messages.ts';
-import type { TableSliceRequest, TableSliceReply } from './transfer-messages.ts';
+import type { SstableSliceTransferRequest, SstableSliceTransferReply } from './transfer-messages.ts';
 import type { MerkleMessage } from './merkle-messages.ts';
 import type { BlockingWaitMessage } from './wait-messages.ts';
 
@@ -45,7 +45,7 @@ export interface FetchRecordReply extends Reply {
 }
 
 /** An inclusive range of ring positions: u32 each. */
-export interface PositionRange {
+export interface RingPositionRange {
   readonly from: number;
   readonly to: number;
 }
@@ -71,7 +71,7 @@ export interface ListKeysRequest extends Request {
    * The ranges of ring positions whose keys are listed. There must be at least one, and they must be ascending and must
    * not overlap.
    */
-  readonly ranges: readonly PositionRange[];
+  readonly ranges: readonly RingPositionRange[];
 }
 
 /** Like `list-keys`, for the keys of one type. It is sent only to nodes with the feature `collections`. */
@@ -159,7 +159,7 @@ export interface HeartbeatMessage extends MessageHeader {
  * Announces that the sender may be silent for a while because of a long event-loop turn. Sent only to nodes that
  * advertise the protocol feature `busy-notices`.
  */
-export interface BusyNoticeMessage extends MessageHeader {
+export interface EventLoopBusyNoticeMessage extends MessageHeader {
   readonly kind: 'busy';
   /** Counts the sender's notices since its start, from 1: u53. A notice replaces those with lower numbers. */
   readonly sequence: number;
@@ -188,7 +188,7 @@ export interface GossipEnvelope extends MessageHeader {
   readonly body: Uint8Array;
 }
 
-export interface BootIdentity {
+export interface BootCountAndId {
   /** The node's boot count (u53): how many times it had been started from its data directory, as of this startup. */
   readonly boot: number;
   /**
@@ -202,35 +202,35 @@ export interface BootIdentity {
  * Announces that the sender has started. The receiver records each startup, so that it can later detect whether the
  * sender's disk was wiped or restored from an old copy.
  */
-export interface AnnounceBootRequest extends Request, BootIdentity {
+export interface AnnounceNodeBootRequest extends Request, BootCountAndId {
   readonly kind: 'greet';
   /**
    * The sender's previous startup, as the receiver has it on record. By setting this field, the sender confirms that
    * its own disk also has a record of that startup. The receiver then knows that the sender's disk was not wiped or
    * restored from an old copy.
    */
-  readonly after?: BootIdentity;
+  readonly after?: BootCountAndId;
 }
 
 /**
- * The reply to `AnnounceBootRequest`, the request with which a node announces that it has started. Normally this reply
- * confirms that the new startup has been recorded durably. However, the replying node may have a record of an earlier
- * startup of that node which the request did not mention. It then does not record the new startup, and returns the
- * earlier one in `knows`.
+ * The reply to `AnnounceNodeBootRequest`, the request with which a node announces that it has started. Normally this
+ * reply confirms that the new startup has been recorded durably. However, the replying node may have a record of an
+ * earlier startup of that node which the request did not mention. It then does not record the new startup, and returns
+ * the earlier one in `knows`.
  */
-export interface AnnounceBootReply extends Reply {
+export interface AnnounceNodeBootReply extends Reply {
   readonly kind: 'greeted';
   /** The epoch of the replying node's topology: u53. */
   readonly epoch: number;
   /**
-   * An earlier startup of the node that sent the `AnnounceBootRequest` request. It is present if the replying node has
-   * this startup on record, but the request did not mention it. In that case, the replying node has not recorded the
-   * new startup.
+   * An earlier startup of the node that sent the `AnnounceNodeBootRequest` request. It is present if the replying node
+   * has this startup on record, but the request did not mention it. In that case, the replying node has not recorded
+   * the new startup.
    */
-  readonly knows?: BootIdentity;
+  readonly knows?: BootCountAndId;
 }
 
-export interface ReplicaReference {
+export interface PartitionReplicaReference {
   /**
    * The name of the replica's placement class, which is a group of databases with the same replication settings. It is
    * 1 to 64 bytes of printable ASCII.
@@ -245,7 +245,7 @@ export interface ReplicaReference {
  * A request to change the state of the sender's own replicas in the topology. It is sent to a voter, one of the nodes
  * that agree on topology changes.
  */
-export interface ChangeReplicasRequest extends Request {
+export interface ChangeReplicaStateRequest extends Request {
   readonly kind: 'change-replicas';
   /**
    * The new state of the replicas listed in `replicas`. `rebuilding` means that they may be missing data, and `filled`
@@ -253,10 +253,10 @@ export interface ChangeReplicasRequest extends Request {
    * to all of the sender's replicas.
    */
   readonly change: 'rebuilding' | 'filled';
-  readonly replicas: readonly ReplicaReference[];
+  readonly replicas: readonly PartitionReplicaReference[];
 }
 
-export interface ChangeReplicasReply extends Reply {
+export interface ChangeReplicaStateReply extends Reply {
   readonly kind: 'replicas-changed';
   /** The current topology, encoded. */
   readonly document: Uint8Array;
@@ -277,13 +277,13 @@ export interface ConsensusReply extends Reply {
 }
 
 /** Sends the sender's ACL users (`docs/internals/formats/users.md`) for the receiver to merge. */
-export interface MergeUsersRequest extends Request {
+export interface MergeAclUsersRequest extends Request {
   readonly kind: 'merge-users';
   readonly document: Uint8Array;
 }
 
 /** Confirms that the users were merged and are durable. */
-export interface MergeUsersReply extends Reply {
+export interface MergeAclUsersReply extends Reply {
   readonly kind: 'users-merged';
   /** The encoded list of ACL users after the merge. Present only if it differs from the list in the request. */
   readonly document?: Uint8Array;
@@ -310,22 +310,22 @@ export type PeerMessage =
   | TopologyRequest
   | TopologyMessage
   | HeartbeatMessage
-  | BusyNoticeMessage
+  | EventLoopBusyNoticeMessage
   | GossipEnvelope
   | ListKeysRequest
   | ListKeysByTypeRequest
   | ListKeysReply
-  | AnnounceBootRequest
-  | AnnounceBootReply
-  | ChangeReplicasRequest
-  | ChangeReplicasReply
+  | AnnounceNodeBootRequest
+  | AnnounceNodeBootReply
+  | ChangeReplicaStateRequest
+  | ChangeReplicaStateReply
   | ConsensusRequest
   | ConsensusReply
-  | MergeUsersRequest
-  | MergeUsersReply
+  | MergeAclUsersRequest
+  | MergeAclUsersReply
   | MerkleMessage
-  | TableSliceRequest
-  | TableSliceReply
+  | SstableSliceTransferRequest
+  | SstableSliceTransferReply
   | ReplicaStatusRequest
   | ReplicaStatusReply
   | LoadBalancingMessage
@@ -336,12 +336,12 @@ export type PeerMessage =
   | WallTimeReply
   | DrainStatusRequest
   | DrainStatusReply
-  | MergeDatabaseUsageRequest
-  | MergeDatabaseUsageReply
+  | MergeMultiSlotUsageRequest
+  | MergeMultiSlotUsageReply
   | DatabaseStatsRequest
   | DatabaseStatsReply
-  | LayoutSwitchRequest
-  | LayoutSwitchReply
+  | DatabaseLayoutSwitchRequest
+  | DatabaseLayoutSwitchReply
   | DashboardReportRequest
   | DashboardReportReply
   | ReplicationEnvelope

@@ -4,34 +4,38 @@
  */
 import type { Reply, Request } from './envelope.ts';
 
-export const SCRIPT_ACTIONS = ['load', 'flush', 'kill'] as const;
-export type ScriptAction = (typeof SCRIPT_ACTIONS)[number];
+export const SCRIPT_SUBCOMMANDS = ['load', 'flush', 'kill'] as const;
+export type ScriptSubcommand = (typeof SCRIPT_SUBCOMMANDS)[number];
 
 /** Repeats SCRIPT LOAD, SCRIPT FLUSH or SCRIPT KILL on the receiver. */
-export interface ScriptActionRequest extends Request {
+export interface ScriptSubcommandRequest extends Request {
   readonly kind: 'manage-scripts';
-  readonly action: ScriptAction;
+  readonly action: ScriptSubcommand;
   /** The script to load. Empty for the other actions. */
   readonly source: Uint8Array;
 }
 
-export interface ScriptActionReply extends Reply {
+export interface ScriptSubcommandReply extends Reply {
   readonly kind: 'scripts-managed';
   /** Whether a running script was killed. */
   readonly hasKilled: boolean;
 }
 
 /** Sends the sender's function libraries for the receiver to merge. */
-export interface MergeFunctionsRequest extends Request {
+export interface MergeFunctionLibrariesRequest extends Request {
   readonly kind: 'merge-functions';
   readonly document: Uint8Array;
 }
 
 /** Confirms that the libraries were merged and are durable. */
-export interface MergeFunctionsReply extends Reply {
+export interface MergeFunctionLibrariesReply extends Reply {
   readonly kind: 'functions-merged';
   /** The libraries after the merge. Present only if they differ from those in the request. */
   readonly document?: Uint8Array;
 }
 
-export type ScriptMessage = ScriptActionRequest | ScriptActionReply | MergeFunctionsRequest | MergeFunctionsReply;
+export type ScriptMessage =
+  | ScriptSubcommandRequest
+  | ScriptSubcommandReply
+  | MergeFunctionLibrariesRequest
+  | MergeFunctionLibrariesReply;

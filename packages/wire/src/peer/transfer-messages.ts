@@ -6,7 +6,7 @@ import type { Reply, Request } from './envelope.ts';
 import type { MerkleTreeScope } from './merkle-messages.ts';
 
 /** Carries one slice of SSTable data. A leader sends a series of these messages to rebuild a follower's replica. */
-export interface TableSliceRequest extends Request, Pick<MerkleTreeScope, 'partition' | 'term'> {
+export interface SstableSliceTransferRequest extends Request, Pick<MerkleTreeScope, 'partition' | 'term'> {
   readonly kind: 'put-slice';
   /**
    * Identifies the replica rebuild that this message belongs to (u53). A leader starts rebuilding a follower's replica
@@ -26,6 +26,6 @@ export interface TableSliceRequest extends Request, Pick<MerkleTreeScope, 'parti
  * Acknowledges one slice of an SSTable transfer. The acknowledgement of the last slice also confirms that the follower
  * has durably installed all slices.
  */
-export interface TableSliceReply extends Reply {
+export interface SstableSliceTransferReply extends Reply {
   readonly kind: 'slice-taken';
 }

@@ -22,7 +22,7 @@ export interface RegisterBlockingWaitsMessage extends MessageHeader {
   readonly ended: readonly number[];
 }
 
-export interface RefusedBlockingWait {
+export interface BlockingWaitRefusedByNonLeader {
   readonly wait: number;
   /** The node that the sender believes to lead the wait's keys, or 0: u53. */
   readonly leader: number;
@@ -32,7 +32,7 @@ export interface RefusedBlockingWait {
 export interface WakeWaitersMessage extends MessageHeader {
   readonly kind: 'wake';
   readonly woken: readonly number[];
-  readonly refused: readonly RefusedBlockingWait[];
+  readonly refused: readonly BlockingWaitRefusedByNonLeader[];
 }
 
 export type BlockingWaitMessage = RegisterBlockingWaitsMessage | WakeWaitersMessage;

@@ -46,13 +46,13 @@ export type ReplyValue =
   | number
   | string
   | Uint8Array
-  | StatusLine
+  | SimpleStringReply
   | ReplyValue[]
   | Set<ReplyValue>
   | Map<ReplyValue, ReplyValue>
   | { readonly [name: string]: ReplyValue | undefined };
 
-export class StatusLine {
+export class SimpleStringReply {
   readonly text: string;
 
   constructor(text: string) {
@@ -217,7 +217,7 @@ export class ReplyBuffer {
     if (typeof value === 'number') return this.integer(value);
     if (typeof value === 'string') return this.text(value);
     if (value instanceof Uint8Array) return this.bulk(value, 0, value.length);
-    if (value instanceof StatusLine) return this.status(value.text);
+    if (value instanceof SimpleStringReply) return this.status(value.text);
     if (value instanceof Set || Array.isArray(value)) {
       if (value instanceof Set) this.set(value.size);
       else this.array(value.length);

@@ -3,7 +3,12 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { decodeBye, encodeBye } from '@torc/wire/frame/bye';
-import { BYE, HELLO, MESSAGE, LIVENESS_PROBE } from '@torc/wire/frame/frame';
+import {
+  FRAME_KIND_BYE,
+  FRAME_KIND_HELLO,
+  FRAME_KIND_MESSAGE,
+  FRAME_KIND_LIVENESS_PROBE,
+} from '@torc/wire/frame/frame';
 import { FRAME_READY, FrameReader, NEED_MORE } from '@torc/wire/frame/frame-reader';
 import { decodeHello, encodeHello, type Hello } from '@torc/wire/frame/hello';
 import { decodeMessage } from '@torc/wire/peer/codec';
@@ -22,10 +27,10 @@ const MESSAGE_SAID: PeerMessage = { kind: 'want-topology', stamp: 0x75cd78800000
 
 test('the encoder produces the example frames in peer-wire.md', () => {
   const wanted = new Map([
-    ['hello', frameOf(HELLO, 0, encodeHello(HELLO_SAID))],
-    ['message', frameOf(MESSAGE, 1, encodeMessage(MESSAGE_SAID))],
-    ['probe', frameOf(LIVENESS_PROBE, 2, new Uint8Array(0))],
-    ['bye', frameOf(BYE, 3, encodeBye('closed'))],
+    ['hello', frameOf(FRAME_KIND_HELLO, 0, encodeHello(HELLO_SAID))],
+    ['message', frameOf(FRAME_KIND_MESSAGE, 1, encodeMessage(MESSAGE_SAID))],
+    ['probe', frameOf(FRAME_KIND_LIVENESS_PROBE, 2, new Uint8Array(0))],
+    ['bye', frameOf(FRAME_KIND_BYE, 3, encodeBye('closed'))],
   ]);
   assert.deepEqual(documentedBytes(PAGE), wanted);
 });
@@ -37,11 +42,11 @@ test('the reader decodes the example frames in peer-wire.md', () => {
     reader.feed(bytes);
     assert.equal(reader.next(), FRAME_READY, reader.problem);
     const { kind, bytes: payload, start, end } = reader;
-    if (kind === HELLO) read.push(decodeHello(payload, start, end));
-    if (kind === MESSAGE) read.push(decodeMessage(payload, start, end));
-    if (kind === LIVENESS_PROBE) read.push(end - start);
-    if (kind === BYE) read.push(decodeBye(payload, start, end));
-    if (kind === HELLO) reader.allowMessages(1000);
+    if (kind === FRAME_KIND_HELLO) read.push(decodeHello(payload, start, end));
+    if (kind === FRAME_KIND_MESSAGE) read.push(decodeMessage(payload, start, end));
+    if (kind === FRAME_KIND_LIVENESS_PROBE) read.push(end - start);
+    if (kind === FRAME_KIND_BYE) read.push(decodeBye(payload, start, end));
+    if (kind === FRAME_KIND_HELLO) reader.allowMessages(1000);
     assert.equal(reader.next(), NEED_MORE);
   }
   assert.deepEqual(read, [HELLO_SAID, MESSAGE_SAID, 0, 'closed']);

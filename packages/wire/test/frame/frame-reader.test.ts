@@ -7,7 +7,15 @@ import { test } from 'node:test';
 import { writeU32 } from '@torc/base/bytes';
 import { pseudoRandomBytes } from '@torc/testkit/conformance/suite';
 import { SimRandom } from '@torc/sim/random';
-import { BYE, HEADER_BYTES, HELLO, MESSAGE, LIVENESS_PROBE, type FrameKind, writeFrame } from '@torc/wire/frame/frame';
+import {
+  FRAME_KIND_BYE,
+  HEADER_BYTES,
+  FRAME_KIND_HELLO,
+  FRAME_KIND_MESSAGE,
+  FRAME_KIND_LIVENESS_PROBE,
+  type FrameKind,
+  writeFrame,
+} from '@torc/wire/frame/frame';
 import { FRAME_ERROR, FRAME_READY, FrameReader, NEED_MORE } from '@torc/wire/frame/frame-reader';
 import { frameOf } from './frame-of.ts';
 
@@ -36,15 +44,15 @@ function joined(parts: readonly Uint8Array[]): Uint8Array {
 }
 
 const SAID: readonly Read[] = [
-  { kind: HELLO, payload: pseudoRandomBytes(100, 1) },
-  { kind: MESSAGE, payload: pseudoRandomBytes(1, 2) },
-  { kind: MESSAGE, payload: new Uint8Array(0) },
-  { kind: LIVENESS_PROBE, payload: new Uint8Array(0) },
-  { kind: MESSAGE, payload: pseudoRandomBytes(5000, 3) },
-  { kind: MESSAGE, payload: pseudoRandomBytes(40_000, 4) },
-  { kind: LIVENESS_PROBE, payload: new Uint8Array(0) },
-  { kind: MESSAGE, payload: pseudoRandomBytes(12, 5) },
-  { kind: BYE, payload: Uint8Array.of(1) },
+  { kind: FRAME_KIND_HELLO, payload: pseudoRandomBytes(100, 1) },
+  { kind: FRAME_KIND_MESSAGE, payload: pseudoRandomBytes(1, 2) },
+  { kind: FRAME_KIND_MESSAGE, payload: new Uint8Array(0) },
+  { kind: FRAME_KIND_LIVENESS_PROBE, payload: new Uint8Array(0) },
+  { kind: FRAME_KIND_MESSAGE, payload: pseudoRandomBytes(5000, 3) },
+  { kind: FRAME_KIND_MESSAGE, payload: pseudoRandomBytes(40_000, 4) },
+  { kind: FRAME_KIND_LIVENESS_PROBE, payload: new Uint8Array(0) },
+  { kind: FRAME_KIND_MESSAGE, payload: pseudoRandomBytes(12, 5) },
+  { kind: FRAME_KIND_BYE, payload: Uint8Array.of(1) },
 ];
 const STREAM = joined(SAID.map(({ kind, payload }, number) => frameOf(kind as FrameKind, number, payload)));
 
@@ -69,8 +77,8 @@ test('the same frames are decoded wherever the stream is split', () => {
 
 test('the buffer for an incomplete frame is at most twice the bytes received, and is released afterwards', () => {
   const reader = new FrameReader();
-  assert.equal(read(reader, [frameOf(HELLO, 0, pseudoRandomBytes(50))]).length, 1);
-  const frame = frameOf(MESSAGE, 1, pseudoRandomBytes(MAX_BYTES));
+  assert.equal(read(reader, [frameOf(FRAME_KIND_HELLO, 0, pseudoRandomBytes(50))]).length, 1);
+  const frame = frameOf(FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(MAX_BYTES));
   for (let at = 0; at < frame.length; at += 10_000) {
     read(reader, [frame.slice(at, at + 10_000)]);
     assert.ok(reader.heldBytes <= Math.max(1024, 2 * (at + 10_000)), `${reader.heldBytes} held at ${at}`);
@@ -82,27 +90,31 @@ test('the buffer for an incomplete frame is at most twice the bytes received, an
 
 test('a declared frame length allocates no memory until the payload arrives', () => {
   const reader = new FrameReader();
-  read(reader, [frameOf(HELLO, 0, pseudoRandomBytes(50))]);
-  read(reader, [frameOf(MESSAGE, 1, pseudoRandomBytes(MAX_BYTES)).slice(0, HEADER_BYTES + 1)]);
+  read(reader, [frameOf(FRAME_KIND_HELLO, 0, pseudoRandomBytes(50))]);
+  read(reader, [frameOf(FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(MAX_BYTES)).slice(0, HEADER_BYTES + 1)]);
   assert.ok(reader.heldBytes <= 1024, `${reader.heldBytes} held`);
 });
 
 test('an unexpected, oversized, missing or duplicate frame puts the reader in a permanent error state', () => {
-  const hello = frameOf(HELLO, 0, pseudoRandomBytes(20));
+  const hello = frameOf(FRAME_KIND_HELLO, 0, pseudoRandomBytes(20));
   const cases: readonly (readonly [string, readonly Uint8Array[]])[] = [
-    ['a message first', [frameOf(MESSAGE, 0, pseudoRandomBytes(5))]],
-    ['a probe first', [frameOf(LIVENESS_PROBE, 0, pseudoRandomBytes(0))]],
-    ['a long hello', [frameOf(HELLO, 0, pseudoRandomBytes(2049))]],
-    ['a second hello', [hello, frameOf(HELLO, 1, pseudoRandomBytes(20))]],
-    ['a probe with a payload', [hello, frameOf(LIVENESS_PROBE, 1, pseudoRandomBytes(1))]],
-    ['a message that is too long', [hello, frameOf(MESSAGE, 1, pseudoRandomBytes(MAX_BYTES + 1))]],
-    ['a long farewell', [hello, frameOf(BYE, 1, pseudoRandomBytes(2))]],
+    ['a message first', [frameOf(FRAME_KIND_MESSAGE, 0, pseudoRandomBytes(5))]],
+    ['a probe first', [frameOf(FRAME_KIND_LIVENESS_PROBE, 0, pseudoRandomBytes(0))]],
+    ['a long hello', [frameOf(FRAME_KIND_HELLO, 0, pseudoRandomBytes(2049))]],
+    ['a second hello', [hello, frameOf(FRAME_KIND_HELLO, 1, pseudoRandomBytes(20))]],
+    ['a probe with a payload', [hello, frameOf(FRAME_KIND_LIVENESS_PROBE, 1, pseudoRandomBytes(1))]],
+    ['a message that is too long', [hello, frameOf(FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(MAX_BYTES + 1))]],
+    ['a long farewell', [hello, frameOf(FRAME_KIND_BYE, 1, pseudoRandomBytes(2))]],
     ['an unknown kind', [hello, frameOf(5 as FrameKind, 1, pseudoRandomBytes(1))]],
     ['kind 0', [hello, frameOf(0 as FrameKind, 1, pseudoRandomBytes(1))]],
-    ['a frame that is missing', [hello, frameOf(MESSAGE, 2, pseudoRandomBytes(3))]],
+    ['a frame that is missing', [hello, frameOf(FRAME_KIND_MESSAGE, 2, pseudoRandomBytes(3))]],
     [
       'a frame that comes twice',
-      [hello, frameOf(MESSAGE, 1, pseudoRandomBytes(3)), frameOf(MESSAGE, 1, pseudoRandomBytes(3))],
+      [
+        hello,
+        frameOf(FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(3)),
+        frameOf(FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(3)),
+      ],
     ],
     ['another protocol', [new Uint8Array(Buffer.from('GET / HTTP/1.1\r\nHost: torc\r\n\r\n'))]],
   ];
@@ -119,16 +131,18 @@ test('an unexpected, oversized, missing or duplicate frame puts the reader in a 
 
 test('a message frame that arrives before the handshake is accepted is a protocol error', () => {
   const reader = new FrameReader();
-  reader.feed(joined([frameOf(HELLO, 0, pseudoRandomBytes(20)), frameOf(MESSAGE, 1, pseudoRandomBytes(3))]));
+  reader.feed(
+    joined([frameOf(FRAME_KIND_HELLO, 0, pseudoRandomBytes(20)), frameOf(FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(3))]),
+  );
   assert.equal(reader.next(), FRAME_READY);
   assert.equal(reader.next(), FRAME_ERROR);
 });
 
 test('any flipped bit in a short frame fails the stream, and the frame is not delivered', () => {
-  const frame = frameOf(MESSAGE, 1, pseudoRandomBytes(30, 9));
+  const frame = frameOf(FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(30, 9));
   for (let bit = 0; bit < frame.length * 8; bit += 1) {
     const reader = new FrameReader();
-    read(reader, [frameOf(HELLO, 0, pseudoRandomBytes(20))]);
+    read(reader, [frameOf(FRAME_KIND_HELLO, 0, pseudoRandomBytes(20))]);
     const flipped = frame.slice();
     flipped[bit >>> 3] = (flipped[bit >>> 3] as number) ^ (1 << (bit & 7));
     assert.deepEqual(read(reader, [flipped]), [], `bit ${bit}`);
@@ -138,8 +152,8 @@ test('any flipped bit in a short frame fails the stream, and the frame is not de
 
 test('a corrupt length is detected from the header alone', () => {
   const reader = new FrameReader();
-  read(reader, [frameOf(HELLO, 0, pseudoRandomBytes(20))]);
-  const frame = frameOf(MESSAGE, 1, pseudoRandomBytes(30));
+  read(reader, [frameOf(FRAME_KIND_HELLO, 0, pseudoRandomBytes(20))]);
+  const frame = frameOf(FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(30));
   writeU32(frame, 0, 900_000);
   assert.deepEqual(read(reader, [frame.slice(0, HEADER_BYTES)]), []);
   assert.equal(reader.next(), FRAME_ERROR);
@@ -147,7 +161,7 @@ test('a corrupt length is detected from the header alone', () => {
 
 test('writeFrame writes at the given offset and returns the end offset', () => {
   const into = new Uint8Array(100);
-  const end = writeFrame(into, 7, MESSAGE, 1, pseudoRandomBytes(50), 10, 20);
+  const end = writeFrame(into, 7, FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(50), 10, 20);
   assert.equal(end, 7 + HEADER_BYTES + 10);
-  assert.deepEqual(into.slice(7, end), frameOf(MESSAGE, 1, pseudoRandomBytes(50).slice(10, 20)));
+  assert.deepEqual(into.slice(7, end), frameOf(FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(50).slice(10, 20)));
 });

@@ -10,11 +10,11 @@ import { pseudoRandomBytes } from '@torc/testkit/conformance/suite';
 import { CodecError } from '@torc/base/errors';
 import { SimRandom } from '@torc/sim/random';
 import {
-  BYE,
+  FRAME_KIND_BYE,
   HEADER_BYTES,
-  HELLO,
-  MESSAGE,
-  LIVENESS_PROBE,
+  FRAME_KIND_HELLO,
+  FRAME_KIND_MESSAGE,
+  FRAME_KIND_LIVENESS_PROBE,
   payloadLength,
   type FrameKind,
 } from '@torc/wire/frame/frame';
@@ -31,11 +31,11 @@ const GREETING = encodeHello({
   identity: { clusterId: 'cluster', node: 'n1', boot: 7, formatNumber: 1, features: ['lz4', 'zstd'] },
 });
 const SAID: readonly (readonly [FrameKind, Uint8Array])[] = [
-  [HELLO, GREETING],
-  [MESSAGE, pseudoRandomBytes(40, 1)],
-  [LIVENESS_PROBE, new Uint8Array(0)],
-  [MESSAGE, pseudoRandomBytes(300, 2)],
-  [BYE, Uint8Array.of(1)],
+  [FRAME_KIND_HELLO, GREETING],
+  [FRAME_KIND_MESSAGE, pseudoRandomBytes(40, 1)],
+  [FRAME_KIND_LIVENESS_PROBE, new Uint8Array(0)],
+  [FRAME_KIND_MESSAGE, pseudoRandomBytes(300, 2)],
+  [FRAME_KIND_BYE, Uint8Array.of(1)],
 ];
 const FRAMES = SAID.map(([kind, payload], number) => frameOf(kind, number, payload));
 
@@ -108,8 +108,8 @@ test(`in ${RUNS} randomly corrupted streams, the reader never delivers an altere
         const [wantedKind, wanted] = SAID[delivered] as (typeof SAID)[number];
         const isWanted = kind === wantedKind && equalBytes(bytes, start, end, wanted, 0, wanted.length);
         assert.ok(isWanted || isSigned, `run ${run}, ${mutation.name}: frame ${delivered}`);
-        if (kind === HELLO && !isHello(bytes, start, end)) counts.badHello += 1;
-        assert.ok(end - start <= (kind === HELLO ? 2048 : MAX_BYTES), `run ${run}: ${end - start} bytes`);
+        if (kind === FRAME_KIND_HELLO && !isHello(bytes, start, end)) counts.badHello += 1;
+        assert.ok(end - start <= (kind === FRAME_KIND_HELLO ? 2048 : MAX_BYTES), `run ${run}: ${end - start} bytes`);
         delivered += 1;
         reader.allowMessages(MAX_BYTES);
       }

@@ -4,7 +4,7 @@
  */
 import { PEER_REFUSAL_CODES, type PeerMessage } from '@torc/wire/peer/messages';
 import { TOPIC_KINDS } from '@torc/wire/peer/pubsub-messages';
-import { SCRIPT_ACTIONS } from '@torc/wire/peer/script-messages';
+import { SCRIPT_SUBCOMMANDS } from '@torc/wire/peer/script-messages';
 import fc from 'fast-check';
 
 const upTo = (largest: number): fc.Arbitrary<number> =>
@@ -186,7 +186,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   'manage-scripts': fields({
     kind: only('manage-scripts'),
     ...request,
-    action: fc.constantFrom(...SCRIPT_ACTIONS),
+    action: fc.constantFrom(...SCRIPT_SUBCOMMANDS),
     source: bytes,
   }),
   'scripts-managed': fields({ kind: only('scripts-managed'), ...reply, hasKilled: fc.boolean() }),

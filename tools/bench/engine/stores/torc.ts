@@ -12,7 +12,7 @@ import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeListener } from '@torc/node/node-parts';
 import type { ScanResumePoint } from '@torc/node/store/record-walk';
-import { VersionToWrite, ReadView } from '@torc/node/store/views';
+import { ValueVersionToWrite, ReadView } from '@torc/node/store/views';
 import { SystemClock } from '@torc/server/ports/clock-system';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { DirectoryLock } from '@torc/server/directory/directory-lock';
@@ -119,7 +119,7 @@ class TorcStore implements BenchStore {
   readonly #release: () => Promise<void>;
   readonly #key = new Uint8Array(keyBytes);
   readonly #value: Uint8Array;
-  readonly #next = new VersionToWrite();
+  readonly #next = new ValueVersionToWrite();
   readonly #view = new ReadView();
   /**
    * The index of the key that the callbacks `#getOne` and `#writeOne` operate on. Passing it in a field avoids

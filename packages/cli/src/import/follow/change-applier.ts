@@ -17,12 +17,12 @@ import type { ImportTally } from '../tally.ts';
 import { RequestPipeline } from '../target/request-pipeline.ts';
 import type { TargetDatabases } from '../target/target-databases.ts';
 import type { ImportTarget } from '../target/target.ts';
-import { type PlannedChange, planChanges, type SourceKey, upperCaseArgument } from './change-plan.ts';
+import { type CommandReplayStep, planCommandReplay, type SourceDbAndKey, upperCaseArgument } from './change-plan.ts';
 import { KeyDumpReader } from './key-dumps.ts';
 import type { SourceControlConnection } from './source-control-connection.ts';
 
 /** The parts of the import that loaded the snapshot. */
-export interface ImportDestination {
+export interface ChangeApplierDependencies {
   readonly target: ImportTarget;
   readonly map: DatabaseMap;
   readonly databases: TargetDatabases;
@@ -32,7 +32,7 @@ export interface ImportDestination {
 }
 
 interface Outcome {
-  readonly change: PlannedChange;
+  readonly change: CommandReplayStep;
   isApplied: boolean;
 }
 
@@ -54,7 +54,7 @@ export class ChangeApplier {
   /** The commands with data that have been received, and those among them that are not deletions. */
   changeCount = 0;
   writeCount = 0;
-  readonly #to: ImportDestination;
+  readonly #to: ChangeApplierDependencies;
   readonly #source: SourceControlConnection;
   readonly #rdbHeader: string;
   readonly #pipeline: RequestPipeline<Outcome>;
@@ -69,7 +69,7 @@ export class ChangeApplier {
   /** Problems that would otherwise be reported for each command. */
   readonly #reported = new Set<string>();
 
-  constructor(to: ImportDestination, source: SourceControlConnection, rdbHeader: string, db: number) {
+  constructor(to: ChangeApplierDependencies, source: SourceControlConnection, rdbHeader: string, db: number) {
     this.#to = to;
     this.#source = source;
     this.#rdbHeader = rdbHeader;
@@ -94,7 +94,7 @@ export class ChangeApplier {
     if (!DELETIONS.has(name)) this.writeCount += 1;
     if (name === 'FUNCTION') return this.#changeLibraries(args);
     if (name === 'FLUSHDB' || name === 'FLUSHALL') return this.#flush(name, offset);
-    for (const change of planChanges(name, args, this.#db) ?? (await this.#planByAsking(name, args))) {
+    for (const change of planCommandReplay(name, args, this.#db) ?? (await this.#planByAsking(name, args))) {
       await this.#queue(change, offset);
     }
   }
@@ -102,7 +102,7 @@ export class ChangeApplier {
   /** Resolves when the target has all accepted commands. `offset` is that of the last one. */
   async settle(offset: number): Promise<void> {
     await this.#pipeline.drain();
-    const stale = new Map<string, SourceKey>();
+    const stale = new Map<string, SourceDbAndKey>();
     for (const { change, isApplied } of this.#outcomes) {
       if (isApplied && (stale.size === 0 || !change.keys.some((key) => stale.has(idOf(key))))) continue;
       for (const key of change.keys) stale.set(idOf(key), key);
@@ -117,14 +117,14 @@ export class ChangeApplier {
     if (this.#aheadBytes > MAX_AHEAD_BYTES) this.#forgetAll();
   }
 
-  async #planByAsking(name: string, args: readonly Uint8Array[]): Promise<readonly PlannedChange[]> {
+  async #planByAsking(name: string, args: readonly Uint8Array[]): Promise<readonly CommandReplayStep[]> {
     const names = await this.#source.run((connection) => connection.keysOf(args));
     if (names !== undefined) return [{ keys: names.map((key) => ({ db: this.#db, name: key })) }];
     this.#reportOnce(`skipped the command ${name}, because the source does not name its keys`);
     return [];
   }
 
-  async #queue(planned: PlannedChange, offset: number): Promise<void> {
+  async #queue(planned: CommandReplayStep, offset: number): Promise<void> {
     const keys = planned.keys.filter(({ db }) => this.#targetOf(db) !== undefined);
     const aheadCount = this.#ahead.size === 0 ? 0 : keys.filter((key) => this.#isAhead(key, offset)).length;
     const [first] = keys;
@@ -143,7 +143,7 @@ export class ChangeApplier {
     await this.#pipeline.pace();
   }
 
-  async #copy(keys: readonly SourceKey[]): Promise<void> {
+  async #copy(keys: readonly SourceDbAndKey[]): Promise<void> {
     const { databases, filter, writer } = this.#to;
     const offset = await this.#source.run(async (connection) => {
       // A key may no longer exist, or no longer fit.
@@ -191,7 +191,7 @@ export class ChangeApplier {
     return undefined;
   }
 
-  #isAhead(key: SourceKey, offset: number): boolean {
+  #isAhead(key: SourceDbAndKey, offset: number): boolean {
     return offset <= (this.#ahead.get(idOf(key)) ?? 0);
   }
 
@@ -211,6 +211,6 @@ export class ChangeApplier {
   }
 }
 
-function idOf({ db, name }: SourceKey): string {
+function idOf({ db, name }: SourceDbAndKey): string {
   return `${db} ${Buffer.from(name.buffer, name.byteOffset, name.length).toString('latin1')}`;
 }

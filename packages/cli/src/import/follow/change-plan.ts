@@ -8,14 +8,14 @@
  */
 import type { CommandArgument } from '../target/command-buffer.ts';
 
-export interface SourceKey {
+export interface SourceDbAndKey {
   readonly db: number;
   readonly name: Uint8Array;
 }
 
-export interface PlannedChange {
+export interface CommandReplayStep {
   /** The keys that it changes. */
-  readonly keys: readonly SourceKey[];
+  readonly keys: readonly SourceDbAndKey[];
   /** The command to replay. Without one, the keys are copied. They also are if it fails or returns null. */
   readonly words?: readonly CommandArgument[];
   /** Whether a reply of 0 is a failure, too. The source replicates only commands that had an effect. */
@@ -42,12 +42,12 @@ const COPY_FIRST_KEY = new Set(
 );
 
 /** `args` starts with the command's name. Returns `undefined` if only the source knows which arguments are keys. */
-export function planChanges(
+export function planCommandReplay(
   name: string,
   args: readonly Uint8Array[],
   db: number,
-): readonly PlannedChange[] | undefined {
-  const keyAt = (at: number, keyDb = db): SourceKey => ({ db: keyDb, name: args[at] ?? new Uint8Array(0) });
+): readonly CommandReplayStep[] | undefined {
+  const keyAt = (at: number, keyDb = db): SourceDbAndKey => ({ db: keyDb, name: args[at] ?? new Uint8Array(0) });
   if (ONE_KEY.has(name)) return [{ keys: [keyAt(1)], words: args }];
   if (TWO_KEYS.has(name)) return [{ keys: [keyAt(1), keyAt(2)], words: args, needsEffect: true }];
   if (COPY_FIRST_KEY.has(name)) return [{ keys: [keyAt(1)] }];

@@ -12,7 +12,7 @@ import { ImportError } from '../import-error.ts';
 import { onInterrupt } from '../on-interrupt.ts';
 import type { ReplicationLink } from '../source/replication-link.ts';
 import { infoField, type SourceServer, SourceConnectionError } from '../source/server-connection.ts';
-import { ChangeApplier, type ImportDestination } from './change-applier.ts';
+import { ChangeApplier, type ChangeApplierDependencies } from './change-applier.ts';
 import { sweepExpired } from './expiry-sweep.ts';
 import { SourceControlConnection, retryUntilConnected } from './source-control-connection.ts';
 
@@ -39,7 +39,7 @@ export class SourceFollower {
   #isOver = false;
 
   /** The link has delivered its snapshot. */
-  constructor(server: SourceServer, link: ReplicationLink, to: ImportDestination) {
+  constructor(server: SourceServer, link: ReplicationLink, to: ChangeApplierDependencies) {
     this.#link = link;
     this.#map = to.map;
     this.#dumpConnection = new SourceControlConnection(server);

@@ -9,7 +9,7 @@ import { ImportError, stripControlCharacters } from '../import-error.ts';
 import { infoField, type ServerConnection, textOfReply } from '../source/server-connection.ts';
 import { type RdbEventBatches, parseRdbChunk } from '../source/source.ts';
 import { CommandBuffer } from '../target/command-buffer.ts';
-import type { SourceKey } from './change-plan.ts';
+import type { SourceDbAndKey } from './change-plan.ts';
 
 /** A DUMP payload ends with a version and a checksum. */
 const FOOTER_BYTES = 10;
@@ -31,7 +31,7 @@ export class KeyDumpReader {
   }
 
   /** Yields the events of those keys that exist. */
-  async *read(keys: readonly SourceKey[]): RdbEventBatches {
+  async *read(keys: readonly SourceDbAndKey[]): RdbEventBatches {
     const connection = this.#connection;
     const isRelative = BEFORE_REDIS_7.test(this.#rdbHeader);
     const commands = new CommandBuffer();

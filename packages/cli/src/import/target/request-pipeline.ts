@@ -9,13 +9,13 @@
  */
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import type { OptionalPromise } from '../key-sink.ts';
+import type { BackpressurePromise } from '../key-sink.ts';
 import type { BatchConnection } from './batch-connection.ts';
 import { CommandBuffer } from './command-buffer.ts';
 import { errorRepliesIn, type RetryableFailure, retryableFailureOf } from './target-failures.ts';
 import { connectionFailureOf, type ImportTarget } from './target.ts';
 
-export interface RequestHandler<Subject> {
+export interface PipelineReplyHandler<Subject> {
   /** Receives the reply to the request's last command, and the errors of all its commands. */
   settle(subject: Subject, reply: Reply, errors: readonly ErrorReply[], isRetry: boolean): void;
   /** If this exists, a request is not retried after a retryable failure, but passed here. */
@@ -61,7 +61,7 @@ const NO_ERRORS: readonly ErrorReply[] = [];
 
 export class RequestPipeline<Subject> {
   readonly #target: ImportTarget;
-  readonly #handler: RequestHandler<Subject>;
+  readonly #handler: PipelineReplyHandler<Subject>;
   readonly #filling = new Map<BatchConnection, Batch<Subject>>();
   #fillingBytes = 0;
   #fillingRequests = 0;
@@ -77,7 +77,7 @@ export class RequestPipeline<Subject> {
   readonly #failedSlots = new Set<number>();
   #routedMs = performance.now();
 
-  constructor(target: ImportTarget, handler: RequestHandler<Subject>) {
+  constructor(target: ImportTarget, handler: PipelineReplyHandler<Subject>) {
     this.#target = target;
     this.#handler = handler;
   }
@@ -103,7 +103,7 @@ export class RequestPipeline<Subject> {
   }
 
   /** Sends the requests once there are enough of them, and waits if too many are in flight. */
-  pace(): OptionalPromise {
+  pace(): BackpressurePromise {
     const isFull =
       this.#fillingBytes >= ROUND_BYTES ||
       this.#fillingRequests >= ROUND_REQUESTS ||

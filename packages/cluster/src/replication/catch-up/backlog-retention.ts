@@ -18,7 +18,7 @@ import { comparePositions, type LogPosition } from '../position.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
 import type { Replica } from '../replica.ts';
 import { compareTerms } from '../term.ts';
-import { type MissedKeysMemoryBudget, MissedKeys } from './missed-keys.ts';
+import { type MissedKeysMemoryBudget, KeysMissedByFollower } from './missed-keys.ts';
 
 /** The log position of a replica's newest change, as seen by the last periodic check and by the check before it. */
 interface Samples {
@@ -88,7 +88,7 @@ export class BacklogRetention {
     if (!this.#hasAbsentPeer(replica, last)) backlog.missed = undefined;
     else if (backlog.missed === undefined) {
       const from = pinned !== undefined && backlog.reaches(pinned) ? pinned : since;
-      backlog.missed = new MissedKeys(from, store.keySet(), this.#budget);
+      backlog.missed = new KeysMissedByFollower(from, store.keySet(), this.#budget);
     }
     backlog.pinned = placement.replicas.length > 1 ? beforeLast : undefined;
     // Trim the list of recently changed keys. Writes trim it too, but must keep entries that are uncommitted or

@@ -1,8 +1,8 @@
 /**
  * The leader's side of catch-up, which brings a lagging follower up to date. Raft searches for the last matching entry
- * and replays the log from there. Torc instead sends one `CatchUp` message with the current records of all keys that
- * either side changed since the follower's last known commit. If those keys are too many or not known, the leader first
- * sends a *full copy* of the partition, in chunks called *pieces*.
+ * and replays the log from there. Torc instead sends one `CatchUpMessage` message with the current records of all keys
+ * that either side changed since the follower's last known commit. If those keys are too many or not known, the leader
+ * first sends a *full copy* of the partition, in chunks called *pieces*.
  *
  * A follower describes its replica in a report called an *inventory*. The report has the replica's state, its last
  * known commit, and the keys changed after that commit. Those keys are called its *tail*.
@@ -15,7 +15,7 @@
  *    follower. Otherwise an acknowledged write may depend on the replica, so the follower buffers the pieces and
  *    applies them atomically.
  * 4. The leader sends its uncommitted records before the pieces. This tells the follower which keys are uncommitted,
- *    even if there are too many to list in the final `CatchUp`.
+ *    even if there are too many to list in the final `CatchUpMessage`.
  * 5. Pieces cover only the key ranges in which the two replicas differ. The comparison starts once the follower is
  *    receiving new log entries. It needs no snapshot: a key that changes later reaches the follower as a log entry, and
  *    any other key is equal if its range was.
@@ -32,13 +32,13 @@
  *     last piece is acknowledged.
  */
 import { assert } from '@torc/base/assert';
-import { type Changes, type KeyPage, type EncodedKeys, byteRangeOfChanges } from '../changes.ts';
+import { type Changes, type RecordPageForKeyList, type EncodedKeys, byteRangeOfChanges } from '../changes.ts';
 import { REPLICATION_LIMITS } from '../codec/limits.ts';
 import { isCommitted } from '../leader/commits.ts';
 import { ALL_RANGES_DIFFER, type ProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { CatchUpDriver, Leader } from '../leader/leader.ts';
-import type { ReplicaInventory, ReplicaMergePage } from '../messages.ts';
+import type { ReplicaStateForNewLeader, FollowerRecordsToMerge } from '../messages.ts';
 import { RestoredReplicaMerger } from './restored-replica-merger.ts';
 import { commitPositionOf } from '../persisted-state.ts';
 import type { FollowerProgressInPhase, OutgoingStream, FollowerProgress } from '../leader/outgoing-stream.ts';
@@ -47,7 +47,7 @@ import { compareTerms } from '../term.ts';
 import { SnapshotTransferTracker } from './snapshot-transfer-tracker.ts';
 
 const NOTHING = new Uint8Array(0);
-const NO_KEYS: KeyPage = { changes: NOTHING, rest: undefined };
+const NO_KEYS: RecordPageForKeyList = { changes: NOTHING, rest: undefined };
 
 /**
  * The leader stops sending catch-up data to a follower while more than this many bytes are unacknowledged. Catch-up
@@ -99,7 +99,7 @@ export class CatchUpSender implements CatchUpDriver {
     this.#restoredReplicas = new RestoredReplicaMerger(context, leader);
   }
 
-  onInventory(stream: OutgoingStream, partition: number, inventory: ReplicaInventory): void {
+  onInventory(stream: OutgoingStream, partition: number, inventory: ReplicaStateForNewLeader): void {
     const progress = stream.progressOf(partition);
     if (progress?.phase === 'probing') return stream.setProgress(partition, { phase: 'catching-up', inventory });
     if (progress?.phase !== 'sending-pieces' || progress.inventory === undefined || inventory.state === 'whole') return;
@@ -107,7 +107,7 @@ export class CatchUpSender implements CatchUpDriver {
     stream.setProgress(partition, { phase: 'needs-probe', fromMs: 0 });
   }
 
-  onOffer(stream: OutgoingStream, state: LeaderState, offer: ReplicaMergePage): void {
+  onOffer(stream: OutgoingStream, state: LeaderState, offer: FollowerRecordsToMerge): void {
     this.#restoredReplicas.onOffer(stream, state, offer);
   }
 
@@ -238,7 +238,7 @@ export class CatchUpSender implements CatchUpDriver {
     stream: OutgoingStream,
     { partition, replica, term }: LeaderState,
     inPlace: boolean,
-    inventory: ReplicaInventory,
+    inventory: ReplicaStateForNewLeader,
   ): void {
     const { state } = inventory;
     const isSound = state === 'whole' && replica.copy.state === 'whole' && !stream.diverged.has(partition);
@@ -351,7 +351,7 @@ export class CatchUpSender implements CatchUpDriver {
    * Returns the keys that the leader or the follower changed since the follower's last known commit, or `undefined` if
    * some are not known.
    */
-  #changedKeys({ backlog }: LeaderState, { commit, tail }: ReplicaInventory): EncodedKeys[] | undefined {
+  #changedKeys({ backlog }: LeaderState, { commit, tail }: ReplicaStateForNewLeader): EncodedKeys[] | undefined {
     const { store, flaws, probe } = this.#context;
     const missed = backlog.reaches(commit) ? [] : backlog.missed?.after(commit);
     if (missed === undefined) return undefined;

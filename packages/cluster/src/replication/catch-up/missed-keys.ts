@@ -16,7 +16,7 @@ export interface MissedKeysMemoryBudget {
   freeBytes: number;
 }
 
-export class MissedKeys {
+export class KeysMissedByFollower {
   readonly since: LogPosition;
   readonly #budget: MissedKeysMemoryBudget;
   #keys: KeySet | undefined;

@@ -14,11 +14,11 @@
  * 5. An old replica that is half overwritten may have a collection's head without its pages. So if there are pages, it
  *    becomes `behind` first, and cannot be elected. The leader waits until the merged records are on its own disk.
  */
-import { type ReplicaMergeSource, byteRangeOfChanges } from '../changes.ts';
+import { type ReplicaToMergeIntoLeader, byteRangeOfChanges } from '../changes.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { Leader } from '../leader/leader.ts';
-import type { ReplicaInventory, ReplicaMergePage } from '../messages.ts';
+import type { ReplicaStateForNewLeader, FollowerRecordsToMerge } from '../messages.ts';
 import type { FollowerProgressInPhase, OutgoingStream } from '../leader/outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
 import { compareTerms } from '../term.ts';
@@ -41,18 +41,18 @@ export class RestoredReplicaMerger {
    * Whether the leader's and the follower's replicas had equal digests at startup, and so differ only in the keys
    * changed since then.
    */
-  hasSameDigest({ base }: Replica, inventory: ReplicaInventory): boolean {
+  hasSameDigest({ base }: Replica, inventory: ReplicaStateForNewLeader): boolean {
     return this.#context.flaws.oldCopiesAlike || (inventory.base !== 0 && inventory.base === base);
   }
 
-  begin(stream: OutgoingStream, { partition }: LeaderState, inventory: ReplicaInventory): void {
+  begin(stream: OutgoingStream, { partition }: LeaderState, inventory: ReplicaStateForNewLeader): void {
     if (this.#context.flaws.oldCopiesNotGathered)
       return stream.setProgress(partition, { phase: 'catching-up', inventory, isGathered: true });
     const isWanted = (): boolean => {
       const progress = stream.progressOf(partition);
       return !stream.isOver && progress?.phase === 'gathering' && progress.source === source;
     };
-    const source: ReplicaMergeSource = { partition, isAncestor: inventory.state === 'whole', isWanted };
+    const source: ReplicaToMergeIntoLeader = { partition, isAncestor: inventory.state === 'whole', isWanted };
     stream.setProgress(partition, {
       phase: 'gathering',
       source,
@@ -82,7 +82,7 @@ export class RestoredReplicaMerger {
     if (stream.ackedSentMs > nowMs - options.stuckMs) state.progressMs = nowMs;
   }
 
-  onOffer(stream: OutgoingStream, state: LeaderState, { term, changes, next }: ReplicaMergePage): void {
+  onOffer(stream: OutgoingStream, state: LeaderState, { term, changes, next }: FollowerRecordsToMerge): void {
     const { store, nowMs, probe } = this.#context;
     const { partition } = state;
     const progress = stream.progressOf(partition);

@@ -4,8 +4,8 @@
  * entries are views of the input; all other byte fields are copies.
  */
 import { CodecError } from '@torc/base/errors';
-import { ItemReader } from './item-reader.ts';
-import { ItemWriter } from './item-writer.ts';
+import { MessageItemReader } from './item-reader.ts';
+import { MessageItemWriter } from './item-writer.ts';
 import * as items from './items.ts';
 import { REPLICATION_LIMITS as LIMITS } from './limits.ts';
 import type { ReplicationStreamId } from '../persisted-state.ts';
@@ -16,7 +16,7 @@ const VERSION = 1;
 const TYPES = ['append', 'ack', 'ballot', 'hints'] as const satisfies readonly Message['type'][];
 /** If the message fits into `scratch`, the result is a view of it, valid until `scratch` is reused. */
 export function encodeReplicationMessage(message: Message, scratch?: Uint8Array): Uint8Array {
-  const writer = new ItemWriter(scratch);
+  const writer = new MessageItemWriter(scratch);
   writer.u8(VERSION);
   writer.u8(TYPES.indexOf(message.type));
   writer.head();
@@ -26,7 +26,7 @@ export function encodeReplicationMessage(message: Message, scratch?: Uint8Array)
 }
 
 export function decodeReplicationMessage(bytes: Uint8Array): Message {
-  const reader: ItemReader = new ItemReader(bytes);
+  const reader: MessageItemReader = new MessageItemReader(bytes);
   if (bytes.length > LIMITS.messageBytes) throw reader.error(`too large: ${bytes.length} bytes`);
   const version = reader.u8();
   if (version !== VERSION) throw reader.error(`unsupported version ${version}; expected ${VERSION}`);
@@ -39,7 +39,7 @@ export function decodeReplicationMessage(bytes: Uint8Array): Message {
   return message;
 }
 
-function writeBody(writer: ItemWriter, message: Message): void {
+function writeBody(writer: MessageItemWriter, message: Message): void {
   switch (message.type) {
     case 'append':
       return writeAppend(writer, message);
@@ -52,7 +52,7 @@ function writeBody(writer: ItemWriter, message: Message): void {
   }
 }
 
-function readBody(reader: ItemReader, type: Message['type']): Message {
+function readBody(reader: MessageItemReader, type: Message['type']): Message {
   switch (type) {
     case 'append':
       return readAppend(reader);
@@ -65,25 +65,25 @@ function readBody(reader: ItemReader, type: Message['type']): Message {
   }
 }
 
-function writeAppend(writer: ItemWriter, append: Append): void {
+function writeAppend(writer: MessageItemWriter, append: Append): void {
   writeStream(writer, append.stream);
   writer.varint(append.number);
   writer.varint(append.committed);
   writer.f64(append.sentMs);
   writer.varint(append.stamp);
-  writer.list(append.left, items.writePartition);
+  writer.list(append.left, items.writePartitionNumber);
   writer.entries(append.entries);
-  writer.list(append.probes, items.writeProbe);
+  writer.list(append.probes, items.writeProbeRequest);
   writer.list(append.pieces, items.writeFullCopyChunk);
-  writer.list(append.catchUps, items.writeCatchUp);
+  writer.list(append.catchUps, items.writeCatchUpMessage);
   writer.list(append.handOvers, items.writePartitionTerm);
   writer.number(append.horizon);
-  writer.list(append.settled, items.writePartition);
+  writer.list(append.settled, items.writePartitionNumber);
   writer.list(append.requests, items.writeReplicatedRequest);
   if (writer.flag(append.receipt !== undefined)) writeReceipt(writer, append.receipt as PiggybackedAck);
 }
 
-function readAppend(reader: ItemReader): Append {
+function readAppend(reader: MessageItemReader): Append {
   return {
     type: 'append',
     stream: readStream(reader),
@@ -91,38 +91,38 @@ function readAppend(reader: ItemReader): Append {
     committed: reader.varint(),
     sentMs: reader.timeMs(),
     stamp: reader.varint(),
-    left: reader.list(items.readPartition),
+    left: reader.list(items.readPartitionNumber),
     entries: reader.entries(),
-    probes: reader.list(items.readProbe),
+    probes: reader.list(items.readProbeRequest),
     pieces: reader.list(items.readFullCopyChunk),
-    catchUps: reader.list(items.readCatchUp),
+    catchUps: reader.list(items.readCatchUpMessage),
     handOvers: reader.list(items.readPartitionTerm),
     horizon: reader.number(),
-    settled: reader.list(items.readPartition),
+    settled: reader.list(items.readPartitionNumber),
     requests: reader.list(items.readReplicatedRequest),
     receipt: reader.flag() ? readReceipt(reader) : undefined,
   };
 }
 
-function writeReceipt(writer: ItemWriter, { stream, number, echoMs }: PiggybackedAck): void {
+function writeReceipt(writer: MessageItemWriter, { stream, number, echoMs }: PiggybackedAck): void {
   writeStream(writer, stream);
   writer.varint(number);
   writer.f64(echoMs);
 }
 
-function readReceipt(reader: ItemReader): PiggybackedAck {
+function readReceipt(reader: MessageItemReader): PiggybackedAck {
   return { stream: readStream(reader), number: reader.varint(), echoMs: reader.timeMs() };
 }
 
-function writeAck(writer: ItemWriter, ack: Ack): void {
+function writeAck(writer: MessageItemWriter, ack: Ack): void {
   writeReceipt(writer, ack);
   writer.list(ack.rejected, items.writePartitionTerm);
   writer.list(ack.inventories, items.writeProbeReply);
-  writer.list(ack.offers, items.writeReplicaMergePage);
+  writer.list(ack.offers, items.writeFollowerRecordsToMerge);
   writer.number(ack.condition);
 }
 
-function readAck(reader: ItemReader): Ack {
+function readAck(reader: MessageItemReader): Ack {
   const { stream, number, echoMs } = readReceipt(reader);
   return {
     type: 'ack',
@@ -131,18 +131,18 @@ function readAck(reader: ItemReader): Ack {
     echoMs,
     rejected: reader.list(items.readPartitionTerm),
     inventories: reader.list(items.readProbeReply),
-    offers: reader.list(items.readReplicaMergePage),
+    offers: reader.list(items.readFollowerRecordsToMerge),
     condition: reader.number(),
   };
 }
 
-function writeBallot(writer: ItemWriter, ballot: ElectionMessage): void {
+function writeBallot(writer: MessageItemWriter, ballot: ElectionMessage): void {
   writer.list(ballot.voteRequests, items.writeVoteRequest);
   writer.list(ballot.votes, items.writeVote);
   writer.list(ballot.refusals, items.writeVoteRefusal);
 }
 
-function readBallot(reader: ItemReader): ElectionMessage {
+function readBallot(reader: MessageItemReader): ElectionMessage {
   return {
     type: 'ballot',
     voteRequests: reader.list(items.readVoteRequest),
@@ -151,28 +151,28 @@ function readBallot(reader: ItemReader): ElectionMessage {
   };
 }
 
-function writeHints(writer: ItemWriter, hints: HintMessage): void {
+function writeHints(writer: MessageItemWriter, hints: HintMessage): void {
   writer.list(hints.keep, items.writeHint);
   writer.list(hints.kept, items.writeRequestId);
   writer.list(hints.give, items.writeHint);
-  writer.list(hints.taken, items.writeHintCommit);
+  writer.list(hints.taken, items.writeHintCommitAck);
 }
 
-function readHints(reader: ItemReader): HintMessage {
+function readHints(reader: MessageItemReader): HintMessage {
   return {
     type: 'hints',
     keep: reader.list(items.readHint),
     kept: reader.list(items.readRequestId),
     give: reader.list(items.readHint),
-    taken: reader.list(items.readHintCommit),
+    taken: reader.list(items.readHintCommitAck),
   };
 }
 
-function writeStream(writer: ItemWriter, { boot, count }: ReplicationStreamId): void {
+function writeStream(writer: MessageItemWriter, { boot, count }: ReplicationStreamId): void {
   writer.varint(boot);
   writer.varint(count);
 }
 
-function readStream(reader: ItemReader): ReplicationStreamId {
+function readStream(reader: MessageItemReader): ReplicationStreamId {
   return { boot: reader.varint(), count: reader.varint() };
 }

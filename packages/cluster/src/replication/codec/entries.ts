@@ -6,7 +6,7 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { readU32, writeU32 } from '@torc/base/bytes';
 import { type ChangesByteRange, type Changes, changesInByteRange, byteRangeOfChanges } from '../changes.ts';
 
-export interface Entries {
+export interface PackedLogEntries {
   /** Two u32 per entry: its partition, and the end offset of its changes. */
   readonly index: Uint8Array;
   /** The changes of all entries, concatenated. */
@@ -19,10 +19,10 @@ export interface Entry {
   readonly changes: Changes;
 }
 
-export const INDEX_BYTES_PER_ENTRY = 8;
-export const NO_ENTRIES: Entries = { index: new Uint8Array(0), changes: new Uint8Array(0) };
+export const PACKED_INDEX_BYTES_PER_ENTRY = 8;
+export const NO_LOG_ENTRIES: PackedLogEntries = { index: new Uint8Array(0), changes: new Uint8Array(0) };
 
-const NO_RANGE = byteRangeOfChanges(NO_ENTRIES.changes);
+const NO_RANGE = byteRangeOfChanges(NO_LOG_ENTRIES.changes);
 
 /** A buffer that has grown beyond this size is not reused. */
 const KEEP_BYTES = 2 * 1024 * 1024;
@@ -56,14 +56,14 @@ export class EntriesWriter {
       run.start = start;
     }
     run.end = end;
-    const at = this.#index.grow(INDEX_BYTES_PER_ENTRY);
+    const at = this.#index.grow(PACKED_INDEX_BYTES_PER_ENTRY);
     writeU32(this.#index.bytes, at, partition);
     writeU32(this.#index.bytes, at + 4, this.#changes.end - this.#changesAt + end - run.start);
   }
 
   /** Returns the entries added since the last call. The result refers to the underlying buffers and is not a copy. */
-  take(): Entries {
-    if (this.isEmpty) return NO_ENTRIES;
+  take(): PackedLogEntries {
+    if (this.isEmpty) return NO_LOG_ENTRIES;
     const index = this.#index.bytes.subarray(this.#indexAt, this.#index.end);
     let changes = changesInByteRange(this.#run);
     if (this.#changes.end > this.#changesAt) {
@@ -102,9 +102,9 @@ export class EntriesWriter {
 }
 
 /** Decodes the entries into one object each. Too slow for the hot path. */
-export function unpackEntries({ index, changes }: Entries): Entry[] {
+export function unpackEntries({ index, changes }: PackedLogEntries): Entry[] {
   const entries: Entry[] = [];
-  for (let at = 0, start = 0; at < index.length; at += INDEX_BYTES_PER_ENTRY) {
+  for (let at = 0, start = 0; at < index.length; at += PACKED_INDEX_BYTES_PER_ENTRY) {
     const end = readU32(index, at + 4);
     entries.push({ partition: readU32(index, at), changes: changes.subarray(start, end) });
     start = end;
@@ -113,13 +113,13 @@ export function unpackEntries({ index, changes }: Entries): Entry[] {
 }
 
 /** Returns the partition of the entry that contains this offset of `changes`. */
-export function partitionOfEntryAt({ index }: Entries, offset: number): number {
+export function partitionOfEntryAt({ index }: PackedLogEntries, offset: number): number {
   let at = 0;
-  while (readU32(index, at + 4) <= offset) at += INDEX_BYTES_PER_ENTRY;
+  while (readU32(index, at + 4) <= offset) at += PACKED_INDEX_BYTES_PER_ENTRY;
   return readU32(index, at);
 }
 
-export function packEntries(entries: readonly Entry[]): Entries {
+export function packEntries(entries: readonly Entry[]): PackedLogEntries {
   const writer = new EntriesWriter();
   for (const { partition, changes } of entries) writer.add(partition, byteRangeOfChanges(changes));
   return writer.take();

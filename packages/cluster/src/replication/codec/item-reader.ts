@@ -1,17 +1,20 @@
-/** Reads the format of `ItemWriter`. It rejects a field that could have been omitted, so each item has one encoding. */
+/**
+ * Reads the format of `MessageItemWriter`. It rejects a field that could have been omitted, so each item has one
+ * encoding.
+ */
 import { ByteReader } from '@torc/base/byte-reader';
 import { readU32 } from '@torc/base/bytes';
-import { type Entries, INDEX_BYTES_PER_ENTRY, NO_ENTRIES } from './entries.ts';
+import { type PackedLogEntries, PACKED_INDEX_BYTES_PER_ENTRY, NO_LOG_ENTRIES } from './entries.ts';
 import { REPLICATION_LIMITS as LIMITS } from './limits.ts';
 import { ZERO_POSITION, type LogPosition } from '../position.ts';
 import { compareTerms, NO_TERM, type Term } from '../term.ts';
 
-export type ReadItem<T> = (reader: ItemReader, before: T | undefined) => T;
+export type ReadMessageItem<T> = (reader: MessageItemReader, before: T | undefined) => T;
 
 const EMPTY: readonly never[] = [];
 const NO_BYTES: Uint8Array = new Uint8Array(0);
 
-export class ItemReader extends ByteReader {
+export class MessageItemReader extends ByteReader {
   #head = 0;
   #bit = 1;
   #items = 0;
@@ -33,7 +36,7 @@ export class ItemReader extends ByteReader {
     this.require(this.#head < this.#bit, 'unknown field');
   }
 
-  list<T>(read: ReadItem<T>): readonly T[] {
+  list<T>(read: ReadMessageItem<T>): readonly T[] {
     if (!this.flag()) return EMPTY;
     const count = this.#count();
     // Reject a count larger than the number of remaining bytes, since each item takes at least one byte.
@@ -106,11 +109,11 @@ export class ItemReader extends ByteReader {
   }
 
   /** Reads an append's entries. The result points into the message's bytes. */
-  entries(): Entries {
-    if (!this.flag()) return NO_ENTRIES;
-    const index = this.raw(this.#count() * INDEX_BYTES_PER_ENTRY);
+  entries(): PackedLogEntries {
+    if (!this.flag()) return NO_LOG_ENTRIES;
+    const index = this.raw(this.#count() * PACKED_INDEX_BYTES_PER_ENTRY);
     let end = 0;
-    for (let at = 0; at < index.length; at += INDEX_BYTES_PER_ENTRY) {
+    for (let at = 0; at < index.length; at += PACKED_INDEX_BYTES_PER_ENTRY) {
       const start = end;
       end = readU32(index, at + 4);
       this.require(start <= end, 'the end offset of an entry is before its start offset');

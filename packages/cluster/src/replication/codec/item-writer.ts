@@ -1,18 +1,18 @@
 /**
  * Writes delta-encoded lists of items. A header byte precedes every eight fields, with one presence bit for each. A
  * field that equals the previous item's is omitted, so hundreds of partitions with the same term take a byte or two
- * each. Every method has a counterpart in `ItemReader`, which must be called in the same order.
+ * each. Every method has a counterpart in `MessageItemReader`, which must be called in the same order.
  */
 import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { type Entries, INDEX_BYTES_PER_ENTRY } from './entries.ts';
+import { type PackedLogEntries, PACKED_INDEX_BYTES_PER_ENTRY } from './entries.ts';
 import { REPLICATION_LIMITS as LIMITS } from './limits.ts';
 import { ZERO_POSITION, type LogPosition } from '../position.ts';
 import { compareTerms, NO_TERM, type Term } from '../term.ts';
 
-export type WriteItem<T> = (writer: ItemWriter, item: T, before: T | undefined) => void;
+export type WriteMessageItem<T> = (writer: MessageItemWriter, item: T, before: T | undefined) => void;
 
-export class ItemWriter extends ByteWriter {
+export class MessageItemWriter extends ByteWriter {
   /** Offset of the byte that holds the presence bits of the current group of eight fields. */
   #head = 0;
   #bit = 1;
@@ -26,7 +26,7 @@ export class ItemWriter extends ByteWriter {
   }
 
   /** Writes a list of items. An empty list takes only its presence bit. */
-  list<T>(items: readonly T[], write: WriteItem<T>): void {
+  list<T>(items: readonly T[], write: WriteMessageItem<T>): void {
     if (!this.flag(items.length > 0)) return;
     this.#count(items.length);
     const head = this.#head;
@@ -41,9 +41,9 @@ export class ItemWriter extends ByteWriter {
     this.#bit = bit;
   }
 
-  entries({ index, changes }: Entries): void {
+  entries({ index, changes }: PackedLogEntries): void {
     if (!this.flag(index.length > 0)) return;
-    this.#count(index.length / INDEX_BYTES_PER_ENTRY);
+    this.#count(index.length / PACKED_INDEX_BYTES_PER_ENTRY);
     this.raw(index);
     this.raw(changes);
   }

@@ -6,7 +6,7 @@ import type { Changes, EncodedKeys } from '../changes.ts';
 import type { SavedReply, LoggedRequest } from '../messages.ts';
 
 /** Estimated size of a decoded item, without its payload. */
-export const ITEM_OVERHEAD_BYTES = 100;
+export const MESSAGE_ITEM_OVERHEAD_BYTES = 100;
 
 interface Item {
   readonly changes?: Changes;
@@ -15,9 +15,10 @@ interface Item {
   readonly inventory?: { readonly tail: EncodedKeys } | undefined;
 }
 
-export function sizeOf({ changes, requests, inventory, reply }: Item): number {
-  let bytes = ITEM_OVERHEAD_BYTES + (changes?.length ?? 0) + (reply?.length ?? 0);
-  if (requests !== undefined) for (const request of requests) bytes += ITEM_OVERHEAD_BYTES + request.reply.length;
+export function estimateMessageItemBytes({ changes, requests, inventory, reply }: Item): number {
+  let bytes = MESSAGE_ITEM_OVERHEAD_BYTES + (changes?.length ?? 0) + (reply?.length ?? 0);
+  if (requests !== undefined)
+    for (const request of requests) bytes += MESSAGE_ITEM_OVERHEAD_BYTES + request.reply.length;
   return bytes + (inventory?.tail.length ?? 0);
 }
 
@@ -26,7 +27,7 @@ function* portions<T extends object>(items: readonly T[], maxBytes: number): Gen
   let portion: T[] = [];
   let bytes = 0;
   for (const item of items) {
-    const more = sizeOf(item);
+    const more = estimateMessageItemBytes(item);
     if (portion.length > 0 && bytes + more > maxBytes) {
       yield portion;
       [portion, bytes] = [[], 0];

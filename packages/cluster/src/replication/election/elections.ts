@@ -20,7 +20,7 @@ import type { ProtocolContext } from '../protocol-context.ts';
 import type { Follower } from '../follower/follower.ts';
 import type { IncomingStream } from '../follower/incoming-stream.ts';
 import type { Leader } from '../leader/leader.ts';
-import { positionOf } from '../persisted-state.ts';
+import { logPositionOf } from '../persisted-state.ts';
 import {
   type ElectionMessage,
   type VoteRequest,
@@ -131,7 +131,7 @@ export class Elections {
     const request: VoteRequest = {
       partition: replica.partition,
       term,
-      position: positionOf(replica.copy),
+      position: logPositionOf(replica.copy),
       isPreVote,
       released,
     };
@@ -211,7 +211,7 @@ export class Elections {
     // In a partition with only two replicas, a damaged replica may vote without comparing log positions. Every commit
     // needed both replicas, so the candidate has every committed entry.
     if (isPair && state === 'damaged' && replica.placement.isUnanimous !== true) return undefined;
-    if (comparePositions(request.position, positionOf(replica.copy)) < 0 && !flaws.worseCopyLeads) return 'ahead';
+    if (comparePositions(request.position, logPositionOf(replica.copy)) < 0 && !flaws.worseCopyLeads) return 'ahead';
     return undefined;
   }
 

@@ -18,17 +18,17 @@ import { readU32, dataViewOf } from '@torc/base/bytes';
 import { Backlog } from '../backlog.ts';
 import type { Changes } from '../changes.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
-import { type Entry, INDEX_BYTES_PER_ENTRY, packEntries, unpackEntries } from '../codec/entries.ts';
-import { IncomingStream, NO_LOG_BATCH } from './incoming-stream.ts';
+import { type Entry, PACKED_INDEX_BYTES_PER_ENTRY, packEntries, unpackEntries } from '../codec/entries.ts';
+import { IncomingStream, NO_STORAGE_BATCH_NUMBER } from './incoming-stream.ts';
 import type { Leader } from '../leader/leader.ts';
 import {
   commitPositionOf,
-  compareStreams,
+  compareReplicationStreamIds,
   tombstonePurgeHorizonOf,
-  stateAfterLeavingStream,
+  stateAfterLeavingReplicationStream,
   type ReplicationStreamId,
 } from '../persisted-state.ts';
-import type { Append, ProbeRequest, ReplicaInventory, CatchUp, FullCopyChunk } from '../messages.ts';
+import type { Append, ProbeRequest, ReplicaStateForNewLeader, CatchUpMessage, FullCopyChunk } from '../messages.ts';
 import { ZERO_POSITION, type LogPosition } from '../position.ts';
 import type { FullCopyProgress, Replica } from '../replica.ts';
 import { compareTerms, NO_TERM, type Term } from '../term.ts';
@@ -68,8 +68,8 @@ export class Follower {
       if (!incoming.owesAck) this.#pendingAcks.push(incoming);
       incoming.scheduleAck(store.batch, append.number, append.sentMs);
     } else {
-      incoming.scheduleAck(NO_LOG_BATCH, append.number, append.sentMs);
-      this.#acknowledge(incoming, NO_LOG_BATCH);
+      incoming.scheduleAck(NO_STORAGE_BATCH_NUMBER, append.number, append.sentMs);
+      this.#acknowledge(incoming, NO_STORAGE_BATCH_NUMBER);
     }
     for (const { partition, term } of append.handOvers) this.#onHandOver(incoming, partition, term);
   }
@@ -144,7 +144,7 @@ export class Follower {
     assert(replica.copy.stream === undefined || flaws.positionRises, 'I3: a promise freezes the position');
   }
 
-  inventoryOf(replica: Replica): ReplicaInventory {
+  inventoryOf(replica: Replica): ReplicaStateForNewLeader {
     const { store, options } = this.#context;
     const { state } = replica.copy;
     if (state === 'old') return this.#oldInventory(replica);
@@ -161,7 +161,7 @@ export class Follower {
    * The report has the digest of the replica's contents at startup, and the keys changed since then. If the list of
    * keys is incomplete or too large, both the digest and the list are omitted.
    */
-  #oldInventory({ backlog, base }: Replica): ReplicaInventory {
+  #oldInventory({ backlog, base }: Replica): ReplicaStateForNewLeader {
     const { store, options } = this.#context;
     const tail = store.keysOf(backlog.after(ZERO_POSITION));
     const isKnown = backlog.reaches(ZERO_POSITION) && tail.length <= options.messageBytes;
@@ -171,13 +171,13 @@ export class Follower {
   #streamOf(from: number, { stream }: Append): IncomingStream | undefined {
     const known = this.#incoming.get(from);
     if (known !== undefined) {
-      const order = compareStreams(known.mark.name, stream);
+      const order = compareReplicationStreamIds(known.mark.name, stream);
       if (order === 0) return known;
       if (order > 0) return undefined;
       this.disconnected(from);
     }
     const ended = this.#ended.get(from);
-    if (ended !== undefined && compareStreams(ended, stream) >= 0) return undefined;
+    if (ended !== undefined && compareReplicationStreamIds(ended, stream) >= 0) return undefined;
     const incoming = new IncomingStream(from, stream);
     this.#incoming.set(from, incoming);
     return incoming;
@@ -204,7 +204,7 @@ export class Follower {
     const { changes, index } = entries;
     const words = dataViewOf(changes);
     let areAll = true;
-    for (let at = 0, start = 0; at < index.length; at += INDEX_BYTES_PER_ENTRY) {
+    for (let at = 0, start = 0; at < index.length; at += PACKED_INDEX_BYTES_PER_ENTRY) {
       const partition = readU32(index, at);
       const end = readU32(index, at + 4);
       const backlog = incoming.replicating.get(partition);
@@ -287,7 +287,7 @@ export class Follower {
    */
   #markBehind(replica: Replica, { mark }: IncomingStream, at: LogPosition): void {
     assert(replica.role.kind === 'follower', 'I3: only its leader replaces a copy');
-    const { commit, horizon } = stateAfterLeavingStream(replica.copy);
+    const { commit, horizon } = stateAfterLeavingReplicationStream(replica.copy);
     replica.copy = { state: 'behind', at, commit, horizon, stream: mark };
     this.#context.store.markPartition(replica.partition, replica.mark);
   }
@@ -331,7 +331,7 @@ export class Follower {
     else staged.push(changes.slice());
   }
 
-  #onCatchUp(incoming: IncomingStream, catchUp: CatchUp, { number, settled, stamp }: Append): void {
+  #onCatchUp(incoming: IncomingStream, catchUp: CatchUpMessage, { number, settled, stamp }: Append): void {
     const { partition, term, since, changes, requests } = catchUp;
     const replica = this.#replicaIfAccepted(incoming, partition, term);
     if (replica === undefined) return;

@@ -5,7 +5,7 @@
 import { PartitionMap } from '../../ring/partition-map.ts';
 import type { Backlog } from '../backlog.ts';
 import type { PersistedStreamState, ReplicationStreamId } from '../persisted-state.ts';
-import type { Ack, Append, ReplicaInventory, ReplicaMergePage, PartitionTerm } from '../messages.ts';
+import type { Ack, Append, ReplicaStateForNewLeader, FollowerRecordsToMerge, PartitionTerm } from '../messages.ts';
 import { splitMessage } from '../codec/message-size.ts';
 import type { Term } from '../term.ts';
 
@@ -13,7 +13,7 @@ import type { Term } from '../term.ts';
  * Used in place of a storage batch number when an append writes nothing to disk. It is lower than every real batch
  * number, so the append's acknowledgement waits only for earlier acknowledgements, not for a disk sync.
  */
-export const NO_LOG_BATCH = -1;
+export const NO_STORAGE_BATCH_NUMBER = -1;
 
 interface Due {
   readonly batch: number;
@@ -43,8 +43,8 @@ export class IncomingStream {
    */
   #lastChange: number | undefined;
   readonly #due: Due[] = [];
-  readonly #offers: { readonly batch: number; readonly offer: ReplicaMergePage }[] = [];
-  readonly #inventories: { batch: number; partition: number; term: Term; inventory: ReplicaInventory }[] = [];
+  readonly #offers: { readonly batch: number; readonly offer: FollowerRecordsToMerge }[] = [];
+  readonly #inventories: { batch: number; partition: number; term: Term; inventory: ReplicaStateForNewLeader }[] = [];
 
   constructor(from: number, name: ReplicationStreamId) {
     this.from = from;
@@ -86,11 +86,11 @@ export class IncomingStream {
     this.scheduleAck(batch, this.mark.number, this.#echoMs);
   }
 
-  reportInventory(batch: number, partition: number, term: Term, inventory: ReplicaInventory): void {
+  reportInventory(batch: number, partition: number, term: Term, inventory: ReplicaStateForNewLeader): void {
     this.#inventories.push({ batch, partition, term, inventory });
   }
 
-  reportOffer(batch: number, offer: ReplicaMergePage): void {
+  reportOffer(batch: number, offer: FollowerRecordsToMerge): void {
     this.#offers.push({ batch, offer });
   }
 

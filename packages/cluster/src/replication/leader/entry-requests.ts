@@ -1,8 +1,8 @@
 /** The ids and replies of forwarded requests that are replicated together with one entry. */
 import { REPLICATION_LIMITS } from '../codec/limits.ts';
-import { sizeOf } from '../codec/message-size.ts';
+import { estimateMessageItemBytes } from '../codec/message-size.ts';
 import type { ReplicatedRequest, ReplyWithRequestId, SavedReply, RequestId } from '../messages.ts';
-import { NO_REPLY } from '../request-log.ts';
+import { EMPTY_SAVED_REPLY } from '../request-log.ts';
 
 const NO_REQUESTS: readonly ReplicatedRequest[] = [];
 
@@ -10,17 +10,17 @@ const NO_REQUESTS: readonly ReplicatedRequest[] = [];
 export function requestsToReplicateWithEntry(
   partition: number,
   id: RequestId | undefined,
-  reply: SavedReply = NO_REPLY,
+  reply: SavedReply = EMPTY_SAVED_REPLY,
   others?: readonly ReplyWithRequestId[],
 ): readonly ReplicatedRequest[] {
   if (id === undefined) return NO_REQUESTS;
-  const requests = [{ partition, id, reply: reply.length > REPLICATION_LIMITS.replyBytes ? NO_REPLY : reply }];
+  const requests = [{ partition, id, reply: reply.length > REPLICATION_LIMITS.replyBytes ? EMPTY_SAVED_REPLY : reply }];
   if (others !== undefined) for (const other of others) requests.push({ partition, id: other.id, reply: other.reply });
   return requests;
 }
 
-export function sizeOfRequests(requests: readonly ReplicatedRequest[]): number {
+export function estimateReplicatedRequestBytes(requests: readonly ReplicatedRequest[]): number {
   let bytes = 0;
-  for (const request of requests) bytes += sizeOf(request);
+  for (const request of requests) bytes += estimateMessageItemBytes(request);
   return bytes;
 }

@@ -16,12 +16,18 @@ import { PartitionMap } from '../../ring/partition-map.ts';
 import type { ChangesByteRange } from '../changes.ts';
 import { CommitTracker, type ReplicaSetCommitState, isCommitted } from './commits.ts';
 import { AppendBatcher } from './append-batcher.ts';
-import { sizeOfRequests } from './entry-requests.ts';
+import { estimateReplicatedRequestBytes } from './entry-requests.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
 import { LeaderState, type CommitWaiter } from './leader-state.ts';
-import { compareStreams, stateAfterLeavingStream } from '../persisted-state.ts';
-import type { Ack, ReplicatedRequest, ReplicaInventory, ReplicaMergePage, PartitionTerm } from '../messages.ts';
-import type { OutgoingStream, RepairMode } from './outgoing-stream.ts';
+import { compareReplicationStreamIds, stateAfterLeavingReplicationStream } from '../persisted-state.ts';
+import type {
+  Ack,
+  ReplicatedRequest,
+  ReplicaStateForNewLeader,
+  FollowerRecordsToMerge,
+  PartitionTerm,
+} from '../messages.ts';
+import type { OutgoingStream, DivergedFollowerRepairMode } from './outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
 import { OutgoingStreams } from './streams.ts';
 import { compareTerms, type Term } from '../term.ts';
@@ -40,9 +46,9 @@ export interface CatchUpDriver {
    */
   advance(stream: OutgoingStream): void;
   /** Handles a follower's report of its replica's state, sent in reply to a probe of the current term. */
-  onInventory(stream: OutgoingStream, partition: number, inventory: ReplicaInventory): void;
+  onInventory(stream: OutgoingStream, partition: number, inventory: ReplicaStateForNewLeader): void;
   /** Merges a page of records from a follower's `old` copy (restored or pre-upgrade data) into the leader's copy. */
-  onOffer(stream: OutgoingStream, state: LeaderState, offer: ReplicaMergePage): void;
+  onOffer(stream: OutgoingStream, state: LeaderState, offer: FollowerRecordsToMerge): void;
   /** Called once per term, when the leader of a partition starts to accept commands. */
   onServing(state: LeaderState, streams: Iterable<OutgoingStream>): void;
 }
@@ -148,7 +154,7 @@ export class Leader {
    * Starts a term as leader. Followers that voted have already reported their replicas' state; the others are probed
    * for it.
    */
-  becomeLeader(replica: Replica, term: Term, votes: ReadonlyMap<number, ReplicaInventory>): void {
+  becomeLeader(replica: Replica, term: Term, votes: ReadonlyMap<number, ReplicaStateForNewLeader>): void {
     const { store, node, nowMs, ownStream } = this.#context;
     const { partition } = replica;
     assert(term.node === node, 'I2: a node leads only in its own terms');
@@ -157,7 +163,7 @@ export class Leader {
     assert(compareTerms(replica.copy.at.term, term) < 0, 'I6: a new term lies after the position of the copy');
     const first = this.openAppend();
     this.#isDirty = true;
-    const copy = stateAfterLeavingStream(replica.copy);
+    const copy = stateAfterLeavingReplicationStream(replica.copy);
     // `horizon` is the timestamp below which tombstones may be purged. This replica may already have purged such
     // tombstones, so they may be missing from any full copy that it sends. Followers need to know that, so the
     // announced `horizon` must be at least as high as this replica's.
@@ -191,7 +197,7 @@ export class Leader {
     const whole = state.isSendingPieces && !flaws.patchesBeforeJoin ? store.withoutPatches(changes) : changes;
     const sizeBytes = whole.end - whole.start;
     assert(sizeBytes <= messageBytes, 'the changes of one command fit into an append');
-    this.#makeRoom(messageBytes - sizeBytes - sizeOfRequests(requests));
+    this.#makeRoom(messageBytes - sizeBytes - estimateReplicatedRequestBytes(requests));
     const number = this.openAppend();
     this.#isDirty = true;
     if (isCommitted(state, state.touched) && state.waits.length === 0) state.waitingSinceMs = this.#context.nowMs;
@@ -275,7 +281,7 @@ export class Leader {
 
   onAck(from: number, ack: Ack): void {
     const stream = this.streamTo(from);
-    if (stream === undefined || compareStreams(stream.name, ack.stream) !== 0) return;
+    if (stream === undefined || compareReplicationStreamIds(stream.name, ack.stream) !== 0) return;
     const caughtUp = stream.ack(ack.number, ack.echoMs);
     stream.timeRoundTrip(ack.echoMs, this.#context.nowMs);
     for (const probe of ack.rejected) this.#onRejected(stream, probe, ack.number);
@@ -526,7 +532,7 @@ export class Leader {
    * Repairs a caught-up follower whose records differ from the leader's. The follower does not count towards commits
    * until its copy is replaced.
    */
-  diverged(partition: number, follower: number, repair: RepairMode): void {
+  diverged(partition: number, follower: number, repair: DivergedFollowerRepairMode): void {
     if (this.streamTo(follower)?.diverge(partition, repair) === true) this.#regroup(partition);
   }
 

@@ -11,19 +11,19 @@
  */
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
-import type { ChangesByteRange, ReplicaComparison, ReplicaMergeSource, EncodedKeys } from '../changes.ts';
+import type { ChangesByteRange, ReplicaComparison, ReplicaToMergeIntoLeader, EncodedKeys } from '../changes.ts';
 import { EntriesWriter } from '../codec/entries.ts';
 import type { ReplicationStreamId } from '../persisted-state.ts';
 import type {
   Append,
   ReplicatedRequest,
   ProbeRequest,
-  ReplicaInventory,
-  CatchUp,
+  ReplicaStateForNewLeader,
+  CatchUpMessage,
   FullCopyChunk,
   PartitionTerm,
 } from '../messages.ts';
-import { ITEM_OVERHEAD_BYTES, sizeOf } from '../codec/message-size.ts';
+import { MESSAGE_ITEM_OVERHEAD_BYTES, estimateMessageItemBytes } from '../codec/message-size.ts';
 import type { Term } from '../term.ts';
 
 /** The records that remain to be sent after the table files have been transferred. */
@@ -41,8 +41,8 @@ export type FollowerProgress =
    */
   | {
       readonly phase: 'gathering';
-      readonly source: ReplicaMergeSource;
-      readonly inventory: ReplicaInventory;
+      readonly source: ReplicaToMergeIntoLeader;
+      readonly inventory: ReplicaStateForNewLeader;
       /** The first key of the next page of records to request from the follower. */
       readonly from: Uint8Array;
       /**
@@ -55,7 +55,7 @@ export type FollowerProgress =
     }
   | {
       readonly phase: 'catching-up';
-      readonly inventory: ReplicaInventory;
+      readonly inventory: ReplicaStateForNewLeader;
       /**
        * Whether the leader has merged the follower's records into its own replica. This is needed when the follower's
        * data was restored from a backup or written by an earlier release.
@@ -95,7 +95,7 @@ export type FollowerProgress =
        * The follower's report of its replica's state, set only if that replica is complete. With the report, the leader
        * can send just the changed keys instead of comparing the two replicas.
        */
-      readonly inventory?: ReplicaInventory | undefined;
+      readonly inventory?: ReplicaStateForNewLeader | undefined;
       /**
        * The keys whose records must still be sent to the follower. Set only if the full copy is limited to the keys
        * that are known to have changed.
@@ -120,7 +120,7 @@ export type FollowerProgressInPhase<P> = Extract<FollowerProgress, { phase: P }>
 /**
  * How a diverged follower is repaired. With `merge`, the leader first fetches the records that only the follower has.
  */
-export type RepairMode = 'merge' | 'replace';
+export type DivergedFollowerRepairMode = 'merge' | 'replace';
 
 /** The phases that may follow each phase. Any phase may also restart at `needs-probe`. */
 const NEXT_PHASES: Readonly<Record<FollowerProgress['phase'], readonly FollowerProgress['phase'][]>> = {
@@ -134,7 +134,7 @@ const NEXT_PHASES: Readonly<Record<FollowerProgress['phase'], readonly FollowerP
 };
 
 /** The leader's work lists. A stream adds itself to a list when it has work of that kind. */
-export interface StreamWorkLists {
+export interface OutgoingStreamsByPendingWork {
   /** Streams that were given something to send in this event-loop turn. */
   readonly pending: OutgoingStream[];
   /** Streams whose follower still has to catch up in at least one partition. */
@@ -167,12 +167,12 @@ export class OutgoingStream {
    * The partitions in which the follower's records were found to differ from the leader's even though the follower was
    * caught up. Each maps to the kind of repair to perform.
    */
-  readonly diverged: Map<number, RepairMode> = new Map();
+  readonly diverged: Map<number, DivergedFollowerRepairMode> = new Map();
   /** Partitions whose transfer of table files failed. Their next full copy sends individual records instead. */
   readonly byRecords: Set<number> = new Set();
   /** Whether the stream was replaced or its connection closed. */
   isOver = false;
-  readonly #index: StreamWorkLists;
+  readonly #index: OutgoingStreamsByPendingWork;
   #isPending = false;
   #roundTripMs = 0;
   /**
@@ -196,12 +196,12 @@ export class OutgoingStream {
   #requests: ReplicatedRequest[] = [];
   #probes: ProbeRequest[] = [];
   #pieces: FullCopyChunk[] = [];
-  #catchUps: CatchUp[] = [];
+  #catchUps: CatchUpMessage[] = [];
   readonly #left: number[] = [];
   readonly #handOvers: PartitionTerm[] = [];
   #settled: number[] = [];
 
-  constructor(to: number, name: ReplicationStreamId, index: StreamWorkLists) {
+  constructor(to: number, name: ReplicationStreamId, index: OutgoingStreamsByPendingWork) {
     this.#index = index;
     this.to = to;
     this.name = name;
@@ -237,7 +237,7 @@ export class OutgoingStream {
   }
 
   /** Restarts the follower's catch-up to repair the partition. Returns false if a catch-up is already in progress. */
-  diverge(partition: number, repair: RepairMode): boolean {
+  diverge(partition: number, repair: DivergedFollowerRepairMode): boolean {
     if (!this.isCaughtUp(partition)) return false;
     this.diverged.set(partition, repair);
     this.setProgress(partition, { phase: 'needs-probe', fromMs: 0 });
@@ -345,11 +345,11 @@ export class OutgoingStream {
 
   addEntry(partition: number, changes: ChangesByteRange, requests: readonly ReplicatedRequest[] = []): void {
     this.#markPending();
-    this.#sizeBytes += ITEM_OVERHEAD_BYTES + changes.end - changes.start;
+    this.#sizeBytes += MESSAGE_ITEM_OVERHEAD_BYTES + changes.end - changes.start;
     this.#entries.add(partition, changes);
     for (const request of requests) {
       if (request.id.node === this.to) this.isUrgent = true;
-      this.#sizeBytes += ITEM_OVERHEAD_BYTES + request.reply.length;
+      this.#sizeBytes += MESSAGE_ITEM_OVERHEAD_BYTES + request.reply.length;
       this.#requests.push(request);
     }
   }
@@ -370,13 +370,13 @@ export class OutgoingStream {
 
   addPiece(piece: FullCopyChunk): void {
     this.#markUrgent();
-    this.#sizeBytes += sizeOf(piece);
+    this.#sizeBytes += estimateMessageItemBytes(piece);
     this.#pieces.push(piece);
   }
 
-  addCatchUp(catchUp: CatchUp): void {
+  addCatchUp(catchUp: CatchUpMessage): void {
     this.#markUrgent();
-    this.#sizeBytes += sizeOf(catchUp);
+    this.#sizeBytes += estimateMessageItemBytes(catchUp);
     this.#catchUps.push(catchUp);
   }
 

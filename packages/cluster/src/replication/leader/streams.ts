@@ -3,9 +3,9 @@
  * so its cost does not depend on the number of peers.
  */
 import type { ReplicationStreamId } from '../persisted-state.ts';
-import { OutgoingStream, type StreamWorkLists } from './outgoing-stream.ts';
+import { OutgoingStream, type OutgoingStreamsByPendingWork } from './outgoing-stream.ts';
 
-export class OutgoingStreams implements StreamWorkLists {
+export class OutgoingStreams implements OutgoingStreamsByPendingWork {
   readonly pending: OutgoingStream[] = [];
   readonly lagging: Set<OutgoingStream> = new Set();
   readonly partners: Set<OutgoingStream> = new Set();

@@ -12,14 +12,14 @@ import type {
   Hint,
   HintMessage,
   ProbeRequest,
-  ReplicaInventory,
-  CatchUp,
+  ReplicaStateForNewLeader,
+  CatchUpMessage,
   Message,
-  ReplicaMergePage,
+  FollowerRecordsToMerge,
   FullCopyChunk,
   PartitionTerm,
   VoteRefusal,
-  HintCommit,
+  HintCommitAck,
   Vote,
 } from '../../../src/replication/messages.ts';
 import type { LogPosition } from '../../../src/replication/position.ts';
@@ -51,7 +51,7 @@ const released: fc.Arbitrary<Term | undefined> = fc.option(
   { nil: undefined },
 );
 
-const inventory: fc.Arbitrary<ReplicaInventory> = record({
+const inventory: fc.Arbitrary<ReplicaStateForNewLeader> = record({
   state: fc.constantFrom('whole', 'behind', 'empty', 'old', 'damaged'),
   commit: position,
   tail: bytes,
@@ -76,10 +76,10 @@ const refusal: fc.Arbitrary<VoteRefusal> = record({
 const partitionTerm: fc.Arbitrary<PartitionTerm> = record({ partition, term });
 const someBytes: fc.Arbitrary<Uint8Array | undefined> = fc.option(bytes, { nil: undefined });
 const probe: fc.Arbitrary<ProbeRequest> = record({ partition, term, from: someBytes });
-const offer: fc.Arbitrary<ReplicaMergePage> = record({ partition, term, changes: bytes, next: someBytes });
+const offer: fc.Arbitrary<FollowerRecordsToMerge> = record({ partition, term, changes: bytes, next: someBytes });
 const id: fc.Arbitrary<RequestId> = record({ node: number, boot: number, count: number });
 const entries = fc.array(record({ partition: fc.nat(), changes: bytes })).map(packEntries);
-const catchUp: fc.Arbitrary<CatchUp> = record({
+const catchUp: fc.Arbitrary<CatchUpMessage> = record({
   partition,
   term,
   since: position,
@@ -88,7 +88,7 @@ const catchUp: fc.Arbitrary<CatchUp> = record({
   requestsSince: number,
 });
 const hint: fc.Arbitrary<Hint> = record({ id, partition, stamp: number, changes: bytes });
-const taken: fc.Arbitrary<HintCommit> = record({ id, at: position });
+const taken: fc.Arbitrary<HintCommitAck> = record({ id, at: position });
 const piece: fc.Arbitrary<FullCopyChunk> = record({
   partition,
   term,

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { CodecError } from '@torc/base/errors';
 import fc from 'fast-check';
 import { decodeReplicationMessage, encodeReplicationMessage } from '../../../src/replication/codec/codec.ts';
-import { NO_ENTRIES, packEntries } from '../../../src/replication/codec/entries.ts';
+import { NO_LOG_ENTRIES, packEntries } from '../../../src/replication/codec/entries.ts';
 import { REPLICATION_LIMITS as LIMITS } from '../../../src/replication/codec/limits.ts';
 import type { ElectionMessage, VoteRequest, Append, Message } from '../../../src/replication/messages.ts';
 import { arbitraryMessage } from './arbitrary-message.ts';
@@ -17,7 +17,7 @@ const APPEND: Append = {
   stamp: 1_800_000_000_000_000,
   sentMs: 123_456_789.125,
   left: [],
-  entries: NO_ENTRIES,
+  entries: NO_LOG_ENTRIES,
   requests: [],
   receipt: undefined,
   probes: [],

@@ -3,7 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { dataViewOf } from '@torc/base/bytes';
 import fc from 'fast-check';
-import { type Entries, EntriesWriter, type Entry, unpackEntries } from '../../../src/replication/codec/entries.ts';
+import {
+  type PackedLogEntries,
+  EntriesWriter,
+  type Entry,
+  unpackEntries,
+} from '../../../src/replication/codec/entries.ts';
 
 test('EntriesWriter returns the same entries as an array model for random sequences of operations', () => {
   const batch = Uint8Array.from({ length: 250 }, (_, n) => n);
@@ -11,7 +16,7 @@ test('EntriesWriter returns the same entries as an array model for random sequen
   const step = fc.tuple(fc.constantFrom('next', 'apart', 'apart', 'remove', 'take'), fc.nat(1));
   const property = fc.property(fc.array(step, { minLength: 20, maxLength: 50 }), (steps) => {
     const writer = new EntriesWriter();
-    const appends: [Entries, Entry[]][] = [];
+    const appends: [PackedLogEntries, Entry[]][] = [];
     let gathered: Entry[] = [];
     let end = 0;
     for (const [what, partition] of steps) {

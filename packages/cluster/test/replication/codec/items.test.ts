@@ -4,14 +4,14 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ItemReader } from '../../../src/replication/codec/item-reader.ts';
-import { ItemWriter } from '../../../src/replication/codec/item-writer.ts';
+import { MessageItemReader } from '../../../src/replication/codec/item-reader.ts';
+import { MessageItemWriter } from '../../../src/replication/codec/item-writer.ts';
 
 const FIELDS = 19;
 
 test('nested list items with 19 fields each survive an encoding round trip, as do the fields around them', () => {
   const inner = Array.from({ length: FIELDS }, (_, at) => at % 3);
-  const writer = new ItemWriter();
+  const writer = new MessageItemWriter();
   writer.head();
   writer.flag(true);
   writer.list([inner, inner], (_, item) => {
@@ -19,7 +19,7 @@ test('nested list items with 19 fields each survive an encoding round trip, as d
   });
   for (const value of inner) writer.number(value);
 
-  const reader = new ItemReader(writer.written);
+  const reader = new MessageItemReader(writer.written);
   const readInner = (): number[] => inner.map(() => reader.number());
   reader.head();
   assert.ok(reader.flag());

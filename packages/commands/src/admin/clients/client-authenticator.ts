@@ -12,7 +12,7 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import { TOPIC_KINDS } from '@torc/wire/peer/pubsub-messages';
 import { AclLog, type DenialReason } from '../../acl/acl-log.ts';
 import { LoginDelays } from '../../acl/login-delays.ts';
-import type { Account } from '../../acl/rights.ts';
+import type { AclAccount } from '../../acl/rights.ts';
 import type { UserStore } from '../../acl/user-store.ts';
 import { DEFAULT_USER } from '../../acl/user.ts';
 import type { Session } from '../../session.ts';
@@ -110,7 +110,7 @@ export class ClientAuthenticator<Store extends UserStore = UserStore> {
     this.#changing.add(session);
     try {
       const names = await change();
-      if (names.length > 0) this.#audit?.changed({ ...by, users: userNamesText(names) });
+      if (names.length > 0) this.#audit?.changed({ ...by, users: formatUserNamesForLog(names) });
       return names.length;
     } finally {
       this.#changing.delete(session);
@@ -142,12 +142,12 @@ export class ClientAuthenticator<Store extends UserStore = UserStore> {
     if (!this.#changing.has(session)) this.clients.kill(session.id);
   }
 
-  #passwordlessDefault(): Account | undefined {
+  #passwordlessDefault(): AclAccount | undefined {
     const { isOn, isNopass } = this.users.default.user;
     return isOn && isNopass ? this.users.default : undefined;
   }
 
-  #setAccount(session: Session, account: Account | undefined): void {
+  #setAccount(session: Session, account: AclAccount | undefined): void {
     session.account = account;
     session.needsAclCheck = account?.rights.isUnlimited !== true;
     if (account !== undefined) this.#cancelDeadline(session);
@@ -159,7 +159,7 @@ export class ClientAuthenticator<Store extends UserStore = UserStore> {
   }
 }
 
-function mayKeepSubscriptions({ subscriber }: Session, { rights }: Account): boolean {
+function mayKeepSubscriptions({ subscriber }: Session, { rights }: AclAccount): boolean {
   if (subscriber === undefined || rights.isUnlimited) return true;
   return TOPIC_KINDS.every((kind) =>
     [...subscriber.topics[kind]].every((name) => rights.hasChannel({ name, isPattern: kind === 'pattern' })),
@@ -172,7 +172,7 @@ function userNameOf({ account }: Session): string {
 }
 
 /** Formats the first few names for a log line. */
-export function userNamesText(names: readonly string[]): string {
+export function formatUserNamesForLog(names: readonly string[]): string {
   const first = names.slice(0, 16).map(escapeByteString).join(' ');
   return names.length > 16 ? `${first} and ${names.length - 16} more` : first;
 }

@@ -1,7 +1,7 @@
 /** CLIENT: inspects and controls connections. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../args.ts';
 import { subcommandSyntaxError } from '../../errors.ts';
-import { clampToSafe, type Int64 } from '../../values/int64.ts';
+import { clampToSafeInteger, type Int64 } from '../../values/int64.ts';
 import type { AdminCall, AdminContainerCommand, AdminSubcommand } from '../admin-server.ts';
 import { clientListLine, parseClientType, clientTypeOf } from './client-info.ts';
 import { clientKill } from './client-kill.ts';
@@ -95,7 +95,7 @@ export const client: AdminContainerCommand = {
         const forMs = call.int64(2);
         if (forMs === undefined) return reply.error('ERR timeout is not an integer or out of range');
         if (forMs < 0) return reply.error('ERR timeout is negative');
-        server.pauses.pause(clampToSafe(forMs), writesOnly);
+        server.pauses.pause(clampToSafeInteger(forMs), writesOnly);
         reply.ok();
       },
     },

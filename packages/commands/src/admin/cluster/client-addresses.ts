@@ -1,13 +1,13 @@
 /** The node addresses reported to a client: TLS ports if it connected with TLS, otherwise plain ports. */
 import type { MemberAddress, Endpoint } from '@torc/base/address';
 import type { Session } from '../../session.ts';
-import type { AdminRing } from '../admin-ring.ts';
+import type { AdminRingAccess } from '../admin-ring.ts';
 import type { AdminCall, AdminServer } from '../admin-server.ts';
 
 type Client = Pick<AdminCall, 'server' | 'session'>;
 
 /** Returns the ring with TLS ports in place of plain ports, if the client uses TLS. */
-export function ringWithClientPorts(client: Client, host: AdminRing): AdminRing {
+export function withTlsPortsIfClientUsesTls(client: Client, host: AdminRingAccess): AdminRingAccess {
   if (!client.server.localEndpointOf(client.session.id).isTls) return host;
   const placeOf = (node: string): MemberAddress | undefined => {
     const place = host.placeOf(node);
@@ -17,7 +17,7 @@ export function ringWithClientPorts(client: Client, host: AdminRing): AdminRing 
 }
 
 /** The address at which the client can reach a member. */
-export function memberEndpointFor({ server, session }: Client, host: AdminRing, member: MemberAddress): Endpoint {
+export function memberEndpointFor({ server, session }: Client, host: AdminRingAccess, member: MemberAddress): Endpoint {
   const own = host.placeOf(host.ring.nameOf(host.ring.actor));
   if (own?.tlsPort === undefined || !server.localEndpointOf(session.id).isTls) {
     return { host: member.host, port: member.respPort };
@@ -28,7 +28,7 @@ export function memberEndpointFor({ server, session }: Client, host: AdminRing, 
 }
 
 /** The address of a standalone node: the advertised one, or else the one that the client connected to. */
-export function standaloneAddressFor({ server, session }: Client): Endpoint {
+export function advertisedStandaloneAddress({ server, session }: Client): Endpoint {
   const { host, port: arrivalPort } = server.localEndpointOf(session.id);
   // The Sentinel port uses TLS if the node has a TLS port.
   const port = session.isOnSentinelPort ? (server.tlsPort ?? server.port) : arrivalPort;

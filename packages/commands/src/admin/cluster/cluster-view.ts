@@ -8,7 +8,7 @@ import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import type { ReplyRenderer } from '../../render.ts';
 import { servedSlots, slotRangesOf } from '../../routing/slot-map.ts';
 import type { Session } from '../../session.ts';
-import { redisNodeId, type AdminRing } from '../admin-ring.ts';
+import { redisNodeId, type AdminRingAccess } from '../admin-ring.ts';
 import { isNodeRedis } from './client-addresses.ts';
 
 const SLOTS = 16384;
@@ -20,7 +20,7 @@ const SLOTS = 16384;
  * others. With `useReplicas`, node-redis 6 and later reconnects whenever it sees a node in a different role, so it
  * would never finish connecting.
  */
-export function slotsReply(host: AdminRing, db: number, session: Session): ReplyRenderer {
+export function slotsReply(host: AdminRingAccess, db: number, session: Session): ReplyRenderer {
   const live = slotRangesOf(host, db).map((range) => ({
     ...range,
     replicas: range.replicas.filter((actor, at) => at === 0 || !host.ring.isDown(actor)),
@@ -51,7 +51,7 @@ function withMastersFirst(ranges: readonly SlotRange[]): readonly SlotRange[] {
 /**
  * Builds the reply of CLUSTER SHARDS. Slots that have the same replicas in the same order are reported as one shard.
  */
-export function shardsReply(host: AdminRing, db: number): ReplyRenderer {
+export function shardsReply(host: AdminRingAccess, db: number): ReplyRenderer {
   const byReplicas = new Map<string, SlotRange[]>();
   for (const range of slotRangesOf(host, db)) {
     const key = range.replicas.join();
@@ -75,7 +75,7 @@ export function shardsReply(host: AdminRing, db: number): ReplyRenderer {
 
 type Address = readonly [ip: string, port: number, id: string];
 
-function addressOf(host: AdminRing, actor: number): Address {
+function addressOf(host: AdminRingAccess, actor: number): Address {
   const node = host.ring.nameOf(actor);
   const place = host.placeOf(node);
   return [place?.host ?? '', place?.respPort ?? 0, redisNodeId(host.ring, node)];
@@ -92,7 +92,7 @@ export function shardNodeReply([ip, port, id]: Address, role: string, health: st
  * The reply of CLUSTER NODES. A node is the master of the slots for which it is the first replica. A node without such
  * slots is shown as a replica of the master with which it shares the most slots.
  */
-export function clusterNodesText(host: AdminRing, db: number): string {
+export function clusterNodesText(host: AdminRingAccess, db: number): string {
   const { ring } = host;
   const ranges = slotRangesOf(host, db);
   const lines = ring.members.map(({ actor, id }) => {
@@ -125,7 +125,7 @@ function masterOf(ranges: readonly SlotRange[], actor: number): number | undefin
 }
 
 /** The cluster fields of CLUSTER INFO and INFO. */
-export function clusterInfoFields(host: AdminRing, db: number): Readonly<Record<string, string | number>> {
+export function clusterInfoFields(host: AdminRingAccess, db: number): Readonly<Record<string, string | number>> {
   const { ring } = host;
   const up = ring.members.filter(({ actor }) => !ring.isDown(actor)).length;
   const assigned = ring.slots(db).reduce((sum, { from, to }) => sum + to - from + 1, 0);
@@ -150,7 +150,7 @@ export function clusterInfoFields(host: AdminRing, db: number): Readonly<Record<
   };
 }
 
-export function clusterInfoText(host: AdminRing, db: number): string {
+export function clusterInfoText(host: AdminRingAccess, db: number): string {
   return Object.entries(clusterInfoFields(host, db))
     .map(([name, value]) => `${name}:${value}\r\n`)
     .join('');

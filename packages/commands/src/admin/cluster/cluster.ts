@@ -3,7 +3,7 @@ import { ringPositionOf, slotOf } from '@torc/base/position';
 import { renderError } from '../../render.ts';
 import { redisNodeId } from '../admin-ring.ts';
 import type { AdminContainerCommand, AdminCommandRow, AdminSubcommand } from '../admin-server.ts';
-import { standaloneAddressFor, standaloneTlsPort, ringWithClientPorts } from './client-addresses.ts';
+import { advertisedStandaloneAddress, standaloneTlsPort, withTlsPortsIfClientUsesTls } from './client-addresses.ts';
 import { clusterInfoText, clusterNodesText, shardNodeReply, shardsReply, slotsReply } from './cluster-view.ts';
 import { clusterCountkeysinslot, clusterGetkeysinslot } from './slot-keys.ts';
 
@@ -14,11 +14,11 @@ const slots: AdminSubcommand = {
   summary: 'Returns the ranges of slots with their nodes.',
   complexity: 'O(N)',
   run(call): void {
-    const { host, port } = standaloneAddressFor(call);
+    const { host, port } = advertisedStandaloneAddress(call);
     call.reply.value([[0, 16383, [host, port, call.server.runId, {}]]]);
   },
   onRing(call, _ring, host) {
-    return Promise.resolve(slotsReply(ringWithClientPorts(call, host), call.db, call.session));
+    return Promise.resolve(slotsReply(withTlsPortsIfClientUsesTls(call, host), call.db, call.session));
   },
 };
 
@@ -70,12 +70,12 @@ export const cluster: AdminContainerCommand = {
       summary: 'Lists the nodes, one per line.',
       complexity: 'O(N)',
       run(call): void {
-        const { host, port } = standaloneAddressFor(call);
+        const { host, port } = advertisedStandaloneAddress(call);
         const { runId } = call.server;
         call.reply.verbatim(`${runId} ${host}:${port}@${port} myself,master - 0 0 1 connected 0-16383\n`);
       },
       onRing(call, _ring, host) {
-        const lines = clusterNodesText(ringWithClientPorts(call, host), call.db);
+        const lines = clusterNodesText(withTlsPortsIfClientUsesTls(call, host), call.db);
         return Promise.resolve((reply) => reply.verbatim(lines));
       },
     },
@@ -85,7 +85,7 @@ export const cluster: AdminContainerCommand = {
       summary: 'Returns the shards with their slots and nodes.',
       complexity: 'O(N)',
       run(call): void {
-        const { host, port } = standaloneAddressFor(call);
+        const { host, port } = advertisedStandaloneAddress(call);
         const node = shardNodeReply(
           [host, port, call.server.runId],
           'master',
@@ -95,7 +95,7 @@ export const cluster: AdminContainerCommand = {
         call.reply.value([{ slots: [0, 16383], nodes: [node] }]);
       },
       onRing(call, _ring, host) {
-        return Promise.resolve(shardsReply(ringWithClientPorts(call, host), call.db));
+        return Promise.resolve(shardsReply(withTlsPortsIfClientUsesTls(call, host), call.db));
       },
     },
     slots,

@@ -6,17 +6,17 @@ import { SLOT_COUNT } from '@torc/base/position';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { NOT_AN_INTEGER } from '../../args.ts';
 import type { Call } from '../../call.ts';
-import { asyncReplyHandlers, forEachReadableKey } from '../../keys/walk.ts';
+import { defineAsyncCommandHandlers, forEachAclReadableKey } from '../../keys/walk.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
-import { POSITIONS_PER_SLOT } from '../../routing/slot-map.ts';
+import { RING_POSITIONS_PER_SLOT } from '../../routing/slot-map.ts';
 import type { Subcommand } from '../../table/row.ts';
-import { clampToSafe, type Int64 } from '../../values/int64.ts';
+import { clampToSafeInteger, type Int64 } from '../../values/int64.ts';
 
 export const clusterCountkeysinslot: Subcommand = {
   summary: 'Counts the keys of a slot.',
   syntax: 'slot:integer',
   databases: (_args, db) => [db],
-  ...asyncReplyHandlers((call) => keysOfSlot(call, MAX_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
+  ...defineAsyncCommandHandlers((call) => keysOfSlot(call, MAX_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
 };
 
 export const clusterGetkeysinslot: Subcommand = {
@@ -25,7 +25,7 @@ export const clusterGetkeysinslot: Subcommand = {
   complexity: 'O(log(N))',
   syntax: 'slot:integer count:integer',
   databases: (_args, db) => [db],
-  ...asyncReplyHandlers((call) =>
+  ...defineAsyncCommandHandlers((call) =>
     keysOfSlot(call, call.int64(3), 'ERR Invalid slot or number of keys', (keys) => keys),
   ),
 };
@@ -44,14 +44,18 @@ async function keysOfSlot(
   const slot = call.int64(2);
   if (slot === undefined || maxKeys === undefined) return renderError(NOT_AN_INTEGER);
   if (slot < 0 || slot >= SLOT_COUNT || maxKeys < 0) return renderError(outOfRange);
-  const from = clampToSafe(slot) * POSITIONS_PER_SLOT;
-  const wanted = Math.min(MAX_KEYS, clampToSafe(maxKeys));
+  const from = clampToSafeInteger(slot) * RING_POSITIONS_PER_SLOT;
+  const wanted = Math.min(MAX_KEYS, clampToSafeInteger(maxKeys));
   const found: Uint8Array[] = [];
   let foundBytes = 0;
-  const failed = await forEachReadableKey(call, { from, to: from + POSITIONS_PER_SLOT - 1 }, (bytes, start, end) => {
-    if (wanted > 0) found.push(bytes.slice(start, end));
-    foundBytes += end - start;
-    return found.length >= wanted || foundBytes >= MAX_BYTES;
-  });
+  const failed = await forEachAclReadableKey(
+    call,
+    { from, to: from + RING_POSITIONS_PER_SLOT - 1 },
+    (bytes, start, end) => {
+      if (wanted > 0) found.push(bytes.slice(start, end));
+      foundBytes += end - start;
+      return found.length >= wanted || foundBytes >= MAX_BYTES;
+    },
+  );
   return failed ?? ((reply) => reply.value(replyOf(found)));
 }

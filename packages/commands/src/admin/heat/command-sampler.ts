@@ -12,7 +12,7 @@ import type { CommandArgs } from '../../args.ts';
 import type { Call } from '../../call.ts';
 import type { Command } from '../../command.ts';
 import type { HotKeyTracker } from './hot-key-tracker.ts';
-import { sampledKeys } from './sampled-keys.ts';
+import { sampleCommandKeys } from './sampled-keys.ts';
 
 const MEAN_GAP = { min: 4, max: 512 };
 const SAMPLES_PER_SECOND = 1000;
@@ -28,7 +28,7 @@ const TUNING_INTERVAL = { samples: 64, ms: 1000 };
  * Completes the measurement of a sampled command once its reply is ready. `batch` is the write batch that must commit
  * before the reply can be sent.
  */
-export type SampleEndCallback = (tookUs: number, replyBytes: number, batch: number) => void;
+export type SampledCommandDoneCallback = (tookUs: number, replyBytes: number, batch: number) => void;
 
 export class CommandSampler {
   readonly meter: HeatMeter;
@@ -57,10 +57,10 @@ export class CommandSampler {
     this.meter = new HeatMeter(this.#sampledMs);
   }
 
-  sample(command: Command, call: Call): SampleEndCallback {
+  sample(command: Command, call: Call): SampledCommandDoneCallback {
     const tracking = this.tracking?.isActive === true ? this.tracking : undefined;
     const nowMs = this.clock.monotonicMs();
-    const { keys, stride } = sampledKeys(command, call, this.#random());
+    const { keys, stride } = sampleCommandKeys(command, call, this.#random());
     this.#left -= this.gap;
     const weight = this.#left > 0 ? 0 : this.#nextGap(nowMs);
     this.gap = tracking === undefined ? this.#left : 1;

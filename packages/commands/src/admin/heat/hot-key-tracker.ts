@@ -5,11 +5,11 @@ import { SLOT_COUNT } from '@torc/base/position';
 import { heaviestItems, HeavyHitters, type SampledKey } from '@torc/node/balancing/heat-meter';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../../call.ts';
-import { keyIfReadable } from './sampled-keys.ts';
+import { parseHotKeyNameIfAclAllows } from './sampled-keys.ts';
 
 const SKETCH_KEYS = 1024;
 
-export interface TrackingOptions {
+export interface HotKeyTrackingOptions {
   readonly tracksCpu: boolean;
   readonly tracksNet: boolean;
   /** How many of the hottest keys to report, for each tracked metric (CPU time and network bytes). */
@@ -45,7 +45,7 @@ interface ServerLoad {
 }
 
 export class HotKeyTracker {
-  readonly #options: TrackingOptions;
+  readonly #options: HotKeyTrackingOptions;
   readonly #clock: Clock;
   readonly #info: ServerLoad;
   readonly #byCpu = new HeavyHitters(SKETCH_KEYS);
@@ -56,7 +56,7 @@ export class HotKeyTracker {
   readonly #timer: Timer | undefined;
   #ended: Reading | undefined;
 
-  constructor(options: TrackingOptions, clock: Clock, info: ServerLoad) {
+  constructor(options: HotKeyTrackingOptions, clock: Clock, info: ServerLoad) {
     this.#options = options;
     this.#clock = clock;
     this.#info = info;
@@ -124,7 +124,7 @@ export class HotKeyTracker {
    */
   #list(sketch: HeavyHitters, call: Call): ReplyValue[] {
     const shown = [...sketch].flatMap(({ item, weight }) => {
-      const key = keyIfReadable(item, call)?.key;
+      const key = parseHotKeyNameIfAclAllows(item, call)?.key;
       return key === undefined ? [] : [{ item: latin1Text(key), weight }];
     });
     const top = heaviestItems(shown, this.#options.count);

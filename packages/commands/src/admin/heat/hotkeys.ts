@@ -2,7 +2,7 @@
 import { SLOT_COUNT } from '@torc/base/position';
 import { SYNTAX_ERROR } from '../../args.ts';
 import type { AdminCall, AdminContainerCommand } from '../admin-server.ts';
-import { HotKeyTracker, type TrackingOptions } from './hot-key-tracker.ts';
+import { HotKeyTracker, type HotKeyTrackingOptions } from './hot-key-tracker.ts';
 
 /** The numeric options of HOTKEYS START and their limits, which are published in `docs/reference/limits.md`. */
 const NUMBERS = [
@@ -67,12 +67,12 @@ export const hotkeys: AdminContainerCommand = {
 };
 
 /** Returns the options, or an error reply as a string. */
-function optionsOf(call: AdminCall): TrackingOptions | string {
+function optionsOf(call: AdminCall): HotKeyTrackingOptions | string {
   const { count } = call.args;
   const metrics = call.isWord(2, 'metrics') ? call.integer(3) : undefined;
   if ((metrics !== 1 && metrics !== 2) || count < 4 + metrics) return METRICS;
   const names = (word: string): boolean => call.isWord(4, word) || call.isWord(3 + metrics, word);
-  let options: TrackingOptions = { ...DEFAULTS, tracksCpu: names('cpu'), tracksNet: names('net') };
+  let options: HotKeyTrackingOptions = { ...DEFAULTS, tracksCpu: names('cpu'), tracksNet: names('net') };
   if (Number(options.tracksCpu) + Number(options.tracksNet) !== metrics) return METRICS;
   for (let at = 4 + metrics; at < count; at += 2) {
     if (at + 1 === count) return SYNTAX_ERROR;

@@ -6,7 +6,7 @@ import { argText } from '../../args.ts';
 import type { Call } from '../../call.ts';
 import type { Command } from '../../command.ts';
 import { explicitConsistencyLevelOf, readConsistencyLevelFor } from '../../routing/levels.ts';
-import { keyArguments, type QueuedCall, queuedCalls } from '../../table/keys.ts';
+import { keyArguments, type QueuedTransactionCall, queuedTransactionCalls } from '../../table/keys.ts';
 
 const MAX_KEY_BYTES = 1024;
 const MAX_KEYS = 64;
@@ -25,8 +25,8 @@ export interface SampledKeys {
  * Copies the keys of a sampled command. For EXEC, these are the keys of its queued commands. If there are too many,
  * `draw`, a random number in [0, 1), selects a subset.
  */
-export function sampledKeys(command: Command, call: Call, draw: number): SampledKeys {
-  const calls = command.runsQueue === true ? queuedCalls(call) : [{ command, call }];
+export function sampleCommandKeys(command: Command, call: Call, draw: number): SampledKeys {
+  const calls = command.runsQueue === true ? queuedTransactionCalls(call) : [{ command, call }];
   const places = calls.map((one) => keyArguments(one.command, one.call.args));
   const stride = Math.ceil(places.reduce((sum, { length }) => sum + length, 0) / MAX_KEYS);
   const keys: SampledKey[] = [];
@@ -39,21 +39,24 @@ export function sampledKeys(command: Command, call: Call, draw: number): Sampled
   return { keys, stride };
 }
 
-/** Like `parseSketchKey`, but returns `undefined` if the session's user may not read the key. */
-export function keyIfReadable(name: string, call: Call): { readonly db: number; readonly key: Uint8Array } | undefined {
-  const { db, key } = parseSketchKey(name);
+/** Like `parseHotKeySketchName`, but returns `undefined` if the session's user may not read the key. */
+export function parseHotKeyNameIfAclAllows(
+  name: string,
+  call: Call,
+): { readonly db: number; readonly key: Uint8Array } | undefined {
+  const { db, key } = parseHotKeySketchName(name);
   if (!call.session.needsAclCheck) return { db, key };
   if (call.session.account === undefined) return undefined;
   return (call.session.account.rights.readable(db)?.(key, 0, key.length) ?? true) ? { db, key } : undefined;
 }
 
 /** Decodes an entry name of the hot key sketch into its database and key. */
-export function parseSketchKey(name: string): { readonly db: number; readonly key: Uint8Array } {
+export function parseHotKeySketchName(name: string): { readonly db: number; readonly key: Uint8Array } {
   const colon = name.indexOf(':');
   return { db: Number(name.slice(0, colon)), key: latin1Bytes(name.slice(colon + 1)) };
 }
 
-function sampledKey({ call, command }: QueuedCall, arg: number): SampledKey {
+function sampledKey({ call, command }: QueuedTransactionCall, arg: number): SampledKey {
   const { args, db } = call;
   const [start, end] = [args.starts[arg] as number, args.ends[arg] as number];
   // A key that is too long is not tracked by name. Truncating it is not an option, because ACL key permissions could

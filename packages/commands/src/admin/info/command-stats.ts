@@ -6,8 +6,8 @@
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Call, CallObserver } from '../../call.ts';
-import type { CallerSnapshot, Command } from '../../command.ts';
-import { CommandSampler, type SampleEndCallback } from '../heat/command-sampler.ts';
+import type { CallArgsAndSession, Command } from '../../command.ts';
+import { CommandSampler, type SampledCommandDoneCallback } from '../heat/command-sampler.ts';
 import { LatencyEvents } from './latency-events.ts';
 import { SlowLog, withoutSecrets } from './slow-log.ts';
 
@@ -25,7 +25,7 @@ const SHARED_FROM_US = 1000;
 const DASH = 0x2d;
 const SPACE = 0x20;
 
-export class CommandCounts extends DurationHistogram {
+export class CommandCallStats extends DurationHistogram {
   calls = 0;
   failed = 0;
   rejected = 0;
@@ -42,13 +42,13 @@ export class CommandStats implements CallObserver {
   errorReplies = 0;
   /** The values that the totals of INFO had at the last CONFIG RESETSTAT. The totals themselves never go down. */
   totalsAtReset: Readonly<Record<string, number>> = {};
-  #counts = new Map<Command, CommandCounts>();
+  #counts = new Map<Command, CommandCallStats>();
   readonly #errors = new Map<string, number>();
   readonly #nowMs: () => number;
   readonly #wallMs: () => number;
   #markMs = 0;
   #lastCommand: Command | undefined;
-  #last = new CommandCounts();
+  #last = new CommandCallStats();
   /** Whether the last command is of a kind that always runs quickly. */
   #isQuick = false;
   /**
@@ -64,7 +64,7 @@ export class CommandStats implements CallObserver {
     this.#wallMs = wallMs;
   }
 
-  get counts(): ReadonlyMap<Command, CommandCounts> {
+  get counts(): ReadonlyMap<Command, CommandCallStats> {
     return this.#counts;
   }
 
@@ -134,7 +134,7 @@ export class CommandStats implements CallObserver {
    * Counts a command that is routed to its partition leader instead of being executed directly. If the command is
    * chosen as a sample for hot key detection, returns a function that must be called when its reply is ready.
    */
-  countRouted(command: Command, call: Call): SampleEndCallback | undefined {
+  countRouted(command: Command, call: Call): SampledCommandDoneCallback | undefined {
     this.#untilSample -= 1;
     return this.#untilSample > 0 ? undefined : this.#sample(command, call);
   }
@@ -147,14 +147,14 @@ export class CommandStats implements CallObserver {
     this.#untilSample = 1;
   }
 
-  #sample(command: Command, call: Call): SampleEndCallback {
+  #sample(command: Command, call: Call): SampledCommandDoneCallback {
     const end = this.sampler.sample(command, call);
     this.#untilSample = this.sampler.gap;
     return end;
   }
 
   /** Records a slow command in the slow log and the latency monitor. */
-  #recordIfSlow(command: Command, tookUs: number, caller: CallerSnapshot): void {
+  #recordIfSlow(command: Command, tookUs: number, caller: CallArgsAndSession): void {
     if (tookUs >= this.slowLog.thresholdUs && this.slowLog.thresholdUs >= 0 && !skipsSlowLog(command)) {
       const { args, session } = caller;
       this.slowLog.add({
@@ -185,7 +185,7 @@ export class CommandStats implements CallObserver {
     reply: Uint8Array,
     begin: number,
     end: number,
-    caller: CallerSnapshot,
+    caller: CallArgsAndSession,
   ): void {
     this.#count(command, tookUs, reply, begin, end);
     this.#recordIfSlow(command, tookUs, caller);
@@ -237,10 +237,10 @@ export class CommandStats implements CallObserver {
     this.#errors.set(code, (this.#errors.get(code) ?? 0) + calls);
   }
 
-  #countsOf(command: Command): CommandCounts {
+  #countsOf(command: Command): CommandCallStats {
     let counts = this.#counts.get(command);
     if (counts === undefined) {
-      counts = new CommandCounts();
+      counts = new CommandCallStats();
       this.#counts.set(command, counts);
     }
     return counts;

@@ -1,12 +1,12 @@
 /** The sections of INFO. Fields use Redis's names where an equivalent exists. Torc's own fields are under `# Torc`. */
 import type { NodeStats, TorcNode } from '@torc/node/node';
 import { REDIS_VERSION } from '../../scripting/lua/redis-library.ts';
-import type { AdminRing } from '../admin-ring.ts';
+import type { AdminRingAccess } from '../admin-ring.ts';
 import type { AdminCall, AdminServer } from '../admin-server.ts';
 import { clusterInfoFields } from '../cluster/cluster-view.ts';
 import { sentinelInfo, sentinelView } from '../sentinel/sentinel-view.ts';
 import { type ServerMode, serverMode } from '../server-mode.ts';
-import type { CommandCounts } from './command-stats.ts';
+import type { CommandCallStats } from './command-stats.ts';
 
 export interface InfoSection {
   readonly title: string;
@@ -122,7 +122,7 @@ function humanSize(bytes: number): string {
 }
 
 /** The fields that count from the start of the node, and that INFO shows since the last CONFIG RESETSTAT. */
-export function resettableTotals(info: AdminServer): Record<string, number> {
+export function countersResetByResetstat(info: AdminServer): Record<string, number> {
   return {
     total_connections_received: info.totalConnections,
     total_commands_processed: info.totalCommands,
@@ -139,7 +139,7 @@ function statsFields(info: AdminServer): InfoSection['fields'] {
   const { errorReplies, totalsAtReset } = info.stats;
   const denied = info.access.log.totals;
   const topics = info.node.broker.subscriptions.localTopics;
-  const totals = Object.entries(resettableTotals(info)).map(
+  const totals = Object.entries(countersResetByResetstat(info)).map(
     ([name, total]) => [name, total - (totalsAtReset[name] ?? 0)] as const,
   );
   return {
@@ -180,7 +180,7 @@ function latencyStats({ stats }: AdminServer): Record<string, string> {
   return fields;
 }
 
-function percentileUs({ calls, histogram }: CommandCounts, percent: number): number {
+function percentileUs({ calls, histogram }: CommandCallStats, percent: number): number {
   let sum = 0;
   for (let i = 0; i < histogram.length; i += 1) {
     sum += histogram[i] as number;
@@ -198,7 +198,7 @@ function torcSection(
   node: TorcNode,
   { engine }: NodeStats,
   info: AdminServer,
-  host: AdminRing | undefined,
+  host: AdminRingAccess | undefined,
 ): InfoSection {
   return {
     title: 'Torc',
@@ -263,7 +263,7 @@ function tlsFields(info: AdminServer): InfoSection['fields'] {
   };
 }
 
-function ringFields({ ring }: AdminRing): InfoSection['fields'] {
+function ringFields({ ring }: AdminRingAccess): InfoSection['fields'] {
   return {
     torc_cluster_id: ring.clusterId,
     torc_node: ring.nameOf(ring.actor),

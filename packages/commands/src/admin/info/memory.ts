@@ -1,6 +1,6 @@
 /** MEMORY: memory statistics. */
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../args.ts';
-import { openAnyCollection } from '../../collection-access.ts';
+import { openCollectionOfAnyType } from '../../collection-access.ts';
 import { readKey } from '../../key-access.ts';
 import { estimateCollectionPageBytes } from '../../keys/page-bytes.ts';
 import type { AdminContainerCommand } from '../admin-server.ts';
@@ -76,7 +76,7 @@ export const memory: AdminContainerCommand = {
         const keyBytes = (args.ends[2] as number) - (args.starts[2] as number);
         const recordBytes = keyBytes + view.valueEnd - view.valueStart + RECORD_BYTES;
         // Without a leader, only the head of a collection is available.
-        const collection = call.keyspace.mayBeStale ? undefined : openAnyCollection(call, 2);
+        const collection = call.keyspace.mayBeStale ? undefined : openCollectionOfAnyType(call, 2);
         reply.integer(recordBytes + (collection === undefined ? 0 : estimateCollectionPageBytes(collection)));
       },
     },

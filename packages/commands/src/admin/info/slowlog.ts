@@ -1,6 +1,6 @@
 /** SLOWLOG: reads and clears the slow log. */
 import { wrongArity } from '../../errors.ts';
-import { clampToSafe } from '../../values/int64.ts';
+import { clampToSafeInteger } from '../../values/int64.ts';
 import type { AdminContainerCommand } from '../admin-server.ts';
 
 const DEFAULT_COUNT = 10;
@@ -23,7 +23,7 @@ export const slowlog: AdminContainerCommand = {
         const asked = args.count === 3 ? call.int64(2) : DEFAULT_COUNT;
         if (args.count > 3) return reply.error(wrongArity({ name: 'slowlog|get' }));
         if (asked === undefined || asked < -1) return reply.error('ERR count should be greater than or equal to -1');
-        const entries = server.stats.slowLog.entries.slice(0, asked === -1 ? undefined : clampToSafe(asked));
+        const entries = server.stats.slowLog.entries.slice(0, asked === -1 ? undefined : clampToSafeInteger(asked));
         reply.array(entries.length);
         for (const { id, wallMs, tookUs, args: words, address, name } of entries) {
           reply.value([id, Math.floor(wallMs / 1000), Math.round(tookUs), [...words], address, name]);

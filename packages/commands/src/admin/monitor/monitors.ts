@@ -40,7 +40,7 @@ export interface MonitorOutput {
   disconnect(heldBytes?: number): void;
 }
 
-export interface MonitorsParts {
+export interface MonitorsDeps {
   readonly clock: Clock;
   /**
    * The definition of the MONITOR command. It is used to check that a monitoring client still has permission to run it.
@@ -51,7 +51,7 @@ export interface MonitorsParts {
 
 export class Monitors {
   any = false;
-  readonly #parts: MonitorsParts;
+  readonly #deps: MonitorsDeps;
   /**
    * For each session in MONITOR mode, the output that was produced in this event-loop turn and has not been sent yet.
    */
@@ -60,8 +60,8 @@ export class Monitors {
   readonly #scripts = new Map<number, { readonly wallMs: number; lines: string }>();
   #isFlushSet = false;
 
-  constructor(parts: MonitorsParts) {
-    this.#parts = parts;
+  constructor(deps: MonitorsDeps) {
+    this.#deps = deps;
   }
 
   has(session: Session): boolean {
@@ -109,14 +109,14 @@ export class Monitors {
     }
     if (this.#isFlushSet) return;
     this.#isFlushSet = true;
-    this.#parts.clock.onTurnEnd(() => this.#flush());
+    this.#deps.clock.onTurnEnd(() => this.#flush());
   }
 
   #flush(): void {
     this.#isFlushSet = false;
     for (const [session, lines] of this.#pending) {
       this.#pending.set(session, '');
-      const output = this.#parts.outputOf(session);
+      const output = this.#deps.outputOf(session);
       const heldBytes = (output?.backlogBytes ?? 0) + lines.length;
       const isBehind = heldBytes > MAX_BACKLOG_BYTES;
       if (isBehind || !this.#isAllowed(session)) {
@@ -131,7 +131,7 @@ export class Monitors {
   #isAllowed({ account, db }: Session): boolean {
     return (
       account !== undefined &&
-      account.rights.denial(new CommandPermissions(this.#parts.command, NO_ARGS, db)) === undefined
+      account.rights.denial(new CommandPermissions(this.#deps.command, NO_ARGS, db)) === undefined
     );
   }
 }

@@ -1,7 +1,7 @@
 /** Estimates how long the replica moves of a planned change will take. */
-import type { ChangePlan, ChangeStatus } from '@torc/node/admin/change-results';
+import type { ChangePlan, MembershipChangeStatus } from '@torc/node/admin/change-results';
 
-export interface PlanWithEstimate extends ChangePlan {
+export interface ChangePlanWithDuration extends ChangePlan {
   /** Estimated duration of the replica moves. */
   readonly estimatedMs: number;
 }
@@ -21,7 +21,10 @@ const MS_PER_REPLICA = 40;
 const MIN_MEASURED_BYTES: number = 256 * 1024 * 1024;
 
 /** Adds a duration estimate, based on the transfer rate of the last large completed change. */
-export function withDurationEstimate(plan: ChangePlan, past: readonly ChangeStatus[]): PlanWithEstimate {
+export function withDurationEstimate(
+  plan: ChangePlan,
+  past: readonly MembershipChangeStatus[],
+): ChangePlanWithDuration {
   const last = past.findLast(({ state, bytes }) => state === 'done' && bytes >= MIN_MEASURED_BYTES);
   const tookMs = last === undefined ? 0 : (last.endedMs ?? 0) - last.beganMs;
   const bytesPerMs = last !== undefined && tookMs > 0 ? last.bytes / tookMs : ASSUMED_BYTES_PER_MS;

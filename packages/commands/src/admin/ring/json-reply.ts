@@ -1,9 +1,9 @@
 /** The reply of the commands that the command line uses to operate a ring: JSON, or a REFUSED error. */
-import type { RefusedChange } from '@torc/node/admin/change-results';
+import type { RefusedTopologyChange } from '@torc/node/admin/change-results';
 import { renderError, type ReplyRenderer } from '../../render.ts';
 
 export function jsonOrRefusalReply(outcome: object): ReplyRenderer {
   if (!('refused' in outcome)) return (reply) => reply.verbatim(JSON.stringify(outcome));
-  const { refused, message } = outcome as RefusedChange;
+  const { refused, message } = outcome as RefusedTopologyChange;
   return renderError(`REFUSED ${refused}: ${message}`);
 }

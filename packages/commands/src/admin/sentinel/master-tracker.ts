@@ -8,7 +8,7 @@
  * 3. A node without a majority announces nothing. It may be the one that is cut off, and must not attract the clients
  *    of a healthy master.
  */
-import { bestMaster, type RingSnapshot, type NodeSnapshot } from './ring-snapshot.ts';
+import { chooseAdvertisedMaster, type RingSnapshot, type NodeSnapshot } from './ring-snapshot.ts';
 
 export const MASTER_SWITCH_DELAY_MS = 10_000;
 
@@ -29,14 +29,14 @@ export class MasterTracker {
   #candidate: { readonly name: string; readonly sinceMs: number } | undefined;
 
   constructor(snapshot: RingSnapshot) {
-    this.#master = bestMaster(snapshot);
+    this.#master = chooseAdvertisedMaster(snapshot);
     this.#known = byName(snapshot);
   }
 
   /** The last announced master while it is in service, and otherwise the best node. */
   masterIn(snapshot: RingSnapshot): NodeSnapshot | undefined {
     const current = snapshot.nodes.find(({ name }) => name === this.#master?.name);
-    return current?.isInService === true ? current : bestMaster(snapshot);
+    return current?.isInService === true ? current : chooseAdvertisedMaster(snapshot);
   }
 
   /** Returns the events since the previous update. */
@@ -62,7 +62,7 @@ export class MasterTracker {
   }
 
   #choose(snapshot: RingSnapshot, nowMs: number): NodeSnapshot | undefined {
-    const [best, current] = [bestMaster(snapshot), this.masterIn(snapshot)];
+    const [best, current] = [chooseAdvertisedMaster(snapshot), this.masterIn(snapshot)];
     if (best === undefined || best === current) {
       this.#candidate = undefined;
       return best;

@@ -6,7 +6,7 @@
  */
 import type { MemberAddress } from '@torc/base/address';
 import { assert } from '@torc/base/assert';
-import type { AdminRing } from '../admin-ring.ts';
+import type { AdminRingAccess } from '../admin-ring.ts';
 
 export interface NodeSnapshot {
   readonly name: string;
@@ -26,7 +26,7 @@ export interface RingSnapshot {
 
 const LAST_POSITION = 2 ** 32 - 1;
 
-export function ringSnapshot(host: AdminRing): RingSnapshot {
+export function ringSnapshot(host: AdminRingAccess): RingSnapshot {
   const { ring } = host;
   const preferred = preferredActors(host);
   const rank = (actor: number): number => (preferred.includes(actor) ? preferred.indexOf(actor) : preferred.length);
@@ -42,7 +42,7 @@ export function ringSnapshot(host: AdminRing): RingSnapshot {
 }
 
 /** The most suitable master, or `undefined` if this node has been removed and sees no member. */
-export function bestMaster({ nodes }: RingSnapshot): NodeSnapshot | undefined {
+export function chooseAdvertisedMaster({ nodes }: RingSnapshot): NodeSnapshot | undefined {
   const best = nodes.find(({ isInService }) => isInService) ?? nodes.find(({ isUp }) => isUp);
   assert(best !== undefined || !nodes.some(({ isSelf }) => isSelf), 'a node always sees itself as up');
   return best;
@@ -53,7 +53,7 @@ export function bestMaster({ nodes }: RingSnapshot): NodeSnapshot | undefined {
  * around, so only the replicas of its first partition are used. The same applies on a node without a replica, whose
  * guess of the leader is corrected only when it forwards commands.
  */
-function preferredActors({ leaders, ring }: AdminRing): readonly number[] {
+function preferredActors({ leaders, ring }: AdminRingAccess): readonly number[] {
   const replicas = ring.replicasAt(0, 0).map(({ actor }) => actor);
   const partition = leaders.partitionAt(0, 0);
   const isUnsharded = partition !== undefined && partition === leaders.partitionAt(0, LAST_POSITION);

@@ -10,11 +10,11 @@ import { Glob } from '@torc/base/glob';
 import type { Timer } from '@torc/base/ports/clock';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
 import type { Session } from '../../session.ts';
-import type { AdminRing } from '../admin-ring.ts';
+import type { AdminRingAccess } from '../admin-ring.ts';
 import type { AdminServer } from '../admin-server.ts';
 import { memberEndpointFor } from '../cluster/client-addresses.ts';
 import { EVENT_CHANNELS, MasterTracker, type SentinelEvent } from './master-tracker.ts';
-import { bestMaster, type RingSnapshot, ringSnapshot, type NodeSnapshot } from './ring-snapshot.ts';
+import { chooseAdvertisedMaster, type RingSnapshot, ringSnapshot, type NodeSnapshot } from './ring-snapshot.ts';
 
 const POLL_MS = 100;
 
@@ -31,7 +31,7 @@ export class SentinelEventPublisher {
 
   /** The node that clients should use. It agrees with the events that subscribers have received. */
   masterIn(snapshot: RingSnapshot): NodeSnapshot | undefined {
-    return this.#tracker === undefined ? bestMaster(snapshot) : this.#tracker.masterIn(snapshot);
+    return this.#tracker === undefined ? chooseAdvertisedMaster(snapshot) : this.#tracker.masterIn(snapshot);
   }
 
   /** Called for each new subscription. */
@@ -64,7 +64,7 @@ export class SentinelEventPublisher {
     }
   }
 
-  #send(event: SentinelEvent, session: Session, host: AdminRing): void {
+  #send(event: SentinelEvent, session: Session, host: AdminRingAccess): void {
     const { subscriber } = session;
     const payload = latin1Bytes(payloadOf(event, this.#server(), session, host));
     const message = { kind: 'channel', channel: latin1Bytes(event.channel), payload } as const;
@@ -85,7 +85,7 @@ function receives(session: Session, kind: TopicKind, name: string, channel: stri
   return new Glob(latin1Bytes(name)).matches(latin1Bytes(channel), 0, channel.length);
 }
 
-function payloadOf(event: SentinelEvent, server: AdminServer, session: Session, host: AdminRing): string {
+function payloadOf(event: SentinelEvent, server: AdminServer, session: Session, host: AdminRingAccess): string {
   const node = memberEndpointFor({ server, session }, host, event.node.address);
   const master = memberEndpointFor({ server, session }, host, event.master.address);
   const words =

@@ -2,7 +2,7 @@
 import { type Endpoint, endpointText } from '@torc/base/address';
 import { redisNodeId } from '../admin-ring.ts';
 import type { AdminCall } from '../admin-server.ts';
-import { standaloneAddressFor, memberEndpointFor } from '../cluster/client-addresses.ts';
+import { advertisedStandaloneAddress, memberEndpointFor } from '../cluster/client-addresses.ts';
 import { ringSnapshot, type NodeSnapshot } from './ring-snapshot.ts';
 
 interface Instance extends Endpoint {
@@ -31,7 +31,7 @@ export function sentinelView(call: AdminCall): SentinelView {
   const snapshot = host && ringSnapshot(host);
   const master = snapshot && server.masterWatch.masterIn(snapshot);
   if (host === undefined || snapshot === undefined || master === undefined) {
-    const self = { ...standaloneAddressFor(call), id: server.runId, isDown: false };
+    const self = { ...advertisedStandaloneAddress(call), id: server.runId, isDown: false };
     return { name, ownId: self.id, master: self, replicas: [], sentinels: [], quorum: 1, epoch: 0 };
   }
   const { ring } = host;

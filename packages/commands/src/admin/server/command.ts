@@ -4,7 +4,7 @@ import { Glob } from '@torc/base/glob';
 import { SYNTAX_ERROR } from '../../args.ts';
 import type { Command } from '../../command.ts';
 import { arityFits } from '../../dispatch.ts';
-import { categoriesOf, describeCommand, documentCommand, simpleStringSetReply } from '../../table/description.ts';
+import { categoriesOf, describeCommand, commandDocsReply, simpleStringSetReply } from '../../table/description.ts';
 import { keyIndexesOfSpec } from '../../table/keys.ts';
 import type { AdminCall, AdminContainerCommand } from '../admin-server.ts';
 
@@ -38,7 +38,7 @@ export const command: AdminContainerCommand = {
         call.reply.map(rows.length);
         for (const row of rows) {
           call.reply.text(row.name);
-          call.reply.value(documentCommand(row));
+          call.reply.value(commandDocsReply(row));
         }
       },
     },

@@ -8,9 +8,9 @@ import { argText } from '../../args.ts';
 import { wrongArity } from '../../errors.ts';
 import type { ReplyRenderer } from '../../render.ts';
 import { isError } from '../../routing/reply-parsing.ts';
-import { clampToSafe } from '../../values/int64.ts';
+import { clampToSafeInteger } from '../../values/int64.ts';
 import type { AdminCall, AdminContainerCommand } from '../admin-server.ts';
-import { resettableTotals } from '../info/info-sections.ts';
+import { countersResetByResetstat } from '../info/info-sections.ts';
 import { changeUsers } from '../users/change-users.ts';
 import { type Setting, SETTINGS } from './settings.ts';
 
@@ -39,7 +39,7 @@ export const config: AdminContainerCommand = {
       summary: 'Resets the statistics of commands and errors, and the totals of INFO.',
       run(call): void {
         call.server.stats.reset();
-        call.server.stats.totalsAtReset = resettableTotals(call.server);
+        call.server.stats.totalsAtReset = countersResetByResetstat(call.server);
         call.reply.ok();
       },
     },
@@ -147,6 +147,6 @@ function plan(call: AdminCall, setting: Setting, arg: number, planned: Planned):
   if (value < change.min || value > change.max) {
     return `argument must be between ${change.min} and ${change.max} inclusive`;
   }
-  planned.changes.push(() => change.set(call.server, clampToSafe(value)));
+  planned.changes.push(() => change.set(call.server, clampToSafeInteger(value)));
   return undefined;
 }

@@ -5,13 +5,20 @@ import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { describeDenial } from '../../acl/access-check.ts';
 import { CATEGORIES, asciiLowerCase } from '../../acl/command-catalog.ts';
 import { CommandPermissions } from '../../acl/command-permissions.ts';
-import { channelRules, databaseRules, keyRules, type Selector, userFlags, isUserName } from '../../acl/user.ts';
+import {
+  channelRules,
+  databaseRules,
+  formatKeyPatternRules,
+  type Selector,
+  userFlags,
+  isUserName,
+} from '../../acl/user.ts';
 import { argText, type CommandArgs, NOT_AN_INTEGER } from '../../args.ts';
 import { arityFits } from '../../dispatch.ts';
 import { subcommandSyntaxError, wrongArity } from '../../errors.ts';
-import { asyncReplyHandlers } from '../../keys/walk.ts';
+import { defineAsyncCommandHandlers } from '../../keys/walk.ts';
 import { renderError } from '../../render.ts';
-import { clampToSafe } from '../../values/int64.ts';
+import { clampToSafeInteger } from '../../values/int64.ts';
 import type { AdminCall, AdminContainerCommand, AdminServer } from '../admin-server.ts';
 import { changeUsers } from './change-users.ts';
 
@@ -45,7 +52,7 @@ export const acl: AdminContainerCommand = {
     deluser: {
       summary: 'Deletes users and closes their connections, on every node.',
       syntax: 'username ...',
-      ...asyncReplyHandlers<AdminServer>((call) => {
+      ...defineAsyncCommandHandlers<AdminServer>((call) => {
         const names = wordsFrom(call.args, 2);
         return changeUsers(call, 'acl|deluser', (users) => users.deleteUsers(names));
       }),
@@ -94,7 +101,7 @@ export const acl: AdminContainerCommand = {
     load: {
       summary: "Replaces the users on all nodes with those in this node's ACL file.",
       complexity: 'O(N)',
-      ...asyncReplyHandlers<AdminServer>((call) => changeUsers(call, 'acl|load', (users) => users.load())),
+      ...defineAsyncCommandHandlers<AdminServer>((call) => changeUsers(call, 'acl|load', (users) => users.load())),
     },
     log: {
       summary: 'Returns the failed logins and denied commands on this node, newest first.',
@@ -105,7 +112,7 @@ export const acl: AdminContainerCommand = {
     save: {
       summary: 'Writes the users into the ACL file of this node.',
       complexity: 'O(N)',
-      ...asyncReplyHandlers<AdminServer>((call) =>
+      ...defineAsyncCommandHandlers<AdminServer>((call) =>
         changeUsers(call, 'acl|save', (users) => users.save().then(() => [])),
       ),
     },
@@ -114,7 +121,7 @@ export const acl: AdminContainerCommand = {
       complexity: 'O(N)',
       syntax: 'username [rule ...]',
       isSecret: (_args, arg) => arg >= 2,
-      ...asyncReplyHandlers<AdminServer>((call) => {
+      ...defineAsyncCommandHandlers<AdminServer>((call) => {
         const [name = '', ...rules] = wordsFrom(call.args, 2);
         if (isUserName(name)) return changeUsers(call, 'acl|setuser', (users) => users.setUser(name, rules));
         const problem = name === '' ? 'be empty' : 'contain spaces or null characters';
@@ -137,7 +144,7 @@ export const acl: AdminContainerCommand = {
 function selectorFields(selector: Selector): Record<string, ReplyValue | undefined> {
   return {
     commands: latin1Bytes(selector.commands.join(' ')),
-    keys: latin1Bytes(keyRules(selector).join(' ')),
+    keys: latin1Bytes(formatKeyPatternRules(selector).join(' ')),
     channels: latin1Bytes(channelRules(selector).join(' ')),
     databases: databaseRules(selector)[0],
   };
@@ -179,7 +186,7 @@ function aclLog(call: AdminCall): void {
   }
   const maxEntries = args.count === 3 ? call.int64(2) : DEFAULT_ENTRIES;
   if (maxEntries === undefined) return reply.error(NOT_AN_INTEGER);
-  const entries = access.log.entries.slice(0, Math.max(0, clampToSafe(maxEntries)));
+  const entries = access.log.entries.slice(0, Math.max(0, clampToSafeInteger(maxEntries)));
   reply.array(entries.length);
   for (const { count, reason, context, object, username, atMs, clientInfo } of entries) {
     reply.map(7);

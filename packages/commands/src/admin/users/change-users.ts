@@ -1,7 +1,7 @@
 /** Runs a change to the ACL users for a command, and converts the outcome into a reply. */
 import { escapeByteString } from '@torc/base/bytes';
 import { DiskError } from '@torc/base/errors';
-import { type UserStore, RuleError, UNMATCHED_PARENTHESIS, UsersError } from '../../acl/user-store.ts';
+import { type UserStore, RuleError, UNMATCHED_PARENTHESIS_ERROR, UsersError } from '../../acl/user-store.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
 import type { AdminCall } from '../admin-server.ts';
 
@@ -41,7 +41,7 @@ function errorText(error: unknown): string {
   }
   if (!(error instanceof RuleError)) throw error;
   const rule = escapeByteString(error.rule.slice(0, SHOWN_CHARS));
-  if (error.message === UNMATCHED_PARENTHESIS) return `ERR ${UNMATCHED_PARENTHESIS} starting at '${rule}'.`;
+  if (error.message === UNMATCHED_PARENTHESIS_ERROR) return `ERR ${UNMATCHED_PARENTHESIS_ERROR} starting at '${rule}'.`;
   return `ERR Error in ACL SETUSER modifier '${rule}': ${error.message}`;
 }
 

@@ -5,13 +5,13 @@
 import type { RespProtocol } from '@torc/wire/resp/reply-buffer';
 
 /** The source of a script or of a function library, with its SHA-1 in lower-case hexadecimal. */
-export interface Program {
+export interface LuaProgramSource {
   readonly sha: string;
   readonly source: string;
 }
 
 export interface Invocation {
-  readonly program: Program;
+  readonly program: LuaProgramSource;
   /** The function to call, if the program is a library. */
   readonly functionName: string | undefined;
   /** These two arrays become the script's tables, so the script may change them. */
@@ -24,7 +24,7 @@ export interface Invocation {
 }
 
 /** A command that a script wants to `run`, or for which it wants to `check` the caller's permissions. */
-export interface CommandRequest {
+export interface ScriptCommandRequest {
   readonly kind: 'run' | 'check';
   readonly words: readonly string[];
   /** The protocol that the script has chosen with `redis.setresp`. */
@@ -37,7 +37,7 @@ export interface ScriptHost {
    * Returns an array that starts with the RESP reply, and is valid until the next request. The reply to a `check` is 1
    * or 0.
    */
-  serve(request: CommandRequest): Uint8Array;
+  serve(request: ScriptCommandRequest): Uint8Array;
   /** Called about every 10,000 steps of the script, with the number of steps so far. */
   checkpoint(steps: number): void;
 }
@@ -49,17 +49,17 @@ export type ScriptOutcome =
 
 /** The port for running long scripts off the main thread. */
 export interface ScriptWorkers {
-  start(invocation: Invocation): WorkerRun;
+  start(invocation: Invocation): WorkerScriptExecution;
   /** Releases idle workers. Running scripts must be stopped first. */
   close(): void;
 }
 
-export interface WorkerRun {
+export interface WorkerScriptExecution {
   /**
    * Resolves with the script's next request, or with its end. `reply` answers the previous request. Resolves with
    * `undefined` after `stop`. It never rejects.
    */
-  next(reply?: Uint8Array): Promise<CommandRequest | ScriptOutcome | undefined>;
+  next(reply?: Uint8Array): Promise<ScriptCommandRequest | ScriptOutcome | undefined>;
   /** Ends the script, whatever it is doing. Does nothing if the script has ended. */
   stop(): void;
 }

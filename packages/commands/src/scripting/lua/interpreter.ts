@@ -11,10 +11,10 @@ import { toText } from '@torc/lua/runtime/operators';
 import { LuaTable } from '@torc/lua/runtime/table';
 import { firstResultOf, NO_VALUES, type CallResults, typeName, type Value } from '@torc/lua/runtime/values';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { Invocation, Program, ScriptOutcome, ScriptHost } from './bridge.ts';
+import type { Invocation, LuaProgramSource, ScriptOutcome, ScriptHost } from './bridge.ts';
 import { redisLuaError, redisLibrary, type RunningScriptState } from './redis-library.ts';
-import { type FunctionInfo, registerFunction, type Registration } from './registration.ts';
-import { ResultWriter } from './result-writer.ts';
+import { type FunctionInfo, registerFunction, type RegisteredLuaFunction } from './registration.ts';
+import { LuaToRespWriter } from './lua-to-resp-writer.ts';
 import { libraryName, ProgramError, scriptFlags, withoutShebang } from './shebang.ts';
 
 /**
@@ -23,7 +23,7 @@ import { libraryName, ProgramError, scriptFlags, withoutShebang } from './sheban
  */
 export const MAX_SOURCE_BYTES: number = 256 * 1024;
 const COMPILE_BUDGET: ResourceBudget = { maxMemoryBytes: 8 * 1024 * 1024 };
-export const LIBRARY_BUDGET: ResourceBudget = { maxSteps: 1_000_000, maxMemoryBytes: 4 * 1024 * 1024 };
+export const LIBRARY_LOAD_RESOURCE_BUDGET: ResourceBudget = { maxSteps: 1_000_000, maxMemoryBytes: 4 * 1024 * 1024 };
 
 /** The estimated memory of all compiled programs. Beyond it, the oldest are dropped, and compiled again when needed. */
 const MAX_COMPILED_BYTES = 64 * 1024 * 1024;
@@ -52,7 +52,7 @@ export class Interpreter {
   readonly #compiled = new Map<string, Compiled>();
   #compiledBytes = 0;
   /** Collects the functions of a library while its body runs. */
-  #registered: Map<string, Registration> | undefined;
+  #registered: Map<string, RegisteredLuaFunction> | undefined;
   readonly #budget: ResourceBudget;
 
   /** A thread that runs nothing but scripts can allow them more, through `maxDepth` and `measureHeap`. */
@@ -76,12 +76,12 @@ export class Interpreter {
   }
 
   /** Compiles a script, and returns its flags, or `undefined` if it has no shebang. Throws a `ProgramError`. */
-  flagsOf(script: Program): readonly string[] | undefined {
+  flagsOf(script: LuaProgramSource): readonly string[] | undefined {
     return this.#compile(script, false).flags;
   }
 
   /** Compiles a library, and returns its functions by their names in lower case. Throws a `ProgramError`. */
-  functionsOf(library: Program): ReadonlyMap<string, FunctionInfo> {
+  functionsOf(library: LuaProgramSource): ReadonlyMap<string, FunctionInfo> {
     return this.#compile(library, true).functions as ReadonlyMap<string, FunctionInfo>;
   }
 
@@ -94,7 +94,7 @@ export class Interpreter {
       const result = this.#resultOf(invocation, host);
       reply.end = 0;
       reply.protocol = invocation.protocol;
-      const writer = new ResultWriter(this.#machine.runtime, reply, this.#state.protocol);
+      const writer = new LuaToRespWriter(this.#machine.runtime, reply, this.#state.protocol);
       if (result instanceof LuaError) writer.error(errorText(result) + placeOf(result, invocation));
       else writer.write(result);
     } finally {
@@ -153,11 +153,11 @@ export class Interpreter {
     this.#machine.setGlobal('ARGV', invocation && new LuaTable(invocation.args));
   }
 
-  #runLibrary(script: Script): ReadonlyMap<string, Registration> {
-    const registered = new Map<string, Registration>();
+  #runLibrary(script: Script): ReadonlyMap<string, RegisteredLuaFunction> {
+    const registered = new Map<string, RegisteredLuaFunction>();
     this.#registered = registered;
     try {
-      this.#machine.run(script, LIBRARY_BUDGET);
+      this.#machine.run(script, LIBRARY_LOAD_RESOURCE_BUDGET);
       return registered;
     } finally {
       this.work += this.#machine.runtime.steps;
@@ -165,7 +165,7 @@ export class Interpreter {
     }
   }
 
-  #compile({ sha, source }: Program, isLibrary: boolean): Compiled {
+  #compile({ sha, source }: LuaProgramSource, isLibrary: boolean): Compiled {
     const known = this.#compiled.get(sha);
     if (known !== undefined && isLibrary === (known.functions !== undefined)) return known;
     this.work += STEPS_PER_SOURCE_BYTE * source.length;

@@ -8,9 +8,9 @@ import type { Runtime } from '@torc/lua/runtime/runtime';
 import type { LuaTable } from '@torc/lua/runtime/table';
 import { NO_VALUES, type CallResults, type Value } from '@torc/lua/runtime/values';
 import type { RespProtocol } from '@torc/wire/resp/reply-buffer';
-import type { CommandRequest, ScriptHost } from './bridge.ts';
+import type { ScriptCommandRequest, ScriptHost } from './bridge.ts';
 import { isErrorReply, ReplyReader, singleFieldLuaTable } from './reply-reader.ts';
-import { trimLineBreaks } from './result-writer.ts';
+import { trimLineBreaks } from './lua-to-resp-writer.ts';
 
 /** The version that INFO, HELLO and `redis.REDIS_VERSION` report. Clients use it to enable features. */
 export const REDIS_VERSION = '7.0.15';
@@ -69,7 +69,7 @@ function errorTable(runtime: Runtime, message: string): LuaTable {
 
 function request(
   { host, protocol }: RunningScriptState,
-  kind: CommandRequest['kind'],
+  kind: ScriptCommandRequest['kind'],
   args: Arguments,
   runtime: Runtime,
   raisesErrors: boolean,

@@ -6,7 +6,7 @@ import type { Runtime } from '@torc/lua/runtime/runtime';
 import { LuaTable } from '@torc/lua/runtime/table';
 import { LuaFunction, type Value } from '@torc/lua/runtime/values';
 import { redisLuaError } from './redis-library.ts';
-import { INVALID_NAME, isValidName, SCRIPT_FLAGS } from './shebang.ts';
+import { INVALID_NAME, isValidFunctionOrLibraryName, SCRIPT_FLAGS } from './shebang.ts';
 
 export interface FunctionInfo {
   readonly name: string;
@@ -14,33 +14,37 @@ export interface FunctionInfo {
   readonly flags: readonly string[];
 }
 
-export interface Registration extends FunctionInfo {
+export interface RegisteredLuaFunction extends FunctionInfo {
   readonly callback: LuaFunction;
 }
 
 const FIELDS: readonly Value[] = ['function_name', 'callback', 'description', 'flags'];
 
 /** Adds a function to `registered`, whose keys are in lower case because FCALL ignores the case of a name. */
-export function registerFunction(registered: Map<string, Registration>, { values }: Arguments, runtime: Runtime): void {
+export function registerFunction(
+  registered: Map<string, RegisteredLuaFunction>,
+  { values }: Arguments,
+  runtime: Runtime,
+): void {
   if (values.length < 1 || values.length > 2) {
     throw redisLuaError(runtime, 'wrong number of arguments to redis.register_function');
   }
   const registration = values.length === 1 ? fromTable(values[0], runtime) : fromPair(values, runtime);
   runtime.allocateString(registration.name.length + (registration.description?.length ?? 0));
-  if (!isValidName(registration.name)) throw redisLuaError(runtime, INVALID_NAME);
+  if (!isValidFunctionOrLibraryName(registration.name)) throw redisLuaError(runtime, INVALID_NAME);
   const key = registration.name.toLowerCase();
   if (registered.has(key)) throw redisLuaError(runtime, 'Function already exists in the library');
   registered.set(key, registration);
 }
 
-function fromPair([given, callback]: readonly Value[], runtime: Runtime): Registration {
+function fromPair([given, callback]: readonly Value[], runtime: Runtime): RegisteredLuaFunction {
   const name = toText(given);
   if (name === undefined) throw redisLuaError(runtime, 'first argument to redis.register_function must be a string');
   if (callback instanceof LuaFunction) return { name, callback, description: undefined, flags: [] };
   throw redisLuaError(runtime, 'second argument to redis.register_function must be a function');
 }
 
-function fromTable(table: Value, runtime: Runtime): Registration {
+function fromTable(table: Value, runtime: Runtime): RegisteredLuaFunction {
   if (!(table instanceof LuaTable)) {
     throw redisLuaError(
       runtime,

@@ -57,7 +57,7 @@ export function libraryName(source: string): string {
     name = option.slice('name='.length);
   }
   if (name === undefined) throw new ProgramError('ERR Library name was not given');
-  if (!isValidName(name)) throw new ProgramError(`ERR ${INVALID_NAME}`);
+  if (!isValidFunctionOrLibraryName(name)) throw new ProgramError(`ERR ${INVALID_NAME}`);
   if (name.length > MAX_NAME_CHARS)
     throw new ProgramError(`ERR a library's name may have at most ${MAX_NAME_CHARS} characters`);
   if (engine.toLowerCase() !== '#!lua') throw new ProgramError(`ERR Engine '${shown(engine.slice(2))}' not found`);
@@ -68,7 +68,7 @@ export function libraryName(source: string): string {
 export const INVALID_NAME =
   'Library names can only contain letters, numbers, or underscores(_) and must be at least one character long';
 
-export function isValidName(name: string): boolean {
+export function isValidFunctionOrLibraryName(name: string): boolean {
   return /^\w+$/.test(name);
 }
 

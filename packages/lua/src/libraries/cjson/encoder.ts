@@ -6,7 +6,7 @@ import { LuaTable } from '../../runtime/table.ts';
 import { isTruthy, typeName, type Value } from '../../runtime/values.ts';
 import { arrayCountAndMaxIndex, nextOccupiedTableSlot } from '../raw-access.ts';
 import { StringBuilder } from '../string-builder.ts';
-import { ARRAY_MARKER_FIELD, JSON_NULL, type Settings } from './settings.ts';
+import { ARRAY_MARKER_METAFIELD, JSON_NULL, type Settings } from './settings.ts';
 
 const SHORT_ESCAPES = new Map(
   Object.entries({ '"': '"', '\\': '\\', '/': '/', '\b': 'b', '\f': 'f', '\n': 'n', '\r': 'r', '\t': 't' }),
@@ -46,7 +46,7 @@ class Encoder {
         throw this.#runtime.error(`Cannot serialise, excessive nesting (${depth + 1})`);
       }
       this.#runtime.checkStack(2 * depth);
-      const isMarked = isTruthy(value.metatable?.get(ARRAY_MARKER_FIELD));
+      const isMarked = isTruthy(value.metatable?.get(ARRAY_MARKER_METAFIELD));
       const length = isMarked ? this.#runtime.lengthOf(value) : this.#arrayLength(value);
       if (isMarked || length > 0) this.#array(value, length, depth + 1);
       else this.#object(value, depth + 1);

@@ -5,19 +5,19 @@ import { Userdata } from '../../runtime/values.ts';
 export const JSON_NULL: Userdata = new Userdata('userdata: (nil)');
 
 /** A table is encoded as an array, even if it is empty, if its metatable has this field. */
-export const ARRAY_MARKER_FIELD = '__is_cjson_array';
+export const ARRAY_MARKER_METAFIELD = '__is_cjson_array';
 
 /** The metatable of decoded arrays while `marksDecodedArrays` is on. */
 export const ARRAY_METATABLE: LuaTable = new LuaTable();
-ARRAY_METATABLE.set(ARRAY_MARKER_FIELD, true);
+ARRAY_METATABLE.set(ARRAY_MARKER_METAFIELD, true);
 ARRAY_METATABLE.isReadOnly = true;
 
 /** A setting that is switched with a boolean, or with one of these words. */
-export type ToggleSetting = 'off' | 'on' | 'null';
+export type ToggleSettingValue = 'off' | 'on' | 'null';
 
 export class Settings {
   /** Whether an excessively sparse array is encoded as an object, instead of raising an error. */
-  convertsSparseArrays: ToggleSetting = 'off';
+  convertsSparseArrays: ToggleSettingValue = 'off';
   /**
    * An array is too sparse if its largest index exceeds both `sparseSafeLength` and this ratio times its item count.
    */
@@ -27,8 +27,8 @@ export class Settings {
   decodeMaxDepth = 1000;
   numberPrecision = 14;
   /** Accepted for compatibility. It has no effect. */
-  keepsBuffer: ToggleSetting = 'on';
-  encodesInvalidNumbers: ToggleSetting = 'off';
-  decodesInvalidNumbers: ToggleSetting = 'on';
-  marksDecodedArrays: ToggleSetting = 'off';
+  keepsBuffer: ToggleSettingValue = 'on';
+  encodesInvalidNumbers: ToggleSettingValue = 'off';
+  decodesInvalidNumbers: ToggleSettingValue = 'on';
+  marksDecodedArrays: ToggleSettingValue = 'off';
 }

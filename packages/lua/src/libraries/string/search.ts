@@ -1,6 +1,6 @@
 /** The functions of the `string` library that search: `find`, `match`, `gmatch` and `gsub`. */
 import { HostFunction, type Arguments } from '../../runtime/host-function.ts';
-import { index, toTextMetered } from '../../runtime/operators.ts';
+import { index, toTextSpendingCpuSteps } from '../../runtime/operators.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { LuaTable } from '../../runtime/table.ts';
 import {
@@ -66,7 +66,7 @@ export function gsub(args: Arguments, runtime: Runtime, patterns: PatternCache):
   const subject = args.string(0);
   const pattern = args.string(1);
   const maxCount = args.int32(3, subject.length + 1);
-  const replacement = toTextMetered(runtime, args.values[2]) ?? args.values[2];
+  const replacement = toTextSpendingCpuSteps(runtime, args.values[2]) ?? args.values[2];
   if (!(typeof replacement === 'string' || replacement instanceof LuaTable || replacement instanceof LuaFunction)) {
     throw args.error(2, 'string/function/table expected');
   }
@@ -121,7 +121,7 @@ function lookUp(
   const caller = runtime.enterHostFrame();
   const value = source instanceof LuaTable ? index(runtime, source, args[0]) : firstResultOf(source.invoke(args));
   runtime.frame = caller;
-  const text = toTextMetered(runtime, value);
+  const text = toTextSpendingCpuSteps(runtime, value);
   if (text === undefined && isTruthy(value)) throw runtime.error(`invalid replacement value (a ${typeName(value)})`);
   return text;
 }

@@ -16,7 +16,7 @@ import type { KeyRange } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import { damagedRanges, discardDamagedRanges, markDamage } from '@torc/storage/maintenance/damage';
 import type { NodeParts } from '../../node-parts.ts';
-import { bucketRange, overlap } from '../../store/ranges.ts';
+import { keyRangeOfBucket, keyRangesOverlap } from '../../store/ranges.ts';
 import { REPLICATION_STATE_BUCKET } from '../replica-store/state-records.ts';
 import type { EngineReplicaStore } from '../engine-replica-store.ts';
 import type { Partitions } from '../partitions.ts';
@@ -25,7 +25,7 @@ import type { PlacementApplier } from '../placement-applier.ts';
 /** Interval for checking the manifest for damage that a compaction or the scrubber has recorded. */
 const CHECK_INTERVAL_MS = 250;
 
-export interface DamageRepairParts {
+export interface DamageRepairDeps {
   readonly node: NodeParts;
   readonly store: EngineReplicaStore;
   readonly placing: Pick<PlacementApplier, 'switches'>;
@@ -34,7 +34,7 @@ export interface DamageRepairParts {
 }
 
 export class DamageRepair {
-  readonly #parts: DamageRepairParts;
+  readonly #deps: DamageRepairDeps;
   /**
    * The key range of each damaged block that a read has found, but that is not yet recorded as damaged in the storage
    * engine's manifest.
@@ -46,9 +46,9 @@ export class DamageRepair {
   #dueMs = 0;
   #isDropping = false;
 
-  constructor(parts: DamageRepairParts) {
-    this.#parts = parts;
-    parts.node.engine.parts.blocks.onDamage = (error) => this.#onDamage(error);
+  constructor(deps: DamageRepairDeps) {
+    this.#deps = deps;
+    deps.node.engine.parts.blocks.onDamage = (error) => this.#onDamage(error);
     this.#refreshDamaged();
   }
 
@@ -68,7 +68,7 @@ export class DamageRepair {
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + CHECK_INTERVAL_MS;
     if (this.#damaged.size > 0) handOvers.wake();
-    if (!this.#parts.store.isStateLost) this.dropBlocks((partition) => !kept.has(partition));
+    if (!this.#deps.store.isStateLost) this.dropBlocks((partition) => !kept.has(partition));
   }
 
   /**
@@ -76,21 +76,22 @@ export class DamageRepair {
    * have keys in it.
    */
   dropBlocks(isDiscarded: (partition: number) => boolean): void {
-    const { engine, ports } = this.#parts.node;
+    const { engine, ports } = this.#deps.node;
     const ranges = damagedRanges(engine).filter((range) => this.#partitionsIn(range)?.every(isDiscarded) === true);
     if (ranges.length > 0 && !this.#isDropping) void runInBackground(ports.clock, this.#dropBlocks(ranges));
   }
 
   async #dropBlocks(ranges: readonly KeyRange[]): Promise<void> {
-    const { store, node } = this.#parts;
+    const { store, node } = this.#deps;
     const { engine, ports, recordStore } = node;
     this.#isDropping = true;
     try {
       this.#refreshDamaged();
       // The damaged block may hold records of this node's replication state. If so, write their current values again
       // before the block is dropped. Otherwise older versions of those records, in other blocks, would become visible.
-      if (ranges.some((range) => overlap(range, bucketRange(REPLICATION_STATE_BUCKET)))) store.rewriteState();
-      this.#parts.placing.switches.markDamaged();
+      if (ranges.some((range) => keyRangesOverlap(range, keyRangeOfBucket(REPLICATION_STATE_BUCKET))))
+        store.rewriteState();
+      this.#deps.placing.switches.markDamaged();
       if (!store.commit()) return;
       recordStore.raiseLineageFloor();
       await discardDamagedRanges(engine, (range) => ranges.includes(range));
@@ -102,7 +103,7 @@ export class DamageRepair {
 
   /** Notes a damaged block in memory. This is called in the middle of a read, so it must not write to disk. */
   #onDamage(damage: DamageError): void {
-    const { engine, ports } = this.#parts.node;
+    const { engine, ports } = this.#deps.node;
     const block = `${damage.path} ${damage.offset}`;
     if (this.#unmarked.has(block)) return;
     try {
@@ -113,7 +114,7 @@ export class DamageRepair {
       void runInBackground(ports.clock, marked);
       for (const partition of this.#partitionsIn(range) ?? []) {
         this.#damaged.add(partition);
-        this.#parts.leadership()?.handOvers.onDamage(partition);
+        this.#deps.leadership()?.handOvers.onDamage(partition);
       }
     } catch (failure) {
       // Ignore a disk error: the next read finds the damage again.
@@ -122,19 +123,19 @@ export class DamageRepair {
   }
 
   #refreshDamaged(): void {
-    const ranges = [...damagedRanges(this.#parts.node.engine), ...this.#unmarked.values()];
+    const ranges = [...damagedRanges(this.#deps.node.engine), ...this.#unmarked.values()];
     this.#damaged = new Set(ranges.flatMap((range) => this.#partitionsIn(range) ?? []));
   }
 
   /** The local partitions that may have keys in the range, or `undefined` if one of them has no other replica. */
   #partitionsIn(range: KeyRange): readonly number[] | undefined {
-    const { store, node } = this.#parts;
-    const partitions = this.#parts.partitions();
+    const { store, node } = this.#deps;
+    const partitions = this.#deps.partitions();
     const within =
       this.#partitionsOf.get(range) ??
       [...partitions.all()]
         .map(({ partition }) => partition)
-        .filter((partition) => partitions.rangesOf(partition).some((own) => overlap(own, range)));
+        .filter((partition) => partitions.rangesOf(partition).some((own) => keyRangesOverlap(own, range)));
     this.#partitionsOf.set(range, within);
     // Select the partitions with a replica on this node. That includes a replica that the topology has moved elsewhere,
     // as long as its replication state is still stored here, because it is then still in use.

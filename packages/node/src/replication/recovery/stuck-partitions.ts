@@ -1,6 +1,6 @@
 /** Finds the partitions that cannot elect a leader, from the replica reports of all members. */
 import { planRecovery, RECOVERY_STEPS, type RecoveryStep } from '@torc/cluster/replication/recovery-plan';
-import type { PartitionReplicaReport } from './recovery.ts';
+import type { PartitionReplicaReport } from './replica-recovery.ts';
 
 export interface StuckPartition {
   readonly placementClass: string;

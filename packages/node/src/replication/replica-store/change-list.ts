@@ -12,8 +12,8 @@ import { CodecError } from '@torc/base/errors';
 import { ByteWriter } from '@torc/base/byte-writer';
 import {
   ENTRY_HEADER_BYTES,
-  ENTRY_PATCH,
-  ENTRY_FULL_RECORD,
+  ENTRY_TYPE_RECORD_PATCH,
+  ENTRY_TYPE_FULL_RECORD,
   KEY_COUNT_UNCHANGED,
   writeEntryHeader,
 } from '@torc/storage/commit-log/entry';
@@ -27,7 +27,7 @@ const RANGE = 15;
 
 const HEADER = new Uint8Array(ENTRY_HEADER_BYTES);
 
-export class ChangeReader {
+export class ChangeListReader {
   readonly bytes: Uint8Array;
   /** The offsets of the engine key, including its prefix. */
   keyStart = 0;
@@ -61,7 +61,7 @@ export class ChangeReader {
     const head = readU32(bytes, at);
     const kind = (head >>> 24) & 0x0f;
     this.isRange = kind === RANGE;
-    this.isPatch = kind === ENTRY_PATCH;
+    this.isPatch = kind === ENTRY_TYPE_RECORD_PATCH;
     this.change = head >>> 28;
     this.keyStart = at + ENTRY_HEADER_BYTES;
     this.keyEnd = this.keyStart + (head & 0xffffff);
@@ -71,7 +71,7 @@ export class ChangeReader {
   }
 }
 
-export class ChangeWriter {
+export class ChangeListWriter {
   readonly #writer: ByteWriter;
 
   constructor(roomBytes?: number) {
@@ -88,11 +88,11 @@ export class ChangeWriter {
 
   /** Appends an entry with a key and its record. `key` includes the storage engine's key prefix. */
   record(key: Uint8Array, record: Uint8Array): void {
-    this.#entry(ENTRY_FULL_RECORD, key, record);
+    this.#entry(ENTRY_TYPE_FULL_RECORD, key, record);
   }
 
   absent(key: Uint8Array): void {
-    this.#entry(ENTRY_FULL_RECORD, key, NO_BYTES);
+    this.#entry(ENTRY_TYPE_FULL_RECORD, key, NO_BYTES);
   }
 
   range(from: Uint8Array, to: Uint8Array): void {
@@ -115,7 +115,7 @@ const NO_BYTES = new Uint8Array(0);
 
 export function encodeKeyList(keys: readonly Uint8Array[]): Uint8Array {
   if (keys.length === 0) return NO_BYTES;
-  const writer = new ChangeWriter();
+  const writer = new ChangeListWriter();
   for (const key of keys) writer.absent(key);
   return writer.written;
 }
@@ -129,7 +129,7 @@ export function keyBytesToString(bytes: Uint8Array, start: number, end: number):
 
 export function decodeKeyRanges(list: Uint8Array): KeyRange[] {
   const ranges: KeyRange[] = [];
-  for (const reader = new ChangeReader(list); reader.next(); ) {
+  for (const reader = new ChangeListReader(list); reader.next(); ) {
     const { keyStart, keyEnd, end, isRange } = reader;
     if (isRange) ranges.push({ from: list.subarray(keyStart, keyEnd), to: list.subarray(keyEnd, end) });
   }
@@ -141,7 +141,7 @@ export function decodeDistinctKeys(lists: readonly Uint8Array[]): Uint8Array[] {
   const seen = new Set<string>();
   const keys: Uint8Array[] = [];
   for (const list of lists) {
-    for (const reader = new ChangeReader(list); reader.next(); ) {
+    for (const reader = new ChangeListReader(list); reader.next(); ) {
       const { bytes, keyStart, keyEnd, isRange } = reader;
       const text = keyBytesToString(bytes, keyStart, keyEnd);
       if (isRange || seen.has(text)) continue;

@@ -15,11 +15,11 @@
  */
 import { mergeRecords } from '@torc/base/record/merge';
 import { sameDot, type Sibling, type TorcRecord } from '@torc/base/record/record';
-import { winnerStamp } from '@torc/base/record/encoded-record';
-import { covers } from '@torc/base/record/version-vector';
-import { readCollectionId, headWithCollectionId } from '@torc/collections/pages/head';
+import { winningSiblingStamp } from '@torc/base/record/encoded-record';
+import { vectorCoversDot } from '@torc/base/record/version-vector';
+import { readCollectionId, copyHeadWithNewCollectionId } from '@torc/collections/pages/head';
 import type { CollectionId } from '@torc/collections/pages/page-store';
-import { databaseOf, EngineKey } from '@torc/storage/key';
+import { databaseOfBucket, EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../../node-parts.ts';
 import { isAbsent } from '../../store/absent-record.ts';
@@ -52,7 +52,7 @@ export class CollectionMerge {
   /** The new ids, by their timestamps. The collector must leave their pages alone until this merge ends. */
   readonly building: Map<number, { readonly db: number; readonly id: CollectionId }> = new Map();
 
-  /** See `ReplicaMergeSource.isAncestor`. */
+  /** See `ReplicaToMergeIntoLeader.isAncestor`. */
   constructor(node: MergeParts, putter: RecordOverwriter, isAncestor: boolean) {
     this.#node = node;
     this.#putter = putter;
@@ -80,21 +80,21 @@ export class CollectionMerge {
       return withWinner(incoming, ours);
     }
     if (!wins(incoming, local)) {
-      const isEarlier = this.#isAncestor && covers(local?.vector ?? [], theirs.dot);
+      const isEarlier = this.#isAncestor && vectorCoversDot(local?.vector ?? [], theirs.dot);
       if (isEarlier && ourId?.stamp === theirId.stamp) plan(ourId);
       return incoming;
     }
     const id = { position: theirId.position, ...theirs.dot };
     this.building.set(id.stamp, { db: key.bucket, id });
     this.#node.keyLocks.building.add(id.stamp);
-    plan(id, withWinner(incoming, { ...theirs, value: headWithCollectionId(theirs.value, id) }));
+    plan(id, withWinner(incoming, { ...theirs, value: copyHeadWithNewCollectionId(theirs.value, id) }));
     return undefined;
   }
 
   /** Stores a page of the other replica if it is wanted. Throws a `Refusal` if there is no room. */
   takePage(theirKey: EngineKey, bytes: Uint8Array, start: number, end: number): void {
     const { engine, recordStore } = this.#node;
-    const db = databaseOf(theirKey.bucket);
+    const db = databaseOfBucket(theirKey.bucket);
     const name = nameOf(db, collectionIdOfPage(theirKey));
     const plan = this.#plans.get(name);
     if (plan === undefined) return;
@@ -111,7 +111,7 @@ export class CollectionMerge {
     if (engine.read(key, view)) {
       // The absent record has the lowest timestamp, but a later version of the collection may have freed the page.
       const isFreed = !isCurrent && isAbsent(view.bytes, view.start);
-      if (isFreed || winnerStamp(view.bytes, view.start) >= winnerStamp(bytes, start)) return;
+      if (isFreed || winningSiblingStamp(view.bytes, view.start) >= winningSiblingStamp(bytes, start)) return;
     }
     engine.admit(false);
     this.#putter.put(key, bytes, start, end);

@@ -8,7 +8,7 @@
 import { copyBytes, dataViewOf } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Probe } from '@torc/base/ports/probe';
-import { MAX_PATCHED_RECORD_BYTES, Patch } from '@torc/base/record/patch';
+import { MAX_PATCHED_RECORD_BYTES, RecordPatchView } from '@torc/base/record/patch';
 import { KEY_COUNT_UNCHANGED } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
@@ -21,7 +21,7 @@ export class FollowerPatchApplier {
   readonly #engine: Engine;
   readonly #putter: RecordOverwriter;
   readonly #probe: Probe;
-  readonly #patch: Patch;
+  readonly #patch: RecordPatchView;
   readonly #view = new RecordView();
   readonly #record = new Uint8Array(MAX_PATCHED_RECORD_BYTES);
   readonly #words = dataViewOf(this.#record);
@@ -31,7 +31,7 @@ export class FollowerPatchApplier {
     this.#engine = engine;
     this.#putter = putter;
     this.#probe = probe;
-    this.#patch = new Patch(probe.planted('patch-ignores-base'));
+    this.#patch = new RecordPatchView(probe.planted('patch-ignores-base'));
     this.#logsFirstPatch = probe.planted('patch-first-in-memtable');
   }
 
@@ -44,7 +44,7 @@ export class FollowerPatchApplier {
     this.failedOffsets.push(start);
   }
 
-  #putWhole(key: EngineKey, patch: Patch): boolean {
+  #putWhole(key: EngineKey, patch: RecordPatchView): boolean {
     const baseBytes = this.#readBase(key);
     if (baseBytes === 0 || !patch.fits(this.#words, 0, baseBytes)) return false;
     this.#probe.reached('follower: a patch is logged whole');
@@ -68,7 +68,7 @@ export class FollowerPatchApplier {
   }
 
   /** A planted bug: the patch becomes the key's first log entry in this memtable. */
-  #patchUnloggedBase(key: EngineKey, patch: Patch, baseBytes: number): boolean {
+  #patchUnloggedBase(key: EngineKey, patch: RecordPatchView, baseBytes: number): boolean {
     const { memtable, openBatch } = this.#engine;
     const ref = memtable.stage(key, 0, baseBytes, openBatch, false);
     copyBytes(this.#record, 0, baseBytes, memtable.bytesOf(ref), memtable.recordAt(ref));

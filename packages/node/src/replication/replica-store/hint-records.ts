@@ -10,7 +10,7 @@ import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import { ENTRY_HEADER_BYTES } from '@torc/storage/commit-log/entry';
 import { EngineKey } from '@torc/storage/key';
 import type { Partitions } from '../partitions.ts';
-import { ChangeReader, keyBytesToString } from './change-list.ts';
+import { ChangeListReader, keyBytesToString } from './change-list.ts';
 import { readHint, type StoredHint, writeHint } from './state-codec.ts';
 import type { LoadedStateRecord, ReplicationStateRecords } from './state-records.ts';
 
@@ -80,7 +80,7 @@ export class HintRecords {
 
   #add(hint: StoredHint, place: EngineKey): IndexedHint {
     const { changes } = hint;
-    const reader = new ChangeReader(changes);
+    const reader = new ChangeListReader(changes);
     reader.next();
     const kept = { hint, place, key: new EngineKey().pointAtEncoded(changes, reader.keyStart, reader.keyEnd) };
     const record = decodeRecord(changes, reader.keyEnd, reader.end);

@@ -6,12 +6,12 @@ import { copyBytes, equalBytes, readU32 } from '@torc/base/bytes';
 import type { EncodedKeys, KeySet } from '@torc/cluster/replication/changes';
 import {
   ENTRY_HEADER_BYTES,
-  ENTRY_FULL_RECORD,
+  ENTRY_TYPE_FULL_RECORD,
   KEY_COUNT_UNCHANGED,
   writeEntryHeader,
 } from '@torc/storage/commit-log/entry';
 import { type KeyHashSeed, engineKeyHash } from '@torc/storage/key-hash';
-import { ChangeReader } from './change-list.ts';
+import { ChangeListReader } from './change-list.ts';
 
 const OFFSET_BITS = 13;
 /** Size of each packed list. A key that is longer than this gets its own list. */
@@ -43,7 +43,7 @@ export class EngineKeySet implements KeySet {
   }
 
   add(keys: EncodedKeys): void {
-    for (const reader = new ChangeReader(keys); reader.next(); ) {
+    for (const reader = new ChangeListReader(keys); reader.next(); ) {
       if (!reader.isRange) this.#add(keys, reader.keyStart, reader.keyEnd);
     }
   }
@@ -83,7 +83,7 @@ export class EngineKeySet implements KeySet {
       this.#listBytes += list.bytes.length;
     }
     const at = list.end;
-    writeEntryHeader(list.bytes, at, ENTRY_FULL_RECORD, KEY_COUNT_UNCHANGED, end - start, 0);
+    writeEntryHeader(list.bytes, at, ENTRY_TYPE_FULL_RECORD, KEY_COUNT_UNCHANGED, end - start, 0);
     copyBytes(key, start, end, list.bytes, at + ENTRY_HEADER_BYTES);
     list.end += entryBytes;
     return (this.#lists.length - 1) * LIST_BYTES + at;

@@ -6,7 +6,7 @@ import { DamageError } from '@torc/base/errors';
 import { hash32 } from '@torc/base/hash';
 import { RecordWalk } from '../../store/record-walk.ts';
 import { isAbsent } from '../../store/absent-record.ts';
-import { bucketRange } from '../../store/ranges.ts';
+import { keyRangeOfBucket } from '../../store/ranges.ts';
 import type { Engine } from '@torc/storage/engine';
 import type { Cursor } from '@torc/storage/cursor';
 import type { Partitions } from '../partitions.ts';
@@ -53,7 +53,7 @@ export async function hashLegacyRecords(
   try {
     let count = 0;
     for (const bucket of partitions.buckets) {
-      const walk = new RecordWalk(engine, snapshot, bucketRange(bucket));
+      const walk = new RecordWalk(engine, snapshot, keyRangeOfBucket(bucket));
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
         const partition = partitions.at(bucket, walk.key.position);
         if (partition !== undefined) records.add(partition, walk.cursor);

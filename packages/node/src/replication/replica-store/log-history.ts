@@ -16,21 +16,21 @@
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { copyBytes } from '@torc/base/bytes';
-import type { BacklogHistory, BacklogHistoryEntry } from '@torc/cluster/replication/backlog';
+import type { ChangedKeyHistory, ChangedKeyHistoryEntry } from '@torc/cluster/replication/backlog';
 import type { LogPosition } from '@torc/cluster/replication/position';
 import {
   ENTRY_HEADER_BYTES,
-  ENTRY_FULL_RECORD,
+  ENTRY_TYPE_FULL_RECORD,
   type EntrySink,
   KEY_COUNT_UNCHANGED,
   writeEntryHeader,
 } from '@torc/storage/commit-log/entry';
-import { readKeyBucket, FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
+import { readBucketFromKeyPrefix, FIRST_RESERVED_BUCKET_NUMBER } from '@torc/storage/key';
 import type { NodeParts } from '../../node-parts.ts';
 import type { PersistentPartitionId, Partitions } from '../partitions.ts';
 import { invalidatesLogHistory } from './bookmarks.ts';
-import { readPositionBookmark, readPartition } from './state-codec.ts';
-import { decodeLoggedState } from './state-records.ts';
+import { readPositionBookmark, readStoredPartitionState } from './state-codec.ts';
+import { decodeReplicationStateLogEntry } from './state-records.ts';
 
 /**
  * How many bytes at the end of the commit log are read at startup to find the recently changed keys. Keys can be used
@@ -39,9 +39,9 @@ import { decodeLoggedState } from './state-records.ts';
  */
 const RECENT_BYTES = 8 * 1024 * 1024;
 
-class PartitionHistory implements BacklogHistory {
+class PartitionHistory implements ChangedKeyHistory {
   readonly since: LogPosition;
-  readonly entries: BacklogHistoryEntry[] = [];
+  readonly entries: ChangedKeyHistoryEntry[] = [];
   readonly #keys = new ByteWriter();
   #sizeBytes = 0;
 
@@ -51,7 +51,7 @@ class PartitionHistory implements BacklogHistory {
 
   add(bytes: Uint8Array, keyStart: number, keyEnd: number, recordEnd: number): void {
     const at = this.#keys.grow(ENTRY_HEADER_BYTES + keyEnd - keyStart);
-    writeEntryHeader(this.#keys.bytes, at, ENTRY_FULL_RECORD, KEY_COUNT_UNCHANGED, keyEnd - keyStart, 0);
+    writeEntryHeader(this.#keys.bytes, at, ENTRY_TYPE_FULL_RECORD, KEY_COUNT_UNCHANGED, keyEnd - keyStart, 0);
     copyBytes(bytes, keyStart, keyEnd, this.#keys.bytes, at + ENTRY_HEADER_BYTES);
     this.#sizeBytes += ENTRY_HEADER_BYTES + recordEnd - keyStart;
   }
@@ -79,12 +79,12 @@ class HistoryReader implements EntrySink {
   }
 
   record(_change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void {
-    if (readKeyBucket(bytes, keyStart) < FIRST_SYSTEM_BUCKET) {
+    if (readBucketFromKeyPrefix(bytes, keyStart) < FIRST_RESERVED_BUCKET_NUMBER) {
       const partition = this.#partitions.ofKey(bytes, keyStart);
       if (partition !== undefined) this.histories.get(partition)?.add(bytes, keyStart, recordStart, recordEnd);
       return;
     }
-    const mark = decodeLoggedState(bytes, keyStart, recordStart, recordEnd);
+    const mark = decodeReplicationStateLogEntry(bytes, keyStart, recordStart, recordEnd);
     if (mark?.kind === 'bookmark') this.#onBookmark(mark.value);
     else if (mark !== undefined) this.#onPartitionMark(mark.kind, mark.value);
   }
@@ -112,7 +112,7 @@ class HistoryReader implements EntrySink {
   #onPartitionMark(name: PersistentPartitionId, value: Uint8Array): void {
     const partition = this.#partitions.numberOf(name);
     if (partition === undefined) return;
-    const stored = value.length === 0 ? undefined : readPartition(value);
+    const stored = value.length === 0 ? undefined : readStoredPartitionState(value);
     if (stored === undefined || invalidatesLogHistory(stored.mark.copy.state, stored.stream, this.#node))
       this.histories.delete(partition);
   }
@@ -122,7 +122,7 @@ class HistoryReader implements EntrySink {
 export function readChangeHistoriesFromLog(
   { engine, identity, ports }: NodeParts,
   partitions: Partitions,
-): ReadonlyMap<number, BacklogHistory> {
+): ReadonlyMap<number, ChangedKeyHistory> {
   const reader = new HistoryReader(partitions, identity.actor);
   if (!engine.logRetention.readRecent(RECENT_BYTES, reader)) return new Map();
   // Add the keys that were logged after the last recorded replication position. Simulations can skip this step as an

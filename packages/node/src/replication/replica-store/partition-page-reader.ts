@@ -5,16 +5,16 @@
  * that budget lasts. Once it is spent, the caller uses `load`, which reads the blocks into the cache from a snapshot.
  * The page itself is always read from the current records.
  */
-import type { RecordPage } from '@torc/cluster/replication/changes';
+import type { RecordPageForKeyRange } from '@torc/cluster/replication/changes';
 import type { Engine } from '@torc/storage/engine';
-import { AT_END, NEEDS_DISK } from '@torc/storage/cursor';
+import { CURSOR_AT_END, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
-import { isCursorBelowBound } from '../../store/ranges.ts';
+import { isCursorKeyBelowUpperBound } from '../../store/ranges.ts';
 import { isAbsent } from '../../store/absent-record.ts';
-import { ChangeWriter } from './change-list.ts';
+import { ChangeListWriter } from './change-list.ts';
 import { RangeScan } from './record-scan.ts';
 
-export const PAGE_BYTES: number = 256 * 1024;
+export const PARTITION_SCAN_PAGE_BYTES: number = 256 * 1024;
 /**
  * Maximum key ranges per page. Each range costs the leader and the follower a seek in every sorted run of the LSM tree,
  * and a page is processed without yielding to the event loop.
@@ -38,9 +38,9 @@ export class PartitionPageReader {
   }
 
   /** Reads the page. Throws `NEEDS_DISK_ERROR` when this event-loop turn's budget for blocking disk reads is spent. */
-  read(mayWait: boolean): RecordPage {
+  read(mayWait: boolean): RecordPageForKeyRange {
     const scan = new RangeScan(this.#engine, this.#ranges, mayWait);
-    const [ranges, records] = [new ChangeWriter(), new ChangeWriter()];
+    const [ranges, records] = [new ChangeListWriter(), new ChangeListWriter()];
     let next: Uint8Array | undefined;
     for (const range of this.#ranges) {
       next = readRange(scan, range, records);
@@ -58,14 +58,14 @@ export class PartitionPageReader {
       const cursor = snapshot.cursor();
       for (const range of this.#ranges) {
         let isFirst = true;
-        while (sizeBytes < PAGE_BYTES) {
+        while (sizeBytes < PARTITION_SCAN_PAGE_BYTES) {
           const code = isFirst ? cursor.seek(range.from, 0, range.from.length) : cursor.next();
-          if (code === AT_END) break;
-          if (code === NEEDS_DISK) {
+          if (code === CURSOR_AT_END) break;
+          if (code === CURSOR_NEEDS_DISK_READ) {
             await this.#engine.provide(cursor);
             continue;
           }
-          if (!isCursorBelowBound(cursor, range.to)) break;
+          if (!isCursorKeyBelowUpperBound(cursor, range.to)) break;
           isFirst = false;
           sizeBytes += cursor.keyEnd - cursor.keyStart + cursor.recordEnd - cursor.recordStart;
         }
@@ -80,10 +80,10 @@ export class PartitionPageReader {
  * Appends the records in `range` to the page in `records`. If the page fills up before the range ends, returns the
  * first key of the next page.
  */
-function readRange(scan: RangeScan, range: KeyRange, records: ChangeWriter): Uint8Array | undefined {
+function readRange(scan: RangeScan, range: KeyRange, records: ChangeListWriter): Uint8Array | undefined {
   for (let more = scan.begin(range); more; more = scan.next()) {
     const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = scan.cursor;
-    if (records.sizeBytes >= PAGE_BYTES) return keyBytes.slice(keyStart, keyEnd);
+    if (records.sizeBytes >= PARTITION_SCAN_PAGE_BYTES) return keyBytes.slice(keyStart, keyEnd);
     if (!isAbsent(recordBytes, recordStart))
       records.record(keyBytes.subarray(keyStart, keyEnd), recordBytes.subarray(recordStart, recordEnd));
   }

@@ -1,10 +1,16 @@
 /** Synchronous scans of the current records, including those that are not durable yet. */
 import type { Engine } from '@torc/storage/engine';
-import { AT_ENTRY, type BlockRequest, type Cursor, type CursorResultCode, NEEDS_DISK } from '@torc/storage/cursor';
+import {
+  CURSOR_AT_ENTRY,
+  type BlockRequest,
+  type Cursor,
+  type CursorResultCode,
+  CURSOR_NEEDS_DISK_READ,
+} from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { cursorOverCurrentData } from '@torc/storage/read/snapshot';
-import { enclosingRangeOf, isCursorBelowBound } from '../../store/ranges.ts';
+import { enclosingKeyRangeOf, isCursorKeyBelowUpperBound } from '../../store/ranges.ts';
 
 /**
  * Scans several ascending ranges with one cursor, because creating a cursor is expensive. Do not write to the engine
@@ -22,7 +28,7 @@ export class RangeScan {
    * `NEEDS_DISK_ERROR` once this event-loop turn's budget for blocking disk reads is spent.
    */
   constructor(engine: Engine, ranges: readonly KeyRange[], mayWait: boolean) {
-    this.cursor = cursorOverCurrentData(engine.parts, enclosingRangeOf(ranges));
+    this.cursor = cursorOverCurrentData(engine.parts, enclosingKeyRangeOf(ranges));
     this.#engine = engine;
     this.#mayWait = mayWait;
   }
@@ -32,7 +38,7 @@ export class RangeScan {
     const { from } = range;
     this.#range = range;
     // Seek only if necessary: the previous range often leaves the cursor in this range, or beyond it.
-    if (this.#code === undefined || (this.#code === AT_ENTRY && isCursorBelowBound(this.cursor, from))) {
+    if (this.#code === undefined || (this.#code === CURSOR_AT_ENTRY && isCursorKeyBelowUpperBound(this.cursor, from))) {
       do this.#code = this.cursor.seek(from, 0, from.length);
       while (this.#provided());
     }
@@ -46,7 +52,7 @@ export class RangeScan {
   }
 
   #provided(): boolean {
-    if (this.#code !== NEEDS_DISK) return false;
+    if (this.#code !== CURSOR_NEEDS_DISK_READ) return false;
     const { blocks } = this.#engine.parts;
     if (!this.#mayWait && !blocks.mayBlock) throw NEEDS_DISK_ERROR;
     this.cursor.provide(blocks.loadOwned(this.cursor.wants as BlockRequest));
@@ -54,7 +60,7 @@ export class RangeScan {
   }
 
   #isInRange(): boolean {
-    return this.#code === AT_ENTRY && isCursorBelowBound(this.cursor, this.#range?.to);
+    return this.#code === CURSOR_AT_ENTRY && isCursorKeyBelowUpperBound(this.cursor, this.#range?.to);
   }
 }
 

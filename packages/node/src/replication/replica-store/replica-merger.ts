@@ -1,28 +1,28 @@
 /** Merges the records of other replicas into the leader's, page by page (`restored-replica-merger.ts`). */
 import { DamageError, Refusal } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
-import { winnerType } from '@torc/base/record/encoded-record';
+import { winningSiblingType } from '@torc/base/record/encoded-record';
 import { STRING } from '@torc/base/record/value-type';
 import {
   type Changes,
   changesInByteRange,
-  type ReplicaMergeSource,
-  type RecordPage,
+  type ReplicaToMergeIntoLeader,
+  type RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
 import { EngineKey, isCollectionPageBucket } from '@torc/storage/key';
 import type { NodeParts } from '../../node-parts.ts';
 import type { RecordOverwriter } from '../../store/record-overwriter.ts';
-import { ChangeReader } from './change-list.ts';
+import { ChangeListReader } from './change-list.ts';
 import { CollectionMerge } from './collection-merge.ts';
-import type { PartitionRecords } from './partition-records.ts';
+import type { PartitionRecordAccess } from './partition-record-access.ts';
 
 export class ReplicaMerger {
   readonly #node: NodeParts;
   readonly #putter: RecordOverwriter;
-  readonly #records: PartitionRecords;
-  readonly #merges = new Map<ReplicaMergeSource, CollectionMerge>();
+  readonly #records: PartitionRecordAccess;
+  readonly #merges = new Map<ReplicaToMergeIntoLeader, CollectionMerge>();
 
-  constructor(node: NodeParts, putter: RecordOverwriter, records: PartitionRecords) {
+  constructor(node: NodeParts, putter: RecordOverwriter, records: PartitionRecordAccess) {
     this.#node = node;
     this.#putter = putter;
     this.#records = records;
@@ -32,10 +32,14 @@ export class ReplicaMerger {
    * Merges a page, blocking on the disk, and passes each resulting change to `changed`. Returns false if it stopped
    * part-way. The same page may then be merged again.
    */
-  gather(source: ReplicaMergeSource, { changes, next }: RecordPage, changed: (changes: Changes) => void): boolean {
+  gather(
+    source: ReplicaToMergeIntoLeader,
+    { changes, next }: RecordPageForKeyRange,
+    changed: (changes: Changes) => void,
+  ): boolean {
     const merge = this.#merges.get(source) ?? new CollectionMerge(this.#node, this.#putter, source.isAncestor);
     this.#merges.set(source, merge);
-    for (const reader = new ChangeReader(changes); reader.next(); ) {
+    for (const reader = new ChangeListReader(changes); reader.next(); ) {
       if (reader.isRange || reader.isAbsent) continue;
       if (!this.#write(() => this.#take(merge, reader), changed)) return false;
     }
@@ -52,11 +56,12 @@ export class ReplicaMerger {
     for (const [source, merge] of this.#merges) if (!source.isWanted()) this.#end(source, merge);
   }
 
-  #take(merge: CollectionMerge, { bytes, keyStart, keyEnd, end }: ChangeReader): void {
+  #take(merge: CollectionMerge, { bytes, keyStart, keyEnd, end }: ChangeListReader): void {
     const { recordStore } = this.#node;
     const key = new EngineKey().pointAtEncoded(bytes, keyStart, keyEnd);
     if (isCollectionPageBucket(key.bucket)) return merge.takePage(key, bytes, keyEnd, end);
-    if (winnerType(bytes, keyEnd) === STRING) return this.#records.mergeBytes(key, bytes, keyEnd, end, recordStore);
+    if (winningSiblingType(bytes, keyEnd) === STRING)
+      return this.#records.mergeBytes(key, bytes, keyEnd, end, recordStore);
     const record = merge.takeHead(key, decodeRecord(bytes, keyEnd, end));
     if (record !== undefined) this.#records.mergeRecord(key, record, recordStore);
   }
@@ -78,7 +83,7 @@ export class ReplicaMerger {
   }
 
   /** Hands the copied pages to the collector, which frees them unless their head has won. */
-  #end(source: ReplicaMergeSource, { building }: CollectionMerge): void {
+  #end(source: ReplicaToMergeIntoLeader, { building }: CollectionMerge): void {
     this.#merges.delete(source);
     const others = [...this.#merges.values()];
     for (const [stamp, { db, id }] of building) {

@@ -13,16 +13,22 @@
 import type { PersistedPartitionState, PersistedStreamState } from '@torc/cluster/replication/persisted-state';
 import {
   commitPositionOf,
-  compareStreams,
-  positionOf,
-  stateAfterLeavingStream,
+  compareReplicationStreamIds,
+  logPositionOf,
+  stateAfterLeavingReplicationStream,
 } from '@torc/cluster/replication/persisted-state';
 import { comparePositions, type LogPosition } from '@torc/cluster/replication/position';
 import { childPartitionsOf } from '@torc/cluster/ring/doubling';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import type { PersistentPartitionId, Partitions } from '../partitions.ts';
-import { readPartition, readStream, type ReplicationStreamRef, writePartition, writeStream } from './state-codec.ts';
+import {
+  readStoredPartitionState,
+  readStoredReplicationStreamState,
+  type ReplicationStreamRef,
+  writeStoredPartitionState,
+  writeStoredReplicationStreamState,
+} from './state-codec.ts';
 import type { LoadedStateRecord, ReplicationStateRecords } from './state-records.ts';
 
 /** The sentinel for "first log batch with uncommitted changes" when a partition has no uncommitted changes. */
@@ -50,7 +56,7 @@ interface Stream {
   followers: number;
 }
 
-export interface ReplicationStateParts {
+export interface ReplicationStateDeps {
   readonly engine: Engine;
   readonly records: ReplicationStateRecords;
   readonly partitions: () => Partitions;
@@ -87,7 +93,7 @@ export class ReplicationState {
   /** The first commit log batch that must be kept, as last computed by `neededBatch`. */
   #needed = 0;
 
-  constructor({ engine, records, partitions, node }: ReplicationStateParts, found: readonly LoadedStateRecord[]) {
+  constructor({ engine, records, partitions, node }: ReplicationStateDeps, found: readonly LoadedStateRecord[]) {
     this.#engine = engine;
     this.#records = records;
     this.#partitions = partitions;
@@ -121,7 +127,9 @@ export class ReplicationState {
         const key = this.#records.partitionKey(name);
         this.#held.set(nameText(name), { ...held, name, key });
         if (stream !== undefined) stream.followers += 1;
-        this.#records.put(key, (writer) => writePartition(writer, { mark, stream: mark.copy.stream, sinceBatch }));
+        this.#records.put(key, (writer) =>
+          writeStoredPartitionState(writer, { mark, stream: mark.copy.stream, sinceBatch }),
+        );
       }
       this.#held.delete(nameText(held.name));
       if (stream !== undefined) stream.followers -= 1;
@@ -140,7 +148,7 @@ export class ReplicationState {
    */
   found(partition: number): PersistedPartitionState | undefined {
     const held = this.#held.get(this.#textOf(partition));
-    return held === undefined ? undefined : { ...held.mark, copy: stateAfterLeavingStream(held.mark.copy) };
+    return held === undefined ? undefined : { ...held.mark, copy: stateAfterLeavingReplicationStream(held.mark.copy) };
   }
 
   /** Maps each partition that has uncommitted changes to the first log batch that may hold them. */
@@ -209,7 +217,7 @@ export class ReplicationState {
       before.stream.followers -= 1;
       this.#releaseStream(before.stream);
     }
-    this.#records.put(key, (writer) => writePartition(writer, { mark, stream, sinceBatch }));
+    this.#records.put(key, (writer) => writeStoredPartitionState(writer, { mark, stream, sinceBatch }));
   }
 
   markStream(mark: PersistedStreamState): void {
@@ -247,7 +255,9 @@ export class ReplicationState {
   rewrite(): void {
     this.writeCommits();
     for (const { key, mark, sinceBatch } of this.#held.values()) {
-      this.#records.put(key, (writer) => writePartition(writer, { mark, stream: mark.copy.stream, sinceBatch }));
+      this.#records.put(key, (writer) =>
+        writeStoredPartitionState(writer, { mark, stream: mark.copy.stream, sinceBatch }),
+      );
     }
   }
 
@@ -339,7 +349,7 @@ export class ReplicationState {
     while (open[0] !== undefined && open[0].number <= live.committed) open.shift();
     stream.sinceBatch = open[0]?.batch ?? this.#openSince(this.#originOf(live));
     stream.written = { ...live, number };
-    this.#records.put(key, (writer) => writeStream(writer, stream.written, stream.sinceBatch));
+    this.#records.put(key, (writer) => writeStoredReplicationStreamState(writer, stream.written, stream.sinceBatch));
   }
 
   #streamOf(mark: PersistedStreamState): Stream {
@@ -366,7 +376,7 @@ export class ReplicationState {
    */
   #setNewestStream(stream: Stream): void {
     const before = this.#newest.get(stream.live.from);
-    if (before !== undefined && compareStreams(before.live.name, stream.live.name) > 0) return;
+    if (before !== undefined && compareReplicationStreamIds(before.live.name, stream.live.name) > 0) return;
     this.#newest.set(stream.live.from, stream);
     if (before !== undefined) this.#releaseStream(before);
   }
@@ -378,12 +388,13 @@ export class ReplicationState {
   }
 
   #restoreStream(key: EngineKey, value: Uint8Array): void {
-    const { mark, sinceBatch } = readStream(value);
+    const { mark, sinceBatch } = readStoredReplicationStreamState(value);
     const open = mark.number > mark.committed ? [{ number: mark.number, batch: sinceBatch }] : [];
     const stream = { key, live: mark, written: { ...mark }, sinceBatch, open, followers: 0 };
     this.#streams.set(streamText(mark), stream);
     const newest = this.#newest.get(mark.from);
-    if (newest === undefined || compareStreams(newest.live.name, mark.name) < 0) this.#newest.set(mark.from, stream);
+    if (newest === undefined || compareReplicationStreamIds(newest.live.name, mark.name) < 0)
+      this.#newest.set(mark.from, stream);
   }
 
   #restorePartition(name: PersistentPartitionId, key: EngineKey, value: Uint8Array): void {
@@ -391,7 +402,7 @@ export class ReplicationState {
       this.#dropped.set(nameText(name), name);
       return;
     }
-    const { mark, stream: id, sinceBatch } = readPartition(value);
+    const { mark, stream: id, sinceBatch } = readStoredPartitionState(value);
     const stream = id === undefined ? undefined : this.#streams.get(streamText(id));
     if (stream !== undefined) stream.followers += 1;
     const copy = { ...mark.copy, stream: stream?.live };
@@ -419,7 +430,7 @@ function tailOf({ mark, stream, sinceBatch }: PartitionState): number {
   // log to find out which keys those changes affected.
   const isOpen =
     (copy.state !== 'whole' && copy.state !== 'old') ||
-    comparePositions(commitPositionOf(asWritten), positionOf(asWritten)) < 0;
+    comparePositions(commitPositionOf(asWritten), logPositionOf(asWritten)) < 0;
   return isOpen ? sinceBatch : NO_TAIL;
 }
 

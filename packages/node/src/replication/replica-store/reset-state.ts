@@ -3,11 +3,15 @@
  * protocol reads it.
  */
 import { DiskError } from '@torc/base/errors';
-import { compareStreams } from '@torc/cluster/replication/persisted-state';
+import { compareReplicationStreamIds } from '@torc/cluster/replication/persisted-state';
 import { stateAfterRestore } from '@torc/cluster/replication/restored-state';
 import type { Engine } from '@torc/storage/engine';
 import { RecordOverwriter } from '../../store/record-overwriter.ts';
-import { readPartition, readStream, writePartition } from './state-codec.ts';
+import {
+  readStoredPartitionState,
+  readStoredReplicationStreamState,
+  writeStoredPartitionState,
+} from './state-codec.ts';
 import { ReplicationStateRecords, syncPendingLogBatch, readUnlessDamaged } from './state-records.ts';
 
 /**
@@ -20,14 +24,15 @@ export function resetReplicationState(engine: Engine): void {
   // (`EngineReplicaStore.isStateLost`).
   const found = readUnlessDamaged(() => records.load()) ?? [];
   const streams = found.filter(({ kind }) => kind === 'stream');
-  const streamMarks = streams.map(({ value }) => readStream(value).mark);
+  const streamMarks = streams.map(({ value }) => readStoredReplicationStreamState(value).mark);
   for (const { kind, key, value } of found) {
     // Skip records that do not describe a partition, and the empty records of dropped partitions.
     if (typeof kind !== 'object' || value.length === 0) continue;
-    const { mark, stream: id, sinceBatch } = readPartition(value);
-    const stream = id && streamMarks.find(({ from, name }) => from === id.from && compareStreams(name, id.name) === 0);
+    const { mark, stream: id, sinceBatch } = readStoredPartitionState(value);
+    const stream =
+      id && streamMarks.find(({ from, name }) => from === id.from && compareReplicationStreamIds(name, id.name) === 0);
     const restored = stateAfterRestore({ ...mark, copy: { ...mark.copy, stream } });
-    records.put(key, (writer) => writePartition(writer, { mark: restored, stream: undefined, sinceBatch }));
+    records.put(key, (writer) => writeStoredPartitionState(writer, { mark: restored, stream: undefined, sinceBatch }));
   }
   // Remove the saved state of all replication streams. The leaders were restored from backups too, so they may reuse
   // old stream ids for new streams.

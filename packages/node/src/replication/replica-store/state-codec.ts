@@ -10,7 +10,7 @@ import { groupBy } from '@torc/base/group-by';
 import type {
   ReplicaDataStatus,
   PersistedPartitionState,
-  UnchangedLogRange,
+  LogRangeWithoutPartitionWrites,
   PersistedStreamState,
   ReplicationStreamId,
 } from '@torc/cluster/replication/persisted-state';
@@ -26,7 +26,7 @@ export interface ReplicationStreamRef {
   readonly name: ReplicationStreamId;
 }
 
-export interface StoredPartition {
+export interface StoredPartitionState {
   /**
    * The partition's replication state. It omits the position in the leader's replication stream, because many
    * partitions share a stream, and that position is stored once in the stream's own record.
@@ -38,7 +38,7 @@ export interface StoredPartition {
   readonly sinceBatch: number;
 }
 
-export interface StoredStream {
+export interface StoredReplicationStreamState {
   readonly mark: PersistedStreamState;
   readonly sinceBatch: number;
 }
@@ -51,7 +51,10 @@ export interface PositionBookmarkEntry {
 /** A hint as stored on disk. The partition is omitted, because it can be derived from the hint's key. */
 export type StoredHint = Omit<Hint, 'partition'>;
 
-export function writePartition(writer: ByteWriter, { mark, stream, sinceBatch }: StoredPartition): void {
+export function writeStoredPartitionState(
+  writer: ByteWriter,
+  { mark, stream, sinceBatch }: StoredPartitionState,
+): void {
   writeTerm(writer, mark.promised);
   writer.u8(STATES.indexOf(mark.copy.state));
   writePosition(writer, mark.copy.at);
@@ -61,7 +64,7 @@ export function writePartition(writer: ByteWriter, { mark, stream, sinceBatch }:
   if (stream !== undefined) writeStreamId(writer, stream);
 }
 
-export function readPartition(bytes: Uint8Array): StoredPartition {
+export function readStoredPartitionState(bytes: Uint8Array): StoredPartitionState {
   const reader: ByteReader = new ByteReader('a partition mark', bytes);
   const promised = readTerm(reader);
   const state = STATES[reader.u8()];
@@ -72,7 +75,11 @@ export function readPartition(bytes: Uint8Array): StoredPartition {
   return ended(reader, { mark: { promised, copy }, stream, sinceBatch });
 }
 
-export function writeStream(writer: ByteWriter, mark: PersistedStreamState, sinceBatch: number): void {
+export function writeStoredReplicationStreamState(
+  writer: ByteWriter,
+  mark: PersistedStreamState,
+  sinceBatch: number,
+): void {
   writeStreamId(writer, mark);
   writer.varint(mark.number);
   writer.varint(mark.committed);
@@ -80,19 +87,22 @@ export function writeStream(writer: ByteWriter, mark: PersistedStreamState, sinc
   writer.varint(sinceBatch);
 }
 
-export function readStream(bytes: Uint8Array): StoredStream {
+export function readStoredReplicationStreamState(bytes: Uint8Array): StoredReplicationStreamState {
   const reader: ByteReader = new ByteReader('a stream mark', bytes);
   const id = readStreamId(reader);
   const numbers = { number: reader.varint(), committed: reader.varint(), horizon: reader.varint() };
   return ended(reader, { mark: { ...id, ...numbers }, sinceBatch: reader.varint() });
 }
 
-export function writeUnchangedLogRange(writer: ByteWriter, { from, upTo }: UnchangedLogRange): void {
+export function writeLogRangeWithoutPartitionWrites(
+  writer: ByteWriter,
+  { from, upTo }: LogRangeWithoutPartitionWrites,
+): void {
   writePosition(writer, from);
   writePosition(writer, upTo);
 }
 
-export function readUnchangedLogRange(bytes: Uint8Array): UnchangedLogRange {
+export function readLogRangeWithoutPartitionWrites(bytes: Uint8Array): LogRangeWithoutPartitionWrites {
   const reader: ByteReader = new ByteReader(
     "the stored start and end log positions of a partition's idle period",
     bytes,

@@ -9,19 +9,19 @@
 import { asciiBytes, readU32BigEndian, writeU32, writeU32BigEndian } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
-import { winnerIsTombstone, winnerValueOffset } from '@torc/base/record/encoded-record';
+import { winningSiblingIsTombstone, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
 import { ByteWriter } from '@torc/base/byte-writer';
 import type { Engine } from '@torc/storage/engine';
-import { readKeyBucket, EngineKey, FIRST_SYSTEM_BUCKET, KEY_PREFIX_BYTES } from '@torc/storage/key';
+import { readBucketFromKeyPrefix, EngineKey, FIRST_RESERVED_BUCKET_NUMBER, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
-import { bucketRange } from '../../store/ranges.ts';
-import { ABSENT_RECORD_DOT } from '../../store/absent-record.ts';
+import { keyRangeOfBucket } from '../../store/ranges.ts';
+import { ABSENT_RECORD_VERSION_DOT } from '../../store/absent-record.ts';
 import { RecordOverwriter } from '../../store/record-overwriter.ts';
 import type { PersistentPartitionId } from '../partitions.ts';
 import { keyBytesToString } from './change-list.ts';
 import { forEachRecordSync } from './record-scan.ts';
 
-export const REPLICATION_STATE_BUCKET: number = FIRST_SYSTEM_BUCKET;
+export const REPLICATION_STATE_BUCKET: number = FIRST_RESERVED_BUCKET_NUMBER;
 
 /** The first byte of a key, which identifies the kind of record. */
 const PARTITION = 0x70;
@@ -30,13 +30,13 @@ const TAIL_SPAN = 0x61;
 const BOOKMARK = 0x62;
 const PLACES = { stream: 0x73, hint: 0x68, tail: 0x74 } as const;
 
-export type NumberedStateRecordKind = keyof typeof PLACES;
+export type StreamHintOrTailRecordKind = keyof typeof PLACES;
 
 /**
  * A replication state record that was read at startup. Its key and value are copied out of the storage engine's memory.
  */
 export interface LoadedStateRecord {
-  readonly kind: NumberedStateRecordKind | 'tail-span' | PersistentPartitionId;
+  readonly kind: StreamHintOrTailRecordKind | 'tail-span' | PersistentPartitionId;
   readonly key: EngineKey;
   readonly value: Uint8Array;
 }
@@ -46,8 +46,14 @@ export interface LoadedStateRecord {
  * except for the value's length.
  */
 const HEAD: Uint8Array = encodeRecord({
-  vector: [{ actor: ABSENT_RECORD_DOT.actor, since: ABSENT_RECORD_DOT.stamp, upto: ABSENT_RECORD_DOT.stamp }],
-  siblings: [{ dot: ABSENT_RECORD_DOT, value: new Uint8Array(0) }],
+  vector: [
+    {
+      actor: ABSENT_RECORD_VERSION_DOT.actor,
+      since: ABSENT_RECORD_VERSION_DOT.stamp,
+      upto: ABSENT_RECORD_VERSION_DOT.stamp,
+    },
+  ],
+  siblings: [{ dot: ABSENT_RECORD_VERSION_DOT, value: new Uint8Array(0) }],
 }).slice();
 
 /** The byte offset, within an encoded record, of the field that holds the value's length. */
@@ -57,7 +63,7 @@ export class ReplicationStateRecords {
   readonly #engine: Engine;
   readonly #putter: RecordOverwriter;
   readonly #writer = new ByteWriter();
-  readonly #keyNumbers: Readonly<Record<NumberedStateRecordKind, KeyNumbers>> = {
+  readonly #keyNumbers: Readonly<Record<StreamHintOrTailRecordKind, KeyNumbers>> = {
     stream: new KeyNumbers(),
     hint: new KeyNumbers(),
     tail: new KeyNumbers(),
@@ -71,16 +77,16 @@ export class ReplicationStateRecords {
   /** Reads all records, blocking on the disk. */
   load(): LoadedStateRecord[] {
     const found: LoadedStateRecord[] = [];
-    forEachRecordSync(this.#engine, [bucketRange(REPLICATION_STATE_BUCKET)], (at) => {
+    forEachRecordSync(this.#engine, [keyRangeOfBucket(REPLICATION_STATE_BUCKET)], (at) => {
       const { recordBytes, recordStart, recordEnd } = at;
-      if (winnerIsTombstone(recordBytes, recordStart)) return;
+      if (winningSiblingIsTombstone(recordBytes, recordStart)) return;
       const bytes = at.keyBytes.slice(at.keyStart + KEY_PREFIX_BYTES, at.keyEnd);
       const kind = this.#kindOf(bytes);
       // Skip the kinds of record that are not loaded here. The log position ranges saved at shutdown are looked up by
       // key when needed. The periodic records of replication positions are read from the commit log. Unknown kinds,
       // which a later release may have written, are ignored.
       if (kind === undefined) return;
-      const value = recordBytes.slice(winnerValueOffset(recordBytes, recordStart), recordEnd);
+      const value = recordBytes.slice(winningSiblingValueOffset(recordBytes, recordStart), recordEnd);
       found.push({ kind, key: keyAt(bytes), value });
     });
     return found;
@@ -89,7 +95,7 @@ export class ReplicationStateRecords {
   #kindOf(bytes: Uint8Array): LoadedStateRecord['kind'] | undefined {
     if (bytes[0] === TAIL_SPAN) return 'tail-span';
     if (bytes[0] === PARTITION) return nameIn(bytes);
-    const kind = (Object.keys(PLACES) as NumberedStateRecordKind[]).find((one) => PLACES[one] === bytes[0]);
+    const kind = (Object.keys(PLACES) as StreamHintOrTailRecordKind[]).find((one) => PLACES[one] === bytes[0]);
     if (kind !== undefined) this.#keyNumbers[kind].found(readU32BigEndian(bytes, 1));
     return kind;
   }
@@ -111,7 +117,7 @@ export class ReplicationStateRecords {
   }
 
   /** Allocates an unused numbered key for a stream or hint record. */
-  place(kind: NumberedStateRecordKind): EngineKey {
+  place(kind: StreamHintOrTailRecordKind): EngineKey {
     const bytes = new Uint8Array(5);
     bytes[0] = PLACES[kind];
     writeU32BigEndian(bytes, 1, this.#keyNumbers[kind].take());
@@ -137,10 +143,12 @@ export class ReplicationStateRecords {
     const view = new RecordView();
     if (!this.#engine.withLoaded(() => this.#engine.read(key, view))) return undefined;
     const { bytes, start, end } = view;
-    return winnerIsTombstone(bytes, start) ? undefined : bytes.subarray(winnerValueOffset(bytes, start), end);
+    return winningSiblingIsTombstone(bytes, start)
+      ? undefined
+      : bytes.subarray(winningSiblingValueOffset(bytes, start), end);
   }
 
-  remove(key: EngineKey, kind?: NumberedStateRecordKind): void {
+  remove(key: EngineKey, kind?: StreamHintOrTailRecordKind): void {
     this.#engine.withLoaded(() => this.#putter.putAbsent(key));
     if (kind !== undefined) this.#keyNumbers[kind].free(readU32BigEndian(key.bytes, 1));
   }
@@ -194,7 +202,7 @@ function keyAt(bytes: Uint8Array): EngineKey {
  * Decodes a commit log entry that holds replication state: either the positions of all partitions (kind `bookmark`) or
  * the state of one partition. Returns `undefined` for any other entry. `value` is empty if the entry removes the state.
  */
-export function decodeLoggedState(
+export function decodeReplicationStateLogEntry(
   bytes: Uint8Array,
   keyStart: number,
   recordStart: number,
@@ -202,9 +210,14 @@ export function decodeLoggedState(
 ): { readonly kind: 'bookmark' | PersistentPartitionId; readonly value: Uint8Array } | undefined {
   const nameStart = keyStart + KEY_PREFIX_BYTES;
   const first = bytes[nameStart];
-  if (readKeyBucket(bytes, keyStart) !== REPLICATION_STATE_BUCKET || (first !== BOOKMARK && first !== PARTITION))
+  if (
+    readBucketFromKeyPrefix(bytes, keyStart) !== REPLICATION_STATE_BUCKET ||
+    (first !== BOOKMARK && first !== PARTITION)
+  )
     return undefined;
-  const valueStart = winnerIsTombstone(bytes, recordStart) ? recordEnd : winnerValueOffset(bytes, recordStart);
+  const valueStart = winningSiblingIsTombstone(bytes, recordStart)
+    ? recordEnd
+    : winningSiblingValueOffset(bytes, recordStart);
   const kind = first === BOOKMARK ? 'bookmark' : nameIn(bytes.subarray(nameStart, recordStart));
   return { kind, value: bytes.subarray(valueStart, recordEnd) };
 }

@@ -152,7 +152,7 @@ function hasTailKey(value: Uint8Array, tails: UncommittedBatches): boolean {
  * The exact replication positions of these changes are unknown, so all are assigned the position just after the
  * replica's current one. A follower that catches up may then be sent too many changes, but never too few.
  */
-export class UncommittedChanges {
+export class RecoveredUncommittedChanges {
   readonly #tails: UncommittedBatches;
   /** The keys that each partition changed after its last known commit, or `undefined` if some keys are lost. */
   readonly #keys: ReadonlyMap<number, readonly UncommittedKey[]> | undefined;

@@ -1,6 +1,6 @@
 /** Collects the keys that each partition changed after its last known commit. These changes are called its *tail*. */
 import type { EntrySink } from '@torc/storage/commit-log/entry';
-import { readKeyBucket, FIRST_SYSTEM_BUCKET } from '@torc/storage/key';
+import { readBucketFromKeyPrefix, FIRST_RESERVED_BUCKET_NUMBER } from '@torc/storage/key';
 import type { Partitions } from '../partitions.ts';
 import { keyBytesToString } from './change-list.ts';
 
@@ -29,7 +29,7 @@ export class UncommittedBatches {
    * committed.
    */
   partitionOf(bytes: Uint8Array, start: number, batch: number): number | undefined {
-    if (readKeyBucket(bytes, start) >= FIRST_SYSTEM_BUCKET) return undefined;
+    if (readBucketFromKeyPrefix(bytes, start) >= FIRST_RESERVED_BUCKET_NUMBER) return undefined;
     const partition = this.#partitions.ofKey(bytes, start);
     const firstBatch = partition === undefined ? undefined : this.#firstBatches.get(partition);
     return firstBatch !== undefined && batch >= firstBatch ? partition : undefined;

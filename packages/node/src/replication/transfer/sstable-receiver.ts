@@ -9,12 +9,12 @@
  */
 import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
-import { readKeyBucket } from '@torc/storage/key';
+import { readBucketFromKeyPrefix } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
-import { isEmptyRange, RangeImport } from '@torc/storage/transfer/range-import';
+import { rangeHasNoEntries, RangeImport } from '@torc/storage/transfer/range-import';
 import { SliceBufferPool } from '@torc/storage/transfer/slice-buffer-pool';
-import type { TableSliceRequest } from '@torc/wire/peer/transfer-messages';
-import type { ReplicaParts } from '../../anti-entropy/replica-parts.ts';
+import type { SstableSliceTransferRequest } from '@torc/wire/peer/transfer-messages';
+import type { ReplicaDeps } from '../../anti-entropy/replica-parts.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { type ReplyBody, refusalReply } from '../../peers/peer-request.ts';
 
@@ -30,7 +30,7 @@ const NOT_WAITING = refusalReply(
   'this replica rejected the table files: it is not waiting for this transfer',
 );
 
-export interface SstableReceiverParts extends ReplicaParts {
+export interface SstableReceiverDeps extends ReplicaDeps {
   readonly node: NodeParts;
 }
 
@@ -45,17 +45,17 @@ interface Receiving {
 
 export class SstableReceiver {
   receivedBytes = 0;
-  readonly #parts: SstableReceiverParts;
+  readonly #deps: SstableReceiverDeps;
   readonly #open = new Map<string, Receiving>();
   readonly #rooms = new SliceBufferPool();
   #isClosed = false;
 
-  constructor(parts: SstableReceiverParts) {
-    this.#parts = parts;
+  constructor(deps: SstableReceiverDeps) {
+    this.#deps = deps;
   }
 
   /** Handles a message that carries part of an SSTable. The message's bytes are valid only until this call returns. */
-  async serve(from: number, request: TableSliceRequest): Promise<ReplyBody> {
+  async serve(from: number, request: SstableSliceTransferRequest): Promise<ReplyBody> {
     const { bucket, append, index, partition, term } = request;
     const name = [partition, term.placement, term.count, term.node, append, bucket].join();
     const receiving = this.#open.get(name) ?? (index === 0 ? this.#begin(name, request) : undefined);
@@ -75,13 +75,13 @@ export class SstableReceiver {
     for (const receiving of this.#open.values()) this.#end(receiving);
   }
 
-  #begin(name: string, request: TableSliceRequest): Receiving | undefined {
-    const { engine } = this.#parts.node;
+  #begin(name: string, request: SstableSliceTransferRequest): Receiving | undefined {
+    const { engine } = this.#deps.node;
     if (!this.#waitsFor(request) || this.#open.size >= MAX_OPEN) return undefined;
-    const ranges = this.#parts.partitions().rangesOf(request.partition);
-    const range = ranges.find(({ from }) => readKeyBucket(from, 0) === request.bucket);
+    const ranges = this.#deps.partitions().rangesOf(request.partition);
+    const range = ranges.find(({ from }) => readBucketFromKeyPrefix(from, 0) === request.bucket);
     try {
-      if (range === undefined || !isEmptyRange(engine, range)) return undefined;
+      if (range === undefined || !rangeHasNoEntries(engine, range)) return undefined;
     } catch (error) {
       if (!isFailure(error)) throw error;
       return undefined;
@@ -92,7 +92,7 @@ export class SstableReceiver {
     return receiving;
   }
 
-  async #take(receiving: Receiving, request: TableSliceRequest): Promise<boolean> {
+  async #take(receiving: Receiving, request: SstableSliceTransferRequest): Promise<boolean> {
     const { range } = receiving;
     let [isTaken, isLast] = [false, true];
     receiving.idle?.cancel();
@@ -104,11 +104,11 @@ export class SstableReceiver {
       return isTaken;
     } catch (error) {
       if (!isFailure(error)) throw error;
-      this.#parts.node.ports.probe.reached('transfer: a slice failed');
+      this.#deps.node.ports.probe.reached('transfer: a slice failed');
       return false;
     } finally {
       if (isLast || this.#isClosed) this.#end(receiving);
-      else receiving.idle = this.#parts.node.ports.clock.setTimer(IDLE_MS, () => this.#end(receiving));
+      else receiving.idle = this.#deps.node.ports.clock.setTimer(IDLE_MS, () => this.#end(receiving));
     }
   }
 
@@ -119,12 +119,12 @@ export class SstableReceiver {
     receiving.idle?.cancel();
     if (!this.#open.delete(receiving.name)) return;
     const abandoned = receiving.turn.then(() => receiving.range.abandon());
-    void runInBackground(this.#parts.node.ports.clock, abandoned);
+    void runInBackground(this.#deps.node.ports.clock, abandoned);
   }
 
-  #waitsFor({ append, partition, term }: TableSliceRequest): boolean {
-    const maintenance = this.#parts.leadership()?.maintenance;
-    return maintenance?.canInstallTables(partition, term, append) === true && !this.#parts.mayLoseRecords(partition);
+  #waitsFor({ append, partition, term }: SstableSliceTransferRequest): boolean {
+    const maintenance = this.#deps.leadership()?.maintenance;
+    return maintenance?.canInstallTables(partition, term, append) === true && !this.#deps.mayLoseRecords(partition);
   }
 }
 

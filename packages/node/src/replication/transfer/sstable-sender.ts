@@ -5,12 +5,12 @@
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { TableTransfer, TableTransferRequest } from '@torc/cluster/replication/changes';
-import { readKeyBucket, type KeyRange } from '@torc/storage/key';
+import { readBucketFromKeyPrefix, type KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { rangeHasAtLeastBytes, RangeExport } from '@torc/storage/transfer/range-export';
 import { PerFollowerJobQueues } from '../../pacing/per-follower-job-queues.ts';
-import { BACKGROUND_SLICE_MS } from '../../pacing/pacer.ts';
-import type { Dependencies } from '../../shared-parts.ts';
+import { BACKGROUND_SLICE_MS } from '../../pacing/background-work-pacer.ts';
+import type { PickNodeDependencies } from '../../shared-parts.ts';
 import type { Partitions } from '../partitions.ts';
 
 /**
@@ -36,7 +36,7 @@ const CRUEL_SIZES = { sliceBytes: 256, windowBytes: 1024, minBytes: 1 };
  */
 const TAKE_MS = 3_600_000;
 
-export interface SstableSenderParts extends Dependencies<'node' | 'peers'> {
+export interface SstableSenderDeps extends PickNodeDependencies<'node' | 'peers'> {
   partitions(): Partitions;
   wake(): void;
 }
@@ -50,19 +50,19 @@ interface Sending extends TableTransfer {
 
 export class SstableSender {
   sentBytes = 0;
-  readonly #parts: SstableSenderParts;
+  readonly #deps: SstableSenderDeps;
   readonly #sizes: typeof SIZES;
   readonly #queues: PerFollowerJobQueues;
   #isClosed = false;
 
-  constructor(parts: SstableSenderParts) {
-    this.#parts = parts;
-    this.#queues = new PerFollowerJobQueues(parts.node.ports.clock, MAX_AT_ONCE);
-    this.#sizes = parts.node.ports.probe.cruel('small-ranges-go-as-tables') ? CRUEL_SIZES : SIZES;
+  constructor(deps: SstableSenderDeps) {
+    this.#deps = deps;
+    this.#queues = new PerFollowerJobQueues(deps.node.ports.clock, MAX_AT_ONCE);
+    this.#sizes = deps.node.ports.probe.cruel('small-ranges-go-as-tables') ? CRUEL_SIZES : SIZES;
   }
 
   suit(follower: number): boolean {
-    const { node, peers } = this.#parts;
+    const { node, peers } = this.#deps;
     return peers.isConnected(follower) && node.engine.parts.versionSet.liveBytes >= this.#sizes.minBytes;
   }
 
@@ -72,11 +72,11 @@ export class SstableSender {
    */
   send(order: TableTransferRequest): TableTransfer {
     const { follower, partition } = order;
-    const ranges = this.#parts.partitions().rangesOf(partition);
+    const ranges = this.#deps.partitions().rangesOf(partition);
     const sending: Sending = { order, ranges, hasBegun: false, left: undefined };
     this.#queues.add(follower, partition, async () => {
       sending.left = await this.#sendAll(sending);
-      this.#parts.wake();
+      this.#deps.wake();
     });
     return sending;
   }
@@ -86,7 +86,7 @@ export class SstableSender {
   }
 
   async #sendAll(sending: Sending): Promise<TableTransfer['left']> {
-    const { engine, pacer } = this.#parts.node;
+    const { engine, pacer } = this.#deps.node;
     if (this.#isWanted(sending)) await pacer.slice('catch-up');
     if (!this.#isWanted(sending)) return 'failed';
     sending.hasBegun = true;
@@ -111,8 +111,8 @@ export class SstableSender {
 
   /** This reads an index block of every sorted run, so a range of an empty bucket is not looked at. */
   async #isLarge(snapshot: Snapshot, range: KeyRange): Promise<boolean> {
-    const { engine, pacer, ports } = this.#parts.node;
-    if (engine.valueCount(readKeyBucket(range.from, 0)) === 0) return false;
+    const { engine, pacer, ports } = this.#deps.node;
+    if (engine.valueCount(readBucketFromKeyPrefix(range.from, 0)) === 0) return false;
     const beganMs = ports.clock.monotonicMs();
     const isLarge = rangeHasAtLeastBytes(snapshot, range, engine.parts.compressor, this.#sizes.minBytes);
     pacer.worked('catch-up', beganMs);
@@ -122,7 +122,7 @@ export class SstableSender {
 
   /** Resolves to whether the follower has installed the whole range. */
   async #sendRange(sending: Sending, snapshot: Snapshot, range: KeyRange): Promise<boolean> {
-    const { engine, pacer, ports } = this.#parts.node;
+    const { engine, pacer, ports } = this.#deps.node;
     const { sliceBytes, windowBytes } = this.#sizes;
     const slices = new RangeExport(snapshot, range, engine.parts.compressor, sliceBytes);
     const underWay: { readonly bytes: number; readonly isTaken: Promise<boolean> }[] = [];
@@ -147,9 +147,17 @@ export class SstableSender {
   }
 
   async #put(order: TableTransferRequest, { from }: KeyRange, index: number, slice: Uint8Array): Promise<boolean> {
-    const { node, peers } = this.#parts;
+    const { node, peers } = this.#deps;
     const { follower, append, partition, term } = order;
-    const ask = { kind: 'put-slice', partition, term, append, bucket: readKeyBucket(from, 0), index, slice } as const;
+    const ask = {
+      kind: 'put-slice',
+      partition,
+      term,
+      append,
+      bucket: readBucketFromKeyPrefix(from, 0),
+      index,
+      slice,
+    } as const;
     const reply = await peers.ask(follower, ask, node.ports.clock.monotonicMs() + TAKE_MS);
     if (typeof reply === 'string' || reply.kind !== 'slice-taken') return false;
     this.sentBytes += slice.length;

@@ -1,24 +1,24 @@
 /**
- * Implements the replication protocol's `TableTransferHost` interface, by combining the sender and the receiver of
+ * Implements the replication protocol's `SstableTransferHost` interface, by combining the sender and the receiver of
  * SSTable transfers.
  */
-import type { TableTransferHost, TableTransfer, TableTransferRequest } from '@torc/cluster/replication/changes';
-import { overlap } from '../../store/ranges.ts';
-import { SstableReceiver, type SstableReceiverParts } from './sstable-receiver.ts';
-import { SstableSender, type SstableSenderParts } from './sstable-sender.ts';
+import type { SstableTransferHost, TableTransfer, TableTransferRequest } from '@torc/cluster/replication/changes';
+import { keyRangesOverlap } from '../../store/ranges.ts';
+import { SstableReceiver, type SstableReceiverDeps } from './sstable-receiver.ts';
+import { SstableSender, type SstableSenderDeps } from './sstable-sender.ts';
 
-export type SstableTransfersParts = SstableSenderParts & Omit<SstableReceiverParts, 'partitions'>;
+export type SstableTransfersDeps = SstableSenderDeps & Omit<SstableReceiverDeps, 'partitions'>;
 
-export class SstableTransfers implements TableTransferHost {
+export class SstableTransfers implements SstableTransferHost {
   readonly sender: SstableSender;
   readonly receiver: SstableReceiver;
-  readonly #parts: SstableTransfersParts;
+  readonly #deps: SstableTransfersDeps;
 
-  constructor(parts: SstableTransfersParts) {
-    this.#parts = parts;
-    this.sender = new SstableSender(parts);
-    this.receiver = new SstableReceiver(parts);
-    parts.peers.handlers.onRequest('put-slice', (from, request) => this.receiver.serve(from, request));
+  constructor(deps: SstableTransfersDeps) {
+    this.#deps = deps;
+    this.sender = new SstableSender(deps);
+    this.receiver = new SstableReceiver(deps);
+    deps.peers.handlers.onRequest('put-slice', (from, request) => this.receiver.serve(from, request));
   }
 
   suit(follower: number): boolean {
@@ -30,10 +30,10 @@ export class SstableTransfers implements TableTransferHost {
   }
 
   isInstalling(partition: number): boolean {
-    const { range } = this.#parts.node.engine.parts.dropping;
-    if (range === undefined || this.#parts.partitions().replicasOf(partition).length === 0) return false;
-    const ranges = this.#parts.partitions().rangesOf(partition);
-    return ranges.some((own) => overlap(own, range));
+    const { range } = this.#deps.node.engine.parts.dropping;
+    if (range === undefined || this.#deps.partitions().replicasOf(partition).length === 0) return false;
+    const ranges = this.#deps.partitions().rangesOf(partition);
+    return ranges.some((own) => keyRangesOverlap(own, range));
   }
 
   close(): void {

@@ -7,10 +7,10 @@ import type { PageDraft } from '@torc/collections/pages/draft';
 import {
   type CollectionId,
   type CollectionIdAndHashSeed,
-  OWNER_KEY_PAGE_KIND,
-  OWNER_KEY_PAGE_NUMBER,
+  COLLECTION_OWNER_KEY_PAGE_KIND,
+  COLLECTION_OWNER_KEY_PAGE_NUMBER,
   type PageStore,
-  type ReleaseCounter,
+  type PageMemoryReleaseCounter,
 } from '@torc/collections/pages/page-store';
 import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import { EngineKey } from '@torc/storage/key';
@@ -26,7 +26,7 @@ export interface OpenedCollectionRecord {
 /** The methods of `PageStore` for all collections of a node. */
 export interface PageReader {
   readonly treeSizes: TreeSizeLimits;
-  readonly releases: ReleaseCounter;
+  readonly releases: PageMemoryReleaseCounter;
   readPage(db: number, id: CollectionId, number: number): ByteRange | undefined;
 }
 
@@ -41,7 +41,7 @@ export interface PageEditor {
 
 export class CollectionStore implements PageStore, OpenedCollectionRecord {
   readonly sizes: TreeSizeLimits;
-  readonly releases: ReleaseCounter;
+  readonly releases: PageMemoryReleaseCounter;
   readonly key: EngineKey = new EngineKey();
   readonly type: ValueType;
   readonly expiresAtMs: number;
@@ -89,8 +89,8 @@ export class CollectionStore implements PageStore, OpenedCollectionRecord {
   identify(): CollectionIdAndHashSeed {
     const { key } = this;
     const identity = this.#writes().newIdentity(key.bucket, key.position);
-    const { bytes, start } = this.create(identity, OWNER_KEY_PAGE_NUMBER, 1 + key.end - key.start);
-    bytes[start] = OWNER_KEY_PAGE_KIND;
+    const { bytes, start } = this.create(identity, COLLECTION_OWNER_KEY_PAGE_NUMBER, 1 + key.end - key.start);
+    bytes[start] = COLLECTION_OWNER_KEY_PAGE_KIND;
     copyBytes(key.bytes, key.start, key.end, bytes, start + 1);
     return identity;
   }

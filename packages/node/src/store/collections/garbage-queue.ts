@@ -2,12 +2,12 @@
  * The collections that may have pages to free, for the collector (`collector/collector.ts`). An entry is only a
  * suggestion: the write that added it may be dropped or rolled back, and RENAME adds a collection that lives on.
  */
-import { winnerType, winnerValueOffset } from '@torc/base/record/encoded-record';
-import { COLLECTION_PAGE, STRING, type ValueType } from '@torc/base/record/value-type';
-import { readCollectionId, readCollectionIdStamp } from '@torc/collections/pages/head';
+import { winningSiblingType, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
+import { COLLECTION_PAGE_VALUE_TYPE, STRING, type ValueType } from '@torc/base/record/value-type';
+import { readCollectionId, readStampOfCollectionId } from '@torc/collections/pages/head';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { RecordView } from '@torc/storage/read/record-view';
-import type { VersionToWrite } from '../views.ts';
+import type { ValueVersionToWrite } from '../views.ts';
 
 export interface GarbageEntry {
   readonly db: number;
@@ -45,13 +45,13 @@ export class GarbageQueue {
   }
 
   /** Call before the record `old` is replaced. `next` is the new version, if the caller knows it. */
-  replaces(db: number, { bytes, start }: RecordView, next?: VersionToWrite): void {
-    if (!isCollectionHead(winnerType(bytes, start))) return;
-    const headAt = winnerValueOffset(bytes, start);
+  replaces(db: number, { bytes, start }: RecordView, next?: ValueVersionToWrite): void {
+    if (!isCollectionHead(winningSiblingType(bytes, start))) return;
+    const headAt = winningSiblingValueOffset(bytes, start);
     const keepsId =
       next !== undefined &&
       isCollectionHead(next.type) &&
-      readCollectionIdStamp(next.bytes, next.valueStart) === readCollectionIdStamp(bytes, headAt);
+      readStampOfCollectionId(next.bytes, next.valueStart) === readStampOfCollectionId(bytes, headAt);
     if (!keepsId) this.addHead(db, bytes, headAt);
   }
 
@@ -83,7 +83,7 @@ export class GarbageQueue {
 }
 
 export function isCollectionHead(type: ValueType): boolean {
-  return type !== STRING && type !== COLLECTION_PAGE;
+  return type !== STRING && type !== COLLECTION_PAGE_VALUE_TYPE;
 }
 
 function nameOf(db: number, { actor, stamp }: CollectionId): string {

@@ -5,7 +5,12 @@
  * A patch is used only if the draft's base is the very record that the active memtable holds. The first change of a
  * record in each memtable is therefore logged whole.
  */
-import { MAX_PATCHED_RECORD_BYTES, PATCH_HEADER_BYTES, Patch, writePatchHeader } from '@torc/base/record/patch';
+import {
+  MAX_PATCHED_RECORD_BYTES,
+  PATCH_HEADER_BYTES,
+  RecordPatchView,
+  writePatchHeader,
+} from '@torc/base/record/patch';
 import type { BlindWriteMetadata } from '@torc/base/record/encoded-record';
 import type { PageDraft } from '@torc/collections/pages/draft';
 import type { Engine } from '@torc/storage/engine';
@@ -15,7 +20,7 @@ import type { RunningCommand } from '../running-command.ts';
 export class InPlaceRecordPatcher {
   readonly #engine: Engine;
   readonly #running: RunningCommand;
-  readonly #patch = new Patch().pointAt(new Uint8Array(MAX_PATCHED_RECORD_BYTES), 0, 0);
+  readonly #patch = new RecordPatchView().pointAt(new Uint8Array(MAX_PATCHED_RECORD_BYTES), 0, 0);
 
   constructor(engine: Engine, running: RunningCommand) {
     this.#engine = engine;

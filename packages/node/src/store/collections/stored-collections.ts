@@ -3,18 +3,22 @@ import { ByteRange } from '@torc/base/byte-range';
 import { Refusal } from '@torc/base/errors';
 import type { Random } from '@torc/base/ports/random';
 import { Collection } from '@torc/collections/collection';
-import type { CollectionId, CollectionIdAndHashSeed, ReleaseCounter } from '@torc/collections/pages/page-store';
+import type {
+  CollectionId,
+  CollectionIdAndHashSeed,
+  PageMemoryReleaseCounter,
+} from '@torc/collections/pages/page-store';
 import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import type { EngineKey } from '@torc/storage/key';
 import type { Bucket } from '../../bucket.ts';
-import type { StampSource } from '../../time/stamp-source.ts';
+import type { HybridTimestampSource } from '../../time/hybrid-timestamp-source.ts';
 import type { ReadView } from '../views.ts';
 import type { CollectionFeatureGate } from './collection-feature-gate.ts';
 import { CollectionStore, type PageReader } from './collection-store.ts';
 import type { StoredPages } from './stored-pages.ts';
 
-export interface StoredCollectionsParts {
-  readonly stamps: StampSource;
+export interface StoredCollectionsDeps {
+  readonly stamps: HybridTimestampSource;
   readonly buckets: readonly Bucket[];
   readonly treeSizes: TreeSizeLimits;
   /** The source of the collections' hash seeds. */
@@ -25,16 +29,16 @@ export interface StoredCollectionsParts {
 
 export class StoredCollections implements PageReader {
   readonly treeSizes: TreeSizeLimits;
-  readonly releases: ReleaseCounter;
-  readonly #parts: StoredCollectionsParts;
+  readonly releases: PageMemoryReleaseCounter;
+  readonly #deps: StoredCollectionsDeps;
   readonly #pages: StoredPages;
   readonly #gate: CollectionFeatureGate;
   readonly #actor: number;
 
-  constructor(parts: StoredCollectionsParts, pages: StoredPages, gate: CollectionFeatureGate, actor: number) {
-    this.treeSizes = parts.treeSizes;
+  constructor(deps: StoredCollectionsDeps, pages: StoredPages, gate: CollectionFeatureGate, actor: number) {
+    this.treeSizes = deps.treeSizes;
     this.releases = pages.releases;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#pages = pages;
     this.#gate = gate;
     this.#actor = actor;
@@ -56,14 +60,14 @@ export class StoredCollections implements PageReader {
   /** Throws a `Refusal` if the database cannot hold collections. */
   requireAllowed(db: number): void {
     this.#gate.require();
-    if (this.#parts.buckets.some((bucket) => bucket.db === db && bucket.conflict === 'siblings')) {
+    if (this.#deps.buckets.some((bucket) => bucket.db === db && bucket.conflict === 'siblings')) {
       throw new Refusal('unsupported', 'this database keeps siblings, so it holds only strings: select another one');
     }
   }
 
   /** Returns an identity that no collection has had. Reserving its timestamp may sync the commit log. */
   newIdentity(position: number): CollectionIdAndHashSeed {
-    const { random, reusesIds, stamps } = this.#parts;
+    const { random, reusesIds, stamps } = this.#deps;
     const seen = { highest: 0 };
     stamps.prepare(seen);
     const [seed0, seed1] = [random.uint32() | 0, random.uint32() | 0];

@@ -1,17 +1,17 @@
 /** Reads and writes the pages of collections in the storage engine. A page is a record with a single version. */
 import { ByteRange } from '@torc/base/byte-range';
 import { copyBytes, copyBetweenDataViews } from '@torc/base/bytes';
-import { writeInitialRecord } from '@torc/base/record/in-place';
+import { writeRecordHeaderForNewKey } from '@torc/base/record/in-place';
 import {
-  blindWriteRecordBytes,
+  recordBytesAfterBlindWrite,
   type BlindWriteMetadata,
-  winnerType,
-  winnerValueOffset,
-  winnerValueLength,
+  winningSiblingType,
+  winningSiblingValueOffset,
+  winningSiblingValueLength,
 } from '@torc/base/record/encoded-record';
-import { COLLECTION_PAGE } from '@torc/base/record/value-type';
+import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 import type { PageDraft } from '@torc/collections/pages/draft';
-import type { CollectionId, ReleaseCounter } from '@torc/collections/pages/page-store';
+import type { CollectionId, PageMemoryReleaseCounter } from '@torc/collections/pages/page-store';
 import { KEY_COUNT_INCREMENT, KEY_COUNT_DECREMENT, KEY_COUNT_UNCHANGED } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
@@ -40,7 +40,7 @@ export class StoredPages {
   lookups = 0;
   freedCount = 0;
   /** Changes when heads and pages that were read without a copy become invalid. */
-  readonly releases: ReleaseCounter;
+  readonly releases: PageMemoryReleaseCounter;
   readonly #engine: Engine;
   readonly #running: RunningCommand;
   readonly #patcher: InPlaceRecordPatcher;
@@ -67,7 +67,7 @@ export class StoredPages {
       id: undefined,
       valueBytes: 0,
       firstStamp: 0,
-      type: COLLECTION_PAGE,
+      type: COLLECTION_PAGE_VALUE_TYPE,
     };
   }
 
@@ -84,9 +84,9 @@ export class StoredPages {
     if (ref === 0) return this.#readBelow(key, mustCopy);
     const bytes = memtable.bytesOf(ref);
     const start = memtable.recordAt(ref);
-    if (winnerType(bytes, start) !== COLLECTION_PAGE) return undefined;
-    const valueAt = winnerValueOffset(bytes, start);
-    return new ByteRange(bytes, memtable.wordsOf(ref), valueAt, valueAt + winnerValueLength(bytes, start));
+    if (winningSiblingType(bytes, start) !== COLLECTION_PAGE_VALUE_TYPE) return undefined;
+    const valueAt = winningSiblingValueOffset(bytes, start);
+    return new ByteRange(bytes, memtable.wordsOf(ref), valueAt, valueAt + winningSiblingValueLength(bytes, start));
   }
 
   #readBelow(key: EngineKey, mustCopy: boolean): ByteRange | undefined {
@@ -95,9 +95,9 @@ export class StoredPages {
     const isFound = this.#engine.read(key, view);
     this.#hasMissed = false;
     const { bytes, start } = view;
-    if (!isFound || winnerType(bytes, start) !== COLLECTION_PAGE) return undefined;
-    const valueAt = winnerValueOffset(bytes, start);
-    const valueEnd = valueAt + winnerValueLength(bytes, start);
+    if (!isFound || winningSiblingType(bytes, start) !== COLLECTION_PAGE_VALUE_TYPE) return undefined;
+    const valueAt = winningSiblingValueOffset(bytes, start);
+    const valueEnd = valueAt + winningSiblingValueLength(bytes, start);
     const words = mustCopy ? undefined : this.#engine.lend(view);
     return words === undefined ? this.copy(bytes, valueAt, valueEnd) : new ByteRange(bytes, words, valueAt, valueEnd);
   }
@@ -148,9 +148,9 @@ export class StoredPages {
     const content = draft.content();
     version.valueBytes = content.end - content.start;
     // A draft without splices still points at its base, which may be this very entry. It is then copied onto itself.
-    const ref = engine.stage(key, view, blindWriteRecordBytes(1, version), true);
+    const ref = engine.stage(key, view, recordBytesAfterBlindWrite(1, version), true);
     const words = memtable.wordsOf(ref);
-    const valueAt = writeInitialRecord(words, memtable.recordAt(ref), version);
+    const valueAt = writeRecordHeaderForNewKey(words, memtable.recordAt(ref), version);
     copyBetweenDataViews(content.words, content.start, content.end, words, valueAt);
     this.#publish(ref, key, storedBytes < 0 ? KEY_COUNT_INCREMENT : KEY_COUNT_UNCHANGED);
   }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import fc from 'fast-check';
-import { ChangeReader, encodeKeyList } from '../../../src/replication/replica-store/change-list.ts';
+import { ChangeListReader, encodeKeyList } from '../../../src/replication/replica-store/change-list.ts';
 import { EngineKeySet } from '../../../src/replication/replica-store/key-set.ts';
 
 const SECRET = { hashKey0: 1, hashKey1: 2 };
@@ -11,7 +11,7 @@ const SECRET = { hashKey0: 1, hashKey1: 2 };
 function keysOf(lists: readonly Uint8Array[]): string[] {
   return lists.flatMap((list) => {
     const keys: string[] = [];
-    for (const reader = new ChangeReader(list); reader.next(); )
+    for (const reader = new ChangeListReader(list); reader.next(); )
       keys.push(latin1Text(list, reader.keyStart, reader.keyEnd));
     return keys;
   });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { latin1Text } from '@torc/base/bytes';
 import type { PersistedPartitionState } from '@torc/cluster/replication/persisted-state';
-import { logName } from '@torc/storage/commit-log/names';
+import { logSegmentFileName } from '@torc/storage/commit-log/names';
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
 import type { NodeOptions } from '../../../src/options.ts';
 import { decodeDistinctKeys } from '../../../src/replication/replica-store/change-list.ts';
@@ -126,7 +126,7 @@ test('becoming the leader does not invalidate the change history in the log', as
 
 test('no change history is recovered from a damaged commit log', async () => {
   const world = await (await bookmarked()).restart();
-  world.disk.flipBit(logName(1), 100, 0);
+  world.disk.flipBit(logSegmentFileName(1), 100, 0);
   assert.equal(historyOf(world), undefined);
 });
 

@@ -9,7 +9,7 @@
  */
 import { isUtf8 } from 'node:buffer';
 import { HttpError } from '../http-error.ts';
-import { MAX_ARGUMENTS, MAX_COMMANDS } from '../limits.ts';
+import { MAX_ARGUMENTS_PER_REQUEST, MAX_COMMANDS_PER_REQUEST } from '../limits.ts';
 
 const SPACE = /[ \t\r\n]*/y;
 const LITERAL = /true|false|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
@@ -44,7 +44,7 @@ class CommandParser {
     this.#expect('[');
     if (this.#takes(']')) return commands;
     do {
-      if (commands.length === MAX_COMMANDS) throw tooMany(`${MAX_COMMANDS} commands`);
+      if (commands.length === MAX_COMMANDS_PER_REQUEST) throw tooMany(`${MAX_COMMANDS_PER_REQUEST} commands`);
       commands.push(this.command());
     } while (this.#takes(','));
     this.#expect(']');
@@ -69,7 +69,7 @@ class CommandParser {
 
   #argument(): string {
     this.#argumentCount += 1;
-    if (this.#argumentCount > MAX_ARGUMENTS) throw tooMany(`${MAX_ARGUMENTS} arguments`);
+    if (this.#argumentCount > MAX_ARGUMENTS_PER_REQUEST) throw tooMany(`${MAX_ARGUMENTS_PER_REQUEST} arguments`);
     this.#match(SPACE);
     const argument = this.#text[this.#at] === '"' ? this.#string() : this.#match(LITERAL);
     if (argument === undefined) throw this.#expected('a string, a number or a boolean');

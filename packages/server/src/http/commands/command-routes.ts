@@ -12,8 +12,8 @@ import { lookUpCommand } from '../command-lookup.ts';
 import type { HttpApp } from '../context.ts';
 import type { HttpExchange } from '../http-exchange.ts';
 import { HttpError } from '../http-error.ts';
-import { MAX_COMMANDS } from '../limits.ts';
-import { DB_PARAMETER, LEVEL_PARAMETER, parseQuery, validateParameters } from '../parameters.ts';
+import { MAX_COMMANDS_PER_REQUEST } from '../limits.ts';
+import { DB_PARAMETER, CONSISTENCY_LEVEL_PARAMETER, parseQuery, validateParameters } from '../parameters.ts';
 import { jsonResponse } from '../responses.ts';
 import { addRoute, type Route } from '../route.ts';
 import { parseCommand, parseCommands } from './command-parser.ts';
@@ -37,7 +37,7 @@ interface Form {
 }
 
 const PARAMS = z.object({ db: DB_PARAMETER });
-const QUERY = z.strictObject({ level: LEVEL_PARAMETER.optional() });
+const QUERY = z.strictObject({ level: CONSISTENCY_LEVEL_PARAMETER.optional() });
 const HEADERS = z.object({
   'Upstash-Encoding': z.enum(['base64']).optional().meta({
     description: 'Encodes the strings in results, except a plain `OK`. Without it, invalid UTF-8 becomes U+FFFD.',
@@ -53,7 +53,7 @@ const RESULT = z
   .openapi('Result');
 
 const BATCH = {
-  body: z.array(COMMAND).max(MAX_COMMANDS),
+  body: z.array(COMMAND).max(MAX_COMMANDS_PER_REQUEST),
   example: [
     ['SET', 'visits', 41],
     ['INCR', 'visits'],

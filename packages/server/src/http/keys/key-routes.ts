@@ -3,7 +3,7 @@ import { z } from '@hono/zod-openapi';
 import type { HttpApp } from '../context.ts';
 import type { HttpExchange } from '../http-exchange.ts';
 import { HttpError } from '../http-error.ts';
-import { DB_PARAMETER, LEVEL_PARAMETER, numericParameter, parseQuery } from '../parameters.ts';
+import { DB_PARAMETER, CONSISTENCY_LEVEL_PARAMETER, numericParameter, parseQuery } from '../parameters.ts';
 import { emptyResponse, jsonResponse, valueResponseHeaders } from '../responses.ts';
 import { addRoute, type Route } from '../route.ts';
 import { keyOfPath, KEYS_PATH } from './key-path.ts';
@@ -29,7 +29,7 @@ const params = z.object({
 
 const KEY_QUERY = z.strictObject({
   db: DB_PARAMETER.optional(),
-  level: LEVEL_PARAMETER.optional(),
+  level: CONSISTENCY_LEVEL_PARAMETER.optional(),
   encoding: z
     .enum(['base64url'])
     .optional()

@@ -1,9 +1,9 @@
 /** The resource `/v1/keys`: the keys of a database, page by page. */
 import { z } from '@hono/zod-openapi';
-import { MAX_COUNT } from '@torc/commands/keys/scan';
+import { MAX_KEYS_PER_SCAN_PAGE } from '@torc/commands/keys/scan';
 import type { HttpApp } from '../context.ts';
 import type { HttpExchange } from '../http-exchange.ts';
-import { DB_PARAMETER, LEVEL_PARAMETER, numericParameter, parseQuery } from '../parameters.ts';
+import { DB_PARAMETER, CONSISTENCY_LEVEL_PARAMETER, numericParameter, parseQuery } from '../parameters.ts';
 import { jsonResponse } from '../responses.ts';
 import { addRoute, type Route } from '../route.ts';
 import { KEYS_PATH, pathOfKey } from './key-path.ts';
@@ -12,7 +12,7 @@ const DEFAULT_COUNT = 100;
 
 const QUERY = z.strictObject({
   db: DB_PARAMETER.optional(),
-  level: LEVEL_PARAMETER.optional(),
+  level: CONSISTENCY_LEVEL_PARAMETER.optional(),
   cursor: z
     .string()
     .regex(/^[0-9]{1,16}$/)
@@ -23,7 +23,7 @@ const QUERY = z.strictObject({
     .enum(['string', 'hash', 'list', 'set', 'zset', 'stream'])
     .optional()
     .meta({ description: 'Lists only keys of this type.', example: 'string' }),
-  count: numericParameter(z.int().min(1).max(MAX_COUNT))
+  count: numericParameter(z.int().min(1).max(MAX_KEYS_PER_SCAN_PAGE))
     .optional()
     .meta({ description: `About how many keys to examine. Default: ${DEFAULT_COUNT}.`, example: 1000 }),
 });

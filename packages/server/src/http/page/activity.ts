@@ -1,19 +1,19 @@
 /** Merges the members' hot keys, slow commands and scaling decisions, and removes what a user may not see. */
 import { groupBy } from '@torc/base/group-by';
-import type { Rights } from '@torc/commands/acl/rights';
+import type { CompiledAclRights } from '@torc/commands/acl/rights';
 import type { AutoscalerStatus, HotKey, SlowCommand, DashboardSnapshot } from '@torc/dashboard/model';
-import { parseSketchKey } from '@torc/commands/admin/heat/sampled-keys';
+import { parseHotKeySketchName } from '@torc/commands/admin/heat/sampled-keys';
 import type { MemberReportDetails } from '../../health/member-report.ts';
-import { formatCell, quoteBytes } from '../../bytes-text.ts';
+import { formatBytesQuotedIfNeeded, quoteBytes } from '../../bytes-text.ts';
 
 const ROWS = 6;
 
 /** The nodes' details, by node name. */
-export type ReportDetailsByNode = ReadonlyMap<string, MemberReportDetails>;
+export type MemberReportDetailsByNode = ReadonlyMap<string, MemberReportDetails>;
 
 export function activityVisibleToUser(
-  rights: Rights,
-  details: ReportDetailsByNode,
+  rights: CompiledAclRights,
+  details: MemberReportDetailsByNode,
   databases: readonly number[],
 ): Pick<DashboardSnapshot, 'hotKeys' | 'slowCommands' | 'autoscaler'> {
   // The slow log truncates arguments and omits the database, so its entries cannot be checked key by key.
@@ -25,17 +25,20 @@ export function activityVisibleToUser(
   };
 }
 
-function hotKeys(details: ReportDetailsByNode, rights: Rights): HotKey[] {
+function hotKeys(details: MemberReportDetailsByNode, rights: CompiledAclRights): HotKey[] {
   const reported = [...details.values()].flatMap((one) => one.hotKeys);
   return [...groupBy(reported, ({ name }) => name)]
-    .map(([name, same]) => ({ ...parseSketchKey(name), perSecond: same.reduce((sum, one) => sum + one.perSecond, 0) }))
+    .map(([name, same]) => ({
+      ...parseHotKeySketchName(name),
+      perSecond: same.reduce((sum, one) => sum + one.perSecond, 0),
+    }))
     .filter(({ db, key }) => rights.readable(db)?.(key, 0, key.length) ?? true)
     .sort((a, b) => b.perSecond - a.perSecond)
     .slice(0, ROWS)
-    .map(({ db, key, perSecond }) => ({ db, key: formatCell(key), perSecond }));
+    .map(({ db, key, perSecond }) => ({ db, key: formatBytesQuotedIfNeeded(key), perSecond }));
 }
 
-function slowCommands(details: ReportDetailsByNode, showsArguments: boolean): SlowCommand[] {
+function slowCommands(details: MemberReportDetailsByNode, showsArguments: boolean): SlowCommand[] {
   const entries = [...details].flatMap(([node, one]) => one.slowCommands.map((entry) => ({ node, ...entry })));
   return newest(entries).map(({ node, timeMs, tookUs, args, hasMoreArgs }) => {
     const shown = showsArguments ? args : args.slice(0, 1);
@@ -46,10 +49,10 @@ function slowCommands(details: ReportDetailsByNode, showsArguments: boolean): Sl
 
 function argumentText(arg: string): string {
   const bytes = Buffer.from(arg, 'latin1');
-  return arg.includes(' ') ? quoteBytes(bytes) : formatCell(bytes);
+  return arg.includes(' ') ? quoteBytes(bytes) : formatBytesQuotedIfNeeded(bytes);
 }
 
-function autoscaler(details: ReportDetailsByNode): AutoscalerStatus {
+function autoscaler(details: MemberReportDetailsByNode): AutoscalerStatus {
   const all = [...details.values()];
   return {
     isConfigured: all.some(({ decisions }) => decisions !== undefined),

@@ -6,7 +6,7 @@ import type { MemberReport, MemberReporter } from '../../health/member-report.ts
 
 const STANDALONE_NAME = 'this node';
 
-export interface CollectedReports {
+export interface CollectedMemberReports {
   readonly self: string;
   /** By node name. It always includes `self`. */
   readonly reports: ReadonlyMap<string, MemberReport>;
@@ -14,12 +14,12 @@ export interface CollectedReports {
 }
 
 /** Resolves to `undefined` if the node began to stop meanwhile, because its engine may be closed by then. */
-export async function collectReports(
+export async function collectMemberReports(
   { node, ringHost }: ServerInfo,
   reporter: MemberReporter,
   isDetailed: boolean,
   closing: AbortSignal,
-): Promise<CollectedReports | undefined> {
+): Promise<CollectedMemberReports | undefined> {
   const ring = ringHost?.ring;
   const [reports, missing] = [new Map<string, MemberReport>(), new Map<string, NoReportReason>()];
   const others = ring?.members.filter(({ actor }) => actor !== ring.actor) ?? [];

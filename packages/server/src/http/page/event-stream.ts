@@ -1,29 +1,32 @@
 /** Sends the feed to one page as server-sent events. The credentials and rights are checked again for each event. */
 import type { ServerResponse } from 'node:http';
-import type { Rights } from '@torc/commands/acl/rights';
-import type { FeedUpdate } from '@torc/dashboard/model';
+import type { CompiledAclRights } from '@torc/commands/acl/rights';
+import type { DashboardFeedEvent } from '@torc/dashboard/model';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import type { RequestCommandRunner } from '../request-command-runner.ts';
 import { HttpError } from '../http-error.ts';
 import { SECURITY_HEADERS } from '../responses.ts';
 import { activityVisibleToUser } from './activity.ts';
 import type { StatusFeed, FeedListener } from './status-feed.ts';
-import { shardingFindingsVisibleTo } from './sharding-findings.ts';
+import { shardingFindingsVisibleToUser } from './sharding-findings.ts';
 
 /** Published in `docs/reference/limits.md`. */
-export const MAX_VIEWERS = 64;
+export const MAX_STATUS_PAGE_VIEWERS = 64;
 
 /** `x-accel-buffering` keeps nginx from holding events back. */
 const HEADERS = { ...SECURITY_HEADERS, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
 
-export function streamFeed(
+export function streamStatusFeed(
   feed: StatusFeed,
   info: ServerInfo,
   caller: RequestCommandRunner,
   outgoing: ServerResponse,
 ): void {
-  if (feed.viewers >= MAX_VIEWERS) {
-    throw new HttpError('OVERLOADED', `${MAX_VIEWERS} pages are open on this node: close one, or use another node`);
+  if (feed.viewers >= MAX_STATUS_PAGE_VIEWERS) {
+    throw new HttpError(
+      'OVERLOADED',
+      `${MAX_STATUS_PAGE_VIEWERS} pages are open on this node: close one, or use another node`,
+    );
   }
   const user = Buffer.from(caller.user, 'latin1').toString();
   let sentUntilMs = 0;
@@ -37,12 +40,12 @@ export function streamFeed(
       ? {
           ...overview,
           ...activityVisibleToUser(rights, details, databases),
-          shardingFindings: shardingFindingsVisibleTo(rights, info.node),
+          shardingFindings: shardingFindingsVisibleToUser(rights, info.node),
         }
       : null;
     const samples = snapshot === null ? [] : feed.history.since(sentUntilMs);
     sentUntilMs = samples.at(-1)?.timeMs ?? 0;
-    outgoing.write(`data: ${JSON.stringify({ user, databases, snapshot, samples } satisfies FeedUpdate)}\n\n`);
+    outgoing.write(`data: ${JSON.stringify({ user, databases, snapshot, samples } satisfies DashboardFeedEvent)}\n\n`);
   };
   const end = (): void => {
     feed.remove(viewer);
@@ -56,6 +59,9 @@ export function streamFeed(
 }
 
 /** Returns `undefined` if the user has been deleted or disabled, or no longer has the request's password. */
-export function currentUserRightsOf({ access }: ServerInfo, caller: RequestCommandRunner): Rights | undefined {
+export function currentUserRightsOf(
+  { access }: ServerInfo,
+  caller: RequestCommandRunner,
+): CompiledAclRights | undefined {
   return caller.isAuthenticated ? access.users.find(caller.user)?.rights : undefined;
 }

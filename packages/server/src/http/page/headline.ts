@@ -1,6 +1,6 @@
 /** Chooses the sentence at the top of the page: the most urgent fact, and what to do about it. */
 import { countText, durationText } from '@torc/base/quantity-text';
-import type { StatusHeadline, NodeView, BackgroundTask } from '@torc/dashboard/model';
+import type { ClusterStatusHeadline, NodeSummary, BackgroundTask } from '@torc/dashboard/model';
 
 const MAX_NAMES = 3;
 const MAX_PROBLEMS = 8;
@@ -13,7 +13,7 @@ const ELECTION_MS = { usual: 10_000, duringChange: 60_000 };
 
 /** The optional fields concern rings only. */
 export interface HealthSummary {
-  readonly nodes: readonly Pick<NodeView, 'name' | 'state' | 'silentMs' | 'missedWrites'>[];
+  readonly nodes: readonly Pick<NodeSummary, 'name' | 'state' | 'silentMs' | 'missedWrites'>[];
   /** The problems of the nodes that are not down, as `torc status` prints them: a fact, a colon and the remedy. */
   readonly problems: readonly string[];
   /** The number of partitions in which half or more of the replicas are on nodes that are down. */
@@ -26,7 +26,7 @@ export interface HealthSummary {
   readonly unchecked?: readonly string[];
 }
 
-export function healthHeadlineOf(condition: HealthSummary): StatusHeadline {
+export function healthHeadlineOf(condition: HealthSummary): ClusterStatusHeadline {
   const headline = mostUrgent(condition);
   const { unchecked = [] } = condition;
   const note = `This page cannot check ${namesOf(unchecked)}, whose release is older: run torc status`;
@@ -39,7 +39,7 @@ function mostUrgent({
   withoutMajority = 0,
   leaderlessMs = 0,
   changes = [],
-}: HealthSummary): StatusHeadline {
+}: HealthSummary): ClusterStatusHeadline {
   const isElecting = leaderlessMs < ELECTION_MS[changes.length > 0 ? 'duringChange' : 'usual'];
   const known = problems.filter((problem) => !(isElecting && problem.includes(' has no leader for ')));
   const [passing, lasting] = [known.filter(isTransient), known.filter((problem) => !isTransient(problem))];
@@ -68,11 +68,11 @@ function mostUrgent({
   return { tone: 'ok', sentence: 'All is well.', advice: `${up}. There is nothing to do.`, more: [] };
 }
 
-function busy(sentence: string): StatusHeadline {
+function busy(sentence: string): ClusterStatusHeadline {
   return { tone: 'busy', sentence, advice: 'There is nothing to do: this ends by itself.', more: [] };
 }
 
-function outage(down: HealthSummary['nodes'], withoutMajority: number): Omit<StatusHeadline, 'more'> {
+function outage(down: HealthSummary['nodes'], withoutMajority: number): Omit<ClusterStatusHeadline, 'more'> {
   const isOne = down.length === 1;
   const span = durationText(Math.min(...down.map(({ silentMs }) => silentMs)) / 1000);
   const fact = `${namesOf(down.map(({ name }) => name))} ${isOne ? 'has' : 'have'} been down for ${span}.`;
@@ -92,10 +92,10 @@ function outage(down: HealthSummary['nodes'], withoutMajority: number): Omit<Sta
 }
 
 function fromProblems(
-  tone: StatusHeadline['tone'],
+  tone: ClusterStatusHeadline['tone'],
   [first = '', ...more]: readonly string[],
   nodes: HealthSummary['nodes'],
-): StatusHeadline {
+): ClusterStatusHeadline {
   const [fact = '', ...remedy] = first.split(': ');
   const sentenceOf = (text: string): string => {
     const beginsWithName = nodes.some(({ name }) => text.startsWith(`${name} `));

@@ -1,8 +1,8 @@
 /** Lists keys and reads values one page at a time, with ordinary commands, so that the user's rights apply. */
-import type { Rights } from '@torc/commands/acl/rights';
+import type { CompiledAclRights } from '@torc/commands/acl/rights';
 import type { KeyMetadata, KeyPage, KeyQuery, ValuePage, ValueQuery } from '@torc/dashboard/model';
 import type { Reply } from '@torc/wire/resp/reply';
-import { parseCell, formatCell, printableValue, decodeUtf8 } from '../../bytes-text.ts';
+import { parseOptionallyQuotedBytes, formatBytesQuotedIfNeeded, printableValue, decodeUtf8 } from '../../bytes-text.ts';
 import type { RequestCommandRunner } from '../request-command-runner.ts';
 
 const PAGE_KEYS = 25;
@@ -33,21 +33,21 @@ const READERS: Readonly<Record<string, TypeReader>> = {
   stream: { lengthCommand: 'XLEN', columns: ['ID', 'Fields'], read: readStream },
 };
 
-export async function readKeyPage(
+export async function scanPageOfKeys(
   caller: RequestCommandRunner,
-  rights: Rights,
+  rights: CompiledAclRights,
   { db, pattern, type, cursor }: KeyQuery,
 ): Promise<KeyPage> {
   // Unlike SCAN, TORC.SCAN covers the whole ring with any `--key-scope`.
   const command = rights.allows('torc.scan') ? 'TORC.SCAN' : 'SCAN';
-  const filter = ['MATCH', parseCell(pattern), ...(type === null ? [] : ['TYPE', type])];
+  const filter = ['MATCH', parseOptionallyQuotedBytes(pattern), ...(type === null ? [] : ['TYPE', type])];
   const keys: Uint8Array[] = [];
   let next = cursor ?? '0';
   for (let round = 0; round < SCAN_ROUNDS && keys.length < PAGE_KEYS; round += 1) {
     const reply = await caller.run([command, next, 'COUNT', String(PAGE_KEYS * 2 ** round), ...filter], { db });
     const [after, found] = reply as [Uint8Array, Uint8Array[]];
     keys.push(...found);
-    next = formatCell(after);
+    next = formatBytesQuotedIfNeeded(after);
     if (next === '0') break;
   }
   const facts = await factsOf(
@@ -61,10 +61,10 @@ export async function readKeyPage(
 
 export async function readValuePage(
   caller: RequestCommandRunner,
-  rights: Rights,
+  rights: CompiledAclRights,
   { db, key: name, cursor }: ValueQuery,
 ): Promise<ValuePage> {
-  const key = parseCell(name);
+  const key = parseOptionallyQuotedBytes(name);
   const run: Run = (...args) => caller.run(args, { db });
   const type = (await run('TYPE', key)) as string;
   const [facts] = (await factsOf(caller, rights, db, [key])) as [KeyMetadata];
@@ -76,7 +76,7 @@ export async function readValuePage(
 
 async function factsOf(
   caller: RequestCommandRunner,
-  rights: Rights,
+  rights: CompiledAclRights,
   db: number,
   keys: readonly Uint8Array[],
 ): Promise<KeyMetadata[]> {
@@ -94,7 +94,7 @@ async function factsOf(
   return keys.map((key, at) => {
     const type = types[at];
     return {
-      key: formatCell(key),
+      key: formatBytesQuotedIfNeeded(key),
       type: typeof type === 'string' ? type : null,
       ttlMs: numberOf(ttls[at]),
       sizeBytes: numberOf(sizes[at]),
@@ -111,7 +111,7 @@ function byCursor(command: string, width: number): TypeReader['read'] {
   return async (run, key, cursor) => {
     const reply = await run(command, key, cursor ?? '0', 'COUNT', String(PAGE_ELEMENTS));
     const [after, parts] = reply as [Uint8Array, Uint8Array[]];
-    const next = formatCell(after);
+    const next = formatBytesQuotedIfNeeded(after);
     return { rows: rowsOf(parts, width), cursor: next === '0' ? null : next };
   };
 }
@@ -132,13 +132,13 @@ async function readStream(run: Run, key: Uint8Array, cursor: string | null): Pro
   const reply = await run('XRANGE', key, cursor ?? '-', '+', 'COUNT', String(PAGE_ELEMENTS + 1));
   const rows = (reply as [Uint8Array, Uint8Array[]][]).map(([id, parts]) => {
     const fields = rowsOf(parts.slice(0, 2 * ENTRY_FIELDS), 2).map((pair) => pair.join(': '));
-    return [formatCell(id), [...fields, ...(parts.length > 2 * ENTRY_FIELDS ? ['…'] : [])].join('\n')];
+    return [formatBytesQuotedIfNeeded(id), [...fields, ...(parts.length > 2 * ENTRY_FIELDS ? ['…'] : [])].join('\n')];
   });
   return { rows: rows.slice(0, PAGE_ELEMENTS), cursor: rows[PAGE_ELEMENTS]?.[0] ?? null };
 }
 
 function rowsOf(parts: readonly Uint8Array[], width: number): string[][] {
-  const cells = parts.map((part) => shortened(part.subarray(0, ELEMENT_BYTES), part.length, formatCell));
+  const cells = parts.map((part) => shortened(part.subarray(0, ELEMENT_BYTES), part.length, formatBytesQuotedIfNeeded));
   return Array.from({ length: cells.length / width }, (_, at) => cells.slice(at * width, (at + 1) * width));
 }
 

@@ -12,7 +12,7 @@ interface Reading {
   readonly rates: Rates;
 }
 
-export class LoadMeter {
+export class NodeLoadMeter {
   #readings: ReadonlyMap<string, Reading> = new Map();
 
   /** Returns each node's load. The rates are 0 for a node that has restarted or was absent from the previous call. */

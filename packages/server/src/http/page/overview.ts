@@ -1,20 +1,20 @@
 /** Derives the state of the ring from its members' reports, with the same rules as `torc status`. */
 import { groupBy } from '@torc/base/group-by';
-import type { LoadMetrics, NodeState, NodeView, Overview } from '@torc/dashboard/model';
+import type { LoadMetrics, NodeState, NodeSummary, ClusterOverview } from '@torc/dashboard/model';
 import type { NoReportReason } from '@torc/node/peers/peer-dashboard-reports';
 import {
-  type PolledStatus,
+  type NodeStatusWithClockOffset,
   type ClusterView,
   type ReportedRingStatus,
-  mergeReportedLeaders,
+  mergePartitionLeaderReports,
 } from '../../health/cluster-view.ts';
 import { replicationLagOf, replicationBacklogOf } from '../../health/replication-backlog.ts';
 import { standaloneProblems, ringProblems } from '../../health/problems.ts';
 import { membershipChangeText } from '../../health/change-text.ts';
 import { AskError } from '../../net/ask-server.ts';
 import { healthHeadlineOf } from './headline.ts';
-import type { CollectedReports } from './collect-reports.ts';
-import { type Backlog, TaskProgressEstimator } from './task-progress-estimator.ts';
+import type { CollectedMemberReports } from './collect-reports.ts';
+import { type BackgroundTaskBacklog, TaskProgressEstimator } from './task-progress-estimator.ts';
 
 /** A larger ring is drawn from a sample of its partitions. */
 const MAX_DRAWN_PARTITIONS = 512;
@@ -35,12 +35,16 @@ export class OverviewBuilder {
   #leaderlessSinceMs: number | undefined;
 
   /** `survey` must have details, and `own` is the status in this node's report. */
-  build(survey: CollectedReports, own: PolledStatus, loads: ReadonlyMap<string, LoadMetrics>): Overview {
+  build(
+    survey: CollectedMemberReports,
+    own: NodeStatusWithClockOffset,
+    loads: ReadonlyMap<string, LoadMetrics>,
+  ): ClusterOverview {
     const { self, missing } = survey;
     const { timeMs = 0, version, ring, changes = [] } = own;
     if (ring === undefined) return { timeMs, self, version, ...standalone(self, own, loads) };
     const view = viewOf(survey, ring);
-    const { classes } = mergeReportedLeaders(view);
+    const { classes } = mergePartitionLeaderReports(view);
     const down = new Set(
       ring.members.filter(({ node }) => missing.get(node) === 'unreachable').map(({ actor }) => actor),
     );
@@ -69,11 +73,11 @@ export class OverviewBuilder {
 
 function standalone(
   name: string,
-  own: PolledStatus,
+  own: NodeStatusWithClockOffset,
   loads: ReadonlyMap<string, LoadMetrics>,
-): Omit<Overview, 'timeMs' | 'self' | 'version'> {
+): Omit<ClusterOverview, 'timeMs' | 'self' | 'version'> {
   const counts = { replicas: 1, leads: 1, silentMs: 0, missedWrites: 0 };
-  const nodes: NodeView[] = [{ name, location: '', state: 'up', ...counts, load: loads.get(name) ?? null }];
+  const nodes: NodeSummary[] = [{ name, location: '', state: 'up', ...counts, load: loads.get(name) ?? null }];
   return {
     headline: healthHeadlineOf({ nodes, problems: standaloneProblems(own) }),
     nodes,
@@ -85,11 +89,11 @@ function standalone(
 
 /** `led` has the id of the leader of each partition that has one. */
 function nodeViews(
-  { missing }: CollectedReports,
+  { missing }: CollectedMemberReports,
   view: ClusterView,
   led: readonly number[],
   loads: ReadonlyMap<string, LoadMetrics>,
-): NodeView[] {
+): NodeSummary[] {
   const { members } = view.ring;
   const hasLocations = new Set(members.map(({ dc, rack }) => `${dc}/${rack}`)).size > 1;
   const byLeader = groupBy(led, (leader) => leader);
@@ -111,8 +115,8 @@ function nodeViews(
   });
 }
 
-function viewOf({ reports, missing }: CollectedReports, ring: ReportedRingStatus): ClusterView {
-  const answers = new Map<string, PolledStatus | AskError>();
+function viewOf({ reports, missing }: CollectedMemberReports, ring: ReportedRingStatus): ClusterView {
+  const answers = new Map<string, NodeStatusWithClockOffset | AskError>();
   for (const [node, { details }] of reports) if (details !== undefined) answers.set(node, details.status);
   for (const [node, why] of missing) if (why === 'timed-out') answers.set(node, new AskError('a request timed out'));
   return { ring, places: {}, answers };
@@ -130,7 +134,11 @@ function stateOf({ node, state, fillingSeats, dcState, quiescedUntilMs }: Member
 }
 
 /** The membership changes come first. */
-function backlogsOf({ reports }: CollectedReports, { changes = [] }: PolledStatus, view: ClusterView): Backlog[] {
+function backlogsOf(
+  { reports }: CollectedMemberReports,
+  { changes = [] }: NodeStatusWithClockOffset,
+  view: ClusterView,
+): BackgroundTaskBacklog[] {
   const { members, moves } = view.ring;
   const moving = changes.map((change) => ({
     title: `Change ${change.id} (${membershipChangeText(change)})`,
@@ -139,8 +147,12 @@ function backlogsOf({ reports }: CollectedReports, { changes = [] }: PolledStatu
     start: { total: change.replicas, timeMs: change.beganMs },
     waitsFor: change.state === 'paused' ? 'an operator, because it is paused' : change.waitsFor,
   }));
-  const backlog = (title: string, unit: string, left: number, waitsFor: string | null = null): Backlog[] =>
-    left === 0 ? [] : [{ title, unit, left, waitsFor }];
+  const backlog = (
+    title: string,
+    unit: string,
+    left: number,
+    waitsFor: string | null = null,
+  ): BackgroundTaskBacklog[] => (left === 0 ? [] : [{ title, unit, left, waitsFor }]);
   const repairs = [...reports.values()].reduce((sum, { details }) => sum + (details?.queuedRepairs ?? 0), 0);
   const { hints, leaderless } = replicationBacklogOf(view);
   const copying = [

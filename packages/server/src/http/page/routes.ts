@@ -3,17 +3,17 @@
  * of URLs and of proxies' logs.
  */
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
-import type { Rights } from '@torc/commands/acl/rights';
+import type { CompiledAclRights } from '@torc/commands/acl/rights';
 import { type SignInPolicy, KEY_TYPES } from '@torc/dashboard/model';
 import { z } from 'zod';
-import { parseCell } from '../../bytes-text.ts';
+import { parseOptionallyQuotedBytes } from '../../bytes-text.ts';
 import type { RequestCommandRunner } from '../request-command-runner.ts';
 import type { HttpApp, HttpContext } from '../context.ts';
 import { HttpError } from '../http-error.ts';
 import { jsonResponse } from '../responses.ts';
-import { currentUserRightsOf, streamFeed } from './event-stream.ts';
+import { currentUserRightsOf, streamStatusFeed } from './event-stream.ts';
 import { StatusFeed } from './status-feed.ts';
-import { readKeyPage, readValuePage } from './key-browser.ts';
+import { scanPageOfKeys, readValuePage } from './key-browser.ts';
 import { parseKeyReplicas } from './key-replicas.ts';
 import { PAGE_FILES, PageFiles } from './page-files.ts';
 
@@ -41,14 +41,14 @@ export function addLivePageRoutes(app: HttpApp, { info, closing }: HttpContext):
   });
 
   app.get('/page/feed', async ({ env }) => {
-    streamFeed(feed, info, await env.authenticate(), env.outgoing);
+    streamStatusFeed(feed, info, await env.authenticate(), env.outgoing);
     return RESPONSE_ALREADY_SENT;
   });
 
   const query = <T>(
     path: string,
     schema: z.ZodType<T>,
-    answer: (caller: RequestCommandRunner, rights: Rights, body: T) => Promise<unknown>,
+    answer: (caller: RequestCommandRunner, rights: CompiledAclRights, body: T) => Promise<unknown>,
   ): void => {
     app.post(path, async ({ env }) => {
       const caller = await env.authenticate();
@@ -58,10 +58,10 @@ export function addLivePageRoutes(app: HttpApp, { info, closing }: HttpContext):
       return jsonResponse(JSON.stringify(await answer(caller, rights, body)));
     });
   };
-  query('/page/keys', KEY_QUERY, readKeyPage);
+  query('/page/keys', KEY_QUERY, scanPageOfKeys);
   query('/page/value', VALUE_QUERY, readValuePage);
   query('/page/replicas', KEY_NAME, async (caller, _, { db, key }) => {
-    const lines = (await caller.run(['TORC.EXPLAIN', parseCell(key)], { db })) as Uint8Array[];
+    const lines = (await caller.run(['TORC.EXPLAIN', parseOptionallyQuotedBytes(key)], { db })) as Uint8Array[];
     return parseKeyReplicas(lines.map((line) => Buffer.from(line).toString()));
   });
 }

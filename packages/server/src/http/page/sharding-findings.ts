@@ -1,17 +1,20 @@
 /** Lists the recorded uses that sharding would affect, without the keys that a user may not see. */
-import type { Rights } from '@torc/commands/acl/rights';
-import type { ShardingFinding } from '@torc/dashboard/model';
+import type { CompiledAclRights } from '@torc/commands/acl/rights';
+import type { ShardingIncompatibilityFinding } from '@torc/dashboard/model';
 import { unshardedDatabaseUsage } from '@torc/node/admin/database-api';
 import type { MultiSlotCommandExample } from '@torc/node/databases/multi-slot-usage-record';
 import type { TorcNode } from '@torc/node/node';
 
-export function shardingFindingsVisibleTo(rights: Rights, node: TorcNode): ShardingFinding[] | null {
+export function shardingFindingsVisibleToUser(
+  rights: CompiledAclRights,
+  node: TorcNode,
+): ShardingIncompatibilityFinding[] | null {
   if (!rights.allows('torc.db|list')) return null;
   const finding = (
     db: number,
-    effect: ShardingFinding['effect'],
+    effect: ShardingIncompatibilityFinding['effect'],
     use: MultiSlotCommandExample | null,
-  ): ShardingFinding[] => {
+  ): ShardingIncompatibilityFinding[] => {
     if (use === null) return [];
     return [{ databases: [db], effect, timeMs: use.atMs, example: rights.readable(db) ? '' : use.example }];
   };

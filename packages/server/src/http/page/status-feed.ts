@@ -3,14 +3,14 @@
  * few figures that the history needs. With viewers, it asks every second, and for details.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import type { Overview } from '@torc/dashboard/model';
+import type { ClusterOverview } from '@torc/dashboard/model';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import { MemberReporter } from '../../health/member-report.ts';
-import type { ReportDetailsByNode } from './activity.ts';
+import type { MemberReportDetailsByNode } from './activity.ts';
 import { LoadHistory, SAMPLE_INTERVAL_MS } from './load-history.ts';
-import { LoadMeter } from './load-meter.ts';
+import { NodeLoadMeter } from './load-meter.ts';
 import { OverviewBuilder } from './overview.ts';
-import { collectReports } from './collect-reports.ts';
+import { collectMemberReports } from './collect-reports.ts';
 
 const WATCHED_POLL_MS = 1000;
 
@@ -18,8 +18,8 @@ const WATCHED_POLL_MS = 1000;
 const POLL_MS_PER_MEMBER = 50;
 
 export interface FeedEvent {
-  readonly overview: Overview;
-  readonly details: ReportDetailsByNode;
+  readonly overview: ClusterOverview;
+  readonly details: MemberReportDetailsByNode;
 }
 
 export type FeedListener = (frame: FeedEvent) => void;
@@ -29,7 +29,7 @@ export class StatusFeed {
   readonly #info: ServerInfo;
   readonly #closing: AbortSignal;
   readonly #reporter: MemberReporter;
-  readonly #meter = new LoadMeter();
+  readonly #meter = new NodeLoadMeter();
   readonly #viewers = new Set<FeedListener>();
   #overviews = new OverviewBuilder();
   /** The result of the latest poll, if it had details. */
@@ -68,7 +68,7 @@ export class StatusFeed {
 
   async #poll(): Promise<void> {
     this.#timer = undefined;
-    const found = await collectReports(this.#info, this.#reporter, this.#viewers.size > 0, this.#closing);
+    const found = await collectMemberReports(this.#info, this.#reporter, this.#viewers.size > 0, this.#closing);
     if (found === undefined) return;
     const loads = this.#meter.measure(found.reports);
     const nowMs = this.#info.node.wallMs();

@@ -1,7 +1,7 @@
 /** Estimates the progress and end time of background work. Most of it reports only how much is left. */
 import type { BackgroundTask } from '@torc/dashboard/model';
 
-export interface Backlog extends Pick<BackgroundTask, 'title' | 'unit' | 'waitsFor'> {
+export interface BackgroundTaskBacklog extends Pick<BackgroundTask, 'title' | 'unit' | 'waitsFor'> {
   readonly left: number;
   /** The size of the work and the time when it began, if they are known. */
   readonly start?: Start;
@@ -17,7 +17,7 @@ export class TaskProgressEstimator {
   #peaks: ReadonlyMap<string, Start> = new Map();
 
   /** Work that is missing from `backlogs` is forgotten. */
-  track(nowMs: number, backlogs: readonly Backlog[]): BackgroundTask[] {
+  track(nowMs: number, backlogs: readonly BackgroundTaskBacklog[]): BackgroundTask[] {
     const peaks = new Map<string, Start>();
     const tasks = backlogs.map(({ title, unit, waitsFor, left, start }) => {
       const peak = this.#peaks.get(title);

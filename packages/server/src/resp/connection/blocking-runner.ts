@@ -1,12 +1,12 @@
 /** Runs the blocking commands of one connection, one at a time, and writes their replies. */
 import type { BlockingCommand } from '@torc/commands/blocking-specs/wait-condition';
-import type { Redirect } from '@torc/commands/routing/forward';
+import type { RedirectErrorCallback } from '@torc/commands/routing/forward';
 import { BlockedCall } from '@torc/commands/blocked-clients/blocked-call';
 import type { BlockingAttemptResult } from '@torc/commands/blocked-clients/attempt';
-import type { ServerCall } from '../../admin/server-info.ts';
+import type { ServerCommandCall } from '../../admin/server-info.ts';
 
-export interface BlockingListener {
-  readonly redirect: Redirect;
+export interface BlockingCommandListener {
+  readonly redirect: RedirectErrorCallback;
   /** Called when the command has found nothing, and begins to wait. */
   waits(): void;
   /** Called when the reply is in the connection's buffer, and the connection's `Call` describes it. */
@@ -23,12 +23,12 @@ export class BlockingRunner {
   isActive = false;
   /** Whether that command's first attempt found nothing. */
   isWaiting = false;
-  readonly #call: ServerCall;
+  readonly #call: ServerCommandCall;
   readonly #host: Host;
-  readonly #listener: BlockingListener;
+  readonly #listener: BlockingCommandListener;
   #blocked: BlockedCall | undefined;
 
-  constructor(call: ServerCall, host: Host, listener: BlockingListener) {
+  constructor(call: ServerCommandCall, host: Host, listener: BlockingCommandListener) {
     this.#call = call;
     this.#host = host;
     this.#listener = listener;

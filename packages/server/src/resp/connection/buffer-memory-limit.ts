@@ -17,7 +17,7 @@ export interface EvictableClient {
 }
 
 /** A holder of both input and output buffers. `dropOutput` returns false if there was nothing to free. */
-export interface BufferOwner extends EvictableClient {
+export interface EvictableBufferOwner extends EvictableClient {
   dropInput(): void;
   dropOutput(): boolean;
 }

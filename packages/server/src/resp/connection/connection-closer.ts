@@ -11,8 +11,8 @@ import { lingeringClose } from './lingering-close.ts';
 import type { ReplySequencer } from './reply-sequencer.ts';
 
 /**
- * During shutdown, new commands get the `NODE_STOPPING` error. Once a connection has this many bytes of such errors,
- * its further commands get no reply.
+ * During shutdown, new commands get the `NODE_STOPPING_ERROR` error. Once a connection has this many bytes of such
+ * errors, its further commands get no reply.
  */
 const MAX_REFUSAL_BYTES: number = 1024 * 1024;
 
@@ -60,7 +60,7 @@ export class ConnectionCloser {
   refuseRest(): void {
     const { call, connection, input } = this.#parts;
     while (call.reply.end < MAX_REFUSAL_BYTES && input.next() === COMMAND_READY) {
-      if (call.session.replies === 'on') this.#replies.error(errors.NODE_STOPPING);
+      if (call.session.replies === 'on') this.#replies.error(errors.NODE_STOPPING_ERROR);
     }
     input.keep();
     if (call.reply.end >= MAX_REFUSAL_BYTES) this.#discardInput();
@@ -88,14 +88,14 @@ export class ConnectionCloser {
     const mayYetLogIn = this.#flow.isPaused && !output.isBlocked;
     if (this.#anonymousBytes <= MAX_BYTES_BEFORE_LOGIN || mayYetLogIn || call.session.closing) return;
     host.info.protocolErrors += 1;
-    this.#endWith(errors.TOO_MUCH_INPUT_BEFORE_AUTH);
+    this.#endWith(errors.TOO_MUCH_INPUT_BEFORE_AUTH_ERROR);
   }
 
   /** Ends the wait of a blocking command if its client has left, or can no longer be seen to leave. */
   limitBlocked(): void {
     const { blocked, host, input } = this.#parts;
-    if (this.#hasInputEnded) this.#endWith(errors.CLOSED_WHILE_BLOCKED);
-    else if (input.waitingBytes >= host.maxWaitingBytes) blocked.end(errors.INPUT_FULL_WHILE_BLOCKED);
+    if (this.#hasInputEnded) this.#endWith(errors.CLOSED_WHILE_BLOCKED_ERROR);
+    else if (input.waitingBytes >= host.maxWaitingBytes) blocked.end(errors.INPUT_FULL_WHILE_BLOCKED_ERROR);
   }
 
   /** Frees the buffered input. The client gets an error, and the connection is closed. */
@@ -103,7 +103,7 @@ export class ConnectionCloser {
     const { connection, host, input } = this.#parts;
     const isBehind = input.waitingBytes > 0;
     host.onEvicted(connection, isBehind ? 'sends-without-reading' : 'half-sent', input.usage.bytes);
-    this.#endWith(isBehind ? errors.UNREAD_REPLIES_EVICTED : errors.INCOMPLETE_COMMAND_EVICTED);
+    this.#endWith(isBehind ? errors.EVICTED_FOR_UNREAD_REPLIES_ERROR : errors.EVICTED_FOR_INCOMPLETE_COMMAND_ERROR);
   }
 
   /** Called when the client has closed its side. The commands that it has sent still run. */
@@ -111,8 +111,8 @@ export class ConnectionCloser {
     const { blocked, connection } = this.#parts;
     this.#hasInputEnded = true;
     // The client may be gone, so a blocking command must not take anything more.
-    if (blocked.isWaiting) this.#endWith(errors.CLOSED_WHILE_BLOCKED);
-    else blocked.end(errors.CLOSED_WHILE_BLOCKED);
+    if (blocked.isWaiting) this.#endWith(errors.CLOSED_WHILE_BLOCKED_ERROR);
+    else blocked.end(errors.CLOSED_WHILE_BLOCKED_ERROR);
     if (!this.hasPendingReplies && !this.#flow.isPaused) connection.flush();
   }
 

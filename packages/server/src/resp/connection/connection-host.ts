@@ -9,11 +9,11 @@ import type { ServerInfo } from '../../admin/server-info.ts';
 import type { ClientSocket } from '../../net/client-socket.ts';
 import type { SubscriberInboxes } from '../pubsub/inboxes.ts';
 import type { DeferredFlushes } from './deferred-flushes.ts';
-import type { BufferOwner, BufferMemoryLimit } from './buffer-memory-limit.ts';
+import type { EvictableBufferOwner, BufferMemoryLimit } from './buffer-memory-limit.ts';
 import type { LatencyBudget } from './load-shedder.ts';
 import type { ReplyOutput } from './reply-output.ts';
 
-export interface HostedConnection extends BufferOwner {
+export interface HostedConnection extends EvictableBufferOwner {
   readonly session: Session;
   readonly socket: ClientSocket;
   readonly output: ReplyOutput;
@@ -35,8 +35,8 @@ export interface ConnectionHost {
    * The memory that all connections use for incomplete commands and transactions. `outputMemory` likewise tracks the
    * memory of unread replies.
    */
-  readonly inputMemory: BufferMemoryLimit<BufferOwner>;
-  readonly outputMemory: BufferMemoryLimit<BufferOwner>;
+  readonly inputMemory: BufferMemoryLimit<EvictableBufferOwner>;
+  readonly outputMemory: BufferMemoryLimit<EvictableBufferOwner>;
   readonly inboxes: SubscriberInboxes;
   /** Maximum bytes of commands that one connection buffers while its replies are unread. */
   readonly maxWaitingBytes: number;

@@ -1,5 +1,5 @@
 /** The objects that make up one connection, for the classes that coordinate several of them. */
-import type { ServerCall } from '../../admin/server-info.ts';
+import type { ServerCommandCall } from '../../admin/server-info.ts';
 import type { ClientSocket } from '../../net/client-socket.ts';
 import type { Dispatcher } from '../dispatcher.ts';
 import type { RingPipeline } from '../ring/ring-pipeline.ts';
@@ -13,7 +13,7 @@ export interface ConnectionParts {
   readonly host: ConnectionHost;
   readonly connection: HostedConnection;
   readonly socket: ClientSocket;
-  readonly call: ServerCall;
+  readonly call: ServerCommandCall;
   readonly input: CommandInput;
   readonly output: ReplyOutput;
   readonly ring: RingPipeline;

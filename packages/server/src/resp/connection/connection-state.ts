@@ -52,7 +52,7 @@ const TRANSITIONS: Readonly<Record<ConnectionState, readonly ConnectionState[]>>
 };
 
 /** Returns `to`. A transition that is not in the table is a bug. */
-export function transition(from: ConnectionState, to: ConnectionState): ConnectionState {
+export function checkedStateTransition(from: ConnectionState, to: ConnectionState): ConnectionState {
   if (!TRANSITIONS[from].includes(to)) throw new InvariantError(`a connection cannot go from ${from} to ${to}`);
   return to;
 }

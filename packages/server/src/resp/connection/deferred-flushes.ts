@@ -7,7 +7,7 @@ import type { Clock } from '@torc/base/ports/clock';
 
 const MAX_DELAY_MS = 5;
 
-export interface DeferrableConnection {
+export interface DeferredFlushConnection {
   isDeferred: boolean;
   /** Called when the delay has expired. The connection sends its ready replies at the end of this event-loop turn. */
   endDeferral(): void;
@@ -15,13 +15,13 @@ export interface DeferrableConnection {
 
 export class DeferredFlushes {
   readonly #clock: Clock;
-  #connections: DeferrableConnection[] = [];
+  #connections: DeferredFlushConnection[] = [];
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  add(connection: DeferrableConnection): void {
+  add(connection: DeferredFlushConnection): void {
     if (connection.isDeferred) return;
     connection.isDeferred = true;
     if (this.#connections.length === 0) this.#clock.setTimer(MAX_DELAY_MS, this.#flush);

@@ -4,8 +4,8 @@
  */
 import type { HostedConnection } from './connection-host.ts';
 import type { ConnectionParts } from './connection-parts.ts';
-import { type ConnectionState, type PauseReason, transition } from './connection-state.ts';
-import { REPLY_BYTES } from './reply-output.ts';
+import { type ConnectionState, type PauseReason, checkedStateTransition } from './connection-state.ts';
+import { REPLY_FLUSH_THRESHOLD_BYTES } from './reply-output.ts';
 import { StallDetector } from './stall-detector.ts';
 
 /** A connection stops running commands while the storage engine has this many bytes of writes waiting for a sync. */
@@ -41,7 +41,9 @@ export class FlowControl {
     if (ring.any ? ring.mustWait() : ring.isWaiting) return 'awaiting-ring';
     if (output.isBehind) return 'awaiting-client';
     const isFull =
-      output.holdsTooManyMessages || output.reply.end >= REPLY_BYTES || host.node.engine.openBytes >= OPEN_BYTES;
+      output.holdsTooManyMessages ||
+      output.reply.end >= REPLY_FLUSH_THRESHOLD_BYTES ||
+      host.node.engine.openBytes >= OPEN_BYTES;
     return isFull ? 'awaiting-commit' : undefined;
   }
 
@@ -122,6 +124,6 @@ export class FlowControl {
   }
 
   #enter(state: ConnectionState): void {
-    this.#state = transition(this.#state, state);
+    this.#state = checkedStateTransition(this.#state, state);
   }
 }

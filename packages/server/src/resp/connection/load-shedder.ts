@@ -17,7 +17,7 @@ import { EXEC_ABORT } from '@torc/commands/errors';
 import { AdmissionControl } from '@torc/node/pacing/admission-control';
 import { LoadSheddingTimeLimit } from '@torc/node/pacing/load-shedding-time-limit';
 import { COMMAND_READY, NEED_MORE } from '@torc/wire/resp/decoder';
-import type { ServerCall } from '../../admin/server-info.ts';
+import type { ServerCommandCall } from '../../admin/server-info.ts';
 import type { CommandInput } from './command-input.ts';
 
 /**
@@ -64,10 +64,10 @@ export class LoadShedder {
   scope: OverloadScope = 'node';
   readonly #budget: LatencyBudget;
   readonly #admission: AdmissionControl;
-  readonly #call: ServerCall;
+  readonly #call: ServerCommandCall;
   readonly #input: CommandInput;
 
-  constructor(budget: LatencyBudget, call: ServerCall, input: CommandInput) {
+  constructor(budget: LatencyBudget, call: ServerCommandCall, input: CommandInput) {
     this.#budget = budget;
     this.#admission = new AdmissionControl(budget.ms);
     this.#call = call;

@@ -22,7 +22,7 @@ export function prefetchPipeline(decoder: RespDecoder, { keyspace, session: { db
 }
 
 /** Returns the probable keys of the buffered commands that follow the one at the decoder's position. */
-export function upcomingKeys(decoder: RespDecoder, db: number): EngineKey[] {
+export function keysOfBufferedCommands(decoder: RespDecoder, db: number): EngineKey[] {
   const found = decoder.lookAhead(SCOUT);
   return Array.from({ length: Math.max(0, found - 1) }, (_, i) => {
     const bytes = SCOUT.bytes.slice(SCOUT.starts[i + 1], SCOUT.ends[i + 1]);

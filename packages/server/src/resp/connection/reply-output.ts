@@ -10,15 +10,15 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { ClientSocket } from '../../net/client-socket.ts';
 import { writeToSocketSync } from '../../net/write-to-socket-sync.ts';
 import { leadershipLostError } from '@torc/commands/errors';
-import type { SubscriberInbox, InboxOutput } from '../pubsub/inbox.ts';
+import type { SubscriberInbox, SubscriberConnectionOutput } from '../pubsub/inbox.ts';
 import type { RingPipeline } from '../ring/ring-pipeline.ts';
 import type { CommandInput } from './command-input.ts';
 import type { ConnectionHost, HostedConnection } from './connection-host.ts';
-import { type BufferOwner, BufferUsage } from './buffer-memory-limit.ts';
-import { UncommittedReplies } from './uncommitted-replies.ts';
+import { type EvictableBufferOwner, BufferUsage } from './buffer-memory-limit.ts';
+import { RepliesAwaitingCommit } from './replies-awaiting-commit.ts';
 
 /** Buffered replies are sent once they reach this size, even if more commands of the same read have yet to run. */
-export const REPLY_BYTES: number = 256 * 1024;
+export const REPLY_FLUSH_THRESHOLD_BYTES: number = 256 * 1024;
 
 const DISK_FULL = 'DISKFULL the disk is full: nothing was written; reads and deletes still work';
 
@@ -32,13 +32,13 @@ const REPLY_SHARE = 0.25;
 /** A connection stops running commands while this many bytes of its published messages wait for a commit. */
 const HELD_MESSAGE_BYTES = 1024 * 1024;
 
-export class ReplyOutput implements InboxOutput {
+export class ReplyOutput implements SubscriberConnectionOutput {
   readonly reply: ReplyBuffer;
   /** Whether the client is reading too slowly, so that replies must wait until the socket drains. */
   isBlocked = false;
   /** Whether this output is on the server's list of those that wait for a write batch to become durable. */
   isWaiting = false;
-  readonly held: UncommittedReplies = new UncommittedReplies();
+  readonly held: RepliesAwaitingCommit = new RepliesAwaitingCommit();
   /** Present once the connection has subscribed. */
   inbox: SubscriberInbox | undefined;
   readonly #host: ConnectionHost;
@@ -47,7 +47,7 @@ export class ReplyOutput implements InboxOutput {
   readonly #call: Call;
   readonly #input: CommandInput;
   readonly #ring: RingPipeline;
-  readonly #unsent: BufferUsage<BufferOwner>;
+  readonly #unsent: BufferUsage<EvictableBufferOwner>;
   #published: PublishAfterCommitQueue | undefined;
   /** The part of the socket's queue that the inbox accounts for. */
   #sharedBytes = 0;

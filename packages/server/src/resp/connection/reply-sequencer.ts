@@ -3,13 +3,13 @@
  * output (`reply-output.ts`), unless earlier commands are pending at other nodes. It is then queued behind them.
  */
 import type { ConnectionParts } from './connection-parts.ts';
-import type { DeferrableConnection } from './deferred-flushes.ts';
-import { REPLY_BYTES } from './reply-output.ts';
+import type { DeferredFlushConnection } from './deferred-flushes.ts';
+import { REPLY_FLUSH_THRESHOLD_BYTES } from './reply-output.ts';
 
 /** While later replies are still pending at other nodes, the ready ones are buffered up to this size and then sent. */
 const DEFERRED_BYTES = 16 * 1024;
 
-export class ReplySequencer implements DeferrableConnection {
+export class ReplySequencer implements DeferredFlushConnection {
   isDeferred = false;
   /** Whether replies from other nodes are ready, but the buffer is full of earlier replies that wait for a commit. */
   needsRoom = false;
@@ -72,14 +72,14 @@ export class ReplySequencer implements DeferrableConnection {
   /** Outputs the queued replies that are next in order. Returns false if the rest must wait for a commit. */
   writeQueued(): boolean {
     const { connection, host, output, ring } = this.#parts;
-    while (!output.isBehind && ring.drain(REPLY_BYTES)) {
+    while (!output.isBehind && ring.drain(REPLY_FLUSH_THRESHOLD_BYTES)) {
       connection.flush();
-      this.needsRoom = output.reply.end >= REPLY_BYTES;
+      this.needsRoom = output.reply.end >= REPLY_FLUSH_THRESHOLD_BYTES;
       if (this.needsRoom) return false;
     }
     // If the reply buffer is full, flush it now instead of waiting for the next commit. A full buffer stops this
     // connection's commands, so there may be no further write, and therefore no commit to trigger the flush.
-    if (output.reply.end >= REPLY_BYTES) connection.flush();
+    if (output.reply.end >= REPLY_FLUSH_THRESHOLD_BYTES) connection.flush();
     host.sendLater(connection);
     output.reportUsage(false);
     return true;

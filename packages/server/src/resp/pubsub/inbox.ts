@@ -21,7 +21,7 @@ const CHUNK_BYTES = 32 * 1024;
 const WRITE_BYTES = 128 * 1024;
 
 /** The output of a subscriber's connection. */
-export interface InboxOutput {
+export interface SubscriberConnectionOutput {
   readonly reply: ReplyBuffer;
   /** Whether the socket takes no more messages. The connection calls `SubscriberInbox.wake` when that ends. */
   readonly isFull: boolean;
@@ -33,7 +33,7 @@ export interface InboxOutput {
 }
 
 /** The services that all inboxes of a server share. */
-export interface InboxHost {
+export interface SubscriberInboxServices {
   readonly clock: Clock;
   /** Schedules a call of `send` for the end of the event-loop turn. */
   schedule(inbox: SubscriberInbox): void;
@@ -46,8 +46,8 @@ export interface InboxHost {
 export class SubscriberInbox {
   /** Whether the inbox is on the host's list for the end of this turn. */
   isScheduled = false;
-  readonly #host: InboxHost;
-  readonly #output: InboxOutput;
+  readonly #host: SubscriberInboxServices;
+  readonly #output: SubscriberConnectionOutput;
   readonly #chunks: Uint8Array[] = [];
   /** The chunks that the socket is sending without a copy, oldest first. */
   readonly #sending: Uint8Array[] = [];
@@ -58,7 +58,7 @@ export class SubscriberInbox {
   #softTimer: Timer | undefined;
   #isClosed = false;
 
-  constructor(host: InboxHost, output: InboxOutput) {
+  constructor(host: SubscriberInboxServices, output: SubscriberConnectionOutput) {
     this.#host = host;
     this.#output = output;
   }

@@ -5,9 +5,9 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { Subscriber } from '@torc/node/pubsub/subscriptions';
 import { MessageEncoder } from './message-encoder.ts';
-import { SubscriberInbox, type InboxHost, type InboxOutput } from './inbox.ts';
+import { SubscriberInbox, type SubscriberInboxServices, type SubscriberConnectionOutput } from './inbox.ts';
 
-export class SubscriberInboxes implements InboxHost {
+export class SubscriberInboxes implements SubscriberInboxServices {
   readonly clock: Clock;
   readonly maxBytes: number;
   /** The memory of the queued chunks. A chunk that several subscribers share counts once. */
@@ -25,7 +25,7 @@ export class SubscriberInboxes implements InboxHost {
   }
 
   /** Creates a connection's inbox, and the subscriber that fills it. */
-  open(output: InboxOutput): { readonly inbox: SubscriberInbox; readonly subscriber: Subscriber } {
+  open(output: SubscriberConnectionOutput): { readonly inbox: SubscriberInbox; readonly subscriber: Subscriber } {
     const inbox = new SubscriberInbox(this, output);
     const { reply } = output;
     this.#all.add(inbox);

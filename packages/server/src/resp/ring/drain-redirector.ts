@@ -16,13 +16,13 @@
  */
 import { isIPv6 } from 'node:net';
 import { asciiBytes } from '@torc/base/bytes';
-import type { AdminRing } from '@torc/commands/admin/admin-ring';
+import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { ReplyRenderer } from '@torc/commands/render';
 import { slotRangesOf } from '@torc/commands/routing/slot-map';
 import type { LocalKeyFilter } from '@torc/node/admin/ring-api';
-import { isNodeRedis, ringWithClientPorts } from '@torc/commands/admin/cluster/client-addresses';
+import { isNodeRedis, withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { RingHost } from '../../admin/ring-host.ts';
-import type { ServerCall } from '../../admin/server-info.ts';
+import type { ServerCommandCall } from '../../admin/server-info.ts';
 
 /**
  * How long a member that is being removed keeps sending `MOVED` on a connection, counted from the first `MOVED`. A
@@ -71,7 +71,7 @@ export class DrainRedirector {
    * function that writes an `SMIGRATED` push message with the slots' new masters, or `undefined` if this connection
    * cannot be sent one.
    */
-  notice(call: ServerCall): ReplyRenderer | undefined {
+  notice(call: ServerCommandCall): ReplyRenderer | undefined {
     const { ringHost: host } = call;
     if (!call.server.clusterEnabled) return undefined;
     const isUnderstood = call.reply.protocol === 3 && Number.parseInt(call.session.libraryVersion, 10) >= 6;
@@ -79,7 +79,7 @@ export class DrainRedirector {
     // redirect with `MOVED`. A client that got both would close the connection while still handling the push message.
     if (host === undefined || !isNodeRedis(call.session) || !isUnderstood || host.redirect === 'moved')
       return undefined;
-    const moves = slotMoves(ringWithClientPorts(call, host), call.session.db);
+    const moves = slotMoves(withTlsPortsIfClientUsesTls(call, host), call.session.db);
     if (moves === undefined) return undefined;
     this.#redirectsUntilMs = 0;
     return (reply) => {
@@ -108,7 +108,7 @@ export function notifyClientsWhenDrained(
  * arbitrarily stale. Returns undefined if an address is unknown, or is an IPv6 address, which node-redis cannot parse
  * in this message.
  */
-function slotMoves(host: AdminRing, db: number): string[][] | undefined {
+function slotMoves(host: AdminRingAccess, db: number): string[][] | undefined {
   const addressOf = (actor: number | undefined): string | undefined => {
     const place = actor === undefined ? undefined : host.placeOf(host.ring.nameOf(actor));
     return place === undefined || isIPv6(place.host) ? undefined : `${place.host}:${place.respPort}`;

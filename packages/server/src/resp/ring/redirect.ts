@@ -11,12 +11,12 @@
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import type { Command } from '@torc/commands/command';
 import { keyArguments } from '@torc/commands/table/keys';
-import { isNodeRedis, ringWithClientPorts } from '@torc/commands/admin/cluster/client-addresses';
-import type { ServerCall } from '../../admin/server-info.ts';
+import { isNodeRedis, withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
+import type { ServerCommandCall } from '../../admin/server-info.ts';
 import type { DrainRedirector } from './drain-redirector.ts';
 
 /** The `MOVED` error for a command whose keys are in one partition, or `undefined` if it should be forwarded. */
-export function movedReply(call: ServerCall, command: Command, departure: DrainRedirector): string | undefined {
+export function movedReply(call: ServerCommandCall, command: Command, departure: DrainRedirector): string | undefined {
   const { args, db, ringHost: host } = call;
   const isForAll = host?.redirect === 'moved';
   if (host === undefined || call.session.isHttp || (!isForAll && !isNodeRedis(call.session))) return undefined;
@@ -30,6 +30,6 @@ export function movedReply(call: ServerCall, command: Command, departure: DrainR
   const able = replicas.filter(({ actor, counted }) => counted && !ring.isDown(actor)).map(({ actor }) => actor);
   const leader = leaders.leaderOf(leaders.partitionAt(db, position) ?? 0);
   const to = able.find((actor) => actor === leader) ?? able[0];
-  const place = to === undefined ? undefined : ringWithClientPorts(call, host).placeOf(ring.nameOf(to));
+  const place = to === undefined ? undefined : withTlsPortsIfClientUsesTls(call, host).placeOf(ring.nameOf(to));
   return place && `MOVED ${slotOf(position)} ${place.host}:${place.respPort}`;
 }

@@ -12,8 +12,8 @@
  *    still puts load on the ring even if it arrives after its timeout.
  */
 import { type ByteRange, EMPTY_RANGE } from '@torc/base/byte-range';
-import { type ReplyRenderer, MIN_TRACKED_REPLY_BYTES } from '@torc/commands/render';
-import { type KeyHashes, overlap } from '@torc/node/key-hashes';
+import { type ReplyRenderer, MEMORY_ACCOUNTING_MIN_REPLY_BYTES } from '@torc/commands/render';
+import { type KeyHashes, keyHashesOverlap } from '@torc/node/key-hashes';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 
 /** Maximum number of commands in progress per connection. */
@@ -31,14 +31,14 @@ const MAX_BYTES: number = 1024 * 1024;
  */
 const FIRST_ESTIMATE_BYTES: number = MAX_BYTES;
 
-export const NO_KEYS: KeyHashes = new Set();
+export const EMPTY_KEY_HASH_SET: KeyHashes = new Set();
 
 /** One position in a connection's reply order. */
 export class ReplySlot {
   /** RESP bytes, or a function that writes them. Undefined while the command is in progress. */
   reply: ByteRange | ReplyRenderer | undefined = undefined;
   heldBytes = 0;
-  keys: KeyHashes = NO_KEYS;
+  keys: KeyHashes = EMPTY_KEY_HASH_SET;
   /** Whether the command's database was unsharded when the command started. */
   isUnsharded = false;
   /** Whether the command and its reply are both known to be short. */
@@ -119,7 +119,8 @@ export class ReplyQueue {
     const slots = this.#slots;
     for (let at = slots.length - 1; at >= 0; at -= 1) {
       const slot = slots[at] as ReplySlot;
-      if (slot.reply === undefined && (isUnsharded || slot.isUnsharded || overlap(slot.keys, keys))) return slot;
+      if (slot.reply === undefined && (isUnsharded || slot.isUnsharded || keyHashesOverlap(slot.keys, keys)))
+        return slot;
     }
     return undefined;
   }
@@ -182,7 +183,7 @@ export class ReplyQueue {
 
   #fill(slot: ReplySlot, reply: ByteRange | ReplyRenderer): void {
     const bytes = typeof reply === 'function' ? (reply.heldBytes ?? 0) : reply.length;
-    const heldBytes = bytes > MIN_TRACKED_REPLY_BYTES ? bytes : 0;
+    const heldBytes = bytes > MEMORY_ACCOUNTING_MIN_REPLY_BYTES ? bytes : 0;
     this.#heldBytes += heldBytes - slot.heldBytes;
     slot.heldBytes = heldBytes;
     slot.reply = reply;

@@ -4,26 +4,26 @@
  */
 import type { ByteRange } from '@torc/base/byte-range';
 import type { CommandArgs } from '@torc/commands/args';
-import type { CallerSnapshot, Command, ReplySink } from '@torc/commands/command';
+import type { CallArgsAndSession, Command, ReplySink } from '@torc/commands/command';
 import { leadershipLostError } from '@torc/commands/errors';
 import {
   renderError,
   toReplyRenderer,
-  withHeldByteCount,
+  withReplyMemoryAccounting,
   withPubSubMessages,
   type ReplyRenderer,
   renderException,
 } from '@torc/commands/render';
-import { isForwarded, isUnshardedDatabase } from '@torc/commands/routing/shared-hash-range';
-import { targetHashRangeIdOf, forward, type Redirect } from '@torc/commands/routing/forward';
-import { hasSeveralKeys, keyHashes } from '@torc/commands/table/keys';
-import { includesAll, type KeyHashes } from '@torc/node/key-hashes';
+import { mustRunOnKeyLeaders, isUnshardedDatabase } from '@torc/commands/routing/shared-hash-range';
+import { targetHashRangeIdOf, forward, type RedirectErrorCallback } from '@torc/commands/routing/forward';
+import { mayHaveSeveralKeys, keyHashes } from '@torc/commands/table/keys';
+import { includesAllKeyHashes, type KeyHashes } from '@torc/node/key-hashes';
 import type { RoutedRequest } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { SampleEndCallback } from '@torc/commands/admin/heat/command-sampler';
+import type { SampledCommandDoneCallback } from '@torc/commands/admin/heat/command-sampler';
 import type { RingHost } from '../../admin/ring-host.ts';
-import type { ServerCall } from '../../admin/server-info.ts';
+import type { ServerCommandCall } from '../../admin/server-info.ts';
 import { DrainRedirector } from './drain-redirector.ts';
 import { ReplyQueue, ReplySlot } from './reply-queue.ts';
 import { movedReply } from './redirect.ts';
@@ -49,7 +49,7 @@ export interface RingPipelineListener {
 class PendingSlot extends ReplySlot implements ReplySink {
   readonly command: Command;
   /** Set if the command was sampled for hot key statistics. */
-  endSample: SampleEndCallback | undefined = undefined;
+  endSample: SampledCommandDoneCallback | undefined = undefined;
   /** The request that the command must follow, until it has its own. */
   previous: RoutedRequest | undefined = undefined;
   /** The request that carries the whole command, if there is one. */
@@ -77,7 +77,7 @@ class PendingSlot extends ReplySlot implements ReplySink {
     this.request = request;
   }
 
-  settle(reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallerSnapshot): void {
+  settle(reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallArgsAndSession): void {
     this.#pipeline.onForwarded(this, reply, tookUs, caller);
   }
 }
@@ -90,16 +90,16 @@ export class RingPipeline {
   /** Whether the next command is pipelined, meaning that the client sent it together with the previous command. */
   isPipelined = false;
   readonly departure: DrainRedirector;
-  readonly #call: ServerCall;
+  readonly #call: ServerCommandCall;
   readonly #listener: RingPipelineListener;
   readonly #replies: ReplyQueue;
   /** The pending request that the current command follows. */
   #previous: RoutedRequest | undefined = undefined;
   /** The pending command for which the current command waits. */
   #awaited: ReplySlot | undefined = undefined;
-  readonly redirect: Redirect = (command) => movedReply(this.#call, command, this.departure);
+  readonly redirect: RedirectErrorCallback = (command) => movedReply(this.#call, command, this.departure);
 
-  constructor(call: ServerCall, listener: RingPipelineListener) {
+  constructor(call: ServerCommandCall, listener: RingPipelineListener) {
     this.departure = new DrainRedirector(call.ringHost);
     this.#call = call;
     this.#listener = listener;
@@ -159,14 +159,16 @@ export class RingPipeline {
     const call = this.#call;
     const { request } = earlier;
     if (request === undefined || call.ringHost?.leaders.mayFollow(request) !== true) return false;
-    if (!earlier.isUnsharded && !includesAll(earlier.keys, keys)) return false;
+    if (!earlier.isUnsharded && !includesAllKeyHashes(earlier.keys, keys)) return false;
     // The hash ranges also differ if the database's layout has changed since the earlier command.
-    return isForwarded(call, command) && targetHashRangeIdOf(call, call.ringHost, command) === request.rangeId;
+    return mustRunOnKeyLeaders(call, command) && targetHashRangeIdOf(call, call.ringHost, command) === request.rangeId;
   }
 
   /** Whether the command involves other nodes, so that its reply is asynchronous. */
   isRouted(command: Command): boolean {
-    return this.#call.ringHost !== undefined && (command.onRing !== undefined || isForwarded(this.#call, command));
+    return (
+      this.#call.ringHost !== undefined && (command.onRing !== undefined || mustRunOnKeyLeaders(this.#call, command))
+    );
   }
 
   /**
@@ -176,7 +178,7 @@ export class RingPipeline {
    */
   isSimple(command: Command): boolean {
     if (command.keys[0] === 0 || command.optionsAt !== undefined) return false;
-    return isForwarded(this.#call, command) && !hasSeveralKeys(command, this.#call.args);
+    return mustRunOnKeyLeaders(this.#call, command) && !mayHaveSeveralKeys(command, this.#call.args);
   }
 
   /** Starts a command that involves other nodes, and reserves its place in the reply order. */
@@ -199,14 +201,14 @@ export class RingPipeline {
     this.any = true;
     server.totalCommands += 1;
     this.#listener.underWay(1);
-    if (!isForwarded(call, command)) return this.#runOnRing(slot, host);
+    if (!mustRunOnKeyLeaders(call, command)) return this.#runOnRing(slot, host);
     slot.isPipelined = this.isPipelined;
     slot.endSample = server.stats.countRouted(command, call);
     forward(call, host, command, slot, this.redirect);
   }
 
   /** @internal The reply of a forwarded command has arrived. */
-  onForwarded(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallerSnapshot): void {
+  onForwarded(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallArgsAndSession): void {
     if (typeof reply === 'function' || slot.replies === 0) return this.#settleLater(slot, reply, tookUs, caller);
     this.#count(slot, tookUs, caller, reply.bytes, reply.start, reply.end);
     this.#settle(slot, reply);
@@ -217,7 +219,7 @@ export class RingPipeline {
    * update is created in this separate method. If it were created in `onForwarded`, V8 would allocate a closure context
    * on every call of `onForwarded`.
    */
-  #settleLater(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallerSnapshot): void {
+  #settleLater(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallArgsAndSession): void {
     this.#settleRender(slot, toReplyRenderer(reply), ({ bytes, end }, begin) =>
       this.#count(slot, tookUs, caller, bytes, begin, end),
     );
@@ -226,7 +228,7 @@ export class RingPipeline {
   #count(
     slot: PendingSlot,
     tookUs: number,
-    caller: CallerSnapshot,
+    caller: CallArgsAndSession,
     bytes: Uint8Array,
     begin: number,
     end: number,
@@ -258,7 +260,7 @@ export class RingPipeline {
       if (slot.replies === 0) reply.end = begin;
     };
     if (render.hasFailed === true) write.hasFailed = true;
-    this.#settle(slot, withHeldByteCount(render.heldBytes ?? 0, write));
+    this.#settle(slot, withReplyMemoryAccounting(render.heldBytes ?? 0, write));
   }
 
   #settle(slot: ReplySlot, reply: ByteRange | ReplyRenderer): void {

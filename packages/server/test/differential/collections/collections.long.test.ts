@@ -6,12 +6,12 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { TINY_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
+import { TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { InProcessRing } from '../../support/in-process-ring.ts';
 import { StandaloneNode } from '../../support/standalone-node.ts';
 import { Coverage } from '../coverage.ts';
-import { findNewerRedisServer, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { findRedisServerOfVersion, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { runSuite, type SuiteRunOptions } from './suite-run.ts';
 import type { Suite } from './suite.ts';
 import { rowsOf, SUITES } from './suites.ts';
@@ -27,12 +27,12 @@ interface Setup {
   start(): Promise<Servers>;
 }
 
-const REDIS_8 = findNewerRedisServer('redis-server', '8.8', 'TORC_REDIS_8');
+const REDIS_8 = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
 
 const EXTRA_ROUNDS = 20;
 const EXTRA_CALLS_EACH = 35;
 
-const TINY = { treeSizes: TINY_TREE_SIZE_LIMITS };
+const TINY = { treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS };
 
 const SETUPS: readonly Setup[] = [
   { name: 'default', protocol: 3, callsEach: 35, start: () => standalone({}, false) },

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Coverage } from '../coverage.ts';
 import { type RespConnection, ConnectionPair, type PairOfReplies } from '../pair.ts';
 import { SeededRandom } from '../random.ts';
-import { line, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { RULES } from '../rules.ts';
 import { directStep, BatchGenerator, commandsOf, type BatchStep } from './batch.ts';
 import type { Suite, CommandWords } from './suite.ts';
@@ -106,8 +106,8 @@ class SuiteRun {
   #judge(call: CommandWords, torc: ReplyTree, redis: ReplyTree): void {
     const name = rowOf(call)?.name ?? '';
     this.#coverage.compared(name, redis.kind === '-');
-    if (line(torc) === line(redis) || RULES.get(name)?.allows(torc, redis, call) === true) return;
-    assert.fail(`${shown(call)}\n  torc  ${line(torc)}\n  redis ${line(redis)}`);
+    if (replyLine(torc) === replyLine(redis) || RULES.get(name)?.allows(torc, redis, call) === true) return;
+    assert.fail(`${shown(call)}\n  torc  ${replyLine(torc)}\n  redis ${replyLine(redis)}`);
   }
 
   #send(commands: readonly CommandWords[]): Promise<PairOfReplies[]> {

@@ -1,6 +1,6 @@
 /** Compares the CLUSTER subcommands with a single-node Redis Cluster. */
 import assert from 'node:assert/strict';
-import { line, shapeOf } from '@torc/testkit/clients/reply-tree';
+import { replyLine, formatReplyTypes } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 
 /** Against a Redis of one node with `cluster-enabled yes`, which has all slots. */
@@ -16,8 +16,8 @@ export const CLUSTER_SCENARIO: Scenario = {
     await judge.same('CLUSTER', 'COUNTKEYSINSLOT', slot.text ?? '');
     for (const count of ['0', '100', '-1', 'x']) {
       const { torc, redis } = await judge.both('CLUSTER', 'GETKEYSINSLOT', slot.text ?? '', count);
-      assert.deepEqual(torc.parts.map(line).sort(), redis.parts.map(line).sort());
-      assert.equal(torc.kind === '-' ? line(torc) : '', redis.kind === '-' ? line(redis) : '');
+      assert.deepEqual(torc.parts.map(replyLine).sort(), redis.parts.map(replyLine).sort());
+      assert.equal(torc.kind === '-' ? replyLine(torc) : '', redis.kind === '-' ? replyLine(redis) : '');
     }
     for (const command of [
       ['CLUSTER', 'COUNTKEYSINSLOT', '16384'],
@@ -33,7 +33,11 @@ export const CLUSTER_SCENARIO: Scenario = {
     await judge.same('READWRITE');
     for (const name of ['SLOTS', 'SHARDS', 'NODES', 'MYID']) {
       const { torc, redis } = await judge.both('CLUSTER', name);
-      assert.equal(shapeOf(torc), shapeOf(redis), `CLUSTER ${name}: ${line(torc)} ${line(redis)}`);
+      assert.equal(
+        formatReplyTypes(torc),
+        formatReplyTypes(redis),
+        `CLUSTER ${name}: ${replyLine(torc)} ${replyLine(redis)}`,
+      );
     }
   },
 };

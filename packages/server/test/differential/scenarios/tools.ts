@@ -1,6 +1,6 @@
 /** Compares the commands that tools rely on: ROLE, MODULE LIST, MONITOR, SWAPDB, and the counters of INFO. */
 import assert from 'node:assert/strict';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { infoNumber, infoOf } from '@torc/testkit/clients/info';
 import { until } from '@torc/testkit/until';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
@@ -33,8 +33,8 @@ export const TOOL_COMMANDS_SCENARIO: Scenario = {
 
 /** Runs some commands, and returns their MONITOR output without timestamps and addresses. */
 async function monitored(port: number): Promise<string> {
-  using monitor = await RawClient.connect(port);
-  using client = await RawClient.connect(port);
+  using monitor = await RawRespClient.connect(port);
+  using client = await RawRespClient.connect(port);
   assert.equal(await sendCommandLine(monitor, 'MONITOR'), 'OK');
   let text = '';
   monitor.socket.removeAllListeners('data').on('data', (chunk: Buffer) => void (text += chunk.toString('latin1')));
@@ -48,7 +48,7 @@ async function monitored(port: number): Promise<string> {
 
 /** Runs a series of commands, and returns the keyspace hit and miss counters after each. */
 async function counted(port: number): Promise<string[]> {
-  using client = await RawClient.connect(port);
+  using client = await RawRespClient.connect(port);
   for (const line of ['FLUSHALL', 'SET {t}a 1', 'CONFIG RESETSTAT']) await sendCommandLine(client, line);
   const counts: string[] = [];
   const reads = 'GET STRLEN EXISTS TOUCH TYPE TTL BITCOUNT GETEX'

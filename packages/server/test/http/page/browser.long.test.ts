@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { LiveWebPageFeedClient, liveWebPageUrlOf } from '@torc/testkit/clients/live-page-feed';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { launchChromium, chromiumMissing } from '@torc/testkit/processes/chromium';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -27,12 +27,12 @@ const HOSTILE: readonly (readonly [bytes: string | Buffer, shown?: string])[] = 
 describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
   let browser: Browser;
   let ring: TorcRing;
-  let client: RawClient;
+  let client: RawRespClient;
   let url = '';
 
   before(async () => {
     ring = await TorcRing.start(3, undefined, '--http-port', '0');
-    client = await RawClient.connect(ring.node(1).port);
+    client = await RawRespClient.connect(ring.node(1).port);
     url = liveWebPageUrlOf(ring.node(1));
     browser = await launchChromium();
   });
@@ -55,7 +55,7 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
       .waitFor();
 
     // The hot key and the slow command come from another member.
-    using other = await RawClient.connect(ring.node(2).port);
+    using other = await RawRespClient.connect(ring.node(2).port);
     await other.command('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
     const hot = visit.card('Hot keys').getByText(SCRIPT);
     const slow = visit.card('Slow commands').getByText(`GET "${SCRIPT}"`).first();
@@ -129,7 +129,7 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
   test('prompts for a login, and reports when its own node is unreachable', async () => {
     const [port] = await freePorts(1);
     await using node = await TorcProcess.start('--http-port', String(port));
-    using admin = await RawClient.connect(node.port);
+    using admin = await RawRespClient.connect(node.port);
     await admin.command('MSET', 'ann:1', 'v', 'secret', 'v');
     await admin.command('ACL', 'SETUSER', 'ann', 'on', '>pä:ss', '~ann:*', '+@all');
     await admin.command('ACL', 'SETUSER', 'default', '>root');

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { parseKeyReplicas } from '../../../src/http/page/key-replicas.ts';
-import { parseCell, formatCell } from '../../../src/bytes-text.ts';
+import { parseOptionallyQuotedBytes, formatBytesQuotedIfNeeded } from '../../../src/bytes-text.ts';
 
 test('the display text of any key has no control characters, and parses back to that key', () => {
   const piece = fc.constantFrom('"', '\\', 'x', '41', 'n', '\n', '\u202e', '\ufeff', 'é', '\0');
@@ -12,8 +12,8 @@ test('the display text of any key has no control characters, and parses back to 
     fc.array(piece).map((pieces) => Buffer.from(pieces.join(''))),
   );
   const namesAgain = (key: Uint8Array): void => {
-    assert.doesNotMatch(formatCell(key), /[\p{Cc}\p{Cf}]/u);
-    assert.deepEqual([...parseCell(formatCell(key))], [...key]);
+    assert.doesNotMatch(formatBytesQuotedIfNeeded(key), /[\p{Cc}\p{Cf}]/u);
+    assert.deepEqual([...parseOptionallyQuotedBytes(formatBytesQuotedIfNeeded(key))], [...key]);
   };
   fc.assert(fc.property(keys, namesAgain), { seed: 38, numRuns: 500 });
 });

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { CHART_HISTORY_MS, type LoadMetrics } from '@torc/dashboard/model';
 import type { MemberReport } from '../../../src/health/member-report.ts';
 import { LoadHistory, SAMPLE_INTERVAL_MS } from '../../../src/http/page/load-history.ts';
-import { LoadMeter } from '../../../src/http/page/load-meter.ts';
+import { NodeLoadMeter } from '../../../src/http/page/load-meter.ts';
 import { TaskProgressEstimator } from '../../../src/http/page/task-progress-estimator.ts';
 
 function load(change: Partial<LoadMetrics> = {}): LoadMetrics {
@@ -58,7 +58,7 @@ test('after the clock is set back, samples stay in time order, and the newest is
 });
 
 test('the command rate restarts at 0 after a counter reset or a node restart', () => {
-  const meter = new LoadMeter();
+  const meter = new NodeLoadMeter();
   const rateAt = (runId: string, monotonicMs: number, commands: number): number | undefined => {
     const report: MemberReport = {
       runId,

@@ -3,21 +3,21 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import type { KeyPage, ValuePage } from '@torc/dashboard/model';
 import { LiveWebPageFeedClient, liveWebPageUrlOf } from '@torc/testkit/clients/live-page-feed';
-import { RawClient } from '@torc/testkit/clients/raw-client';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
-import { MAX_VIEWERS } from '../../../src/http/page/event-stream.ts';
+import { MAX_STATUS_PAGE_VIEWERS } from '../../../src/http/page/event-stream.ts';
 import { SAMPLE_INTERVAL_MS } from '../../../src/http/page/load-history.ts';
 
 describe('the routes of the live page', { timeout: 300_000 }, () => {
   let node: TorcProcess;
-  let client: RawClient;
+  let client: RawRespClient;
   let url = '';
   let readyMs = 0;
 
   before(async () => {
     node = await TorcProcess.start('--http-port', '0');
-    client = await RawClient.connect(node.port);
+    client = await RawRespClient.connect(node.port);
     url = liveWebPageUrlOf(node);
     await client.command('PING');
     readyMs = Date.now();
@@ -196,7 +196,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   test('event streams share one status poll, are limited in number, and do not delay shutdown', async () => {
     const open = (): Promise<LiveWebPageFeedClient> =>
       until('a free place', 60_000, () => LiveWebPageFeedClient.open(url).catch(() => undefined));
-    const feeds = await Promise.all(Array.from({ length: MAX_VIEWERS }, open));
+    const feeds = await Promise.all(Array.from({ length: MAX_STATUS_PAGE_VIEWERS }, open));
     await assert.rejects(LiveWebPageFeedClient.open(url), /^Error: 503 .*pages are open/);
     const [first, second] = feeds as [LiveWebPageFeedClient, LiveWebPageFeedClient];
     const { timeMs } = await first.next('a snapshot');

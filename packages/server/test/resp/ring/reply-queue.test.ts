@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { ByteRange } from '@torc/base/byte-range';
-import { withHeldByteCount, type ReplyRenderer } from '@torc/commands/render';
+import { withReplyMemoryAccounting, type ReplyRenderer } from '@torc/commands/render';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { ReplyQueue, ReplySlot } from '../../../src/resp/ring/reply-queue.ts';
 
@@ -108,7 +108,7 @@ test('the in-flight limit grows after small replies, and drops after large repli
     return slots.length;
   };
   const small: ReplyRenderer = (reply) => reply.ok();
-  const large = withHeldByteCount(1024 * 1024, (reply) => reply.ok());
+  const large = withReplyMemoryAccounting(1024 * 1024, (reply) => reply.ok());
   const failed: ReplyRenderer = (reply) => reply.error('TIMEOUT');
   failed.hasFailed = true;
   assert.equal(round(small), 1, 'nothing is known yet');
@@ -129,7 +129,7 @@ test('moving replies to the output buffer stops at the byte limit, and the rest 
   for (const slot of slots)
     replies.settle(
       slot,
-      withHeldByteCount(value.length, (reply) => reply.bulk(value, 0, value.length)),
+      withReplyMemoryAccounting(value.length, (reply) => reply.bulk(value, 0, value.length)),
     );
   assert.equal(replies.heldBytes, 200_000);
   assert.equal(replies.drain(buffer, 50_000), true);

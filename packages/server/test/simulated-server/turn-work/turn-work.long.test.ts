@@ -13,7 +13,7 @@ import process from 'node:process';
 import { after, before, describe, test } from 'node:test';
 import type { Command } from '@torc/commands/command';
 import { MAX_WATCHED_KEYS } from '@torc/commands/transaction';
-import { ErrorReply, type Reply, ReplyReader, textOf } from '@torc/testkit/clients/reply-reader';
+import { ErrorReply, type Reply, ReplyReader, replyToText } from '@torc/testkit/clients/reply-reader';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { COMMANDS } from '../../../src/admin/server-commands.ts';
 import { FakeSocket } from '../fake-socket.ts';
@@ -106,7 +106,7 @@ async function check(bench: Bench, one: Case, form: Form): Promise<void> {
   await bench.run([['DEL', 'copy', 'out']]);
   if (/\bcopy\b/.test(call)) await bench.prepare('COPY big copy');
   for (const template of one.before ?? []) await bench.prepare(template);
-  const dump = call.includes('$dump') ? textOf(await bench.run([['DUMP', 'big']])) : '';
+  const dump = call.includes('$dump') ? replyToText(await bench.run([['DUMP', 'big']])) : '';
   const words = expand(call, 1, items).map((word) => (word === '$dump' ? dump : word));
 
   bench.meter.take();
@@ -118,7 +118,7 @@ async function check(bench: Bench, one: Case, form: Form): Promise<void> {
   if (answer instanceof ErrorReply) {
     return assert.ok(ITEMS > DEFAULT_ITEMS && OVER_LIMIT.test(answer.message), answer.message);
   }
-  if (reply !== undefined) assert.equal(textOf(answer), reply.replace('$n', String(items)));
+  if (reply !== undefined) assert.equal(replyToText(answer), reply.replace('$n', String(items)));
   assert.ok(isSublinear || total >= items / 2, `the meter has seen only ${total} operations for ${items} items`);
 }
 

@@ -6,11 +6,11 @@
  * 2. The job queues neither lose nor repeat an element.
  * 3. No reply reports a broken tree, and after healing every replica has valid trees and no unreachable page.
  */
-import { LWW_DB, CUSTOM_REPLICATION_DB } from '../buckets.ts';
+import { LWW_DB, CUSTOM_REPLICA_COUNT_DB } from '../buckets.ts';
 import { JobQueueChecker } from '../../checkers/job-queue.ts';
 import type { CallLog } from '../call-log.ts';
 import type { ClusterWorld } from '../cluster-world.ts';
-import type { ClusterPlan, CollectionsPlan, RequestTimingPlan } from '../plan.ts';
+import type { ClusterPlan, CollectionWorkloadPlan, RequestTimingPlan } from '../plan.ts';
 import type { SimConnection } from '../sim-connection.ts';
 import type { SimRandom } from '../../random.ts';
 import { CollectionClient } from './collection-client.ts';
@@ -34,7 +34,7 @@ const MAX_UNKNOWN = 3;
 const LAST_READ_MS = 10_000;
 
 export class CollectionWorkload {
-  readonly plan: CollectionsPlan;
+  readonly plan: CollectionWorkloadPlan;
   readonly pace: RequestTimingPlan;
   /** The number of bursts in which the run's other clients send their requests. */
   readonly bursts: number;
@@ -54,7 +54,7 @@ export class CollectionWorkload {
 
   constructor(
     { workload, shape }: ClusterPlan,
-    plan: CollectionsPlan,
+    plan: CollectionWorkloadPlan,
     world: ClusterWorld,
     log: CallLog,
     random: SimRandom,
@@ -66,7 +66,7 @@ export class CollectionWorkload {
     this.world = world;
     this.#log = log;
     this.#random = random;
-    this.#databases = [LWW_DB, LWW_DB, shape.otherCopies === undefined ? LWW_DB : CUSTOM_REPLICATION_DB];
+    this.#databases = [LWW_DB, LWW_DB, shape.otherCopies === undefined ? LWW_DB : CUSTOM_REPLICA_COUNT_DB];
   }
 
   async run(): Promise<void> {

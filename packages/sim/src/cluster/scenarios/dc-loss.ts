@@ -1,6 +1,6 @@
 /** Scenario: one of three data centres is lost, and later returns. */
 import type { ClientPlan } from '../plan.ts';
-import type { Expectation, Scenario } from './scenario.ts';
+import type { ExpectedRequestOutcome, Scenario } from './scenario.ts';
 
 const DCS = ['d1', 'd2', 'd3'] as const;
 const LOST = 'd1';
@@ -22,7 +22,7 @@ const CLIENTS: readonly ClientPlan[] = DCS.flatMap((dc) =>
   ),
 );
 
-const BEFORE_AND_AFTER: readonly Expectation[] = ['before', 'after'].flatMap((phase) =>
+const BEFORE_AND_AFTER: readonly ExpectedRequestOutcome[] = ['before', 'after'].flatMap((phase) =>
   DCS.flatMap((dc) =>
     (['read', 'write'] as const).flatMap((kind) =>
       (['local_quorum', 'each_quorum'] as const).map((level) => ({ phase, dc, kind, level, minApplied: 0.95 })),
@@ -30,7 +30,7 @@ const BEFORE_AND_AFTER: readonly Expectation[] = ['before', 'after'].flatMap((ph
   ),
 );
 
-const DURING: readonly Expectation[] = DCS.flatMap((dc): readonly Expectation[] => {
+const DURING: readonly ExpectedRequestOutcome[] = DCS.flatMap((dc): readonly ExpectedRequestOutcome[] => {
   if (dc === LOST) {
     return (['read', 'write'] as const).map((kind) => ({
       phase: 'during',
@@ -40,7 +40,7 @@ const DURING: readonly Expectation[] = DCS.flatMap((dc): readonly Expectation[] 
       maxApplied: 0,
     }));
   }
-  return (['read', 'write'] as const).flatMap((kind): readonly Expectation[] => [
+  return (['read', 'write'] as const).flatMap((kind): readonly ExpectedRequestOutcome[] => [
     { phase: 'during', dc, kind, level: 'local_quorum', minApplied: 0.99 },
     {
       phase: 'during',

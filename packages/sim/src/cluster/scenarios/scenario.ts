@@ -5,7 +5,7 @@
 import type { Level } from '@torc/base/consistency-level';
 import type { ClusterPlan } from '../plan.ts';
 
-export interface Phase {
+export interface ScenarioPhase {
   readonly name: string;
   /**
    * The start of the phase, in virtual ms since the start of the scenario. The phase covers the requests sent between
@@ -16,7 +16,7 @@ export interface Phase {
 }
 
 /** The expected outcome of requests that clients of one data centre make in one phase. */
-export interface Expectation {
+export interface ExpectedRequestOutcome {
   readonly phase: string;
   readonly dc: string;
   readonly kind: 'read' | 'write';
@@ -34,6 +34,6 @@ export interface Scenario {
   /** A few sentences that describe the events and the expected result. */
   readonly about: string;
   readonly plan: ClusterPlan;
-  readonly phases: readonly Phase[];
-  readonly expects: readonly Expectation[];
+  readonly phases: readonly ScenarioPhase[];
+  readonly expects: readonly ExpectedRequestOutcome[];
 }

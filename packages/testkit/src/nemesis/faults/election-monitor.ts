@@ -6,7 +6,7 @@
  * Every term that begins in a calm period is reported, including hand-overs.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Status } from '@torc/server/status';
+import type { NodeStatus } from '@torc/server/status';
 import type { FaultInjectableMachine, EventLoopPause } from './fault-injectable-machine.ts';
 
 const POLL_MS = 500;
@@ -49,11 +49,15 @@ export class ElectionMonitor {
     }
   }
 
-  #poll(): Promise<(Status | undefined)[]> {
+  #poll(): Promise<(NodeStatus | undefined)[]> {
     return Promise.all(this.#machines.map((machine) => machine.status()));
   }
 
-  #compare(before: readonly (Status | undefined)[], now: readonly (Status | undefined)[], sinceMs: number): void {
+  #compare(
+    before: readonly (NodeStatus | undefined)[],
+    now: readonly (NodeStatus | undefined)[],
+    sinceMs: number,
+  ): void {
     const gains = this.#machines.flatMap(({ name }, at) => {
       const terms = termsOf(now[at]) - termsOf(before[at]);
       return terms > 0 ? [`${name} became leader of ${terms} partitions (${causesOf(before[at], now[at])})`] : [];
@@ -74,12 +78,12 @@ export function formatEventLoopPause({ ms, cpuMs }: EventLoopPause): string {
 }
 
 /** NaN if the node did not answer. */
-function termsOf(status: Status | undefined): number {
+function termsOf(status: NodeStatus | undefined): number {
   return status?.ring?.leaders?.terms ?? Number.NaN;
 }
 
 /** An election may have been counted one poll before its term began, in which case the totals are shown. */
-function causesOf(before: Status | undefined, now: Status | undefined): string {
+function causesOf(before: NodeStatus | undefined, now: NodeStatus | undefined): string {
   const earlier = before?.ring?.leaders?.elections ?? {};
   const risen = Object.entries(now?.ring?.leaders?.elections ?? {}).filter(
     ([cause, count]) => count !== earlier[cause],
@@ -87,7 +91,7 @@ function causesOf(before: Status | undefined, now: Status | undefined): string {
   return risen.map(([cause]) => cause).join(', ') || `so far ${JSON.stringify(earlier)}`;
 }
 
-function isSettled(status: Status | undefined): boolean {
+function isSettled(status: NodeStatus | undefined): boolean {
   const { actor, leaders, members = [] } = status?.ring ?? {};
   if (leaders === undefined || leaders.leaderless > 0 || Object.values(leaders.behind).some((count) => count > 0)) {
     return false;

@@ -19,9 +19,9 @@ import {
 import { join } from 'node:path';
 import process from 'node:process';
 import { errorCodeOf } from '@torc/server/process/error-code';
-import type { Status } from '@torc/server/status';
+import type { NodeStatus } from '@torc/server/status';
 import { launchCommandFor } from '../../processes/launch.ts';
-import { RawClient } from '../../clients/raw-client.ts';
+import { RawRespClient } from '../../clients/raw-client.ts';
 import { until } from '../../until.ts';
 import type { Network } from './network.ts';
 import { FillableTmpfs } from './fillable-tmpfs.ts';
@@ -183,11 +183,11 @@ export class FaultInjectableMachine {
   }
 
   /** Queries the node with TORC.STATUS. Resolves to `undefined` if the query fails. */
-  async status(): Promise<Status | undefined> {
+  async status(): Promise<NodeStatus | undefined> {
     try {
-      using client = await RawClient.connect(this.port);
+      using client = await RawRespClient.connect(this.port);
       const reply = await client.command('TORC.STATUS');
-      return Buffer.isBuffer(reply) ? (JSON.parse(reply.toString()) as Status) : undefined;
+      return Buffer.isBuffer(reply) ? (JSON.parse(reply.toString()) as NodeStatus) : undefined;
     } catch {
       return undefined;
     }

@@ -6,7 +6,7 @@ import { randomBytes, randomInt } from 'node:crypto';
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Random } from '@torc/base/ports/random';
-import type { Status } from '@torc/server/status';
+import type { NodeStatus } from '@torc/server/status';
 import { until } from '../../until.ts';
 import { NemesisClient } from '../client.ts';
 import type { FaultInjectableMachine } from './fault-injectable-machine.ts';
@@ -164,7 +164,7 @@ async function clock(scene: FaultContext): Promise<boolean> {
   note(`the clock of ${victim.name} is off by ${offsetMs} ms for up to ${ms} ms`);
   victim.setClock(offsetMs);
   const isOff = await watch(scene, WRITE_MS, async () => {
-    const { timeMs = Number.NaN, clockAheadMs = 0 }: Partial<Status> = (await victim.status()) ?? {};
+    const { timeMs = Number.NaN, clockAheadMs = 0 }: Partial<NodeStatus> = (await victim.status()) ?? {};
     return Math.abs(timeMs - clockAheadMs - Date.now() - offsetMs) < Math.abs(offsetMs) / 2;
   });
   await wait(ms);

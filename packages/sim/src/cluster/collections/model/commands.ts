@@ -4,15 +4,15 @@
  */
 import { assert } from '@torc/base/assert';
 import {
-  sliceBounds,
-  compareByName,
+  redisRangeToSliceBounds,
+  comparePairsByName,
   type NameValuePair,
   type ModelKeyspace,
   type ModelCommand,
-  ModelError,
+  ModelCommandError,
   toNameValuePairs,
 } from './keyspace.ts';
-import type { ModelReply, StreamData, CommandArgs } from './keyspace.ts';
+import type { ModelReply, ModelStream, CommandArgs } from './keyspace.ts';
 
 type Commands = Readonly<Record<string, ModelCommand>>;
 
@@ -30,7 +30,7 @@ const GENERIC: Commands = {
   },
   RENAME({ values }, [from = '', to = '']) {
     const value = values.get(from);
-    if (value === undefined) throw new ModelError('ERR');
+    if (value === undefined) throw new ModelCommandError('ERR');
     values.delete(from);
     values.set(to, value);
     return 'OK';
@@ -75,13 +75,13 @@ const LIST: Commands = {
   BLMOVE: moveLeftToRight,
   LSET(keys, [key, index, element = '']) {
     const list = listAt(keys, key);
-    if (Number(index) >= list.length) throw new ModelError('ERR');
+    if (Number(index) >= list.length) throw new ModelCommandError('ERR');
     setList(keys, key, list.with(Number(index), element));
     return 'OK';
   },
   LTRIM(keys, [key, start, stop]) {
     const list = listAt(keys, key);
-    setList(keys, key, list.slice(...sliceBounds(list.length, start, stop)));
+    setList(keys, key, list.slice(...redisRangeToSliceBounds(list.length, start, stop)));
     return 'OK';
   },
   LINDEX: (keys, [key, index]) => listAt(keys, key).at(Number(index)) ?? null,
@@ -89,7 +89,7 @@ const LIST: Commands = {
 };
 
 function byScore(a: NameValuePair, b: NameValuePair): number {
-  return Number(a[1]) - Number(b[1]) || compareByName(a, b);
+  return Number(a[1]) - Number(b[1]) || comparePairsByName(a, b);
 }
 
 /** Edits a hash or a sorted set as a map, and returns the number of entries that it gained. */
@@ -102,7 +102,7 @@ function edit(
   const map = new Map(keys.get(key, type));
   const before = map.size;
   change(map);
-  keys.set(key, type, [...map].sort(type === 'hash' ? compareByName : byScore));
+  keys.set(key, type, [...map].sort(type === 'hash' ? comparePairsByName : byScore));
   return map.size - before;
 }
 
@@ -186,7 +186,7 @@ const SORTED_SET: Commands = {
     return key === undefined ? null : [key, ...removeRanks(keys, key, 0, 1).flat()];
   },
   ZREMRANGEBYRANK: (keys, [key, start, stop]) =>
-    removeRanks(keys, key, ...sliceBounds(zsetAt(keys, key).length, start, stop)).length,
+    removeRanks(keys, key, ...redisRangeToSliceBounds(zsetAt(keys, key).length, start, stop)).length,
   ZUNIONSTORE(keys, [to, , ...sources]) {
     const sums = new Map<string, string>();
     for (const [member, score] of sources.flatMap((key) => zsetAt(keys, key))) {
@@ -206,12 +206,12 @@ const SORTED_SET: Commands = {
   ZRANGE: (keys, [key]) => zsetAt(keys, key).flat(),
 };
 
-const streamAt = (keys: ModelKeyspace, key: string | undefined): StreamData =>
+const streamAt = (keys: ModelKeyspace, key: string | undefined): ModelStream =>
   keys.get(key, 'stream') ?? { entries: [], last: 0 };
 const shownEntry = ([sequence, value]: NameValuePair): ModelReply => [`0-${sequence}`, ['f', value]];
 
-function groupOf({ group }: StreamData): NonNullable<StreamData['group']> {
-  if (group === undefined) throw new ModelError('NOGROUP');
+function groupOf({ group }: ModelStream): NonNullable<ModelStream['group']> {
+  if (group === undefined) throw new ModelCommandError('NOGROUP');
   return group;
 }
 
@@ -231,7 +231,7 @@ const STREAM: Commands = {
   },
   XGROUP(keys, [, key]) {
     const stream = streamAt(keys, key);
-    if (stream.group !== undefined) throw new ModelError('BUSYGROUP');
+    if (stream.group !== undefined) throw new ModelCommandError('BUSYGROUP');
     keys.set(key, 'stream', { ...stream, group: { delivered: 0, pending: [] } });
     return 'OK';
   },
@@ -269,7 +269,7 @@ export function runModelCommand(keys: ModelKeyspace, [name = '', ...args]: Comma
   try {
     return command(keys, args);
   } catch (error) {
-    if (!(error instanceof ModelError)) throw error;
+    if (!(error instanceof ModelCommandError)) throw error;
     return `-${error.message}`;
   }
 }
@@ -280,7 +280,7 @@ export function normalizeReply([name]: CommandArgs, result: ModelReply): ModelRe
   if (name === 'SMEMBERS') return (result as CommandArgs).toSorted();
   if (name === 'HGETALL')
     return toNameValuePairs(result as CommandArgs)
-      .sort(compareByName)
+      .sort(comparePairsByName)
       .flat();
   return name === 'XPENDING' ? (result as readonly CommandArgs[]).map(([id]) => id as string) : (result as ModelReply);
 }

@@ -7,7 +7,7 @@ export type ModelReply = null | number | string | readonly ModelReply[];
 
 export type NameValuePair = readonly [name: string, value: string];
 
-export interface StreamData {
+export interface ModelStream {
   /** Each name is the sequence number of an entry's ID. */
   readonly entries: readonly NameValuePair[];
   readonly last: number;
@@ -23,7 +23,7 @@ interface DataOf {
   readonly hash: readonly NameValuePair[];
   /** Sorted by score, and then by member. */
   readonly zset: readonly NameValuePair[];
-  readonly stream: StreamData;
+  readonly stream: ModelStream;
 }
 
 export interface ModelValue {
@@ -34,7 +34,7 @@ export interface ModelValue {
 }
 
 /** Ends a modelled command with an error reply. Commands throw it before they change anything. */
-export class ModelError extends Error {}
+export class ModelCommandError extends Error {}
 
 export type ModelCommand = (keys: ModelKeyspace, args: CommandArgs) => ModelReply;
 
@@ -47,7 +47,7 @@ export class ModelKeyspace {
 
   get<Type extends keyof DataOf>(key: string | undefined, type: Type): DataOf[Type] | undefined {
     const value = this.values.get(key as string);
-    if (value !== undefined && value.type !== type) throw new ModelError('WRONGTYPE');
+    if (value !== undefined && value.type !== type) throw new ModelCommandError('WRONGTYPE');
     return value?.data as DataOf[Type] | undefined;
   }
 
@@ -64,11 +64,11 @@ export class ModelKeyspace {
 
   /** Equal states have equal texts. */
   text(): string {
-    return JSON.stringify([...this.values].sort(compareByName));
+    return JSON.stringify([...this.values].sort(comparePairsByName));
   }
 }
 
-export function compareByName([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {
+export function comparePairsByName([a]: readonly [string, unknown], [b]: readonly [string, unknown]): number {
   return a < b ? -1 : Number(a > b);
 }
 
@@ -77,7 +77,11 @@ export function toNameValuePairs(words: CommandArgs): NameValuePair[] {
 }
 
 /** Converts Redis's inclusive indexes, which count from the end if negative, into the arguments of `slice`. */
-export function sliceBounds(length: number, start: string | undefined, stop: string | undefined): [number, number] {
+export function redisRangeToSliceBounds(
+  length: number,
+  start: string | undefined,
+  stop: string | undefined,
+): [number, number] {
   const absolute = (index: number): number => (index < 0 ? length + index : index);
   const from = Math.min(length, Math.max(0, absolute(Number(start))));
   return [from, Math.max(from, Math.min(length, absolute(Number(stop)) + 1))];

@@ -1,0 +1,84 @@
+/**
+ * The steps common to all membership changes: show the plan, ask for confirmation, apply it, and wait for completion.
+ */
+import process from 'node:process';
+import { createInterface } from 'node:readline/promises';
+import type { MembershipChangeStatus, RefusedTopologyChange, ChangePlanWithDuration } from '@torc/server/status';
+import type { NodeConnectionFlags } from '../flags/node-flags.ts';
+import { printJson } from '../print-json.ts';
+import { fetchJsonOrRefusal, ChangePoller } from './ask-changes.ts';
+import { changeResultText, isChangeInProgress } from './change-text.ts';
+import { waitForChanges } from './wait-for-changes.ts';
+import { changePlanText } from './plan-text.ts';
+
+export interface MembershipChangeFlags extends NodeConnectionFlags {
+  readonly yes: boolean;
+  readonly dryRun: boolean;
+  readonly wait: boolean;
+}
+
+/**
+ * One kind of membership change. `command` is the server command for it, which has the subcommands `PLAN` and `APPLY`.
+ */
+interface ChangeKind<Plan> {
+  readonly command: string;
+  /** Extra text to print below the plan. */
+  moreText(plan: Plan): string;
+}
+
+const OF_MEMBERS: ChangeKind<ChangePlanWithDuration> = { command: 'TORC.CHANGE', moreText: () => '' };
+
+/**
+ * Plans, confirms and applies a membership change, and returns the exit code. `order` holds the arguments that follow
+ * the server subcommand `PLAN` or `APPLY`.
+ */
+export async function runMembershipChange<Plan extends ChangePlanWithDuration>(
+  order: readonly string[],
+  flags: MembershipChangeFlags,
+  kind: ChangeKind<Plan> = OF_MEMBERS,
+): Promise<number> {
+  const { json, dryRun, yes, wait } = flags;
+  const say = (text: string): void => void (json || process.stdout.write(text));
+  const plan = await fetchJsonOrRefusal<Plan>(flags, kind.command, 'PLAN', ...order);
+  if ('refused' in plan) return reportRefusal(plan, json);
+  say(changePlanText(plan, Date.now()) + kind.moreText(plan));
+  if (dryRun || !(yes || (!json && (await isConfirmed())))) {
+    if (json) printJson({ plan, change: null });
+    const hint =
+      dryRun || (process.stdin.isTTY && !json) ? '' : ' To start the change without confirmation, add --yes.';
+    if (!dryRun) process.stderr.write(`Nothing was changed.${hint}\n`);
+    return dryRun ? 0 : 1;
+  }
+  const list = new ChangePoller(flags);
+  if (wait) await list.discoverMembers();
+  const begun = await fetchJsonOrRefusal<MembershipChangeStatus>(flags, kind.command, 'APPLY', ...order);
+  if ('refused' in begun) return reportRefusal(begun, json);
+  if (isChangeInProgress(begun))
+    say(
+      `Change ${begun.id} has started, and continues if you interrupt this command. Progress: torc moves ${begun.id}\n`,
+    );
+  // Refresh the members' addresses: after the change, a newly added member may be the only one left to poll for
+  // progress.
+  if (wait) await list.discoverMembers().catch(() => undefined);
+  const [change = begun] = wait ? await waitForChanges(list, [begun]) : [];
+  if (json) printJson({ plan, change });
+  else if (!isChangeInProgress(change)) say(`${changeResultText(change)}\n`);
+  return change.state === 'cancelled' ? 1 : 0;
+}
+
+export function reportRefusal(refusal: RefusedTopologyChange, json: boolean): number {
+  if (json) printJson(refusal);
+  process.stderr.write(`torc: refused: ${refusal.message}\n`);
+  return 1;
+}
+
+/** Prompts the user. Returns false if standard input is not a terminal. */
+async function isConfirmed(): Promise<boolean> {
+  if (!process.stdin.isTTY) return false;
+  const terminal = createInterface({ input: process.stdin, output: process.stderr });
+  const closed = new Promise<string>((resolve) => void terminal.once('close', () => resolve('')));
+  // Ctrl-C and Ctrl-D close the interface, and some Node versions then reject the pending question.
+  const answer = await Promise.race([terminal.question('Proceed? [y/N] ').catch(() => ''), closed]);
+  terminal.close();
+  return /^y(es)?$/i.test(answer.trim());
+}

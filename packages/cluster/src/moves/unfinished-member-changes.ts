@@ -1,0 +1,106 @@
+/**
+ * Functions that inspect a topology's membership changes in progress: which members they affect, and how much work
+ * remains.
+ *
+ * The topology stores one combined target placement, and does not record which change causes which replica move. A
+ * pending move is attributed to a change if it adds or removes a replica on a member that the change names.
+ */
+import { TOPOLOGY_LIMITS } from '../topology/limits.ts';
+import { isMemberChangeUnfinished, type MemberChange } from '../topology/member-change.ts';
+import { type Member, memberNamed, type Topology } from '../topology/topology.ts';
+
+export function unfinishedMemberChanges({ changes = [] }: Topology): MemberChange[] {
+  return changes.filter(isMemberChangeUnfinished);
+}
+
+/**
+ * Returns the ids of the members that the change is about, such as the one being added or removed; none for a
+ * rebalance.
+ */
+export function affectedMembersOf(topology: Topology, { node, replacement }: MemberChange): number[] {
+  return [node, replacement].flatMap((name) => memberNamed(topology, name)?.actor ?? []);
+}
+
+/** Returns the member that must be removed before the change can end, if there is one. */
+export function leavingMemberOf(
+  topology: Topology,
+  { kind, state, node, replacement }: MemberChange,
+): Member | undefined {
+  const names = state === 'cancelling' ? { add: node, replace: replacement } : { remove: node, replace: node };
+  const member = memberNamed(topology, (names as Partial<Record<typeof kind, string>>)[kind] ?? '');
+  return member?.state === 'leaving' ? member : undefined;
+}
+
+/**
+ * Returns the leaving members that are considered dead. These are the members that were already unreachable when their
+ * removal or replacement was requested, and are still down.
+ */
+export function deadLeavingMembers(topology: Topology, down: ReadonlySet<number>): number[] {
+  return unfinishedMemberChanges(topology)
+    .flatMap((change) => (change.isDead ? (leavingMemberOf(topology, change)?.actor ?? []) : []))
+    .filter((actor) => down.has(actor));
+}
+
+export interface RemainingMoves {
+  /** The number of partitions that have not reached their target placement. */
+  readonly partitions: number;
+  /** The number of replicas that remain to be copied. */
+  readonly replicas: number;
+  /** The ids of the members that will receive the replicas that remain to be copied. */
+  readonly receivers: ReadonlySet<number>;
+}
+
+/**
+ * Returns the partitions and replicas that a membership change still has to move. A partition is not counted if it only
+ * lacks replicas on members in `down`, or if another change is moving it. It is always counted if the move involves a
+ * member that this change concerns.
+ */
+export function remainingMovesOf(topology: Topology, change: MemberChange, down: ReadonlySet<number>): RemainingMoves {
+  const own = affectedMembersOf(topology, change);
+  const others = unfinishedMemberChanges(topology).flatMap((other) =>
+    other.id === change.id ? [] : affectedMembersOf(topology, other),
+  );
+  const remainder = { partitions: 0, replicas: 0, receivers: new Set<number>() };
+  for (const { homes = [], placements } of topology.classes) {
+    for (const [partition, { replicas }] of placements.entries()) {
+      const home = homes[partition] ?? [];
+      const counted = replicas.filter((replica) => replica.counted).map(({ actor }) => actor);
+      if (replicas.length === home.length && counted.join() === home.join()) continue;
+      const missing = home.filter((actor) => !counted.includes(actor));
+      const moving = [...missing, ...replicas.map(({ actor }) => actor).filter((actor) => !home.includes(actor))];
+      const isSpared = missing.length > 0 && missing.every((actor) => down.has(actor));
+      const isOthers = isSpared || moving.some((actor) => others.includes(actor));
+      if (isOthers && !moving.some((actor) => own.includes(actor))) continue;
+      const receivers = missing.some((actor) => own.includes(actor))
+        ? missing.filter((actor) => !others.includes(actor) || own.includes(actor))
+        : missing;
+      remainder.partitions += 1;
+      remainder.replicas += receivers.length;
+      for (const actor of receivers) remainder.receivers.add(actor);
+    }
+  }
+  return remainder;
+}
+
+/**
+ * Appends a line to the membership change's log. If the log is full, its second line is dropped; the first line, which
+ * records the request, is always kept.
+ */
+export function appendToChangeLog(change: MemberChange, wallMs: number, text: string): MemberChange {
+  const log = [
+    ...change.log,
+    { wallMs: Math.max(Math.floor(wallMs), 0), text: text.slice(0, TOPOLOGY_LIMITS.changeBytes) },
+  ];
+  return { ...change, log: log.length > TOPOLOGY_LIMITS.changeLines ? log.toSpliced(1, 1) : log };
+}
+
+/**
+ * Returns the topology's list of membership changes, with the entries in `updated` replacing their earlier versions.
+ * The most recently finished changes stay in the list, so that their ids are not reused.
+ */
+export function mergeMemberChanges({ changes = [] }: Topology, updated: readonly MemberChange[]): MemberChange[] {
+  const all = [...changes.filter(({ id }) => !updated.some((one) => one.id === id)), ...updated];
+  all.sort((a, b) => a.id - b.id);
+  const forgotten = all.filter((change) => !isMemberChangeUnfinished(change)).slice(0, -TOPOLOGY_LIMITS.endedChanges);
+  return all.filter((change) => !forgotten.includes(change));
+}

@@ -1,0 +1,115 @@
+/** Tests when notices of long turns are sent and withdrawn, and on which connections. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { FEATURE_EVENT_LOOP_BUSY_NOTICES, type Connection, type SendResult } from '@torc/base/ports/transport';
+import { BusyNodes, MAX_ANNOUNCED_BUSY_TIME_MS } from '@torc/cluster/failure/busy-nodes';
+import { SimClock } from '@torc/sim/clock';
+import { Scheduler } from '@torc/sim/scheduler';
+import { decodeMessage } from '@torc/wire/peer/codec';
+import { EventLoopBusyNotices } from '../../src/peers/event-loop-busy-notices.ts';
+import { PeerHandlers } from '../../src/peers/peer-handlers.ts';
+
+const KIB = 1024;
+
+class FakeConnection implements Connection {
+  readonly kind = 'urgent';
+  readonly peer: Connection['peer'];
+  readonly writesOncePerTurn: boolean;
+  queuedBytes = 0;
+  /** The durations of the notices that were transmitted at once. */
+  readonly durations: number[] = [];
+  readonly #queued: number[] = [];
+
+  constructor(features: readonly string[], isTls: boolean) {
+    this.peer = { clusterId: 'c', node: 'n2', boot: 1, formatNumber: 1, features };
+    this.writesOncePerTurn = isTls;
+  }
+
+  send(bytes: Uint8Array, start: number, end: number): SendResult {
+    const message = decodeMessage(bytes, start, end);
+    assert(message.kind === 'busy');
+    this.#queued.push(message.durationMs);
+    return 'sent';
+  }
+
+  push(isImmediate = false): void {
+    if (isImmediate) this.durations.push(...this.#queued.splice(0));
+  }
+
+  close(): void {}
+}
+
+interface World {
+  readonly notices: EventLoopBusyNotices;
+  readonly link: FakeConnection;
+  readonly dedicated: readonly FakeConnection[];
+  readonly pass: (ms: number) => Promise<unknown>;
+}
+
+function world({ features = [FEATURE_EVENT_LOOP_BUSY_NOTICES], isTls = false } = {}): World {
+  const scheduler = new Scheduler();
+  const handlers = new PeerHandlers();
+  const link = new FakeConnection(features, isTls);
+  const dedicated: FakeConnection[] = [];
+  const notices = new EventLoopBusyNotices({
+    clock: new SimClock(scheduler),
+    ring: { actor: 1, others: [2] },
+    stamps: { last: 0 },
+    busy: new BusyNodes(),
+    peers: {
+      handlers,
+      connectionsTo: () => [link],
+      connectBulk: () => dedicated[dedicated.push(new FakeConnection(features, isTls)) - 1],
+      hasFeature: (_, feature) => features.includes(feature),
+    },
+  });
+  handlers.emit('reached', 2);
+  handlers.round();
+  return { notices, link, dedicated, pass: (ms) => scheduler.runUntil(() => false, ms) };
+}
+
+test('a node tells peers that it is busy when the work of a single event-loop turn exceeds a threshold', async () => {
+  const { notices, link, dedicated, pass } = world();
+  notices.announce(300 * KIB);
+  await pass(1);
+  notices.announce(300 * KIB);
+  assert.deepEqual(link.durations, []);
+  notices.announce(300 * KIB);
+  assert.deepEqual(link.durations, [600]);
+  assert.deepEqual(dedicated, []);
+});
+
+test('a node tells peers again that it is busy only when its pending work has doubled', () => {
+  const { notices, link } = world();
+  for (let count = 0; count < 200; count += 1) notices.announce(100 * KIB);
+  assert.deepEqual(link.durations, [600, 1200, 2400, 4800]);
+});
+
+test('a busy notice is withdrawn once the large message has left the send queue', async () => {
+  const { notices, link, pass } = world();
+  notices.announce(4000 * KIB);
+  link.queuedBytes = 4000 * KIB;
+  await pass(2000);
+  assert.deepEqual(link.durations, [4000]);
+  link.queuedBytes = 0;
+  await pass(250);
+  assert.deepEqual(link.durations, [4000, 0]);
+});
+
+test('a node does not send busy notices to a peer whose release does not support them', () => {
+  const { notices, link, dedicated } = world({ features: [], isTls: true });
+  notices.announce(4000 * KIB);
+  assert.deepEqual([link.durations, dedicated], [[], []]);
+});
+
+test('over TLS, a node announces the maximum busy time once, on both the usual and a new connection', async () => {
+  const { notices, link, dedicated, pass } = world({ isTls: true });
+  notices.announce(600 * KIB);
+  notices.announce(20_000 * KIB);
+  await pass(1000);
+  assert.deepEqual(link.durations, [MAX_ANNOUNCED_BUSY_TIME_MS, 0]);
+  assert.deepEqual(
+    dedicated.map(({ durations }) => durations),
+    [[MAX_ANNOUNCED_BUSY_TIME_MS]],
+  );
+});
