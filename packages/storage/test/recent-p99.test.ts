@@ -27,7 +27,7 @@ test('the p99 latency is recomputed only periodically, and covers only the most 
   assert.equal(p99.ms, 1);
 });
 
-test('on a slow disk, 63 of 64 operations use the thread pool until the disk is fast again', () => {
+test('on a slow disk, only every 64th operation runs on the main thread, until the disk is fast again', () => {
   const pace = new InlineIoPolicy({ p90: 0.2, p99: 10 });
   assert.ok(pace.isInline);
   observe(pace, 32, 0.2);
@@ -60,7 +60,7 @@ test('when a slow disk becomes fast again, I/O moves gradually from the thread p
   assert.deepEqual([ask(5), ask(5)], [1, 1]);
 });
 
-test('I/O stays on the main thread despite slow outliers, unless they take 10 ms or exceed 10 % of calls', () => {
+test('I/O moves to the thread pool only if over 10 % of calls are slow or the p99 latency reaches 10 ms', () => {
   const interrupted = (slow: number, durationMs: number): boolean => {
     const pace = new InlineIoPolicy({ p90: 0.2, p99: 10 });
     for (let n = 0; n < 256; n += 1) pace.observe((n * slow) % 100 < slow ? durationMs : 0.05);

@@ -17,7 +17,7 @@ import { JobThrottle } from '../../src/jobs/job-throttle.ts';
 
 const AT_EASE = { runs: 4, isDiskFull: false, isAwaited: false };
 
-test('compaction is unthrottled at 10 sorted runs or on a full disk, and gets its full rate if a caller waits', () => {
+test('compaction ignores its rate limit at 10 sorted runs or on a full disk, and speeds up if a caller waits', () => {
   assert.equal(compactionRate(1000, 0.25, AT_EASE), 250);
   assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, runs: 8 }), 600);
   assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, runs: 10 }), 0);
@@ -31,7 +31,7 @@ for (const [job, word, ownRate] of [
   ['compaction', CONTROL_BUFFER_COMPACTION_RATE_INDEX, undefined],
   ['scrub', CONTROL_BUFFER_SCRUB_RATE_INDEX, 1000],
 ] as const) {
-  test(`a new rate limit slows only the remaining bytes of a ${job}, and rate polling ends with the job`, async () => {
+  test(`a rate limit lowered during a ${job} applies from then on, and is not polled after the job ends`, async () => {
     const scheduler = new Scheduler();
     const clock = new SimClock(scheduler);
     const control = new SharedArrayBuffer(JOB_CONTROL_BUFFER_BYTES);

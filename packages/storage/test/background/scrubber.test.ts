@@ -93,7 +93,7 @@ test('a table that no longer opens has its whole key range marked as damaged', a
   assert.deepEqual(bench.marks, [{ number: 1, range: keyRangeOfTable(bench.versionSet.table(1) as Table) }]);
 });
 
-test('a corrupt block that holds only obsolete keys is counted, but no key range is recorded as damaged', async () => {
+test('the scrubber reports a corrupt block of already dropped keys, but marks no key range as damaged', async () => {
   const bench = new ScrubFixture(0);
   await bench.add(1);
   const { manifest, disk } = bench.directory;

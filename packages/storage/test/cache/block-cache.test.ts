@@ -72,7 +72,7 @@ test('dropping a table removes all of its cached blocks and no others', () => {
   assert.equal(cache.evictions, 0);
 });
 
-test('cached blocks of deleted tables are freed up to a limit per event-loop turn, then one per insertion', () => {
+test('deleting tables frees a bounded number of cached blocks at once, and later inserts free the rest', () => {
   const cache = cacheFor(4 * MAX_BLOCKS_FREED_PER_LOOP_TURN);
   for (const table of [1, 2, 3]) for (let n = 0; n < MAX_BLOCKS_FREED_PER_LOOP_TURN; n += 1) cache.put(table, n, BLOCK);
   cache.dropTable(1);
@@ -168,7 +168,7 @@ test('after a burst of evictions the buffer pool grows, so that repeated bursts 
   assert.ok(cache.count >= 255, `${cache.count} blocks: short turns give the room back`);
 });
 
-test('a buffer fits its block and is at most a sixteenth larger', () => {
+test('a cache buffer is at most 1/16 larger than its block, with a minimum of 256 bytes', () => {
   for (let length = 0; length < 70_000; length += 1) {
     const size = bufferSizeFor(length);
     assert.ok(size >= length && (length < 256 ? size === 256 : size <= length * (1 + 1 / 16)), `${length}: ${size}`);

@@ -42,7 +42,7 @@ test('memory not used by memtables or pinned is split 3:1 between the block cach
   assert.equal(report.over, false);
 });
 
-test('the caches shrink only when memtables exceed their reserved share', () => {
+test('the caches shrink only when memtables use more memory than is reserved for them', () => {
   const { block, budget } = make(512 * MIB, 192 * MIB);
   budget.setMemtables(10 * MIB);
   assert.equal(block.resizes, 1);
@@ -93,7 +93,7 @@ test('memtables, pinned memory and caches fit the memory budget, unless the cach
   );
 });
 
-test('the budget excludes an allowance for the runtime and for the buffers of background jobs', () => {
+test('usable memory is the configured limit minus allowances for the runtime and for background job buffers', () => {
   assert.equal(usableMemoryBytes(64 * MIB), (64 - 16 - 4) * MIB);
   assert.equal(usableMemoryBytes(4096 * MIB), (4096 - 128 - 4) * MIB);
   assert.equal(usableMemoryBytes(16 * MIB), (16 - 4 - 1) * MIB);

@@ -58,7 +58,7 @@ test('a record that was read only once is eventually evicted', () => {
   assert.ok(!has(cache, 'once'));
 });
 
-test('a record larger than an eighth of a chunk is not cached, and evicts the old record of its key', () => {
+test('caching an oversized record (over 1/64 of a 1 MiB cache) stores nothing and evicts the old value', () => {
   const cache = new RecordCache(MIB);
   const limit = MIB / 8 / 8 - 16 - 6 - 3;
   put(cache, 'key', 10);

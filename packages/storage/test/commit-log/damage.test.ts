@@ -47,7 +47,7 @@ test('a flipped bit in a log frame known to have been synced fails recovery with
   }
 });
 
-test('several damaged frames are reported at the first of them', () => {
+test('if several log frames are corrupt, recovery fails with the offset of the first one', () => {
   const path = logSegmentFileName(1);
   const offsets = frameOffsets(World.from(ONE).disk, path);
   const change = ({ disk }: World): void => {

@@ -103,7 +103,7 @@ for (const how of SYNC_FAILURE_MODES) {
     await assertStopped(world, log, events);
   });
 
-  test(`a failed sync (${how}) in a synchronous commit during a segment rollover disables the log`, async () => {
+  test(`the log stops permanently if a blocking commit fails to sync (${how}) during a segment rollover`, async () => {
     // At 5 ms the thread pool is syncing the old segment, and at 15 ms the new one.
     for (const ms of [5, 15]) {
       const events = new RecordingListener();
@@ -140,7 +140,7 @@ for (const how of SYNC_FAILURE_MODES) {
     openLog(world);
   });
 
-  test(`a failed sync (${how}) during a synchronous segment rollover disables the log`, async () => {
+  test(`the log stops permanently if a sync fails (${how}) in a blocking segment rollover`, async () => {
     const events = new RecordingListener();
     const world = new World({ cruelty: 1, faults: { laterMs: [10, 10] } });
     const { log } = openLog(world, { listener: events });

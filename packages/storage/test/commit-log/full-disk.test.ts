@@ -110,7 +110,7 @@ test('an engine that starts on a full disk serves reads and deletes', async () =
   assert.match(events.lines.join(), /^durable/);
 });
 
-test('a batch is refused if no new segment fits, and succeeds once there is disk space', async () => {
+test('a batch that needs a new log segment is refused on a full disk, and succeeds once there is space', async () => {
   const options = { segmentBytes: 600, reserveBytes: 0 };
   for (let room = 0; room < 140; room += 1) {
     const { world, engine, events } = await bench(room, options);
@@ -195,7 +195,7 @@ test('a batch that does not fit is refused even if the full disk also fails the 
   assert.deepEqual([readValue(again, 'a'), readValue(again, 'b')], ['old a', 'new b']);
 });
 
-test('a write refused on a full disk is not recovered, even if preallocated zeros complete its frame', async () => {
+test('a half-written, refused log write is not replayed, even if its missing bytes were all zeros', async () => {
   for (let seed = 1; seed <= 40; seed += 1) {
     const world = new World({ seed });
     const events = new RecordingListener();
@@ -215,7 +215,7 @@ test('a write refused on a full disk is not recovered, even if preallocated zero
   }
 });
 
-test('a frame that fits is written even if both preallocation and truncation fail on a full disk', async () => {
+test('a log write that fits on a nearly full disk succeeds even if preallocation and truncation fail', async () => {
   const { world, engine, events } = await bench(5000, { reserveBytes: 0, aheadBytes: 64 * 1024 });
   world.disk.faults.failAlways('truncate', 'full');
   put(engine, keyOf('a'), recordOf(3, 'x'.repeat(200)));

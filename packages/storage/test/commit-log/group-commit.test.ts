@@ -73,7 +73,7 @@ test('under steady writes, thread-pool syncs never overlap and batches become du
   assert.equal(log.durableBatch, log.openBatch - 1);
 });
 
-test('a synchronous commit during a background sync makes both batches durable, with one notification', async () => {
+test('a blocking commit during a background sync makes all batches durable and notifies listeners once', async () => {
   const { world, log, syncs, events } = bench(1);
   world.disk.faults.set({ laterMs: [10, 10] });
   append(log, 'a=1');
@@ -108,7 +108,7 @@ test('syncs move to the thread pool when the disk is slow, and run inline again 
   }
 });
 
-test('pendingBatch reports exactly the batches that are not yet synced', async () => {
+test('the log reports a batch as pending from its first write until it is synced', async () => {
   const { world, log } = bench(1);
   world.disk.faults.set({ laterMs: [10, 10] });
   assert.equal(log.pendingBatch(1), 0);

@@ -53,7 +53,7 @@ test('a frame is written if it fits on the disk but the preallocation does not',
   assert.equal(readValue(await world.open(AHEAD), 'a'), '1');
 });
 
-test('salvage recovery does not report preallocated zeros as lost data if the next segment is corrupt', async () => {
+test('if a segment is corrupt, salvage does not report the zero padding of the previous one as lost', async () => {
   const world = new World();
   const engine = await world.open(AHEAD);
   put(engine, keyOf('a'), recordOf(5, '1'));

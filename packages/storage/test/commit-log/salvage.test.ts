@@ -138,7 +138,7 @@ test('a salvage of a missing segment loses only the batches of that segment', as
   }
 });
 
-test('when a segment is missing, salvage recovery keeps all of the previous segment, whatever its length', async () => {
+test('salvaging a log with one missing segment loses only that segment, even if segment sizes differ', async () => {
   const world = new World();
   const engine = await world.open(TWO_PER_SEGMENT);
   for (const [at, key] of KEYS.entries()) {

@@ -40,7 +40,7 @@ test('entries appended before a rollover request go to the old segment, and late
   assert.deepEqual(openLog(world).lines, ['a=1', 'b=2']);
 });
 
-test('a segment boundary waits for a sync that is running on the thread pool', async () => {
+test('a segment rollover waits for a sync that is running on the thread pool', async () => {
   const world = new World(SLOW);
   const { log } = openLog(world);
   append(log, 'a=1');
@@ -91,7 +91,7 @@ test('a synchronous commit at any stage of a segment rollover loses or duplicate
   }
 });
 
-test('a synchronous rollover during a pending asynchronous one starts a second new segment', async () => {
+test('a blocking segment rollover requested during a background rollover creates its own new segment', async () => {
   const world = new World(SLOW);
   const { log } = openLog(world);
   append(log, 'a=1');

@@ -72,7 +72,7 @@ test('after a crash, stale frames in a recycled file are neither replayed nor re
   }
 });
 
-test('salvage recovery keeps the frames after a corrupt one in a reused segment file of unknown length', async () => {
+test('salvage keeps frames after a corrupt one in a reused segment, even if the next segment is corrupt', async () => {
   const world = new World();
   const options = { ...OPTIONS, memtableBytes: 40_000 };
   const engine = await world.open(options);
@@ -105,7 +105,7 @@ test('salvage recovery keeps the frames after a corrupt one in a reused segment 
   assert.ok(lost.length <= 1 + frames.length + 1, `${lost.join(' ')} are lost, of ${frames.length} frames a segment`);
 });
 
-test('a flipped bit in the last frame of a recycled segment is not mistaken for stale contents', async () => {
+test('in a reused segment file, recovery reports a corrupt last frame as torn, not as leftover old data', async () => {
   const world = new World();
   const engine = await world.open(OPTIONS);
   await write(world, engine, 0, 600);

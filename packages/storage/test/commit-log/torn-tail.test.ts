@@ -93,7 +93,7 @@ test('a valid frame after a torn one is discarded if it was written before the t
   judge(both, ({ disk }) => disk.flipBit(PATH, to + 40, 3), [...EARLIER, ...LAST], to);
 });
 
-test('garbage in the last 4 KiB block discards the batches in that block, and the position is reported', () => {
+test('if the last 4 KiB block of the log is garbage, recovery drops its batches and reports where it cut', () => {
   const world = new World();
   const lines = Array.from({ length: 200 }, (_, n) => `k${n}=${n}`);
   appendEach(openLog(world).log, lines);

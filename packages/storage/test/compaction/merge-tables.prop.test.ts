@@ -126,7 +126,7 @@ class Counted implements SingleTableMergeOutput {
   }
 }
 
-test('the output starts a new table at the target size, and never creates an empty one', () => {
+test('a compaction starts a new output table at the target size, and never creates an empty one', () => {
   const tables: Counted[] = [];
   const split = new MultiTableMergeOutput(() => {
     tables.push(new Counted());

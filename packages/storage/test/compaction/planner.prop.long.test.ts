@@ -207,7 +207,7 @@ class Paper {
 /** `TORC_ROUNDS` multiplies the number of seeds. */
 const SEEDS = 80 * Number(process.env['TORC_ROUNDS'] ?? 1);
 
-test('planned compactions merge only adjacent sorted runs, change no read result, are bounded and terminate', () => {
+test('for random flushes, compaction terminates, merges only adjacent sorted runs and changes no read result', () => {
   let [tiers, bottoms, interrupted] = [0, 0, 0];
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const paper = new Paper(seed);

@@ -36,7 +36,7 @@ test('compaction may purge a record only if it is deleted or expired, and not ne
   assert.equal(forgets(value(1, 1)), false);
 });
 
-test('a record with siblings may be dropped only if every sibling may be', () => {
+test('compaction may purge a record with concurrent versions only if all are deleted or expired and old enough', () => {
   assert.equal(forgets(deleted(1, 100), value(2, 99, 1000)), true);
   assert.equal(forgets(deleted(1, 100), value(2, 99, 1001)), false, 'one is live');
   assert.equal(forgets(deleted(1, 100), value(2, 99)), false, 'one never expires');
@@ -44,13 +44,13 @@ test('a record with siblings may be dropped only if every sibling may be', () =>
   assert.equal(forgets(deleted(1, 101), deleted(2, 99)), false, 'the winner is above the horizon');
 });
 
-test('a retried delete is purged by the timestamp of the retry, not that of its first attempt', () => {
+test('the tombstone of a retried delete is kept until the retry, not the first attempt, is old enough to purge', () => {
   const second = { ...deleted(2, 101), firstStamp: 5 };
   assert.equal(forgets(second), false);
   assert.equal(forgets(deleted(1, 100), second), false);
 });
 
-test('a truncated record throws a DamageError', () => {
+test('checking whether compaction may purge a truncated record throws a DamageError', () => {
   const bytes = encodeRecord(recordWith(deleted(1, 10), deleted(2, 9)));
   assert.throws(() => isPurgeable(bytes, 0, 31, RULE), DamageError);
   assert.throws(() => isPurgeable(bytes, 0, bytes.length - 1, RULE), DamageError);

@@ -104,7 +104,7 @@ for (const [memtableMb, logMb] of [
   });
 }
 
-test('writes resume after deletes on a full disk with many uncompacted runs and no bottom level', async () => {
+test('deletes make a full disk writable again even if it filled up before any compaction ran', async () => {
   const disk = new SmallDisk();
   // Require so many sorted runs for a compaction that none starts before the disk is full.
   await disk.open(8 * MB, 64 * MB, { tierRuns: 1000 });

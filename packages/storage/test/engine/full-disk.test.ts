@@ -58,7 +58,7 @@ test('a full disk refuses writes but serves reads, and writes resume when space 
   for (let n = 0; n < written; n += 1) assert.equal(readValue(again, `key ${n}`)?.split(':')[0], String(n));
 });
 
-test('on a full disk, the reserve suffices for deletes and compactions to free space', async () => {
+test('on a full disk, reserved space lets deletes and compactions run until writes are accepted again', async () => {
   const { world, engine, written } = await filled();
   const kept = (n: number): boolean => n % 10 === 3;
   for (let n = 0; n < written; n += 1) {
@@ -82,7 +82,7 @@ test('on a full disk, the reserve suffices for deletes and compactions to free s
   assert.equal(again.valueCount(0), values);
 });
 
-test('the reserve file is not recreated until there is ample free space', async () => {
+test('the emergency space reserve is not reallocated while free disk space is only 1.5 times its size', async () => {
   const { world, engine } = await filled();
   const reserve = (): number => world.disk.inspect().find(({ path }) => path === 'reserve')?.sizeBytes ?? 0;
   // With free space for only 1.5 times the reserve file, the engine must not try to recreate that file.

@@ -34,7 +34,7 @@ async function flushed(): Promise<{ world: World; engine: Engine }> {
   return { world, engine };
 }
 
-test('the last flushed memtable serves reads of values without a TTL, not of tombstones or TTL values', async () => {
+test('after a flush, values without a TTL are still read from the memtable, and other keys from tables', async () => {
   const { engine } = await flushed();
   assert.equal(engine.isInMemory, false);
   assert.deepEqual(
@@ -44,7 +44,7 @@ test('the last flushed memtable serves reads of values without a TTL, not of tom
   assert.equal(readValue(engine, 'lives'), 'old');
 });
 
-test('a newer record hides the one in the last flushed memtable, and replaces it when flushed', async () => {
+test('overwriting a key of the last flushed memtable returns the new value, before and after a flush', async () => {
   const { world, engine } = await flushed();
   put(engine, keyOf('lives'), recordOf(4, 'new'));
   assert.equal(from(engine, 'lives'), RECORD_FROM_ACTIVE_MEMTABLE);
@@ -62,7 +62,7 @@ test('the last flushed memtable does not serve keys of a dropped range', async (
   );
 });
 
-test('the last flushed memtable does not serve keys of a discarded damaged range', async () => {
+test('once a corrupt key range is discarded, its keys are not read from the last flushed memtable', async () => {
   const { world, engine } = await flushed();
   world.disk.flipBit(tableName(tableNumbers(world.names())[0] as number), 100, 3);
   let damage: unknown;
@@ -81,7 +81,7 @@ test('the last flushed memtable does not serve keys of a discarded damaged range
   );
 });
 
-test('the last flushed memtable is released when a second memtable is frozen', async () => {
+test('the last flushed memtable is no longer kept for reads once two newer ones await flushing', async () => {
   const { engine } = await flushed();
   const { memtables } = engine.parts;
   assert.notEqual(memtables.lastFlushed, undefined);

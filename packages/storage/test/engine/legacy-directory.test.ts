@@ -72,7 +72,7 @@ for (const directory of ['directory-0/log', 'directory-0/checkpoint']) {
   });
 }
 
-test('a damaged legacy checkpoint file fails startup, and a salvage keeps the file and the intact data', async () => {
+test('a corrupt legacy checkpoint fails startup; salvage recovers intact data and sets the file aside', async () => {
   const name = 'checkpoint-0000000004';
   const expected = expectedListing('directory-0/checkpoint');
   const image = worldFromFixture('directory-0/checkpoint').disk.snapshot();

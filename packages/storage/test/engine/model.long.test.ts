@@ -11,7 +11,7 @@ import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 const SEEDS = 16 * Number(process.env['TORC_ROUNDS'] ?? 1);
 const FIRST_SEED = Number(process.env['TORC_SEED'] ?? 1);
 
-test('random operations and restarts match a map in records, order, counts and snapshots', async () => {
+test('under random operations and restarts, reads, scans, key counts and snapshots match a model', async () => {
   const reached = new Map<string, number>();
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed += 1) {
     const run = new EngineModelRun(seed);
@@ -80,7 +80,7 @@ test('expired values that are too recent to purge do not trigger repeated compac
   assert.ok(engine.parts.compactor.steps <= steps && steps < 5, `${engine.parts.compactor.steps} steps`);
 });
 
-test('with 8 memtables of unflushed data, puts fail with `memory-full` but deletes succeed', async () => {
+test('when unflushed data exceeds 8 times the memtable size, puts are refused but deletes succeed', async () => {
   const world = new World({ jobMs: [1e6, 1e6] });
   const engine = await world.open({ memtableBytes: 1000, logBytes: 1 << 30 });
   put(engine, keyOf('a'), recordOf(1, 'x'.repeat(9000)));

@@ -15,7 +15,7 @@ function asked({ parts: { cache } }: Engine): number {
   return cache.hits + cache.misses;
 }
 
-test('inserting new keys needs few block lookups and little compaction as the store grows', async () => {
+test('as the store grows, inserting a new key reads under 0.2 blocks and write amplification stays low', async () => {
   const world = new World();
   const engine = await world.open(SETTINGS);
   const blocks: number[] = [];

@@ -74,7 +74,7 @@ test('when disk space is low, a refused batch is rolled back from memory without
   assert.equal(story.world.probe.counts.get('replaced-records-read-from-log'), undefined);
 });
 
-test('a snapshot does not see later patches', async () => {
+test('a snapshot does not see collection updates made after it was taken', async () => {
   const story = await new PatchScenario(2).open();
   story.change(60);
   const snapshot = story.engine.snapshots.take();
@@ -90,7 +90,7 @@ test('a snapshot does not see later patches', async () => {
   story.check('beside the snapshot');
 });
 
-test('after a crash at any point, batches are atomic and files with collections have format version 3', async () => {
+test('after a crash during collection writes, batches are all-or-nothing and the files are in format 3', async () => {
   let isOver = false;
   for (let operation = 1; !isOver; operation += 1) {
     const story = await new PatchScenario(3).open({ segmentBytes: 1500 });
@@ -154,7 +154,7 @@ test('the first collection write is refused if the disk has no space for a log s
   assert.equal(readRecord(engine, keyOf('key 0')), undefined);
 });
 
-test('salvage recovery skips the delta records that follow a lost one, and keeps the last complete value', async () => {
+test('if a delta update of a key is corrupt, salvage restores the prior value and skips later deltas', async () => {
   const story = await new PatchScenario(7).open({ segmentBytes: 1 << 20 });
   const { engine, world } = story;
   const ends: number[] = [];
@@ -172,7 +172,7 @@ test('salvage recovery skips the delta records that follow a lost one, and keeps
   assert.deepEqual(story.stored().get('key 0'), versions[2]);
 });
 
-test('a directory with patches, as release 0.2 wrote it, passes fsck and opens', async () => {
+test('a data directory from release 0.2 with delta records in its log passes fsck and opens', async () => {
   const world = worldFromFixture('patches');
   assert.deepEqual(fsckDirectory(world.disk, new SimCompressor()).errors, []);
   const { whole, parts, malformed, entries } = inspectLog(world.disk, 2, { entries: 4 });

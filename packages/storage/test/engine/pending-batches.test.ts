@@ -14,7 +14,7 @@ function pendingOf(engine: Engine, key: string): number {
   return view.pendingBatch;
 }
 
-test('a written key is reported as uncommitted until replication commits its batch, even after a flush', async () => {
+test('a key stays marked as uncommitted, even after a flush, until its last write is replicated', async () => {
   const world = new World();
   const engine = await world.open();
   const agreed = { agreedBatch: engine.durableBatch };
@@ -32,7 +32,7 @@ test('a written key is reported as uncommitted until replication commits its bat
   assert.equal(pendingOf(engine, 'b'), engine.openBatch);
 });
 
-test('entries written by a beforeBatch listener join the batch that is being committed', async () => {
+test('a write made from a pre-commit hook becomes part of the batch being committed', async () => {
   const world = new World();
   const engine = await world.open();
   const told: number[] = [];

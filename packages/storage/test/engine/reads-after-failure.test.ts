@@ -21,7 +21,7 @@ function shownAsDurable(engine: Engine, key: string): string | undefined {
 
 for (const cruelty of [0, 1]) {
   for (const failure of SYNC_FAILURE_MODES) {
-    test(`a value whose ${cruelty === 0 ? 'inline' : 'thread-pool'} sync failed (${failure}) is not read as durable`, async () => {
+    test(`after a write fails to sync (${cruelty === 0 ? 'inline' : 'thread pool'}, ${failure}), reads do not report it as durable`, async () => {
       const world = new World({ cruelty });
       const events = new RecordingListener();
       const engine = await world.open({}, events);
@@ -39,7 +39,7 @@ for (const cruelty of [0, 1]) {
   }
 }
 
-test('a refused write that could not be rolled back is not read as durable', async () => {
+test('if a corrupt log prevents rolling back a refused write, reads never report that write as durable', async () => {
   const world = new World();
   const events = new RecordingListener();
   const engine = await world.open({ segmentBytes: 2000 }, events);

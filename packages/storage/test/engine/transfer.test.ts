@@ -103,7 +103,7 @@ test('an imported key range matches the source, is placed in the bottom LSM leve
   }
 });
 
-test('an imported range that overlaps a bottom table gets its own sorted run', async () => {
+test('an imported key range that overlaps a bottom-level SSTable becomes a separate sorted run', async () => {
   const from = await sender(1);
   const world = new World();
   const engine = await world.open({ ...TINY, tableBytes: 1 << 20 });
@@ -175,7 +175,7 @@ test('hasMinTableBytes reports whether the table blocks of a range reach a given
   assert.deepEqual([has(RANGE), has(rangeOf(0x70, 0x71))], [true, false]);
 });
 
-test('the example transfer message in the documentation decodes as a single end-of-source marker', () => {
+test('the documented example of a range transfer message decodes as one data source with no blocks', () => {
   const { extents, sources } = decodeTransferSlice(Uint8Array.of(1, 0, 0, 0, 0, 0, 0));
   assert.deepEqual([sources, extents.map(({ sizes }) => sizes)], [1, [[]]]);
 });

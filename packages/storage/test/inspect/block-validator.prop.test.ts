@@ -73,7 +73,7 @@ test('an entry with the reserved bit set is rejected', () => {
   assert.notEqual(walk(block).problem, undefined);
 });
 
-test('unsorted keys, short keys, too short shared prefixes and wrong restart points are rejected', () => {
+test('a block is invalid with unsorted or undersized keys, incomplete prefix compression or bad restart points', () => {
   const key = (...tail: number[]): Uint8Array => Uint8Array.from([0, 0, 0, 0, 0, 0, ...tail]);
   assert.match(walk(build([key(2), key(1)])).problem ?? '', /not in ascending order/);
   assert.match(walk(build([key(1), key(1)])).problem ?? '', /not in ascending order/);

@@ -62,7 +62,7 @@ test('fsck reports any flipped byte of a table as an error in that file', async 
   }
 });
 
-test('fsck reports any flipped byte of a manifest or log as an error, except in the closing frame', async () => {
+test('fsck reports any flipped byte of a manifest or log as an error, except in the shutdown marker', async () => {
   const { image } = await healthyDirectory();
   for (const path of [manifestName(1), logSegmentFileName(4), logSegmentFileName(5)]) {
     const directory = TestDirectory.from(image);
@@ -167,7 +167,7 @@ test('fsck reports overlapping tables as an error, and damaged or inconsistent k
   ]);
 });
 
-test('fsck reports damage in an obsolete key range as a note, not as an error', async () => {
+test('fsck reports corruption in an already dropped key range of a table as a note, not as an error', async () => {
   const directory = TestDirectory.make();
   const meta = directory.writeTable(1, entriesOf(0, 100), { settings: { blockBytes: 400 } });
   const repaired = { from: new Uint8Array(0), to: engineKey('{t}000050') };
@@ -210,7 +210,7 @@ test('fsck reports crash leftovers and unknown files as notes', async () => {
   ]);
 });
 
-test('fsck distinguishes an empty directory, a log without its manifest and the legacy format', () => {
+test('fsck reports a missing manifest as an error, unless the directory is empty or in the legacy format', () => {
   const directory = TestDirectory.make();
   directory.disk.remove(manifestName(1));
   assert.match(brief(directory.fsck().notes)[0] ?? '', /no manifest, tables or log/);

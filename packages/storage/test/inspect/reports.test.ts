@@ -110,7 +110,7 @@ test('a directory with a flipped byte in any file can still be inspected', async
   }
 });
 
-test('inspecting a log or manifest tells a clean close from an unclosed file and from a torn tail', async () => {
+test('inspection reports whether a log or manifest was closed cleanly, left open or cut off mid-frame', async () => {
   const directory = await healthyDirectory();
   const { disk } = directory;
   assert.equal(inspectManifest(disk, 1).reading?.end, 'closed');

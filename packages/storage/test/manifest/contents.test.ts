@@ -22,7 +22,7 @@ test('applying a manifest edit returns the updated state and does not mutate the
   assert.deepEqual([after.hashKey0, after.hashKey1], [1, -2]);
 });
 
-test('a manifest edit with both absolute key counts and deltas applies the deltas to the new counts', () => {
+test('if a manifest edit both sets a key count and increments it, the increment applies to the new count', () => {
   const edit = {
     counts: new Map([
       [0, 5],
@@ -43,7 +43,7 @@ test('a manifest edit with both absolute key counts and deltas applies the delta
   );
 });
 
-test('the next table number stays above that of every added table, even if the edit gives a lower one', () => {
+test('adding table 7 raises the next table number to 8, even if the same manifest edit sets it to 3', () => {
   assert.equal(applyEdit(EMPTY, { put: [table(7)], nextTable: 3 }).nextTable, 8);
 });
 
@@ -70,7 +70,7 @@ for (const [what, edit] of REFUSED) {
   });
 }
 
-test('after a manifest edit is lost, the parts of a later edit that depend on it are skipped', () => {
+test('salvage ignores the invalid parts of a manifest edit, such as the removal of an unknown table', () => {
   const contents = all(SAMPLE_EDITS);
   const edit = { put: [table(30)], removed: [5, 77], logFloor: 1, nextTable: 2 };
   const after = applyEdit(contents, salvageablePartOfEdit(contents, edit));

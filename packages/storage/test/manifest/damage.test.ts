@@ -83,7 +83,7 @@ test('a flipped byte fails recovery of a cleanly closed manifest, unless it is i
   }
 });
 
-test('without a closing frame, a flipped byte in the last edit is reported as a torn tail', async () => {
+test('after an unclean shutdown, a flipped byte in the last manifest edit is treated as a torn write', async () => {
   const made = await make(false);
   const last = made.entries.at(-1) as ManifestEntry;
   for (let offset = 0; offset < made.bytes.length; offset += 1) {

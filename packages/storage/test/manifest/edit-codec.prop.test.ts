@@ -93,7 +93,7 @@ test('a duplicate single-valued item or map key is rejected', () => {
   assert.throws(() => readEdit(Uint8Array.of(5, 2, 1, 0, 1, 1, 0, 2), 0, 8, 1), /duplicate map key/);
 });
 
-test('a count that exceeds the remaining bytes is rejected', () => {
+test('decoding a manifest edit fails if a length field exceeds the remaining bytes', () => {
   const writer = new ByteWriter();
   writer.u8(5);
   writer.varint(Number.MAX_SAFE_INTEGER);

@@ -41,7 +41,7 @@ test('allocations are aligned, lie inside their chunk, never overlap and never g
   }
 });
 
-test('scanning the filled part of each chunk visits exactly the allocations', () => {
+test('walking the arena chunks up to their used length finds every allocation exactly once', () => {
   const random = new SimRandom(2);
   const arena = new Arena(new ChunkPool());
   const lengths: number[] = [];

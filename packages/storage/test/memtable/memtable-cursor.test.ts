@@ -64,7 +64,7 @@ test('a memtable seek sorts only the keys added since the previous seek, and an 
 });
 
 for (const earlier of [[], ['earlier']]) {
-  test(`a cursor sorts a large, growing bucket in bounded steps (${earlier.length} keys in earlier buckets)`, () => {
+  test(`a cursor sorts 12,000 keys in bounded steps during writes (${earlier.length} keys sort before them)`, () => {
     const { memtable, names, part } = tagged(12_000);
     for (const name of earlier) write(memtable, 0, name);
     let [pauses, before] = [0, 0];
@@ -78,7 +78,7 @@ for (const earlier of [[], ['earlier']]) {
   });
 }
 
-test('a key that is rolled back during a sort and written again appears once', () => {
+test('a cursor returns a key once if its write was undone while the memtable was being sorted, then redone', () => {
   const { memtable, names } = tagged(6000);
   write(memtable, 1, '{tag}z', 2);
   assert.equal(new MemtableCursor(memtable, -1, true).seek(FIRST, 0, 0), CURSOR_NEEDS_DISK_READ);

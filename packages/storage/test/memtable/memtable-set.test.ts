@@ -33,7 +33,7 @@ test('writes after a freeze go to a new memtable, and the frozen one does not ch
   assert.throws(() => set.flushed(second, 1), { name: 'InvariantError' }, 'oldest first');
 });
 
-test('a flushed memtable is freed only when both the read cache and all readers have released it', () => {
+test('a flushed memtable is freed only when it is no longer kept for lookups and no reader has it pinned', () => {
   for (const letGoFirst of [true, false]) {
     const pool = new ChunkPool(CHUNK_BYTES);
     const set = new MemtableSet(1, 2, pool);

@@ -313,7 +313,7 @@ function overwrite(table: Memtable, key: Uint8Array, record: Uint8Array, batch: 
   return table.overwrite(aimed, dataViewOf(entry), entry.length, batch);
 }
 
-test('an in-place overwrite is refused for a colliding key, and between a value and a tombstone', () => {
+test('a record is not overwritten in place by another key with the same hash, or if only one is a tombstone', () => {
   const table = new Memtable(11, 22, new ChunkPool());
   const key = keyOf('{tag}abcd');
   const ref = table.stage(key, 0, 2, 1, false);

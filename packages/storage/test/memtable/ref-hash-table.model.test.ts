@@ -45,7 +45,7 @@ function check(table: MemtableHashTable, model: ReadonlyMap<number, number>): vo
   );
 }
 
-test('after random inserts, replacements and removals, probing finds exactly the stored refs', () => {
+test('after random inserts, replacements and removals, the memtable hash table matches a Map', () => {
   fc.assert(
     fc.property(steps, (script) => {
       const table = new MemtableHashTable();
@@ -94,7 +94,7 @@ test('colliding entries that wrap around the end of the array can be removed in 
   }
 });
 
-test('growing the table preserves refs up to the largest u32', () => {
+test('the memtable hash table keeps entry addresses near 2^32 intact when it grows', () => {
   const table = new MemtableHashTable();
   const model = new Map<number, number>();
   for (let n = 0; n < 1000; n += 1) {
@@ -105,7 +105,7 @@ test('growing the table preserves refs up to the largest u32', () => {
   check(table, model);
 });
 
-test('a hash table reuses a pooled array, and returns it to the pool only if it used enough of its slots', () => {
+test('a released hash table gives its array back to the pool for reuse, unless the array was mostly empty', () => {
   const spares: Uint32Array[] = [];
   const seen = [2000, 2100, 100].map((count) => {
     const table = new MemtableHashTable(spares);

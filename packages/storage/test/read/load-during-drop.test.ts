@@ -20,7 +20,7 @@ function inTables({ bucket, position, bytes }: EngineKey): Uint8Array {
   return whole;
 }
 
-test('loading a key from disk waits while a compaction is purging that key, and then succeeds', async () => {
+test('a key load waits for a compaction that may drop the key, and succeeds despite cache evictions', async () => {
   const world = new World();
   const options = { blockBytes: 256, memoryBytes: 128 * 1024 };
   const first = await world.open(options);

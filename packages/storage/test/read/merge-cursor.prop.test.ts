@@ -38,7 +38,7 @@ test('a merge cursor that pauses for a disk read at any point neither loses nor 
 test('a merge cursor makes progress even if every source call needs a disk read', () =>
   agree(800, () => ALWAYS_NEEDS_DISK));
 
-test('a source with higher keys is not advanced until the merge reaches them', () => {
+test('a merge cursor does not advance an input until the merge reaches the current key of that input', () => {
   const entry = (at: number) => ({ key: KEYS[at] as Uint8Array, record: new Uint8Array(40) });
   const near = new FlakyCursor([0, 1, 2, 3, 4, 5].map(entry), NEVER_NEEDS_DISK);
   const far = new FlakyCursor([12].map(entry), NEVER_NEEDS_DISK);

@@ -99,7 +99,7 @@ test('inline reads stop after 3 ms per event-loop turn', async () => {
   assert.equal(engine.parts.blocks.diskReads, Math.ceil(TURN_MS / 0.15));
 });
 
-test('loads beyond the budget of one event-loop turn run in later turns, in FIFO order', async () => {
+test('disk reads over the per-event-loop-turn limit are deferred to later turns, in FIFO order', async () => {
   const at = await cold();
   const { world, engine } = at;
   const turns = watchTurns(at);
@@ -141,7 +141,7 @@ test('a reader that issues back-to-back disk reads does not starve the other wai
   );
 });
 
-test('on a slow disk, each event-loop turn reads only one key until reads move to the thread pool', async () => {
+test('on a slow disk, the main thread reads one key per event-loop turn, then uses the thread pool', async () => {
   const at = await cold();
   const { world, engine } = at;
   world.disk.faults.set({ nowMs: 5, laterMs: [1, 1] });
@@ -180,7 +180,7 @@ test('at most 16 reads run concurrently on the thread pool', async () => {
   assert.equal(blocks.diskReads - shared, 100);
 });
 
-test('loading many keys spans several event-loop turns, and pins their blocks even in a tiny cache', async () => {
+test('a large multi-key read yields to the event loop, and reads no block twice even with a tiny cache', async () => {
   for (const cruelty of [0, 0.5]) {
     const at = await cold({ cruelty, seed: 3 }, 32 * 1024);
     const { world, engine } = at;

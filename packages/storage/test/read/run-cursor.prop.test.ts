@@ -77,7 +77,7 @@ test('a run cursor opens each table once, when it reaches that table', () => {
   assert.equal(opened, 2);
 });
 
-test('a run cursor is at its end before its first seek', () => {
+test('a cursor over a sorted run returns no entry before its first seek', () => {
   const cursor = new RunCursor(tablesOf([], { lengths: [], hidden: [] }, NEVER_NEEDS_DISK));
   assert.deepEqual([cursor.next(), cursor.keyEnd], [CURSOR_AT_END, 0]);
 });

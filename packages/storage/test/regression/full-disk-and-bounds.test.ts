@@ -89,7 +89,7 @@ test('the disk-full state ends only when the free space is twice the reserve', a
   assert.equal(world.probe.counts.get('disk-full'), 1);
 });
 
-test('a crash during a salvage loses no intact data, in any loss mode', async () => {
+test('a crash during salvage recovery loses no intact data, whichever unsynced writes survive', async () => {
   const world = new World();
   const engine = await world.open({ segmentBytes: 400 });
   for (let n = 0; n < 6; n += 1) {

@@ -154,7 +154,7 @@ test('keys of the maximum size and records larger than the write buffer can be r
   }
 });
 
-test('the table properties match the tombstones, stamps and expiry times of its records', () => {
+test('table metadata records the tombstone count and the timestamp and expiry ranges of the records', () => {
   const world = new World();
   const meta = writeTable(world.disk, ENTRIES);
   const flags = ENTRIES.filter(({ record }) => ((record[1] as number) & 1) === 1).length;

@@ -48,7 +48,7 @@ function fileOf(world: World): Uint8Array {
   return bytes;
 }
 
-test('a finished or abandoned writer returns its buffer, and stale buffer contents reach no file', () => {
+test('a table written through a reused buffer is identical to one written through a fresh buffer', () => {
   const fresh = new World();
   write(new IoBufferPool(), fresh, 'finish');
   const bufferPool = new IoBufferPool();
@@ -66,7 +66,7 @@ test('a writer returns its pooled buffer after writing a block that is larger th
   assert.ok(fileOf(world).length > IO_BUFFER_BYTES);
 });
 
-test('a read-ahead reader holds a pooled buffer only from its first read until release, and can be reused', () => {
+test('a read-ahead reader takes a pooled buffer when a scan starts and returns it on release, for every scan', () => {
   const bufferPool = new IoBufferPool();
   const world = new World();
   write(bufferPool, world, 'finish');

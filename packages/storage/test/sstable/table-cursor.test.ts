@@ -57,7 +57,7 @@ test('a scan without a cache loads each data block and index block once', () => 
   assert.equal(loads, meta.blocks + table.partitions);
 });
 
-test('a scan of cached blocks does not look up the index block again for every data block', () => {
+test('a table scan fetches the index block once, not once per data block', () => {
   const world = new World();
   const meta = writeTable(world.disk, randomEntries(new SimRandom(2), 200), { ...SETTINGS, blockBytes: 300 });
   const table = openTable(world.disk);
@@ -100,7 +100,7 @@ test('a scan is unaffected when the block source overwrites blocks that it retur
   assert.equal(code, CURSOR_AT_END);
 });
 
-test('a lookup does not match a prefix-compressed entry that only has the same suffix as the key', () => {
+test('a lookup of the absent key abc does not match the prefix-compressed key acc, which has the same suffix', () => {
   const { record } = randomEntries(new SimRandom(4), 1)[0] as Entry;
   const entries = sortedUnique(['aba', 'ac', 'acc', 'b'].map((name) => ({ key: engineKey(`{t}${name}`), record })));
   const world = new World();
