@@ -43,7 +43,7 @@ describe('the ratio of two series of measurements', () => {
     assert.deepEqual(ratioMinMedianMax([200, 20, 200], [100, 10, 100]), { min: 2, median: 2, max: 2 });
   });
 
-  test('is not the ratio of the medians', () => {
+  test('has as its median the median of the pairwise ratios, not the ratio of the two medians', () => {
     const { median } = ratioMinMedianMax([100, 10, 50], [50, 20, 10]);
     assert.equal(median, 2);
     assert.notEqual(median, minMedianMaxOf([100, 10, 50]).median / minMedianMaxOf([50, 20, 10]).median);

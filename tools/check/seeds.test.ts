@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { root } from '../root.ts';
 import { currentCommit, seedVariables } from './seeds.ts';
 
-test('the differential seed follows the commit, while the seed of other tests stays fixed', () => {
+test('TORC_COMMIT_SEED is derived from the commit hash, while TORC_SEED stays fixed', () => {
   assert.deepEqual(seedVariables(undefined, '00000ff1'), { TORC_SEED: '1', TORC_COMMIT_SEED: '255' });
   assert.deepEqual(seedVariables(undefined, 'ffffffff'), { TORC_SEED: '1', TORC_COMMIT_SEED: '268435455' });
 });

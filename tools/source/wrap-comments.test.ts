@@ -12,14 +12,14 @@ test('consecutive line comments are wrapped as one paragraph', () => {
   assert.equal(wrapComments(`// ${long} abcde\n// f\nf();\n// g`), `// ${long}\n// abcde f\nf();\n// g`);
 });
 
-test('list items and tags keep their own lines', () => {
+test('wrapping a comment does not join list items or JSDoc tags to the previous line', () => {
   assert.equal(
     wrapComments(`/**\n * 1. ${long} ab\n *    c\n * 2. d\n *\n * ${long} abcde\n * @throws f\n */`),
     `/**\n * 1. ${long}\n *    ab c\n * 2. d\n *\n * ${long}\n * abcde\n * @throws f\n */`,
   );
 });
 
-test('strings, directives and comments beside code are unchanged', () => {
+test('comment wrapping leaves strings, lint directives and trailing comments unchanged', () => {
   const text = `const a = \`\n// ${long} ${long}\n\`;\n// oxlint-disable-next-line ${long}\nf(); // ${long} a b\n`;
   assert.equal(wrapComments(text), text);
 });

@@ -6,7 +6,7 @@ import { Backoff, retry } from '../src/retry.ts';
 const TWO_RETRIES = { pausesMs: [0, 0] };
 const isTransient = (error: unknown): boolean => error instanceof RangeError;
 
-test('without a time limit, the retries end with the pauses, however long the attempts take', (context) => {
+test('without a time limit, there is one retry per configured backoff delay, regardless of elapsed time', (context) => {
   let nowMs = 0;
   context.mock.method(performance, 'now', () => nowMs);
   const backoff = new Backoff({ pausesMs: [10, 20] });
@@ -14,7 +14,7 @@ test('without a time limit, the retries end with the pauses, however long the at
   assert.deepEqual([backoff.nextPauseMs(), backoff.nextPauseMs(), backoff.nextPauseMs()], [10, 20, undefined]);
 });
 
-test('with a time limit, the last pause is repeated until the limit has passed', (context) => {
+test('with a time limit, retries continue with the last backoff delay until the limit has passed', (context) => {
   let nowMs = 0;
   context.mock.method(performance, 'now', () => nowMs);
   const backoff = new Backoff({ pausesMs: [10, 20], timeLimitMs: 100 });
@@ -37,7 +37,7 @@ test('an error that is not transient is thrown without a retry', async (context)
   assert.equal(attempt.mock.callCount(), 1);
 });
 
-test('an attempt that makes progress restores all retries', async () => {
+test('the retry count is reset when a failed attempt has made progress', async () => {
   let count = 0;
   const attempt = async (): Promise<string> => {
     count += 1;

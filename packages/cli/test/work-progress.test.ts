@@ -6,7 +6,7 @@ import { progressText } from '../src/work-progress.ts';
 const MIB = 1024 * 1024;
 const NOW = new Date(2026, 0, 1, 14, 4, 55);
 
-test('progress shows the share, the rate and the end time, with a bar only on a terminal', () => {
+test('the progress line shows the percentage, rate and estimated end time, with a bar only on a terminal', () => {
   const state = { doneBytes: 256 * MIB, totalBytes: 1024 * MIB, detail: '7 keys' };
   assert.equal(
     progressText('importing', state, 4000, NOW, false),

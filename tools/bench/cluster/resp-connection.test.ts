@@ -9,7 +9,7 @@ function bulk(key: number): string {
   return `$${VALUE_BYTES} ${valueForKey(key, VALUE_BYTES)} `;
 }
 
-test('a SET pipeline that is reused for new keys encodes only those keys, each with its own value', () => {
+test('a reused SET pipeline encodes the new keys and values, with nothing left from the previous request', () => {
   const pipeline = new Pipeline('SET', 2, VALUE_BYTES, false);
   pipeline.requestFor([99_999, 88]);
   const keys = [7, 12_345_678];
@@ -19,7 +19,7 @@ test('a SET pipeline that is reused for new keys encodes only those keys, each w
   );
 });
 
-test('a pipeline counts its incorrect replies only after all replies have arrived', () => {
+test('a pipeline reports its number of wrong replies once all replies have arrived, and nothing before', () => {
   const cases = [
     ['GET', bulk(1) + bulk(2), 0],
     ['GET', bulk(1).replace('x ', 'y ') + bulk(2), 1],

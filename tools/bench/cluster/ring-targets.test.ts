@@ -41,7 +41,7 @@ test('--aims all runs the benchmarks that are needed to check every performance 
   );
 });
 
-test('a performance target is skipped if the load or the baseline commit differs from its definition', () => {
+test('a performance target is checked only for the workload and the baseline commit that it was defined for', () => {
   const count = (args: string, commit: string): number => checkRingTargets(resultsOf(rowsOf(args)), commit).length;
   assert.equal(count('--nodes 9 --clients any-node --per-node 16', '1dd33f72'), 2);
   assert.equal(count('--nodes 9 --clients any-node --per-node 16', 'ec3adf9'), 0);

@@ -45,7 +45,7 @@ describe('engine summary', () => {
     });
   });
 
-  test('CPU growth is the mean CPU time of the later phases of loading, divided by that of the first', () => {
+  test('the CPU growth of a bulk load is the mean CPU time of its later phases divided by that of the first', () => {
     const [measured] = at(1);
     const fill = { ...measured, memoryBytes: 0, writtenBytes: 0, diskBytes: 0, partCpuMs: [10, 90, 10, 20] };
     const [summary] = summarise([
@@ -56,7 +56,7 @@ describe('engine summary', () => {
 });
 
 describe('workload selection', () => {
-  test('larger value sizes run fewer workloads with fewer keys', () => {
+  test('benchmarks with larger values use fewer keys, and skip some workloads', () => {
     assert.deepEqual(
       workloadsFor(1024, ['fill', 'put-1', 'ycsb-a', 'cold-get']).map(({ name }) => name),
       ['fill', 'ycsb-a'],

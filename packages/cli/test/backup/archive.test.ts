@@ -111,7 +111,7 @@ describe('finishing a backup', () => {
     assert.deepEqual(target.files, files);
   });
 
-  test('writes no manifest if a file of the base backup was deleted meanwhile', async () => {
+  test('fails and writes no manifest if a file of the base backup is deleted during the backup', async () => {
     const { archive, target } = copy();
     const folder = new BackupFolder(archive, newBackupId(await archive.folders(), 0), assert.fail);
     const filling = folder.fill(async () => {
@@ -150,7 +150,7 @@ describe('pruning backups', () => {
     assert.equal(target.files.size, 1);
   });
 
-  test('deletes nothing while a backup runs, and deletes one that was abandoned', async () => {
+  test('refuses to prune while a backup is running, but deletes an abandoned, unfinished backup', async () => {
     const { archive, target } = copy();
     const id = newBackupId(await archive.folders(), 0);
     assert.ok(id > incremental, 'an id ascends even if the clock is behind');
@@ -160,7 +160,7 @@ describe('pruning backups', () => {
     assert.deepEqual((await prune(archive, KEEP_ONE)).deleted, [full, id]);
   });
 
-  test("fails and deletes nothing if a backup's manifest appears between two listings of the files", async () => {
+  test('fails and deletes nothing if another backup finishes while the files are being listed', async () => {
     let listings = 0;
     const target = new (class extends MemoryTarget {
       override async list(folders: RegExp): Promise<StoredFile[]> {

@@ -21,10 +21,10 @@ async function firstBackup(context: TestContext, storeIds: number[]): Promise<{ 
   return { storeId, notes };
 }
 
-test('a first backup adopts the id that a concurrent backup to another location has given the store', async (context) => {
+test('a first backup uses the store id that a concurrent backup has already assigned', async (context) => {
   assert.deepEqual(await firstBackup(context, [4711]), { storeId: 4711, notes: [] });
 });
 
-test('a first backup warns if no node has stored the id', async (context) => {
+test('a first backup warns that the next needs --take-over if no node saved the new store id', async (context) => {
   assert.match((await firstBackup(context, [])).notes.join(), /next backup .* --take-over/);
 });

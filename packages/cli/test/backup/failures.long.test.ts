@@ -66,7 +66,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
     assertSameContents(await readAllKeys(target), await readAllKeys(n1.port));
   });
 
-  test('continues when the layout of a database changes', async () => {
+  test('succeeds although a database is changed from sharded to unsharded while it runs', async () => {
     await using ring = await TorcRing.start(1, undefined, '--partitions', '16');
     const { port } = ring.node(1);
     await sendCommands(port, ['SELECT', '1'], ...commandsForEveryType(8));
@@ -90,7 +90,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
     await assert.rejects(creating, /the store was replaced/);
   });
 
-  test('leaves nothing behind after a full disk or a signal, and a stopped restore can be resumed', async () => {
+  test('create leaves no files after a write error or SIGTERM, and an interrupted restore can be resumed', async () => {
     const [source, target] = [await place.node(), await place.node()];
     await sendCommands(source, ...arrayOf(3000, (index) => ['SET', `key:${index}`, randomBytes(10_000)]));
     assert.match(await sh('ulimit -f 1000; torc backup create small', source, 1), /cannot write small.*EFBIG/);

@@ -81,7 +81,7 @@ describe('a backup location shared by a store and its restored copy', { timeout:
     assert.match(String(stderr.mock.calls[0]?.arguments[0]), /is of another store, so nothing was deleted/);
   });
 
-  test('accepts backups from the copy if release 0.2 wrote it, until the original backs up again', async () => {
+  test('in the format of release 0.2, accepts backups from the copy until the original backs up again', async () => {
     copyTo('old');
     const archive = archiveAt('old');
     for (const id of first) {

@@ -97,7 +97,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     assert.equal(victim.isRunning, false);
   });
 
-  test('a backup is restored into a standalone node, and into five nodes while one is killed', async () => {
+  test('a backup restores into a standalone node, and into a five-node ring that loses a node midway', async () => {
     await using five = await TorcRing.start(5, undefined, '--partitions', '128', ...SIBLINGS);
     const archive = new BackupArchive(new DirectoryTarget(store));
     let entry = five.node(1).port;
@@ -151,7 +151,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     await assertRestored(port);
   });
 
-  test('without a majority no snapshot opens, and a backup that may lack hinted writes exits with 1', async () => {
+  test('a snapshot is refused without a majority, and a backup exits with 1 if hints are undelivered', async () => {
     const [survivor, other] = source.nodes.filter(({ isRunning }) => isRunning);
     assert.ok(survivor !== undefined && other !== undefined);
     await source.waitForFailover();

@@ -64,7 +64,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     assert.equal(statSync(join(place.folder, 'store', first.id, 'manifest')).mode & 0o777, 0o600);
   });
 
-  test('a restore into a non-empty node fails, unless --resume keeps its keys or --replace overwrites', async () => {
+  test('a restore into a non-empty node needs --resume (keeps its keys) or --replace (overwrites them)', async () => {
     await sendCommands(
       target,
       ['DEL', 'hash', 'string:1'],
@@ -130,7 +130,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     await torc('verify flipped', 1);
   });
 
-  test('create refuses to add a backup of a store that has lost its data', async () => {
+  test('create refuses to back up a new, empty store to a location with the backups of another store', async () => {
     const before = readdirSync(join(place.folder, 'store'));
     assert.match(await torc('create store', await place.node(), 1), /is of another store\n.*restore it first/);
     assert.deepEqual(readdirSync(join(place.folder, 'store')), before);

@@ -78,7 +78,7 @@ test('with a fixed rate, a stall raises the latency of all requests due during i
   assert.ok(closed.all.percentileMs(slow * 100) < open.all.percentileMs(slow * 100));
 });
 
-test('a missing value counts as incorrect if its write was acknowledged, and otherwise as a miss', async () => {
+test('a read that finds no value counts as incorrect only if a write of that key was acknowledged', async () => {
   const forgetful = await measured(
     storeOf((request, values) => (request === 200 ? values.clear() : undefined)),
     {},

@@ -29,7 +29,7 @@ describe('torc bench', { timeout: 240_000 }, () => {
   });
   after(() => place.remove());
 
-  test('sends exactly --requests requests, finds every key after --fill, and keeps the keys', async () => {
+  test('sends exactly --requests requests, no read misses after --fill, and the keys remain afterwards', async () => {
     const { code, result } = await bench('--keys 50 --fill --verify --requests 2000 --time 60s --distribution zipfian');
     assert.equal(code, 0);
     assert.deepEqual([result.all.answered, result.missed, result.wrong, result.stopped], [2000, 0, 0, false]);

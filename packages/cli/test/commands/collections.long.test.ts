@@ -91,7 +91,7 @@ describe('CLI commands on collections', { timeout: 240_000 }, () => {
     assert.match(broken.text, /key "list" in database 0: .*page \d+ is missing/);
   });
 
-  test('verify identifies a page that a replica lacks by its page number and collection id', () => {
+  test('torc verify reports which page of a large collection is missing on which replica', () => {
     const pages = [{ db: 1, collection: '7:99', page: 3, lacking: 'follower' } as const];
     const differences = [{ leader: 'n1', node: 'n2', verdict: 'differs', leaves: 1, keys: [], pages } as const];
     const text = comparisonText([

@@ -92,7 +92,7 @@ function torc(...args: readonly string[]): Ended {
   return { code: ended.status, out: ended.stdout, err: ended.stderr };
 }
 
-test('torc dev starts a ring of three, whose nodes stop on SIGTERM or when it is killed', async () => {
+test('torc dev starts three nodes, which stop cleanly when torc dev gets SIGTERM or SIGKILL', async () => {
   const port = await freePortRange(NODES.length);
   // Wait for `torc cluster ready`. The nodes' own `torc ready` lines come too early if they are slow to connect.
   const first = await dev(port, /^torc cluster ready.*\n/m);
@@ -130,7 +130,7 @@ test('torc dev starts a ring of three, whose nodes stop on SIGTERM or when it is
   );
 });
 
-test('the notice of a slow start omits the word "ready", which scripts wait for', async (context) => {
+test('the "still connecting" message of torc dev avoids the word "ready", which scripts wait for', async (context) => {
   const data = join(folder, 'slow');
   // `torc dev` takes this process for n3, so the other nodes never reach that member.
   const lock = await DirectoryLock.acquire(join(data, 'n3'));

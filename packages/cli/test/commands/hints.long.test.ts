@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { memberProcesses } from '../member-processes.ts';
 
-test('without a majority, torc hints lists hinted writes, and writes fail once --hint-age is exceeded', {
+test('without a majority, torc hints lists hints, and writes fail once a hint is older than --hint-age', {
   timeout: 240_000,
 }, async (t) => {
   const { port, start, run } = await memberProcesses(t, 3, '--hint-age 1s --tombstone-grace 1s');

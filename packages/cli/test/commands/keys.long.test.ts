@@ -83,7 +83,7 @@ for (const kind of NODES) {
       assert.equal((await sh('torc put long x --ttl 1d && torc get long')).code, 0);
     });
 
-    test('info prints a section as text or JSON, and explain traces a read', async () => {
+    test('torc info prints a section as text or JSON, and torc explain shows how a key is read', async () => {
       assert.match((await sh('torc info torc')).text, /^# Torc\ntorc_boot:1\n/);
       const { server } = JSON.parse((await sh('torc info server --json')).text) as { server: { tcp_port: string } };
       assert.equal(server.tcp_port, String(port));

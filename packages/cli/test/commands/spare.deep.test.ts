@@ -15,7 +15,7 @@ interface RingJson {
 
 const KEYS = 'a b c d e f';
 
-test('spare nodes hold the replicas of a killed node until it returns', { timeout: 480_000 }, async (t) => {
+test('other nodes take over the replicas of a killed node until it returns', { timeout: 480_000 }, async (t) => {
   const place = new ShellSandbox();
   t.after(() => place.remove());
   const port = await freePortRange(4);

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 
-test('torc topology lists past changes, and needs --accept-loss to replace a lost majority of voters', {
+test('torc topology lists past changes, and recovers from a lost majority of voters only with --accept-loss', {
   timeout: 480_000,
 }, async (t) => {
   const place = new ShellSandbox();

@@ -37,7 +37,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
   const load = (file: string): Promise<RedisProcess> =>
     RedisProcess.start('--dir', place.folder, '--dbfilename', file, '--sanitize-dump-payload', 'yes');
 
-  test('keys copied from redis-server are unchanged after it loads the export', async () => {
+  test('keys of every type survive a round trip from redis-server through Torc and an RDB export', async () => {
     await using source = await RedisProcess.start();
     using original = await RawRespClient.connect(source.port);
     await writeEveryType(original);
@@ -95,7 +95,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
     assert.equal(text, '100\n100\n');
   });
 
-  test('field expiries are reported as lost in an RDB file, and kept in JSON Lines', async () => {
+  test('an RDB export reports that it drops the TTLs of hash fields, and a JSON Lines export keeps them', async () => {
     await writeFieldExpiries(torc);
     const rdb = await place.sh('torc export fields.rdb --databases 0 --json', port);
     const { lossCounts, losses } = JSON.parse(rdb.text) as { lossCounts: object; losses: { key: string }[] };

@@ -80,7 +80,7 @@ test('a failed export leaves no file', async () => {
   assert.deepEqual(await readdir(folder), []);
 });
 
-test('a file that appears during the export is kept, unless overwriting was allowed', async () => {
+test('an export does not overwrite a file that is created at its output path while it runs', async () => {
   const path = join(folder, 'other.rdb');
   const file = await ExportFile.create(path, false);
   try {

@@ -35,7 +35,7 @@ test("adding a node can be paused, resumed and cancelled, and the node's name ca
   await again.process.restart();
 });
 
-test('a standalone node with a secret grows to three, survives a lost disk, and shrinks to one', LONG, async () => {
+test('a node with a peer secret grows to three nodes, survives a lost disk, and shrinks to one', LONG, async () => {
   await using ring = new ResizableRing();
   const secretOf = (name: string): readonly string[] => {
     writeFileSync(join(ring.place.folder, name), name.repeat(32));
@@ -69,7 +69,7 @@ test('a standalone node with a secret grows to three, survives a lost disk, and 
   assert.equal((await ring.run('torc get kept --level strict')).text.trim(), '1');
 });
 
-test('a standalone node is named after its certificate, and new members get its users', LONG, async () => {
+test("a ring's founder is named after its TLS certificate, and new members require its password", LONG, async () => {
   using authority = await TestCertificateAuthority.make();
   await using ring = new ResizableRing('--tls-cluster');
   writeFileSync(join(ring.place.folder, 'password'), 'sesame');

@@ -29,7 +29,7 @@ async function databasesOf(ring: ResizableRing): Promise<DatabaseStatus[]> {
   return (JSON.parse((await ring.run('torc db --json')).text) as { databases: DatabaseStatus[] }).databases;
 }
 
-test('a new ring keeps transactions atomic through a failover, a lost disk and a layout change', LIMIT, async () => {
+test('cross-slot transactions work after a failover, but fail once the database is sharded', LIMIT, async () => {
   await using ring = new ResizableRing();
   await ring.bootstrap(3, '--unsharded', '1-15');
   const [n1, n2, n3] = [ring.node('n1').process, ring.node('n2').process, ring.node('n3').process];

@@ -37,7 +37,7 @@ async function restartEmpty(
 }
 
 for (const unsharded of ['none', '1-15']) {
-  test(`a member on an empty disk rejoins a ring whose unsharded databases are ${unsharded}`, LIMIT, async () => {
+  test(`a member that lost its data rejoins a ring created with --unsharded ${unsharded}`, LIMIT, async () => {
     await using ring = new ResizableRing();
     await ring.bootstrap(3, '--unsharded', unsharded, '--partitions', '16');
     const n3 = ring.node('n3');
@@ -50,7 +50,7 @@ for (const unsharded of ['none', '1-15']) {
   });
 }
 
-test('a member that starts empty while the others are down joins their ring when they return', LIMIT, async () => {
+test('a member restarted on an empty disk while all others are down rejoins when they return', LIMIT, async () => {
   await using ring = new ResizableRing();
   await ring.bootstrap(3, '--unsharded', 'none', '--partitions', '16');
   const [n1, n2, n3] = ['n1', 'n2', 'n3'].map((name) => ring.node(name)) as [RingNode, RingNode, RingNode];
@@ -65,7 +65,7 @@ test('a member that starts empty while the others are down joins their ring when
   await ring.run('torc verify');
 });
 
-test('the only member in --peers rejoins on an empty disk when later members contact it', LIMIT, async () => {
+test('a founder that lost its disk rejoins its ring, although its --peers lists only itself', LIMIT, async () => {
   await using ring = new ResizableRing();
   await ring.bootstrap(1, '--unsharded', 'none', '--partitions', '16');
   const n1 = ring.node('n1');
@@ -105,7 +105,7 @@ test(
   },
 );
 
-test('database 0 stays unsharded when a fourth node is added, if it has run a cross-slot RENAME', LIMIT, async () => {
+test('adding a fourth node does not shard database 0 if clients have used cross-slot RENAME in it', LIMIT, async () => {
   await using ring = new ResizableRing();
   await ring.bootstrap(3, ...DEFAULTS);
   await ask(ring.node('n3'), 'SET', 'session:old', 'v');

@@ -2,6 +2,6 @@
 import { test } from 'node:test';
 import { growAndUnshard } from './layout-scenario.ts';
 
-test('database 0 is sharded by growth and unsharded again, with a kill in each step', { timeout: 900_000 }, (t) =>
+test('no write is lost when nodes are killed while database 0 is sharded and unsharded', { timeout: 900_000 }, (t) =>
   growAndUnshard({ sizeMib: 8, kills: true, report: (step) => t.diagnostic(JSON.stringify(step)) }),
 );

@@ -56,7 +56,7 @@ describe('a standalone node', { timeout: 480_000 }, () => {
     }
   });
 
-  test('stays standalone if the new node lacks space for the disk reserve, or runs an older release', async (t) => {
+  test('stays standalone if torc add names a node with too little disk space or an older release', async (t) => {
     const port = await freePortRange(1);
     const credentials = new NodeCredentials({}, 'small');
     const keeper = { node: 'small', credentials: credentials.peers, refused: () => {} };
@@ -77,7 +77,7 @@ describe('a ring', { timeout: 480_000 }, () => {
   before(() => ring.bootstrap(2));
   after(() => ring[Symbol.asyncDispose]());
 
-  test('reports no violated replica placement rule when its third member is added', async () => {
+  test('torc add prints no replica placement violation when it adds the third member', async () => {
     const n3 = await ring.standby('n3');
     assert.doesNotMatch((await ring.run(`torc add 127.0.0.1:${n3.port} --yes`)).text, /violated/);
     await n3.process.ready();

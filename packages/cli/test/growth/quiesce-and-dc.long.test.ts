@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 
-test('no write is lost to torc quiesce, or to fencing, restoring and evacuating a data centre', {
+test('no write is lost during node maintenance, or when a data centre is fenced, failed back or evacuated', {
   timeout: 480_000,
 }, async (t) => {
   await using ring = new ResizableRing();

@@ -8,7 +8,7 @@ import { waitUntilJoined, fetchTorcProcessStatus } from '@torc/testkit/processes
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { ReadVerifyingWorkload } from '@torc/testkit/load/read-verifying-workload';
 
-test('a standalone node that becomes a ring keeps its data, clients and flags', { timeout: 480_000 }, async (t) => {
+test('a standalone node that becomes a ring keeps its data and connections', { timeout: 480_000 }, async (t) => {
   await using ring = new ResizableRing();
   const standalone = await ring.startStandalone();
   using watcher = await RawRespClient.connect(standalone.port);

@@ -57,7 +57,7 @@ test('reads of a hot key at consistency level ONE are spread over its replicas',
   );
 });
 
-test('leadership of hot partitions is spread over the nodes under load, and moves back afterwards', async () => {
+test('leaders of hot partitions move to different nodes under load, and move back when the load ends', async () => {
   const { actor, classes } = (await fetchTorcProcessStatus(ring.node(1))).ring ?? assert.fail();
   const leaders = classes[0]?.leaders ?? [];
   const partitionAt = (key: string): number =>

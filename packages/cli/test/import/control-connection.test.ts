@@ -48,7 +48,7 @@ test('a request is repeated if the source is loading its data, or is busy with a
   assert.equal(await source.run((connection) => connection.ask('INFO')), 'answer');
 });
 
-test('a request that the source forbids is not repeated', async (context) => {
+test('a request that the source Redis rejects with NOPERM is not retried', async (context) => {
   const source = await connectTo(context, [PONG, '-NOPERM no']);
   await assert.rejects(
     source.run((connection) => connection.ask('INFO')),
@@ -56,13 +56,13 @@ test('a request that the source forbids is not repeated', async (context) => {
   );
 });
 
-test('a command is not skipped if the source is busy when it is asked for the keys', async (context) => {
+test('looking up the keys of an unknown command is retried if the source replies BUSY', async (context) => {
   const replies = [PONG, BUSY, PONG, ONE_KEY];
   await acceptUnknownCommand(await connectTo(context, replies), 1);
   assert.deepEqual(replies, []);
 });
 
-test('the source is asked for the keys of a command with more arguments than fit on the stack', async (context) => {
+test('looking up the keys of a command with 150,000 arguments does not overflow the stack', async (context) => {
   const replies = [PONG, ONE_KEY];
   await acceptUnknownCommand(await connectTo(context, replies), 150_000);
   assert.deepEqual(replies, []);

@@ -76,7 +76,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     assert.equal(problems.at(-1)?.problem, 'database 0 has 1 key more than the source');
   });
 
-  test('reports oversized keys as the dry run predicts, and writes no part of them', async () => {
+  test('skips and reports keys with oversized values, and --dry-run prints the same summary', async () => {
     const large = 'x'.repeat(2 ** 20 + 1);
     await runCommand(source, 'MSET', 'fits', 'a', 'large\x1b[31m', large);
     await runCommand(source, 'RPUSH', 'list', ...Array.from({ length: 3000 }, (_, at) => at), large);
@@ -111,7 +111,7 @@ describe('torc import', { timeout: 480_000, skip: redisServerMissing }, () => {
     assert.equal((await sh(`redis-cli -p ${redis.port} --rdb - | torc import - --dry-run`)).code, 0);
   });
 
-  test("overwrites the target's data only with --replace, and only with a complete value", async () => {
+  test('replaces a function library only with --replace, and keeps a key whose replacement is invalid', async () => {
     const other = LIBRARY.replace('42', '43');
     await runCommand(target, 'FUNCTION', 'LOAD', LIBRARY);
     save('library.jsonl', linesOf({ type: 'library', value: other }));

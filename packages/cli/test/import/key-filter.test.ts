@@ -44,7 +44,7 @@ function fakeTarget(context: TestContext, answer: (words: readonly string[]) => 
   return target;
 }
 
-test('a collection that the source broke off is aborted only once, although the filter runs again', async (context) => {
+test('a collection cut off by a lost connection is not aborted again when the import restarts', async (context) => {
   const abort = context.mock.fn(() => undefined);
   const filter = filterInto({ ...DISCARDING_SINK, abort });
   const start: RdbEvent[] = [
@@ -56,7 +56,7 @@ test('a collection that the source broke off is aborted only once, although the 
   assert.equal(abort.mock.callCount(), 1);
 });
 
-test('a repeated function library is passed on only if its code differs', async () => {
+test('a function library that occurs twice in the source is imported again only if its code differs', async () => {
   const [one, two] = ['#!lua name=lib\nreturn 1', '#!lua name=lib\nreturn 2'];
   const passed: string[] = [];
   const library = async (code: Uint8Array): Promise<void> => void passed.push(Buffer.from(code).toString());
@@ -81,12 +81,12 @@ function hashWithFieldExpiry(expiresAtMs: number | undefined): RdbEvent[] {
   return [{ kind: 'begin', key: KEY, type: 'hash' }, { kind: 'fields', fields }, END];
 }
 
-test('verification does not expect an empty collection, or a hash whose fields have all expired', async (context) => {
+test('verification does not report an empty collection or a fully expired hash as missing', async (context) => {
   const events: RdbEvent[] = [{ kind: 'begin', key: KEY, type: 'list' }, END, ...hashWithFieldExpiry(1)];
   assert.deepEqual(await verifyAgainstEmpty(context, events), [[], 0]);
 });
 
-test('verification accepts a missing hash only if its last field expires meanwhile', async (context) => {
+test('verification tolerates a missing hash only if all its fields are about to expire', async (context) => {
   context.mock.timers.enable({ apis: ['Date'], now: 1000 });
   assert.deepEqual((await verifyAgainstEmpty(context, hashWithFieldExpiry(1001)))[0], []);
   for (const expiresAtMs of [60_000, undefined]) {
@@ -95,7 +95,7 @@ test('verification accepts a missing hash only if its last field expires meanwhi
   }
 });
 
-test('verification reports groups, consumers and pending entries that only the target has', async (context) => {
+test('verification reports extra consumer groups, consumers or pending entries in a target stream', async (context) => {
   const id = { ms: 1n, sequence: 0n };
   const events: RdbEvent[] = [
     { kind: 'begin', key: KEY, type: 'stream' },
@@ -122,7 +122,7 @@ test('verification reports groups, consumers and pending entries that only the t
   }
 });
 
-test('an expired or empty key deletes an earlier one, unless the target may have keys of its own', async (context) => {
+test('an expired or empty duplicate of an imported key deletes that key, except with --replace', async (context) => {
   const expired = { ...KEY, expiresAtMs: 1 };
   const duplicates: RdbEvent[][] = [
     [{ kind: 'string', key: expired, value: BYTES }],

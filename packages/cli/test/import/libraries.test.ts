@@ -63,7 +63,7 @@ for (const [name, copyInto] of Object.entries({ 'an import': importInto, 'a rest
     assert.equal(ring.onMajority, SOURCE);
   });
 
-  test(`${name} reports a function library whose code differs, and does not replace it`, async (context) => {
+  test(`${name} reports, and does not replace, a same-named function library with other code`, async (context) => {
     const ring = new Ring(OTHER_SOURCE);
     assert.match((await copyInto(context, ring)).join(), /\blib\b/);
     assert.equal(ring.onMajority, undefined);

@@ -49,7 +49,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     });
   }
 
-  test('--follow keeps a key whose expiry was extended while the target lagged', async () => {
+  test('--follow keeps a key whose TTL was extended, even if the change arrives after the original expiry', async () => {
     await using redis = await RedisProcess.start(...SOURCE_FLAGS);
     const port = await place.node();
     using source = await RawRespClient.connect(redis.port);
@@ -68,7 +68,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     await assertSameDatabase(redis.port, port, 0);
   });
 
-  test('--follow deletes an expired key that a delayed write recreated in the target', async () => {
+  test('--follow deletes a key that expired in the source, even if a late INCR recreated it', async () => {
     await using redis = await RedisProcess.start(...SOURCE_FLAGS, '--enable-debug-command', 'yes');
     const port = await place.node();
     using source = await RawRespClient.connect(redis.port);
@@ -117,7 +117,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     assert.equal(code, 0, err);
   });
 
-  test('follows a source with TLS into a ring with TLS and users, and exports from it', async () => {
+  test('--follow copies a TLS source into a ring with TLS and ACL users, which can then be exported', async () => {
     using authority = await TestCertificateAuthority.make();
     using secrets = new TempSecretFiles();
     const [node, client] = [await authority.node('server'), await authority.client('mover')];
@@ -202,7 +202,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     assert.match((await place.sh(`${command} --replace`, port)).err, /is moving slots/);
   });
 
-  test('writes each element exactly once, although the node that it connected to is killed', async () => {
+  test('writes each list and stream element exactly once, although the target node is killed midway', async () => {
     await using ring = await TorcRing.start(3);
     const value = Array.from({ length: 3000 }, (_, at) => String(at));
     const entries = value.map((n) => ({ id: `1-${n}`, fields: { n } }));

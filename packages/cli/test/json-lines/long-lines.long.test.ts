@@ -7,7 +7,7 @@ import { JsonLinesEncoder } from '../../src/json-lines/encoder.ts';
 
 const MIB = 1024 * 1024;
 
-test('a full batch of control characters that ends with the largest field survives a round trip', () => {
+test('a hash with a 1 MiB value followed by a 16 MiB value, all NUL bytes, survives a JSON Lines round trip', () => {
   const fields = [
     { field: Buffer.alloc(0), value: Buffer.alloc(MIB), expiresAtMs: undefined },
     { field: Buffer.alloc(MIB), value: Buffer.alloc(16 * MIB), expiresAtMs: undefined },

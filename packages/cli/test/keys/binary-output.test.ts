@@ -29,7 +29,7 @@ test('terminal output contains no control characters except newlines and tabs', 
   assert.equal(printableValue(Buffer.from('\u001b[31mred')), String.raw`"\x1b[31mred"`);
 });
 
-test('quoting any bytes is reversible', () => {
+test('any byte string survives a round trip through quoting and unquoting', () => {
   fc.assert(fc.property(bytes, (value) => unquoted(quoteBytes(value)).equals(value)));
   assert.equal(quoteBytes(Uint8Array.of(0, 0xff, 0x22, 0x5c, 0x0a)), String.raw`"\x00\xff\"\\\n"`);
 });

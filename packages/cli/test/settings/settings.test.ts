@@ -121,7 +121,7 @@ describe('every setting', () => {
   }
 });
 
-test('an empty variable counts as unset, and a flag can turn off a boolean set in the file', () => {
+test('an empty environment variable counts as unset, and a flag can turn off a boolean set in the config file', () => {
   assert.equal(resolved({ environment: { TORC_PORT: '' } }).options.port, 7379);
   assert.equal(resolved({ file: 'salvage = true', flags: { salvage: 'false' } }).options.salvage, false);
 });
@@ -149,7 +149,7 @@ test('quotes, spaces, case and carriage returns around a value are ignored', () 
   assert.deepEqual([fromFile.salvage, fromFile.debugCommand], [true, true]);
 });
 
-test('a data directory that has quotes in its name is still found', () => {
+test('quotes in TORC_DATA are kept if they are part of the name of an existing directory', () => {
   const folder = mkdtempSync(join(tmpdir(), 'torc-settings-'));
   try {
     const quoted = `${folder}/"data"`;
@@ -170,7 +170,7 @@ test('the variables that Kubernetes sets for services named torc and torc-metric
   assert.deepEqual(environment, { TORC_SERVICE_PORT: '7379', TORC_MEMORY: '2gb' });
 });
 
-test('the memtable defaults to an eighth of a small memory budget, and may not exceed a third', () => {
+test('the default memtable size is an eighth of --memory, up to 64 MiB, and a size above a third is rejected', () => {
   assert.equal(resolved({ flags: { memory: '80mb' } }).options.engine?.memtableBytes, 10 * MIB);
   assert.equal(resolved({ flags: { memory: '8gb' } }).options.engine?.memtableBytes, 64 * MIB);
   assert.match(

@@ -91,7 +91,7 @@ test('the minimal baseline cluster answers a SET only after two nodes synced it,
   assert.ok(heldBack > 0, 'no key had a leader that was cut off from both followers');
 });
 
-test('the minimal baseline cluster forwards every GET, and returns the replies in command order', async () => {
+test('the minimal baseline cluster answers pipelined GETs in order, and only after its peers reply', async () => {
   const floor = new Floor();
   const pipeline = new Pipeline('GET', 40, VALUE_BYTES, false);
   floor.client.receive(pipeline.requestFor(Array.from({ length: 40 }, (_, key) => key)));

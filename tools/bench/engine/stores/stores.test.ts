@@ -14,7 +14,7 @@ const numbers = Uint32Array.from({ length: keys }, (_, number) => number);
 
 describe('stores of the engine bench', () => {
   for (const name of storeNames) {
-    test(`${name}: after reopening, every read method finds the keys of every write method`, async () => {
+    test(`${name}: keys written through any write API are found through every read API after reopening`, async () => {
       const options = { folder: join(folder, name), budgetBytes: 1024 * 1024, valueBytes: 100 };
       const store = await openStore(name, options);
       let put = 0;

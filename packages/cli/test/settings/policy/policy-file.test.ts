@@ -63,6 +63,6 @@ test('each kind of invalid policy setting is reported with its remedy', () => {
   assert.throws(() => readPolicyFile(join(folder, 'none.toml')), /there is no such file$/);
 });
 
-test('a policy read for --advise ignores the [provider] table', () => {
+test('the [provider] table of an autoscaling policy is ignored with --advise', () => {
   assert.equal(read('[provider]\nkind = "command"\nstart = "gone.sh"', true).provider, undefined);
 });
