@@ -28,7 +28,7 @@ function ringOf(racks: string): Topology {
   return ring;
 }
 
-test("removing a rack's last node is flagged if it newly forces two replicas of a partition into one rack", () => {
+test('removing a node is reported as a violation if it would newly put two replicas of a partition in one rack', () => {
   assert.equal(
     spreadViolationOnRemoval(ringOf('aabc'), 'n3'),
     'class main: 3 replicas of a partition are in only 2 racks',

@@ -32,7 +32,7 @@ test('partition leaders move to the node that has received nearly all client com
   assert.equal(colocationNodeAfter([9, [9000, 6000, 3000, 3000]]), undefined, 'clients at all nodes');
 });
 
-test("leaders that moved to the clients' node stay until those clients idle or other nodes get clients", () => {
+test('leaders stay on the node that clients use until the clients go idle or also send commands to other nodes', () => {
   const gathered = [3, [3000, 2000]] as const;
   assert.equal(colocationNodeAfter(gathered, [60, [200, 0]], [9, [0, 0, 5]]), 1);
   assert.equal(colocationNodeAfter(gathered, [10, [0, 0]]), undefined, 'they have gone');

@@ -47,7 +47,7 @@ test("a partition too hot for any node keeps its leader, and that node's other p
   assert.deepEqual(new Set(steering.keys()), new Set([3, 6]));
 });
 
-test('a leader that was moved for load balancing is unassigned once its node is no longer eligible to lead', () => {
+test("load balancing cancels a leader's assignment to a node that is no longer eligible to lead", () => {
   const steering = spreadLeaders(THREE, heated(ALL_AT_ONE), NO_LEADER_OVERRIDES);
   const without = heated(ALL_AT_ONE).map((one) => ({ ...one, candidates: one.candidates.filter((node) => node < 3) }));
   assert.deepEqual([...spreadLeaders([1, 2], without, steering).values()], [2]);

@@ -27,7 +27,7 @@ test('a notice that a peer is busy expires after the maximum duration, even if i
   assert.equal(busy.isBusy(3, 1000), false);
 });
 
-test('a duplicate busy notice that arrives after its withdrawal is ignored', () => {
+test("a late duplicate of a peer's warning that its event loop will stall is ignored once it was cancelled", () => {
   const busy = new BusyNodes();
   busy.note(2, 1, 3000, 1000);
   busy.note(2, 2, 0, 1200);
@@ -35,7 +35,7 @@ test('a duplicate busy notice that arrives after its withdrawal is ignored', () 
   assert.equal(busy.untilMs(2), 1200);
 });
 
-test("a restarted node's busy notices are accepted although their sequence numbers restart at 1", () => {
+test("a peer's warning that its event loop will stall is accepted after its restart resets the sequence number", () => {
   const busy = new BusyNodes();
   busy.note(2, 7, 3000, 1000);
   busy.forget(2);

@@ -40,7 +40,7 @@ test('a timeout multiplier above 1 delays every stage of failure detection', () 
   assert.deepEqual(steps(PUNCTUAL, 2, true), { calm: 0, probe: 1750, accuse: 2750, convict: 7750 });
 });
 
-test('a long pause of this node advances its failure detection clock by two rounds, and relaxes timeouts', () => {
+test('a one-minute pause of this node counts as only 500 ms of peer silence, and briefly lengthens timeouts', () => {
   const health = new LocalHealth(0, 250);
   health.tick(250);
   assert.deepEqual([health.awakeMs(250), health.timeoutMultiplier], [250, 1]);

@@ -96,7 +96,7 @@ test('a tree comparison terminates even if the other replica keeps sending the s
   assert.deepEqual(descent.nodesToExpand, []);
 });
 
-test('keyDifferences lists each differing key and the side that lacks it, and stops where a list is cut off', () => {
+test('comparing two key lists reports each differing key and who lacks it, up to the end of a truncated list', () => {
   const list = (text: string, isCut = false): KeyDigests => ({
     digests: text.split(' ').map((one) => ({ key: Uint8Array.of(one.charCodeAt(0)), ...digest('', Number(one[1])) })),
     isCut,

@@ -21,7 +21,7 @@ function watching(
 }
 
 describe('AvailabilityTracker', () => {
-  it('marks a member `away` after spareAfterMs of downtime, and `steady` after 30 s of uptime', () => {
+  it('a member is replaceable after spareAfterMs of downtime, and eligible for replicas after 30 s of uptime', () => {
     const pass = watching(60_000);
     assert.deepEqual([...pass(60, [5]).away], []);
     assert.deepEqual([...pass(1, [5]).away], [5]);
@@ -30,7 +30,7 @@ describe('AvailabilityTracker', () => {
     assert.ok(pass(1, []).steady.has(5));
   });
 
-  it('marks a flapping member as neither `away` nor `steady`', () => {
+  it('a flapping member is neither replaced by a spare nor eligible for new replicas', () => {
     const pass = watching(60_000);
     for (let round = 0; round < 5; round += 1) assert.ok(!pass(50, [5]).away.has(5) && !pass(20, []).steady.has(5));
   });
@@ -44,7 +44,7 @@ describe('AvailabilityTracker', () => {
     assert.equal(stalled(600, [5], 600_000).away.size, 0);
   });
 
-  it('with spares disabled, marks no member `away` but still marks running members `steady`', () => {
+  it('with spare nodes disabled, a down member is never replaceable, and running ones can still get replicas', () => {
     const { away, steady } = watching(Number.POSITIVE_INFINITY)(600, [5]);
     assert.deepEqual([away.size, steady.size], [0, 4]);
   });

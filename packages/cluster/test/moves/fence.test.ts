@@ -65,12 +65,12 @@ test('fencing off a data centre reports possible data loss if a surviving replic
   assert.deepEqual([atRisk, placementOf(topology).replicas.length], [1, 1]);
 });
 
-test('fencing off a data centre during a replica move reports possible data loss if only half survive', () => {
+test('fencing a data centre during a replica move warns of data loss if only half of the replicas survive', () => {
   const ring = changeReplicas(ringOf(2, 3), [{ ...AT, kind: 'drop', from: 5 }]);
   assert.equal(planDcChange(ring, FENCE, new Set([3, 4, 5])).atRisk, 1);
 });
 
-test('repeating a data centre fence reports possible data loss if a survivor failed before the election', () => {
+test('fencing a data centre again warns of data loss if another replica failed before a leader was elected', () => {
   const { topology } = planDcChange(ringOf(3, 3), FENCE, new Set([4, 5, 6]));
   assert.equal(planDcChange(topology, FENCE, new Set([4, 5, 6])).changed, 0);
   assert.equal(planDcChange(topology, FENCE, new Set([4, 5])).atRisk, 1);

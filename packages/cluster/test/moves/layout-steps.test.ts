@@ -53,12 +53,12 @@ test("switching a database's sharding layout fails if the topology was edited af
   assert.throws(() => completeLayoutSwitch(withNextEpoch(attempt, {})), /directly follows/);
 });
 
-test('a layout change takes no step while a replica is being rebuilt', () => {
+test('unsharding a database does not proceed while a replica is being rebuilt', () => {
   const loss = { kind: 'rebuilding', placementClass: 'default', partition: 5, actor: 2 } as const;
   assert.equal(nextLayoutStep(changeReplicas(requested(ringOf(3), 'unsharded'), [loss])), undefined);
 });
 
-test('unsharding a database onto other nodes uses a temporary placement class, which cancelling removes', () => {
+test('unsharding a database onto other nodes creates a temporary replica placement, removed on cancellation', () => {
   const before = requested(ringOf(5), 'unsharded');
   assert.equal(nextLayoutStep(before)?.kind, 'stage');
   const staging = withStagingPlacementClass(before, 0);

@@ -199,12 +199,12 @@ describe('the steps of a replica move', () => {
     assert.deepEqual(ring.run({ away, caughtUp: away }), []);
   });
 
-  it('uses no spare while more than a third of the members are down', () => {
+  it('moves no replica to a spare node while more than a third of the members are down', () => {
     assert.deepEqual(new Ring(5, 4).run({ away: [1], down: [2] }), []);
     assert.notDeepEqual(new Ring(6, 4).run({ away: [1], down: [2] }), []);
   });
 
-  it("picks a spare in the failed member's rack or data centre, and none if all of that is down", () => {
+  it('replaces a failed member only from its own rack or data centre, and not if all nodes there are down', () => {
     for (const place of ['d/rX', 'dX/r']) {
       const places = [0, 0, 1, 1, 2, 2].map((domain, n) => `${place.replace('X', String(domain))}/h${n}`);
       const ring = new Ring(places, 4);
@@ -214,7 +214,7 @@ describe('the steps of a replica move', () => {
     }
   });
 
-  it('uses no spare with a replication factor of two, even if the leader still serves', () => {
+  it('moves no replica to a spare node at replication factor two, even if the leader still serves', () => {
     const ring = new Ring(4, 3, 2);
     assert.deepEqual(ring.run({ away: [1], served: true }), []);
   });

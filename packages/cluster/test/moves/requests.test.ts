@@ -211,7 +211,7 @@ test('a change plan shows the bytes to copy, the balance and the constraints tha
   );
 });
 
-test('a leaving member is removed only after it reports, for this removal, that its hints are delivered', () => {
+test('a leaving member is removed only once it reports its hints delivered, and an outdated report is ignored', () => {
   const first = startChange(ringOf(4), { kind: 'weight', node: 'n4', weight: 0 }, ASKER);
   const leaving = startChange(settled(first).topology, { kind: 'remove', node: 'n4' }, ASKER);
   const facts = { down: new Set<number>(), up: new Set([1, 2, 3, 4]), wallMs: 0 };
@@ -269,7 +269,7 @@ test('rebalancing a large ring groups replicas into copysets, and copies exactly
   assert.deepEqual([again.replicas, again.warnings], [0, []]);
 });
 
-test('removing a node or evacuating a data centre moves only its replicas; removal suggests a rebalance', () => {
+test('removing a node or data centre moves only the replicas on it, and a node removal suggests a rebalance', () => {
   const places = Array.from({ length: 16 }, (_, n) => `d${n < 15 ? n % 3 : 3}/r/h${n}`);
   const topology = ringOf(places, 3, [], 6);
   const share = (3 * 64) / 16;

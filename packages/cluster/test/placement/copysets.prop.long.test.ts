@@ -101,7 +101,7 @@ test('a ring of up to nine nodes gets the same placement plan with and without c
   }
 });
 
-test("with copysets, a member change moves about one node's replicas, and the next rebalance at most a third", () => {
+test("with copysets, a member change moves about one node's replicas, and a later rebalance at most 1/3 of all", () => {
   for (const change of ['add', 'remove', 'replace'] as const) {
     const topology = applyRandomChange(new SimRandom(1), regrouped(evenRing(30, 1, 9)), change);
     const plan = planReplicas(topology);

@@ -91,7 +91,7 @@ test('in a new 60-node cluster, each node shares partitions with at least 30 oth
   }
 });
 
-test('when replicas do not divide evenly, two placement classes put their extra replicas on different nodes', () => {
+test('when replicas do not divide evenly, two sets of partitions put their extra replicas on different nodes', () => {
   const members = Array.from({ length: 11 }, (_, node) => member(`n${node}`, node + 1));
   const plan = planReplicas(clusterOf(members, 6, classWithReplicas(3, 'one'), classWithReplicas(3, 'two')));
   const rounded = plan.classes.map(({ replicas }) =>

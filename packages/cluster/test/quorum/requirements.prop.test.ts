@@ -38,7 +38,7 @@ function answering(level: Level, replicas: readonly VotingReplica[]): number[][]
   return sets.filter((set) => 2 * set.length > nodes.length && beyond.every((quorum) => isQuorumMet(quorum, set)));
 }
 
-test('consistency level N needs N replicas and at least a majority, and level ALL needs every replica', () => {
+test('a numeric consistency level needs that many replicas but at least a majority, and ALL needs all of them', () => {
   forAll((replicas) => {
     for (let count = 2; count <= replicas.length; count += 1) {
       const min = Math.min(...answering(count, replicas).map(({ length }) => length));

@@ -109,7 +109,7 @@ test('sizeAfter() returns the exact number of bytes of the changes after any log
   for (const number of [0, 1, 77, 199, 200]) assert.equal(backlog.sizeAfter(at(1, number)), 100 * (200 - number));
 });
 
-test('trimming keeps the entries after a pinned log position, until they take 256 times the size limit', () => {
+test("trimming keeps the entries after a pinned log position, up to 256 times the backlog's normal size limit", () => {
   const backlog = backlogOf(100, 100);
   backlog.pinned = at(1, 10);
   backlog.trim(at(1, 100), 200);
@@ -132,7 +132,7 @@ test('keys trimmed from the backlog are added to the set of keys that an absent 
   }
 });
 
-test('a missed-key set that exceeds the shared budget is discarded whole, freeing room for others', () => {
+test('the set of keys that a follower missed is dropped if it exceeds the memory limit shared by all such sets', () => {
   const budget = { freeBytes: 250 };
   const [first, second] = [0, 1].map(() => new KeysMissedByFollower(at(1, 0), listSet(), budget)) as [
     KeysMissedByFollower,

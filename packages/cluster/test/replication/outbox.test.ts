@@ -36,7 +36,7 @@ test('acks are piggybacked on appends, and only the newest ack is later resent a
   assert.deepEqual(outbox.takeSent(), [{ to: 2, message: ackOf(2), isDeferred: false }]);
 });
 
-test('an ack that cannot be piggybacked is sent as its own message, and the earlier ack is not resent', () => {
+test('an ack that cannot be piggybacked on an append is sent alone, and cancels the resend of an older ack', () => {
   const rejected = [{ partition: 1, term: NO_TERM }];
   for (const [appendTo, more] of [
     [2, { rejected }],
@@ -51,7 +51,7 @@ test('an ack that cannot be piggybacked is sent as its own message, and the earl
   }
 });
 
-test("a leader that steps down removes its partition's entries from the unsent append, not from sent ones", () => {
+test("a leader that steps down drops its partition's unsent entries, and leaves appends already sent intact", () => {
   const stream = new OutgoingStreams().open(2, STREAM);
   const entries = [1, 2, 1, 3].map((partition, n) => ({ partition, changes: new Uint8Array(90 * n + 1).fill(n) }));
   const appends = [9, 1].map((left) => {

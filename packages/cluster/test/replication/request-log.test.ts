@@ -15,7 +15,7 @@ test('an executed request is found with its reply, and an unseen one is reported
   assert.deepEqual(requests.find(name(2), 120), { was: 'new' });
 });
 
-test('a request first sent before the node started has an unknown outcome', () => {
+test('the outcome of a retried request is reported as unknown if it was first sent before this node started', () => {
   assert.deepEqual(new RequestLog(100).find(name(1), 90), { was: 'lost' });
 });
 
@@ -57,7 +57,7 @@ test('trimming evicts the oldest replies but keeps their request ids', () => {
   assert.deepEqual([8, 9, 11].map(replyOf), [undefined, 9, 11]);
 });
 
-test('trimming keeps a recent reply and all later request ids, even above the size limits, until it ages', () => {
+test('a request log exceeds its size limits to keep a recent reply, and is trimmed once that reply is old', () => {
   const requests = new RequestLog(0);
   const add = (count: number, recentStamp: number): void => {
     requests.add(name(count), at(1, count), count, count === 50 ? new Uint8Array(20).fill(7) : EMPTY_SAVED_REPLY);
@@ -70,7 +70,7 @@ test('trimming keeps a recent reply and all later request ids, even above the si
   assert.deepEqual([requests.since, requests.replyBytes], [141, 0]);
 });
 
-test('a request log with only recent replies still keeps at most 20 times its limit of request ids', () => {
+test('a request log never exceeds 20 times its normal limit of request ids, even if all requests are recent', () => {
   const requests = new RequestLog(0);
   for (let count = 1; count <= 1000; count += 1) {
     requests.add(name(count), at(1, count), count, ONE);

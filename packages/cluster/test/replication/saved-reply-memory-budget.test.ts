@@ -32,7 +32,7 @@ test('request logs share one memory limit for saved replies, and the largest log
   );
 });
 
-test("request ids above a log's id limit count towards the reply memory limit, and are evicted with replies", () => {
+test("a request log's excess request ids count towards the memory limit for saved replies", () => {
   const log = new RequestLog(0);
   const budget = new SavedReplyMemoryBudget(3200, 10, () => [log]);
   for (let n = 1; n <= 100; n += 1) {

@@ -34,7 +34,7 @@ test("a hash range's id maps to the partition that contains it, or to undefined 
   }
 });
 
-test('the children of a split partition stay in its placement class', () => {
+test('the children of a split partition get consecutive numbers within the same partition number range', () => {
   assert.deepEqual(childPartitionsOf(3, 1), [6, 7]);
   const first = firstPartitionOfPlacementClass(2);
   assert.deepEqual(childPartitionsOf(first + 1, 2), [first + 4, first + 5, first + 6, first + 7]);

@@ -52,7 +52,7 @@ function ringOf(members: number): Topology {
   return withLayout(withUnshardedPlacementClass(shardedRing(members)), [1, 2], 'unsharded');
 }
 
-test('the partitions of unsharded databases are spread evenly over the members, and move no sharded ones', () => {
+test('unsharded databases are spread evenly over the members, and do not affect where sharded ones are placed', () => {
   const topology = ringOf(4);
   const { placements } = placementClassNamed(topology, UNSHARDED_PLACEMENT_CLASS);
   for (const { actor } of topology.members) {
@@ -112,7 +112,7 @@ test('setting allowsCollections changes only the version byte and checksum of an
   }
 });
 
-test('a topology with unsharded databases is invalid below format number 5', () => {
+test('a topology with unsharded databases is rejected if its format version is below 5', () => {
   assert.throws(() => withNextEpoch(ringOf(3), { formatNumber: 4 }), /too old for unsharded databases/);
 });
 

@@ -49,13 +49,13 @@ test("each kind of replica edit yields the expected replica list, and increments
   assert.deepEqual(after({ ...AT, kind: 'order', actors: [3, 1, 2] }), { number: 2, replicas: '3 1 2' });
 });
 
-test('a rebuilding replica is still rebuilding after a move to another node, until it is reported filled', () => {
+test('a replica stays marked as rebuilding when it moves to another node, until its rebuild completes', () => {
   const rebuilding: ReplicaEdit = { ...AT, kind: 'rebuilding', actor: 3 };
   assert.deepEqual(after(rebuilding, { ...AT, kind: 'switch', from: 3, to: 5 }), { number: 2, replicas: '1 2 5?' });
   assert.deepEqual(after(rebuilding, { ...AT, kind: 'filled', actor: 3 }), { number: 2, replicas: '1 2 3' });
 });
 
-test("several edits of one partition in one change increment its replica set's version once, and no other", () => {
+test("a change with several edits to one partition increments only that partition's replica set version, once", () => {
   const topology = changeReplicas(five(), [
     { ...AT, kind: 'add', to: 4 },
     { ...AT, kind: 'drop', from: 1 },

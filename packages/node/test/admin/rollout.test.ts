@@ -32,6 +32,6 @@ for (const [name, held, needed, behind] of CASES) {
   test(name, () => assert.deepEqual(rolloutStatus(held, 1, new Set()), { needed, behind }));
 }
 
-test("a member is reported as needed for a majority if another replica's node is in maintenance (quiesced)", () => {
+test("rollout status reports a node as needed for a majority while another replica's node is in maintenance", () => {
   assert.equal(rolloutStatus([HEALTHY], 1, new Set([2])).needed, 1);
 });

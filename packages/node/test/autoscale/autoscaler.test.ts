@@ -162,7 +162,7 @@ test('an autoscaler logs once that it became active, even if its takeover reques
   assert.deepEqual(world.events, ['n1 runs', 'n2 runs']);
 });
 
-test('after a failover, the new autoscaler stops an already removed node once all members are up', async () => {
+test('a new autoscaler shuts down a node that its failed predecessor removed, once all members are up', async () => {
   const world = await grown();
   await world.until(() => world.isChanging);
   world.kill('n1');
@@ -228,7 +228,7 @@ test('the name after auto-10 is auto-11, ignoring malformed member names such as
   assert.deepEqual(nextNodeToProvision(members, { prefix: 'auto-', firstNumber: 1 }), { name: 'auto-11', number: 11 });
 });
 
-test('an overloaded unsharded database is sharded once that is safe, and no node is added before', async () => {
+test('the autoscaler waits until it can safely shard an overloaded database, and only then adds a node', async () => {
   const world = new World();
   const busy = { db: 2, copies: 3, accesses: 0.9, disk: 0 };
   world.commands = 500;

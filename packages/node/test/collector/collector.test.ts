@@ -137,7 +137,7 @@ test('a large collection is deleted with one write, and its pages are freed in s
   world.edit('key', EMPTY_LIST_TEMPLATE, (list) => assert.equal(list.tree(0).count, 50));
 });
 
-test('no page is freed of a collection whose TTL is removed just before it expires', async () => {
+test('garbage collection frees no page of a list whose TTL is removed just before it expires', async () => {
   const world = await opened();
   const id = world.push('key', 100);
   world.setExpiry('key', world.node.wallMs() + 101);
@@ -150,7 +150,7 @@ test('no page is freed of a collection whose TTL is removed just before it expir
   assert.equal(world.node.figures().collector.freedPages, 0);
 });
 
-test('an expired collection does not reappear without its pages after a restart with the clock set back', async () => {
+test('a crash while an expired list is being freed leaves no corrupt list, even with the clock set back', async () => {
   for (const crashAfterMs of [99, 101, 103, 106, 120]) {
     const world = await opened();
     const id = world.push('key', 100);
@@ -164,7 +164,7 @@ test('an expired collection does not reappear without its pages after a restart 
   }
 });
 
-test("freeing a trimmed list's pages does not trigger WATCH, and barely moves its last-write-wins time", async () => {
+test("freeing a trimmed list's pages does not trigger WATCH, and barely advances its write timestamp", async () => {
   const world = await opened();
   world.push('key', 400);
   world.edit('key', EMPTY_LIST_TEMPLATE, (list) => list.trim(0, 0, 390));
@@ -204,7 +204,7 @@ test('the hourly sweep deletes expired fields that are never read', async () => 
   world.edit('key', EMPTY_HASH_TEMPLATE, (collection) => assert.equal(collection.tree(0).count, 20));
 });
 
-test('a garbage collection sweep looks up only one page of each collection', async () => {
+test('a garbage collection sweep reads only one page of each list that is still in use', async () => {
   const world = await opened();
   for (let n = 0; n < 100; n += 1) world.push(`key ${n}`, 30);
   await world.expectRest();
@@ -256,7 +256,7 @@ test('a collection with a missing page can be deleted, and does not block the fr
   assert.equal(world.pages, 0);
 });
 
-test('the pages of a collection whose owner page is missing are freed only after its key is deleted', async () => {
+test('a list that has lost the page naming its key is garbage collected only after the key is deleted', async () => {
   const world = await opened();
   world.push('key', 100);
   world.edit('key', EMPTY_LIST_TEMPLATE, (list) => list.head.freePage(0, 0));

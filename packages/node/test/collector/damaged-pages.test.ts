@@ -89,7 +89,7 @@ for (const [place, text] of [
   });
 }
 
-test('a deleted collection is freed although its owner page is damaged', async () => {
+test('a deleted list is garbage collected even if the page that names its key is damaged', async () => {
   const world = await opened();
   // These pages come first, so that the damaged block has no keys.
   world.writeList('{t}first');
@@ -99,7 +99,7 @@ test('a deleted collection is freed although its owner page is damaged', async (
   assert.ok(world.node.collector.figures.freedPages > 90);
 });
 
-test('a deleted collection is not freed if one damaged block may hold both its key and its owner page', async () => {
+test('a deleted list is not freed if one damaged block may hold both its key and the page naming that key', async () => {
   const world = await opened();
   await world.damage(await world.storeList('list'), 'list 0 ');
   await world.delete('list');

@@ -102,7 +102,7 @@ function rename(keyspace: Keyspace, expiresAtMs = 0): void {
   });
 }
 
-test('a relocated head keeps its expiry, its timestamp for WATCH and its rank against hints', async () => {
+test('moving a renamed list to its new hash slot keeps its expiry, and does not trigger WATCH', async () => {
   const world = await withList(LONG);
   const { keyspace } = world.node;
   rename(keyspace, world.node.wallMs() + 3_600_000);
@@ -115,7 +115,7 @@ test('a relocated head keeps its expiry, its timestamp for WATCH and its rank ag
   assert.equal(lastWriteWinsStamp(world.head), lastWriteWinsStamp(before) + 1);
 });
 
-test('a pass waits for an earlier long run, and relocates the collection that this run renames', async () => {
+test('a list renamed by a command that is still running is moved to its new hash slot once that commits', async () => {
   const world = await withList(SHORT);
   const lock = world.node.keyLocks.open({ partition: PARTITION });
   lock.run(() => rename(lock.keyspace));
@@ -126,7 +126,7 @@ test('a pass waits for an earlier long run, and relocates the collection that th
   await world.expectRelocated(SHORT);
 });
 
-test('a write during the copy is kept, and the copy starts again', async () => {
+test('an element pushed while a renamed list is being copied to its new hash slot is not lost', async () => {
   const world = await withList(LONG);
   const { keyLocks: holds, keyspace } = world.node;
   rename(keyspace);
@@ -135,7 +135,7 @@ test('a write during the copy is kept, and the copy starts again', async () => {
   await world.expectRelocated(LONG + 1);
 });
 
-test('a pass does not end before an expired head in another slot has its tombstone', async () => {
+test('moving renamed lists to their new hash slots is not complete until an expired one has been deleted', async () => {
   const world = await withList(SHORT);
   rename(world.node.keyspace, world.node.wallMs() + 1000);
   await world.pass(2000);
@@ -144,7 +144,7 @@ test('a pass does not end before an expired head in another slot has its tombsto
   assert.equal(world.head.tombstone, true);
 });
 
-test('a finished pass is repeated if its new head is rolled back', async () => {
+test('copying a renamed list to its new hash slot is repeated if a full disk rolls back the final write', async () => {
   const world = await withList(SHORT);
   const { disk, node } = world;
   rename(node.keyspace);

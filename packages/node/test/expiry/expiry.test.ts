@@ -141,7 +141,7 @@ test('a flush keeps a tombstone while an older table still holds a value of the 
   assert.equal(world.valueCount, 0);
 });
 
-test('after a restart with the wall clock set back, the expiry clock is past the expiry of purged keys', async () => {
+test("after a restart with the wall clock set back, the node's time is not before a purged key's expiry", async () => {
   const world = await forgetting();
   world.write('a', 'v', { expiresAtMs: world.node.wallMs() + 2000 });
   world.clock.jumpWall(-HOUR_MS);
@@ -172,7 +172,7 @@ test('compaction does not purge a record with several siblings when the newest o
   assert.equal(world.record('a')?.siblings.length, 2);
 });
 
-test('the expiry clock stays an hour ahead after an undone clock jump, until the node is down an hour', async () => {
+test('if the wall clock jumps an hour ahead and back, expiry time stays ahead until an hour of downtime', async () => {
   const world = await opened();
   world.clock.jumpWall(HOUR_MS);
   world.node.keyspace.prepare();

@@ -74,7 +74,7 @@ test('lower-priority background work keeps its minimum share while higher-priori
   await world.assertShare('repair', BACKGROUND_WORK_SHARE_BOUNDS.repair.floor);
 });
 
-test('attempt() declines work of a kind that has used up its share, without setting a timer', () => {
+test('background work that has used up its time share is declined by attempt(), and no retry timer is set', () => {
   const clock = new SimClock(new Scheduler());
   clock.setTimer = (): never => assert.fail('a timer');
   const pacer = new BackgroundWorkPacer(clock, NO_OP_PROBE);

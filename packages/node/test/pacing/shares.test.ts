@@ -51,7 +51,7 @@ test('only the highest-priority active kind of work gets more than its minimum s
   }
 });
 
-test('without client load, only the daily repair is throttled', () => {
+test('without client load, the daily repair is the only background work that is throttled', () => {
   const heldBack = BACKGROUND_WORK_KINDS.filter((kind) => backgroundWorkShareOf(kind, 'idle', () => true) < 1);
   assert.deepEqual(heldBack, ['daily-repair']);
 });

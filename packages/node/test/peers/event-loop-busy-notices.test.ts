@@ -85,7 +85,7 @@ test('a node tells peers again that it is busy only when its pending work has do
   assert.deepEqual(link.durations, [600, 1200, 2400, 4800]);
 });
 
-test('a busy notice is withdrawn once the large message has left the send queue', async () => {
+test('a node cancels its warning to peers that it will stall once its large message has been sent', async () => {
   const { notices, link, pass } = world();
   notices.announce(4000 * KIB);
   link.queuedBytes = 4000 * KIB;
@@ -96,13 +96,13 @@ test('a busy notice is withdrawn once the large message has left the send queue'
   assert.deepEqual(link.durations, [4000, 0]);
 });
 
-test('a node does not send busy notices to a peer whose release does not support them', () => {
+test("a node does not warn a peer that its event loop will stall if the peer's release lacks that feature", () => {
   const { notices, link, dedicated } = world({ features: [], isTls: true });
   notices.announce(4000 * KIB);
   assert.deepEqual([link.durations, dedicated], [[], []]);
 });
 
-test('over TLS, a node announces the maximum busy time once, on both the usual and a new connection', async () => {
+test('over TLS, a node sends one maximum-length stall warning on both the existing and a new connection', async () => {
   const { notices, link, dedicated, pass } = world({ isTls: true });
   notices.announce(600 * KIB);
   notices.announce(20_000 * KIB);

@@ -191,7 +191,7 @@ test('changes that are never committed do not make the commit log exceed its siz
   assert.deepEqual(keysOf(await world.restart('dropped', options)), [KEYS[4], KEYS[5]]);
 });
 
-test('a crash at any point while uncommitted keys are archived loses none of them', async () => {
+test('a crash at any point of a flush does not lose the list of keys with uncommitted changes', async () => {
   for (let operation = 1, isOver = false; !isOver; operation += 1) {
     const follower = await new Follower().join();
     const { world } = follower;

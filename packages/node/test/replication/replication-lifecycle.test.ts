@@ -9,7 +9,7 @@ function sequences(length: number): LifecycleEvent[][] {
   return length === 0 ? [[]] : sequences(length - 1).flatMap((head) => EVENTS.map((event) => [...head, event]));
 }
 
-test('after a log rollback, replication state matches the disk again only once replication restarts', () => {
+test('a log rollback marks the replication state as out of sync with the disk until replication restarts', () => {
   for (const events of sequences(6)) {
     const lifecycle = new ReplicationLifecycle();
     let [hasBegun, isClosed, matchesDisk] = [false, false, true];

@@ -19,7 +19,7 @@ function openFixture(folder: string): Promise<ReplicaStoreWorld> {
   return world.open();
 }
 
-test('a format 1 fixture yields the archived key of an uncommitted change whose log segment is gone', async () => {
+test("format 1 data files still yield an uncommitted change's key after its log segment was deleted", async () => {
   const { store, disk } = await openFixture('leader-marks-1-archive');
   assert.ok(!disk.list('').includes('log-0000000001'));
   const found = store.found(partitionOf('k0'));
@@ -40,7 +40,7 @@ test('a format 1 fixture yields the history of changed keys from its commit log'
   assert.ok(Buffer.from(history?.entries[0]?.keys ?? []).includes('k0'));
 });
 
-test('a format 1 fixture yields its uncommitted changes, damaged replica state and hinted write', async () => {
+test("uncommitted changes, a damaged replica's state and a hint are recovered from format 1 data files", async () => {
   const { store } = await openFixture('leader-marks-1');
   const partition = partitionOf('k0');
   assert.deepEqual(store.found(partition)?.mark, {

@@ -102,7 +102,7 @@ test('commands wait until a leader is known, and are then sent in arrival order'
   assert.deepEqual(bodies(ring.here), ['a', 'b', 'c']);
 });
 
-test('a command that a lost leader did not answer is retried on the next with the same request id', () => {
+test('a command left unanswered by a failed leader is retried on the new leader with the same request id', () => {
   const ring = world();
   ring.leader = 2;
   ring.ask('a');
@@ -154,7 +154,7 @@ test('a command is redirected to the new leader that the former leader names', (
   assert.equal(ring.commands.open, 0);
 });
 
-test('on timeout, a forwarded write reports an unknown outcome, and a read or unsent write unavailable', async () => {
+test('a forwarded write times out as "unknown outcome", and a read or unsent write as "unavailable"', async () => {
   const ring = world();
   ring.ask('held');
   await ring.scheduler.settle(new Promise<void>((resolve) => void ring.clock.setTimer(1100, resolve)));

@@ -85,7 +85,7 @@ test('a command is forwarded without waiting for the results of earlier ones', (
   assert.deepEqual(world.endTurn(), ['2 commands 5']);
 });
 
-test('large commands are divided among messages, in order', () => {
+test('a batch of commands too large for one message is forwarded in several messages, in order', () => {
   const world = new World();
   world.ask(2, 5, 300_000);
   assert.deepEqual(world.endTurn(), ['2 commands 1,2', '2 commands 3,4', '2 commands 5']);

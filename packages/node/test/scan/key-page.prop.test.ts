@@ -8,7 +8,7 @@ import { KeyPage } from '../../src/scan/key-page.ts';
 /** Cursors often come from a small range, so that several keys share one. */
 const cursors = fc.array(fc.oneof(fc.nat(30), fc.nat()), { maxLength: 200, size: 'max' });
 
-test('a scan page has all keys below the next cursor, and exceeds its limits only if all share one cursor', () => {
+test('a scan page omits no key, and exceeds its size limits only if all its keys map to the same cursor value', () => {
   fc.assert(
     fc.property(cursors, fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 400 }), (all, keys, bytes) => {
       const entries = all.map((cursor, n) => ({ cursor, key: Buffer.from(`key ${n}`) }));

@@ -36,7 +36,7 @@ function lengthByWalking(list: Collection): number {
   return length;
 }
 
-test('a write set fails before it stores anything if the memtable is released while it is open', async () => {
+test('a transaction throws and stores nothing if the memtable that holds the list it edits is released', async () => {
   const { engine, keyspace } = (await withFlushedList(50)).node;
   const before = engine.publishedRecords;
   const editAndRelease = (): void => {
@@ -47,7 +47,7 @@ test('a write set fails before it stores anything if the memtable is released wh
   assert.equal(engine.publishedRecords, before);
 });
 
-test('reading a head fails if its collection was kept open across the next flush', async () => {
+test('reading an open list throws if a later flush has released the memtable that held it', async () => {
   const world = await withFlushedList(2);
   const list = openList(world.node.keyspace);
   assert.equal(lengthByWalking(list), 2);
@@ -56,7 +56,7 @@ test('reading a head fails if its collection was kept open across the next flush
   assert.throws(() => lengthByWalking(list), CAUGHT);
 });
 
-test('a cursor fails within its page if the memtable is released during its walk', async () => {
+test('reading from a list cursor throws if the memtable that holds its current page has been released', async () => {
   const { engine, keyspace } = (await withFlushedList(50)).node;
   const cursor = openList(keyspace).tree(ELEMENTS_TREE_INDEX).cursor();
   cursor.seekRank(0);
@@ -64,7 +64,7 @@ test('a cursor fails within its page if the memtable is released during its walk
   assert.throws(() => cursor.value(), CAUGHT);
 });
 
-test('the owner of a key lock may keep a collection open across a flush, because it copies the pages', async () => {
+test('a command that holds a key lock can still read its open list after a memtable flush', async () => {
   const world = await withFlushedList(50);
   const { engine, keyLocks: holds } = world.node;
   const lock = holds.open({});

@@ -8,7 +8,7 @@ import { EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
 import { ReadView } from '../../src/store/views.ts';
 import { NodeWorld } from '../support/node-world.ts';
 
-test('a log rollback on a full disk marks the keys read by a long-running command as outdated', async () => {
+test("a long-running command's key lock is invalidated when a full disk rolls back a write that it read", async () => {
   const world = new NodeWorld();
   const { engine, keyLocks, keyspace } = await world.open();
   const key = asciiBytes('list');

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ValueVersionToWrite } from '../../src/store/views.ts';
 import { asBytes, NodeWorld } from '../support/node-world.ts';
 
-test('a transaction on a standalone node cannot buffer more than 256 MiB, and keeps its earlier writes', async () => {
+test('a standalone node rejects a write that takes a transaction past 256 MiB, and commits the others', async () => {
   const world = new NodeWorld();
   const { keyspace } = await world.open();
   const value = new Uint8Array(1 << 20);

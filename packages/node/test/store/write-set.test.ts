@@ -105,7 +105,7 @@ test("overwritten values do not count towards a leader's limit on the size of a 
     assert.ok(keyspace.pendingBytes > 24 * MIB.length, 'they still count as buffered');
   }));
 
-test("freed pages do not count towards a leader's limit on the size of a transaction", () =>
+test("list elements pushed and popped in one transaction do not count towards a leader's transaction size limit", () =>
   asLeader((keyspace) => {
     const list = keyspace.newCollection(0, asBytes('list'), 0, 4, EMPTY_LIST_TEMPLATE);
     for (let n = 0; n < 24; n += 1) {
@@ -115,7 +115,7 @@ test("freed pages do not count towards a leader's limit on the size of a transac
     assert.ok(keyspace.pendingBytes > 24 * MIB.length, 'they still count as buffered');
   }));
 
-test("a value counts towards a leader's limit again when the write that replaced it is discarded", () =>
+test("a value counts towards a leader's transaction size limit again once its deletion is rolled back", () =>
   asLeader((keyspace) => {
     for (let n = 0; n < 21; n += 1) writeMib(keyspace, `key ${n}`);
     const failure = new Error('the command fails');
@@ -128,7 +128,7 @@ test("a value counts towards a leader's limit again when the write that replaced
     assert.throws(() => writeMib(keyspace, 'another'), /on a ring, a command or transaction may change at most/);
   }));
 
-test('a transaction gives the same records as direct writes, and discards the writes of failed commands', async (t) => {
+test("writes give the same values inside and outside a transaction, and a failed command's are undone", async (t) => {
   const options = {
     ...TEST_NODE_OPTIONS,
     buckets: TEST_NODE_OPTIONS.buckets.map((one) => ({ ...one, conflict: 'siblings' as const })),

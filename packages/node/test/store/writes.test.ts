@@ -111,7 +111,7 @@ test('a delete of a key that is absent, deleted or expired writes nothing', asyn
   assert.deepEqual([world.disk.operations, world.node.engine.openBatch], [operations, openBatch]);
 });
 
-test('a read of a write that is not yet durable reports the log batch to wait for', async () => {
+test('a read that sees an unsynced write also returns the log batch that must be synced before replying', async () => {
   for (const cruelty of [0, 1]) {
     const world = await opened(TEST_NODE_OPTIONS, cruelty);
     world.disk.faults.set({ laterMs: [10, 10] });
@@ -128,7 +128,7 @@ test('a read of a write that is not yet durable reports the log batch to wait fo
   }
 });
 
-test('after an unsynced delete, a read or a second delete reports the log batch to wait for', async () => {
+test('a read or delete of a key whose deletion is unsynced returns the log batch to sync before replying', async () => {
   const world = await opened();
   world.write('a', 'v');
   await world.turn();

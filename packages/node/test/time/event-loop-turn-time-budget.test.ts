@@ -37,12 +37,12 @@ test("commands stop running soon after an event-loop turn's time budget is spent
   }
 });
 
-test('the time budget is checked after every large command', () => {
+test("an event-loop turn's time budget is checked after every large command", () => {
   const clock = new SimClock(new Scheduler());
   assert.equal(work(clock, new EventLoopTurnTimeBudget(clock, NO_OP_PROBE), 1, 1024 * 1024), EVENT_LOOP_TURN_BUDGET_MS);
 });
 
-test('the first command of a turn always runs, even when the simulator forces the budget to expire', async () => {
+test("the first command of an event-loop turn always runs, even if the turn's time budget is spent", async () => {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler);
   const probe = new SimProbe({ random: new SimRandom(1), cruelty: 1 });
@@ -54,7 +54,7 @@ test('the first command of a turn always runs, even when the simulator forces th
   }
 });
 
-test('time between event-loop turns does not count against the budget', async () => {
+test("time spent between event-loop turns does not count against the next turn's time budget", async () => {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler);
   const turn = new EventLoopTurnTimeBudget(clock, NO_OP_PROBE);

@@ -51,7 +51,7 @@ test('no timestamp is issued above the high-water mark that is persisted on disk
   }
 });
 
-test('under continuous writes, the stored timestamp bound is raised without extra log syncs', async () => {
+test('under continuous writes, the persisted timestamp high-water mark is raised without extra log syncs', async () => {
   const world = new NodeWorld();
   await world.open();
   world.node.keyspace.prepare();
@@ -86,7 +86,7 @@ test('after a long idle period, the timestamp high-water mark is persisted befor
   assert.equal(log.batches, before);
 });
 
-test('a raised timestamp bound is synced before a timestamp above the old bound is issued', async () => {
+test('a timestamp above the persisted high-water mark is issued only after a higher mark is synced', async () => {
   const world = new NodeWorld();
   await world.open();
   world.node.keyspace.prepare();

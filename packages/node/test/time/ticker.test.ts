@@ -22,7 +22,7 @@ function started() {
   return { ticker, ticksUntil, work };
 }
 
-test('an idle ticker calls its handler only on poll(), and passes it the time since the last tick', async () => {
+test('an idle ticker calls its handler only when polled, passing it the time since the last tick', async () => {
   const { ticker, ticksUntil } = started();
   assert.deepEqual(await ticksUntil(250), [[0, 0]]);
   ticker.poll();

@@ -68,7 +68,7 @@ test('a write is acknowledged when a majority has it on disk, and not before (I7
   group.until(isAcknowledged);
 });
 
-test("the majority need not include the leader's own disk (I7)", () => {
+test("a write is acknowledged once a majority has it on disk, even if the leader's own disk is stalled (I7)", () => {
   const group = RaftGroup.elected();
   group.stalledDisks.add(0).add(2);
   const isAcknowledged = group.write(0, 'a', 'second');
@@ -189,7 +189,7 @@ test("followers also track an absent replica's missed keys, so a new leader can 
   assert.deepEqual(catchUp(group, 1, 2), ['b', 'c']);
 });
 
-test('missed keys are tracked for a follower that is connected but does not acknowledge', () => {
+test('a follower that stayed connected but acknowledged nothing is later sent only the keys that it missed', () => {
   const group = RaftGroup.elected(SHORT_BACKLOG);
   group.commit(0, 'c', 'first');
   group.pass(LEASE_MS);
@@ -212,11 +212,11 @@ test('a catch-up from missed keys also undoes the uncommitted writes of a depose
   assert.equal(group.valueAt(0, 'a'), 'first');
 });
 
-test('if the missed keys exceed their memory budget, the follower is sent all keys', () => {
+test('a follower is sent all keys if the list of keys that it missed exceeds its memory limit', () => {
   assert.deepEqual(catchUp(afterLongAbsence({ missedKeysBytes: 1 }), 0, 2), ['a', 'b', 'c']);
 });
 
-test('missed keys are freed once the follower has caught up', () => {
+test("a follower's second catch-up does not resend the keys that it missed before the first", () => {
   const group = afterLongAbsence();
   catchUp(group, 0, 2);
   group.commit(0, 'a', 'second');

@@ -127,7 +127,7 @@ test('a restarted voter refuses to vote for one lease duration, since it may hav
   assert.equal(group.requestVote(2, term(2, 1)), 'granted');
 });
 
-test('a hand-over releases the leases, so the successor is elected at once (I5)', () => {
+test('after a leadership transfer, the successor is elected without waiting for the old lease to expire (I5)', () => {
   const group = RaftGroup.elected();
   group.commit(0, 'a', 'second');
   // Node 1 never learns of the step-down from the leader itself.
@@ -171,7 +171,7 @@ test('a follower that no longer hears from an idle leader cannot depose it while
   assert.deepEqual([group.serves(0), group.termOf(1)], [true, term(1, 0)]);
 });
 
-test("a follower's old suspicion of a live leader does not make it vote for another candidate later", () => {
+test('a follower that once wrongly suspected the leader does not help another follower depose it later', () => {
   const group = RaftGroup.elected();
   group.suspectLeader(1);
   group.pass(60 * LEASE_MS);
@@ -191,7 +191,7 @@ test('a pre-vote that is granted after the candidate has heard from its leader s
   assert.deepEqual([group.serves(0), group.termOf(2)], [true, term(1, 0)]);
 });
 
-test('followers do not depose a leader that is waiting for their own disks', () => {
+test('followers with stalled disks do not depose the leader that is waiting for their acks', () => {
   const group = RaftGroup.elected();
   group.stalledDisks.add(1).add(2);
   const isAcknowledged = group.write(0, 'a', 'second');

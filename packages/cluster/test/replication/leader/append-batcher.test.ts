@@ -47,7 +47,7 @@ test('writes too infrequent to batch are sent to all followers without delay', (
 });
 
 for (const size of [3, 5]) {
-  test(`under steady load, only a majority of ${size} replicas gets each write at once, at no cost in latency`, () => {
+  test(`under steady load, writes go at once to just a majority of ${size} replicas, and commit no slower`, () => {
     const group = RaftGroup.elected({ size });
     writes(group, 150, size);
     group.sent.length = 0;
@@ -59,12 +59,12 @@ for (const size of [3, 5]) {
   });
 }
 
-test('a follower whose appends are deferred receives a write within one tick', () => {
+test('a follower whose appends are delayed for batching still receives a write within 10 ms', () => {
   const { group, lagging } = withLaggard();
   assert.ok(group.until(() => group.valueAt(lagging, 'a') === group.valueAt(0, 'a')) <= 10);
 });
 
-test('a follower that stalls delays one commit by a tick at most', () => {
+test("when a follower's disk stalls, only the first commit is delayed, by at most 10 ms", () => {
   const { group, fast } = withLaggard();
   group.stalledDisks.add(fast);
   const [first, ...others] = writes(group, 50).map(({ tookMs }) => tookMs);
@@ -72,7 +72,7 @@ test('a follower that stalls delays one commit by a tick at most', () => {
   assert.deepEqual(new Set(others), new Set([2]));
 });
 
-test('no append is deferred for a second after a WAIT has counted the replicas', () => {
+test('for one second after a WAIT command, every write is sent to all followers without batching delay', () => {
   const { group } = withLaggard();
   group.replicasWithAll(0);
   assert.ok(writes(group, 450).every(({ lacking }) => lacking.length === 0));

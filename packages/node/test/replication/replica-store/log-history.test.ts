@@ -108,7 +108,7 @@ for (const [name, end] of Object.entries(ENDS)) {
   });
 }
 
-test('after a catch-up, the next tick starts a new change history in the log', async () => {
+test("after a catch-up, the commit log's history of changed keys starts again at the new log position", async () => {
   const world = await bookmarked();
   ENDS['a catch-up']?.(world);
   world.store.markStream(streamStateOf(2, 9, 9));
@@ -116,7 +116,7 @@ test('after a catch-up, the next tick starts a new change history in the log', a
   assert.deepEqual(historyOf(await world.restart()), [9]);
 });
 
-test('becoming the leader does not invalidate the change history in the log', async () => {
+test('the history of changed keys is still recovered from the commit log after a follower becomes leader', async () => {
   const world = await bookmarked();
   world.store.markPartition(PARTITION, followerStateOf(streamStateOf(1, 9, 9), logPositionAt(9), logPositionAt(9)));
   world.store.markStream(streamStateOf(1, 9, 9));
