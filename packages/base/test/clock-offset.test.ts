@@ -13,7 +13,7 @@ test('the lower bound on clock skew is the measured offset minus half the round-
   assert.deepEqual([ahead(4000, 10_000), ahead(4000, 14_000)], [0, 0]);
 });
 
-test('the skew between two remote clocks is the difference of their offsets, less both error bounds', () => {
+test('the lower bound on the skew of two remote clocks is their offset difference minus both error bounds', () => {
   const [first, second] = [
     { aheadMs: 5000, withinMs: 10 },
     { aheadMs: -1000, withinMs: 20 },

@@ -19,7 +19,7 @@ import {
 const NUMBERS = Array.from({ length: MAX_REPLICAS }, (_, at) => at + 1);
 const ALL: readonly Level[] = [...NAMED_LEVELS, ...NUMBERS];
 
-test('every consistency level round-trips through its text form, in either case', () => {
+test('every consistency level round-trips through its text form, in lower or upper case', () => {
   for (const level of ALL) {
     assert.equal(parseLevel(levelText(level)), level);
     assert.equal(parseLevel(levelText(level).toUpperCase()), level);

@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import { assertConstantCycleCost, assertLogarithmicCost, rangeRemovalCost } from './costs.ts';
 
 describe('the costs of collections', () => {
-  test('operations on ten times as many elements cost at most twice as much', () => {
+  test('an operation on ten times as many elements needs at most twice the page I/O', () => {
     assertLogarithmicCost(2000, 20_000, 2);
   });
 
@@ -13,5 +13,5 @@ describe('the costs of collections', () => {
     assert.ok(lookups < 800 && bytes < 30_000, `${lookups} lookups and ${bytes} bytes`);
   });
 
-  test('the cost of an add and a remove does not grow over 6,000 cycles', () => assertConstantCycleCost(500, 6000));
+  test('page I/O per add and remove does not grow over 6,000 repetitions', () => assertConstantCycleCost(500, 6000));
 });

@@ -157,7 +157,7 @@ describe('tree', () => {
     });
   }
 
-  test('trimming a large range reads few pages', () => {
+  test('removing almost all of 30,000 elements as one range reads under an eighth of the pages', () => {
     const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS);
     store.run((collection) => {
       for (let rank = 0; rank < 30_000; rank += 1) collection.tree(0).insertAt(rank, EMPTY_SPAN, span('x'.repeat(200)));
@@ -183,7 +183,7 @@ describe('tree', () => {
     assert.throws(() => store.check(), DamagedCollectionError);
   });
 
-  test('reading a tree throws DamagedCollectionError if an inner page and its leaves are all outdated', () => {
+  test('reading a tree throws DamagedCollectionError if all page updates of the last insert were lost', () => {
     const store = new MemoryStore(TINY_TREE_SIZE_LIMITS_FOR_TESTS);
     for (let count = 0; count < 120; count += 1) {
       const old = new Map(store.pages);

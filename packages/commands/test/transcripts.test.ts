@@ -32,7 +32,7 @@ const COMMANDS = DATA_COMMANDS.flatMap((row) => row.subcommands ?? [row]);
 for (const name of new Set([...COMMANDS.map(({ group }) => group), ...FAMILIES.map((family) => family.name)])) {
   const family = FAMILIES.find((found) => found.name === name);
   describe(`${name} commands`, () => {
-    test('the transcript has a successful call of every command', () => {
+    test('the recorded test cases include a successful call of every command', () => {
       const exchanges = family?.cases.flatMap((one) => one.exchanges) ?? [];
       const isCalled = (command: string): boolean =>
         exchanges.some(
@@ -46,7 +46,7 @@ for (const name of new Set([...COMMANDS.map(({ group }) => group), ...FAMILIES.m
 
     if (family === undefined) return;
     if (COLLECTION_FAMILIES.has(name)) {
-      test('the transcript has cases whose collections span several pages', () => {
+      test('the recorded test cases include collections that span several storage pages', () => {
         assert.ok(family.cases.some(({ tags }) => tags.includes('pages')));
       });
     }

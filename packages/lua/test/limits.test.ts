@@ -46,7 +46,7 @@ it('a string built by appending counts against the memory limit in proportion to
   assert.deepEqual(evaluate(source, { maxMemoryBytes: 1_000_000 }, machine), [200_000]);
 });
 
-it('a simple function recurses 350 levels deep', () => {
+it('a simple function can recurse 350 levels deep without reaching the default depth limit', () => {
   const source = 'local function f(n) if n == 0 then return 0 end return 1 + f(n - 1) end return f(350)';
   assert.deepEqual(evaluate(source, {}, machine), [350]);
 });
@@ -65,7 +65,7 @@ it('a list of more than 250 expressions is a syntax error', () => {
   assert.throws(() => machine.compile(`type(${'1, '.repeat(250)}1)`, 'x'), /function or expression too complex/);
 });
 
-it('nesting beyond the limit is a syntax error', () => {
+it('expressions or blocks nested 500 or more levels deep are a syntax error', () => {
   for (const count of [500, 10_000]) {
     const nestings = [
       `return ${'('.repeat(count)}1${')'.repeat(count)}`,
@@ -80,16 +80,16 @@ it('nesting beyond the limit is a syntax error', () => {
   }
 });
 
-it('a JavaScript stack overflow is reported as the depth limit', () => {
+it('a JavaScript stack overflow in a script is reported as exceeding the call depth limit', () => {
   assertEndsAt('depth', 'local function f() return 1 + f() end f()', { maxDepth: Number.POSITIVE_INFINITY });
 });
 
-it('long argument lists count against the depth limit', () => {
+it('recursing only 100 levels with 7,000 arguments per call exceeds the call depth limit', () => {
   const source = 'local function f(n, ...) if n > 0 then f(n - 1, ...) end end f(100, unpack({}, 1, 7000))';
   assertEndsAt('depth', source, {});
 });
 
-it('with heap measurement, garbage does not count against the memory limit, but live data does', () => {
+it('if the host provides measureHeap, only live data counts against the memory limit, not garbage', () => {
   const maxMemoryBytes = 1_000_000;
   const garbage = 'for i = 1, 3e4 do local s = "key:" .. i .. ":suffix" end';
   assertEndsAt('memory', garbage, { maxMemoryBytes });
@@ -107,7 +107,7 @@ it('a script that stays just below the memory limit does not trigger a heap meas
   assert.ok(count <= 80, `${count} measurements for ten times the limit`);
 });
 
-it('a loop that appends to a string and compares it with a constant stays within the memory limit', () => {
+it('building a 122 KB string by 2,000 appends, with a comparison before each, fits in a 1 MB memory limit', () => {
   const source =
     "local s = '' for i = 1, 2000 do if s ~= '' then s = s .. ',' end s = s .. ('x'):rep(60) end return #s";
   assert.deepEqual(evaluate(source, { maxMemoryBytes: 1_000_000 }, machine), [121_999]);

@@ -70,7 +70,7 @@ it('a host exception that is not a Lua error passes through protected calls unch
   assert.deepEqual(evaluate('return pcall(error, "x", 3)', {}, machine), [false, 'x']);
 });
 
-it('onCheckpoint is called at the requested step interval, and can end the run', () => {
+it('the onCheckpoint callback runs at the configured interval of steps, and stops the script by throwing', () => {
   const machine = new Machine();
   const stop = new Error('stop');
   const seen: number[] = [];
@@ -84,7 +84,7 @@ it('onCheckpoint is called at the requested step interval, and can end the run',
   assert.deepEqual(seen, [101, 202, 303]);
 });
 
-it('the steps and memory of a script do not depend on earlier runs', () => {
+it('running a script twice on one interpreter counts the same steps and allocated bytes both times', () => {
   const machine = new Machine();
   const script = machine.compile('return tostring({}), ("a1 b2"):gsub("[a-z]%d", string.upper)', 'user_script');
   const [first, second] = [1, 2].map(() => {

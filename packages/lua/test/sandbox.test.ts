@@ -15,7 +15,7 @@ it('the globals of JavaScript, and those of Lua that do I/O, do not exist', () =
   }
 });
 
-it('the names of JavaScript properties are ordinary keys', () => {
+it('JavaScript property names such as __proto__ and constructor are ordinary keys in Lua tables', () => {
   const machine = new Machine();
   for (const name of ['__proto__', 'constructor', 'toString', 'length', 'array', 'metatable', 'isReadOnly']) {
     const source = `
@@ -40,7 +40,7 @@ it('everything that a script can reach from the globals is a Lua value, and read
   assert.ok(reached.size > 200);
 });
 
-it('no operation modifies a read-only table', () => {
+it('modifying a read-only table fails, whether by assignment, rawset, metatables or the table library', () => {
   const machine = new Machine();
   const host = machine.defineLibrary('host', {});
   host.set(1, 2);

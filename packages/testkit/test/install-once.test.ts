@@ -25,7 +25,7 @@ async function installer(folder: string, last = ''): Promise<void> {
   await promisify(execFile)(process.execPath, ['--input-type=module', '--eval', program, folder]);
 }
 
-test('only one of several concurrent processes installs, even after an installer was killed', async () => {
+test('after an installer is killed, exactly one of three concurrent processes reruns the installation', async () => {
   const folder = join(base, 'tools');
   await assert.rejects(installer(folder, 'process.kill(process.pid, "SIGKILL")'));
   await Promise.all([installer(folder), installer(folder), installer(folder)]);

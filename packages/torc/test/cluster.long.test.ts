@@ -147,7 +147,7 @@ describe('cluster', () => {
       assert.deepEqual([met, values.map(String)], ['eventual', ['hinted']]);
     }));
 
-  it('a session that has read a write which is later rolled back then reads the committed value', () =>
+  it('after a write that a session has read is rolled back, the session reads the committed value', () =>
     withCluster({ nodes: 3, timeoutMs: 30_000 }, async (ring) => {
       const session = await until('a leader is cut off with a write', 120_000, async () => {
         ring.mend();

@@ -54,7 +54,7 @@ test('an embedded node runs commands, and shares its data with Redis clients', a
   }
 });
 
-test('a cluster runs commands, and its nodes listen on the same ports after a restart', async () => {
+test('an in-process cluster runs Redis commands, and a restarted node listens on the same port', async () => {
   const ring = await cluster({ nodes: 3, unsharded: [1] });
   try {
     await useCommands(ring.store, 'embedded');

@@ -59,7 +59,7 @@ test('on a full disk a write fails with `full`, and a following read returns the
   assert.deepEqual(await world.outcomes(store.put('k', Buffer.alloc(100_000)), store.get('k')), ['full', 'old']);
 });
 
-test('a write aborted while its key is read from disk is not applied, and close waits for pending calls', async () => {
+test('a delete aborted while it waits for a disk read is not applied, and close waits for pending calls', async () => {
   const world = new World();
   const first = await world.open();
   await world.outcomes(first.store.put('k', 'old'));
@@ -103,7 +103,7 @@ test('a TorcError has the underlying Refusal or DiskError as its cause, and the 
   assert.deepEqual(await codesOf(store.put('k', Buffer.alloc(100_000))), ['full', 'disk-full']);
 });
 
-test('a read from memory sets no timer, and concurrent disk reads each return their own value', async (t) => {
+test('a read from memory starts no timeout timer, and concurrent disk reads each get the right value', async (t) => {
   const world = new World();
   const first = await world.open();
   await world.outcomes(first.store.put('a', '1'), first.store.put('long', '2'));

@@ -20,7 +20,7 @@ async function turnsOf(work: Promise<unknown>): Promise<number> {
   return turns;
 }
 
-test('scanning an empty cluster does not spend an event-loop turn on each partition', async (t) => {
+test('scanning an empty cluster takes fewer event-loop turns than there are partitions', async (t) => {
   const ring = await cluster({ nodes: 3 });
   t.after(() => ring.close());
   const turns: number[] = [];

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { open, TorcError } from 'torc';
 
-test('calls fail with `closed` after another process takes the directory', { timeout: 300_000 }, async (context) => {
+test('calls fail with `closed` if another process locks the data directory', { timeout: 300_000 }, async (context) => {
   const folder = mkdtempSync(join(tmpdir(), 'torc-lost-'));
   context.after(() => rmSync(folder, { recursive: true }));
   const torc = await open(folder);

@@ -100,7 +100,7 @@ describe('open', () => {
     await assert.rejects(torc.batch(tooMany), has('invalid'));
   });
 
-  it('a call fails if its signal is aborted, its timeout is invalid or its level is impossible', async () => {
+  it('a call fails if its signal is aborted, its timeout is 0, or it needs more replicas than exist', async () => {
     await assert.rejects(torc.get('k', { signal: AbortSignal.abort() }), has('aborted'));
     await assert.rejects(torc.put('k', 'v', { signal: AbortSignal.abort() }), has('aborted'));
     assert.equal(await torc.get('k'), undefined);

@@ -66,7 +66,7 @@ test('published messages reach a subscriber on another node, whose subscription 
   await ring.close();
 });
 
-test('a network client resubscribes after a lost connection, and fails when channel access is revoked', async () => {
+test('a network client resubscribes after a disconnect, and gets `denied` if channel access is revoked', async () => {
   await using node = await TorcProcess.start();
   using admin = await RawRespClient.connect(node.port);
   await admin.command('ACL', 'SETUSER', 'app', 'on', '>secret', '+@all', '&*');

@@ -29,7 +29,7 @@ for (const isStandalone of [true, false]) {
       await rm(folder, { recursive: true });
     });
 
-    it('if the newer of two concurrent values expires, the older is visible only where siblings are kept', async () => {
+    it('when the newer of two concurrent values expires, only a siblings bucket returns the older one', async () => {
       for (const [name, isKept] of [
         ['sets', true],
         ['default', false],
@@ -44,7 +44,7 @@ for (const isStandalone of [true, false]) {
       }
     });
 
-    it('rejects a context with a timestamp near the maximum, and still accepts later writes', async () => {
+    it('rejects a causal context with a near-maximum timestamp, and still accepts later writes', async () => {
       const store = bucket('db1');
       const context = Context.of([{ actor: 1, since: 1, upto: MAX_STAMP - 2 }]);
       await assert.rejects(store.put('k', 'v', { context }), { code: 'invalid' });

@@ -155,7 +155,7 @@ test('a blind write skips the fast path if it would grow the version vector past
   assert.equal(vectorLengthAfterBlindWrite(encodeRecord(record), 0, 10, 0), 50);
 });
 
-test('writeExpiredAsTombstone gives the same bytes as encoding the equivalent tombstone', () => {
+test('rewriting an expired record as a tombstone gives the same bytes as encoding that tombstone from scratch', () => {
   fc.assert(
     fc.property(anyRecord, ({ vector, siblings }) => {
       const { expiresAtMs: _, ...version } = siblings[0] ?? assert.fail();

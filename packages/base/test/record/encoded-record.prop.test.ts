@@ -24,7 +24,7 @@ function decoded(bytes: Uint8Array): TorcRecord | undefined {
   }
 }
 
-test('isSingleSiblingRecord agrees with decodeRecord on intact and bit-flipped records', () => {
+test('isSingleSiblingRecord accepts an intact or bit-flipped one-version record exactly when decodeRecord does', () => {
   let passed = 0;
   fc.assert(
     fc.property(anyRecord, fc.boolean(), fc.nat(), fc.nat(7), (record, isDamaged, place, bit) => {
@@ -43,7 +43,7 @@ test('isSingleSiblingRecord agrees with decodeRecord on intact and bit-flipped r
   assert.equal(isSingleSiblingRecord(new Uint8Array(31), 0, 31), false);
 });
 
-test('when supersedes is true, merging the two records gives exactly the bytes of the newer one', () => {
+test('if recordSupersedes says that record A supersedes record B, merging them gives exactly the bytes of A', () => {
   let found = 0;
   const check = (next: TorcRecord, old: TorcRecord): void => {
     const [a, b] = [encodeRecord(next), encodeRecord(old)];

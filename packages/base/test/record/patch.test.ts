@@ -45,7 +45,7 @@ test('applying a chain of patches gives the same bytes as encoding each resultin
   }
 });
 
-test('a record patch is rejected unless its target is the exact collection version it was made for', () => {
+test('a delta to a collection record is rejected unless it is applied to the version it was computed from', () => {
   const random = new SimRandom(2);
   const base = makeCollectionRecord(HASH, STAMP, seededRandomBytes(random, 100));
   const { patch, result } = randomRecordPatch(random, base, STAMP + 5);

@@ -67,7 +67,7 @@ test('pruning happens on new writes only: merge never prunes', () => {
   assert.equal(mergeRecords(padded, a).vector.length, VECTOR_PRUNE_THRESHOLD_ENTRIES + 1);
 });
 
-test('a pruned and an unpruned replica have the same siblings, before and after merging', () => {
+test('pruning a version vector changes no siblings, even after a merge with an unpruned copy of the record', () => {
   let unpruned: TorcRecord | undefined;
   let pruned: TorcRecord | undefined;
   for (let n = 1; n <= ACTORS; n += 1) {
@@ -86,7 +86,7 @@ test('a pruned and an unpruned replica have the same siblings, before and after 
   );
 });
 
-test('a write pruned from the version vector can return as a sibling in a merge, but the newest still wins', () => {
+test('an old write whose version vector entry was pruned reappears in a merge, but only as a losing sibling', () => {
   const record = sixtyWrites(DAY + 1);
   const first = recordAfterWrite(undefined, { value: value(1) }, { actor: 1, stamp: DAY + 1 }, { lineageFloor: 0 });
   const merged = mergeRecords(record, first);

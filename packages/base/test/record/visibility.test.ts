@@ -49,19 +49,19 @@ test('under the siblings rule a read returns every live concurrent value, winner
   assert.deepEqual(answers(mixed, 'siblings'), [7, 3]);
 });
 
-test('a retried write is ordered by the timestamp of its first attempt', () => {
+test('under last-write-wins, a retried write competes with the timestamp of its first attempt', () => {
   const second = sibling(9, { firstStamp: 2, id: Uint8Array.of(1) });
   assert.deepEqual(answers(record(sibling(5), second), 'latest'), [5]);
 });
 
-test('versions with the same operation id are read as one version', () => {
+test('a read returns two siblings with the same operation id (a write and its retry) as one value', () => {
   const id = Uint8Array.of(7, 7);
   const both = record(sibling(4, { id }), sibling(8, { id, firstStamp: 4 }), sibling(6, { id: Uint8Array.of(8) }));
   assert.equal(distinctVersions(both.siblings).length, 2);
   assert.equal(answers(both, 'siblings').length, 2);
 });
 
-test('merge would not be associative if it removed the duplicate siblings that retried writes create', () => {
+test('removing the duplicate siblings of a retried write during merge would break associativity', () => {
   const id = Uint8Array.of(7);
   const one = { vector: [{ actor: 1, since: 1, upto: 1 }], siblings: [sibling(1, { id })] };
   const two = { vector: [{ actor: 1, since: 2, upto: 2 }], siblings: [sibling(2, { id, firstStamp: 1 })] };

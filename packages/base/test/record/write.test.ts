@@ -36,17 +36,17 @@ const d4 = put(d2, SZ, 4, 'D4', d2.vector);
 const conflict = mergeRecords(d3, d4);
 const d5 = put(conflict, SX, 5, 'D5', conflict.vector);
 
-test('Dynamo example: the first write, D1 at node Sx, creates a vector with one interval', () => {
+test('Dynamo paper example: the first write, D1 at node Sx, creates a version vector with one entry', () => {
   assert.deepEqual(values(d1), ['D1']);
   assert.deepEqual(d1.vector, [{ actor: SX, since: 1, upto: 1 }]);
 });
 
-test('Dynamo example: D2 at the same node supersedes D1 and extends its interval', () => {
+test('Dynamo paper example: write D2 at the same node supersedes D1, and advances the version vector entry', () => {
   assert.deepEqual(values(d2), ['D2']);
   assert.deepEqual(d2.vector, [{ actor: SX, since: 1, upto: 2 }]);
 });
 
-test('Dynamo example: D3 at node Sy supersedes D2 and adds an interval for Sy', () => {
+test('Dynamo paper example: write D3 at node Sy supersedes D2, and adds a version vector entry for Sy', () => {
   assert.deepEqual(values(d3), ['D3']);
   assert.deepEqual(d3.vector, [
     { actor: SX, since: 1, upto: 2 },
@@ -54,17 +54,17 @@ test('Dynamo example: D3 at node Sy supersedes D2 and adds an interval for Sy', 
   ]);
 });
 
-test('Dynamo example: D4 at node Sz supersedes D2 and does not cover the concurrent D3', () => {
+test('Dynamo paper example: write D4 at node Sz supersedes D2, but not the concurrent D3', () => {
   assert.deepEqual(values(d4), ['D4']);
   assert.equal(vectorCoversDot(d4.vector, { actor: SY, stamp: 3 }), false);
 });
 
-test('Dynamo example: merging the concurrent D3 and D4 keeps both as siblings', () => {
+test('Dynamo paper example: merging the concurrent writes D3 and D4 keeps both as siblings', () => {
   assert.deepEqual(values(conflict), ['D3', 'D4']);
   assert.deepEqual(values(mergeRecords(d4, d3)), ['D3', 'D4']);
 });
 
-test('Dynamo example: D5, written with the merged context, supersedes every earlier version', () => {
+test('Dynamo paper example: write D5, with the merged context, supersedes every earlier version', () => {
   assert.deepEqual(values(d5), ['D5']);
   for (const stale of [d1, d2, d3, d4, conflict]) assert.deepEqual(values(mergeRecords(d5, stale)), ['D5']);
 });
@@ -78,18 +78,18 @@ test('a write with an empty context keeps all existing siblings', () => {
   assert.deepEqual(values(put(conflict, SX, 6, 'D6', [])), ['D3', 'D4', 'D6']);
 });
 
-test('a blind write supersedes the versions on its own replica, but not concurrent ones elsewhere', () => {
+test('a write without a causal context supersedes local versions, but not concurrent ones on other replicas', () => {
   const blind = put(d3, SY, 6, 'D6');
   assert.deepEqual(values(blind), ['D6']);
   assert.deepEqual(values(mergeRecords(blind, d4)), ['D4', 'D6']);
 });
 
-test('a write throws an InvariantError unless its timestamp exceeds all in the version vector it supersedes', () => {
+test('a write throws an InvariantError if its timestamp is not above every timestamp in its record and context', () => {
   assert.throws(() => put(d2, SX, 2, 'again'), InvariantError);
   assert.throws(() => put(undefined, SY, 2, 'low', d2.vector), InvariantError);
 });
 
-test('a write that a node lost in a restart survives as a sibling when that node writes the key again', () => {
+test('if a node loses a write in a restart and writes the key again, a merge keeps both writes as siblings', () => {
   const lost = put(d2, SX, 7, 'lost');
   const atSy = mergeRecords(d2, lost);
   // Node Sx restarts with only the record `d2`. Its lineage floor is above every timestamp that it may have used.

@@ -34,7 +34,7 @@ it('bytesOf encodes strings as UTF-8, rejects unpaired surrogates and copies byt
   assert.deepEqual([...copy], [1, 2]);
 });
 
-it('a Context round-trips through its string form, and supports covers and union', () => {
+it('a causal context round-trips as a string, covers older contexts, and can be merged with another', () => {
   assert.deepEqual(Context.parse(A1.toString()).vector, A1.vector);
   assert.equal(Context.parse(Context.EMPTY.toString()).covers(A1), false);
   assert.equal(A2.covers(A1), true);
@@ -136,7 +136,7 @@ describe('a session', () => {
   }
   const reading = (context: Context): Reading => ({ values: [Buffer.from('v')], context });
 
-  it('reads its own writes at consistency level `strict`, and other keys at the requested level', async () => {
+  it('reads keys that it has written at level `strict`, and other keys at the requested level', async () => {
     const { session, levels } = over([]);
     await session.read('other', { level: 'one' });
     await session.put('k', 'v');
@@ -155,14 +155,14 @@ describe('a session', () => {
 
   const committed = (context: Context): Reading => ({ ...reading(context), met: 'linearizable' });
 
-  it('accepts an older value if the leader rolled back the one it had read, then reads from the leader', async () => {
+  it('that has read a rolled-back write accepts the older committed value, then reads at level `strict`', async () => {
     const { session, levels } = over([reading(A2), reading(A1), committed(A1), committed(A1)]);
     await session.read('k', { level: 'one' });
     for (let n = 0; n < 2; n += 1) assert.equal((await session.read('k', { level: 'one' })).context, A1);
     assert.deepEqual(levels, ['one', 'one', 'strict', 'strict']);
   });
 
-  it('after reading a hinted-handoff write, fails reads of that key until the leader has that write', async () => {
+  it('rejects reads of a key until the leader has the hinted-handoff write that the session read earlier', async () => {
     const hinted = A1.union(Context.of([{ actor: hintedWriteActorId(2), since: 20, upto: 20 }]));
     const { session } = over([reading(hinted), committed(A1), committed(A1), committed(hinted)]);
     await session.read('k', { level: 'one' });
@@ -170,7 +170,7 @@ describe('a session', () => {
     assert.equal((await session.read('k')).context, hinted);
   });
 
-  it('fails a slow leader read that returns an older version than a concurrent read has already seen', async () => {
+  it('rejects a late reply from the leader if a concurrent read has already returned a newer version', async () => {
     let answer: (late: Reading) => void = () => {};
     const late = new Promise<Reading>((resolve) => (answer = resolve));
     const { session, levels } = over([reading(A1), reading(Context.EMPTY), late, reading(A2)]);

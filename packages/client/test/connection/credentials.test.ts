@@ -56,7 +56,7 @@ it('connecting with a missing or wrong password fails with `denied`', async () =
   await assert.rejects(missing.drive(connectOnPlatform(missing, { nodes: ['a:1'] })), { code: 'denied' });
 });
 
-it('without permission for CLUSTER SLOTS, the client tries it once and then uses the seed node', async () => {
+it('if CLUSTER SLOTS is denied, the client does not retry it and sends its commands to the seed node', async () => {
   const platform = ring({ CLUSTER: NOPERM });
   const store = await platform.drive(connectOnPlatform(platform, { nodes: ['seed:1'], password: 'p' }));
   platform.nowMs += 60_000;

@@ -26,7 +26,7 @@ it('replies are matched to pipelined requests in order', async () => {
   assert.deepEqual(await platform.drive(Promise.all(asked)), [1, 2, 3]);
 });
 
-it('a request over the count or byte limit is rejected at once, until replies free capacity', async () => {
+it('a request is rejected at once while it would exceed the limit on pending requests or bytes', async () => {
   const { platform, pipeline } = open(([, n]) => `:${n}\r\n`, { requests: 2, bytes: 60 });
   const one = pipeline.ask(encodeRespCommand(['N', '1']), requester());
   const large = pipeline.ask(encodeRespCommand(['N', 'x'.repeat(60)]), requester());

@@ -43,14 +43,14 @@ async function failureOf(platform: FakePlatform, work: Promise<unknown>): Promis
   return error;
 }
 
-it('after a server rejects the MET option (report the consistency achieved), the client stops sending it', async () => {
+it('the client stops asking for the achieved consistency (option MET) once a server rejects that option', async () => {
   const { platform, store } = await begin((args) => (args.includes('MET') ? '-ERR syntax error\r\n' : ABSENT));
   for (let n = 0; n < 2; n += 1) assert.equal((await platform.drive(store.read('foo'))).met, undefined);
   assert.deepEqual(commands(platform), ['b:2 TORC.GET foo MET', 'b:2 TORC.GET foo', 'b:2 TORC.GET foo']);
 });
 
 describe('request routing', () => {
-  it('reads at consistency ONE are spread over replicas, but go to the leader for 1 s after a write', async (t) => {
+  it('reads at level ONE are spread over replicas, but go to the leader in the second after a write', async (t) => {
     const { platform, store } = await begin(([name]) => (name === 'TORC.PUT' ? APPLIED : ABSENT));
     let draws = 0;
     t.mock.method(platform, 'fraction', () => (draws++ % 6) / 6);
@@ -122,7 +122,7 @@ describe('request routing', () => {
     assert.deepEqual(commands(platform), ['c:3 TORC.GET foo MET', 'c:3 TORC.GET foo MET']);
   });
 
-  it('a put sends its consistency level inline, and a delete sends TORC.LEVEL only on a change of level', async () => {
+  it('put sends its consistency level as an argument; delete sends TORC.LEVEL first if the level changed', async () => {
     const { platform, store } = await begin(
       ([name]) => (name === 'DEL' ? ':1\r\n' : name === 'TORC.LEVEL' ? '*0\r\n' : APPLIED),
       {
@@ -201,7 +201,7 @@ describe('retries', () => {
     assert.deepEqual(commands(platform), [`b:2 TORC.PUT foo v ID ${error.id} MET`]);
   });
 
-  it('a write with a context is retried with the same operation id', async () => {
+  it('a write with a causal context is retried with the same operation id if its connection breaks', async () => {
     const { platform, store } = await begin((_, address) => (address === B ? 'BREAK' : APPLIED));
     const applied = await platform.drive(store.put('foo', 'v', { context: Context.EMPTY, id: 'mine' }));
     assert.deepEqual(applied, { dot: 'n1:77', homes: ['n1', 'n2'] });
@@ -229,7 +229,7 @@ describe('retries', () => {
     assert.equal(commands(platform).length, 1);
   });
 
-  it('retries stop when the retry budget is exhausted', async () => {
+  it('the client stops retrying UNAVAILABLE replies once it has used up its budget of 100 retries', async () => {
     const { platform, store } = await begin(() => '-UNAVAILABLE too few\r\n');
     for (let n = 0; n < 100; n += 1) assert.equal((await failureOf(platform, store.get('foo'))).code, 'unavailable');
     // 100 first attempts, plus one retry for each of the 100 tokens in the retry budget.
@@ -274,7 +274,7 @@ describe('timeouts, aborts and error replies', () => {
     assert.equal((await failureOf(platform, store.put('foo', 'v'))).code, 'unknown');
   });
 
-  it('resolve tells if a write was applied, and fails with `unsupported` if a node lacks TORC.RESOLVE', async () => {
+  it('resolve() reports if a write was applied, or fails with `unsupported` if TORC.RESOLVE is unknown', async () => {
     const { platform, store } = await begin(([, key]) =>
       key === 'foo' ? "-ERR unknown command 'torc.resolve'\r\n" : '$7\r\napplied\r\n',
     );

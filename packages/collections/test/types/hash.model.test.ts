@@ -36,7 +36,7 @@ for (const [name, sizes, fieldCount] of [
   ['tiny pages', TINY_TREE_SIZE_LIMITS_FOR_TESTS, 40],
   ['default pages', DEFAULT_TREE_SIZE_LIMITS, 6],
 ] as const) {
-  test(`a hash returns only unexpired fields, and its record expires with the last field: ${name}`, () => {
+  test(`a hash returns only unexpired fields, and expires when its last field does: ${name}`, () => {
     const random = new SimRandom(1);
     const store = new MemoryStore(sizes, EMPTY_HASH_TEMPLATE);
     const fields = Array.from({ length: fieldCount }, (_, n) => `${'f'.repeat(n % 5 === 0 ? 1100 : 1)}${n}`);

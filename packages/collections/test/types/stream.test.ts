@@ -45,7 +45,7 @@ test('a stream is encoded as the format documentation describes', () => {
   ]);
 });
 
-test('reading a truncated stream entry raises a damage error', () => {
+test('reading a truncated stream entry throws an error that says it is truncated', () => {
   const reader = new EntryReader(ByteSpan.of(Uint8Array.of(2, 1, 0x61, 2, 0x62)));
   reader.next();
   assert.throws(() => reader.next(), /truncated/);

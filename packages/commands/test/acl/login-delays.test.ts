@@ -14,7 +14,7 @@ test('the login delay of an address doubles up to a second, and resets after a m
   assert.equal(delays.recordFailure('a', 61_000), 10);
 });
 
-test('the oldest address is forgotten when the table of addresses is full', () => {
+test('failed logins are tracked for at most 4,096 client addresses, and the oldest is forgotten first', () => {
   const delays = new LoginDelays();
   for (let address = 0; address <= 4096; address += 1) delays.recordFailure(String(address), 0);
   assert.deepEqual([delays.recordFailure('1', 0), delays.recordFailure('0', 0)], [20, 10]);

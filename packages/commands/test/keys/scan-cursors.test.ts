@@ -9,7 +9,7 @@ import { ScanCursors } from '../../src/keys/scan-cursors.ts';
 const key = (n: number): Uint8Array => Buffer.from(`key ${n}`);
 const POSITION = 0xffff_fffe;
 
-test('a cursor at the start of a hash position resumes there without server-side state', () => {
+test('a SCAN cursor that encodes only a key hash resumes at that hash without any server-side state', () => {
   const cursors = new ScanCursors(1);
   for (const position of [1, 2 ** 31, 0xffff_ffff]) {
     const cursor = cursors.atPosition(position);
@@ -18,7 +18,7 @@ test('a cursor at the start of a hash position resumes there without server-side
   }
 });
 
-test('a cursor among keys of equal hash resumes after its last key, but only in the same database', () => {
+test('a SCAN cursor resumes after the last key returned, but ignores that key if used in another database', () => {
   const cursors = new ScanCursors(1);
   const cursor = cursors.atPlace(3, { position: POSITION, key: key(1) });
   assert.ok(Number.isSafeInteger(cursor) && cursor > 0);
@@ -26,7 +26,7 @@ test('a cursor among keys of equal hash resumes after its last key, but only in 
   assert.deepEqual(cursors.start(4, cursor), { position: POSITION });
 });
 
-test('a cursor whose state was evicted or lost in a restart resumes at the start of its hash position', () => {
+test('a SCAN cursor whose saved key was evicted or lost in a restart resumes at the first key with that hash', () => {
   for (const [count, bytes] of [
     [20_000, 10],
     [200, 64 * 1024],
@@ -41,7 +41,7 @@ test('a cursor whose state was evicted or lost in a restart resumes at the start
   }
 });
 
-test('a cursor from before a restart is not mistaken for a new one', () => {
+test('a SCAN cursor issued before a restart does not resume at the key saved for a cursor issued after it', () => {
   const before = new ScanCursors(4).atPlace(0, { position: POSITION, key: key(0) });
   const now = new ScanCursors(5);
   for (let n = 0; n < 1000; n += 1) now.atPlace(0, { position: POSITION, key: key(n) });
@@ -57,7 +57,7 @@ test('cursors still resume at the right key after their id counter wraps around'
   }
 });
 
-test('a cursor beyond the hash space ends the scan, and an unknown one restarts at its hash position', () => {
+test('a SCAN cursor of 2^53 or more ends the scan, and a small one that was never issued restarts it', () => {
   const cursors = new ScanCursors(1);
   for (const cursor of [2 ** 53, 2 ** 60, 2 ** 64]) assert.equal(cursors.start(0, cursor), undefined);
   assert.deepEqual(cursors.start(0, 12_345), { position: 0 });

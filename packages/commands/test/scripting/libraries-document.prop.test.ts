@@ -17,7 +17,7 @@ function change(random: SimRandom): SortedFunctionLibraries {
   return [{ name: random.pick(['x', 'y', 'z']), stamp: random.below(3), source, functions }];
 }
 
-test('merging library documents is independent of order and repetition, and survives encoding', () => {
+test('merging lists of function libraries gives the same result if they are reordered, repeated or re-encoded', () => {
   for (let seed = 0; seed < 200; seed += 1) {
     const random = new SimRandom(seed);
     const changes = Array.from({ length: 6 }, () => change(random));

@@ -17,7 +17,7 @@ test('encoding and decoding a payload preserves every byte of its sources', () =
   assert.deepEqual([...decodeFunctionDumpPayload(encodeFunctionDumpPayload(sources))], sources);
 });
 
-test('a source that is truncated or has an unknown encoding gives an error reply', () => {
+test('a FUNCTION RESTORE payload is rejected if a library source is truncated or has an unknown encoding', () => {
   for (const rest of [[], [5, 0x61], [0xff]]) {
     assert.throws(
       () => [...decodeFunctionDumpPayload(sealed(OPCODE.library, ...rest))],

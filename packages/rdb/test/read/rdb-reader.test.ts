@@ -155,7 +155,7 @@ test('a NaN score, a malformed listpack or a stream with inconsistent metadata i
   }
 });
 
-test('a pending entry that is listed twice is rejected, although the number of entries is right', () => {
+test('a stream whose consumers list the same pending entry twice is rejected, even if the entry count matches', () => {
   const group = `01 'g' 0601 01  02 ${ID} ${TIME} 01 ${ID.replace('5', '6')} ${TIME} 01`;
   for (const consumers of [`02 'a' ${TIME} 01 ${ID} 'b' ${TIME} 01 ${ID}`, `01 'a' ${TIME} 02 ${ID} ${ID}`]) {
     const file = fileOf(`13 'stream' 00 00 0601 0000 0000 02  ${group}  ${consumers}`);

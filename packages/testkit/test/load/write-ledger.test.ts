@@ -11,7 +11,7 @@ function ledgerOf(writes: readonly ValueOrNull[], acknowledged: number): WriteLe
   return ledger;
 }
 
-describe('the write ledger detects', () => {
+describe('the durability checker (WriteLedger) detects', () => {
   test('an acknowledged write that is missing after a restart', () => {
     assert.equal(ledgerOf(['a'], 1).recover('k', null)?.fault, 'lost');
     assert.equal(ledgerOf(['a', 'b'], 1).recover('k', null)?.fault, 'lost');
@@ -56,7 +56,7 @@ describe('the write ledger detects', () => {
     assert.equal(ledger.recover('k', 'a')?.fault, 'stale');
   });
 
-  test('an overwritten value from before an earlier restart', () => {
+  test('a value that survived one restart, was overwritten, and is back after the next restart', () => {
     const ledger = ledgerOf(['a'], 1);
     assert.equal(ledger.recover('k', 'a'), undefined);
     ledger.acknowledge('k', ledger.attempt('k', 'b'));
@@ -76,14 +76,14 @@ describe('the write ledger detects', () => {
   });
 });
 
-describe('the write ledger accepts', () => {
-  test('the last acknowledged value and every later attempt', () => {
+describe('the durability checker (WriteLedger) accepts', () => {
+  test('the last acknowledged value, or that of any later unacknowledged write, after a restart', () => {
     for (const found of ['b', 'c', 'd', null]) {
       assert.equal(ledgerOf(['a', 'b', 'c', null, 'd'], 2).recover('k', found), undefined);
     }
   });
 
-  test('a missing key or any attempted value if no write was acknowledged', () => {
+  test('a missing key, or any value that was sent, if no write was acknowledged', () => {
     for (const found of [null, 'a', 'b']) assert.equal(ledgerOf(['a', 'b'], 0).recover('k', found), undefined);
   });
 
@@ -92,7 +92,7 @@ describe('the write ledger accepts', () => {
     assert.equal(ledgerOf(['a', null, null], 2).recover('k', null), undefined);
   });
 
-  test('an older value from a read that was sent before the acknowledgement came', () => {
+  test('the old value from a read that was sent before the new value was acknowledged', () => {
     const ledger = ledgerOf(['a'], 1);
     const from = ledger.floorOf('k');
     ledger.acknowledge('k', ledger.attempt('k', 'b'));
@@ -100,14 +100,14 @@ describe('the write ledger accepts', () => {
     assert.equal(ledger.recover('k', 'b'), undefined);
   });
 
-  test('a later attempted value after a restart, although a read had seen the delete that preceded it', () => {
+  test('recovering an unacknowledged SET that was sent after a DEL, even if a read had found the key absent', () => {
     const ledger = ledgerOf(['a', null, 'b', null], 1);
     assert.equal(ledger.observe('k', null, ledger.floorOf('k')), undefined);
     assert.equal(ledger.recover('k', 'b'), undefined);
   });
 });
 
-describe('the write ledger', () => {
+describe('the durability checker (WriteLedger)', () => {
   test('tracks the latest value and sequence number of each key', () => {
     const ledger = ledgerOf(['a', null], 0);
     assert.equal(ledger.latest('k'), null);
@@ -130,7 +130,7 @@ describe('the write ledger', () => {
     assert.equal(ledger.recover('k', 'b')?.fault, 'stale');
   });
 
-  test('counts acknowledgements, and throws for one whose write was never attempted', () => {
+  test('counts acknowledged writes, and throws if a write that was never sent is acknowledged', () => {
     const ledger = ledgerOf(['a', 'b', 'c'], 2);
     assert.equal(ledger.acknowledged, 2);
     assert.throws(() => ledger.acknowledge('k', 9), RangeError);

@@ -27,7 +27,7 @@ describe('the final value of a key', () => {
     assert.equal(history.checkFinalValue(null)?.fault, 'lost');
   });
 
-  test('may come from a write with an unknown outcome, even one sent before a later write', () => {
+  test('may come from a write with an unknown outcome, even if a later write was acknowledged', () => {
     const history = new KeyHistory('k');
     history.unknown(history.sent(next(), 'u', true));
     put(history, 'a');
@@ -87,7 +87,7 @@ describe('a read', () => {
     assert.equal(history.checkRead('a', history.mark(true))?.fault, 'stale');
   });
 
-  test('that misses a QUORUM write is classified as lagging (`behind`), not as a `stale` strict read', () => {
+  test('that misses an acknowledged QUORUM write is reported as `behind`, not as the `stale` violation', () => {
     const history = new KeyHistory('k');
     put(history, 'a', false);
     put(history, 'b', false);
@@ -97,7 +97,7 @@ describe('a read', () => {
 });
 
 describe('with faults that skew timestamps', () => {
-  test('the checker requires writes through a leader to stay in order, but lets hinted writes be reordered', () => {
+  test('the checker requires writes through a leader to stay in order, but not hinted-handoff writes', () => {
     const history = new KeyHistory('k', true);
     put(history, 'a');
     history.acknowledged(history.sent(next(), 'b', false), next(), true);
@@ -110,7 +110,7 @@ describe('with faults that skew timestamps', () => {
     assert.equal(history.checkFinalValue('hint')?.fault, 'reordered');
   });
 
-  test('the checker reports a lost hinted write even if a later delete found the key absent', () => {
+  test('the checker reports a missing hinted-handoff write as lost, even if a later DEL found no key', () => {
     const history = new KeyHistory('k', true);
     put(history, 'hint', false);
     history.foundNothing(history.sent(next(), null, true), next());
@@ -118,7 +118,7 @@ describe('with faults that skew timestamps', () => {
     assert.equal(history.checkFinalValue(null)?.fault, 'lost');
   });
 
-  test('a hinted write that a leader has deleted must not reappear', () => {
+  test('the checker reports a hinted-handoff write that reappears after a strict delete', () => {
     const history = new KeyHistory('k', true);
     put(history, 'hint', false);
     put(history, null);
@@ -138,7 +138,7 @@ describe('a counter', () => {
     assert.deepEqual(faults, ['lost', undefined, undefined, 'countedTwice', 'forged']);
   });
 
-  test('is in violation if two INCRs return the same value, or one exceeds the number sent', () => {
+  test('is reported as wrong if two INCRs return the same value, or a result exceeds the number of INCRs sent', () => {
     const counter = new CounterHistory('c');
     const [first, second] = [counter.sent(), counter.sent()];
     assert.equal(counter.acknowledged(1, first), undefined);

@@ -129,7 +129,7 @@ test('an unexpected, oversized, missing or duplicate frame puts the reader in a 
   }
 });
 
-test('a message frame that arrives before the handshake is accepted is a protocol error', () => {
+test('a message frame is a protocol error until the receiver has accepted the handshake', () => {
   const reader = new FrameReader();
   reader.feed(
     joined([frameOf(FRAME_KIND_HELLO, 0, pseudoRandomBytes(20)), frameOf(FRAME_KIND_MESSAGE, 1, pseudoRandomBytes(3))]),

@@ -110,7 +110,7 @@ test('a message may list 4,096 replicas, and one more is rejected', () => {
   assert.throws(() => decode(longer), beyond);
 });
 
-test('a key listing may request or return 4,096 keys, and one more is rejected', () => {
+test('a list-keys request or its reply is accepted with 4,096 keys, and rejected with 4,097', () => {
   const listed = (length: number): PeerMessage => page(Array.from({ length }, () => NONE));
   const asked = (limit: number): PeerMessage => ({ ...EXAMPLES['list-keys'], limit });
   const beyond = codecError(/pageEntries: 4097, maximum 4096/);

@@ -114,7 +114,7 @@ test('a command with a 64 KiB key is decoded wherever it is split, and byte by b
 });
 
 describe('paused decoding', () => {
-  test('resumes without new input after the caller has overwritten the original chunk', () => {
+  test('resumes correctly even if the caller has overwritten the input chunk during the pause', () => {
     const chunk = bytesOf(`${respArrayOf('GET', 'a')}echo b\r\n${respArrayOf('GET', 'c')}*1\r\n$4\r\nPI`);
     const decoder = new RespDecoder(DEFAULT_RESP_LIMITS);
     decoder.feed(chunk);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { LookAheadParser } from '../../src/resp/look-ahead-parser.ts';
 import { DEFAULT_RESP_LIMITS } from '../../src/resp/limits.ts';
 
-test('the look-ahead parser takes the first declared key of a script, and the first argument of other commands', () => {
+test('the look-ahead parser finds the key of each command: the first key of EVALSHA or FCALL, else argument 1', () => {
   const commands = ['SET a v EX 1', 'EVALSHA sha 1 b x', 'fcall name 2 c d', 'EVAL source 0', 'EXPIRE e 1 NX'];
   const encode = (words: string[]): string =>
     `*${words.length}\r\n${words.map((word) => `$${word.length}\r\n${word}\r\n`).join('')}`;

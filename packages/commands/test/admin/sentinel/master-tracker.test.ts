@@ -27,7 +27,7 @@ test('a master that is down or in maintenance is replaced at once, and announced
   }
 });
 
-test('a live master is replaced only after another node has been the best candidate for the whole delay', () => {
+test('a healthy master is replaced only after the same other node has ranked first for MASTER_SWITCH_DELAY_MS', () => {
   const tracker = new MasterTracker(ring('a b c'));
   assert.deepEqual(events(tracker, 'b a c', 0), []);
   assert.deepEqual(events(tracker, 'a b c', 1), []);
@@ -38,18 +38,18 @@ test('a live master is replaced only after another node has been the best candid
   assert.deepEqual(events(tracker, 'c a b', 3 * MASTER_SWITCH_DELAY_MS), ['+switch-master a c', '+slave a c']);
 });
 
-test('replicas are announced when they join, fail and return', () => {
+test('a replica that joins, fails and recovers produces the Sentinel events +slave, +sdown and -sdown', () => {
   const tracker = new MasterTracker(ring('a b c'));
   assert.deepEqual(events(tracker, 'a b c d', 0), ['+slave d a']);
   assert.deepEqual(events(tracker, 'a -b c d', 1), ['+sdown b a']);
   assert.deepEqual(events(tracker, 'a b c d', 2), ['-sdown b a']);
 });
 
-test('a master that has left the ring is replaced', () => {
+test('when the master leaves the cluster, another node replaces it and +switch-master is published', () => {
   assert.deepEqual(events(new MasterTracker(ring('a b c')), 'b c', 0), ['+switch-master a b']);
 });
 
-test('a node without a majority reports itself as the master, but publishes no Sentinel events', () => {
+test('a node cut off from the majority reports itself as the master, but publishes no Sentinel events', () => {
   const tracker = new MasterTracker(ring('a b c'));
   assert.deepEqual(events(tracker, '-a -b c', 0), []);
   assert.equal(tracker.masterIn(ring('-a -b c'))?.name, 'c');
