@@ -68,7 +68,7 @@ test('close resolves only after all running jobs have finished', async () => {
   assert.equal(steps.length, 15);
 });
 
-test('killing the clock stops a running job at its current step', async () => {
+test("killing a node's simulated clock stops its running job, whose promise then never settles", async () => {
   const { clock, executor, steps } = makeWorld(1);
   const work = executor.run('walk', Uint8Array.of(1));
   await clock.scheduler.runUntil(() => steps.length === 2);
@@ -77,7 +77,7 @@ test('killing the clock stops a running job at its current step', async () => {
   assert.deepEqual(steps, ['1.0', '1.1']);
 });
 
-test("a job's promise rejects with a copy of its DiskError, or with an unwrapped simulated Crash", async () => {
+test('a job rejects with a copy of the DiskError if I/O fails, and with SimulatedCrash if the disk crashes', async () => {
   let thrown: unknown;
   const { clock, disk, executor } = makeWorld(1, (jobDisk) => ({
     open: () => {

@@ -34,7 +34,7 @@ test("the simulator's probe forces each rare code path at the given rate, indepe
   assert.ok(!answers(make(1), 'x').includes(false));
 });
 
-test('the probe records which planted bugs were queried, and rejects an unknown bug name', () => {
+test("the simulator's probe records which injectable bugs the code checked for, and rejects unknown names", () => {
   const probe = make(0, ['ack-before-sync']);
   assert.equal(probe.planted('ack-before-sync'), true);
   assert.equal(probe.planted('tail-not-rewritten'), false);

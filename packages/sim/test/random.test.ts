@@ -18,7 +18,7 @@ test('fixed seeds and fork labels always produce the same numbers', () => {
   );
 });
 
-test('chance honours the probabilities 0 and 1, and pick reaches every element or throws on none', () => {
+test('chance(0) is false, chance(1) is true, and pick can return any element and throws on an empty array', () => {
   const random = new SimRandom(1);
   assert.equal(random.chance(0), false);
   assert.equal(random.chance(1), true);

@@ -36,7 +36,7 @@ test('all continuations of an event run before the next event, however long thei
   assert.deepEqual(log, ['chain', 'next']);
 });
 
-test('turn-end callbacks run after the events that were due, and before events created in the turn', async () => {
+test('onTurnEnd callbacks run after the events already due, and before events that those events schedule', async () => {
   const scheduler = new Scheduler();
   const log: string[] = [];
   scheduler.at(1, () => {
@@ -124,7 +124,7 @@ test('jumps and drift of the wall clock do not affect monotonic time', async () 
   assert.equal(clock.monotonicMs(), 200);
 });
 
-test('a killed clock runs no timer or turn-end callback', async () => {
+test('after kill(), a simulated clock runs neither timers nor onTurnEnd callbacks', async () => {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler);
   const called: string[] = [];

@@ -18,7 +18,7 @@ test(`the simulator detects each of the first ${BUGS} deliberately injected bugs
   assert.deepEqual(caught, PLANTED_BUGS.slice(0, BUGS));
 });
 
-test('with a budget of zero runs, every planted bug is reported as not detected', async () => {
+test('with a limit of zero simulation runs, every deliberately injected bug is reported as not detected', async () => {
   for await (const { runs, verdict } of detectPlantedBugs(PLANTED_BUGS, 0)) {
     assert.equal(runs, 0);
     assert.match(verdict, /not detected/);

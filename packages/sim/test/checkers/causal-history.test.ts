@@ -36,7 +36,7 @@ function verdict(received: readonly Dot[], shown: readonly Dot[]): readonly stri
   return history.violations;
 }
 
-test('accepts a replica that has exactly the versions that no write has superseded', () => {
+test('the causality checker accepts a replica that has exactly the versions that no write has superseded', () => {
   assert.deepEqual(verdict([], []), []);
   assert.deepEqual(verdict([D1], [D1]), []);
   assert.deepEqual(verdict([D1, D2], [D2]), []);
@@ -44,21 +44,21 @@ test('accepts a replica that has exactly the versions that no write has supersed
   assert.deepEqual(verdict([D1, D2, D3, D4, D5], [D5]), []);
 });
 
-test('reports a sibling that disappears although no later writer had seen it', () => {
+test('the causality checker reports a sibling that disappears although no later writer had seen it', () => {
   assert.deepEqual(verdict([D1, D2, D3, D4], [D3]), ['a replica lost 3@4, although no later writer had seen it']);
   assert.deepEqual(verdict([D1, D2, D3, D4], []).length, 2);
   assert.deepEqual(verdict([D1], []), ['a replica lost 1@1, although no later writer had seen it']);
 });
 
-test('accepts a replica that keeps a superseded version beside its successor', () => {
+test('the causality checker accepts a replica that keeps a superseded version beside its successor', () => {
   assert.deepEqual(verdict([D1, D2], [D1, D2]), []);
 });
 
-test('reports a version that was never written', () => {
+test('the causality checker reports a version that was never written', () => {
   assert.deepEqual(verdict([D1], [D1, dot(9, 9)]), ['a replica shows 9@9, which was never written']);
 });
 
-test('reports a dot that is assigned to two writes', () => {
+test('the causality checker reports two writes that have the same dot (node and counter)', () => {
   const history = example();
   history.wrote(D3, seen());
   assert.deepEqual(history.violations, ['the dot 2@3 was assigned twice']);

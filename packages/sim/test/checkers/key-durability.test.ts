@@ -80,7 +80,7 @@ describe('after a restart, the durability checker reports', () => {
     assert.match(String(crashedAfter([value(1, 1)], 1).checkAfterRestart(shows(1, 'other'), NOW)), /answers other/);
   });
 
-  test('a rejected write that is readable, even if a later batch with the same number was synced', () => {
+  test('a rejected write that is readable, even if a successful write reused its batch number', () => {
     const checker = new KeyDurabilityChecker();
     checker.attempted(value(1, 1));
     checker.refused(1);
@@ -127,7 +127,7 @@ describe('the durability checker on a running node', () => {
     assert.match(String(checker.checkRead(shows(2), NOW, true)), /refused/);
   });
 
-  test('requires a value that was read to survive a crash only if that read waited for the disk sync', () => {
+  test('reports the loss of a previously read value in a crash only if that read had waited for a disk sync', () => {
     for (const durable of [true, false]) {
       const checker = new KeyDurabilityChecker();
       checker.attempted(value(1, 1));
@@ -146,7 +146,7 @@ test('the durability checker accepts a purged expired value even after the wall 
 });
 
 describe('the durability checker for snapshots', () => {
-  test('requires an acknowledged value until it expires, and not again if the wall clock moves back', () => {
+  test('allows an acknowledged value to be missing once it has expired, even if the clock then moves back', () => {
     const checker = crashedAfter([value(1, 1, NOW)], 1);
     assert.deepEqual(checker.durableWrite(NOW - 1), { attempt: value(1, 1, NOW), mayBeForgotten: false });
     assert.equal(checker.durableWrite(NOW)?.mayBeForgotten, true);

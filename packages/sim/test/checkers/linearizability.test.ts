@@ -153,7 +153,7 @@ describe('the checker accepts as linearizable', () => {
     });
   }
 
-  test('a read of a value that was never written, only if it is given as the initial value', () => {
+  test('a read of the configured initial value, which no operation wrote', () => {
     const operations = operationsOf([read('0', 0, 1), write('1', 2, 3), read('1', 4, 5)]);
     assert.equal(checkRegister(operations, { initial: '0' }).verdict, 'legal');
     assert.equal(checkRegister(operations).verdict, 'illegal');

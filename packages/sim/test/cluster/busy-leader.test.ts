@@ -99,14 +99,14 @@ test('a leader that announces a long pause stays leader, and no command fails or
   assert.equal(elections(), 0);
 });
 
-test('a long pause of the leader causes an election if the nodes do not support busy notices', async (t) => {
+test('a long stall of the leader causes an election if nodes cannot announce stalls in advance', async (t) => {
   const { cluster, leader, followers, elections, ask } = await startRing([FEATURE_EVENT_LOOP_BUSY_NOTICES]);
   whenApplying(t, () => cluster.sim(leader).clock.block(TURN_MS));
   await ask(followers[0], LARGE_WRITE);
   assert.ok(elections() > 0);
 });
 
-test('a follower that misses the busy notice cannot depose the busy leader', async (t) => {
+test("a follower that misses the leader's warning of an event-loop stall does not depose the leader", async (t) => {
   const { cluster, leader, followers, elections, ask } = await startRing();
   t.mock.method(cluster.node(followers[0]).peers.busy, 'note', () => {});
   whenApplying(t, () => cluster.sim(leader).clock.block(TURN_MS));
@@ -115,7 +115,7 @@ test('a follower that misses the busy notice cannot depose the busy leader', asy
   assert.equal(elections(), 0);
 });
 
-test('a leader does not step down while both followers apply its large write', async (t) => {
+test('a leader does not step down while both followers are stalled applying a large write', async (t) => {
   const { cluster, leader, followers, elections, ask } = await startRing();
   const blocked = followers.map((id) => slowDownFollower(t, cluster, id));
   await underLoad(cluster, [leader], async () => {
@@ -126,7 +126,7 @@ test('a leader does not step down while both followers apply its large write', a
   assert.equal(elections(), 0);
 });
 
-test('a leader that is isolated after its busy notice is replaced when the notice expires', async () => {
+test('if a leader announces a stall and is then isolated, failover waits for the maximum stall time', async () => {
   const { cluster, leader, followers, ask } = await startRing();
   cluster.node(leader).node.announceBusy(Number.POSITIVE_INFINITY);
   await cluster.world.pass(50);
@@ -138,9 +138,9 @@ test('a leader that is isolated after its busy notice is replaced when the notic
 });
 
 for (const [title, fail] of [
-  ['that is killed after its busy notice', ({ cluster, leader }: Ring) => cluster.sim(leader).crash('process')],
+  ['that is killed after it announces a stall', ({ cluster, leader }: Ring) => cluster.sim(leader).crash('process')],
   [
-    'that is isolated after it has withdrawn its busy notice',
+    'that is isolated after its announced stall has ended',
     async ({ cluster, leader }: Ring) => {
       await cluster.world.pass(500);
       cluster.cutOff(leader);
@@ -194,7 +194,7 @@ function runLong({ mock }: TestContext, { cluster, leader }: Ring, ms: number): 
 }
 
 for (const level of ['quorum', 'strict']) {
-  test(`a plain write at consistency level ${level} runs once, on the leader, even if it outlasts its timeout`, async (t) => {
+  test(`a slow MSET at consistency level ${level} runs once, on the leader, even past its timeout`, async (t) => {
     const ring = await startRing();
     const counts = runLong(t, ring, 4000);
     assert.equal(await ring.ask(ring.followers[0], [['TORC.LEVEL', 'WRITE', level], MSET]), 'OK');

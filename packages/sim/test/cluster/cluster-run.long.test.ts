@@ -13,7 +13,7 @@ import { runSeed } from '../../src/cluster/seed-run.ts';
 /** Random unless `TORC_SEED` is set. The test runner in `tools/check` sets it. */
 const FIRST_SEED = Number(process.env['TORC_SEED'] ?? Math.floor(Math.random() * 2 ** 31));
 
-test('a simulation with heavy traffic violates no invariant, and has enough operations and faults', async (t) => {
+test('a high-load simulation violates no invariant, and meets its minimum operation and fault counts', async (t) => {
   t.diagnostic(`seed ${FIRST_SEED}`);
   // Use more faults than the default, because some of them are scheduled after the last operation.
   const run = await runSeed(generatePlan({ seed: FIRST_SEED, pace: 'dense', faults: 40 }));
@@ -30,7 +30,7 @@ test('the same seed gives an identical result and trace hash, and another seed a
   assert.notEqual(other.hash, one.hash);
 });
 
-test('a plan produces the same run after a round trip through JSON', async () => {
+test('a simulation plan produces the same run after a round trip through JSON', async () => {
   const plan = generatePlan({ seed: FIRST_SEED, operations: 200, faults: 8, pace: 'dense' });
   assert.ok(countOperations(plan) >= 200);
   const stored = parsePlan(JSON.parse(JSON.stringify(plan)));

@@ -134,7 +134,7 @@ test('local_one and local_quorum requests fail with a LEVEL error in a data cent
   assert.ok(wrote.outcome === 'applied');
 });
 
-test('a freshly started node serves a local_quorum write itself, without the remote leader', async () => {
+test('a just-restarted node serves a local_quorum write without the leader in another data centre', async () => {
   const members = DCS.flatMap((dc) => nodesInDc(dc, 1));
   const cluster = await TestCluster.start({ seed: 'start', members, replicaCount: 3 });
   await cluster.until(() => convergenceProblems(cluster.world, []).length === 0);

@@ -65,7 +65,7 @@ test('a replica that was down during background expiry drops the expired values 
   await cluster.until(() => counts(cluster).every((count) => count === 0), 10_000);
 });
 
-test('a leader whose clock jumps ahead deletes nothing early', async () => {
+test('a leader whose wall clock jumps ahead does not expire keys early', async () => {
   const cluster = await filled(20_000);
   cluster.sim('a1').clock.jumpWall(HOUR_MS);
   await cluster.world.pass(10_000);

@@ -94,7 +94,7 @@ test('a ring grows from one node to five and shrinks back to one without losing 
   assert.deepEqual(new Set(listAt(cluster, 'e').map(({ state }) => state)), new Set(['done']));
 });
 
-test('planning to add a member changes nothing, and predicts the transfers that adding it makes', async () => {
+test('a dry run of adding a member changes nothing, and predicts the replica transfers of the real run', async () => {
   const cluster = await ringOf(3);
   const { epoch } = cluster.world.topology;
   const request = { kind: 'add', node: joiner('b') } as const;
@@ -147,7 +147,7 @@ test('a leaving member is not removed before it has delivered its hints', async 
   assert.deepEqual(valuesOf(await cluster.read('a1', 'late', 'strict')), ['kept']);
 });
 
-test('a dead voter is replaced by a new node on its host, and leaves the ring when it restarts', async () => {
+test('a new node can replace a dead voter on the same host, and the old one stays removed if restarted', async () => {
   const cluster = await ringOf(3);
   const dead = cluster.sim('a1');
   dead.crash('dropped');
@@ -198,7 +198,7 @@ test('an unresponsive joining node blocks no other membership change, and a canc
   await settles(cluster, 'a1 a2 a3 b');
 });
 
-test('a paused change moves nothing until it is resumed, and a cancelled removal leaves the member in place', async () => {
+test('removing a member makes no progress while paused, and cancelling the removal keeps the member', async () => {
   const cluster = await ringOf(4, { partitionBits: 5 });
   const { id } = await apply(cluster, 'a1', { kind: 'remove', node: 'a4' });
   accepted(await at(cluster, 'a1', (growth) => growth.pause(id)));

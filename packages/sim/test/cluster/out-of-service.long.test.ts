@@ -148,7 +148,7 @@ test('fencing half of the replicas loses no write, even if only one survivor has
   assert.deepEqual(cluster.storedValues('a2', 'local'), ['v']);
 });
 
-test('the test detects lost writes if elections after fencing a data centre need only a simple majority', async (t) => {
+test('negative control: simple-majority elections after fencing a data centre lose a write', async (t) => {
   t.mock.getter(Replica.prototype, 'votesNeeded', function (this: Replica) {
     return this.majority;
   });
@@ -203,7 +203,7 @@ for (const [name, copies] of [
   });
 }
 
-test('fencing a data centre is refused if it is reachable, or holds a majority and data loss is not accepted', async () => {
+test('fencing is refused for a reachable data centre, and must be forced if it holds most replicas', async () => {
   const cluster = await startDcs('fence most', { a: 2, b: 1 });
   const { dcs } = apisAt(cluster, 'b1');
   const fence = { action: 'fence', dc: 'a' } as const;

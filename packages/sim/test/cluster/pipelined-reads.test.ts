@@ -57,7 +57,7 @@ for (const [what, through, lines] of [
   ['an MGET after a GET', 'follower', ['GET key', 'MGET key key']],
   ['a GET after an MGET', 'follower', ['MGET key key', 'GET key']],
 ] as const) {
-  test(`${what} does not overtake a read that waits for the disk`, async (t) => {
+  test(`in a pipeline, ${what} does not overtake an earlier read that waits for the disk`, async (t) => {
     const ring = await ringWithKey();
     assert.deepEqual(await readDuringWrite(t, ring, ring[through], [...lines]), ['new', 'new', 'new']);
   });

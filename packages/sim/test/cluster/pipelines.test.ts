@@ -131,7 +131,7 @@ for (const [layout, db] of LAYOUTS) {
     assert.deepEqual(await ring.ask('GET key'), ['1']);
   });
 
-  test(`without a majority, the last pipelined SET of a key in ${layout} database wins`, async () => {
+  test(`on an isolated node, the last pipelined SET of a key in ${layout} database wins after healing`, async () => {
     const ring = await Ring.start(db);
     const cut = ring.world.network.isolate([ring.follower.host]);
     await ring.world.pass(10_000);
@@ -143,7 +143,7 @@ for (const [layout, db] of LAYOUTS) {
   });
 }
 
-test('reads and writes of different keys in an unsharded database share one commit', async (t) => {
+test('pipelined reads and writes of different keys in an unsharded database share one commit', async (t) => {
   const ring = await Ring.start(UNSHARDED_DB);
   const appends = countAppends(t, ring);
   const replies = await ring.ask(...times(20, (at) => (at % 2 === 0 ? `SET key${at} ${at}` : `GET key${at - 1}`)));

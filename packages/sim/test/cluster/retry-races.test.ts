@@ -129,7 +129,7 @@ test('a value that was read as expired stays absent under a new leader whose clo
   assert.equal(checkRegisterCalls(await play(script)).verdict, 'illegal');
 });
 
-test('a node that shuts down reports a forwarded write as unknown, never as rejected', async () => {
+test('a node that shuts down after forwarding a write never tells the client that the write was rejected', async () => {
   const calls = await play(async ({ cluster, follower, forward }) => {
     const { call } = await forward({ kind: 'write', value: 'v' });
     cluster.cutOff(follower);
@@ -139,7 +139,7 @@ test('a node that shuts down reports a forwarded write as unknown, never as reje
   assert.deepEqual(calls.at(-1)?.answer.values, ['v']);
 });
 
-test('a hint does not bring back a sibling that was never committed', async () => {
+test('hinted handoff from an isolated leader does not resurrect its uncommitted write as a sibling', async () => {
   await play(async ({ cluster, leader, follower }) => {
     const more = { db: SIBLINGS_DB, context: [] };
     const cut = cluster.cutOff(leader);
@@ -153,7 +153,7 @@ test('a hint does not bring back a sibling that was never committed', async () =
   });
 });
 
-test('an uncommitted write is rolled back after a restart, even if the disk was full earlier', async () => {
+test('a crashed leader rolls back its uncommitted write on rejoining, even if its disk was once full', async () => {
   await play(async ({ cluster, leader, follower, ask }) => {
     const sim = cluster.sim(leader);
     sim.disk.capacityBytes = 0;

@@ -52,7 +52,7 @@ async function writeAll(cluster: TestCluster, names: readonly string[], more: Pa
   }
 }
 
-test('a scan of an idle ring returns every key once, at any page size, with pages from all nodes', async () => {
+test('a scan of an idle ring returns every key once, at any page size, when continued on different nodes', async () => {
   const cluster = await ring('still');
   const names = Array.from({ length: 150 }, (_, n) => `key ${n}`);
   names.push(...Array.from({ length: 150 }, (_, n) => `{tag}${n}`), '', '{', '__proto__');

@@ -20,7 +20,7 @@ test('during the loss of a data centre, local_quorum works, each_quorum writes f
   assert.ok(during.length === 2 && during.every(({ asked, applied }) => asked > 5 && applied === 0));
 });
 
-test('a scenario reports an unmet expectation as a violation', async () => {
+test('a simulation scenario reports a violation if a request success rate is outside its expected range', async () => {
   const clients = DC_LOSS_SCENARIO.plan.workload.clients.map((client) => ({ ...client, operations: 5 }));
   const wrong = { phase: 'before', dc: 'd2', kind: 'write', level: 'local_quorum', maxApplied: 0 } as const;
   const none = { phase: 'after', dc: 'd2', kind: 'write', level: 'local_quorum', minApplied: 0.5 } as const;

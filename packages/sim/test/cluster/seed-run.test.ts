@@ -24,7 +24,7 @@ const ENOUGH: ClusterRunResult = {
   hash: 'one',
 };
 
-test('a simulation with too few nodes, operations, faults or compactions reports each shortfall', () => {
+test('a simulation warns if it had too few nodes, operations, faults or compactions to be a useful test', () => {
   assert.deepEqual(insufficientActivityWarnings(ENOUGH), []);
   const lacking: readonly [Partial<ClusterRunResult>, RegExp][] = [
     [{ nodes: 2 }, /2 nodes/],

@@ -36,7 +36,7 @@ test('shrinkNumber finds the smallest number that fails', async () => {
   }
 });
 
-test('violations that differ only in names and numbers have the same signature', () => {
+test('the shrinker treats violation messages that differ only in names and numbers as the same failure', () => {
   const one = 'key 0/mixed-1: [c1 at n1 read quorum -> applied c2.1] misses [c3 at n2 write c3.4 one -> applied]';
   const same = 'key 1/mixed-9: [c4 at n3 read all -> applied] misses [c1 at n1 write c1.1 all -> applied]';
   const other = 'key 0/key-1-2: replicas differ after healing: [["n1","1 2"]]';
@@ -70,7 +70,7 @@ async function runPlanted(plan: ClusterPlan): Promise<readonly string[]> {
   return (await new ClusterRun({ plan, planted: ['merge-drops-a-sibling'] }).run()).violations;
 }
 
-test('a plan that exposes a planted bug shrinks by half or more, and still fails when reloaded', async () => {
+test('a simulation plan that fails on an injected bug shrinks by half or more, and still fails', async () => {
   const found = await failingPlan();
   const shrunk = await shrinkPlan(found, { run: runPlanted, maxRuns: 70 });
   assert.ok(shrunk !== undefined, 'the plan fails with the bug');
@@ -83,14 +83,14 @@ test('a plan that exposes a planted bug shrinks by half or more, and still fails
   assert.deepEqual((await new ClusterRun({ plan: stored }).run()).violations, [], 'it is the bug that was shrunk to');
 });
 
-test('a plan that does not fail is not shrunk', async () => {
+test('the test-case shrinker returns nothing for a simulation plan that does not fail', async () => {
   const small = generatePlan({ seed: 2, operations: 40, faults: 0, pace: 'dense', dcs: 1, hasCollections: false });
   const run = async (plan: ClusterPlan): Promise<readonly string[]> =>
     (await new ClusterRun({ plan }).run()).violations;
   assert.equal(await shrinkPlan(small, { run, maxRuns: 5 }), undefined);
 });
 
-test('parsing an invalid stored plan throws an error that names the problem', () => {
+test('parsing an invalid simulation plan throws an error that names the problem', () => {
   const change = (part: object): unknown => ({ ...drawn(1), ...part });
   assert.throws(() => parsePlan(change({ format: 2 })), /format/);
   assert.throws(() => parsePlan(change({ faults: [{ ...drawn(1).faults[0], kind: 'flood' }] })), /flood/);

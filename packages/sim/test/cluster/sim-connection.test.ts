@@ -39,17 +39,17 @@ test('a missing reply from a crashed node is not a violation', async () => {
   assert.deepEqual(await exchange(SET, '', { dies: true }), { outcome: 'silent', values: [], violations: '' });
 });
 
-test('an UNKNOWN error gives a write an unknown outcome, and a TIMEOUT error rejects it', async () => {
+test('the simulated client records a write as unknown after -UNKNOWN, and as rejected after -TIMEOUT', async () => {
   assert.equal((await exchange(SET, '-UNKNOWN no answer came\r\n')).outcome, 'unknown');
   assert.equal((await exchange(SET, '-TIMEOUT it was not begun\r\n')).outcome, 'rejected');
 });
 
-test('the simulated client records a SET at QUORUM as possibly served without a leader', async () => {
+test('the simulated client does not assume that a successful SET at QUORUM went through the leader', async () => {
   assert.equal((await exchange(SET, '+OK\r\n')).isLeaderless, false);
   assert.equal((await exchange({ ...SET, level: 'quorum' }, '+OK\r\n')).isLeaderless, undefined);
 });
 
-test('the simulated client exposes a non-atomic EXEC: mismatched reads, or a write that partly failed', async () => {
+test('the simulated client flags an EXEC as non-atomic if its two reads differ or only one write fails', async () => {
   const read: SimRequest = { ...SET, kind: 'read', twin: '{k}twin', form: 'multi' };
   const queued = '+OK\r\n+QUEUED\r\n+QUEUED\r\n';
   assert.deepEqual((await exchange(read, `${queued}*2\r\n$1\r\na\r\n$1\r\na\r\n`)).values, ['a']);

@@ -32,7 +32,7 @@ test('a command of unknown outcome takes effect at most once, at any time after 
   assert.equal(verdictOf(call(1, 2, 'LRANGE k', ['a']), push), 'illegal');
 });
 
-test('the model lets a key disappear only if it has an expiry, and never lets it reappear', () => {
+test('the history checker lets a key vanish without a delete only if it has a TTL, and never lets it return', () => {
   const [add, expire, gone] = [call(1, 2, 'SADD k a', 1), call(3, 4, 'PEXPIRE k 9', 1), call(5, 6, 'SMEMBERS k', [])];
   assert.equal(verdictOf(add, gone), 'illegal');
   assert.equal(verdictOf(add, expire, gone), 'legal');

@@ -79,14 +79,14 @@ async function play(cases: readonly Case[], through: 'leader' | 'follower'): Pro
 }
 
 for (const through of ['leader', 'follower'] as const) {
-  test(`data that a command sent to the ${through} saw as expired does not reappear after a failover`, () =>
+  test(`once a command sent to the ${through} has seen data as expired, a failover does not bring it back`, () =>
     play(commandCases(), through));
 }
 
 test('an expired key that KEYS has omitted stays absent after a failover', () =>
   play([{ setup: [`SET key v PX ${TTL_MS}`], finds: ['KEYS k*', ''], check: ['EXISTS key', '0'] }], 'follower'));
 
-test('a long-running command is invalidated if a key that it has read expires and another client sees that', async () => {
+test("a running command is marked outdated when another client's GET expires a key that it has read", async () => {
   const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 0 });
   await sendPipeline(world, memberAt(world, 0), `SET key v PX ${TTL_MS}`);
   const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) ?? assert.fail();

@@ -84,7 +84,7 @@ async function repair(t: TestContext, { leader, world }: Ring, during?: () => Pr
   return sentBytes;
 }
 
-test('repairing two pages of a large list does not transfer the whole list, even during writes to it', async (t) => {
+test('repairing a small part of a large list does not transfer the whole list, even during writes to it', async (t) => {
   const ring = await filledRing((_, value) => `RPUSH ${KEY} ${value}`);
   tamper(ring, collectionPageBucketOf(0));
   const sentBytes = await repair(t, ring, async () => {

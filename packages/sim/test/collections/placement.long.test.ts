@@ -40,7 +40,7 @@ async function setLayout(world: ClusterWorld, layout: ShardingLayout): Promise<s
   return JSON.stringify(await world.settle(at.serve(() => api.setLayout([1], layout), 20_000)));
 }
 
-test('collection pages follow their partitions through moves and splits, and KEYS omits them', async () => {
+test('large lists survive partition moves and splits, and KEYS does not show their internal records', async () => {
   const world = await startRing({ racks: ['r', 'r', 'r'], partitionBits: 1, partitionsPerMember: 2 });
   await fill(world);
   const pages = allPages(world);
@@ -75,7 +75,7 @@ test('large lists survive a crash of all members, and a member that lost its dis
   assert.ok(filled.running.leaders.transfers.receiver.receivedBytes > KEYS.length * 1000);
 });
 
-test('unsharding a flushed database first frees its leftover collection pages, even untracked ones', async (t) => {
+test('unsharding frees list records that FLUSHDB left on disk, even if garbage collection missed them', async (t) => {
   const world = await startRing({ racks: ['r', 'r', 'r', 'r'], partitionBits: 2, buckets: ['default', 'changing'] });
   await fill(world, 1);
   for (const { running } of world.members) t.mock.method(running.node.collector.garbage, 'add', () => {});

@@ -71,7 +71,7 @@ function stateOf({ member }: SimMember): string | undefined {
   return member?.leaders.leadership?.maintenance.reportOf(0)?.state;
 }
 
-test('while restored backups are merged, no replica that could lead has a broken list, even after a crash', async () => {
+test('merging restored backups leaves no half-copied list on an electable replica, even after a crash', async () => {
   const interrupted: string[] = [];
   for (const newest of [0, 1]) {
     // Only two members start, so neither can serve before the other has the merged records.
@@ -113,7 +113,7 @@ function losePage({ running }: SimMember): void {
   new RecordOverwriter(engine).putAbsent(new EngineKey().pointAtEncoded(key, 0, key.length));
 }
 
-test('a repair brings back a page that the leader has lost', async () => {
+test('a repair from a follower restores the part of a large list that the leader has lost', async () => {
   const world = await startRing(SHAPE);
   await sendPipeline(world, memberAt(world, 0), `RPUSH list ${LIST_ELEMENTS}`);
   const leader = leaderOf(world) ?? assert.fail();
@@ -126,7 +126,7 @@ test('a repair brings back a page that the leader has lost', async () => {
   await assertList(world, 'list', LIST_ELEMENTS);
 });
 
-test('a list that lacks a page on every replica answers DAMAGED, and can be deleted', async () => {
+test('if every replica has lost part of a list, LRANGE fails with DAMAGED and DEL still deletes the list', async () => {
   const world = await startRing(SHAPE);
   const first = memberAt(world, 0);
   await sendPipeline(world, first, `RPUSH list ${LIST_ELEMENTS}`);

@@ -4,11 +4,11 @@ import { sendPipeline } from '../../src/workloads/list-client.ts';
 import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import { runRollingUpgradeWorkload } from '../../src/workloads/rolling-upgrade.ts';
 
-test('a rolling upgrade enables collections only once all members support them, then bars older releases', async () => {
+test('a rolling upgrade enables collection types once all members support them, then bars old releases', async () => {
   assert.deepEqual(await runRollingUpgradeWorkload(1, []), []);
 });
 
-test('the first commands of a new ring wait until the voters allow collections', async () => {
+test('an RPUSH on a newly started ring waits until collection types are enabled, instead of failing', async () => {
   const commands = [
     ['RPUSH list a'],
     ['MULTI', 'RPUSH list a', 'EXEC'],

@@ -9,7 +9,7 @@ import { HeatMeter } from '@torc/node/balancing/heat-meter';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { runPipeline, startRingWithBothLayouts, UNSHARDED } from './two-layouts.ts';
 
-test('the autoscaler does not shard a busy database that has run a cross-slot RENAME, until CLEARUSES', async () => {
+test('a cross-slot RENAME stops the autoscaler from sharding a database until TORC.DB CLEARUSES is run', async () => {
   const world = await startRingWithBothLayouts();
   const [a1, a2] = world.members as [SimMember, SimMember];
   const growth = new MembershipApi(a1.running, a1.clock);

@@ -72,7 +72,7 @@ test('an unsharded database records exactly those commands that would fail if it
   assert.equal(world.members[0]?.running.node.uses.of(SHARDED).verdict, 'safe');
 });
 
-test('the record of cross-slot commands survives crashes, and CLEARUSES also clears it on a down member', async () => {
+test('the record of cross-slot commands survives crashes, and stays cleared when a down member returns', async () => {
   const world = await startRingWithBothLayouts();
   const [a1, a2, a3] = world.members as [SimMember, SimMember, SimMember];
   await runPipeline(world, a1, UNSHARDED, 'RENAME a b');
@@ -91,7 +91,7 @@ test('the record of cross-slot commands survives crashes, and CLEARUSES also cle
   await agreeOn(world, 'safe');
 });
 
-test('sharding is judged safe after a cross-slot MGET, but unsafe while a majority of members is down', async () => {
+test('the pre-sharding safety check passes after a cross-slot MGET, but fails with most members down', async () => {
   const world = await startRingWithBothLayouts();
   const [a1, ...others] = world.members as [SimMember, SimMember, SimMember];
   await runPipeline(world, a1, UNSHARDED, 'MGET a b');

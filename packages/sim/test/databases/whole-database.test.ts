@@ -33,7 +33,7 @@ function storedBy({ running }: SimMember): number {
 }
 
 for (const always of [[], ['script-runs-long', 'command-runs-long']]) {
-  test(`transactions and scripts can list and flush all keys, ${always.length > 0 ? 'in slices' : 'inline'}`, async () => {
+  test(`transactions and scripts can list and flush all keys, ${always.length > 0 ? 'time-sliced' : 'without yielding'}`, async () => {
     const world = await startRingWithBothLayouts(always);
     for (const member of world.members) {
       const run = (...commands: Parameters<typeof send>[2]): Promise<string[]> =>
@@ -104,7 +104,7 @@ test('DBSIZE fails with BUSY while a long script is running in the same database
   assert.match((await runPipeline(world, a2, UNSHARDED, 'DBSIZE')).join(), /^BUSY/);
 });
 
-test('EXEC is aborted and writes nothing if a member stops supporting a FLUSHDB that was already queued', async (t) => {
+test('EXEC aborts and writes nothing if, after FLUSHDB was queued, a member turns out not to support it', async (t) => {
   const world = await startRingWithBothLayouts();
   const [a1] = world.members as [SimMember];
   await runPipeline(world, a1, UNSHARDED, 'SET old 1');

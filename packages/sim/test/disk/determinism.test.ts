@@ -53,7 +53,7 @@ test('different seeds produce different disks', async () => {
   assert.ok(seen.size > 60, `${seen.size} different numbers`);
 });
 
-test('the data that a simulated crash loses is determined by the random-stream label of the restart', () => {
+test('restarts of a simulated disk with the same random seed label lose the same unsynced data', () => {
   const disk = makeDisk(1);
   disk.create('a').writeNow(filledBytes(9000, 1), 0, 9000, 0);
   disk.syncDirectory('');

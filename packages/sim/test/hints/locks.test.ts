@@ -12,7 +12,7 @@ const page = readFileSync(new URL('../../../../docs/using/locks-and-counters.md'
 /** The rows of the page's table: the level of the `DEL`, its reply, and what becomes of the lock. */
 const rows = [...page.matchAll(/^\| `(\w+)`[^|]* \| `(0|UNAVAILABLE)` \| (deleted|kept) \|$/gm)];
 
-test('the documented table for releasing a lock on an isolated node covers ONE, QUORUM and STRICT', () => {
+test('the documentation lists the outcome of releasing a lock on an isolated node at ONE, QUORUM and STRICT', () => {
   assert.deepEqual(
     rows.map(([, level]) => level),
     ['one', 'quorum', 'strict'],

@@ -88,7 +88,7 @@ test("a follower's catch-up stops copying a database once unsharding has moved i
   assert.deepEqual(await covered(), [0, collectionPageBucketOf(0)]);
 });
 
-test('a database that is being unsharded stays unavailable while a member is still receiving a partition', async () => {
+test('unsharding waits, with the database unavailable, while a member is receiving a partition copy', async () => {
   const world = await newRing();
   let isCopying = true;
   const get = (): boolean => isCopying && databaseLayoutOf(world.topology, DB) === 'unsharded';
@@ -132,7 +132,7 @@ test('a member on a disk image from before sharding drops its stale keys, even i
   assert.equal(outdated.running.node.engine.state(STATE_MAY_HAVE_OLD_LAYOUT_KEYS), 0);
 });
 
-test('a member on a disk image from before sharding drops stale keys, but keeps an MSET accepted in isolation', async () => {
+test('an MSET accepted by an isolated member on a pre-sharding disk image survives stale-key cleanup', async () => {
   const world = await newRing();
   const { outdated, cut } = await startOutdated(world);
   await world.pass(12_000);

@@ -31,6 +31,6 @@ for (const members of [3, 5]) {
   });
 }
 
-test('a member that starts on a disk from before a layout change receives the writes that it lacks', async () => {
+test('a member restarted on a disk image from before resharding receives the writes that it lacks', async () => {
   assert.deepEqual(await runRestartOnOutdatedDiskScenario(1), []);
 });

@@ -148,7 +148,7 @@ test('peers of a powered-off host time out, or get a reset if it restarts before
   }
 });
 
-test('a restarted process presents its new boot counter, and its old connections are reset', async () => {
+test('after a process restarts, its old connections are reset and new ones carry its new boot counter', async () => {
   const world = await talking();
   world.kill('b');
   world.start('b', 2);

@@ -27,7 +27,7 @@ test('a follower that disconnects just after its disk rejected an append receive
   assert.deepEqual(cluster.storedValues(follower.id, 'k'), [value]);
 });
 
-test('a replica becomes complete even if its disk rejected a write before replication had started', async (t) => {
+test('a restarted replica catches up even if its disk rejected a write before replication had started', async (t) => {
   const cluster = await TestCluster.start({ seed: 'early', members: nodesInDc('a', 3), replicaCount: 3 });
   cluster.sim('a3').crash('process');
   const { mock } = t.mock.method(ReplicationHost.prototype, 'begin', () => {});

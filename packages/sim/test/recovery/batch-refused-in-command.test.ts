@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
 
-test("after a disk-full error, the leader's running command writes nothing and is left to the next leader", async () => {
+test('after a disk-full error on the leader, a running command writes nothing and is marked for retry', async () => {
   const cluster = await TestCluster.start({ seed: 1, members: nodesInDc('a', 3), replicaCount: 3 });
   await cluster.world.pass(2000);
   await cluster.write('a1', 'k', 'v', 'all');

@@ -5,7 +5,7 @@ import { runCrashCatchUpWorkload } from '../../src/workloads/crash-catch-up.ts';
 
 const SEEDS = [1, 2, 3, 5];
 
-test('replicas converge after crashes under load, by each of the catch-up methods', async () => {
+test('replicas converge after crashes under load, by log replay, resent keys and full comparison', async () => {
   const reached = new Set<string>();
   for (const seed of SEEDS) {
     const result = await runCrashCatchUpWorkload(seed, []);

@@ -36,7 +36,7 @@ async function startTwin(cluster: TestCluster, host: string, image: DiskImage): 
 }
 
 for (const isCutOff of [true, false]) {
-  test(`a node stops when its duplicate joins, ${isCutOff ? 'once it reconnects' : 'although it is connected'}`, async () => {
+  test(`${isCutOff ? 'an isolated node stops on reconnecting' : 'a connected node stops'} if a clone of it has joined the ring`, async () => {
     const cluster = await startRing(`twin ${isCutOff}`);
     const { epoch } = cluster.node('a1').ring;
     cluster.world.network.addHost({ name: 'twin' });
@@ -55,7 +55,7 @@ for (const isCutOff of [true, false]) {
   });
 }
 
-test('of two duplicates of a node that are first accepted by different peers, at least one stops', async () => {
+test('if two clones of a node join through different peers, at least one stops once the network heals', async () => {
   const cluster = await startRing('two twins');
   const { network } = cluster.world;
   const image = cluster.sim('a3').copyDisk();

@@ -32,7 +32,7 @@ function numbersAt(cluster: TestCluster, id: string): number[] {
   return cluster.node(id).ring.topology.classes.flatMap(({ placements }) => placements.map(({ number }) => number));
 }
 
-test('a ring whose topology one fixed node decides rebuilds lost disks, and later switches to majority voting', async (t) => {
+test('a ring with a fixed topology coordinator rebuilds lost disks, and can upgrade to majority voting', async (t) => {
   const { cluster, allowHandOver } = await ringWithAuthority(t, 'upgrade');
   for (const id of ['a2', 'a1']) {
     await restart(cluster, id);
@@ -80,7 +80,7 @@ test('an operator can recover a ring whose only topology-deciding node is perman
   await assertAllKeysRead(cluster, 'a3', 'a');
 });
 
-test('after a disk loss, the former topology authority waits for the only member that knows voters took over', async (t) => {
+test('after a disk loss, an ex-coordinator of the topology waits for the one member that saw it replaced', async (t) => {
   const { cluster, allowHandOver } = await ringWithAuthority(t, 'half handed over', 5);
   const { epoch } = cluster.node('a1').ring;
   let cut: { heal(): void } | undefined;

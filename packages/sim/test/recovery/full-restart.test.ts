@@ -22,7 +22,7 @@ async function startAll(cluster: TestCluster): Promise<void> {
 }
 
 for (const seed of [1, 2, 3]) {
-  test(`after a clean restart of all nodes, no replica is compared or copied, seed ${seed}`, async () => {
+  test(`after a clean restart of all nodes, no follower needs a full resync, seed ${seed}`, async () => {
     const cluster = await startRing(`whole restart ${seed}`);
     const before = copiesIn(cluster);
     await stop(cluster, ...ALL);
@@ -54,7 +54,7 @@ async function flushedRing(seed: string): Promise<TestCluster> {
 }
 
 for (const seed of [1, 2]) {
-  test(`after a crash of all nodes, no replica is compared or copied, seed ${seed}`, async () => {
+  test(`after a crash of all nodes, no follower needs a full resync, seed ${seed}`, async () => {
     const cluster = await flushedRing(`whole crash ${seed}`);
     const before = copiesIn(cluster);
     await writeAll(cluster, 'a1', 'b');
@@ -81,7 +81,7 @@ test('a node that stopped before the last writes receives them after a restart o
   assertStored(cluster, 'a3', 'b');
 });
 
-test('a lagging replica catches up after all nodes crash, despite stale state from an earlier clean stop', async () => {
+test('a lagging replica catches up after all nodes crash, even if an earlier shutdown was clean', async () => {
   const cluster = await startRing('outdated note');
   await stop(cluster, ...ALL);
   await startAll(cluster);

@@ -94,7 +94,7 @@ test('a node that starts isolated on an old disk image is found to be stale befo
   await assertAllKeysRead(cluster, 'a3', 'b');
 });
 
-test('a node on an old disk image never counts as up to date, wherever it crashes while discarding its state', async () => {
+test('a node on an old disk image never counts as up to date after crashing at any step of its recovery', async () => {
   const cluster = await startRing('half-way', { ...ONE_VOTER, partitionBits: 0 });
   const copy = await writeWithoutA1(cluster);
   cluster.sim('a2').crash('process');
@@ -149,7 +149,7 @@ test('replacing every disk in turn loses no data, and the rebuilt nodes can lead
   await assertAllKeysRead(cluster, 'a1', 'a');
 });
 
-test('a node with a lost disk waits for a majority of voters without repeatedly writing files', async (t) => {
+test('a node that lost its disk does not keep creating files while it waits for a majority of voters', async (t) => {
   const cluster = await startRing('no majority', { partitionBits: 0 });
   cluster.sim('a1').crash('process');
   await replaceDisks(cluster, 'a3');
@@ -167,7 +167,7 @@ for (const [beforeHours, afterHours] of [
   [2, 0],
   [0, -2],
 ] as const) {
-  test(`a node's write after a disk loss beats its older one, with clock skew ${beforeHours} h, then ${afterHours} h`, async () => {
+  test(`a write after a disk loss wins over the node's older one, if its clock offset goes from ${beforeHours} h to ${afterHours} h`, async () => {
     const cluster = await startRing('stamps');
     cluster.sim('a3').clock.jumpWall(beforeHours * 3_600_000);
     await writeAll(cluster, 'a3', 'old');

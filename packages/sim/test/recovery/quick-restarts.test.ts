@@ -16,7 +16,7 @@ test('peers reconnect to a restarted node at once, even after a long downtime', 
   await cluster.until(() => ['a1', 'a2'].every((id) => cluster.node(id).peers.isConnected(away.actor)), 150);
 });
 
-test('increments in flight get their replies through 24 consecutive leader crashes', async () => {
+test('increments in flight when the leader crashes still succeed, for 24 consecutive crashes', async () => {
   const cluster = await ring();
   const increment = { kind: 'increment', db: LWW_DB, key: 'n', level: 'strict', isPlain: false } as const;
   for (let kills = 0; kills < 24; kills += 1) {

@@ -70,7 +70,7 @@ function termsAt(cluster: TestCluster, id: string): Term[] {
 
 for (const seed of [1, 2, 3]) {
   for (const lateMs of [0, 8000]) {
-    test(`replicas converge if the newest backup starts ${lateMs} ms after the others, seed ${seed}`, async () => {
+    test(`replicas converge if the member with the newest backup starts ${lateMs} ms late, seed ${seed}`, async () => {
       const cluster = await restoredRing(`restore ${seed}`, (ring) => writeAll(ring, 'a1', 'b'));
       await start(cluster, 'a1', 'a2');
       await cluster.world.pass(lateMs);
@@ -81,7 +81,7 @@ for (const seed of [1, 2, 3]) {
   }
 }
 
-test('writes and deletes after a restore win over those in a backup that starts late', async () => {
+test('writes and deletes made after a restore win over the backup of a member that starts later', async () => {
   const cluster = await restoredRing('written meanwhile', (ring) => writeAll(ring, 'a1', 'b'));
   const [deleted, written] = [KEYS.slice(0, 20), KEYS.slice(20)];
   await start(cluster, 'a1', 'a2');
@@ -93,7 +93,7 @@ test('writes and deletes after a restore win over those in a backup that starts 
   for (const key of KEYS) assert.deepEqual(cluster.storedValues('a3', key), deleted.includes(key) ? [] : ['c'], key);
 });
 
-test('a delete that only the newest backup has takes effect on all replicas', async () => {
+test('after a restore, a key that is deleted only in the newest backup is deleted on all replicas', async () => {
   const cluster = await restoredRing('deleted between', (ring) => writeAll(ring, 'a1', undefined));
   await start(cluster, 'a1', 'a2');
   await cluster.world.pass(8000);

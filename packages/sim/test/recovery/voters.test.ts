@@ -69,7 +69,7 @@ test('a voter that lost its disk cannot form a majority with a voter that missed
   assert.equal(cluster.node('a3').ring.member(1)?.weight, 7);
 });
 
-test('a proposal that a majority accepted survives a crash of its proposer and of all voters', async (t) => {
+test('a topology change that a majority accepted survives a crash of its proposer and of all voters', async (t) => {
   const cluster = await startRing('open');
   const { ring } = cluster.node('a1');
   t.mock.method(ring, 'adopt', ({ epoch }: { epoch: number }) => Promise.resolve(epoch <= ring.epoch));
@@ -86,7 +86,7 @@ test('a proposal that a majority accepted survives a crash of its proposer and o
   assert.deepEqual(texts, ['a1: a1 has weight 7', 'a2: a1 has weight 8']);
 });
 
-test('after the only topology voter loses its disk, it skips ahead so that no topology epoch is reused', async () => {
+test('a sole topology voter that lost its disk jumps to a much higher epoch, so that none is reused', async () => {
   const cluster = await startRing('only voter', { nodes: 2, replicaCount: 2 });
   const { epoch } = cluster.node('a1').ring;
   cluster.sim('a2').crash('process');
@@ -111,7 +111,7 @@ test('after most voters lose their disks, topology changes wait until every memb
   assert.equal(cluster.node('a1').ring.member(1)?.weight, 7);
 });
 
-test('an operator can replace lost voters only if a majority of them is down', async () => {
+test('an operator can force a new set of topology voters only while a majority of the old set is down', async () => {
   const cluster = await startRing('gone', { nodes: 6 });
   const { world } = cluster;
   const { changes } = cluster.node('a6');

@@ -79,7 +79,7 @@ class Ring {
   }
 }
 
-test('writes too large for one message are split over appends, and reach a returning follower', () => {
+test('a batch of writes too large for one message is committed, and reaches a follower that reconnects', () => {
   const ring = new Ring();
   ring.pass(150);
   const { leader } = ring;

@@ -9,7 +9,7 @@ function placement(number: number, ...nodes: readonly number[]): ReplicaConfigur
   return { number, replicas: nodes.map((node) => ({ node, counts: true })) };
 }
 
-test('a leader that is removed from one partition does not block its election by leading other partitions', () => {
+test('a partition elects a new leader after its leader is removed, even if that node still leads another one', () => {
   const ring = new Transcript();
   const [leader, ...followers] = ring.nodes;
   assert.ok(leader !== undefined);

@@ -20,7 +20,7 @@ test('a leader whose followers are dead steps down after a write, even if no cli
   assert.equal(leader.leadership.takeAbandoned(), true);
 });
 
-test('a write that joins a pending append after a timer tick is not committed before a follower has it', () => {
+test('a write added to an unsent append message after a timer tick is not committed until a follower has it', () => {
   const ring = new Transcript();
   ring.pass(150);
   const leader = ring.nodes[0] ?? assert.fail();
@@ -47,7 +47,7 @@ test('after a stall, a leader gives its followers the full timeout to acknowledg
   assert.equal(leadership.takeAbandoned(), true);
 });
 
-test('when the only follower with a write disconnects, the leader counts only itself as storing that write', () => {
+test('a follower that disconnects is no longer counted among the replicas that store a write', () => {
   const ring = new Transcript();
   ring.pass(150);
   const { leadership, store } = ring.nodes[0] ?? assert.fail();

@@ -20,7 +20,7 @@ for (const syncMs of [100, 300]) {
   });
 }
 
-test('the adaptive timeout grows after a stall, up to a limit, and then decays to zero', () => {
+test('the extra time added to timeouts grows after an event-loop stall, up to a limit, then decays to zero', () => {
   const timeouts = new AdaptiveTimeout();
   for (const nowMs of [0, 10, 20]) assert.equal(timeouts.tick(nowMs), 0);
   assert.equal(timeouts.extraMs, 0);

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Worker } from 'node:worker_threads';
 import type { TurnCost } from './turn-cost.ts';
 
-test('writes and ticks cost the same with 5 times the peers and 16 times the partitions', async () => {
+test('the CPU work per write and per timer tick does not grow with 5x the peers and 16x the partitions', async () => {
   const workerData = [
     { nodes: 4, partitions: 16 },
     { nodes: 16, partitions: 256 },

@@ -33,7 +33,7 @@ test('with corrupt tables, a read returns the right value or reports the corrupt
   assert.ok(reached.has('damage-marked'));
 });
 
-test('two engine runs with the same seed have identical results', async () => {
+test('two storage engine simulations with the same seed have identical results', async () => {
   const once = (): Promise<EngineRunResult> => new EngineRun({ seed: 3, steps: 60, flips: true }).run();
   assert.deepEqual(await once(), await once());
 });

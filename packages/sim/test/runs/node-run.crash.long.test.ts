@@ -83,7 +83,7 @@ test('a crash at any disk operation, in any loss mode, violates neither durabili
   for (const where of ['flush', 'compact', 'manifest', 'log', 'start']) assert.ok(struck.has(where), where);
 });
 
-test(`${HARSH_RUNS} random simulations with disk faults violate no invariant, and cover the listed rare code paths`, async () => {
+test(`${HARSH_RUNS} simulations with disk faults violate no invariant, and reach all RARE_BRANCHES`, async () => {
   const reached = new Map<string, number>();
   for (let seed = FIRST_SEED; seed < FIRST_SEED + HARSH_RUNS; seed += 1) {
     const result = await harshRun(seed).catch((error: unknown) => {
@@ -96,13 +96,13 @@ test(`${HARSH_RUNS} random simulations with disk faults violate no invariant, an
   assert.deepEqual(missing, [], `not reached from TORC_SEED=${FIRST_SEED}`);
 });
 
-test('two node runs with the same seed have identical results', async () => {
+test('two single-node simulations with the same seed have identical results', async () => {
   for (let seed = FIRST_SEED; seed < FIRST_SEED + 10; seed += 1) {
     assert.deepEqual(await harshRun(seed), await harshRun(seed), `seed ${seed}`);
   }
 });
 
-test('node runs with different seeds have different results', async () => {
+test('single-node simulations with different seeds have different results', async () => {
   const [one, other] = [await harshRun(1), await harshRun(2)];
   assert.notDeepEqual(
     [one.operations, one.writes, [...one.reached]],
