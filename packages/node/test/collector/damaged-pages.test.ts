@@ -99,7 +99,7 @@ test('a deleted list is garbage collected even if the page that names its key is
   assert.ok(world.node.collector.figures.freedPages > 90);
 });
 
-test('a deleted list is not freed if one damaged block may hold both its key and the page naming that key', async () => {
+test('a deleted list is not freed if one damaged block may hold both its key and the page naming the key', async () => {
   const world = await opened();
   await world.damage(await world.storeList('list'), 'list 0 ');
   await world.delete('list');
