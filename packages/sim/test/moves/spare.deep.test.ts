@@ -150,7 +150,7 @@ describe('a spare member', () => {
   };
   for (const way of ['out', 'home'] as const) {
     for (const [step, isReached] of Object.entries(STEPS)) {
-      it(`finishes ${way === 'out' ? 'taking over' : 'handing back'} replicas if a node loses power when a new replica is ${step === 'added' ? 'added' : 'made a voter'}`, async () => {
+      it(`finishes ${way === 'out' ? 'taking over' : 'handing back'} replicas if a node loses power when a new replica is ${step === 'added' ? 'added' : 'counted in quorums'}`, async () => {
         // a1 is the leader for topology changes. Each of the other nodes sends one partition and receives another.
         for (const victim of way === 'out' ? ['a1', 'a2', 'a3', 'a4'] : ['a1', 'a2', 'a3', 'a5']) {
           const ring = await Ring.start(`${way} ${step} ${victim}`, 5);
