@@ -60,7 +60,7 @@ test('a second lock attempt is refused, even in the same process, until the hold
   assert.deepEqual(readdirSync(directory), []);
 });
 
-test('the error names a live holder in another process, whose lock is taken over after kill -9', async (context) => {
+test('locking fails with the pid of a live holder, and succeeds after that holder is killed', async (context) => {
   const directory = directoryFor(context);
   const { child, said } = await rival(directory);
   assert.equal(said, 'held');

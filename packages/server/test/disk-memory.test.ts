@@ -53,7 +53,7 @@ describe('the capacity of the in-memory disk', () => {
 });
 
 describe('a fenced disk', () => {
-  it('after fence(), every call fails or never completes, and earlier writes remain on disk', async () => {
+  it('after fence(), synchronous calls throw, asynchronous ones never settle, and earlier writes remain', async () => {
     const below = new MemoryDisk();
     const disk = new FencedDisk(below);
     const file = disk.create('a');

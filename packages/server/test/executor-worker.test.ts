@@ -46,7 +46,7 @@ test('two threads run two jobs at the same time', async () => {
   await executor.close();
 });
 
-test('inputs are copied, so that no buffer is detached', async () => {
+test("a job's input buffers are copied to the worker, and stay usable by the caller", async () => {
   const executor = new WorkerExecutor({ module, threads: 1 });
   const whole = new Uint8Array(100);
   const part = new Uint8Array(100).subarray(10, 20);

@@ -40,7 +40,7 @@ test('a lock holder whose process is visible is found alive or dead without poll
   }
 });
 
-test('a holder counts as alive if its lock file changes, even at the last poll', async () => {
+test('a lock holder counts as alive if its lock file changes, even at the last poll before takeover', async () => {
   const beats = (look: number): string => lockFileText({ ...HOLDER, beat: look < POLLS_BEFORE_LOCK_TAKEOVER ? 7 : 8 });
   const { alive, looks } = await sight(beats);
   assert.deepEqual([alive?.beat, looks], [8, POLLS_BEFORE_LOCK_TAKEOVER]);

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
 import { GC_FLAGS, shouldRelaunch } from '../src/process/relaunch.ts';
 
-test('a relaunch silently keeps the pid, the standard input and the environment', () => {
+test('re-executing Node with GC flags keeps the pid, stdin and environment, and prints nothing', () => {
   const script = `
     const { relaunch } = await import('${import.meta.resolve('../src/process/relaunch.ts')}');
     relaunch();
@@ -18,7 +18,7 @@ test('a relaunch silently keeps the pid, the standard input and the environment'
   assert.deepEqual([stdout, stderr], [`${pid} ${GC_FLAGS[0]} in kept\n`, '']);
 });
 
-test('there is no relaunch with an IPC channel, a /dev/fd argument, a profiler, or explicit GC flags', () => {
+test('Node is not re-executed with GC flags if it has IPC, a /dev/fd argument, a profiler or its own GC flags', () => {
   const plain = { flags: [], words: ['start', undefined], hasChannel: false };
   assert.equal(shouldRelaunch(plain), true);
   assert.equal(shouldRelaunch({ ...plain, flags: ['--cpu-prof'] }), false);

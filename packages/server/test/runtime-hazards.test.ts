@@ -145,7 +145,7 @@ test('a closed clock runs no callbacks', async () => {
   assert.equal(called, 0);
 });
 
-test('the root directory is created with its parents', (context) => {
+test('FsDisk creates its root directory, including missing parents', (context) => {
   const root = join(rootFor(context), 'deep', 'er');
   assert.deepEqual(new FsDisk(root).list(''), []);
   assert.ok(existsSync(root));
@@ -179,7 +179,7 @@ test('system errors map to DiskError codes, and other exceptions are rethrown', 
   assert.throws(() => systemErrorToDiskError(new TypeError('a bug'), 'a'), TypeError);
 });
 
-test('errors specific to hard links map to `io` with an explanation, and others map as usual', () => {
+test('link() errors EXDEV, EPERM and EMLINK become `io` DiskErrors that explain the cause', () => {
   const named = (code: string): Error => Object.assign(new Error(code), { code, errno: -1, syscall: 'link' });
   for (const [code, words] of [
     ['EXDEV', /EXDEV.*different file systems/],

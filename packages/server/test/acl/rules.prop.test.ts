@@ -62,7 +62,7 @@ test('formatting a user as rules and parsing them gives the same user', () => {
   );
 });
 
-test('dropping overridden rules changes no permission', () => {
+test('removing the ACL rules that later rules override changes no permission', () => {
   const asked = [needs('get'), needs('set'), needs('config|get'), needs('config|set'), needs('select', '1')];
   fc.assert(
     fc.property(fc.array(fc.constantFrom(...COMMAND_RULES, '+select|1'), { maxLength: 12 }), (rules) => {
@@ -86,7 +86,7 @@ test('a user counts as unrestricted only if allowed all commands, keys, channels
     assert.ok(!isUnlimited(rules), rules);
 });
 
-test('rules for unsupported commands are reported as ineffective, and only a file may name unknown ones', () => {
+test('rules for unsupported commands are listed as ineffective, and unknown commands need an ACL file', () => {
   const user = applyRules(
     NEW_USER_DEFAULTS,
     '+hset +@hash +pfdebug +get +select|1 -xgroup|create -script|debug -client|tracking +@read'.split(' '),

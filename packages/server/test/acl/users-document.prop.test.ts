@@ -19,7 +19,7 @@ const document = fc
   .map((entries): UsersDocument => new Map(entries));
 const RUNS = { numRuns: 500, seed: 1 };
 
-test('merging is commutative, associative and idempotent', () => {
+test('merging the user lists of nodes is commutative, associative and idempotent', () => {
   fc.assert(
     fc.property(document, document, document, (a, b, c) => {
       assert.equal(serializeUsersDocument(mergeUsers(a, b)), serializeUsersDocument(mergeUsers(b, a)));
@@ -34,7 +34,7 @@ test('merging is commutative, associative and idempotent', () => {
   );
 });
 
-test('a change to a user wins the merge with the state that it was made on, whatever the clock says', () => {
+test('a changed user wins a merge with its previous version, whatever the wall clock says', () => {
   fc.assert(
     fc.property(document, name, rules, fc.nat(5), (before, who, now, wallMs) => {
       const after = withUserChanges(before, new Map([[who, now]]), nextUserChangeTimestamp(before, wallMs));

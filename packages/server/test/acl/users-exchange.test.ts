@@ -153,12 +153,12 @@ test('after the faults end, all nodes have the same users, no change is lost, an
   }
 });
 
-test('the test of user replication fails if nodes never resend lost messages', async () => {
+test('the convergence check for ACL users detects an injected bug: lost messages are never resent', async () => {
   const verdicts = await Promise.all([1, 2, 3, 4, 5].map((seed) => converges(new World(seed, true))));
   assert.ok(verdicts.includes(false));
 });
 
-test('a change is acknowledged once every connected node has it', async () => {
+test('a change to an ACL user is acknowledged once every connected node has stored it', async () => {
   const world = new World(1);
   world.troublePercent = 0;
   for (const actor of [1, 2, 3]) world.link(0, actor, true);

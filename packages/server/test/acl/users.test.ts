@@ -106,7 +106,7 @@ test('ACL LOAD rejects a file without an administrator, and keeps the users', as
   assert.equal(namesOf(users), 'default operator');
 });
 
-test('startup rejects an ACL file that locks out every user, and keeps the users', async () => {
+test('startup rejects an ACL file that would lock everyone out, and the stored users stay intact', async () => {
   using files = new TempSecretFiles();
   const directory = new Directory();
   await directory.start({ aclFile: files.write('acl', ADMIN_FILE) });
@@ -126,7 +126,7 @@ test('requirepass overrides the passwords that the ACL file gives the default us
   assert.match(users.lines.join(), /^user default on #\w{64} ~\* resetchannels -@all \+@read \+acl\|load$/);
 });
 
-test('a saved ACL file has mode 0600, and does not count as a change at the next start', async () => {
+test('ACL SAVE writes a file of mode 0600, which does not revive a later deleted user at restart', async () => {
   using files = new TempSecretFiles();
   const directory = new Directory();
   const aclFile = files.write('acl', '');
@@ -154,7 +154,7 @@ test('a member that rejoins with an empty disk and old settings revives no delet
   }
 });
 
-test("on a full disk a local change is rejected, while a peer's change applies and is stored later", async () => {
+test("on a full disk ACL SETUSER fails, but a peer's change takes effect and is stored later", async () => {
   const directory = new Directory();
   const [users, peer] = [await directory.start(), await new Directory().start()];
   directory.isFull = true;

@@ -6,7 +6,7 @@ import { sendCommandLine, flatReplyText } from '@torc/testkit/clients/acl-client
 import { InProcessRing } from '../support/in-process-ring.ts';
 import { BlockedClients } from './blocked-clients.ts';
 
-test('a blocking command fails when the commands behind it fill the input buffer, and these then run', async () => {
+test('BLPOP fails when the commands pipelined after it fill the input buffer, and they then run', async () => {
   await using clients = await BlockedClients.start('standalone');
   const { client, reply } = await clients.block('BLPOP list 0');
   const key = 'k'.repeat(60_000);

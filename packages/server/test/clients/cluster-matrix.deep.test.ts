@@ -47,7 +47,7 @@ test('cluster clients tolerate node failures and topology changes at least as we
 });
 
 if (isWhole) {
-  test('a real Redis Cluster meets the client recovery baseline against which Torc is compared', {
+  test('on a real Redis Cluster, new clients work at once after a topology change, and old ones recover', {
     skip: skip || redisServerMissing,
   }, async (t) => {
     await using cluster = await startRedis();

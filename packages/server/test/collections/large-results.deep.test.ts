@@ -14,7 +14,7 @@ test('a stored result of a few large elements may exceed the size limit of one l
   assert.equal(await sendCommandLine(client, 'SUNIONSTORE {a}result {a}set'), '24');
 });
 
-test('ZUNIONSTORE rejects over 16,384 inputs, and its repeated updates count towards the write limit', async () => {
+test('ZUNIONSTORE rejects over 16,384 inputs, and rewrites of one member count towards the write limit', async () => {
   await using node = await StandaloneNode.start();
   using client = await RawRespClient.connect(node.port);
   await client.command('ZADD', 'z', '1', 'member'.padEnd(1900, '.'));

@@ -103,7 +103,7 @@ describe('streams on a standalone node', () => {
     assert.equal((await ask('XADD s 1 a', half, 'b', half)).text, '1-0');
   });
 
-  test('a group named STREAMS does not confuse the detection of keys', async () => {
+  test('COMMAND GETKEYS finds the keys of XREADGROUP when the group is named "streams"', async () => {
     const keys = await ask('COMMAND GETKEYS XREADGROUP COUNT 1 GROUP streams streams STREAMS a b > >');
     assert.equal(replyLine(keys), '*[$"a" $"b"]');
   });

@@ -135,7 +135,7 @@ test('a table with more commands than hash buckets finds each, and sorts them by
   assert.equal(find(table, 'c#'), undefined);
 });
 
-test('case folding applies only to letters, not to adjacent ASCII characters', () => {
+test('command lookup ignores the case of letters, but does not equate "@" with a backtick or "[" with "{"', () => {
   const [model] = COMMANDS.rows;
   assert.ok(model !== undefined);
   const table = new CommandTable(['`a', '{a', 'a', 'z'].map((name) => ({ ...model, name })));

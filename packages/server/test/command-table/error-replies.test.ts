@@ -13,7 +13,7 @@ describe('the error for an unknown command', () => {
     assert.equal(told('fly', 'a', 'b'), "ERR unknown command 'fly', with args beginning with: 'a' 'b' ");
   });
 
-  test('adds advice for a commonly tried command, in any letter case', () => {
+  test('adds advice for an unsupported Redis command such as MIGRATE, in any letter case', () => {
     const answer = told('Migrate', 'l', 'x');
     assert.match(answer, /^ERR unknown command 'Migrate', with args beginning with: 'l' 'x'; to copy a key/);
     assert.match(told('SYNC'), /^ERR unknown command 'SYNC', with args beginning with:; Torc does not use/);
@@ -52,7 +52,7 @@ describe('the error for an unknown command', () => {
   });
 });
 
-test('a refusal is formatted as an upper-case code and its message', () => {
+test("a rejected command's error reply is a code such as DISKFULL or OOM, followed by the message", () => {
   assert.equal(refusalReply(new Refusal('disk-full', 'no room')), 'DISKFULL no room');
   assert.equal(refusalReply(new Refusal('key-too-long', 'at most 64 KiB')), 'ERR at most 64 KiB');
   assert.equal(refusalReply(new Refusal('memory-full', 'no room')), 'OOM no room');

@@ -66,7 +66,7 @@ describe('on a ring', () => {
     assert.deepEqual(await talk.ask('EXISTS a b c d'), [':"3"']);
   });
 
-  test('a new unconditional write command works leaderless, in a cross-slot MULTI and across a failover', async () => {
+  test('a newly defined unconditional write works in a cross-slot MULTI, leaderless, and in a failover', async () => {
     assert.deepEqual((await talk.ask('MULTI', 'MCLEAR e', 'MCLEAR f', 'EXEC', 'EXISTS e f')).at(-1), ':"2"');
     assert.equal(
       talk.node.server.runner.hintableKeys(encodeForwardedCommand(argsFromValues(['MCLEAR', 'e']), 0, 2))?.length,

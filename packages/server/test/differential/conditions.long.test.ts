@@ -163,7 +163,7 @@ for (const { server, commands, calls } of SUITES) {
       );
     });
 
-    test('the commands need the same key permissions', async () => {
+    test('ACL key patterns allow and deny the same calls on Torc and on Redis', async () => {
       using pair = await ConnectionPair.open(torc.port, reference.port, 2);
       for (const keys of ['%R~*', '%W~*', '~{t}a', '~*']) {
         await pair.one('ACL', 'SETUSER', 'u', 'reset', '+@all', keys);

@@ -113,7 +113,7 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
     assert.ok(leftMs > 0 && leftMs <= 1_000_000);
   });
 
-  test('a rejected payload leaves the old value, also in a transaction', async () => {
+  test('RESTORE REPLACE with an invalid payload keeps the old value, also in a transaction', async () => {
     await runCommand(torc, 'SET', 'k', 'old');
     const longElement = Buffer.concat([Buffer.from('010201618000100001', 'hex'), Buffer.alloc(0x100001)]);
     for (const [value, message] of [

@@ -77,7 +77,7 @@ describe('SORT matches redis-server', { skip: skipUnlessTorc || redisServerMissi
     await assertAlike(['SORT l DESC STORE l', 'LRANGE l 0 -1']);
   });
 
-  test('patterns need permission to read every key', async () => {
+  test('BY and GET patterns need ACL permission to read every key', async () => {
     using user = await ConnectionPair.open(standalone.port, redis.port, 2);
     const options = ['', 'BY nosort', 'BY w*', 'GET #', 'GET w* BY w*', 'STORE out', 'STORE other'];
     for (const keys of ['~list ~out ~w*', '~out', '%R~* ~out']) {

@@ -74,7 +74,7 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
     assert.equal(await redisCliOutput(ring.node(1).port, 'get', 'a'), '1');
   });
 
-  test('a node restored from an old copy of its directory loses its votes until its replicas are rebuilt', async () => {
+  test('a node restored from an old copy of its directory cannot vote until its replicas are rebuilt', async () => {
     const node = ring.node(3);
     await setAll('old');
     await node.stop();

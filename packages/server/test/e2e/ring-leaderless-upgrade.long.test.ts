@@ -84,7 +84,7 @@ describe('data from a release without leaders', { skip: skipUnlessTorc }, () => 
     assert.doesNotMatch(node.output, /^torc joined/m);
   });
 
-  test('after the upgrade, two incomplete replicas merge to the full data, and the third loses none', async () => {
+  test('after the upgrade, any two nodes serve all keys, even the two that had each missed writes', async () => {
     const [second, third] = await Promise.all([start(2), start(3)]);
     await Promise.all([second.ready(), third.ready()]);
     assert.deepEqual(await found(second), KEYS);

@@ -31,7 +31,7 @@ describe('a ring whose nodes die and restart', { skip: skipUnlessTorc }, () => {
     await ring[Symbol.asyncDispose]();
   });
 
-  test("each pipelined read after the leader's lease has expired gets its value, and no extra reply", async () => {
+  test("after the leader's lease has expired, each pipelined GET gets exactly one, correct reply", async () => {
     for (const port of ring.ports) {
       using client = await RawRespClient.connect(port);
       await waitForLeaders(client);

@@ -36,7 +36,7 @@ async function changeLayout(node: TorcProcess, db: number, layout: string): Prom
   });
 }
 
-test('a ring of 0.2 with data changes its layouts once all members are upgraded', {
+test('in a ring upgraded from 0.2, databases can be sharded or unsharded only once every member is upgraded', {
   skip: release.missing,
 }, async () => {
   await using ring = await TorcRing.startRelease(release.checkout, 3, '--unsharded', '1');
@@ -61,7 +61,7 @@ test('a ring of 0.2 with data changes its layouts once all members are upgraded'
   }
 });
 
-test('DBSIZE and FLUSHDB work during a rolling upgrade, while cross-slot usage is reported as unknown', {
+test('in a rolling upgrade, DBSIZE and FLUSHDB work, and whether sharding is safe is reported as unknown', {
   skip: release.missing,
 }, async () => {
   await using ring = await TorcRing.startRelease(release.checkout, 3, '--unsharded', '1');

@@ -35,7 +35,7 @@ describe('conditional commands on a ring', () => {
     assert.deepEqual([...CONDITIONAL_WRITES, ...UNCONDITIONAL].filter(isHintable), UNCONDITIONAL);
   });
 
-  test('only unconditional forms may be in a MULTI over several slots', async () => {
+  test('a MULTI over several slots accepts unconditional writes, and gets CROSSSLOT for conditional ones', async () => {
     for (const command of [...CONDITIONAL_WRITES, ...UNCONDITIONAL]) {
       const replies = await talk.ask('MULTI', command, 'SET other 1', 'EXEC');
       assert.match(replies.at(-1) ?? '', UNCONDITIONAL.includes(command) ? /^\*\[[^-]/ : /^-"CROSSSLOT /, command);

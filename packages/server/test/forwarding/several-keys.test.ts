@@ -57,7 +57,7 @@ describe('multi-key commands across partitions', () => {
     assert.equal(replies[2], ':"0"');
   });
 
-  test('MGET fetches all keys at once if recent values were small, and a few at a time otherwise', async () => {
+  test('MGET fetches all keys at once after small replies, and only four at a time after a large one', async () => {
     const firstWave = async (): Promise<number> => {
       const wave = new Set<string>();
       let isFirst = true;

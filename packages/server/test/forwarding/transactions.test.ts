@@ -62,7 +62,7 @@ describe('forwarded transactions', () => {
     assert.equal(await exec('GET {a}n'), '*[$"5"]');
   });
 
-  test('after a failover only unconditional writes get their lost reply, and a rejection is UNAVAILABLE', async () => {
+  test("EXEC gets UNKNOWN if a failover loses a reply such as INCR's, and UNAVAILABLE without a majority", async () => {
     talk.endAll({ outcome: 'done', disks: 1 });
     assert.equal(await exec('SET {a}n 1', 'SETEX {a}m 9 1'), '*[+"OK" +"OK"]');
     assert.match(await exec('SET {a}n 1', 'INCR {a}m'), /^-"UNKNOWN the command was applied exactly once/);

@@ -20,7 +20,7 @@ test('torc status warns when an unsharded database is larger than the free disk 
   );
 });
 
-test('torc status flags an unsharded database with most of the data or load if nodes outnumber its replicas', () => {
+test('torc status warns when an unsharded database has most of the data or load, but is not on every node', () => {
   const notesOf = (nodes: number, gib: number, perSecond: number): string => {
     const accesses = [1000, perSecond].map((rate, db) => ({ db, perSecond: rate }));
     const databases = { unsharded: [{ db: 1, bytes: gib * GIB }], accesses };

@@ -154,7 +154,7 @@ describe('hot keys on a ring member', () => {
     }
   });
 
-  test('sampling finds a key that every fourth command reads, and counts replica reads separately', async () => {
+  test('sampling finds a hot key, and counts its reads at level ONE apart from leader reads', async () => {
     using client = await RawRespClient.connect(ring.nodes[1]?.port ?? 0);
     await sendCommandLine(client, 'TORC.LEVEL READ one WRITE quorum');
     await send(

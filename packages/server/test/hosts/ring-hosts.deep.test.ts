@@ -140,7 +140,7 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
     assert.equal(await client.sh(strictly('2001:db8::13', 'get k')), 'first');
   });
 
-  test('two nodes reconnect without the third, and a new machine replaces it', async () => {
+  test('after a full stop, two nodes reconnect without the third, which a new machine then replaces', async () => {
     await Promise.all([...nodes.values()].map((node) => node.stop()));
     const joins = "--join '[2001:db8::1]:7379'";
     const left = [start('n2', joins), start('n3', `${joins} --peer-port 7000`)];

@@ -46,7 +46,7 @@ describe('the body of a request', { timeout: 300_000 }, () => {
     assert.deepEqual(await overwrite('n', { 'content-range': 'bytes 0-0/3' }), ['400 ERR', 'old']);
   });
 
-  test('headers that do not change the meaning of the bytes are accepted', async () => {
+  test('a PUT with identity encoding, chunked transfer or a Latin-1 charset is stored unchanged', async () => {
     for (const headers of [
       { 'content-encoding': 'Identity' },
       { 'content-encoding': '' },

@@ -16,7 +16,7 @@ function verdict(headers: HeaderFields, url = '/v1/keys/k', method = 'GET'): str
   }
 }
 
-test('the host must be an address, localhost or a configured name', () => {
+test('a request is rejected unless its Host header is an IP address, localhost or a configured name', () => {
   for (const host of ['127.0.0.1:8379', '[::1]:8379', '192.0.2.1', 'localhost', 'DB1.example.com:443']) {
     assert.equal(verdict({ host }), 'served', host);
   }
@@ -25,7 +25,7 @@ test('the host must be an address, localhost or a configured name', () => {
   }
 });
 
-test("the origin must be the node's own", () => {
+test('a request is rejected if its Origin header names another host or port', () => {
   for (const origin of ['http://localhost:8379', 'https://localhost:8379']) assert.equal(verdict({ origin }), 'served');
   for (const origin of ['null', '', 'http://localhost', 'http://localhost:3000', 'http://db1.example.com:8379']) {
     assert.equal(verdict({ origin }), 'ORIGIN', origin);

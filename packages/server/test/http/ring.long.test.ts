@@ -274,7 +274,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     'sliding window': Ratelimit.slidingWindow(3, '36500 d'),
     'token bucket': Ratelimit.tokenBucket(3, '36500 d', 3),
   })) {
-    test(`@upstash/ratelimit's ${name} counts across nodes, and is reset`, async () => {
+    test(`@upstash/ratelimit's ${name} enforces one limit across nodes, and can be reset`, async () => {
       const onNode = (node: number): Ratelimit => {
         const redis = new Redis({ url: `${urlOf(node)}/db/1`, token: 'any' });
         return new Ratelimit({ redis, limiter, prefix: name, ephemeralCache: false, timeout: 0 });
@@ -311,7 +311,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     }
   });
 
-  test('without a majority, a strict read says to retry', async () => {
+  test('without a majority, a strict read gets 503 with Retry-After', async () => {
     await Promise.all([2, 3, 4].map((node) => ring.node(node).kill()));
     const { status, headers } = await first.get('/v1/keys/counter?level=strict');
     assert.deepEqual([status, headers['retry-after']], [503, '1']);

@@ -59,7 +59,7 @@ test('a member binds to its configured address, or else to the advertised one', 
   assert.throws(() => hostToAdvertise({ host, bind: ['::'] }), /add --advertise/);
 });
 
-test("a member's new address is only tried, not stored, until that member announces it itself", () => {
+test("a member's address learned second-hand is dialed, but stored only once the member announces it", () => {
   const book = new MemberAddresses('n1', MEMBERS, [], 0);
   book.recordHint('n2', MOVED);
   assert.deepEqual([book.of('n2'), book.candidates('n2'), book.addressChanges], [LISTED, [LISTED, MOVED], []]);

@@ -21,7 +21,7 @@ test("a node without sharding flags can also join a ring that uses an earlier re
   assert.deepEqual(candidatesOf(5, {}), ['1-15', 'none']);
 });
 
-test("fallback sharding layouts are ordered, so two nodes never adopt each other's", () => {
+test('a joining node falls back on other sharding layouts in a fixed order, so two nodes never swap layouts', () => {
   assert.deepEqual(candidatesOf(3, { unsharded: parseDatabaseList('1-15') }), ['1-15', 'none']);
   assert.deepEqual(candidatesOf(3, { unsharded: [] }), ['none']);
   assert.deepEqual(candidatesOf(3, { sharded: [15] }), ['0-14', '0-15', '1-15', 'none']);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { RingStats } from '@torc/node/admin/ring-api';
 import { GossipLogger } from '../../src/log/gossip-logger.ts';
 
-test('a member going down, its recovery and a refuted accusation are logged once each, and a suspicion never', () => {
+test('gossip logs member-down, member-alive and a refuted failure report once each, but no mere suspicion', () => {
   const lines: unknown[] = [];
   const watch = new GossipLogger({ emit: (event, fields) => void lines.push([event, fields]) });
   for (const [at, health] of ['alive', 'suspect', 'down', 'down', 'alive', 'alive'].entries()) {

@@ -101,7 +101,7 @@ describe('logging of node conditions', () => {
     ]);
   });
 
-  test('polls an idle ring once a second, and faster as soon as it is active', async () => {
+  test('node state is polled once a second on an idle ring, and more often on an active one', async () => {
     const ring = Object.assign(new FakeRing(), { isUp: true, isOpen: true, isJoined: true, isIdle: true });
     watch(ring);
     await scheduler.runFor(1000);

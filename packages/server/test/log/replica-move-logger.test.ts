@@ -16,14 +16,14 @@ function eventsOf(isUp: boolean, changes: readonly Partial<RingStats['changes'][
   return events;
 }
 
-test('replicas that a membership change moves off a live member are not logged as displaced by a failure', () => {
+test('no replicas-displaced event is logged when a membership change moves replicas off a live member', () => {
   const both = ['replicas-displaced', 'replicas-returned'];
   assert.deepEqual(eventsOf(true, [{ endedMs: null }]), []);
   assert.deepEqual(eventsOf(false, [{ endedMs: null }]), both);
   assert.deepEqual(eventsOf(true, [{ endedMs: 1 }]), both);
 });
 
-test('replicas of a member that is still being added are not logged as displaced by a failure', () => {
+test('no replicas-displaced event is logged for a member that is down while it is being added', () => {
   assert.deepEqual(eventsOf(false, [{ endedMs: null, kind: 'add', node: 'n2' }]), []);
   assert.deepEqual(eventsOf(false, [{ endedMs: null, kind: 'replace', node: 'n1', replacement: 'n2' }]), []);
 });

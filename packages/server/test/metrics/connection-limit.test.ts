@@ -27,7 +27,7 @@ class FullPort {
 
 const NEVER = new Promise<void>(() => {});
 
-test('at the limit, the least recently used connection is closed', async () => {
+test('at the connection limit, the least recently used connection is closed', async () => {
   const port = new FullPort();
   await port.ask(0, Promise.resolve());
   port.connect();
@@ -35,14 +35,14 @@ test('at the limit, the least recently used connection is closed', async () => {
   assert.deepEqual(port.closed, [1, 2]);
 });
 
-test('a connection that awaits its answer outlasts any number of idle ones', () => {
+test('at the connection limit, idle connections are closed rather than one with a pending request', () => {
   const port = new FullPort();
   void port.ask(0, NEVER);
   for (let count = 0; count < 3 * MAX_CONNECTIONS; count += 1) port.connect();
   assert.deepEqual([port.closed.length, port.closed.includes(0)], [3 * MAX_CONNECTIONS, false]);
 });
 
-test('if all connections await an answer, the one that has waited longest is closed', () => {
+test('at the connection limit, if all have a pending request, the longest-waiting connection is closed', () => {
   const port = new FullPort();
   for (let index = MAX_CONNECTIONS - 1; index >= 0; index -= 1) void port.ask(index, NEVER);
   port.connect();

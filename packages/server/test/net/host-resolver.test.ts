@@ -64,7 +64,7 @@ test('the cached address of a host name is dropped when DNS says that the name d
   await assert.rejects(ask('db1', 'EAI_AGAIN'), { code: 'EAI_AGAIN' });
 });
 
-test('the least recently resolved name is forgotten at the limit', async () => {
+test('a full DNS cache evicts the least recently resolved name', async () => {
   const { ask } = setUp();
   for (let n = 0; n <= MAX_CACHED_NAMES; n += 1) await ask(`db${n}`, '192.0.2.1');
   assert.equal(await ask('db1', 'EAI_AGAIN'), '192.0.2.1');

@@ -100,7 +100,7 @@ test('a proof that is reflected to its sender is rejected', () => {
   assert.equal(verdicts[0], 'wrong-secret');
 });
 
-test('a tampered handshake fails the connecting side, and also the acceptor unless only the last line changed', () => {
+test('a tampered handshake line makes the initiator fail, and the acceptor too unless it is the last line', () => {
   for (const [changed, line] of run({ opening: { to: '*' } }).lines.entries()) {
     for (let at = 0; at < line.length; at += 1) {
       const other = `${line.slice(0, at)}${line[at] === '3' ? '4' : '3'}${line.slice(at + 1)}`;

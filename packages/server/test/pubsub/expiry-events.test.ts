@@ -45,7 +45,7 @@ for (const { setup, commands, events } of LAZY_EXPIRY_CASES) {
   });
 }
 
-test('a hash whose last field expires is reported as deleted', async () => {
+test('a hash whose last field expires sends the keyspace events hexpired and del', async () => {
   const listener = await Listener.open();
   await listener.eventsOf(['HSETEX k PX 10 FIELDS 1 f v'], 30);
   assert.equal(
@@ -60,7 +60,7 @@ test('a key that has expired still gets its expired event if a compaction runs f
   assert.equal(await listener.eventsOf(['TORC.COMPACT'], SWEPT_MS), 'expired');
 });
 
-test('a rejected MSET over an expired key causes no event besides the one expired event', async () => {
+test("a rejected MSET on an expired key sends only that key's expired event", async () => {
   const listener = await Listener.open();
   await listener.eventsOf(['SET k v PX 10'], 30);
   assert.equal(await listener.eventsOf([`MSET k v ${'x'.repeat(70_000)} v`], SWEPT_MS), 'expired');

@@ -68,7 +68,7 @@ describe('publishing from forwarded commands', () => {
     assert.deepEqual(heard, ['1', '2', '3', '4', '5', '6', '7']);
   });
 
-  test('a transaction over several slots publishes only if every part is confirmed', async () => {
+  test('a PUBLISH in a cross-slot transaction is sent only if the writes to all slots are confirmed', async () => {
     const transaction = ['MULTI', 'SET a 1', 'SET b 1', 'PUBLISH c all', 'EXEC'];
     await talk.ask(...transaction);
     let parts = 0;
@@ -88,7 +88,7 @@ describe('publishing from forwarded commands', () => {
     assert.deepEqual(heard, ['result']);
   });
 
-  test('under CLIENT REPLY OFF, messages keep their order too', async () => {
+  test('under CLIENT REPLY OFF, messages are published in pipeline order', async () => {
     const line = await RespConnection.open(talk.node.port);
     const commands = ['CLIENT REPLY OFF', 'ANNOUNCE a 1', 'PUBLISH c 2', 'CLIENT REPLY ON'];
     await line.send(

@@ -26,7 +26,7 @@ async function withEvents(options: RespWorldOptions): Promise<RespWorld> {
   return world;
 }
 
-test("messages and keyspace events wait for their client's earlier write to commit, but not for others'", async () => {
+test('messages and keyspace events are delayed by uncommitted writes of their own client only', async () => {
   const world = await withEvents(SLOW_DISK);
   const subscriber = await subscribed(world);
   const [writer, other] = [new PlainClient(world), new PlainClient(world)];
@@ -69,7 +69,7 @@ test('a write that a full disk rejects sends no message and no event', async () 
   assert.deepEqual(payloads(subscriber), ['later', 'set']);
 });
 
-test('a publisher is paused while its messages wait for a commit', async () => {
+test('a client that publishes large messages after a write is paused until that write commits', async () => {
   const world = await withEvents(SLOW_DISK);
   const subscriber = await subscribed(world, 'SUBSCRIBE c');
   const writer = new PlainClient(world);
@@ -177,7 +177,7 @@ test('a SUBSCRIBE or PUBLISH that exceeds a size or count limit fails without an
   assert.equal(counts.published, 2);
 });
 
-test('the keyspace events of one command are limited, and the dropped ones are counted', async () => {
+test('keyspace events beyond 64 MiB from one command are dropped and counted', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world);
   const source = "local k = string.rep('k', 60000) for i = 1, 600 do redis.call('GET', k) end return 1";

@@ -51,7 +51,7 @@ test('above the total limit, the least recently active connections are evicted u
   assert.equal(memory.evictions, 3);
 });
 
-test('a connection whose buffer grows while its client is idle is still evicted first', () => {
+test('buffer growth does not count as client activity, so an idle connection is still evicted first', () => {
   const { holders } = crowd(3);
   for (const holder of holders.slice(0, 2)) holder.share.set(LARGE, true);
   holders[0]?.share.set(LARGE + 1, false);
@@ -59,7 +59,7 @@ test('a connection whose buffer grows while its client is idle is still evicted 
   assert.deepEqual(cut(holders), [0]);
 });
 
-test('a connection is not evicted if its buffer is small, or if its own growth exceeds the limit', () => {
+test('exceeding the memory limit evicts neither small buffers nor the connection that has just grown', () => {
   const { memory, holders } = crowd(13);
   for (const holder of holders.slice(0, 12)) holder.share.set(EVICTION_EXEMPT_BYTES, true);
   holders[12]?.share.set(LARGE, true);

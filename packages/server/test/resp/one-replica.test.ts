@@ -61,7 +61,7 @@ for (const isStandalone of [true, false]) {
       assert.ok(wallMsFromStamp(Number(/:(\d+)/.exec(other)?.[1])) <= Date.now() + 60_000);
     });
 
-    test('TORC.LEVEL without arguments fails only on a standalone node, as old clients expect', async () => {
+    test('TORC.LEVEL without arguments fails on a standalone node, but returns the levels on a ring', async () => {
       const standaloneError =
         '-"ERR this node is alone (standalone), and this command requires a ring; see torc start --help"';
       assert.deepEqual(await ask('TORC.LEVEL'), [
@@ -76,7 +76,7 @@ for (const isStandalone of [true, false]) {
       }
     });
 
-    test('a level that needs more replicas is refused, and nothing is written', async () => {
+    test('with one replica, commands at consistency level TWO are refused, and write nothing', async () => {
       await ask('SET kept 1');
       for (const command of ['TORC.PUT kept 2', 'TORC.GET kept', 'TORC.SIBLINGS kept', 'TORC.RESOLVE kept a']) {
         assert.deepEqual(await ask(`${command} LEVEL two`), [REFUSED], command);

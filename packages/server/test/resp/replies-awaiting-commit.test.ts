@@ -187,7 +187,7 @@ interface Seen {
   refusedBehindOthers: number;
 }
 
-test('each reply discarded after a failed commit is still known as a read or a write', () => {
+test('after a failed commit, wasRead() tells for each discarded reply whether its command was a read', () => {
   const held = new RepliesAwaitingCommit();
   const isRead = (n: number): boolean => n % 3 === 0;
   for (let n = 0; n < 100; n += 1) held.hold(1 + Math.floor(n / 10), n, 1, isRead(n));
@@ -229,7 +229,7 @@ describe('replies that wait for a write batch to commit', () => {
     assert.equal(held.sendableBytes(30), 30);
   });
 
-  test('committing a batch releases only the replies before the first one that needs a later batch', () => {
+  test('a commit releases replies in order, up to the first that waits for a later batch', () => {
     const held = new RepliesAwaitingCommit();
     held.hold(7, 10);
     held.hold(8, 20);
@@ -250,7 +250,7 @@ describe('replies that wait for a write batch to commit', () => {
     assert.equal(held.sendableBytes(20), 20);
   });
 
-  test('the error replies of a failed batch wait for the previous batch, and are discarded if that fails too', () => {
+  test('if two batches fail, newest first, the replies discarded for the older include those of the newer', () => {
     const held = new RepliesAwaitingCommit();
     held.hold(7, 10);
     held.hold(8, 20);

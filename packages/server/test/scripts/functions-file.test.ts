@@ -16,14 +16,14 @@ async function read(bytes: Uint8Array): Promise<ReturnType<typeof readFunctionsF
   return readFunctionsFile(disk);
 }
 
-test('a file of version 1 is read, and its libraries are encoded to the same bytes', async () => {
+test('a version 1 functions file is read, and re-encodes to the same bytes', async () => {
   const libraries = (await read(FIXTURE)) ?? [];
   const contents = libraries.map(({ name, functions }) => [name, ...functions.map((one) => one.name)]);
   assert.deepEqual(contents, [['lib', 'f'], ['old']]);
   assert.equal(Buffer.from(encodeLibraries(libraries)).toString(), FIXTURE.toString().replace(/sum \w+\n$/, ''));
 });
 
-test('a changed byte or a truncation is reported as corruption', async () => {
+test('a changed byte or a truncation in the functions file is reported as corruption', async () => {
   for (let at = 0; at < FIXTURE.length; at += 1) {
     await assert.rejects(read(FIXTURE.map((byte, index) => (index === at ? byte ^ 1 : byte))), DamageError);
     await assert.rejects(read(FIXTURE.subarray(0, at)), DamageError);

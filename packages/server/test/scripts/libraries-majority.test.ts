@@ -116,7 +116,7 @@ for (const [name, change, result] of CHANGES) {
   });
 }
 
-test('members that store no libraries do not count towards the majority', async () => {
+test('the majority needed for FUNCTION LOAD excludes embedded members, which store no libraries', async () => {
   assert.equal(await new Ring('up', 'embedded', 'embedded').change(0, loadOld), 'OK');
   assert.match(await new Ring('up', 'embedded', 'down').change(0, loadOld), /UNAVAILABLE/);
 });

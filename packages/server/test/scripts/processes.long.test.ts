@@ -98,7 +98,7 @@ test('a script may recurse deeply, and create more garbage than the memory limit
   assert.ok(performance.now() - beganMs >= 200);
 });
 
-test('libraries are durable, need a majority, and reach a node that was down', options, async () => {
+test('FUNCTION LOAD needs a majority, survives a crash, and reaches a node that was down', options, async () => {
   const library = (name: string): string =>
     `#!lua name=${name}\nredis.register_function('${name}', function() return 7 end)`;
   await using ring = await TorcRing.start(3);

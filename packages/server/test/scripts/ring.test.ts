@@ -67,13 +67,13 @@ describe('scripts on a ring', () => {
     for (const node of [0, 1, 2]) assert.deepEqual(await ask(node, ['EVAL', source, '1', 'long']), [`:"${node + 1}"`]);
   });
 
-  test("a script's error reply is never mistaken for a leader's internal request to resend the source", async () => {
+  test('a script whose error reply imitates the internal request to resend its source runs only once', async () => {
     const source = "redis.call('INCR', KEYS[1]) return redis.error_reply('?source again')";
     const replies = await ask(0, ['EVAL', source, '1', 'imitation'], ['GET', 'imitation']);
     assert.deepEqual(replies, ['-"?source again"', '$"1"']);
   });
 
-  test('a transaction carries the sources of its scripts', async () => {
+  test("EVALSHA in a transaction works even if the key's leader has not loaded the script", async () => {
     const source = "return redis.call('INCRBY', KEYS[1], 2)";
     ring.nodes[0]?.server.info.scripts.add(source, 'load');
     for (const key of KEYS) {

@@ -64,14 +64,14 @@ for (const always of [[], ['script-runs-long']]) {
       assert.equal(new Set(replies).size, 4);
     });
 
-    test("a transaction's earlier writes do not count towards the limit of its script", async () => {
+    test("a transaction's earlier writes do not count towards the write size limit of a script in it", async () => {
       const large = Array<string>(22).fill('SETRANGE big 1048575 x');
       const script = evalOf("return redis.call('SET', 'k', 'written')");
       const replies = await ask(await RespWorld.open(options), 'MULTI', ...large, script, 'EXEC', 'GET k');
       assert.equal(replies.at(-1), 'written');
     });
 
-    test("a script's writes are dropped if its transaction has too many changes of collections", async () => {
+    test('a script writes nothing if its HSET takes the transaction over the write size limit', async () => {
       const large = Array<string>(64).fill('SETRANGE big 1048575 x');
       const script = evalOf(
         "redis.call('SET', 'k', 'v') redis.call('HSET', 'h', 'f', 1) redis.call('HSET', 'h', 'g', 2)",
@@ -86,7 +86,7 @@ for (const always of [[], ['script-runs-long']]) {
       assert.match((await ask(await RespWorld.open(options), publish)).join(), /not allowed from read-only scripts/);
     });
 
-    test('a script may change its arguments', async () => {
+    test('a script may modify its KEYS table', async () => {
       const script = evalOf("local key = table.remove(KEYS) redis.call('SET', key, 1) return key", 'a', 'b');
       assert.deepEqual(await ask(await RespWorld.open(options), script, 'EXISTS b'), ['b', '1']);
     });
@@ -151,7 +151,7 @@ test('a script is stopped after a minute, even if its client has gone', async ()
   assert.deepEqual(await ask(world, 'EXISTS k'), ['0']);
 });
 
-test('a killed script ends its whole transaction', async () => {
+test('SCRIPT KILL aborts the whole transaction that contains the script', async () => {
   const world = await RespWorld.open();
   const caller = await started(world, 'MULTI', 'SET before v', ENDLESS, 'SET after v', 'EXEC', 'EXISTS before k after');
   await ask(world, 'SCRIPT KILL');
@@ -159,7 +159,7 @@ test('a killed script ends its whole transaction', async () => {
   assert.match(caller.replies.slice(-2).join('\n'), /EXECABORT .*killed by user.*\n0$/);
 });
 
-test('a long-running script fails if its transaction cannot be rerun, as with CLIENT ID', async () => {
+test('a long script fails in a transaction that also has an unrepeatable command such as CLIENT ID', async () => {
   const world = await RespWorld.open();
   const replies = await ask(world, 'MULTI', 'INCR n', 'CLIENT ID', ENDLESS, 'EXEC', 'MGET n k');
   assert.match(replies.at(-2) ?? '', /1\W+\d+\W+.*cannot be repeated/);
@@ -201,7 +201,7 @@ test('FUNCTION STATS shows a function while it runs', async () => {
   assert.doesNotMatch((await ask(world, 'FUNCTION STATS')).join(), /spin/);
 });
 
-test('a library whose descriptions are too large is refused', async () => {
+test('a library whose function descriptions exceed the memory limit is refused', async () => {
   const body = `local text = ('x'):rep(2^20) for i = 1, 1000 do
     redis.register_function{function_name = 'f' .. i, callback = type, description = text} end`;
   assert.match(await loadLibrary(await RespWorld.open(), body), /ERR Error registering functions: .*memory/);
@@ -212,7 +212,7 @@ test('a library with a very long name is refused', async () => {
   assert.match(reply, /at most 256 characters/);
 });
 
-test('FCALL fails without side effects if reloading the library does not register the function', async () => {
+test('FCALL fails and writes nothing if the library, when run again, no longer registers the function', async () => {
   const world = await RespWorld.open();
   const body = `if math.random(1e6) == 170829 then redis.register_function('f', type)
     else pcall(redis.call, 'SET', 'k', 'v') end`;

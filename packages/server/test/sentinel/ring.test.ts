@@ -50,7 +50,7 @@ test('when the master is killed, each node notifies its own subscribers once, wi
     assert.equal(await masterAt(ring.pipeline(name)), await leaderAt(ring.pipeline(name)));
 });
 
-test('Sentinel always reports the current leader as the master, even as leadership moves back', async () => {
+test('Sentinel reports the current leader as master, also while a restarted node regains leadership', async () => {
   const ring = await SimRing.start(3);
   ring.killAfter(0, 'n1');
   await ring.pass(3000);

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { databaseListText, parseDatabaseList } from '../../src/settings/database-list.ts';
 
-test('a list of databases has one canonical form', () => {
+test('a list of databases is normalized to sorted, merged ranges', () => {
   const canonical = (text: string): string => databaseListText(parseDatabaseList(text));
   assert.deepEqual(['1-15', ' 6, 4 - 5 ,1,5', '0', 'None'].map(canonical), ['1-15', '1,4-6', '0', 'none']);
 });

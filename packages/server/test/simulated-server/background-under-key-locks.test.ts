@@ -62,7 +62,7 @@ test('the trimmed part of a collection is freed while that collection is being r
   assert.deepEqual([broken, unreachable], [[], []]);
 });
 
-test('a key expires while another key of its slot is being read', async () => {
+test('background expiry deletes a key even while another key of its slot is being read', async () => {
   const world = await worldWithList();
   await readUntil(world, ['SET {t}key value PX 200'], () => world.node.engine.valueCount(0) === 1);
 });

@@ -53,7 +53,7 @@ function restore(ask: Ask, entries: readonly BackupEntry[]): Promise<string> {
   return ask('TORC.BACKUP', 'RESTORE', '0', '0', 'REPLACE', batch.written);
 }
 
-test('when all snapshots are taken, OPEN replaces the oldest one that was never read', async () => {
+test('at the snapshot limit, TORC.BACKUP OPEN evicts the oldest snapshot that was never read', async () => {
   const ask = await connect();
   const open = async (): Promise<string> => {
     const reply = await ask('TORC.BACKUP', 'OPEN', '0', '0');
@@ -70,7 +70,7 @@ test('when all snapshots are taken, OPEN replaces the oldest one that was never 
   assert.match(await ask('TORC.BACKUP', 'OPEN', '0', '0'), /^TRYAGAIN too many backups/);
 });
 
-test('RESTORE rejects a batch with too many entries, bytes or siblings, but accepts a large last entry', async () => {
+test("TORC.BACKUP RESTORE limits a batch's entries, bytes and siblings, but its last entry may be large", async () => {
   const ask = await connect();
   const [small, large] = [entry(STRING, '78'), { ...entry(STRING, ''), value: new Uint8Array(1024 * 1024) }];
   assert.match(
@@ -86,7 +86,7 @@ test('RESTORE rejects a batch with too many entries, bytes or siblings, but acce
   assert.equal(await restore(ask, [small, large]), '0');
 });
 
-test('RESTORE accepts a well-formed list, with or without pages', async () => {
+test('TORC.BACKUP RESTORE accepts a well-formed list, stored inline or in separate pages', async () => {
   const ask = await connect();
   for (const entries of [[entry(LIST, `01000200 01000000 0d00 ${LEAF} ${LAST_TREE}`)], pagedList(LEAF)]) {
     assert.equal(await restore(ask, entries), '0');
@@ -107,14 +107,14 @@ const MALFORMED: Record<string, BackupEntry[]> = {
   'a page number of more than 48 bits': pagedList(LEAF, 2 ** 48),
 };
 for (const [fault, entries] of Object.entries(MALFORMED)) {
-  test(`RESTORE rejects a collection with ${fault}`, async () => {
+  test(`TORC.BACKUP RESTORE rejects a collection with ${fault}`, async () => {
     const ask = await connect();
     assert.match(await restore(ask, entries), /^ERR invalid backup entries/);
     assert.equal(await ask('DBSIZE'), '0');
   });
 }
 
-test('RESTORE rejects the pages of a key that is too long, before their head arrives', async () => {
+test('TORC.BACKUP RESTORE rejects the pages of a collection whose key is too long', async () => {
   const owner = { ...entry(PAGED_COLLECTION_ENTRY_KIND, ''), key: new Uint8Array(100_000) };
   assert.match(await restore(await connect(), [owner, entry(COLLECTION_PAGE_VALUE_TYPE, LEAF, 1)]), /^ERR .*key/);
 });

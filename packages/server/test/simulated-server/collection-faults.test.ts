@@ -20,7 +20,7 @@ test('on a full disk HSET fails, but an HDEL that leaves only fields with a TTL 
   assert.match(await ask('HDEL h gone'), /^\W*1\W*$/);
 });
 
-test('a disk crash during a long-running LRANGE releases its key without an unhandled promise rejection', async () => {
+test('a disk crash during a long LRANGE releases its key lock, with no unhandled promise rejection', async () => {
   const world = await RespWorld.open({ always: ['command-runs-long'] });
   const client = new PlainClient(world);
   client.send(`RPUSH list ${Array.from({ length: 2000 }, (_, n) => `element${n}`).join(' ')}`);

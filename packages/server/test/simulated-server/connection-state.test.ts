@@ -43,7 +43,7 @@ async function connect(): Promise<ObservedClient> {
   return new ObservedClient(await RespWorld.open({ hasLedger: false }));
 }
 
-test('a connection awaits work until CLIENT PAUSE ends, even if it is resumed earlier', async () => {
+test('a connection stays paused until CLIENT PAUSE ends, even if resume() is called earlier', async () => {
   const client = await connect();
   client.send('CLIENT PAUSE 60000', 'PING');
   client.connection.resume();
@@ -52,7 +52,7 @@ test('a connection awaits work until CLIENT PAUSE ends, even if it is resumed ea
   await client.resumesAndAnswersPing();
 });
 
-test("a blocked connection that is served by another's command resumes in the next turn", async () => {
+test("a connection blocked in BLPOP resumes in the event-loop turn after another client's push", async () => {
   const client = await connect();
   client.send('BLPOP list 0', 'PING');
   assert.equal(client.state, 'blocked');
@@ -73,7 +73,7 @@ test('a client that half-closes with unread replies still has all its commands r
   assert.ok(await client.world.scheduler.runUntil(() => client.socket.writableEnded, 10_000));
 });
 
-test('a connection awaits its client until the unread replies are read', async () => {
+test('a connection with a full reply buffer pauses until its client reads', async () => {
   const client = await connect();
   client.socket.stall();
   client.send(`ECHO ${'x'.repeat(REPLY_FLUSH_THRESHOLD_BYTES)}`, 'PING');
@@ -82,14 +82,14 @@ test('a connection awaits its client until the unread replies are read', async (
   await client.resumesAndAnswersPing();
 });
 
-test('a connection awaits a commit while its reply buffer is full behind a write', async () => {
+test('a connection pauses until its write commits if later replies have filled its reply buffer', async () => {
   const client = await connect();
   client.send('SET k v', `ECHO ${'x'.repeat(REPLY_FLUSH_THRESHOLD_BYTES)}`, 'PING');
   assert.equal(client.state, 'awaiting-commit');
   await client.resumesAndAnswersPing();
 });
 
-test("a connection awaits the next turn once this turn's budget is used up", async () => {
+test("a connection pauses until the next event-loop turn once the current turn's time budget is spent", async () => {
   const client = await connect();
   const { clock, server } = client.world;
   server.info.stats.ran = () => clock.block(EVENT_LOOP_TURN_BUDGET_MS);
@@ -108,7 +108,7 @@ test('at shutdown, a paused connection rejects its remaining commands and is not
   assert.equal(client.state, 'closing');
 });
 
-test('a transition that is not in the table violates an invariant', () => {
+test('an illegal connection state transition throws an InvariantError', () => {
   assert.throws(() => checkedStateTransition('closing', 'running'), /^InvariantError: .* from closing to running/);
   assert.throws(() => checkedStateTransition('blocked', 'running'), /^InvariantError/);
   assert.throws(() => checkedStateTransition('awaiting-commit', 'blocked'), /^InvariantError/);

@@ -8,7 +8,7 @@ import { coldValueOf } from './cold-keys.ts';
 import { RespWorld } from './resp-world.ts';
 import { PlainClient } from './plain-client.ts';
 
-test('a connection is closed if its input buffer is reclaimed while its command loads a key', async () => {
+test('a connection that waits for a disk read is closed if memory pressure evicts its input buffer', async () => {
   const world = await RespWorld.open({
     cruelty: 1,
     engine: { blockBytes: 256 },

@@ -76,7 +76,7 @@ test('the cold keys of one pipeline are loaded concurrently', async () => {
   );
 });
 
-test('pipelines over cold and warm keys, split at any byte, are answered in order and counted once', async () => {
+test('pipelines on cached and uncached keys, split at any byte, get ordered replies and exact stats', async () => {
   for (const options of [ON_THE_POOL, IN_THE_TURN]) {
     for (let seed = 1; seed <= 6; seed += 1) {
       const world = await coldWorld({ ...options, seed });

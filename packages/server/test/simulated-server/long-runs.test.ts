@@ -71,7 +71,7 @@ test('a large transaction is invisible until it ends, and delays only writes to 
   assert.deepEqual(await ask(world, 'ZCARD out', 'TYPE out'), ['6000', 'zset']);
 });
 
-test('the commands of a restarted transaction are counted once', async () => {
+test('INFO commandstats counts each command once when a transaction is restarted internally', async () => {
   const world = await worldWithSets();
   await ask(world, ...UNION);
   const [stats = ''] = await ask(world, 'INFO commandstats');
@@ -192,7 +192,7 @@ for (const [queue, read, expired] of [
   });
 }
 
-test('a long-running transaction is not restarted when a hash field expires whose TTL it does not change', async () => {
+test('a long transaction with HPERSIST is not restarted when another field of that hash expires', async () => {
   const world = await worldWithSets();
   await ask(world, 'HSETEX h EX 1000 FIELDS 1 kept v', 'HSETEX h PX 10 FIELDS 1 f v');
   const client = start(world, 'MULTI', 'HPERSIST h FIELDS 1 kept', 'ZUNIONSTORE out 2 a b', 'EXEC');
@@ -233,7 +233,7 @@ for (const [kind, command, reply] of [
   });
 }
 
-test('a large MSET that is retried without a leader does not reuse the work begun as leader', async () => {
+test('a large MSET begun as leader and retried in leaderless mode starts afresh instead of resuming', async () => {
   const world = await RespWorld.open();
   const { info } = world.server;
   const runner = new ForwardedCommandRunner(info, info.table);

@@ -47,7 +47,7 @@ test('MONITOR shows a command once, even if it waits for the disk', async () => 
   ]);
 });
 
-test('MONITOR shows a script before its commands, and each of them once despite restarts', async () => {
+test('MONITOR shows a script and then its commands, once each, even if the script is rerun internally', async () => {
   for (const always of [[], ['script-runs-long']] as const) {
     const watched = await Watched.open({ always, engine: { blockBytes: 256 } });
     await watched.ask(watched.client, 'SET cold 1');

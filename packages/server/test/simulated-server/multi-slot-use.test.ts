@@ -27,7 +27,7 @@ test('a recorded cross-slot command has truncated, escaped keys and no values, a
   assert.equal(uses.of(0).verdict, 'safe');
 });
 
-test('frequent cross-slot commands are sampled, and the first after TORC.DB CLEARUSES is recorded', async () => {
+test('recording of cross-slot commands is rate-limited, and TORC.DB CLEARUSES resets that limit', async () => {
   const world = await RespWorld.open({ hasLedger: false });
   const example = (): string | undefined => world.node.uses.of(0).losesAtomicity?.example;
   await run(world, ...Array.from({ length: 1000 }, (_, n) => `MGET a b${n + 1}`));
@@ -39,7 +39,7 @@ test('frequent cross-slot commands are sampled, and the first after TORC.DB CLEA
   assert.equal(example(), "EXISTS with keys 'a' and 'b'");
 });
 
-test('cross-slot usage is reported as unknown after an older release ran, until TORC.DB CLEARUSES', async () => {
+test('after an older release ran, sharding safety is reported as unknown until TORC.DB CLEARUSES', async () => {
   const old = await RespWorld.open({ hasLedger: false });
   old.node.engine.setState(STATE_BOOT_COUNT, old.node.identity.boot + 1);
   const world = await restarted(await restarted(old));
@@ -49,7 +49,7 @@ test('cross-slot usage is reported as unknown after an older release ran, until 
   assert.deepEqual([uses.of(0).verdict, uses.of(1).verdict], ['safe', 'unknown']);
 });
 
-test('a corrupt usage file makes cross-slot usage unknown, and does not prevent startup', async () => {
+test('with a corrupt record of cross-slot commands, startup succeeds and sharding safety is unknown', async () => {
   const world = await RespWorld.open({ hasLedger: false });
   await run(world, 'RENAME a b');
   world.disk.flipBit(MULTI_SLOT_USAGE_FILE, 20, 0);
@@ -76,7 +76,7 @@ for (const [command, verdict] of [
   ['MSET {a}1 {a}x {b}2 {a}y', 'loses-atomicity'],
   ['RENAME {a}1 {ab}2', 'fails'],
 ] as const) {
-  test(`after ${command}, the database's verdict on sharding is ${verdict}`, async () => {
+  test(`after ${command}, the predicted effect of sharding the database is "${verdict}"`, async () => {
     const world = await RespWorld.open({ hasLedger: false });
     await run(world, command);
     assert.equal(world.node.uses.of(0).verdict, verdict);

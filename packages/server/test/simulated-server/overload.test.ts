@@ -92,7 +92,7 @@ test('at three times its capacity, a node keeps 80 % goodput, rejects the excess
   assert.deepEqual(world.server.info.overloaded, { node: refusals.length, ring: 0 });
 });
 
-test('when rejecting costs as much as executing, backpressure lets most commands of a flood run', async () => {
+test('if rejecting is as slow as executing, a flooding client is throttled and most of its commands run', async () => {
   const world = await open(BUDGET_MS);
   world.server.info.stats.overloaded = (_command, calls): void => world.clock.block(calls * COMMAND_MS);
   const client = new PlainClient(world);
@@ -104,7 +104,7 @@ test('when rejecting costs as much as executing, backpressure lets most commands
   assert.ok(refusedShare > 0.1 && refusedShare < 0.4, String(refusedShare));
 });
 
-test('without a latency budget, overload rejects nothing, and replies come too late', async () => {
+test('with load shedding off, an overloaded node rejects nothing, and its goodput falls below 10 %', async () => {
   const answers = await openLoop(await open(0), [3, 3]);
   assert.ok(answers.every(({ reply }) => /^\d+$/.test(reply)));
   assert.ok(goodput(answers, 1) < 0.1);
@@ -122,7 +122,7 @@ test('a flooding client causes no rejections for a client that waits for each re
   assert.ok(flood.replies.some((reply) => REFUSAL.test(reply)));
 });
 
-test('the time that a command takes to arrive does not count against the budget', async () => {
+test('a command that arrives slowly, byte by byte, is not rejected as OVERLOADED', async () => {
   const world = await open(BUDGET_MS);
   const client = new PlainClient(world);
   for (const byte of encodeCommands(['SET a 1'])) {
@@ -134,7 +134,7 @@ test('the time that a command takes to arrive does not count against the budget'
 
 const SLOW = repeated(300, () => 'PING');
 
-test('past the latency budget, SELECT, WATCH and ECHO still run, and malformed input gets its error', async () => {
+test('under overload, SELECT, WATCH and ECHO still run, and malformed commands get their usual errors', async () => {
   const world = await open(BUDGET_MS);
   const client = new PlainClient(world);
   const replies = await ask(world, [...SLOW, 'SET a 1', 'SELECT 1', 'GET', 'WATCH a', 'GET a', 'ECHO e'], client);
@@ -171,7 +171,7 @@ test("after an OVERLOADED error, the client's next pipeline gets a full latency 
   assert.deepEqual(new Set(await ask(world, sets.slice(0, 150), client)), new Set(['OK']));
 });
 
-test('while a disk sync stalls, further writes of the waiting connection get OVERLOADED', async () => {
+test("while a connection's write waits for a stalled disk sync, its later writes get OVERLOADED", async () => {
   const world = await open(BUDGET_MS);
   const client = new PlainClient(world);
   const { server } = world;
@@ -199,7 +199,7 @@ test('under CLIENT REPLY OFF, commands are never rejected for overload', async (
   assert.deepEqual(await ask(world, ['GET a'], client), ['400']);
 });
 
-test('queued SETs keep their own keys when the input buffer is reused at the same offsets', async () => {
+test('queued SETs write the right keys when two keys occupy the same input buffer offset in turn', async () => {
   const world = await RespWorld.open({ latencyBudgetMs: 60_000, seed: 1 });
   // Only the PINGs take time, so the SETs queue behind them and then run in one event-loop turn.
   world.server.info.stats.ran = ({ name }): void => world.clock.block(name === 'ping' ? COMMAND_MS : 0);

@@ -46,7 +46,7 @@ for (const cruelty of [0, 1]) {
   });
 }
 
-test("a rejected SET gets DISKFULL even if another client's DEL commits later in the same turn", async () => {
+test("a SET on a full disk gets DISKFULL even if another client's DEL commits in the same loop turn", async () => {
   for (const cruelty of [0, 1]) {
     const world = await RespWorld.open({ cruelty });
     const [one, other] = [world.connect(), world.connect()];
@@ -63,7 +63,7 @@ test("a rejected SET gets DISKFULL even if another client's DEL commits later in
   }
 });
 
-test('on a full disk a pending SET fails, and a DEL that must persist the timestamp ceiling succeeds', async () => {
+test('on a full disk, a pending SET fails but a DEL succeeds, even after the clock jumps forward', async () => {
   const world = await RespWorld.open(SLOW_POOL);
   const [one, other] = [world.connect(), world.connect()];
   other.send(set('b'));
@@ -102,7 +102,7 @@ test('a pipelined SET, no-op DEL and GET are answered correctly after the clock 
   }
 });
 
-test('readers that are paused by a large unsynced batch resume after the sync', async () => {
+test('clients that are paused because too many writes await a disk sync resume after the sync', async () => {
   const world = await RespWorld.open(SLOW_POOL);
   const [writer, reader, idle] = [world.connect(), world.connect(), world.connect()];
   reader.send(get('nokey'));
@@ -122,7 +122,7 @@ test('readers that are paused by a large unsynced batch resume after the sync', 
   await assertSound(world);
 });
 
-test('a reader is paused above 256 KiB of pending replies, and resumes once they are sent', async () => {
+test('a client is paused above 256 KiB of unsent replies, and resumes once they are sent', async () => {
   const world = await RespWorld.open(SLOW_POOL);
   const [writer, reader] = [world.connect(), world.connect()];
   writer.send(set('first'));
@@ -136,7 +136,7 @@ test('a reader is paused above 256 KiB of pending replies, and resumes once they
   await assertSound(world);
 });
 
-test('a client that does not read is paused, and gets every reply once it reads', async () => {
+test('a client that does not read its replies is paused, and gets them all once it reads', async () => {
   const world = await RespWorld.open();
   const client = world.connect(1000);
   client.send(set('big', 100 * 1024));

@@ -77,7 +77,7 @@ test('CLIENT REPLY does not suppress the confirmations of subscriptions', async 
   );
 });
 
-test('a paused client counts as blocked', async () => {
+test('INFO and CLIENT LIST show a client that waits for CLIENT PAUSE to end as blocked', async () => {
   const { world, ask } = await open();
   const writer = new PlainClient(world);
   await ask('CLIENT PAUSE 600000 WRITE');
@@ -113,7 +113,7 @@ test('total_error_replies also counts errors whose codes no longer fit into erro
   assert.deepEqual([fieldOf(info, 'total_error_replies'), info.match(/^errorstat_/gm)?.length], ['200', 128]);
 });
 
-test('INFO describes the platform and the scripts', async () => {
+test('INFO reports arch_bits and the numbers of cached scripts, libraries and functions', async () => {
   const { ask } = await open();
   const info = await ask('EVAL return(1) 0', 'SCRIPT LOAD return(2)', 'INFO');
   const names = ['arch_bits', 'number_of_cached_scripts', 'number_of_libraries', 'number_of_functions'];
@@ -143,7 +143,7 @@ test('INFO counts the keys of uncommitted writes without forcing a blocking disk
   assert.equal(blockingSyncs.callCount(), 0);
 });
 
-test('INFO estimates the keys with an expiry in a large database, and repeats that only every few seconds', async () => {
+test('in a large database, the expires count of INFO is an estimate that is cached for a few seconds', async () => {
   const { world, ask } = await open();
   const expiring = async (): Promise<number> => Number(/expires=(\d+)/.exec(await ask('INFO keyspace'))?.[1]);
   await ask(`MSET ${words(15_000, (n) => `a${n} v`)}`, `MSETEX 5000 ${words(5000, (n) => `b${n} v`)} EX 1000`);

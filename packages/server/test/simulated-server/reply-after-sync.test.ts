@@ -85,9 +85,9 @@ const GENERIC_ROWS = rowsOf(GENERIC_SUITE).filter(({ group }) => group !== 'stri
 for (const row of ROWS) {
   const suite = suiteOf(row.name);
   if (suite === undefined && row.keys[0] > 0)
-    test(`the reply of ${row.name} waits for the sync of a string that it uses`, () => checkOnStrings(row));
+    test(`${row.name} replies only after a write to its string is synced to disk`, () => checkOnStrings(row));
   if (suite !== undefined || GENERIC_ROWS.includes(row))
-    test(`the reply of ${row.name} waits for the sync of a collection that it uses`, () =>
+    test(`${row.name} replies only after a write to its collection is synced to disk`, () =>
       checkOnCollections(row, suite ?? GENERIC_SUITE));
 }
 

@@ -34,14 +34,14 @@ async function restoreInto(world: RespWorld, payload: Uint8Array): Promise<reado
   return client.replies;
 }
 
-test('RESTORE charges the work budget while it reads nodes that have no elements', async (context) => {
+test('RESTORE of a list with many empty nodes counts them as work, so that it can yield', async (context) => {
   const world = await RespWorld.open({ hasLedger: false });
   const spend = context.mock.method(world.node.workBudget, 'spend');
   assert.deepEqual(await restoreInto(world, sparseList(20_000)), ['OK', '7']);
   assert.ok(spend.mock.callCount() >= 10, `it was charged ${spend.mock.callCount()} times`);
 });
 
-test('RESTORE rejects a payload whose value is followed by many other bytes', async () => {
+test('RESTORE rejects a payload with 100 kB of trailing bytes after the value', async () => {
   const [reply] = await restoreInto(await RespWorld.open({ hasLedger: false }), sparseList(0, 100_000));
   assert.match(reply as string, /Bad data format/);
 });

@@ -52,7 +52,7 @@ async function countsAfterStart(image: DiskImage): Promise<string> {
   return [0, 1].map((db) => KEYS.filter((key) => has(db, key)).length).join(' ');
 }
 
-test('a key that is written while the swap reads the disk is swapped, too', async () => {
+test('SWAPDB also swaps a key that is written while it is reading from disk', async () => {
   const { world, client } = await coldWorld();
   const other = new PlainClient(world);
   client.send('SWAPDB 0 1');

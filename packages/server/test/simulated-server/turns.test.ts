@@ -117,7 +117,7 @@ test("a new command waits for at most one event-loop turn of another client's lo
   assert.ok(busy.replies.length < 3000);
 });
 
-test('a client that half-closes while it waits for its turn is answered before the connection ends', async () => {
+test('a client that half-closes while its pipeline waits for the next event-loop turn gets all replies', async () => {
   const world = await RespWorld.open();
   watchTurns(world);
   const client = new PlainClient(world);
@@ -127,7 +127,7 @@ test('a client that half-closes while it waits for its turn is answered before t
   assert.equal(client.replies.length, 200);
 });
 
-test('shutdown rejects the commands that wait for their turn, and closes their connections', async () => {
+test('shutdown answers pipelined commands that have not yet run with UNAVAILABLE, and disconnects', async () => {
   const world = await RespWorld.open();
   watchTurns(world);
   const clients = Array.from({ length: 5 }, () => new PlainClient(world));
@@ -145,7 +145,7 @@ test('shutdown rejects the commands that wait for their turn, and closes their c
   assert.ok(clients.every(({ socket }) => socket.ended));
 });
 
-test('a client that disconnects while it waits for its turn is cleaned up', async () => {
+test('a client that disconnects while its pipeline waits for the next event-loop turn is cleaned up', async () => {
   const world = await RespWorld.open();
   watchTurns(world);
   const [gone, other] = [new PlainClient(world), new PlainClient(world)];

@@ -87,7 +87,7 @@ for (const [mode, options] of Object.entries(MODES)) {
   });
 }
 
-test('a write waits for a long transaction that lists the keys, also if its key is new', async () => {
+test('a SET of a new key waits for a long-running transaction that contains KEYS', async () => {
   const world = await filled(500, MODES['in slices']);
   const lister = new PlainClient(world);
   lister.send('MULTI', 'KEYS new*', 'KEYS new*', 'DBSIZE', 'EXEC');
@@ -123,7 +123,7 @@ test('FLUSHDB is atomic for other clients, and does not delay other databases', 
   );
 });
 
-test("a transaction and a script list only the user's keys", async () => {
+test('KEYS, RANDOMKEY and SCAN in a transaction or script return only keys that the ACL user may read', async () => {
   const world = await filled(20);
   const login = ['ACL SETUSER few on nopass +@all ~k7', 'AUTH few x'];
   const replies = await ask(
@@ -151,7 +151,7 @@ test('a long-running transaction waits for a FLUSHDB of the database that it sel
   assert.ok(await world.scheduler.runUntil(() => engine.valueCount(1) === 5000, 10_000));
 });
 
-test('FLUSHALL keeps a key that is concurrently written to a database that was empty when it began', async () => {
+test('a key written to an empty database while FLUSHALL is clearing another one is kept', async () => {
   const world = await filled(5000);
   const [flusher, writer] = [new PlainClient(world), new PlainClient(world)];
   flusher.send('FLUSHALL');
@@ -163,7 +163,7 @@ test('FLUSHALL keeps a key that is concurrently written to a database that was e
   assert.deepEqual(await ask(world, 'DBSIZE', 'SELECT 1', 'GET new'), ['0', 'OK', '1']);
 });
 
-test("a transaction's earlier writes do not count towards the limit of its FLUSHDB", async () => {
+test("a transaction's earlier writes do not count towards the write size limit of a FLUSHDB in it", async () => {
   const large = Array<string>(22).fill('SETRANGE big 1048575 x');
   const replies = await ask(await filled(1), 'MULTI', ...large, 'FLUSHDB', 'EXEC', 'DBSIZE');
   assert.equal(replies.at(-1), '0');

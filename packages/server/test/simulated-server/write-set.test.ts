@@ -34,7 +34,7 @@ test('the version id that TORC.PUT returns in a transaction is the one that is s
   assert.equal(dot.exec(exec ?? '')?.[0] ?? assert.fail(), dot.exec(siblings ?? '')?.[0]);
 });
 
-test('a command that restarts after a disk read writes once, and is counted once', async () => {
+test('a command that is rerun after a disk read writes once, and counts its keyspace hits once', async () => {
   const world = await RespWorld.open({ cruelty: 1, disk: { faults: { laterMs: [50, 50] } } });
   await ask(world, 'SET cold 1', 'SET colder 2');
   await world.scheduler.settle(world.node.flush());

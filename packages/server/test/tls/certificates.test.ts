@@ -81,7 +81,7 @@ function install(from: IssuedCertificateFiles, to: IssuedCertificateFiles): void
   copyFileSync(from.keyFile, to.keyFile);
 }
 
-test('a certificate or authority that clients could not use does not replace a good one', async (t) => {
+test('a reload keeps the current certificates if the new certificate or CA is expired or invalid', async (t) => {
   using authority = await TestCertificateAuthority.make();
   const files = await authority.node('n1');
   const certificates = loadCertificates(files);
@@ -114,7 +114,7 @@ test("a changed CA file is reloaded even if the node's own certificate has expir
   assert.equal(reload(certificates), 'reloaded');
 });
 
-test('a reload of the peer CA is rejected unless the new file overlaps with the current CAs', async () => {
+test('a reloaded peer CA file is rejected unless it keeps one of the current CAs', async () => {
   using old = await TestCertificateAuthority.make();
   using next = await TestCertificateAuthority.make();
   const [files, renewed] = [await old.node('n1'), await next.node('n1')];

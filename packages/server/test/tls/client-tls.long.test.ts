@@ -117,7 +117,7 @@ describe('the TLS port', { skip: skipUnlessTorc }, () => {
     await silent.closed;
   });
 
-  test('at the connection limit, a previously seen client displaces idle unauthenticated connections', async () => {
+  test('at the connection limit, a client from a known IP address evicts an idle unauthenticated one', async () => {
     await using small = await TorcProcess.start('--tls-port', '0', '--max-connections', '4', ...own.flags);
     const tlsPort = tlsPortOf(small);
     using first = await RawRespClient.connectTls(tlsPort, app.pem);
@@ -140,7 +140,7 @@ describe('the TLS port', { skip: skipUnlessTorc }, () => {
   });
 });
 
-test('a resumed session has a certificate only if its first handshake had one', async () => {
+test('a resumed TLS session counts as having a client certificate only if the original session had one', async () => {
   using authority = await TestCertificateAuthority.make();
   const acceptor = new TlsAcceptor(loadCertificates(await authority.node('n1')), 'optional', 'clients');
   const answer = async (socket: Socket): Promise<void> => {

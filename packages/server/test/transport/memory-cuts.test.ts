@@ -83,7 +83,7 @@ it('messages on a cut link arrive once it is restored, and other links are unaff
     await comes(() => cut.far.log.includes('held'));
   }));
 
-it('a lasting link failure times out on both sides', () =>
+it('a lasting network partition closes the connection with a timeout at both ends', () =>
   three(async ({ network, dial }) => {
     const { near, far } = await dial('a', 'b');
     network.partition('a', 'b');

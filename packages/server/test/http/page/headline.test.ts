@@ -82,7 +82,7 @@ test('during a membership change, the headline shows its progress or what it wai
   );
 });
 
-test('an election becomes a problem only if it lasts', () => {
+test('the headline reports partitions without a leader as a problem only if the election drags on', () => {
   const problems = ['n1 has no leader for 16 partitions: an election needs a majority'];
   assert.equal(headline({ problems, leaderlessMs: 9000 }, {}).sentence, 'The nodes are electing leaders.');
   assert.equal(headline({ problems, leaderlessMs: 10_000 }, {}).sentence, 'n1 has no leader for 16 partitions.');

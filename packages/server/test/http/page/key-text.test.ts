@@ -18,7 +18,7 @@ test('the display text of any key has no control characters, and parses back to 
   fc.assert(fc.property(keys, namesAgain), { seed: 38, numRuns: 500 });
 });
 
-test("a key's replica is marked as equal to or different from the leader's only if both have answered", () => {
+test("a key's replica is shown as matching or differing from the leader only if both nodes answered", () => {
   const lines = [
     'key: bucket 0 (db0), slot 4096, position 0x40000000',
     'partition: 64 of class default, placement 1, epoch 3',

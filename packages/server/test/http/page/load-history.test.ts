@@ -24,7 +24,7 @@ test("a load sample sums the nodes' request rates, and takes the maximum latency
   ]);
 });
 
-test('measurements within five seconds are averaged, and the latency keeps its peak', () => {
+test('each five-second sample has the average command rate and the peak latency of its measurements', () => {
   const history = new LoadHistory();
   history.add(0, [load({ commandsPerSecond: 30 })]);
   history.add(1000, [load({ commandsPerSecond: 60, p99Ms: 9 })]);

@@ -86,7 +86,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     }
   });
 
-  test('the largest compact hash is returned in one page', async () => {
+  test('a hash of 512 fields, the most for the compact encoding, is returned in one page', async () => {
     const fields = Array.from({ length: 512 }, (_, at) => String(at).padEnd(64, 'x'));
     await client.command('HSET', 'compact:hash', ...fields.flatMap((field) => [field, field]));
     const pages = await allPages<ValuePage>('value', { key: 'compact:hash' });

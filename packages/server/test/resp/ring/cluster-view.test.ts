@@ -68,7 +68,7 @@ test('no node lists a member in maintenance as a master, even for slots that the
   }
 });
 
-test('INFO counts only slots with a majority as ok, and all members agree', async () => {
+test('with two of four nodes down, cluster_slots_ok counts only slots that still have a majority', async () => {
   const ring = await SimRing.start(4, SHARDED);
   const ranges = (await cluster(ring, 'n1', 'SLOTS')) as [number, number, ...[string][]][];
   const served = ranges
@@ -108,7 +108,7 @@ test('cluster_state is fail when all replicas of a slot are down', async () => {
   assert.deepEqual(await hostsByRange(ring, 'n4'), [replicas.slice(0, 1)]);
 });
 
-test('SHARDS reports the TLS port and the host name', async () => {
+test('CLUSTER SHARDS reports the TLS port and the host name', async () => {
   const ring = await SimRing.start(3);
   const [master] = await shardNodes(ring, 'n2');
   assert.deepEqual([master?.['port'], master?.['tls-port'], master?.['hostname']], [7379, 7380, 'n1']);

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { Redis } from 'ioredis';
 import { InProcessRing } from '../../support/in-process-ring.ts';
 
-test('a node that leads all slots is the only listed master, unless leaders moved there for locality', async (t) => {
+test('if one node leads all slots, CLUSTER SLOTS lists other masters only if leaders were colocated', async (t) => {
   await using ring = await InProcessRing.start();
   const { leaders, port, server } = ring.nodes[0] ?? assert.fail();
   const { actor } = server.node.identity;

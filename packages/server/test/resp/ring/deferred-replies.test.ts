@@ -5,7 +5,7 @@ import { connect } from 'node:net';
 import { test } from 'node:test';
 import { MemberWithClient } from '../../support/member-with-client.ts';
 
-test('a ready reply is sent although a later command of its pipeline has no answer', async (t) => {
+test("a pipelined command's reply is sent without waiting for a later command that is still pending", async (t) => {
   await using talk = await MemberWithClient.begin();
   const deferrals = t.mock.method(talk.node.server.deferred, 'add');
   t.mock.method(talk.node.server.node.turnBudget, 'mayGoOn', () => true);

@@ -46,11 +46,11 @@ test('CLUSTER SLOTS lists each node as a master before it lists it as a replica,
   assert.equal(ranges.at(-1)?.length, 2 + 3, 'later ranges list their replicas');
 });
 
-test('while no leader moves, each key is returned once', async () => {
+test('scanning node by node returns each key exactly once if no leader changes', async () => {
   assert.deepEqual(await scan(await filledRing(), 'n1', 'n2', 'n3'), KEYS);
 });
 
-test('no key is missed when leaders move to a node that has been scanned', async () => {
+test('scanning node by node misses no key when leadership moves to a node that was already scanned', async () => {
   const ring = await filledRing();
   const first = await scan(ring, 'n1');
   await quiesce(ring, 'n2', 3_600_000);
@@ -63,7 +63,7 @@ test('no key is missed when leaders move to a node that has been scanned', async
   );
 });
 
-test('per-node scans miss no key when a node becomes a master midway, and later return no duplicates', async () => {
+test('scanning node by node misses no key if a node becomes a master midway, and a later scan is exact', async () => {
   const ring = await filledRing();
   await quiesce(ring, 'n2', 3_600_000);
   const first = await scan(ring, 'n1');

@@ -22,11 +22,11 @@ test('after READONLY, a follower serves reads from its own replica', async () =>
   assert.equal(await readAfterOverwrite('n3', 'READONLY', 'READWRITE'), 'new');
 });
 
-test('after READONLY, the advertised master still returns the current value', async () => {
+test('after READONLY, a read from the master still returns the latest value', async () => {
   assert.equal(await readAfterOverwrite('n1', 'READONLY'), 'new');
 });
 
-test('an explicit read level overrides READONLY, in either order', async () => {
+test('TORC.LEVEL READ overrides READONLY, whichever is sent first', async () => {
   assert.equal(await readAfterOverwrite('n3', 'READONLY', 'TORC.LEVEL READ quorum'), 'new');
   assert.equal(await readAfterOverwrite('n3', 'TORC.LEVEL READ strict', 'READONLY'), 'new');
 });

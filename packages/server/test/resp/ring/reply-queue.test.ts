@@ -60,7 +60,7 @@ test('a command must wait for an earlier one on the same key until that one has 
   assert.equal(replies.lastConflict(hashes([3, 4]), false), undefined);
 });
 
-test('a command in an unsharded database conflicts with all others', () => {
+test('a pipelined command in an unsharded database is ordered with all others, whatever their keys', () => {
   const replies = new ReplyQueue(() => {});
   const [, second] = [begin(replies, [1]), begin(replies, [2])];
   assert.equal(replies.lastConflict(3, true), second);
@@ -68,7 +68,7 @@ test('a command in an unsharded database conflicts with all others', () => {
   assert.equal(replies.lastConflict(4, false), unsharded);
 });
 
-test('64 commands with small replies may be in flight, or 256 if each is ordered after the previous one', () => {
+test('up to 64 small-reply commands may be in flight, or 256 if they are chained to run in order', () => {
   const limitOf = (traits: Partial<ReplySlot>): number => {
     const replies = new ReplyQueue(() => {});
     let count = 0;
@@ -80,7 +80,7 @@ test('64 commands with small replies may be in flight, or 256 if each is ordered
   assert.equal(limitOf({ isSmall: true, follows: true }), 256);
 });
 
-test('the queue limit also counts finished replies that wait behind a pending one', () => {
+test('finished replies that wait behind a pending one count towards the length limit of the reply queue', () => {
   const replies = new ReplyQueue(() => {});
   const first = begin(replies, [1]);
   let count = 1;
@@ -96,7 +96,7 @@ test('the queue limit also counts finished replies that wait behind a pending on
   assert.ok(!replies.isFull);
 });
 
-test('the in-flight limit grows after small replies, and drops after large replies or failures', () => {
+test('a connection may have more commands in flight after small replies, and fewer after large or failed ones', () => {
   const replies = new ReplyQueue(() => {});
   const buffer = new ReplyBuffer();
   /** Starts as many commands as are allowed in flight, answers each with `render`, and returns their number. */

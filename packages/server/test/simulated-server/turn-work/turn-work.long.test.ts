@@ -91,7 +91,7 @@ for (const [name, { data, cases }] of Object.entries(SUITES)) {
   });
 }
 
-test('WATCH rejects too many keys before it reads them', async () => {
+test('WATCH with too many keys fails without looking any of them up', async () => {
   const bench = await Bench.open();
   const reply = await bench.run([expand('WATCH [k#]', 1, MAX_WATCHED_KEYS + 1)]);
   bench.meter.close();
