@@ -49,7 +49,7 @@ export abstract class RoutedRequest implements RoutedRequestInit {
 
   /** Deadline on the monotonic clock. It is extended while the leader reports that the command is running. */
   deadlineMs: number;
-  /** Whether the deadline has been extended for an announced long turn, which happens at most once. */
+  /** Whether the deadline has been extended for a stall warning, which happens at most once. */
   hasBusyExtension = false;
   /** The partition of the command's keys. It is updated when partitions split. */
   partition = 0;

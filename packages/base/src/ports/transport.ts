@@ -140,7 +140,7 @@ export const FEATURE_COLLECTIONS = 'collections';
  */
 export const FEATURE_REDIS_8_COMMANDS = 'redis-8-commands';
 
-/** Feature: the node accepts `busy`, a peer's notice of a long event-loop turn. */
+/** Feature: the node accepts `busy`, a peer's stall warning before a long event-loop turn. */
 export const FEATURE_EVENT_LOOP_BUSY_NOTICES = 'busy-notices';
 
 /** Feature: the node records the uses that sharding would affect, and answers `merge-uses`. */

@@ -1,16 +1,16 @@
 /**
- * Tracks the nodes that have announced a long event-loop turn, including this one. Such a node sends nothing for a
+ * Tracks the stall warnings of all nodes, including this one. During a long event-loop turn a node sends nothing for a
  * while, and its silence must not be taken for a failure (`docs/internals/failover.md`).
  *
- * 1. A notice only delays timeouts. It never extends a lease, so safety does not depend on it.
- * 2. A notice lasts at most `MAX_ANNOUNCED_BUSY_TIME_MS`, whatever it asks for, so a node that dies after its notice is
- *    replaced.
+ * 1. A warning only delays timeouts. It never extends a lease, so safety does not depend on it.
+ * 2. A warning lasts at most `MAX_ANNOUNCED_BUSY_TIME_MS`, whatever it asks for, so a node that dies after its
+ *    warning is replaced.
  */
 
-/** The longest time for which a notice is believed. It is below the transport's silence timeout. */
+/** The longest time for which a stall warning is believed. It is below the transport's silence timeout. */
 export const MAX_ANNOUNCED_BUSY_TIME_MS = 5000;
 
-/** Less work than this takes far less time than any timeout, and is not announced. */
+/** Less work than this takes far less time than any timeout, and needs no stall warning. */
 export const MIN_WORK_BYTES_TO_ANNOUNCE_BUSY: number = 512 * 1024;
 
 /** The slowest work, on many short keys, handles about ten times as much on an idle machine. */
@@ -27,20 +27,20 @@ export class BusyNodes {
   readonly #latest = new Map<number, { readonly sequence: number; readonly untilMs: number }>();
 
   /**
-   * Records a notice, which replaces the node's earlier ones. A duration of 0 withdraws them. Notices travel on several
-   * connections, so duplicates and late arrivals are recognized by their sequence numbers.
+   * Records a warning, which replaces the node's earlier ones. A duration of 0 withdraws them. Warnings travel on
+   * several connections, so duplicates and late arrivals are recognized by their sequence numbers.
    */
   note(node: number, sequence: number, durationMs: number, nowMs: number): void {
     if (sequence <= (this.#latest.get(node)?.sequence ?? 0)) return;
     this.#latest.set(node, { sequence, untilMs: nowMs + Math.min(durationMs, MAX_ANNOUNCED_BUSY_TIME_MS) });
   }
 
-  /** Call when a connection to the node opens or closes. A restarted node numbers its notices from 1 again. */
+  /** Call when a connection to the node opens or closes. A restarted node numbers its warnings from 1 again. */
   forget(node: number): void {
     this.#latest.delete(node);
   }
 
-  /** When the node's latest notice ends or has ended. Negative infinity if it has sent none. */
+  /** When the node's latest warning ends or has ended. Negative infinity if it has sent none. */
   untilMs(node: number): number {
     return this.#latest.get(node)?.untilMs ?? Number.NEGATIVE_INFINITY;
   }

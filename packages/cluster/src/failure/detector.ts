@@ -27,7 +27,7 @@ interface Contact {
 }
 
 export class SilenceDetector {
-  /** The silence of a peer that has announced a long turn is counted from the end of its notice. */
+  /** The silence of a peer that has sent a stall warning is counted from the end of that warning. */
   readonly busy: BusyNodes = new BusyNodes();
   readonly #contacts = new Map<number, Contact>();
   /** When `tick` was last called. It is called periodically, so a long gap means that this process was paused. */

@@ -96,7 +96,7 @@ export interface ProtocolDeps {
    * reason other than a message or a command.
    */
   readonly wake?: () => void;
-  /** The nodes that have announced a long turn, including this one. Default: none. */
+  /** The nodes that have sent a stall warning, including this one. Default: none. */
   readonly busy?: BusyNodes;
 }
 

@@ -1,4 +1,4 @@
-/** Tests how long notices of long turns are believed, and their effect on the failure detector. */
+/** Tests how long stall warnings are believed, and their effect on the failure detector. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
@@ -9,7 +9,7 @@ import {
 } from '../../src/failure/busy-nodes.ts';
 import { SILENCE_TIMEOUT_MS, SilenceDetector } from '../../src/failure/detector.ts';
 
-test('the duration that a node announces itself busy for grows with the bytes to process, up to a maximum', () => {
+test('the duration of a stall warning grows with the bytes to process, up to a maximum', () => {
   const sizes = [
     MIN_WORK_BYTES_TO_ANNOUNCE_BUSY - 1,
     MIN_WORK_BYTES_TO_ANNOUNCE_BUSY,
@@ -19,7 +19,7 @@ test('the duration that a node announces itself busy for grows with the bytes to
   assert.deepEqual(sizes.map(estimateBusyTimeMs), [0, 512, 2048, MAX_ANNOUNCED_BUSY_TIME_MS]);
 });
 
-test('a notice that a peer is busy expires after the maximum duration, even if it asks for longer', () => {
+test('a stall warning from a peer expires after the maximum duration, even if it asks for longer', () => {
   const busy = new BusyNodes();
   busy.note(2, 1, 0xffffffff, 1000);
   assert.equal(busy.isBusy(2, 1000 + MAX_ANNOUNCED_BUSY_TIME_MS - 1), true);
@@ -44,7 +44,7 @@ test("a peer's warning that its event loop will stall is accepted after its rest
   assert.equal(busy.untilMs(2), 1700);
 });
 
-test('a peer that announced it is busy gets extra time to reply, but is down at once if it refuses to connect', () => {
+test('a peer that sent a stall warning gets extra time to reply, but is down at once if it refuses to connect', () => {
   const detector = new SilenceDetector();
   for (const peer of [2, 3]) {
     detector.recordMessage(peer, 0);

@@ -37,7 +37,7 @@ export function runTimeSlicedSteps(call: Call, steps: TimeSlicedSteps): void {
   if (call.slicing.deferSteps !== undefined) return call.slicing.deferSteps(steps);
   const { node } = call;
   if (call.slicing.mayRunLong && call.keyspace === node.keyspace) return runWithinBudget(call, steps);
-  // The total is unknown, so the notice to the peers grows with the work. Small work causes none.
+  // The total is unknown, so the stall warning to the peers grows with the work. Small work causes none.
   while (steps.next().done !== true) node.announceBusy(YIELD_BYTES);
 }
 

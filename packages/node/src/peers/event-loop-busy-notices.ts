@@ -1,11 +1,11 @@
 /**
- * Tells the peers when this node is about to block its event loop, and records their notices in `BusyNodes`.
+ * Sends the peers a stall warning before this node blocks its event loop, and records theirs in `BusyNodes`.
  *
- * 1. A notice is written to the sockets before the work begins. It is sent on every connection to a peer, because one
+ * 1. A warning is written to the sockets before the work begins. It is sent on every connection to a peer, because one
  *    of them may be occupied by a large message.
  * 2. A TLS connection accepts no write until the turn after its previous one. A peer that is reached over TLS therefore
- *    gets a further connection, which carries only notices.
- * 3. A notice is withdrawn once the work has ended and its messages are sent, so that a later failure is detected at
+ *    gets a further connection, which carries only warnings.
+ * 3. A warning is withdrawn once the work has ended and its messages are sent, so that a later failure is detected at
  *    the usual speed.
  */
 import type { Clock } from '@torc/base/ports/clock';
@@ -20,7 +20,7 @@ import type { Peers } from './peers.ts';
 /** Smaller pieces of work are not added up, which keeps ordinary commands from paying for the bookkeeping. */
 const MIN_COUNTED_BYTES = 4096;
 
-/** A notice is withdrawn after a whole interval of this length without large work. */
+/** A warning is withdrawn after a whole interval of this length without large work. */
 const REVIEW_MS = 200;
 
 /** A connection with more queued bytes is still sending a large message. */
@@ -36,7 +36,7 @@ export interface BusyNoticesDeps {
 
 export class EventLoopBusyNotices {
   readonly #deps: BusyNoticesDeps;
-  /** The connections that carry only notices, by peer. */
+  /** The connections that carry only warnings, by peer. */
   readonly #dedicated = new Map<number, Connection>();
   #sequence = 0;
   /** The size of the work in this event-loop turn so far. */
@@ -63,7 +63,7 @@ export class EventLoopBusyNotices {
     });
   }
 
-  /** Call before handling `bytes` in one turn. Sends a notice if the turn's work has become large. */
+  /** Call before handling `bytes` in one turn. Sends a stall warning if the turn's work has become large. */
   announce(bytes: number): void {
     if (bytes < MIN_COUNTED_BYTES) return;
     const { busy, clock, ring } = this.#deps;
@@ -72,9 +72,9 @@ export class EventLoopBusyNotices {
     const durationMs = estimateBusyTimeMs(this.#turnBytes);
     if (durationMs === 0) return;
     this.#hasWorkedSinceReview = true;
-    // A notice is renewed only when less than half of the needed time remains, which limits the number of notices.
+    // A warning is renewed only when less than half of the needed time remains, which limits the number of warnings.
     if (busy.isBusy(ring.actor, clock.monotonicMs() + durationMs / 2)) return;
-    // Over TLS, a second notice cannot be sent in this turn if the work grows, so the first allows for any size.
+    // Over TLS, a second warning cannot be sent in this turn if the work grows, so the first allows for any size.
     this.#send(this.#dedicated.size > 0 ? MAX_ANNOUNCED_BUSY_TIME_MS : durationMs);
     this.#scheduleReview();
   }
@@ -114,7 +114,7 @@ export class EventLoopBusyNotices {
     encodeMessageInto(notice, bytes, 0);
     busy.note(ring.actor, notice.sequence, durationMs, clock.monotonicMs());
     for (const peer of ring.others) {
-      // A withdrawal is not urgent, and must not occupy the connection that the next notice needs.
+      // A withdrawal is not urgent, and must not occupy the connection that the next warning needs.
       const dedicated = durationMs > 0 ? this.#dedicated.get(peer) : undefined;
       for (const connection of [dedicated, ...peers.connectionsTo(peer)]) {
         if (connection?.peer?.features.includes(FEATURE_EVENT_LOOP_BUSY_NOTICES) !== true) continue;

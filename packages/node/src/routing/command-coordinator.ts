@@ -11,7 +11,7 @@
  *    started after the client got its reply would overwrite later writes.
  * 4. Every command completes by its deadline. On a timeout, a write that a leader may have received has an unknown
  *    outcome, and any other command is rejected.
- * 5. A leader that has announced a long turn is not silent, so its commands are not sent elsewhere meanwhile.
+ * 5. A leader that has sent a stall warning is not silent, so its commands are not sent elsewhere meanwhile.
  * 6. A command that follows another takes effect after it (`request-chain.ts`). Its deadline applies only once it is
  *    the first of its chain, and is renewed when the command before it succeeds.
  */

@@ -1,4 +1,4 @@
-/** Tests when notices of long turns are sent and withdrawn, and on which connections. */
+/** Tests when stall warnings are sent and withdrawn, and on which connections. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { FEATURE_EVENT_LOOP_BUSY_NOTICES, type Connection, type SendResult } from '@torc/base/ports/transport';
@@ -16,7 +16,7 @@ class FakeConnection implements Connection {
   readonly peer: Connection['peer'];
   readonly writesOncePerTurn: boolean;
   queuedBytes = 0;
-  /** The durations of the notices that were transmitted at once. */
+  /** The durations of the warnings that were transmitted at once. */
   readonly durations: number[] = [];
   readonly #queued: number[] = [];
 
@@ -68,7 +68,7 @@ function world({ features = [FEATURE_EVENT_LOOP_BUSY_NOTICES], isTls = false } =
   return { notices, link, dedicated, pass: (ms) => scheduler.runUntil(() => false, ms) };
 }
 
-test('a node tells peers that it is busy when the work of a single event-loop turn exceeds a threshold', async () => {
+test('a node sends a stall warning when the work of a single event-loop turn exceeds a threshold', async () => {
   const { notices, link, dedicated, pass } = world();
   notices.announce(300 * KIB);
   await pass(1);
@@ -79,13 +79,13 @@ test('a node tells peers that it is busy when the work of a single event-loop tu
   assert.deepEqual(dedicated, []);
 });
 
-test('a node tells peers again that it is busy only when its pending work has doubled', () => {
+test('a node renews its stall warning only when its pending work has doubled', () => {
   const { notices, link } = world();
   for (let count = 0; count < 200; count += 1) notices.announce(100 * KIB);
   assert.deepEqual(link.durations, [600, 1200, 2400, 4800]);
 });
 
-test('a node cancels its warning to peers that it will stall once its large message has been sent', async () => {
+test('a node withdraws its stall warning once its large message has been sent', async () => {
   const { notices, link, pass } = world();
   notices.announce(4000 * KIB);
   link.queuedBytes = 4000 * KIB;

@@ -219,7 +219,7 @@ test('a command sent to an unresponsive leader is retried as soon as a new leade
   );
 });
 
-test("a replica that keeps announcing that it is busy extends a command's deadline only once", async () => {
+test("a replica that keeps sending stall warnings extends a command's deadline only once", async () => {
   const ring = world();
   ring.leader = 2;
   ring.ask('a', true, 1000);

@@ -1,4 +1,4 @@
-/** Long turns on a simulated ring: an announced one costs no election, and a node that dies in one is replaced. */
+/** Long turns on a simulated ring: a stall warning avoids an election, and a node that dies in one is replaced. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { FEATURE_EVENT_LOOP_BUSY_NOTICES } from '@torc/base/ports/transport';
@@ -88,7 +88,7 @@ function slowDownFollower({ mock }: TestContext, cluster: TestCluster, id: strin
   return blocked;
 }
 
-test('a leader that announces a long pause stays leader, and no command fails or runs twice', async (t) => {
+test('a leader that sends a stall warning stays leader, and no command fails or runs twice', async (t) => {
   const { cluster, leader, followers, elections, ask } = await startRing();
   const longestMs = await underLoad(cluster, followers, async () => {
     whenApplying(t, () => cluster.sim(leader).clock.block(TURN_MS));
@@ -99,7 +99,7 @@ test('a leader that announces a long pause stays leader, and no command fails or
   assert.equal(elections(), 0);
 });
 
-test('a long stall of the leader causes an election if nodes cannot announce stalls in advance', async (t) => {
+test('a long stall of the leader causes an election if nodes cannot send stall warnings', async (t) => {
   const { cluster, leader, followers, elections, ask } = await startRing([FEATURE_EVENT_LOOP_BUSY_NOTICES]);
   whenApplying(t, () => cluster.sim(leader).clock.block(TURN_MS));
   await ask(followers[0], LARGE_WRITE);
@@ -126,7 +126,7 @@ test('a leader does not step down while both followers are stalled applying a la
   assert.equal(elections(), 0);
 });
 
-test('if a leader announces a stall and is then isolated, failover waits for the maximum stall time', async () => {
+test('if a leader sends a stall warning and is then isolated, failover waits for the maximum stall time', async () => {
   const { cluster, leader, followers, ask } = await startRing();
   cluster.node(leader).node.announceBusy(Number.POSITIVE_INFINITY);
   await cluster.world.pass(50);

@@ -156,12 +156,12 @@ export interface HeartbeatMessage extends MessageHeader {
 }
 
 /**
- * Announces that the sender may be silent for a while because of a long event-loop turn. Sent only to nodes that
+ * A stall warning: the sender may be silent for a while because of a long event-loop turn. Sent only to nodes that
  * advertise the protocol feature `busy-notices`.
  */
 export interface EventLoopBusyNoticeMessage extends MessageHeader {
   readonly kind: 'busy';
-  /** Counts the sender's notices since its start, from 1: u53. A notice replaces those with lower numbers. */
+  /** Counts the sender's warnings since its start, from 1: u53. A warning replaces those with lower numbers. */
   readonly sequence: number;
   /** The longest that the silence may last, or 0 if the work has ended: u32. */
   readonly durationMs: number;

@@ -9,7 +9,7 @@
  *    replica has every committed entry.
  * 6. An idle leader does not renew its lease, but a node that rejoins must not be able to depose it. So a leader that
  *    receives a pre-vote request sends its followers a heartbeat. Followers wait one lease period for that heartbeat
- *    before they grant the pre-vote. They refuse it while the leader is in a long turn that it has announced, or is
+ *    before they grant the pre-vote. They refuse it while the leader has a stall warning in effect, or is
  *    waiting for their disk. A follower abandons its own pre-vote once it hears from the leader.
  *
  * Election timeouts are staggered so that a partition's preferred leader times out first. Raft, which has no preferred
