@@ -5,7 +5,7 @@ import { COMPRESSOR_CASES } from '@torc/testkit/conformance/compressor';
 import { DISK_CASES } from '@torc/testkit/conformance/disk';
 import type { DiskFixture } from '@torc/testkit/conformance/disk-fixture';
 import { EXECUTOR_CASES } from '@torc/testkit/conformance/executor';
-import { createExecutorTestJobs } from '@torc/testkit/conformance/executor-jobs';
+import { createJobs } from '@torc/testkit/conformance/executor-jobs';
 import { FAULT_PROBE_CASES } from '@torc/testkit/conformance/probe';
 import { RANDOM_CASES } from '@torc/testkit/conformance/random';
 import type { ConformanceCase } from '@torc/testkit/conformance/suite';
@@ -42,7 +42,7 @@ suite('executor', EXECUTOR_CASES, async () => {
     new Promise((resolve) => {
       clock.setTimer(random.fraction() * 3, resolve);
     });
-  const executor = new SimExecutor({ clock, random, jobs: createExecutorTestJobs({ pause }) });
+  const executor = new SimExecutor({ clock, random, jobs: createJobs({ pause }) });
   return { executor, settle: (work) => clock.scheduler.settle(work), close };
 });
 

@@ -13,7 +13,7 @@ export const DISK_ERROR_CODES: readonly DiskErrorCode[] = ['missing', 'exists', 
 /** A waiting job gives up after this many pauses, so that a blocking executor fails the case instead of hanging. */
 const MAX_PAUSES = 5000;
 
-export function createExecutorTestJobs(fixture: JobFixture): Readonly<Record<string, Job>> {
+export function createJobs(fixture: JobFixture): Readonly<Record<string, Job>> {
   return { ...shortJobs(), ...failingJobs(), ...longJobs(fixture) };
 }
 
