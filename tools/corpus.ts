@@ -12,7 +12,7 @@ import process from 'node:process';
 import { parsePlan } from '@torc/sim/cluster/plan';
 import { runSeed } from '@torc/sim/cluster/seed-run';
 import type { CrashPoint } from '@torc/sim/disk/operations';
-import { type CrashLossMode, NodeRun } from '@torc/sim/runs/node-run';
+import { type CrashLossMode, SingleNodeCrashRun } from '@torc/sim/runs/node-run';
 import {
   FLUSH_STEP_WEIGHTS,
   COMPACTION_FAULT_STEP_WEIGHTS,
@@ -41,7 +41,7 @@ interface CorpusRun {
   readonly change: Partial<RandomWeightsByStepKind>;
   /**
    * The point at which the simulated node first crashes. This field and the next two are documented in
-   * `NodeRunOptions`.
+   * `SingleNodeCrashRunOptions`.
    */
   readonly crash?: CrashPoint;
   readonly loss?: CrashLossMode;
@@ -71,7 +71,7 @@ let bad = 0;
 for (const { seed, steps, weights, change, found, ...crash } of chosenRuns()) {
   const base = WEIGHTS[weights];
   if (base === undefined) throw new RangeError(`unknown --weights: ${weights}`);
-  const result = await new NodeRun({ seed, steps, weights: { ...base, ...change }, ...crash }).run();
+  const result = await new SingleNodeCrashRun({ seed, steps, weights: { ...base, ...change }, ...crash }).run();
   const verdict = result.violations[0] ?? `good: ${result.writes} writes, ${result.incarnations} starts`;
   if (result.violations.length > 0) bad += 1;
   process.stdout.write(`seed ${seed} (${steps} steps, ${weights}): ${verdict} (${found})\n`);

@@ -12,10 +12,10 @@
  */
 import process from 'node:process';
 import { enumerateCrashes } from '@torc/sim/runs/crash-enumeration';
-import { EngineRun } from '@torc/sim/runs/engine-run';
+import { StorageEngineRun } from '@torc/sim/runs/engine-run';
 import { FileTruncationRun } from '@torc/sim/runs/file-truncation-run';
 import { BitFlipRun } from '@torc/sim/runs/bit-flip-run';
-import { NodeRun } from '@torc/sim/runs/node-run';
+import { SingleNodeCrashRun } from '@torc/sim/runs/node-run';
 import { COMPACTION_FAULT_STEP_WEIGHTS } from '@torc/sim/runs/workload-script';
 import { flag, optionalFlag, parseCommandLine } from './command-line.ts';
 import { integer } from './flag-parsers.ts';
@@ -120,13 +120,13 @@ for (const [where, count] of [...struck].sort(([, a], [, b]) => b - a))
 const others = new Progress('other runs', HARSH_RUNS + DAMAGED_RUNS);
 for (let seed = first; seed < first + HARSH_RUNS; seed += 1) {
   others.at(seed - first);
-  const run = await new NodeRun({ seed, steps: 80, weights: COMPACTION_FAULT_STEP_WEIGHTS }).run();
+  const run = await new SingleNodeCrashRun({ seed, steps: 80, weights: COMPACTION_FAULT_STEP_WEIGHTS }).run();
   add(reached, run.reached);
   for (const problem of run.violations) violation(`harsh run, seed ${seed}: ${problem}`);
 }
 for (let seed = first; seed < first + DAMAGED_RUNS; seed += 1) {
   others.at(HARSH_RUNS + seed - first);
-  const run = await new EngineRun({ seed, steps: 80, flips: true }).run();
+  const run = await new StorageEngineRun({ seed, steps: 80, flips: true }).run();
   add(reached, run.reached);
   for (const problem of run.violations) violation(`engine run with flips, seed ${seed}: ${problem}`);
 }

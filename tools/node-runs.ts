@@ -6,8 +6,8 @@
 import process from 'node:process';
 import { CRASH_TIMINGS_IN_OPERATION } from '@torc/sim/disk/operations';
 import { SimRandom } from '@torc/sim/random';
-import { EngineRun } from '@torc/sim/runs/engine-run';
-import { NodeRun } from '@torc/sim/runs/node-run';
+import { StorageEngineRun } from '@torc/sim/runs/engine-run';
+import { SingleNodeCrashRun } from '@torc/sim/runs/node-run';
 import {
   FLUSH_STEP_WEIGHTS,
   COMPACTION_FAULT_STEP_WEIGHTS,
@@ -44,8 +44,8 @@ for (let seed = first; seed < first + runs; seed += 1) {
   const random = new SimRandom(seed).fork('harsh run');
   const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_TIMINGS_IN_OPERATION) };
   const weights = SHAPES[seed % SHAPES.length] as RandomWeightsByStepKind;
-  tell('node', seed, (await new NodeRun({ seed, steps: STEPS, weights, crash }).run()).violations);
-  tell('engine', seed, (await new EngineRun({ seed, steps: STEPS, flips: seed % 2 === 1 }).run()).violations);
+  tell('node', seed, (await new SingleNodeCrashRun({ seed, steps: STEPS, weights, crash }).run()).violations);
+  tell('engine', seed, (await new StorageEngineRun({ seed, steps: STEPS, flips: seed % 2 === 1 }).run()).violations);
 }
 process.stdout.write(`${runs} runs of a node and ${runs} of an engine from seed ${first}: ${bad} with violations\n`);
 process.exitCode = bad === 0 ? 0 : 1;

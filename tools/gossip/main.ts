@@ -5,7 +5,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
-import { measureCrashDetection, measureFalseAlarms, measureMassFailure } from '@torc/sim/gossip/measurements';
+import {
+  measureCrashDetection,
+  measureFalseFailureDetections,
+  measureMassFailure,
+} from '@torc/sim/gossip/measurements';
 import { booleanFlag, flag, parseCommandLine } from '../command-line.ts';
 import { integer, listOf } from '../flag-parsers.ts';
 import { root } from '../root.ts';
@@ -38,7 +42,7 @@ printRow([
 printRow(Array.from({ length: 8 }, () => '---'));
 const rows = sizes.map((nodes) => {
   const crash = measureCrashDetection(nodes, seed, CRASHES);
-  const alarms = [false, true].map((stalls) => measureFalseAlarms(nodes, seed, WATCH_MS, stalls));
+  const alarms = [false, true].map((stalls) => measureFalseFailureDetections(nodes, seed, WATCH_MS, stalls));
   const mass = measureMassFailure(nodes, seed);
   printRow([
     String(nodes),

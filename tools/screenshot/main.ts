@@ -4,7 +4,7 @@
  */
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { liveWebPageUrlOf } from '@torc/testkit/clients/live-page-feed';
+import { dashboardUrlOf } from '@torc/testkit/clients/dashboard-feed';
 import { launchChromium } from '@torc/testkit/processes/chromium';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { SteadyLoad } from '../bench/page/steady-load.ts';
@@ -17,7 +17,7 @@ const WAVE_MS = 7000;
 await using ring = await TorcRing.start(5, undefined, '--http-port', '0');
 await using browser = await launchChromium();
 const page = await browser.newPage({ locale: 'en-GB', viewport: { width: 1200, height: 900 } });
-await page.goto(liveWebPageUrlOf(ring.node(1)));
+await page.goto(dashboardUrlOf(ring.node(1)));
 using _load = await SteadyLoad.start(ring.ports, (elapsedMs) => 1200 + 450 * Math.sin(elapsedMs / WAVE_MS));
 await sleep(WARM_UP_MS);
 

@@ -1,5 +1,5 @@
 /** The flags with which `npm run sim` and `npm run sim:soak` shape the plan of each seed. */
-import { type generatePlan, isShardingChangeSeed, TRAFFIC_PATTERNS } from '@torc/sim/cluster/plan-generator';
+import { type generatePlan, shouldSeedChangeShardingLayout, TRAFFIC_PATTERNS } from '@torc/sim/cluster/plan-generator';
 import { booleanFlag, optionalFlag, type Values } from '../command-line.ts';
 import { integer, oneOf } from '../flag-parsers.ts';
 
@@ -24,7 +24,7 @@ export function planOptions(
 ): Parameters<typeof generatePlan>[0] {
   return {
     seed,
-    changesLayout: layouts || isShardingChangeSeed(seed),
+    changesLayout: layouts || shouldSeedChangeShardingLayout(seed),
     ...(faults === undefined ? {} : { faults }),
     ...(changes === undefined ? {} : { changes }),
     ...(pace === undefined ? {} : { pace }),

@@ -5,7 +5,7 @@
  */
 
 /** Times in ms since 1970. `askedMs` and `answeredMs` are by the local clock, `remoteMs` by the remote clock. */
-export interface ClockRoundTrip {
+export interface ClockSampleRoundTripTimes {
   readonly askedMs: number;
   readonly answeredMs: number;
   readonly remoteMs: number;
@@ -21,7 +21,7 @@ export interface ClockOffset {
 /** Clock skew at which a warning is given. Clocks synchronized by NTP differ by milliseconds. */
 export const CLOCK_SKEW_WARNING_MS = 1000;
 
-export function estimateClockOffset({ askedMs, answeredMs, remoteMs }: ClockRoundTrip): ClockOffset {
+export function estimateClockOffset({ askedMs, answeredMs, remoteMs }: ClockSampleRoundTripTimes): ClockOffset {
   return { aheadMs: remoteMs - (askedMs + answeredMs) / 2, withinMs: Math.abs(answeredMs - askedMs) / 2 };
 }
 

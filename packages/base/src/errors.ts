@@ -76,7 +76,7 @@ export class Refusal extends Error {
 }
 
 /** A command or transaction has reached a limit on the total size of its changes. This also ends a script. */
-export class ChangesTooLarge extends Refusal {
+export class WriteSetTooLargeError extends Refusal {
   /** A sentence that states the limit. */
   readonly limit: string;
 
@@ -90,6 +90,6 @@ export class ChangesTooLarge extends Refusal {
  * Removes the "nothing was written" clause from a message. Use it to embed the message in a report on a larger
  * operation, parts of which may have been written.
  */
-export function stripNothingWrittenClause(message: string): string {
+export function stripNothingWrittenFromMessage(message: string): string {
   return message.replaceAll(/[:;,] nothing was (?:written|done)\b/g, '');
 }

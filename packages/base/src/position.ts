@@ -59,7 +59,7 @@ export function ringPositionOf(bytes: Uint8Array, start: number, end: number): n
 }
 
 /** The length of the key up to and including the `}` of its hash tag, or 0 if it has no tag. */
-export function hashTagPrefixLength(bytes: Uint8Array, start: number, end: number): number {
+export function keyLengthThroughHashTag(bytes: Uint8Array, start: number, end: number): number {
   const open = indexOfByte(bytes, OPEN, start, end);
   const close = open < 0 ? -1 : indexOfByte(bytes, CLOSE, open + 1, end);
   return close > open + 1 ? close + 1 - start : 0;

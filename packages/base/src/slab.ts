@@ -30,7 +30,7 @@ export function allocateSlabBytes(length: number): Uint8Array {
  * Allocates `length` zeroed bytes from the shared slab. Returns them as a `ByteRange`, which is cheaper to create than
  * a typed-array view.
  */
-export function allocateSlabRange(length: number): ByteRange {
+export function allocateSlabByteRange(length: number): ByteRange {
   if (length > MAX_SLAB_ARRAY_BYTES) return ByteRange.of(new Uint8Array(length));
   const start = reserve(length);
   return new ByteRange(slab, slabWords, start, used);

@@ -6,7 +6,7 @@ import { copyBytes, copyBetweenDataViews, latin1Text, dataViewOf } from '../src/
 
 const SIDE_BYTES = 70_000;
 
-test('copyViewBytes gives the same result as copyBytes, into shared and unshared memory', () => {
+test('copyBetweenDataViews gives the same result as copyBytes, into shared and unshared memory', () => {
   const place = fc.nat(40);
   fc.assert(
     fc.property(

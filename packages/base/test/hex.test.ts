@@ -10,7 +10,7 @@ test('every byte value round-trips through hex, in upper and lower case', () => 
   assert.deepEqual([decodeHex(text), decodeHex(text.toUpperCase())], [bytes, bytes]);
 });
 
-test('hexBytes rejects an odd length and non-hexadecimal characters', () => {
+test('decodeHex rejects an odd length and non-hexadecimal characters', () => {
   assert.equal(decodeHex('abc'), undefined);
   for (let code = 0; code < 512; code += 1) {
     const char = String.fromCharCode(code);

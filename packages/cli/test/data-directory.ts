@@ -12,7 +12,7 @@ import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { FsDisk } from '@torc/server/ports/disk-fs';
 import { SystemRandom } from '@torc/server/ports/random-system';
 import { LogRecovery } from '@torc/storage/commit-log/recovery';
-import { DamagePolicy } from '@torc/storage/commit-log/salvage';
+import { StartupDamagePolicy } from '@torc/storage/commit-log/salvage';
 import { KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { Manifest } from '@torc/storage/manifest/manifest';
 import { tableName } from '@torc/storage/sstable/names';
@@ -40,9 +40,9 @@ export function runTorc(...args: string[]): Promise<CliResult> {
 export async function makeDataDirectory(): Promise<string> {
   const folder = await mkdtemp(join(tmpdir(), 'torc-cli-'));
   const ports = { disk: new FsDisk(folder), random: new SystemRandom(new Uint8Array(32)), probe: NO_OP_PROBE };
-  const manifest = Manifest.open(ports, new DamagePolicy(false));
+  const manifest = Manifest.open(ports, new StartupDamagePolicy(false));
   const metas = [writeTable(ports.disk, manifest, 1, 0), writeTable(ports.disk, manifest, 2, 500)];
-  const log = new LogRecovery(ports, new DamagePolicy(false), {
+  const log = new LogRecovery(ports, new StartupDamagePolicy(false), {
     record: () => {},
     patch: () => {},
     state: () => {},

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 
 export interface MemberProcesses {
-  readonly place: ShellSandbox;
+  readonly place: TorcShellSandbox;
   /** The port of n1. n2 and n3 use the next two. */
   readonly port: number;
   readonly start: (member: number) => Promise<TorcCliProcess>;
@@ -15,7 +15,7 @@ export interface MemberProcesses {
 
 /** Sets up the ring. `asked` is the number of the member that shell commands connect to. */
 export async function memberProcesses(t: TestContext, asked: number, flags: string = ''): Promise<MemberProcesses> {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   t.after(() => place.remove());
   const port = await freePortRange(3);
   const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();

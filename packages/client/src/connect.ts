@@ -10,7 +10,7 @@ import { connectionSetupOf, type TlsOptions } from './connection/setup.ts';
 import { RingEndpoints } from './ring/endpoints.ts';
 import { RetryBudget } from './ring/retry-budget.ts';
 import { ClusterCommandChannel } from './ring/cluster-command-channel.ts';
-import { CommandDriver } from './driver/command-driver.ts';
+import { RedisCommandStoreDriver } from './driver/command-driver.ts';
 
 export interface ConnectOptions {
   /** Seed nodes, as `host:port` or `[::1]:port`. One reachable node is enough to discover the others. */
@@ -86,6 +86,6 @@ export async function connectOnPlatform(
   const { ids = true, retryBlindWrites = false } = options;
   const freshId = ids ? (): Uint8Array => platform.freshBytes(ID_BYTES) : undefined;
   const channel = new ClusterCommandChannel(platform, endpoints, new RetryBudget());
-  const driver = new CommandDriver(channel, { readLevel, writeLevel, freshId, retryBlindWrites });
+  const driver = new RedisCommandStoreDriver(channel, { readLevel, writeLevel, freshId, retryBlindWrites });
   return new Store(driver, platform.clock, { timeoutMs });
 }

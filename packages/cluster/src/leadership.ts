@@ -62,7 +62,7 @@ import {
   type LogRangeWithoutPartitionWrites,
 } from './replication/persisted-state.ts';
 import type { RequestId, Hint, ReplyWithRequestId, SavedReply, Message } from './replication/messages.ts';
-import { type ReplicationNotice, toStandaloneAck, type OutgoingMessage } from './replication/outbox.ts';
+import { type ReplicationNotice, piggybackedAckToAckMessage, type OutgoingMessage } from './replication/outbox.ts';
 import { type ReplicationOverview, replicationOverviewOf } from './replication/overview.ts';
 import { ZERO_POSITION } from './replication/position.ts';
 import { type ReplicaConfiguration, Replica } from './replication/replica.ts';
@@ -475,7 +475,7 @@ export class Leadership {
   #dispatch(from: number, message: Message): void {
     switch (message.type) {
       case 'append':
-        if (message.receipt !== undefined) this.#leader.onAck(from, toStandaloneAck(message.receipt));
+        if (message.receipt !== undefined) this.#leader.onAck(from, piggybackedAckToAckMessage(message.receipt));
         return this.#follower.onAppend(from, message);
       case 'ack':
         return this.#leader.onAck(from, message);

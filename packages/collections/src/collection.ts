@@ -10,9 +10,9 @@
  * A command must not have two objects for the same key while it changes one of them.
  */
 import type { ByteRange } from '@torc/base/byte-range';
-import { allocateSlabRange } from '@torc/base/slab';
+import { allocateSlabByteRange } from '@torc/base/slab';
 import { DamagedCollectionError } from './pages/damaged-collection-error.ts';
-import { TYPE_METADATA_OFFSET, CollectionHead, readPageNumber, writePageNumber } from './pages/head.ts';
+import { TYPE_METADATA_OFFSET, CollectionHeadRecord, readPageNumber, writePageNumber } from './pages/head.ts';
 import { COLLECTION_OWNER_KEY_PAGE_NUMBER, type PageStore } from './pages/page-store.ts';
 import { EMPTY_SPAN, ByteSpan } from './pages/span.ts';
 import { verifyAndListPages } from './tree/check.ts';
@@ -29,13 +29,13 @@ interface Detached extends Subtree {
 const DETACHED_BYTES = 12;
 
 export class Collection {
-  readonly head: CollectionHead;
+  readonly head: CollectionHeadRecord;
   /** Whether the key had no value. It gets one only if the collection is edited. */
   readonly isNew: boolean;
   readonly #trees: Tree[] = [];
 
   constructor(store: PageStore, head: ByteRange, isNew: boolean) {
-    this.head = new CollectionHead(store, head);
+    this.head = new CollectionHeadRecord(store, head);
     this.isNew = isNew;
   }
 
@@ -143,7 +143,7 @@ export class Collection {
   }
 
   #pushDetached({ treeIndex, level, page, count }: Detached): void {
-    const { bytes, words, start, end } = allocateSlabRange(DETACHED_BYTES);
+    const { bytes, words, start, end } = allocateSlabByteRange(DETACHED_BYTES);
     bytes[start] = treeIndex;
     bytes[start + 1] = level;
     writePageNumber(words, start + 2, page);

@@ -7,8 +7,8 @@
  * (big-endian) followed by the field. The map then keeps this form.
  */
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
-import { TreeKeyBuffer } from './tree-key-buffer.ts';
-import type { CollectionHead } from './pages/head.ts';
+import { CompositeTreeKeyBuffer } from './tree-key-buffer.ts';
+import type { CollectionHeadRecord } from './pages/head.ts';
 import { EMPTY_SPAN, type ByteSpan } from './pages/span.ts';
 import type { Cursor } from './tree/cursor.ts';
 import type { Tree } from './tree/tree.ts';
@@ -17,13 +17,13 @@ const HASH_BYTES = 4;
 const MAX_HASH = 0xffffffff;
 
 /** All maps share this buffer, so a key must not be kept across calls. */
-const KEYS = new TreeKeyBuffer();
+const KEYS = new CompositeTreeKeyBuffer();
 
 export class FieldValueMap {
   /** Moves by rank. `field`, `value`, `replace` and `remove` apply to its entry. */
   readonly cursor: Cursor;
   readonly #tree: Tree;
-  readonly #head: CollectionHead;
+  readonly #head: CollectionHeadRecord;
   /** The hash value of the field that was last passed to `find`. */
   #hash = 0;
 

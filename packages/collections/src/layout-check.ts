@@ -30,7 +30,7 @@ const SHAPES: Readonly<Record<CollectionType, EmptyCollectionTemplate>> = {
 /** The offset of the number of trees in a head. The length of the fields follows it. */
 const TREE_COUNT_AT = 2;
 
-export function verifyHead(collection: Collection, type: CollectionType): void {
+export function verifyCollectionHeadRecord(collection: Collection, type: CollectionType): void {
   const { head } = collection;
   const { words, start, length } = head.content();
   if (words.getUint16(start + TREE_COUNT_AT) !== SHAPES[type].emptyHead.words.getUint16(TREE_COUNT_AT)) {

@@ -4,7 +4,7 @@ import { ByteSpan } from './pages/span.ts';
 
 const BUFFER_BYTES = 1024;
 
-export class TreeKeyBuffer {
+export class CompositeTreeKeyBuffer {
   readonly #buffer = ByteRange.of(new Uint8Array(BUFFER_BYTES));
 
   /**

@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { ByteRange } from '@torc/base/byte-range';
 import { LIST } from '@torc/base/record/value-type';
 import { Collection } from '../src/collection.ts';
-import { PageDraft } from '../src/pages/draft.ts';
-import { PageDraftJournal } from '../src/pages/draft-journal.ts';
+import { UncommittedPageDraft } from '../src/pages/draft.ts';
+import { PageDraftSpliceJournal } from '../src/pages/draft-journal.ts';
 import {
   type CollectionId,
   type CollectionIdAndHashSeed,
@@ -22,9 +22,9 @@ export class MemoryStore implements PageStore {
   lookups = 0;
   /** The size of all new pages and splices that were applied. */
   writtenBytes = 0;
-  readonly #journal = new PageDraftJournal();
-  readonly #pending = new Map<number, PageDraft | undefined>();
-  #pendingHead: PageDraft | undefined;
+  readonly #journal = new PageDraftSpliceJournal();
+  readonly #pending = new Map<number, UncommittedPageDraft | undefined>();
+  #pendingHead: UncommittedPageDraft | undefined;
 
   constructor(sizes: TreeSizeLimits, template: EmptyCollectionTemplate = emptyCollectionTemplateOf(LIST, 2)) {
     this.sizes = sizes;
@@ -75,9 +75,9 @@ export class MemoryStore implements PageStore {
     return this.#pending.has(number) ? this.#pending.get(number)?.content() : this.pages.get(number);
   }
 
-  edit(_: CollectionId, number: number, content: ByteRange): PageDraft {
+  edit(_: CollectionId, number: number, content: ByteRange): UncommittedPageDraft {
     assert.ok(this.#exists(number), `page ${number} is edited, but does not exist`);
-    const draft = this.#pending.get(number) ?? new PageDraft(this.#journal, content);
+    const draft = this.#pending.get(number) ?? new UncommittedPageDraft(this.#journal, content);
     this.#pending.set(number, draft);
     return draft;
   }
@@ -85,7 +85,7 @@ export class MemoryStore implements PageStore {
   create(_: CollectionId, number: number, sizeBytes: number): ByteRange {
     assert.ok(!this.#pending.has(number) && !this.pages.has(number), `page ${number} is created twice`);
     const page = this.#journal.allocate(sizeBytes);
-    this.#pending.set(number, new PageDraft(this.#journal, page));
+    this.#pending.set(number, new UncommittedPageDraft(this.#journal, page));
     return page;
   }
 
@@ -94,8 +94,8 @@ export class MemoryStore implements PageStore {
     this.#pending.set(number, undefined);
   }
 
-  editHead(content: ByteRange): PageDraft {
-    return (this.#pendingHead ??= new PageDraft(this.#journal, content));
+  editHead(content: ByteRange): UncommittedPageDraft {
+    return (this.#pendingHead ??= new UncommittedPageDraft(this.#journal, content));
   }
 
   identify(): CollectionIdAndHashSeed {
@@ -109,7 +109,7 @@ export class MemoryStore implements PageStore {
     return this.#pending.has(number) ? this.#pending.get(number) !== undefined : this.pages.has(number);
   }
 
-  #resultOf(draft: PageDraft): ByteRange {
+  #resultOf(draft: UncommittedPageDraft): ByteRange {
     const splices = ByteRange.of(Buffer.allocUnsafe(draft.spliceBytes));
     assert.equal(draft.writeSplices(splices.words, 0), splices.end);
     this.writtenBytes += splices.end;

@@ -11,7 +11,7 @@ const MAX_FEW_ARGS = 64;
 const MAX_FEW_BYTES: number = 256 * 1024;
 
 /** `Subject` is passed to every batch. It is usually the collection that the command has opened. */
-export interface ArgumentBatches<Subject = undefined> {
+export interface ArgumentBatchingSpec<Subject = undefined> {
   /** The index of the first item's first argument. The last item ends the command. */
   readonly first: number;
   /** The number of arguments of each item. */
@@ -28,13 +28,17 @@ export function argsFitOneBatch({ starts, ends, count }: CommandArgs): boolean {
 }
 
 /** It must be the last action of a command. */
-export function runInArgumentBatches<Subject>(call: Call, batches: ArgumentBatches<Subject>, subject: Subject): void {
+export function runInArgumentBatches<Subject>(
+  call: Call,
+  batches: ArgumentBatchingSpec<Subject>,
+  subject: Subject,
+): void {
   if (!argsFitOneBatch(call.args)) return runTimeSlicedSteps(call, batchSteps(call, batches, subject));
   const count = batches.run(call, batches.first, call.args.count, subject);
   batches.finish?.(call, count, subject);
 }
 
-function* batchSteps<Subject>(call: Call, batches: ArgumentBatches<Subject>, subject: Subject): TimeSlicedSteps {
+function* batchSteps<Subject>(call: Call, batches: ArgumentBatchingSpec<Subject>, subject: Subject): TimeSlicedSteps {
   let count = 0;
   yield* forEachArgumentBatch(call.args, batches, (first, end) => (count += batches.run(call, first, end, subject)));
   batches.finish?.(call, count, subject);
@@ -43,7 +47,7 @@ function* batchSteps<Subject>(call: Call, batches: ArgumentBatches<Subject>, sub
 /** Calls `visit` with consecutive ranges of whole items. */
 export function* forEachArgumentBatch(
   { starts, ends, count }: CommandArgs,
-  { first, width }: Pick<ArgumentBatches, 'first' | 'width'>,
+  { first, width }: Pick<ArgumentBatchingSpec, 'first' | 'width'>,
   visit: (first: number, end: number) => void,
 ): TimeSlicedSteps {
   const pace = new YieldPacer();

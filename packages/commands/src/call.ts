@@ -10,7 +10,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import { copyToSlab } from '@torc/base/slab';
 import type { TorcNode } from '@torc/node/node';
 import type { Keyspace } from '@torc/node/store/keyspace';
-import { ValueVersionToWrite, ReadView } from '@torc/node/store/views';
+import { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/views';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { PermissionDenial } from './acl/rights.ts';
 import { type CommandArgs, parseInt64Arg, isKeywordArg, NOT_AN_INTEGER, printableArg } from './args.ts';
@@ -23,7 +23,7 @@ import { Session } from './session.ts';
 import type { Int64 } from './values/int64.ts';
 
 /** The services that commands need. The server provides them, or the library for an embedded node. */
-export interface CommandServerServices {
+export interface ServicesForCommands {
   readonly node: TorcNode;
   readonly clock: Clock;
   /** Access to the ring. Undefined on a standalone node, until that node is converted to a ring member. */
@@ -31,7 +31,7 @@ export interface CommandServerServices {
   /** The command table, in which the commands that scripts call are looked up. */
   readonly table: { find(bytes: Uint8Array, start: number, end: number): Command | undefined };
   readonly scripts: ScriptingState;
-  readonly stats: CallObserver;
+  readonly stats: CommandStatsObserver;
   readonly scanCursors: ScanCursors;
   /** The number of batches that were rejected so far because the disk was full. */
   readonly refusedBatches: number;
@@ -45,7 +45,7 @@ export interface CommandServerServices {
 }
 
 /** Collects command statistics. `ran` and `rejected` are called after the reply has been written. */
-export interface CallObserver {
+export interface CommandStatsObserver {
   keyspaceHits: number;
   keyspaceMisses: number;
   /** Records the start time of the next command, for measuring its duration. */
@@ -96,13 +96,13 @@ const MAX_DIGITS = 17;
 
 const INT32 = { min: -(2 ** 31), max: 2 ** 31 - 1 };
 
-export class Call<Server extends CommandServerServices = CommandServerServices> {
+export class Call<Server extends ServicesForCommands = ServicesForCommands> {
   readonly server: Server;
   readonly node: TorcNode;
   readonly session: Session;
   readonly reply: ReplyBuffer;
   /** Scratch objects for the result of a read and the input of a write. */
-  readonly view: ReadView = new ReadView();
+  readonly view: KeyReadResultView = new KeyReadResultView();
   readonly next: ValueVersionToWrite = new ValueVersionToWrite();
   keyspace: Keyspace;
   /** Argument 0 is the command name. */

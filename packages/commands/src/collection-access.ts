@@ -9,7 +9,7 @@ import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from './call.ts';
 import { CommandAborted, WRONG_TYPE } from './errors.ts';
-import { countHitOrMiss, removeKey, holdReplyUntilValueCommits } from './key-access.ts';
+import { countHitOrMiss, removeKey, holdReplyUntilReadValueCommits } from './key-access.ts';
 import { notifyKeyspaceEvent } from './pubsub/notify.ts';
 import { YieldPacer } from './slicing/yield-pacer.ts';
 import type { TimeSlicedSteps } from './slicing/sliced.ts';
@@ -54,7 +54,7 @@ export function openCollectionOfAnyType(call: Call, arg: number, db: number = ca
     args.ends[arg] as number,
     view,
   );
-  holdReplyUntilValueCommits(call);
+  holdReplyUntilReadValueCommits(call);
   return collection;
 }
 

@@ -11,7 +11,7 @@ import type { KeyLock, LockedKeySet } from '@torc/node/store/key-lock';
 import type { EngineKey } from '@torc/storage/key';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
 import type { CommandArgs, CommandArgValues } from './args.ts';
-import type { Call, CommandServerServices } from './call.ts';
+import type { Call, ServicesForCommands } from './call.ts';
 import type { ReplyRenderer } from './render.ts';
 import type { RingAccess } from './ring-access.ts';
 
@@ -130,7 +130,7 @@ export interface CommandInfo {
  * The result of the asynchronous work that a command needed before it could run. The caller passes it to its next call
  * of `execute`.
  */
-export interface AsyncPreparationResult {
+export interface CommandPreparationResult {
   /** `result` is the value of the command's asynchronous `begin` step. If that step threw, `failure` is the error. */
   readonly result?: unknown;
   readonly failure?: Error;
@@ -187,7 +187,7 @@ export interface ReplySink {
 }
 
 /** The context of a command's own forwarding logic. */
-export interface ForwardingContext {
+export interface CommandForwardingContext {
   readonly command: Command;
   readonly sink: ReplySink;
   /** Returns the error reply that redirects the client to another node, or `undefined` to forward the command. */
@@ -231,7 +231,7 @@ export interface BlockingSpec {
 }
 
 /** The functions that execute a command. */
-export interface CommandHandlers<Server extends CommandServerServices> {
+export interface CommandHandlers<Server extends ServicesForCommands> {
   /** Writes exactly one reply, or throws a `Refusal`, which replaces a partial reply. */
   readonly run: (call: Call<Server>) => void;
   /**
@@ -241,8 +241,8 @@ export interface CommandHandlers<Server extends CommandServerServices> {
   readonly begin?: ((call: Call<Server>) => Promise<unknown> | undefined) | undefined;
   readonly mayQueue?: ((call: Call<Server>) => boolean) | undefined;
   /**
-   * Returns what to do after `run` has thrown `RESTART_AS_LONG_RUNNING`. Default: call `run` again, and run its steps
-   * in slices.
+   * Returns what to do after `run` has thrown `RESTART_AS_LONG_RUNNING_SIGNAL`. Default: call `run` again, and run its
+   * steps in slices.
    */
   readonly longWork?: ((call: Call<Server>) => LongRunningCommandWork) | undefined;
   /** Makes the client wait if `run` finds nothing. */
@@ -320,7 +320,7 @@ export interface RoutingTraits {
   /** Overrides the default decision whether a call is forwarded to leaders. */
   readonly isForwarded?: ((call: Call) => boolean) | undefined;
   /** Overrides the default forwarding logic. */
-  readonly forward?: ((call: Call, ringHost: RingAccess, forwarder: ForwardingContext) => void) | undefined;
+  readonly forward?: ((call: Call, ringHost: RingAccess, forwarder: CommandForwardingContext) => void) | undefined;
   /** Converts the leaders' reply into the reply for the client. */
   readonly onLeaderReply?: ((call: Call, args: CommandArgs, reply: Uint8Array) => ReplyRenderer) | undefined;
 }
@@ -396,7 +396,7 @@ export interface CommandSecurityTraits {
  */
 export interface Command
   extends CommandInfo,
-    CommandHandlers<CommandServerServices>,
+    CommandHandlers<ServicesForCommands>,
     RoutingTraits,
     TransactionTraits,
     PubSubTraits,

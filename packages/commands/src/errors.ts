@@ -19,7 +19,7 @@ export const EXEC_ABORT = 'EXECABORT Transaction discarded because of: ';
 
 export const WRONG_TYPE = 'WRONGTYPE Operation against a key holding the wrong kind of value';
 
-export const RING_ONLY_ERROR =
+export const COMMAND_REQUIRES_RING_ERROR =
   'ERR this node is alone (standalone), and this command requires a ring; see torc start --help';
 
 /** Ends a command, and drops its writes. The message is the error reply, which starts with an error code. */
@@ -27,13 +27,13 @@ export class CommandAborted extends Error {
   override readonly name = 'CommandAborted';
 }
 
-export function refusalReply(refusal: Refusal): string {
+export function errorReplyOfRefusal(refusal: Refusal): string {
   return `${ERROR_PREFIX_BY_REFUSAL_CODE[refusal.code]} ${refusal.message}`;
 }
 
 /** Returns the error reply for an exception, or `undefined` if it is a bug, which the caller must rethrow. */
-export function failureText(error: unknown): string | undefined {
-  if (error instanceof Refusal) return refusalReply(error);
+export function errorReplyOfException(error: unknown): string | undefined {
+  if (error instanceof Refusal) return errorReplyOfRefusal(error);
   if (error instanceof CommandAborted) return error.message;
   if (error instanceof ReplyTooLong) return `ERR ${error.message}`;
   return error instanceof DamageError || error instanceof DiskError ? readFailureReply(error) : undefined;

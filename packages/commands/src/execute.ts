@@ -16,17 +16,17 @@
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from './call.ts';
-import type { Command, AsyncPreparationResult } from './command.ts';
-import { CommandAborted, EXEC_ABORT, failureText } from './errors.ts';
-import { conflictingKeyLock, BUSY_ERROR } from './locked-keys.ts';
-import { loadKeys } from './load-keys.ts';
+import type { Command, CommandPreparationResult } from './command.ts';
+import { CommandAborted, EXEC_ABORT, errorReplyOfException } from './errors.ts';
+import { conflictingKeyLock, SCRIPT_BUSY_ERROR } from './locked-keys.ts';
+import { loadKeysFromDisk } from './load-keys.ts';
 import {
-  RESTART_KEY_LOCKED,
+  RESTART_ON_LOCKED_KEY_SIGNAL,
   MUST_FORWARD_TO_LEADER,
   RETRY_COMMAND_AFTER_WAIT,
   RETRY_AS_LONG_RUNNING,
-  RESTART_AS_LONG_RUNNING,
-  RESTART_NEXT_EVENT_LOOP_TURN,
+  RESTART_AS_LONG_RUNNING_SIGNAL,
+  RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL,
 } from './restart.ts';
 import { replyWithFailure, runCommand } from './run-command.ts';
 import { startLongRunningCommand } from './slicing/start-long-running-command.ts';
@@ -43,9 +43,9 @@ const MAX_PAGE_LOADS = 8;
 export function execute(
   call: Call,
   command: Command,
-  prepared?: AsyncPreparationResult,
+  prepared?: CommandPreparationResult,
   keysAhead?: () => readonly EngineKey[],
-): Promise<AsyncPreparationResult> | undefined {
+): Promise<CommandPreparationResult> | undefined {
   if (prepared !== undefined && prepared !== RETRY_COMMAND_AFTER_WAIT) return runPrepared(call, command, prepared);
   if (call.node.keyLocks.any) {
     const wait = waitForKeyLocks(call, command, RETRY_COMMAND_AFTER_WAIT);
@@ -73,11 +73,11 @@ function loadFor(
   command: Command,
   pageLoads: number,
   keysAhead?: () => readonly EngineKey[],
-): Promise<AsyncPreparationResult> {
+): Promise<CommandPreparationResult> {
   const page = call.node.takeMissedPage();
   // A transaction with many keys gets here only if it cannot run in slices.
   const keys = command.runsQueue === true ? commandKeys(command, call) : commandKeysUpToLimit(command, call);
-  const loading = loadKeys(call, page === undefined ? keys : [...keys, page], keysAhead);
+  const loading = loadKeysFromDisk(call, page === undefined ? keys : [...keys, page], keysAhead);
   const mayLoadAgain = command.opensCollections === true && pageLoads < MAX_PAGE_LOADS;
   return mayLoadAgain ? loading.then(() => ({ pageLoads: pageLoads + 1 })) : loading;
 }
@@ -86,15 +86,15 @@ function loadFor(
 function waitForKeyLocks(
   call: Call,
   command: Command,
-  next: AsyncPreparationResult,
-): Promise<AsyncPreparationResult> | undefined {
+  next: CommandPreparationResult,
+): Promise<CommandPreparationResult> | undefined {
   const lock = call.node.keyLocks.any ? conflictingKeyLock(call, command) : undefined;
-  if (lock?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(BUSY_ERROR) });
+  if (lock?.isBusy === true) return Promise.resolve({ failure: new CommandAborted(SCRIPT_BUSY_ERROR) });
   return lock?.waited.then(() => next);
 }
 
 /** Returns a promise if the command may create a collection, and the ring is about to allow that. */
-function waitForCollections({ node, session }: Call, command: Command): Promise<AsyncPreparationResult> | undefined {
+function waitForCollections({ node, session }: Call, command: Command): Promise<CommandPreparationResult> | undefined {
   const queued = command.runsQueue === true ? session.transaction?.queue.map((one) => one.command) : undefined;
   const mayCreate = (row: Command): boolean =>
     row.script !== undefined || (row.writes && row.opensCollections === true);
@@ -104,19 +104,19 @@ function waitForCollections({ node, session }: Call, command: Command): Promise<
 }
 
 /** Continues a command that has thrown a `CommandRestartSignal`. Other exceptions are rethrown. */
-function restart(call: Call, command: Command, error: unknown): Promise<AsyncPreparationResult> {
+function restart(call: Call, command: Command, error: unknown): Promise<CommandPreparationResult> {
   const { keyLocks, workBudget } = call.node;
-  if (error === RESTART_KEY_LOCKED) {
+  if (error === RESTART_ON_LOCKED_KEY_SIGNAL) {
     return Promise.race(keyLocks.all.filter(({ isAwaited }) => isAwaited).map(({ waited }) => waited)).then(
       () => RETRY_COMMAND_AFTER_WAIT,
     );
   }
-  if (error === RESTART_NEXT_EVENT_LOOP_TURN) return workBudget.nextTurn().then(() => RETRY_COMMAND_AFTER_WAIT);
-  if (error !== RESTART_AS_LONG_RUNNING) throw error;
+  if (error === RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL) return workBudget.nextTurn().then(() => RETRY_COMMAND_AFTER_WAIT);
+  if (error !== RESTART_AS_LONG_RUNNING_SIGNAL) throw error;
   return runLong(call, command, false);
 }
 
-function runLong(call: Call, command: Command, hasWaited: boolean): Promise<AsyncPreparationResult> {
+function runLong(call: Call, command: Command, hasWaited: boolean): Promise<CommandPreparationResult> {
   if (call.ringHost !== undefined && !call.origin.isForwarded) return Promise.resolve(MUST_FORWARD_TO_LEADER);
   return startLongRunningCommand(call, command, hasWaited);
 }
@@ -129,8 +129,8 @@ function sendEvents({ node, session, waitBatch }: Call): void {
 function runPrepared(
   call: Call,
   command: Command,
-  prepared: AsyncPreparationResult,
-): Promise<AsyncPreparationResult> | undefined {
+  prepared: CommandPreparationResult,
+): Promise<CommandPreparationResult> | undefined {
   const { result, failure, finish, pageLoads } = prepared;
   if (failure !== undefined) return failUnstarted(call, command, failure);
   if (finish !== undefined) {
@@ -162,12 +162,12 @@ function finishLong(
   call: Call,
   command: Command,
   finish: (call: Call) => boolean,
-): Promise<AsyncPreparationResult> | undefined {
+): Promise<CommandPreparationResult> | undefined {
   let isFinished: boolean;
   try {
     isFinished = finish(call);
   } catch (error) {
-    if (failureText(error) === undefined) throw error;
+    if (errorReplyOfException(error) === undefined) throw error;
     return failUnstarted(call, command, error);
   }
   if (!isFinished) return execute(call, command);
@@ -177,15 +177,15 @@ function finishLong(
 
 /** Answers a command that has changed nothing. For EXEC, the reply says that the transaction is discarded. */
 function failUnstarted(call: Call, command: Command, error: unknown): undefined {
-  const text = command.runsQueue === true ? failureText(error) : undefined;
+  const text = command.runsQueue === true ? errorReplyOfException(error) : undefined;
   replyWithFailure(call, command, text === undefined ? error : new CommandAborted(EXEC_ABORT + text));
 }
 
-function begun(result: unknown): AsyncPreparationResult {
+function begun(result: unknown): CommandPreparationResult {
   return { result };
 }
 
-function beginFailed(error: unknown): AsyncPreparationResult {
-  if (failureText(error) === undefined) throw error;
+function beginFailed(error: unknown): CommandPreparationResult {
+  if (errorReplyOfException(error) === undefined) throw error;
   return { failure: error as Error };
 }

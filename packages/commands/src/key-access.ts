@@ -4,7 +4,7 @@
  */
 import { STRING } from '@torc/base/record/value-type';
 import { type ConditionalWrite, CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY } from '@torc/node/store/keyspace';
-import type { ValueVersionToWrite, ReadView } from '@torc/node/store/views';
+import type { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/views';
 import type { Call } from './call.ts';
 import { CommandAborted, WRONG_TYPE } from './errors.ts';
 import { notifyKeyspaceEvent, notifyIfNewKey, isNewKeyEventEnabled } from './pubsub/notify.ts';
@@ -12,7 +12,7 @@ import { notifyKeyspaceEvent, notifyIfNewKey, isNewKeyEventEnabled } from './pub
 export { CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY };
 
 export type ReadModifyWriteCallback = (
-  current: ReadView,
+  current: KeyReadResultView,
   next: ValueVersionToWrite,
 ) => typeof CONDITIONAL_WRITE_SKIP | typeof CONDITIONAL_WRITE_APPLY;
 
@@ -25,7 +25,7 @@ export function holdReplyUntilWriteCommits(call: Call): void {
 }
 
 /** Delays the reply until the write batch that produced the value just read (`call.view`) is committed. */
-export function holdReplyUntilValueCommits(call: Call): void {
+export function holdReplyUntilReadValueCommits(call: Call): void {
   if (call.view.pendingBatch > call.waitBatch) call.waitBatch = call.view.pendingBatch;
 }
 
@@ -33,7 +33,7 @@ export function holdReplyUntilValueCommits(call: Call): void {
 export function readKey(call: Call, arg: number, db: number = call.db): boolean {
   const { args, view } = call;
   const found = call.keyspace.read(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, view);
-  holdReplyUntilValueCommits(call);
+  holdReplyUntilReadValueCommits(call);
   return found;
 }
 
@@ -56,39 +56,39 @@ export function lookUpKey(call: Call, arg: number): boolean {
 }
 
 /** Aborts the command with WRONGTYPE if the key that was read into `view` holds a collection. */
-export function requireString(view: ReadView): void {
+export function requireStringType(view: KeyReadResultView): void {
   if (view.live && view.type !== STRING) throw new CommandAborted(WRONG_TYPE);
 }
 
 /** Like `readKey`, for a command that works only on strings. */
 export function readString(call: Call, arg: number): boolean {
   const found = readKey(call, arg);
-  requireString(call.view);
+  requireStringType(call.view);
   return found;
 }
 
 /** Like `lookUpKey`, for a command that works only on strings. */
 export function lookUpString(call: Call, arg: number): boolean {
   const found = lookUpKey(call, arg);
-  requireString(call.view);
+  requireStringType(call.view);
   return found;
 }
 
-export function keyWriteStamp(call: Call, arg: number): number {
+export function lastWriteStampOfKey(call: Call, arg: number): number {
   const { args, keyspace, db } = call;
   return keyspace.stampOf(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number);
 }
 
 /** Returns a copy of the key's string, or `undefined` if it has none. */
-export function copyValue(call: Call, arg: number): Uint8Array | undefined {
+export function readStringCopy(call: Call, arg: number): Uint8Array | undefined {
   const { reads, view } = call;
   if (reads !== undefined) return reads.get(arg);
   return readString(call, arg) ? view.bytes.slice(view.valueStart, view.valueEnd) : undefined;
 }
 
-/** Like `copyValue`, and counts a hit or a miss for INFO. */
+/** Like `readStringCopy`, and counts a hit or a miss for INFO. */
 export function lookUpValue(call: Call, arg: number): Uint8Array | undefined {
-  const value = copyValue(call, arg);
+  const value = readStringCopy(call, arg);
   countHitOrMiss(call, arg, value !== undefined);
   return value;
 }
@@ -114,7 +114,7 @@ export function removeKey(call: Call, arg: number, db: number = call.db): boolea
   const start = args.starts[arg] as number;
   const removed = call.keyspace.remove(db, args.bytes, start, args.ends[arg] as number, view);
   if (removed) holdReplyUntilWriteCommits(call);
-  else holdReplyUntilValueCommits(call);
+  else holdReplyUntilReadValueCommits(call);
   return removed;
 }
 
@@ -125,7 +125,10 @@ export function removeKey(call: Call, arg: number, db: number = call.db): boolea
 class Decision implements ConditionalWrite {
   by: ReadModifyWriteCallback = () => CONDITIONAL_WRITE_SKIP;
 
-  decide(current: ReadView, next: ValueVersionToWrite): typeof CONDITIONAL_WRITE_SKIP | typeof CONDITIONAL_WRITE_APPLY {
+  decide(
+    current: KeyReadResultView,
+    next: ValueVersionToWrite,
+  ): typeof CONDITIONAL_WRITE_SKIP | typeof CONDITIONAL_WRITE_APPLY {
     return this.by(current, next);
   }
 }
@@ -142,7 +145,7 @@ export function updateKey(call: Call, arg: number, decide: ReadModifyWriteCallba
   const start = args.starts[arg] as number;
   const wrote = call.keyspace.update(call.db, args.bytes, start, args.ends[arg] as number, decision, view);
   if (wrote) holdReplyUntilWriteCommits(call);
-  else holdReplyUntilValueCommits(call);
+  else holdReplyUntilReadValueCommits(call);
   if (wrote && !view.live) notifyKeyspaceEvent(call, 'new', arg);
   return wrote;
 }

@@ -7,7 +7,7 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { commandKeysUpToLimit, MAX_KEYS_EXTRACTED_PER_COMMAND, queuedTransactionCalls } from './table/keys.ts';
 
-export const BUSY_ERROR =
+export const SCRIPT_BUSY_ERROR =
   'BUSY a script that has run for a long time holds these keys: wait, or end it with SCRIPT KILL';
 
 /** Returns a lock for which the command must wait. */

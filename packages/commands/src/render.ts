@@ -4,7 +4,7 @@ import { CodecError } from '@torc/base/errors';
 import type { RejectedOutcome } from '@torc/node/admin/ring-api';
 import { memoryBytesOf, type Message } from '@torc/node/pubsub/message';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { failureText, ERROR_PREFIX_BY_REFUSAL_CODE } from './errors.ts';
+import { errorReplyOfException, ERROR_PREFIX_BY_REFUSAL_CODE } from './errors.ts';
 import type { PubSubOutbox } from './pubsub/outbox.ts';
 
 /** Writes one reply. */
@@ -58,7 +58,7 @@ export const ERROR_PREFIX_BY_REJECTION_CODE: Readonly<Record<RejectedOutcome['co
   'batch-too-large': 'ERR',
 };
 
-export function renderRejection(outcome: RejectedOutcome): ReplyRenderer {
+export function renderRejectedRequest(outcome: RejectedOutcome): ReplyRenderer {
   const text = `${ERROR_PREFIX_BY_REJECTION_CODE[outcome.code]} ${outcome.text}`;
   const render: ReplyRenderer = (reply) => reply.error(text);
   render.hasFailed = true;
@@ -72,7 +72,7 @@ export function renderError(text: string): ReplyRenderer {
 /** Converts an exception to an error reply. An unexpected exception is rethrown. */
 export function renderException(error: unknown): ReplyRenderer {
   if (error instanceof CodecError) return renderError('UNAVAILABLE another node sent a malformed reply');
-  const text = failureText(error);
+  const text = errorReplyOfException(error);
   if (text === undefined) throw error;
   return (reply) => reply.error(text);
 }

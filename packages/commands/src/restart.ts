@@ -1,5 +1,5 @@
 /** The ways in which an execution is abandoned without side effects, and the ways in which it starts again. */
-import type { AsyncPreparationResult } from './command.ts';
+import type { CommandPreparationResult } from './command.ts';
 
 /** The exceptions below. Lua code cannot catch them, and a transaction survives them. */
 export class CommandRestartSignal extends Error {}
@@ -8,25 +8,25 @@ export class CommandRestartSignal extends Error {}
  * Thrown if a command, transaction or script must continue over many event-loop turns
  * (`slicing/long-running-command.ts`).
  */
-export const RESTART_AS_LONG_RUNNING: CommandRestartSignal = new CommandRestartSignal(
+export const RESTART_AS_LONG_RUNNING_SIGNAL: CommandRestartSignal = new CommandRestartSignal(
   'the command must run again in slices',
 );
 
 /** Thrown if earlier commands have used up this event-loop turn. */
-export const RESTART_NEXT_EVENT_LOOP_TURN: CommandRestartSignal = new CommandRestartSignal(
+export const RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL: CommandRestartSignal = new CommandRestartSignal(
   'the command must run again in a later turn',
 );
 
 /** Thrown if a script would write a key that a long command has locked. */
-export const RESTART_KEY_LOCKED: CommandRestartSignal = new CommandRestartSignal(
+export const RESTART_ON_LOCKED_KEY_SIGNAL: CommandRestartSignal = new CommandRestartSignal(
   'a long command has locked a key of the script',
 );
 
 /** Says that the command has only waited, and must be executed from the start. */
-export const RETRY_COMMAND_AFTER_WAIT: AsyncPreparationResult = {};
+export const RETRY_COMMAND_AFTER_WAIT: CommandPreparationResult = {};
 
 /** Says that the command runs long, and has waited to open its lock. */
-export const RETRY_AS_LONG_RUNNING: AsyncPreparationResult = {};
+export const RETRY_AS_LONG_RUNNING: CommandPreparationResult = {};
 
 /** Says that a script or command on the fast path runs long. It has changed nothing, and must be forwarded instead. */
-export const MUST_FORWARD_TO_LEADER: AsyncPreparationResult = {};
+export const MUST_FORWARD_TO_LEADER: CommandPreparationResult = {};

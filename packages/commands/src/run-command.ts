@@ -1,7 +1,7 @@
 /** Runs the code of one command synchronously, in a write set if it needs one. `execute.ts` states the guarantees. */
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
-import { failureText } from './errors.ts';
+import { errorReplyOfException } from './errors.ts';
 import { holdReplyUntilWriteCommits } from './key-access.ts';
 import { requireForwardedReplySizeLimit } from './routing/forwarded-reply.ts';
 import { recordIfKeysSpanSlots } from './routing/multi-slot-use.ts';
@@ -47,7 +47,7 @@ export function runCommandOrThrow(call: Call, command: Command): void {
 /** Discards a partial reply, and answers with the error. Other exceptions are rethrown. */
 export function replyWithFailure(call: Call, command: Command, error: unknown): void {
   call.reply.truncate(call.replyBegin);
-  const text = failureText(error);
+  const text = errorReplyOfException(error);
   if (text === undefined) throw error;
   call.reply.error(text);
   call.failure = error;

@@ -3,7 +3,7 @@ import type { ByteRange } from '@torc/base/byte-range';
 import type { Level } from '@torc/base/consistency-level';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { AclAccount, KeyFilter } from './acl/rights.ts';
+import type { AclUserWithRights, KeyFilter } from './acl/rights.ts';
 import type { Command } from './command.ts';
 import { PubSubOutbox } from './pubsub/outbox.ts';
 import { WritesSinceLastWait } from './writes-since-last-wait.ts';
@@ -19,7 +19,7 @@ export class Session {
   /** The connection's queued commands and watched keys. Created by MULTI or WATCH. */
   transaction: Transaction<Command> | undefined;
   /** The authenticated user; `undefined` before authentication, or without a connection. */
-  account: AclAccount | undefined;
+  account: AclUserWithRights | undefined;
   /**
    * Whether this client's commands need an ACL check. That is the case if the client has not authenticated, or if its
    * user has restricted permissions.

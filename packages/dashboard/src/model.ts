@@ -25,7 +25,7 @@ export interface DashboardSnapshot extends ClusterOverview {
   readonly hotKeys: readonly HotKey[] | null;
   readonly slowCommands: readonly SlowCommand[] | null;
   readonly autoscaler: AutoscalerStatus | null;
-  readonly shardingFindings: readonly ShardingIncompatibilityFinding[] | null;
+  readonly shardingFindings: readonly ReasonNotToShardDatabase[] | null;
 }
 
 /** The part of a snapshot that is the same for all users. */
@@ -125,7 +125,7 @@ export interface SlowCommand {
 }
 
 /** A reason not to shard an unsharded database. */
-export interface ShardingIncompatibilityFinding {
+export interface ReasonNotToShardDatabase {
   /** Several only with `unknown`, which means that the record of their use is incomplete. */
   readonly databases: readonly number[];
   readonly effect: 'fails' | 'loses-atomicity' | 'unknown';
@@ -164,7 +164,7 @@ export interface Replica {
 export const KEY_TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream'] as const;
 
 /** The body of `POST /page/keys`. */
-export interface KeyQuery {
+export interface KeyListQuery {
   readonly db: number;
   readonly pattern: string;
   readonly type: (typeof KEY_TYPES)[number] | null;
@@ -172,7 +172,7 @@ export interface KeyQuery {
   readonly cursor: string | null;
 }
 
-export interface KeyPage {
+export interface KeyListPage {
   readonly keys: readonly KeyMetadata[];
   /** Null after the last page. */
   readonly cursor: string | null;
@@ -188,11 +188,11 @@ export interface KeyMetadata {
 }
 
 /** The body of `POST /page/value`. */
-export interface ValueQuery extends DatabaseAndKey {
+export interface KeyContentsQuery extends DatabaseAndKey {
   readonly cursor: string | null;
 }
 
-export interface ValuePage extends KeyMetadata {
+export interface KeyContentsPage extends KeyMetadata {
   /** The number of bytes of a string, or of elements of a collection. */
   readonly length: number;
   /** The titles of a collection's columns. A string has none, and its value is the only cell. */

@@ -24,7 +24,7 @@ import { NO_VALUES, type LuaFunction, type CallResults, type Value } from './run
 /** A compiled script. It keeps no state between runs, and any machine can run it. */
 export type Script = Prototype;
 
-export class Machine {
+export class LuaInterpreter {
   /** After a run, its `steps` and `allocatedBytes` say what the run used. */
   readonly runtime: Runtime = new Runtime();
   readonly #generator = new Rand48();

@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { MAX_SOURCE_BYTES } from '../src/compiler/compile.ts';
-import { Machine } from '../src/machine.ts';
-import type { LimitName } from '../src/runtime/errors.ts';
+import { LuaInterpreter } from '../src/machine.ts';
+import type { ResourceLimitName } from '../src/runtime/errors.ts';
 import type { ResourceBudget } from '../src/runtime/meter.ts';
 import { evaluate } from './evaluate.ts';
 import { ALLOCATING_SCRIPTS, ENDLESS_SCRIPTS, RECURSING_SCRIPTS } from './runaway-scripts.ts';
 
-const machine = new Machine();
+const machine = new LuaInterpreter();
 
-function assertEndsAt(limit: LimitName, source: string, budget: ResourceBudget): void {
+function assertEndsAt(limit: ResourceLimitName, source: string, budget: ResourceBudget): void {
   assert.throws(() => evaluate(`pcall(function() ${source} end)`, budget, machine), { limit });
   assert.deepEqual(evaluate('return 1', budget, machine), [1]);
 }

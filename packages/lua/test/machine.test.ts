@@ -1,15 +1,15 @@
 /** Tests the host's API: libraries, globals, compiled scripts, stored functions, checkpoints and exceptions. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { Machine } from '../src/machine.ts';
+import { LuaInterpreter } from '../src/machine.ts';
 import { LuaError } from '../src/runtime/errors.ts';
 import { LuaTable } from '../src/runtime/table.ts';
 import { LuaFunction } from '../src/runtime/values.ts';
 import { evaluate } from './evaluate.ts';
 
 it('a compiled script can be run repeatedly, with new arguments, on any interpreter instance', () => {
-  const script = new Machine().compile('local n = 0 n = n + ARGV[1] return host.double(n)', 'user_script');
-  for (const machine of [new Machine(), new Machine()]) {
+  const script = new LuaInterpreter().compile('local n = 0 n = n + ARGV[1] return host.double(n)', 'user_script');
+  for (const machine of [new LuaInterpreter(), new LuaInterpreter()]) {
     machine.defineLibrary('host', { double: (args) => 2 * args.number(0) });
     for (const n of [1, 21]) {
       machine.setGlobal('ARGV', new LuaTable([String(n)]));
@@ -19,7 +19,7 @@ it('a compiled script can be run repeatedly, with new arguments, on any interpre
 });
 
 it('a function that a script registers keeps its upvalues between calls', () => {
-  const machine = new Machine();
+  const machine = new LuaInterpreter();
   let registered: LuaFunction | undefined;
   machine.defineLibrary('host', { register: (args) => void (registered = args.callback(0)) });
   evaluate('local sum = 0 host.register(function(n) sum = sum + n return sum end)', {}, machine);
@@ -29,7 +29,7 @@ it('a function that a script registers keeps its upvalues between calls', () => 
 });
 
 it('pcall catches an error from a host function, and an uncaught one reports the calling line', () => {
-  const machine = new Machine();
+  const machine = new LuaInterpreter();
   machine.defineLibrary('host', {
     fail: (_, runtime) => {
       const error = runtime.newTable();
@@ -45,7 +45,7 @@ it('pcall catches an error from a host function, and an uncaught one reports the
 });
 
 it('a host exception that is not a Lua error passes through protected calls unchanged', () => {
-  const machine = new Machine();
+  const machine = new LuaInterpreter();
   const scripts = [
     'pcall(host.fail)',
     'xpcall(host.fail, function() end)',
@@ -71,7 +71,7 @@ it('a host exception that is not a Lua error passes through protected calls unch
 });
 
 it('the onCheckpoint callback runs at the configured interval of steps, and stops the script by throwing', () => {
-  const machine = new Machine();
+  const machine = new LuaInterpreter();
   const stop = new Error('stop');
   const seen: number[] = [];
   const onCheckpoint = (): void => {
@@ -85,7 +85,7 @@ it('the onCheckpoint callback runs at the configured interval of steps, and stop
 });
 
 it('running a script twice on one interpreter counts the same steps and allocated bytes both times', () => {
-  const machine = new Machine();
+  const machine = new LuaInterpreter();
   const script = machine.compile('return tostring({}), ("a1 b2"):gsub("[a-z]%d", string.upper)', 'user_script');
   const [first, second] = [1, 2].map(() => {
     machine.run(script, {});
@@ -95,7 +95,7 @@ it('running a script twice on one interpreter counts the same steps and allocate
 });
 
 it('a host function cannot start a nested script on the same interpreter', () => {
-  const machine = new Machine();
+  const machine = new LuaInterpreter();
   machine.defineLibrary('host', { nest: () => evaluate('return 1', {}, machine) });
   assert.throws(() => evaluate('host.nest()', {}, machine), /already running/);
   assert.deepEqual(evaluate('return 1', {}, machine), [1]);

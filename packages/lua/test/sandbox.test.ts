@@ -1,14 +1,14 @@
 /** Tests that a script can neither reach the host nor change what a later script sees. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { Machine } from '../src/machine.ts';
+import { LuaInterpreter } from '../src/machine.ts';
 import { LuaTable } from '../src/runtime/table.ts';
 import { LuaFunction, Userdata, type Value } from '../src/runtime/values.ts';
 import { evaluate } from './evaluate.ts';
 
 it('the globals of JavaScript, and those of Lua that do I/O, do not exist', () => {
   const names = 'process globalThis constructor __proto__ require io debug package dofile loadfile print setfenv';
-  const machine = new Machine();
+  const machine = new LuaInterpreter();
   for (const name of names.split(' ')) {
     const message = `user_script:1: Script attempted to access nonexistent global variable '${name}'`;
     assert.throws(() => evaluate(`return ${name}`, {}, machine), { message });
@@ -16,7 +16,7 @@ it('the globals of JavaScript, and those of Lua that do I/O, do not exist', () =
 });
 
 it('JavaScript property names such as __proto__ and constructor are ordinary keys in Lua tables', () => {
-  const machine = new Machine();
+  const machine = new LuaInterpreter();
   for (const name of ['__proto__', 'constructor', 'toString', 'length', 'array', 'metatable', 'isReadOnly']) {
     const source = `
       local stored, decoded = {}, cjson.decode('{"${name}": 2}')
@@ -27,7 +27,7 @@ it('JavaScript property names such as __proto__ and constructor are ordinary key
 });
 
 it('everything that a script can reach from the globals is a Lua value, and read-only', () => {
-  const { runtime } = new Machine();
+  const { runtime } = new LuaInterpreter();
   const reached = new Set<Value>([runtime.globals, runtime.stringMetatable]);
   for (const value of reached) {
     if (value instanceof LuaTable) {
@@ -41,7 +41,7 @@ it('everything that a script can reach from the globals is a Lua value, and read
 });
 
 it('modifying a read-only table fails, whether by assignment, rawset, metatables or the table library', () => {
-  const machine = new Machine();
+  const machine = new LuaInterpreter();
   const host = machine.defineLibrary('host', {});
   host.set(1, 2);
   host.set(2, 1);
@@ -63,7 +63,7 @@ it('modifying a read-only table fails, whether by assignment, rawset, metatables
 });
 
 it('a changed cjson setting is reset when the script ends', () => {
-  const machine = new Machine();
+  const machine = new LuaInterpreter();
   assert.deepEqual(evaluate('cjson.encode_number_precision(2) return cjson.encode(1.234)', {}, machine), ['1.2']);
   assert.deepEqual(evaluate('return cjson.encode(1.234)', {}, machine), ['1.234']);
 });

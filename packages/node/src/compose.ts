@@ -5,19 +5,19 @@
  * `JoinRingOptions` makes the node a ring member, which replicates its data. A standalone node can also become a member
  * while it serves clients.
  */
-import type { NodeIdentity, NodeListener, NodeParts } from './node-parts.ts';
+import type { NodeIdentity, CommitLogBatchListener, NodeParts } from './node-parts.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from './options.ts';
 import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { DEFAULT_TREE_SIZE_LIMITS, type TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import { FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
-import type { PurgeRule } from '@torc/storage/compaction/purge-rule';
+import type { TombstonePurgeRule } from '@torc/storage/compaction/purge-rule';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import { Engine } from '@torc/storage/engine';
 import type { EnginePorts } from '@torc/storage/engine-parts';
 import type { StateVariableUpdates } from '@torc/storage/engine-state';
 import {
-  STATE_ACTOR_ID,
+  STATE_VERSION_VECTOR_ACTOR_ID,
   STATE_BOOT_COUNT,
   STATE_MAX_PEER_HLC_STAMP,
   STATE_HLC_STAMP_CEILING,
@@ -31,7 +31,7 @@ import { Waiters } from './blocking/waiters.ts';
 import { ClientWaits } from './blocking/waits.ts';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
 import { EXPIRY_EVENT_FLAGS } from './pubsub/keyspace-events.ts';
-import { Expirer } from './store/expirer.ts';
+import { ExpiredValueTombstoneWriter } from './store/expired-value-tombstone-writer.ts';
 import { resetReplicationState } from './replication/replica-store/reset-state.ts';
 import { KeyLocks } from './store/key-locks.ts';
 import { Keyspace } from './store/keyspace.ts';
@@ -43,7 +43,7 @@ import { sleep } from './time/sleep.ts';
 import { RecordStore, type RecordStoreDeps } from './store/record-store.ts';
 import { plantedWriteSetBug } from './store/write-set-bugs.ts';
 import { HybridTimestampSource, type TimestampUpperBoundStore } from './time/hybrid-timestamp-source.ts';
-import { WorkBudget } from './time/work-budget.ts';
+import { CommandWorkBudget } from './time/command-work-budget.ts';
 import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
 import { joinRing, type RingMember, type JoinRingOptions } from './member.ts';
 
@@ -58,7 +58,7 @@ const FIRST_ACTOR = 1;
  */
 export async function composeNode(
   ports: NodePorts,
-  listener: NodeListener,
+  listener: CommitLogBatchListener,
   options: NodeOptions = DEFAULT_NODE_OPTIONS,
   membership?: JoinRingOptions,
 ): Promise<TorcNode> {
@@ -124,10 +124,10 @@ export async function composeNode(
  *   disks, so its writes must not be reported to clients as failed.
  */
 function throughReplication(
-  listener: NodeListener,
+  listener: CommitLogBatchListener,
   role: Role,
   leaders: () => RingMember['leaders'] | undefined,
-): NodeListener {
+): CommitLogBatchListener {
   return {
     stopped: (error) => listener.stopped(error),
     durable: (batch) => (role.isStandalone ? listener.durable(batch) : leaders()?.onDurable(batch)),
@@ -151,7 +151,7 @@ interface Role {
 /** Opens a node's local storage, without replication. Checks that only inspect a disk call this directly. */
 export async function composeNodeParts(
   ports: NodePorts,
-  listener: NodeListener,
+  listener: CommitLogBatchListener,
   options: NodeOptions,
   role: Role,
 ): Promise<NodeParts> {
@@ -159,7 +159,7 @@ export async function composeNodeParts(
   const keepFloor = ports.probe.planted('lineage-floor-not-raised');
   const pacer = new BackgroundWorkPacer(ports.clock, ports.probe);
   const broker = new Broker(ports.probe, options.eventClasses);
-  const events: NodeListener = {
+  const events: CommitLogBatchListener = {
     durable: (batch) => {
       if (role.isStandalone) {
         pacer.committed(batch);
@@ -184,13 +184,13 @@ export async function composeNodeParts(
   engine.parts.control.rates.share = (job) => pacer.rateShare(job);
   const clock = new ExpiryClock(ports.clock, engine.state(STATE_EXPIRY_CLOCK_MS));
   const stamps = stampSource(ports, engine, clock);
-  const actor = engine.state(STATE_ACTOR_ID) || role.actor;
+  const actor = engine.state(STATE_VERSION_VECTOR_ACTOR_ID) || role.actor;
   const boot = Math.max(engine.state(STATE_BOOT_COUNT) + 1, role.boot ?? 1);
   const { limits, buckets } = options;
   const recordStore = newRecordStore({ ports, engine, stamps, clock }, options, actor);
   if (role.isStandalone) engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, stamps, broker }));
   const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore });
-  const expirer = new Expirer(engine, recordStore, broker, keyLocks);
+  const expirer = new ExpiredValueTombstoneWriter(engine, recordStore, broker, keyLocks);
   const sweep = new ExpirySweep({ ports, clock, engine, pacer, expirer });
   const collector = new PageGarbageCollector({ ports, clock, engine, pacer, recordStore, expirer, keyLocks, buckets });
   recordStart(engine, { actor, boot });
@@ -199,7 +199,7 @@ export async function composeNodeParts(
     ...parts,
     ...blockingParts(parts, actor),
     keyspace: new Keyspace(recordStore),
-    workBudget: new WorkBudget(ports.clock),
+    workBudget: new CommandWorkBudget(ports.clock),
     uses: new MultiSlotUsageRecord(ports, buckets),
     identity: { actor, boot },
     limits,
@@ -209,7 +209,7 @@ export async function composeNodeParts(
 
 function recordStart(engine: Engine, { actor, boot }: NodeIdentity): void {
   const hasAllUses = engine.state(STATE_LAST_BOOT_WITH_DB_USE_TRACKED) === engine.state(STATE_BOOT_COUNT);
-  engine.setState(STATE_ACTOR_ID, actor);
+  engine.setState(STATE_VERSION_VECTOR_ACTOR_ID, actor);
   if (
     !engine.setStates([
       [STATE_BOOT_COUNT, boot],
@@ -307,7 +307,7 @@ function ceilingsIn(engine: Engine, clock: ExpiryClock): TimestampUpperBoundStor
  */
 async function standaloneForgetRule(
   parts: Pick<NodeParts, 'engine' | 'clock' | 'stamps' | 'broker'>,
-): Promise<PurgeRule> {
+): Promise<TombstonePurgeRule> {
   const { engine, clock, stamps, broker } = parts;
   const wallMs = clock.wallMs();
   const horizon = (await persistExpiryClock(engine, wallMs)) ? stamps.last : 0;

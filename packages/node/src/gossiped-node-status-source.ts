@@ -10,7 +10,7 @@ import type { PickNodeDependencies } from './shared-parts.ts';
 /** Interval between measurements of load and free space. */
 const MEASURE_MS = 5000;
 
-export interface PublishedStatusSourceDeps extends PickNodeDependencies<'clock' | 'ring'> {
+export interface GossipedNodeStatusSourceDeps extends PickNodeDependencies<'clock' | 'ring'> {
   readonly disk: Disk;
   readonly leaders: ReplicationHost;
   readonly router: Router;
@@ -20,13 +20,13 @@ export interface PublishedStatusSourceDeps extends PickNodeDependencies<'clock' 
 }
 
 export class GossipedNodeStatusSource {
-  readonly #deps: PublishedStatusSourceDeps;
+  readonly #deps: GossipedNodeStatusSourceDeps;
   #measuredMs = Number.NEGATIVE_INFINITY;
   #commands = 0;
   #commandsPerSecond = 0;
   #freeMiB = 0;
 
-  constructor(deps: PublishedStatusSourceDeps) {
+  constructor(deps: GossipedNodeStatusSourceDeps) {
     this.#deps = deps;
   }
 

@@ -13,7 +13,7 @@ import { SilenceDetector } from '@torc/cluster/failure/detector';
 import { MIN_FORMAT_FOR_LAYOUT_CHANGES, type Topology } from '@torc/cluster/topology/topology';
 import { isShardingRequested } from '@torc/cluster/topology/layout-changes';
 import { isLayoutChangeManualOnly } from '@torc/cluster/topology/shard-on-growth';
-import type { BootCountAndId } from '@torc/wire/peer/messages';
+import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import { HeatBalancer } from './balancing/heat-balancer.ts';
 import { LeaderAffinity } from './balancing/leader-affinity.ts';
 import { DatabaseSurvey } from './databases/database-survey.ts';
@@ -25,11 +25,11 @@ import { LayoutSwitchParticipant } from './databases/layout-switch-participant.t
 import { leaderPageCollectorScope } from './collector/leader-page-collector-scope.ts';
 import { LeaderExpirySweepScope } from './expiry/leader-expiry-sweep-scope.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
-import type { NodeListener, NodeParts } from './node-parts.ts';
+import type { CommitLogBatchListener, NodeParts } from './node-parts.ts';
 import { registerFetchRecordHandler } from './peers/fetch-record.ts';
 import { TombstoneHorizon } from './replication/tombstone-horizon.ts';
 import { CollectionSupportUpgrade } from './membership/collection-support-upgrade.ts';
-import { SplitProposer } from './membership/split-proposer.ts';
+import { PartitionSplitProposer } from './membership/partition-split-proposer.ts';
 import { ReplicationHost, type ReplicationHostDeps } from './replication/replication-host.ts';
 import type { LeaderPlacementPolicy, NoMajorityPolicy, CommandRunner } from './request.ts';
 import { Router } from './routing/router.ts';
@@ -56,7 +56,7 @@ import { RingScan } from './scan/ring-scan.ts';
 import { ReplicaStateChangeRequester } from './membership/replica-state-change-requester.ts';
 import { StaleDiskCheck } from './membership/stale-disk-check.ts';
 import { TopologyEditor } from './membership/topology-editor.ts';
-import { markDatabasesWithStrayKeys } from './replication/stray-keys.ts';
+import { markDatabasesWithKeysFromOldLayout } from './replication/stray-keys.ts';
 import {
   SharedDocumentExchange,
   type SharedDocumentName,
@@ -136,8 +136,8 @@ interface Opened {
   readonly node: TorcNode;
   readonly parts: NodeParts;
   readonly files: ClusterFiles;
-  readonly start: BootCountAndId;
-  readonly listener: NodeListener;
+  readonly start: NodeBootCountAndBootId;
+  readonly listener: CommitLogBatchListener;
   readonly random: Random;
   readonly disk: Disk;
 }
@@ -180,9 +180,9 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   const scans = new RingScan({ ...core, clock, node, cursors: new Cursors(ring.topology.clusterId) });
   const relay = new CrossNodePubSubRelay({ ...shared, stamps, broker: parts.broker, bootId: start.bootId });
   const waitRelay = new BlockingWaitRelay({ ...shared, router, bootId: start.bootId });
-  new SplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember }).begin();
+  new PartitionSplitProposer({ ...shared, changes, perMember: membership.partitionsPerMember }).begin();
   new CollectionSupportUpgrade({ ...shared, changes }).guard(recordStore.gate);
-  recordStore.announceBusy = (bytes) => peers.busyNotices.announce(bytes);
+  recordStore.warnOfStall = (bytes) => peers.stallWarnings.announce(bytes);
   registerFetchRecordHandler(peers.handlers, node);
   deleteAsLeader(parts, core);
   for (const part of [peers, startCheck, mover, layoutParts.layouts]) part.begin();
@@ -257,7 +257,7 @@ function commitListener({
 
 function peerIdentity(
   { actor, self, topology }: RingView,
-  { boot }: BootCountAndId,
+  { boot }: NodeBootCountAndBootId,
   { users, functions, hasReports }: JoinRingOptions,
 ): PeerIdentity {
   const features = [...DEFAULT_PEER_PROTOCOL_FEATURES, actorIdHandshakeFeature(actor)];
@@ -349,7 +349,7 @@ function clockAdvancerAfterLoss(stamps: HybridTimestampSource, recordStore: Reco
  */
 function ringView({ engine, identity, ports, recordStore, stamps }: NodeParts, files: ClusterFiles): RingView {
   const save = (bytes: Uint8Array, next: Topology): Promise<void> => {
-    markDatabasesWithStrayKeys(engine, ring.topology, next);
+    markDatabasesWithKeysFromOldLayout(engine, ring.topology, next);
     return files.topologyFile.save(bytes);
   };
   const ring: RingView = new RingView(identity.actor, files.topology, save, ports.probe);

@@ -1,6 +1,6 @@
 /** The local parts of a node, which exist with or without a ring. `compose.ts` builds them. */
 import type { Clock } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { Engine } from '@torc/storage/engine';
 import type { Waiters } from './blocking/waiters.ts';
 import type { ClientWaits } from './blocking/waits.ts';
@@ -11,9 +11,9 @@ import type { ExpirySweep } from './expiry/expiry-sweep.ts';
 import type { NodeLimits } from './options.ts';
 import type { BackgroundWorkPacer } from './pacing/background-work-pacer.ts';
 import type { Broker } from './pubsub/broker.ts';
-import type { Expirer } from './store/expirer.ts';
+import type { ExpiredValueTombstoneWriter } from './store/expired-value-tombstone-writer.ts';
 import type { KeyLocks } from './store/key-locks.ts';
-import type { WorkBudget } from './time/work-budget.ts';
+import type { CommandWorkBudget } from './time/command-work-budget.ts';
 import type { Keyspace } from './store/keyspace.ts';
 import type { RecordStore } from './store/record-store.ts';
 import type { ExpiryClock } from './time/expiry-clock.ts';
@@ -23,7 +23,7 @@ import type { HybridTimestampSource } from './time/hybrid-timestamp-source.ts';
  * Receives the storage engine's events about commit log batches. Each event is delivered after the node itself has
  * handled it.
  */
-export interface NodeListener {
+export interface CommitLogBatchListener {
   durable(batch: number): void;
   refused(batch: number): void;
   stopped(error: Error): void;
@@ -44,19 +44,19 @@ export interface NodeIdentity {
 }
 
 export interface NodeParts {
-  readonly ports: { readonly clock: Clock; readonly probe: Probe };
+  readonly ports: { readonly clock: Clock; readonly probe: TestInstrumentationProbe };
   readonly clock: ExpiryClock;
   readonly engine: Engine;
   readonly pacer: BackgroundWorkPacer;
   readonly recordStore: RecordStore;
-  readonly expirer: Expirer;
+  readonly expirer: ExpiredValueTombstoneWriter;
   readonly sweep: ExpirySweep;
   readonly collector: PageGarbageCollector;
   readonly broker: Broker;
   readonly stamps: HybridTimestampSource;
   readonly keyspace: Keyspace;
   readonly keyLocks: KeyLocks;
-  readonly workBudget: WorkBudget;
+  readonly workBudget: CommandWorkBudget;
   readonly waiters: Waiters;
   readonly waits: ClientWaits;
   readonly uses: MultiSlotUsageRecord;

@@ -229,7 +229,7 @@ export interface CommandRunner {
 }
 
 /** The fast path, on which a command runs directly on its client's connection, without being routed. */
-export interface LocalFastPath {
+export interface LocalCommandFastPathApi {
   /**
    * Whether the command most recently passed to `begin` is a read from the local replica, which need not be the leader.
    * The reply to such a read does not wait for a commit.
@@ -281,7 +281,7 @@ export interface RouterApi {
    * The node that temporarily leads as many partitions as possible because nearly all clients connect to it, if any.
    */
   readonly colocatedAt?: number | undefined;
-  readonly local: LocalFastPath;
+  readonly local: LocalCommandFastPathApi;
   /** The numeric node id of the partition's last known leader. */
   leaderOf(partition: number): number | undefined;
 }

@@ -1,6 +1,6 @@
 /** The dependencies that many components of a ring member have in common. `member.ts` supplies them. */
 import type { Clock } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
 import type { Engine } from '@torc/storage/engine';
 import type { RingView } from './membership/ring-view.ts';
@@ -12,7 +12,7 @@ import type { HybridTimestampSource } from './time/hybrid-timestamp-source.ts';
 
 interface SharedParts {
   readonly clock: Clock;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   readonly random: Random;
   readonly node: NodeParts;
   readonly engine: Engine;

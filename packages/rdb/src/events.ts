@@ -101,7 +101,7 @@ export interface UnsupportedDataOmittedEvent {
   readonly detail: string;
 }
 
-export type KeyEvent =
+export type KeyValueParseEvent =
   | { readonly kind: 'string'; readonly key: RdbKey; readonly value: Uint8Array }
   | { readonly kind: 'begin'; readonly key: RdbKey; readonly type: CollectionType }
   | CollectionItemsEvent
@@ -115,4 +115,4 @@ export type RdbEvent =
   | { readonly kind: 'aux'; readonly name: string; readonly value: string }
   /** The source of a function library, as `FUNCTION LOAD` takes it. */
   | { readonly kind: 'library'; readonly code: Uint8Array }
-  | KeyEvent;
+  | KeyValueParseEvent;

@@ -105,7 +105,7 @@ export class RingMemberServices {
 }
 
 /** Combines the membership stored in the data directory with the server's settings. */
-export function membershipWithServeOptions(
+export function applyServeOptionsToMembership(
   enrolled: JoinRingOptions,
   options: ServeOptions,
   documents: Pick<JoinRingOptions, 'users' | 'functions'>,
@@ -120,7 +120,7 @@ export function membershipWithServeOptions(
 }
 
 /** Returns the peer settings for converting a standalone node, listening on `port`, into a one-member ring. */
-export function peerSettingsForRingConversion(
+export function peerSettingsForStandaloneToRing(
   options: ServeOptions,
   port: number,
   { peers: { certificates } }: NodeCredentials,

@@ -5,7 +5,7 @@ import { escapeByteString } from '@torc/base/bytes';
 import type { Clock } from '@torc/base/ports/clock';
 import { DEFAULT_USER } from '@torc/commands/acl/user';
 import { acceptsPassword, hashPassword } from './acl/passwords.ts';
-import { rulesWithoutEffect } from './acl/rules.ts';
+import { rulesNamingUnknownCommands } from './acl/rules.ts';
 import { decodeUsersFile, readUsersFile, USERS_FILE, writeUsersFile } from './acl/users-file.ts';
 import { Users, type UsersDeps } from './acl/users.ts';
 import {
@@ -83,7 +83,7 @@ function partsOf({ aclFile, requirepass }: UserSettings): Omit<UsersDeps, 'wallM
 function logRulesWithoutEffect(users: Users, names: readonly string[], log: NodeLog): void {
   for (const name of names) {
     const user = users.find(name)?.user;
-    const rules = user === undefined ? [] : rulesWithoutEffect(user, users.catalog);
+    const rules = user === undefined ? [] : rulesNamingUnknownCommands(user, users.catalog);
     if (rules.length > 0)
       log.emit('rules-without-effect', { user: escapeByteString(name), rules: escapeByteString(rules.join(' ')) });
   }

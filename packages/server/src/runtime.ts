@@ -7,7 +7,7 @@ import { pid } from 'node:process';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { NodePorts } from '@torc/node/compose';
 import { ProcessSupersededError } from '@torc/node/membership/stale-disk-check';
-import type { NodeListener } from '@torc/node/node-parts';
+import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS, MAX_VALUE_BYTES, type NodeOptions } from '@torc/node/options';
 import type { EngineOptions } from '@torc/storage/options';
 import type { RecoveryReport } from '@torc/storage/recovery';
@@ -18,7 +18,7 @@ import { FsDisk } from './ports/disk-fs.ts';
 import type { EngineJobSettings } from './engine-jobs.ts';
 import { siblingModuleUrl, WorkerExecutor } from './ports/executor-worker.ts';
 import { DescriptorBudget } from './process/descriptor-budget.ts';
-import { JobMonitor } from './log/job-monitor.ts';
+import { BackgroundJobMonitor } from './log/job-monitor.ts';
 import { type LockHolder, describeHolder } from './directory/lock-holder.ts';
 import { NodeLog } from './log/node-log.ts';
 import type { NodeStateLogger } from './log/node-state-logger.ts';
@@ -42,14 +42,14 @@ export interface NodeRuntimeOptions {
 export class NodeRuntime {
   readonly options: NodeOptions;
   readonly ports: NodePorts & { readonly clock: SystemClock; readonly executor: WorkerExecutor };
-  readonly listener: NodeListener;
+  readonly listener: CommitLogBatchListener;
   /** Resolves with the error after a fatal disk failure, or when another process has taken over from this node. */
   readonly failed: Promise<Error>;
   /** Resolves when a client sends SHUTDOWN. */
   readonly shutdownRequested: Promise<void>;
   readonly requestShutdown: () => void;
   /** Notified when write batches commit or fail. Unset during recovery, when no client is waiting for a reply. */
-  server: NodeListener | undefined;
+  server: CommitLogBatchListener | undefined;
   /**
    * Polls the node's state and logs changes in it. Set once the node is serving. A rejected write batch triggers an
    * immediate poll.
@@ -60,7 +60,7 @@ export class NodeRuntime {
   /** Returns `false` once the directory lock is lost. The node must then send no more replies. */
   readonly holdsDirectory: () => boolean;
   readonly log: NodeLog;
-  readonly jobs: JobMonitor;
+  readonly jobs: BackgroundJobMonitor;
   readonly #directory: string;
   readonly #lock: DirectoryLock;
   readonly #disk: FsDisk;
@@ -81,7 +81,7 @@ export class NodeRuntime {
     this.holdsDirectory = lockGuard.isHeld;
     this.#directory = resolve(options.dataDirectory);
     this.log = log;
-    this.jobs = new JobMonitor(log);
+    this.jobs = new BackgroundJobMonitor(log);
     this.options = nodeOptions(options);
     const settings: EngineJobSettings = { root: options.dataDirectory, lockNonce: lockGuard.nonce };
     const jobs = { module: siblingModuleUrl(import.meta.url, 'engine-jobs'), settings };

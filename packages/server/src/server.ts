@@ -33,7 +33,7 @@ import { loadFunctionLibraries } from './scripts/functions-file.ts';
 import { ScriptThreads } from './scripts/script-threads.ts';
 import { RespServer } from './resp/resp-server.ts';
 import type { RedisEmulationOptions, RespServerOptions } from './resp/resp-server-options.ts';
-import { savedCheckpoints, requireNoNestedCheckpoint } from './directory/saved-checkpoints.ts';
+import { savedCheckpoints, requireNoCheckpointInSubdirectory } from './directory/saved-checkpoints.ts';
 import { requireStandalone } from './directory/directory-check.ts';
 import { StandaloneMembershipHandler } from './join/standalone-membership-handler.ts';
 import type { MembershipChangeHandler } from './join/membership-change-handler.ts';
@@ -46,7 +46,11 @@ import type { MetricsServer } from './metrics/metrics-server.ts';
 import type { MetricSources } from './metrics/metrics-snapshot.ts';
 import type { RingOptions } from './admin/ring-host.ts';
 import { SentinelPortError } from './resp/sentinel-port-error.ts';
-import { peerSettingsForRingConversion, membershipWithServeOptions, RingMemberServices } from './member-services.ts';
+import {
+  peerSettingsForStandaloneToRing,
+  applyServeOptionsToMembership,
+  RingMemberServices,
+} from './member-services.ts';
 import type { Certificates } from './tls/certificates.ts';
 import { clientTlsSettings } from './tls/node-tls.ts';
 
@@ -185,7 +189,7 @@ export class TorcServer {
       if (options.insecure === true) log.emit('insecure', { bind: bind.join() });
       credentials.watch(log);
       const { ports } = runtime;
-      requireNoNestedCheckpoint(ports);
+      requireNoCheckpointInSubdirectory(ports);
       const enrolled = await peers?.enrol(ports);
       if (enrolled === undefined) requireStandalone(ports.disk);
       else runtime.peers = enrolled.topology.members.length - 1;
@@ -196,7 +200,7 @@ export class TorcServer {
       const serving = toRespServerOptions(placed, runtime, credentials.certificates);
       const libraries = loadFunctionLibraries(ports);
       const membership =
-        enrolled && membershipWithServeOptions(enrolled, options, { users: access.users, functions: libraries });
+        enrolled && applyServeOptionsToMembership(enrolled, options, { users: access.users, functions: libraries });
       const node = await composeNode(ports, runtime.listener, runtime.options, membership);
       acquired.push(node);
       runtime.report(node.engine.recovery);
@@ -283,7 +287,7 @@ export class TorcServer {
       admitsAny: this.#options.admit !== 'added',
       freeBytes: () => this.#runtime.ports.disk.freeBytes(),
       asMember: () => {
-        const peering = peerSettingsForRingConversion(this.#options, this.port, this.#credentials);
+        const peering = peerSettingsForStandaloneToRing(this.#options, this.port, this.#credentials);
         return 'refused' in peering ? peering : (peering.members[0] as PeerListEntry);
       },
       becomeRing: (layouts) => (this.#conversion = this.#becomeRing(layouts)),
@@ -297,7 +301,7 @@ export class TorcServer {
   async #becomeRing(layouts: InitialDatabaseLayouts): Promise<MembershipChangeHandler | RefusedTopologyChange> {
     const [options, runtime, resp] = [this.#options, this.#runtime, this.#resp];
     if (this.#closing !== undefined) return { refused: 'unavailable', message: 'the node is stopping' };
-    const peering = peerSettingsForRingConversion(options, this.port, this.#credentials);
+    const peering = peerSettingsForStandaloneToRing(options, this.port, this.#credentials);
     if ('refused' in peering) return peering;
     const documents = { users: resp.info.access.users, functions: resp.info.scripts.libraries };
     const peers = new PeerNetwork({ ...peering, ...layouts }, peering.address, this.#credentials.peers, runtime.log);
@@ -307,7 +311,7 @@ export class TorcServer {
       await writeMembers(runtime.ports.disk, peering);
       isDecided = true;
       const begin = await resp.node.prepareRing(
-        membershipWithServeOptions(await peers.enrol(runtime.ports), options, documents),
+        applyServeOptionsToMembership(await peers.enrol(runtime.ports), options, documents),
       );
       // Wait for any running FLUSHALL to finish before the node becomes a ring member. That command started in
       // standalone mode, so its writes would bypass replication.

@@ -14,7 +14,7 @@ import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-cl
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { assertWritesSurvived } from '@torc/testkit/load/assert-writes-survived';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { WriteLedger } from '@torc/testkit/load/write-ledger';
+import { AcknowledgedWriteLedger } from '@torc/testkit/load/write-ledger';
 
 const rounds = 5;
 const keyCount = 1500;
@@ -49,7 +49,7 @@ test(`${rounds} rounds of kill -9 during flushes and compactions lose nothing th
   skip: skipUnlessTorc,
   timeout: 300_000,
 }, async (t) => {
-  const ledger = new WriteLedger();
+  const ledger = new AcknowledgedWriteLedger();
   let tables = 0;
   let steps = 0;
   for (let round = 0; round < rounds; round += 1) {
@@ -74,7 +74,7 @@ test(`${rounds} rounds of kill -9 during flushes and compactions lose nothing th
  * counts that INFO reported halfway through.
  */
 async function writeAndKill(
-  ledger: WriteLedger,
+  ledger: AcknowledgedWriteLedger,
   draw: SimRandom,
   round: number,
 ): Promise<{ tables: number; steps: number }> {

@@ -16,7 +16,7 @@ import { SimRandom } from '@torc/sim/random';
 import { assertWritesSurvived } from '@torc/testkit/load/assert-writes-survived';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
-import { WriteLedger } from '@torc/testkit/load/write-ledger';
+import { AcknowledgedWriteLedger } from '@torc/testkit/load/write-ledger';
 import { WriteLoad } from '@torc/testkit/load/write-load';
 
 const rounds = 20;
@@ -34,7 +34,7 @@ after(() => torc.remove());
 test(`${rounds} rounds of kill -9 under load lose nothing that was acknowledged`, {
   timeout: testLimitMs,
 }, async (t) => {
-  const ledger = new WriteLedger();
+  const ledger = new AcknowledgedWriteLedger();
   let killedAtWork = 0;
   let interrupted = 0;
   for (let round = 0; round < rounds; round++) {

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8';
-import { keepHeapSmall } from '../src/process/small-heap.ts';
+import { limitV8HeapGrowth } from '../src/process/small-heap.ts';
 
 const MIB = 1024 * 1024;
 
@@ -32,10 +32,10 @@ function spaceBytes(name: string): number {
   return getHeapSpaceStatistics().find(({ space_name: found }) => found === name)?.space_size ?? 0;
 }
 
-test('keepHeapSmall keeps both heap generations smaller than the defaults of V8 do', () => {
+test('limitV8HeapGrowth keeps both heap generations smaller than the defaults of V8 do', () => {
   const first = spaceBytes('new_space');
   assert.ok(first < 8 * MIB, `${first} bytes: it has grown before the test`);
-  keepHeapSmall();
+  limitV8HeapGrowth();
   const small = churn();
   setFlagsFromString('--heap-growing-percent=0');
   const oldFree = churn();

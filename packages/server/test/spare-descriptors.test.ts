@@ -3,7 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { systemErrorToDiskError } from '../src/ports/disk-fs-file.ts';
 import { FileLimitError, DescriptorBudget } from '../src/process/descriptor-budget.ts';
-import { refillSpareDescriptors, SPARE_DESCRIPTORS, withSpareDescriptors } from '../src/process/spare-descriptors.ts';
+import {
+  refillSpareDescriptors,
+  SPARE_DESCRIPTORS,
+  retryOpenWithSpareDescriptors,
+} from '../src/process/spare-descriptors.ts';
 
 function outOf(code: 'EMFILE' | 'ENFILE'): Error {
   return Object.assign(new Error(code), { code, errno: -24, syscall: 'open' });
@@ -18,12 +22,12 @@ for (const code of ['EMFILE', 'ENFILE'] as const) {
       refusals -= 1;
       throw outOf(code);
     };
-    assert.equal(withSpareDescriptors(open), 'opened');
+    assert.equal(retryOpenWithSpareDescriptors(open), 'opened');
     refusals = 1;
-    assert.throws(() => withSpareDescriptors(open), { code }, 'none is left');
+    assert.throws(() => retryOpenWithSpareDescriptors(open), { code }, 'none is left');
     refillSpareDescriptors();
     refusals = 1;
-    assert.equal(withSpareDescriptors(open), 'opened');
+    assert.equal(retryOpenWithSpareDescriptors(open), 'opened');
     assert.equal(systemErrorToDiskError(outOf(code), 'log').code, 'full', 'it may be tried again, as on a full disk');
   });
 }

@@ -11,20 +11,20 @@
 import { assert } from '@torc/base/assert';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Scheduler } from './scheduler.ts';
-import type { TimerSlack } from './timer-slack.ts';
+import type { IdleTimerCoalescer } from './idle-timer-coalescer.ts';
 
 export interface SimClockOptions {
   /** The wall clock's reading, in ms, when simulated time is 0. */
   readonly wallStartMs?: number;
   /** Wall-clock milliseconds per millisecond of virtual time. */
   readonly wallRate?: number;
-  readonly slack?: TimerSlack | undefined;
+  readonly slack?: IdleTimerCoalescer | undefined;
 }
 
 export class SimClock implements Clock {
   readonly scheduler: Scheduler;
   readonly #wallStartMs: number;
-  readonly #slack: TimerSlack | undefined;
+  readonly #slack: IdleTimerCoalescer | undefined;
   readonly #wallRate: number;
   #wallOffsetMs = 0;
   #blockedUntilMs = 0;

@@ -1,14 +1,14 @@
 /**
- * The simulator's implementation of `Probe`, the test hook in production code. It counts the branches reached, randomly
- * forces rarely taken code paths (`cruel`), and enables deliberately injected bugs.
+ * The simulator's implementation of `TestInstrumentationProbe`, the test hook in production code. It counts the
+ * branches reached, randomly forces rarely taken code paths (`cruel`), and enables deliberately injected bugs.
  *
  * Each named path has its own random stream, so adding a call to `cruel` does not change the results of the other
  * calls.
  */
-import { PLANTED_BUGS, type PlantedBug, type Probe } from '@torc/base/ports/probe';
+import { PLANTED_BUGS, type PlantedBug, type TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { SimRandom } from './random.ts';
 
-export interface SimProbeOptions {
+export interface SimCoverageAndFaultProbeOptions {
   readonly random: SimRandom;
   /**
    * Probability, from 0 to 1, that the probe's `cruel` method returns true. Production code calls that method to ask
@@ -25,7 +25,7 @@ export interface SimProbeOptions {
   readonly counts?: Map<string, number>;
 }
 
-export class SimProbe implements Probe {
+export class SimCoverageAndFaultProbe implements TestInstrumentationProbe {
   /** How often each branch was reached. */
   readonly counts: Map<string, number>;
   /**
@@ -39,7 +39,7 @@ export class SimProbe implements Probe {
   readonly #planted: ReadonlySet<PlantedBug>;
   readonly #streams: Map<string, SimRandom> = new Map();
 
-  constructor(options: SimProbeOptions) {
+  constructor(options: SimCoverageAndFaultProbeOptions) {
     this.counts = options.counts ?? new Map<string, number>();
     this.#random = options.random;
     this.#cruelty = options.cruelty;

@@ -10,12 +10,12 @@
  */
 import { assert } from '@torc/base/assert';
 import { mix32 } from '@torc/base/hash';
-import { type Random, RandomBase } from '@torc/base/ports/random';
+import { type Random, AbstractRandomGenerator } from '@torc/base/ports/random';
 
 /** Four 32-bit words that identify a stream of random numbers. They are also the generator's initial state. */
 export type RandomStreamKey = readonly [number, number, number, number];
 
-export class SimRandom extends RandomBase implements Random {
+export class SimRandom extends AbstractRandomGenerator implements Random {
   readonly #key: RandomStreamKey;
   #a: number;
   #b: number;

@@ -6,7 +6,7 @@
 import type { Clock } from '@torc/base/ports/clock';
 import type {
   ScriptCommandRequest,
-  Invocation,
+  ScriptInvocation,
   ScriptOutcome,
   ScriptWorkers,
   WorkerScriptExecution,
@@ -34,7 +34,7 @@ export class SimScriptWorkers implements ScriptWorkers {
     this.#random = random;
   }
 
-  start(invocation: Invocation): WorkerScriptExecution {
+  start(invocation: ScriptInvocation): WorkerScriptExecution {
     const replies: Uint8Array[] = [];
     let settle: (step: undefined) => void = () => {};
     return {
@@ -54,7 +54,10 @@ export class SimScriptWorkers implements ScriptWorkers {
   close(): void {}
 
   /** Returns what the script does after the given replies, or `undefined` if it never does anything again. */
-  #replay(invocation: Invocation, replies: readonly Uint8Array[]): ScriptCommandRequest | ScriptOutcome | undefined {
+  #replay(
+    invocation: ScriptInvocation,
+    replies: readonly Uint8Array[],
+  ): ScriptCommandRequest | ScriptOutcome | undefined {
     const left = replies.values();
     let unanswered: ScriptCommandRequest | undefined;
     // A script may change its KEYS and ARGV, so each replay needs its own.

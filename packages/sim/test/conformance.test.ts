@@ -14,7 +14,7 @@ import { SimClock } from '../src/clock.ts';
 import { SimCompressor } from '../src/compressor.ts';
 import { SimDisk, type SimDiskOptions } from '../src/disk/disk.ts';
 import { SimExecutor } from '../src/executor.ts';
-import { SimProbe } from '../src/probe.ts';
+import { SimCoverageAndFaultProbe } from '../src/probe.ts';
 import { SimRandom } from '../src/random.ts';
 import { Scheduler } from '../src/scheduler.ts';
 
@@ -31,7 +31,7 @@ suite('clock', CLOCK_CASES, async () => clockBench());
 suite('silent probe', FAULT_PROBE_CASES, async () => ({ probe: NO_OP_PROBE, planted: [], production: true, close }));
 suite('probe', FAULT_PROBE_CASES, async () => {
   const planted = ['ack-before-sync', 'tail-not-rewritten'] as const;
-  const probe = new SimProbe({ random: new SimRandom(1), cruelty: 0.5, planted });
+  const probe = new SimCoverageAndFaultProbe({ random: new SimRandom(1), cruelty: 0.5, planted });
   return { probe, planted, production: false, close };
 });
 

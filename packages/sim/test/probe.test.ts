@@ -2,11 +2,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { SimProbe } from '../src/probe.ts';
+import { SimCoverageAndFaultProbe } from '../src/probe.ts';
 import { SimRandom } from '../src/random.ts';
 
-function make(cruelty: number, planted: readonly PlantedBug[] = []): SimProbe {
-  return new SimProbe({ random: new SimRandom(1), cruelty, planted });
+function make(cruelty: number, planted: readonly PlantedBug[] = []): SimCoverageAndFaultProbe {
+  return new SimCoverageAndFaultProbe({ random: new SimRandom(1), cruelty, planted });
 }
 
 test("the simulator's coverage probe counts how often each named code branch is reached", () => {
@@ -22,7 +22,7 @@ test("the simulator's coverage probe counts how often each named code branch is 
 });
 
 test("the simulator's probe forces each rare code path at the given rate, independently of the others", () => {
-  const answers = (probe: SimProbe, choice: string): boolean[] =>
+  const answers = (probe: SimCoverageAndFaultProbe, choice: string): boolean[] =>
     Array.from({ length: 400 }, () => probe.cruel(choice));
   const baseline = answers(make(0.25), 'x');
   const yes = baseline.filter(Boolean).length;

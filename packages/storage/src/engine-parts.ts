@@ -2,10 +2,10 @@
 import type { Clock } from '@torc/base/ports/clock';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Executor } from '@torc/base/ports/executor';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { Compactor } from './background/compactor.ts';
 import { Flusher } from './background/flusher.ts';
-import { JobControl } from './background/job-control.ts';
+import { BackgroundJobControl } from './background/job-control.ts';
 import { runInBackground } from './background-errors.ts';
 import { Scrubber } from './background/scrubber.ts';
 import type { BackgroundContext } from './background/background-context.ts';
@@ -14,7 +14,7 @@ import { usableMemoryBytes, MemoryBudget } from './cache/memory-budget.ts';
 import { RecordCache } from './cache/record-cache.ts';
 import type { LogPorts } from './commit-log/commit-log.ts';
 import type { PendingBatches } from './commit-log/pending-batches.ts';
-import type { PurgeRule } from './compaction/purge-rule.ts';
+import type { TombstonePurgeRule } from './compaction/purge-rule.ts';
 import { KeyRemovalWriteBarrier } from './compaction/key-removal-write-barrier.ts';
 import { subtractDroppedKeys } from './compaction/key-count-changes.ts';
 import { ExpiryIndex } from './expiry/expiry-index.ts';
@@ -42,7 +42,7 @@ export interface EnginePorts extends LogPorts {
 const FROZEN_MEMTABLES = 2;
 
 export interface EngineParts {
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   readonly compressor: Compressor;
   readonly manifest: Manifest;
   readonly versionSet: VersionSet;
@@ -54,7 +54,7 @@ export interface EngineParts {
   readonly memoryBytes: number;
   readonly blocks: BlockStore;
   readonly lookup: PointLookup;
-  readonly control: JobControl;
+  readonly control: BackgroundJobControl;
   readonly flusher: Flusher;
   readonly compactor: Compactor;
   readonly scrubber: Scrubber;
@@ -68,7 +68,7 @@ export interface EngineParts {
    * are created outside this file.
    */
   readonly tables: BackgroundContext;
-  purgeRule: () => PurgeRule | Promise<PurgeRule>;
+  purgeRule: () => TombstonePurgeRule | Promise<TombstonePurgeRule>;
 }
 
 /** Callbacks from the components to the engine. */
@@ -119,7 +119,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     probe: ports.probe,
     pending: hooks.pending,
   });
-  const control = new JobControl(ports, manifest.contents.nextTable, (work) => {
+  const control = new BackgroundJobControl(ports, manifest.contents.nextTable, (work) => {
     void runInBackground(ports.clock, work);
   });
   const context = contextOf(ports, options, hooks, { manifest, memtables, versionSet, control }, () => parts);

@@ -30,14 +30,14 @@ const STEPS = Math.log2(PROBE_EVERY);
 const FAST_IN_A_ROW = 128;
 
 /** The disk counts as fast while its latency percentiles are below these limits. */
-export interface LatencyLimits {
+export interface FastDiskLatencyLimits {
   readonly p90: number;
   readonly p99: number;
 }
 
 export class InlineIoPolicy {
   readonly #recent = new RecentP99Latency({ window: WINDOW, updateEvery: UPDATE_EVERY });
-  readonly #fast: LatencyLimits;
+  readonly #fast: FastDiskLatencyLimits;
   /**
    * While the disk is slow, an occasional operation runs on the event loop as a probe of its speed. `#sinceProbe`
    * counts the operations since the last probe, and `#fastInARow` counts consecutive fast probes.
@@ -46,7 +46,7 @@ export class InlineIoPolicy {
   #fastInARow = 0;
   #isFast = true;
 
-  constructor(fast: LatencyLimits) {
+  constructor(fast: FastDiskLatencyLimits) {
     this.#fast = fast;
   }
 

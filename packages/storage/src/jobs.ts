@@ -3,7 +3,7 @@ import type { Job } from '@torc/base/ports/executor';
 import { compactJob } from './jobs/compact-job.ts';
 import { flushJob } from './jobs/flush-job.ts';
 import { decodeJob, encodeJob, type RemoveFilesJob } from './jobs/job-codec.ts';
-import { IncomingTransfers } from './jobs/receive-range-job.ts';
+import { IncomingRangeTransfers } from './jobs/receive-range-job.ts';
 import { garbageSamplingJob } from './jobs/garbage-sampling-job.ts';
 import { scrubJob } from './jobs/scrub-job.ts';
 import { jobResourcesWithGlobalKeyFilter, type JobPorts } from './jobs/job-resources.ts';
@@ -14,7 +14,7 @@ export function createStorageJobs(
   ports: JobPorts,
 ): Readonly<Record<'flush' | 'compact' | 'sample' | 'scrub' | 'remove' | 'receive', Job>> {
   const parts = { ...ports, bufferPool: new IoBufferPool() };
-  const receptions = new IncomingTransfers();
+  const receptions = new IncomingRangeTransfers();
   return {
     flush: (input, shared = []) => flushJob(parts, input, shared),
     compact: (input, shared = []) => compactJob(parts, input, shared),

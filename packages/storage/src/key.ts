@@ -18,7 +18,7 @@ export const KEY_PREFIX_BYTES = 6;
  */
 export const FIRST_RESERVED_BUCKET_NUMBER = 0xff00;
 
-/** The pages of the collections in database `db` are stored in the bucket `FIRST_PAGE_BUCKET + db`. */
+/** The pages of the collections in database `db` are stored in the bucket `FIRST_COLLECTION_PAGE_BUCKET + db`. */
 export const FIRST_COLLECTION_PAGE_BUCKET = 0x4000;
 
 export function collectionPageBucketOf(db: number): number {

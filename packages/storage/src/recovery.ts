@@ -5,9 +5,9 @@ import type { Disk } from '@torc/base/ports/disk';
 import { RecordPatchView } from '@torc/base/record/patch';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { firstRetainedSegment } from './maintenance/log-retention.ts';
-import type { MemtableLogRange } from './maintenance/batch-rollback.ts';
+import type { MemtableWithCommitLogRange } from './maintenance/batch-rollback.ts';
 import type { EntrySink } from './commit-log/entry.ts';
-import type { FilePorts, LogFile } from './commit-log/log-file.ts';
+import type { LogFilePorts, LogFile } from './commit-log/log-file.ts';
 import {
   checkpointName,
   checkpointNumbers,
@@ -16,7 +16,7 @@ import {
   TEMPORARY_SUFFIX,
 } from './commit-log/names.ts';
 import { type TruncationPoint, LogRecovery, RecordPatchMismatchError } from './commit-log/recovery.ts';
-import { DamagePolicy, type SkippedDamagedRegion } from './commit-log/salvage.ts';
+import { StartupDamagePolicy, type SkippedDamagedRegion } from './commit-log/salvage.ts';
 import { EngineKey, KEY_PREFIX_BYTES } from './key.ts';
 import { readCheckpoint } from './legacy/checkpoint-reader.ts';
 import { recoverManifest } from './manifest/manifest-recovery.ts';
@@ -58,20 +58,20 @@ export interface RecoveredEngine {
   readonly state: Map<number, number>;
   readonly counts: LiveKeyCounts;
   /** The active memtable, together with the part of the commit log that holds its writes. */
-  readonly logged: MemtableLogRange;
+  readonly logged: MemtableWithCommitLogRange;
   readonly file: LogFile;
   readonly nextBatch: number;
   readonly report: RecoveryReport;
 }
 
 export function recoverEngine(
-  ports: FilePorts,
+  ports: LogFilePorts,
   options: EngineOptions,
   versionSet: VersionSet,
   makeMemtables: (hashKey0: number, hashKey1: number) => MemtableSet,
 ): RecoveredEngine {
   const { disk } = ports;
-  const policy = new DamagePolicy(options.salvage);
+  const policy = new StartupDamagePolicy(options.salvage);
   // Sync the data directory before relying on its listing. The previous process may have created or renamed files
   // without syncing the directory.
   disk.syncDirectory('');
@@ -125,7 +125,7 @@ export function recoverEngine(
  * Reports damage if the directory has lost its manifest. Without this check, the directory could be mistaken for one in
  * the legacy format, which has a log but no manifest.
  */
-function requireManifest(disk: Disk, names: readonly string[], policy: DamagePolicy): void {
+function requireManifest(disk: Disk, names: readonly string[], policy: StartupDamagePolicy): void {
   const detail = describeMissingManifest(disk, names);
   if (detail === undefined) return;
   const path = 'manifest';
@@ -133,7 +133,7 @@ function requireManifest(disk: Disk, names: readonly string[], policy: DamagePol
 }
 
 /** Loads the newest legacy checkpoint file, if there is one. Returns the first log segment to replay after it. */
-function readLegacyCheckpoint(ports: FilePorts, policy: DamagePolicy, sink: EntrySink): number {
+function readLegacyCheckpoint(ports: LogFilePorts, policy: StartupDamagePolicy, sink: EntrySink): number {
   const newest = checkpointNumbers(ports.disk.list('')).at(-1);
   if (newest === undefined) return 0;
   readCheckpoint(ports.disk, newest, policy, sink);
@@ -145,7 +145,7 @@ function readLegacyCheckpoint(ports: FilePorts, policy: DamagePolicy, sink: Entr
  * still start. Space is freed by deleting obsolete log segments and the reserve file, which exists only to hold disk
  * space.
  */
-function retryWithReserve<T>(ports: FilePorts, durableLogFloor: number, work: () => T): T {
+function retryWithReserve<T>(ports: LogFilePorts, durableLogFloor: number, work: () => T): T {
   try {
     return work();
   } catch (error) {
@@ -162,7 +162,12 @@ function retryWithReserve<T>(ports: FilePorts, durableLogFloor: number, work: ()
 }
 
 /** Deletes files that the manifest does not list. A crash can leave both unfinished and obsolete ones. */
-function removeStale(ports: FilePorts, tables: ReadonlyMap<number, unknown>, floor: number, firstKept: number): void {
+function removeStale(
+  ports: LogFilePorts,
+  tables: ReadonlyMap<number, unknown>,
+  floor: number,
+  firstKept: number,
+): void {
   const { disk } = ports;
   const names = disk.list('');
   for (const number of logSegmentNumbers(names)) if (number < firstKept) disk.remove(logSegmentFileName(number));
@@ -186,7 +191,7 @@ class MemtableSink implements EntrySink {
   readonly memtable: Memtable;
   readonly states = new Map<number, number>();
   readonly #counts: LiveKeyCounts | undefined;
-  readonly #policy: DamagePolicy;
+  readonly #policy: StartupDamagePolicy;
   readonly #key = new EngineKey();
   readonly #patch = new RecordPatchView();
   /**
@@ -195,7 +200,7 @@ class MemtableSink implements EntrySink {
    */
   #batch = 0;
 
-  constructor(memtable: Memtable, counts: LiveKeyCounts | undefined, policy: DamagePolicy) {
+  constructor(memtable: Memtable, counts: LiveKeyCounts | undefined, policy: StartupDamagePolicy) {
     this.#policy = policy;
     this.memtable = memtable;
     memtable.savesReplaced = false;

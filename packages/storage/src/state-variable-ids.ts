@@ -5,7 +5,7 @@
  */
 export const STATE_HLC_STAMP_CEILING = 1;
 export const STATE_BOOT_COUNT = 2;
-export const STATE_ACTOR_ID = 3;
+export const STATE_VERSION_VECTOR_ACTOR_ID = 3;
 /**
  * Id of the persisted variable that holds the wall-clock time used for key expiry. Expiry cannot use the persisted
  * upper bound of the hybrid logical clock (`STATE_HLC_STAMP_CEILING`) instead, because after a quick restart that bound
@@ -23,8 +23,8 @@ export const STATE_MAX_PEER_HLC_STAMP = 5;
  * (`commit-log/clean-shutdown-marker.ts`). They are stored only in the manifest, and only until the next startup.
  */
 export const STATE_LOG_END_SEGMENT = 6;
-export const STATE_LOG_END_BYTES = 7;
-export const STATE_LOG_END_BATCH = 8;
+export const STATE_LOG_END_BYTE_OFFSET = 7;
+export const STATE_LOG_END_BATCH_NUMBER = 8;
 export const STATE_LOG_END_CHECKSUM = 9;
 /**
  * The first log segment that is retained although recovery no longer needs it (`maintenance/log-retention.ts`). Stored

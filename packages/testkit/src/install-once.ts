@@ -11,7 +11,7 @@ const LOOK_AGAIN_MS = 100;
  * Returns `false` on success, and otherwise the reason for the failure, so that the result can be used as a test's
  * `skip` option. `install` must report its result in the same way.
  */
-export function installOnce(folder: string, version: string, install: () => string | false): string | false {
+export function installDependencyOnce(folder: string, version: string, install: () => string | false): string | false {
   // This marker file holds the installed version, and is written only after the installation succeeds. If it is missing
   // or holds another version, the installation is redone.
   const complete = join(folder, 'complete');

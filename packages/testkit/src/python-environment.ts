@@ -5,7 +5,7 @@
 import { spawnSync } from 'node:child_process';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { installOnce } from './install-once.ts';
+import { installDependencyOnce } from './install-once.ts';
 
 const LIMIT_MS = 240_000;
 
@@ -16,7 +16,7 @@ export type PythonEnvironment = { readonly python: string } | { readonly missing
 export function pythonEnvironment(name: string, version: string, distribution: string = name): PythonEnvironment {
   const folder = fileURLToPath(new URL(`../../../build/${name}-${version}`, import.meta.url));
   const python = join(folder, 'bin', 'python');
-  const missing = installOnce(folder, version, () => {
+  const missing = installDependencyOnce(folder, version, () => {
     const venv = run('python3', ['-m', 'venv', folder]);
     if (venv !== undefined) return `python3 cannot create a virtual environment (Debian: python3-venv): ${venv}`;
     const wanted = `${distribution}==${version}`;

@@ -13,9 +13,9 @@ after(() => rmSync(base, { recursive: true }));
 async function installer(folder: string, last = ''): Promise<void> {
   const program = `
     import { appendFileSync, mkdirSync } from 'node:fs';
-    import { installOnce } from '${new URL('../src/install-once.ts', import.meta.url).href}';
+    import { installDependencyOnce } from '${new URL('../src/install-once.ts', import.meta.url).href}';
     const folder = process.argv[1];
-    installOnce(folder, '1', () => {
+    installDependencyOnce(folder, '1', () => {
       mkdirSync(folder);
       appendFileSync(folder + '.runs', 'x');
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 400);

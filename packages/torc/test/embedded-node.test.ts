@@ -4,16 +4,16 @@ import { test } from 'node:test';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { TorcError } from '@torc/client/api/errors';
 import { Store } from '@torc/client/api/store';
-import { CommandDriver } from '@torc/client/driver/command-driver';
+import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
 import { composeNode } from '@torc/node/compose';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '@torc/sim/clock';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
-import { SimProbe } from '@torc/sim/probe';
+import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
-import { createEmbeddedChannel, EmbeddedNode } from '../src/embedded/embedded-node.ts';
+import { createEmbeddedCommandChannel, EmbeddedNode } from '../src/embedded/embedded-node.ts';
 
 const MIB = 1024 * 1024;
 const ENGINE = { reserveBytes: 4096, aheadBytes: 0, scrubBytesPerSecond: 0, memoryBytes: 16 * MIB, memtableBytes: MIB };
@@ -27,7 +27,7 @@ class World {
   /** Opens the node. With `cruelty` 1, every SSTable read completes in a later event-loop turn. */
   async open(cruelty = 0): Promise<{ embedded: EmbeddedNode; store: Store }> {
     const { clock, disk, random } = this;
-    const ports = createEnginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty }) });
+    const ports = createEnginePorts({ clock, disk, random, probe: new SimCoverageAndFaultProbe({ random, cruelty }) });
     const listening: EmbeddedNode[] = [];
     const listener = {
       durable: (batch: number) => listening[0]?.durable(batch),
@@ -39,7 +39,9 @@ class World {
     listening.push(embedded);
     return {
       embedded,
-      store: new Store(new CommandDriver(createEmbeddedChannel(0, () => embedded)), clock, { timeoutMs: 60_000 }),
+      store: new Store(new RedisCommandStoreDriver(createEmbeddedCommandChannel(0, () => embedded)), clock, {
+        timeoutMs: 60_000,
+      }),
     };
   }
 

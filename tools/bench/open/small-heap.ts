@@ -1,5 +1,5 @@
 /** Preloaded into a store's process to apply the heap settings of `torc start`. */
 import { isMainThread } from 'node:worker_threads';
-import { keepHeapSmall } from '@torc/server/process/small-heap';
+import { limitV8HeapGrowth } from '@torc/server/process/small-heap';
 
-if (isMainThread) keepHeapSmall();
+if (isMainThread) limitV8HeapGrowth();

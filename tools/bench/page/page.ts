@@ -1,6 +1,6 @@
 /** Measures the processor time that open live pages cost the node that serves them, and its peers. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { LiveWebPageFeedClient } from '@torc/testkit/clients/live-page-feed';
+import { DashboardFeedClient } from '@torc/testkit/clients/dashboard-feed';
 import { describeMachine } from '../machine.ts';
 import { mainFileOf, ringNodeCommands } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
@@ -64,7 +64,7 @@ async function measure(
   pages: number,
   seconds: number,
 ): Promise<Pick<Measured, 'serving' | 'peer'>> {
-  const feeds = await Promise.all(Array.from({ length: pages }, () => LiveWebPageFeedClient.open(url)));
+  const feeds = await Promise.all(Array.from({ length: pages }, () => DashboardFeedClient.open(url)));
   await sleep(SETTLE_MS);
   const [beganMs, before] = [performance.now(), servers.map((server) => server.cpuMs())];
   await sleep(1000 * seconds);

@@ -3,7 +3,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
-import { installOnce } from '@torc/testkit/install-once';
+import { installDependencyOnce } from '@torc/testkit/install-once';
 import { root } from '../../root.ts';
 
 export const BULLMQ = 'bullmq@6.9.0';
@@ -27,7 +27,7 @@ interface BullMq {
 
 export function installBullMq(): BullMq {
   const folder = join(root, 'build', 'bench', 'bullmq');
-  const failure = installOnce(folder, PACKAGES.join(), () => {
+  const failure = installDependencyOnce(folder, PACKAGES.join(), () => {
     mkdirSync(folder);
     const args = ['install', '--prefix', '.', '--ignore-scripts', '--no-audit', '--no-fund', ...PACKAGES];
     const { status, stderr } = spawnSync('npm', args, { cwd: folder, encoding: 'utf8' });

@@ -7,7 +7,7 @@
  * - `planted` returns whether a deliberate bug is enabled, to verify that a checker detects it. Call it once, in a
  *   constructor, to keep it off hot paths.
  */
-export interface Probe {
+export interface TestInstrumentationProbe {
   reached(branch: string): void;
   cruel(choice: string): boolean;
   planted(bug: PlantedBug): boolean;
@@ -129,7 +129,7 @@ export const PLANTED_BUGS = [
 export type PlantedBug = (typeof PLANTED_BUGS)[number];
 
 /** The no-op probe used in production. */
-export const NO_OP_PROBE: Probe = {
+export const NO_OP_PROBE: TestInstrumentationProbe = {
   reached(): void {},
   cruel(): boolean {
     return false;

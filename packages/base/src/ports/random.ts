@@ -24,7 +24,7 @@ const TWO_POW_32 = 4294967296;
  * Base class for random number generators. A subclass implements `uint32`, and the methods `below` and `fraction` are
  * built on it.
  */
-export abstract class RandomBase {
+export abstract class AbstractRandomGenerator {
   abstract uint32(): number;
 
   below(limit: number): number {

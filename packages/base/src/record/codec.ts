@@ -30,11 +30,11 @@ export { VERSION_VECTOR_INTERVAL_BYTES } from './vector-codec.ts';
 
 export const FLAG_TOMBSTONE = 1;
 export const FLAG_OPERATION_ID = 2;
-export const FLAG_FIRST_ATTEMPT_STAMP = 4;
+export const FLAG_HAS_LAST_WRITE_WINS_STAMP = 4;
 export const VALUE_TYPE_SHIFT = 3;
 export const VALUE_TYPE_MASK: number = 7 << VALUE_TYPE_SHIFT;
 export const KNOWN_RECORD_FLAGS_MASK: number =
-  FLAG_TOMBSTONE | FLAG_OPERATION_ID | FLAG_FIRST_ATTEMPT_STAMP | VALUE_TYPE_MASK;
+  FLAG_TOMBSTONE | FLAG_OPERATION_ID | FLAG_HAS_LAST_WRITE_WINS_STAMP | VALUE_TYPE_MASK;
 
 const MAX_SIBLINGS = 0xffff;
 export const MAX_OPERATION_ID_BYTES = 64;
@@ -94,7 +94,7 @@ function flagsOf(sibling: Sibling): number {
   return (
     (sibling.tombstone === true ? FLAG_TOMBSTONE : 0) |
     (sibling.id === undefined ? 0 : FLAG_OPERATION_ID) |
-    (sibling.firstStamp === undefined ? 0 : FLAG_FIRST_ATTEMPT_STAMP) |
+    (sibling.firstStamp === undefined ? 0 : FLAG_HAS_LAST_WRITE_WINS_STAMP) |
     ((sibling.type ?? STRING) << VALUE_TYPE_SHIFT)
   );
 }
@@ -178,7 +178,7 @@ class RecordReader {
     const dot = { actor: readU32(bytes, fields + 4), stamp: readU53(bytes, fields + 8) };
     const expiresAtMs = readU53(bytes, fields + 16);
     this.#require(dot.stamp <= MAX_STAMP && expiresAtMs <= MAX_STAMP, 'a timestamp or expiry is out of range');
-    const firstStamp = flags & FLAG_FIRST_ATTEMPT_STAMP ? readU53(bytes, this.#take(8)) : undefined;
+    const firstStamp = flags & FLAG_HAS_LAST_WRITE_WINS_STAMP ? readU53(bytes, this.#take(8)) : undefined;
     this.#require(
       firstStamp === undefined || firstStamp <= MAX_STAMP,
       'the time at which a write was first received is out of range',

@@ -13,7 +13,7 @@ export interface Dot {
 /** 2024-01-01T00:00:00Z in ms since 1970. */
 export const STAMP_EPOCH_MS = 1704067200000;
 
-export const STAMPS_PER_MS = 4096;
+export const HYBRID_CLOCK_STAMPS_PER_MS = 4096;
 
 export const MAX_STAMP: number = Number.MAX_SAFE_INTEGER;
 
@@ -23,12 +23,12 @@ export const MAX_STAMP: number = Number.MAX_SAFE_INTEGER;
  */
 export function stampFromWallMs(wallMs: number): number {
   const ms = Math.floor(wallMs) - STAMP_EPOCH_MS;
-  return Math.min(Math.max(ms, 0) * STAMPS_PER_MS, MAX_STAMP);
+  return Math.min(Math.max(ms, 0) * HYBRID_CLOCK_STAMPS_PER_MS, MAX_STAMP);
 }
 
 /** Returns the wall-clock part of a hybrid logical clock timestamp, in ms since 1970. */
 export function wallMsFromStamp(stamp: number): number {
-  return Math.floor(stamp / STAMPS_PER_MS) + STAMP_EPOCH_MS;
+  return Math.floor(stamp / HYBRID_CLOCK_STAMPS_PER_MS) + STAMP_EPOCH_MS;
 }
 
 /**
@@ -41,7 +41,7 @@ const FIRST_HINT_ACTOR: number = 2 ** 30;
  * Returns the id under which a node's hinted writes are recorded in version vectors. It differs from the node's own id,
  * `actor`.
  */
-export function hintedWriteActorId(actor: number): number {
+export function actorIdForHintedHandoffWrites(actor: number): number {
   return FIRST_HINT_ACTOR + actor;
 }
 

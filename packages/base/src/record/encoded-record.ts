@@ -6,7 +6,7 @@
  */
 import { copyBytes, readU16, readU32, readU53, writeU16, writeU32, writeU53 } from '../bytes.ts';
 import {
-  FLAG_FIRST_ATTEMPT_STAMP,
+  FLAG_HAS_LAST_WRITE_WINS_STAMP,
   FLAG_OPERATION_ID,
   FLAG_TOMBSTONE,
   VERSION_VECTOR_INTERVAL_BYTES,
@@ -64,7 +64,7 @@ export function winningSiblingValueLength(bytes: Uint8Array, at: number): number
 export function winningSiblingValueOffset(bytes: Uint8Array, at: number): number {
   const flags = bytes[at + 1] as number;
   let value = at + RECORD_HEADER_BYTES + readU16(bytes, at + 4) * VERSION_VECTOR_INTERVAL_BYTES;
-  if (flags & FLAG_FIRST_ATTEMPT_STAMP) value += FIRST_STAMP_BYTES;
+  if (flags & FLAG_HAS_LAST_WRITE_WINS_STAMP) value += FIRST_STAMP_BYTES;
   if (flags & FLAG_OPERATION_ID) value += 1 + (bytes[value] as number);
   return value;
 }
@@ -81,7 +81,7 @@ export function writeExpiredRecordAsTombstone(into: Uint8Array, at: number, old:
 /** Returns the winning version's last-write-wins timestamp (`lastWriteWinsStamp`), or 0 if there is no record. */
 export function winningSiblingLastWriteWinsStamp(bytes: Uint8Array, at: number): number {
   if (at < 0) return 0;
-  const isPlaced = ((bytes[at + 1] as number) & FLAG_FIRST_ATTEMPT_STAMP) !== 0;
+  const isPlaced = ((bytes[at + 1] as number) & FLAG_HAS_LAST_WRITE_WINS_STAMP) !== 0;
   return isPlaced
     ? readU53(bytes, at + RECORD_HEADER_BYTES + readU16(bytes, at + 4) * VERSION_VECTOR_INTERVAL_BYTES)
     : winningSiblingStamp(bytes, at);
@@ -137,7 +137,7 @@ export function isSingleSiblingRecord(bytes: Uint8Array, start: number, end: num
   const vectorBytes = readU16(bytes, start + 4) * VERSION_VECTOR_INTERVAL_BYTES;
   let at = start + RECORD_HEADER_BYTES + vectorBytes;
   if (at > end || !isVectorOf(bytes, start)) return false;
-  if ((flags & FLAG_FIRST_ATTEMPT_STAMP) !== 0) {
+  if ((flags & FLAG_HAS_LAST_WRITE_WINS_STAMP) !== 0) {
     at += FIRST_STAMP_BYTES;
     if (at > end || !(readU53(bytes, at - FIRST_STAMP_BYTES) <= MAX_STAMP)) return false;
   }
@@ -203,7 +203,7 @@ function ownInterval(bytes: Uint8Array, at: number, actor: number): number {
   return own;
 }
 
-export function recordBytesAfterBlindWrite(intervals: number, version: BlindWriteMetadata): number {
+export function recordSizeAfterBlindWrite(intervals: number, version: BlindWriteMetadata): number {
   return (
     RECORD_HEADER_BYTES +
     intervals * VERSION_VECTOR_INTERVAL_BYTES +
@@ -217,7 +217,7 @@ export function recordFlagsForBlindWrite({ tombstone, id, firstStamp, type }: Bl
   return (
     (tombstone ? FLAG_TOMBSTONE : 0) |
     named |
-    (firstStamp === 0 ? 0 : FLAG_FIRST_ATTEMPT_STAMP) |
+    (firstStamp === 0 ? 0 : FLAG_HAS_LAST_WRITE_WINS_STAMP) |
     (type << VALUE_TYPE_SHIFT)
   );
 }

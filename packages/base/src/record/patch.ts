@@ -13,7 +13,7 @@
  */
 import { copyBetweenDataViews, dataViewOf } from '../bytes.ts';
 import {
-  FLAG_FIRST_ATTEMPT_STAMP,
+  FLAG_HAS_LAST_WRITE_WINS_STAMP,
   FLAG_OPERATION_ID,
   VERSION_VECTOR_INTERVAL_BYTES,
   VALUE_TYPE_SHIFT,
@@ -99,7 +99,7 @@ export class RecordPatchView {
     const { words, start } = this;
     const isBase = compareStamps(record, at + 16, words, start + BASE_STAMP_AT) === 0;
     if (record.getInt32(at + 12, true) !== words.getInt32(start, true) || !(isBase || this.#ignoresBase)) return false;
-    const hasFirstStamp = (flags & FLAG_FIRST_ATTEMPT_STAMP) !== 0;
+    const hasFirstStamp = (flags & FLAG_HAS_LAST_WRITE_WINS_STAMP) !== 0;
     const firstStampBits =
       words.getInt32(start + FIRST_STAMP_AT, true) | words.getInt32(start + FIRST_STAMP_AT + 4, true);
     if (hasFirstStamp === (firstStampBits === 0)) return false;
@@ -140,7 +140,7 @@ export class RecordPatchView {
     copyStamp(words, start + STAMP_AT, record, interval + 12);
     if (flags >>> VALUE_TYPE_SHIFT === COLLECTION_PAGE_VALUE_TYPE)
       copyStamp(words, start + STAMP_AT, record, interval + 4);
-    if ((flags & FLAG_FIRST_ATTEMPT_STAMP) !== 0) copyStamp(words, start + FIRST_STAMP_AT, record, valueAt - 8);
+    if ((flags & FLAG_HAS_LAST_WRITE_WINS_STAMP) !== 0) copyStamp(words, start + FIRST_STAMP_AT, record, valueAt - 8);
   }
 
   /** Computes the sizes. Returns false if a splice lies outside the value, or the record becomes too large. */

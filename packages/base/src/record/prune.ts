@@ -9,7 +9,7 @@
  * would repair each other forever (riak_kv#1864).
  */
 import { vectorCoversDot, type VersionVector } from './version-vector.ts';
-import { STAMPS_PER_MS } from './dot.ts';
+import { HYBRID_CLOCK_STAMPS_PER_MS } from './dot.ts';
 import type { Sibling } from './record.ts';
 
 export const VECTOR_PRUNE_THRESHOLD_ENTRIES = 50;
@@ -17,7 +17,7 @@ export const VECTOR_PRUNE_MIN_AGE_MS: number = 24 * 3600 * 1000;
 
 export function pruneVector(vector: VersionVector, siblings: readonly Sibling[], now: number): VersionVector {
   if (vector.length <= VECTOR_PRUNE_THRESHOLD_ENTRIES) return vector;
-  const limit = now - VECTOR_PRUNE_MIN_AGE_MS * STAMPS_PER_MS;
+  const limit = now - VECTOR_PRUNE_MIN_AGE_MS * HYBRID_CLOCK_STAMPS_PER_MS;
   const candidates = vector
     .filter((entry) => entry.upto < limit && !siblings.some((sibling) => vectorCoversDot([entry], sibling.dot)))
     .sort((a, b) => a.upto - b.upto)

@@ -16,7 +16,7 @@ export function liveSiblings(record: TorcRecord, rule: ConflictRule, wallMs: num
     const winner = record.siblings[0];
     return winner !== undefined && isLive(winner, wallMs) ? [winner] : [];
   }
-  return distinctVersions(record.siblings).filter((sibling) => isLive(sibling, wallMs));
+  return dedupeSiblingsByOperationId(record.siblings).filter((sibling) => isLive(sibling, wallMs));
 }
 
 export function isLive(sibling: Sibling, wallMs: number): boolean {
@@ -24,7 +24,7 @@ export function isLive(sibling: Sibling, wallMs: number): boolean {
 }
 
 /** Removes duplicates from retries: keeps only the first sibling with each operation id. */
-export function distinctVersions(siblings: readonly Sibling[]): readonly Sibling[] {
+export function dedupeSiblingsByOperationId(siblings: readonly Sibling[]): readonly Sibling[] {
   if (siblings.length < 2) return siblings;
   return siblings.filter(
     (sibling, at) => siblings.findIndex((other) => other === sibling || hasSameOperationId(other, sibling)) === at,

@@ -4,9 +4,9 @@
  *
  * Rules:
  * 1. The new timestamp exceeds every timestamp in the context and in the local version vector. It also exceeds the
- *    last-write-wins timestamp of every local sibling (`highestStampInRecordOrContext`). That timestamp can be higher
- *    than those in the vector: a retried write keeps the timestamp of its first attempt, which may come from a faster
- *    clock.
+ *    last-write-wins timestamp of every local sibling (`highestStampInRecordOrCausalContext`). That timestamp can be
+ *    higher than those in the vector: a retried write keeps the timestamp of its first attempt, which may come from a
+ *    faster clock.
  * 2. Siblings that the context covers are superseded. The others are concurrent with the write and are kept.
  * 3. A write without a context (a blind write) uses the local record's vector as its context, or an empty vector if
  *    there is no record.
@@ -32,7 +32,7 @@ export interface WriteOptions {
 /**
  * Returns the highest timestamp in the local record and the client's context. A new version's timestamp must exceed it.
  */
-export function highestStampInRecordOrContext(
+export function highestStampInRecordOrCausalContext(
   local: TorcRecord | undefined,
   context: VersionVector | undefined,
 ): number {
@@ -50,7 +50,7 @@ export function highestStampInRecordOrContext(
  * The result is the greater of `asked` and `highest + 1`, provided that this is below `stamp`. Otherwise the result is
  * 0, which means that the write is ordered by `stamp` itself.
  */
-export function orderingStampOfForwardedWrite(asked: number, stamp: number, highest: number): number {
+export function forwardedLastWriteWinsStamp(asked: number, stamp: number, highest: number): number {
   const place = Math.max(asked, highest + 1);
   return place < stamp ? place : 0;
 }

@@ -6,7 +6,7 @@ import { recordAfterWrite } from '@torc/base/record/write';
 import type { TorcRecord } from '@torc/base/record/record';
 import {
   vectorLengthAfterBlindWrite,
-  recordBytesAfterBlindWrite,
+  recordSizeAfterBlindWrite,
   readHighestStamp,
   siblingCount,
   winningSiblingExpiresAtMs,
@@ -142,7 +142,7 @@ function blindWrite(
     valueBytes: version.value.length,
     type: 0 as const,
   };
-  const into = new Uint8Array(recordBytesAfterBlindWrite(intervals, blind));
+  const into = new Uint8Array(recordSizeAfterBlindWrite(intervals, blind));
   const valueAt = encodeBlindWrite(into, 0, oldBytes, oldAt, blind);
   into.set(version.value, valueAt);
   return into;

@@ -74,7 +74,7 @@ test('overwriting a record in place gives the same bytes as recordAfterWrite and
   assert.ok(rewritten > 200, `only ${rewritten} of the records could be written over`);
 });
 
-test('writeInitialRecord gives the same bytes as encodeRecord, even in a buffer that is not zeroed', () => {
+test('writeRecordHeaderForNewKey gives the same bytes as encodeRecord, even in a buffer that is not zeroed', () => {
   const time = fc.integer({ min: 1, max: 2 ** 50 });
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 2 ** 32 - 1 }), time, time, (actor, stamp, expiresAtMs) => {

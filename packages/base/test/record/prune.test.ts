@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { vectorCoversDot } from '@torc/base/record/version-vector';
-import { STAMPS_PER_MS } from '@torc/base/record/dot';
+import { HYBRID_CLOCK_STAMPS_PER_MS } from '@torc/base/record/dot';
 import { mergeRecords } from '@torc/base/record/merge';
 import { VECTOR_PRUNE_THRESHOLD_ENTRIES, VECTOR_PRUNE_MIN_AGE_MS } from '@torc/base/record/prune';
 import type { TorcRecord } from '@torc/base/record/record';
 import { recordAfterWrite } from '@torc/base/record/write';
 
-const DAY = VECTOR_PRUNE_MIN_AGE_MS * STAMPS_PER_MS;
+const DAY = VECTOR_PRUNE_MIN_AGE_MS * HYBRID_CLOCK_STAMPS_PER_MS;
 const ACTORS = 60;
 const value = (n: number): Uint8Array => Uint8Array.of(n);
 
@@ -24,7 +24,7 @@ function sixtyWrites(gap: number): TorcRecord {
 }
 
 test('a version vector of 60 entries is not pruned while no entry is older than 24 h', () => {
-  assert.equal(sixtyWrites(10_000 * STAMPS_PER_MS).vector.length, ACTORS);
+  assert.equal(sixtyWrites(10_000 * HYBRID_CLOCK_STAMPS_PER_MS).vector.length, ACTORS);
 });
 
 test('a version vector of 60 entries written a day apart is pruned to the newest 50', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { distinctVersions, liveSiblings } from '@torc/base/record/visibility';
+import { dedupeSiblingsByOperationId, liveSiblings } from '@torc/base/record/visibility';
 import { mergeRecords } from '@torc/base/record/merge';
 import { compareSiblings, type Sibling, type TorcRecord } from '@torc/base/record/record';
 import { stampFromWallMs, STAMP_EPOCH_MS, wallMsFromStamp } from '@torc/base/record/dot';
@@ -57,7 +57,7 @@ test('under last-write-wins, a retried write competes with the timestamp of its 
 test('a read returns two siblings with the same operation id (a write and its retry) as one value', () => {
   const id = Uint8Array.of(7, 7);
   const both = record(sibling(4, { id }), sibling(8, { id, firstStamp: 4 }), sibling(6, { id: Uint8Array.of(8) }));
-  assert.equal(distinctVersions(both.siblings).length, 2);
+  assert.equal(dedupeSiblingsByOperationId(both.siblings).length, 2);
   assert.equal(answers(both, 'siblings').length, 2);
 });
 
@@ -66,7 +66,7 @@ test('removing the duplicate siblings of a retried write during merge would brea
   const one = { vector: [{ actor: 1, since: 1, upto: 1 }], siblings: [sibling(1, { id })] };
   const two = { vector: [{ actor: 1, since: 2, upto: 2 }], siblings: [sibling(2, { id, firstStamp: 1 })] };
   const later = { vector: [{ actor: 1, since: 2, upto: 3 }], siblings: [sibling(3)] };
-  const collapse = (r: TorcRecord): TorcRecord => ({ ...r, siblings: distinctVersions(r.siblings) });
+  const collapse = (r: TorcRecord): TorcRecord => ({ ...r, siblings: dedupeSiblingsByOperationId(r.siblings) });
   const merge = (a: TorcRecord, b: TorcRecord): TorcRecord => collapse(mergeRecords(a, b));
   const left = merge(merge(one, two), later).siblings.map((s) => s.dot.stamp);
   const right = merge(one, merge(two, later)).siblings.map((s) => s.dot.stamp);

@@ -6,16 +6,16 @@ import {
   LOAD_SIGNALS,
   formatLoadSignal,
 } from '@torc/server/autoscale/autoscale-settings';
-import { decisionText } from '@torc/server/autoscale/decision-text';
+import { scalingDecisionText } from '@torc/server/autoscale/decision-text';
 import { numericCell, renderTable } from '../table.ts';
 
-export function decisionLine(record: ScalingDecisionRecord): string {
+export function scalingDecisionLine(record: ScalingDecisionRecord): string {
   const { inputs, timeMs } = record;
   const signals = LOAD_SIGNALS.map((signal) => formatLoadSignal(signal, inputs[signal])).join(', ');
-  return `${timeText(timeMs)}  ${inputs.nodes} nodes, ${signals}  ${decisionText(record)}\n`;
+  return `${timeText(timeMs)}  ${inputs.nodes} nodes, ${signals}  ${scalingDecisionText(record)}\n`;
 }
 
-export function decisionsTable(records: readonly ScalingDecisionRecord[]): string {
+export function scalingDecisionsTable(records: readonly ScalingDecisionRecord[]): string {
   const percent = (share: number): ReturnType<typeof numericCell> => numericCell(`${Math.round(100 * share)} %`);
   const rows = records.map((record) => ({
     'TIME (UTC)': timeText(record.timeMs),
@@ -24,12 +24,12 @@ export function decisionsTable(records: readonly ScalingDecisionRecord[]): strin
     'EVENT LOOP': percent(record.inputs.eventLoop),
     'P99 MS': numericCell(record.inputs.p99Ms.toFixed(1)),
     'COMMANDS/S': record.inputs.commands,
-    DECISION: decisionText(record),
+    DECISION: scalingDecisionText(record),
   }));
   return renderTable(rows);
 }
 
-export function policyText({ grow, maxNodes, minNodes, shrink }: Policy): string {
+export function scalingPolicyText({ grow, maxNodes, minNodes, shrink }: Policy): string {
   const rule = ({ forMs, thresholds }: ScalingRule, side: string, word: string): string => {
     const signals = LOAD_SIGNALS.flatMap((signal) => {
       const value = thresholds[signal];

@@ -5,7 +5,7 @@
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ScalingDecisionRecord } from '@torc/server/autoscale/autoscale-settings';
-import { decisionText } from '@torc/server/autoscale/decision-text';
+import { scalingDecisionText } from '@torc/server/autoscale/decision-text';
 import type { NodeEndpoint } from '../ask-node.ts';
 import { connectToStore, EXIT_FAILED } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
@@ -115,7 +115,7 @@ async function watch(
       const { inputs, reason } = record;
       const isNews = reason !== seen.at(-1)?.reason && reason !== 'paused';
       if (isNews)
-        say(`  ${inputs.nodes} nodes, ${String(inputs.commands).padStart(3)}/s each  ${decisionText(record)}`);
+        say(`  ${inputs.nodes} nodes, ${String(inputs.commands).padStart(3)}/s each  ${scalingDecisionText(record)}`);
       seen.push(record);
     }
     const last = seen.at(-1)?.inputs;

@@ -16,7 +16,7 @@ import { type Manifest, type BackupPart, parseManifest, sha256Of, sumBy } from '
 import type { StoredFile, BackupTarget } from './target.ts';
 
 export const MANIFEST_FILE = 'manifest';
-export const RUNNING_MARKER_FILE = 'running';
+export const BACKUP_RUNNING_MARKER_FILE = 'running';
 
 /** A running backup rewrites its file `running` at this interval. */
 export const BACKUP_HEARTBEAT_INTERVAL_MS = 60_000;
@@ -24,7 +24,7 @@ export const BACKUP_HEARTBEAT_INTERVAL_MS = 60_000;
 const ID = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-[0-9a-f]{6}$/;
 const FILE = /\/(manifest|running|\d+\.(data|index))(\.tmp)?$/;
 
-export interface FolderListing {
+export interface BackupFolderListing {
   readonly id: string;
   readonly state: 'complete' | 'unfinished' | 'no-manifest';
   readonly files: readonly StoredFile[];
@@ -40,12 +40,12 @@ export class BackupArchive {
   }
 
   /** Lists the folders, oldest first. Files that Torc did not write are omitted. */
-  async folders(): Promise<FolderListing[]> {
+  async folders(): Promise<BackupFolderListing[]> {
     const all = (await this.target.list(ID)).filter(({ name }) => FILE.test(name));
     const folders = [...groupBy(all, ({ name }) => name.slice(0, name.indexOf('/')))].map(
-      ([id, files]): FolderListing => {
+      ([id, files]): BackupFolderListing => {
         const has = (file: string): boolean => files.some(({ name }) => name === `${id}/${file}`);
-        const isUnfinished = has(RUNNING_MARKER_FILE) || has(`${RUNNING_MARKER_FILE}.tmp`);
+        const isUnfinished = has(BACKUP_RUNNING_MARKER_FILE) || has(`${BACKUP_RUNNING_MARKER_FILE}.tmp`);
         return { id, files, state: has(MANIFEST_FILE) ? 'complete' : isUnfinished ? 'unfinished' : 'no-manifest' };
       },
     );
@@ -71,7 +71,7 @@ export class BackupArchive {
 
   /** Yields the manifests that can be read, newest first. `onDamaged` receives a message for each other one. */
   async *intactManifests(
-    folders: readonly FolderListing[],
+    folders: readonly BackupFolderListing[],
     onDamaged: (message: string) => void,
   ): AsyncGenerator<Manifest, void> {
     for (const { id } of folders.filter(({ state }) => state === 'complete').reverse()) {
@@ -127,14 +127,14 @@ export class BackupArchive {
 }
 
 /** Returns an id that sorts after all existing ones, even if this machine's clock is behind. */
-export function newBackupId(folders: readonly FolderListing[], nowMs: number): string {
+export function newBackupId(folders: readonly BackupFolderListing[], nowMs: number): string {
   const newestMs = Date.parse(folders.at(-1)?.id.replace(ID, '$1-$2-$3T$4:$5:$6Z') ?? '') || 0;
   const time = new Date(Math.max(nowMs, newestMs + 1000)).toISOString().replaceAll(/[-:]|\.\d+/g, '');
   return `${time}-${randomBytes(3).toString('hex')}`;
 }
 
 /** Returns a test for whether a part is among the listed files, with its full size. */
-export function createPartExistsPredicate(folders: readonly FolderListing[]): (part: BackupPart) => boolean {
+export function createPartExistsPredicate(folders: readonly BackupFolderListing[]): (part: BackupPart) => boolean {
   const sizes = new Map(folders.flatMap(({ files }) => files.map(({ name, sizeBytes }) => [name, sizeBytes])));
   return ({ name, sizeBytes }) => sizes.get(name) === sizeBytes;
 }

@@ -4,7 +4,7 @@ import {
   BACKUP_HEARTBEAT_INTERVAL_MS,
   MANIFEST_FILE,
   createPartExistsPredicate,
-  RUNNING_MARKER_FILE,
+  BACKUP_RUNNING_MARKER_FILE,
 } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { type Manifest, encodeManifest, backupPartsOf } from './manifest.ts';
@@ -29,7 +29,9 @@ export class BackupFolder {
   /** Runs `writeParts` while the file `running` keeps `torc backup prune` away, and stores the resulting manifest. */
   async fill(writeParts: () => Promise<Manifest>): Promise<Manifest> {
     const mark = (): Promise<void> =>
-      this.#archive.target.put(`${this.id}/${RUNNING_MARKER_FILE}`, [Buffer.from(`${new Date().toISOString()}\n`)]);
+      this.#archive.target.put(`${this.id}/${BACKUP_RUNNING_MARKER_FILE}`, [
+        Buffer.from(`${new Date().toISOString()}\n`),
+      ]);
     let marked = mark();
     await marked;
     const heartbeat = setInterval(() => {
@@ -66,7 +68,7 @@ export class BackupFolder {
    */
   async #deleteAllBut(kept: readonly string[]): Promise<void> {
     const { target } = this.#archive;
-    const [manifest, running] = [`${this.id}/${MANIFEST_FILE}`, `${this.id}/${RUNNING_MARKER_FILE}`];
+    const [manifest, running] = [`${this.id}/${MANIFEST_FILE}`, `${this.id}/${BACKUP_RUNNING_MARKER_FILE}`];
     const skipped = new Set([...kept, running]);
     try {
       if (!skipped.has(manifest)) await target.delete(manifest);

@@ -10,12 +10,12 @@ import { BackupError } from './backup-error.ts';
 import { BackupFolder } from './backup-folder.ts';
 import { type Manifest, backupPartsOf, type BackedUpPartition, sumBy } from './manifest.ts';
 import { type NodeConnections, withRetries } from './node-connections.ts';
-import { StoreCopier } from './store-copier.ts';
+import { StoreToBackupCopier } from './store-to-backup-copier.ts';
 import {
-  type BackupLocationOwner,
-  locationOwnerForNextBackup,
+  type BackupOwnerStoreIds,
+  ownerStoreIdsForNextBackup,
   wrongStoreMessage,
-  exclusiveBackupLocationOwner,
+  soleBackupOwnerStoreIds,
 } from './store-id.ts';
 
 /** A share with this many layers is copied whole again, which limits the memory and time of a restore. */
@@ -37,7 +37,7 @@ export class BackupCreator {
   readonly #link: NodeConnections;
   readonly #archive: BackupArchive;
   readonly #options: CreateBackupOptions;
-  #copy: StoreCopier | undefined;
+  #copy: StoreToBackupCopier | undefined;
 
   constructor(link: NodeConnections, archive: BackupArchive, options: CreateBackupOptions) {
     this.#link = link;
@@ -82,7 +82,11 @@ export class BackupCreator {
     const owner = plan.storeIds.length === 0 ? this.#firstOwner(proposed, idsBefore) : proposed;
     const [users, libraries] = await withRetries(() => Promise.all([readUsers(link), readFunctionLibraries(link)]));
     const base = isFull ? undefined : newest;
-    this.#copy = new StoreCopier({ link, archive, folder, verifies, note }, plan, await this.#extensibleShares(base));
+    this.#copy = new StoreToBackupCopier(
+      { link, archive, folder, verifies, note },
+      plan,
+      await this.#extensibleShares(base),
+    );
     const shares = await this.#copy.run();
     requireSameStore(plan.clusterId, idsBefore, await withRetries(() => link.plan()));
     const keysIn = (db: number): number => sumBy(shares, ({ keys }) => keys[db] ?? 0);
@@ -98,10 +102,10 @@ export class BackupCreator {
     return { ...head, clusterId, ...owner, databases, users, libraries, hints, unreachable, shares };
   }
 
-  #ownerOf(plan: BackupPlan, newest: Manifest | undefined): BackupLocationOwner {
-    if (newest === undefined) return exclusiveBackupLocationOwner(plan.storeIds[0]);
-    const owner = locationOwnerForNextBackup(newest, plan.storeIds);
-    if (this.#options.takesOver === true) return exclusiveBackupLocationOwner(owner?.storeId ?? plan.storeIds[0]);
+  #ownerOf(plan: BackupPlan, newest: Manifest | undefined): BackupOwnerStoreIds {
+    if (newest === undefined) return soleBackupOwnerStoreIds(plan.storeIds[0]);
+    const owner = ownerStoreIdsForNextBackup(newest, plan.storeIds);
+    if (this.#options.takesOver === true) return soleBackupOwnerStoreIds(owner?.storeId ?? plan.storeIds[0]);
     if (owner !== undefined) return owner;
     throw new BackupError(
       `${wrongStoreMessage(this.#archive.target.location, newest, plan)}\nIf this store has lost its data, restore it first. If it replaces the other store, use --take-over once. Otherwise use another location`,
@@ -109,10 +113,10 @@ export class BackupCreator {
   }
 
   /** A node keeps the first id that it is given, which may come from a concurrent backup to another location. */
-  #firstOwner(proposed: BackupLocationOwner, storedIds: readonly number[]): BackupLocationOwner {
+  #firstOwner(proposed: BackupOwnerStoreIds, storedIds: readonly number[]): BackupOwnerStoreIds {
     const [storedId] = storedIds;
     if (storedId !== undefined)
-      return storedIds.includes(proposed.storeId) ? proposed : exclusiveBackupLocationOwner(storedId);
+      return storedIds.includes(proposed.storeId) ? proposed : soleBackupOwnerStoreIds(storedId);
     this.#options.note("no node could record the store's id, so the next backup to this location needs --take-over");
     return proposed;
   }

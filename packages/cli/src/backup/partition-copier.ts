@@ -1,7 +1,7 @@
 /** Copies one share from one snapshot into a backup: whole, or as a layer on top of the previous backup's. */
 import { ByteReader } from '@torc/base/byte-reader';
 import type { BackupPlanPartition } from '@torc/server/admin/backup-plan';
-import type { BatchSummary } from '@torc/server/backup/batch';
+import type { BackupDigestsReply } from '@torc/server/backup/batch';
 import { type CompressedBlock, unpackBlocks } from '@torc/server/backup/block';
 import { decodeEntryDigests } from '@torc/server/backup/digest-list';
 import { readEntry } from '@torc/server/backup/entry';
@@ -9,7 +9,7 @@ import { backupPartitionName } from '@torc/server/backup/backup-partition';
 import type { BackupArchive } from './archive.ts';
 import { PartitionChangedError } from './backup-error.ts';
 import type { BackupFolder } from './backup-folder.ts';
-import { PreviousBackupIndex, ENTRY_NOT_FOUND } from './previous-backup-index.ts';
+import { PreviousBackupIndex, ENTRY_NOT_FOUND_INDEX } from './previous-backup-index.ts';
 import {
   INCREMENTAL_OP_ADD_ENTRIES,
   INCREMENTAL_OP_KEEP_ENTRIES,
@@ -18,7 +18,7 @@ import {
 } from './layer.ts';
 import type { BackedUpPartition } from './manifest.ts';
 import type { NodeConnections } from './node-connections.ts';
-import { PartWriter } from './part-writer.ts';
+import { BackupPartWriter } from './backup-part-writer.ts';
 
 const DATA_PART_BYTES: number = 4 * 1024 * 1024;
 const INDEX_PART_BYTES: number = 1024 * 1024;
@@ -39,8 +39,8 @@ export class PartitionCopier {
   readonly #share: BackupPlanPartition;
   readonly #base: BackedUpPartition | undefined;
   readonly #baseIndex: PreviousBackupIndex | undefined;
-  readonly #data: PartWriter;
-  readonly #index: PartWriter;
+  readonly #data: BackupPartWriter;
+  readonly #index: BackupPartWriter;
   #entryCount = 0;
   #keptCount = 0;
   /** The number of the base's entries that the edits so far have kept or skipped. */
@@ -55,8 +55,8 @@ export class PartitionCopier {
     this.#share = share;
     this.#base = base;
     this.#baseIndex = base && new PreviousBackupIndex(archive, base.index);
-    this.#data = new PartWriter(archive, () => folder.nextPartName('data'), DATA_PART_BYTES);
-    this.#index = new PartWriter(archive, () => folder.nextPartName('index'), INDEX_PART_BYTES);
+    this.#data = new BackupPartWriter(archive, () => folder.nextPartName('data'), DATA_PART_BYTES);
+    this.#index = new BackupPartWriter(archive, () => folder.nextPartName('index'), INDEX_PART_BYTES);
   }
 
   /** Resolves to `undefined` if the share has no keys. After a failure, a new object must start from the beginning. */
@@ -91,30 +91,31 @@ export class PartitionCopier {
     return isLast === 0;
   }
 
-  async #copyAll(batch: BatchName): Promise<BatchSummary> {
+  async #copyAll(batch: BatchName): Promise<BackupDigestsReply> {
     const [summary, blocks] = await Promise.all([this.#summaryOf(batch), this.#entriesOf(batch)]);
     this.#addAll(summary, blocks);
     return summary;
   }
 
-  async #copyChanges(batch: BatchName, base: PreviousBackupIndex): Promise<BatchSummary> {
+  async #copyChanges(batch: BatchName, base: PreviousBackupIndex): Promise<BackupDigestsReply> {
     const summary = await this.#summaryOf(batch);
     const numbers = await base.find(decodeEntryDigests(summary[0]));
-    if (!numbers.includes(ENTRY_NOT_FOUND)) this.#writeEdits(numbers, new Uint8Array(0));
-    else if (numbers.every((number) => number === ENTRY_NOT_FOUND)) this.#addAll(summary, await this.#entriesOf(batch));
+    if (!numbers.includes(ENTRY_NOT_FOUND_INDEX)) this.#writeEdits(numbers, new Uint8Array(0));
+    else if (numbers.every((number) => number === ENTRY_NOT_FOUND_INDEX))
+      this.#addAll(summary, await this.#entriesOf(batch));
     else this.#writeEdits(numbers, unpackBlocks(await this.#entriesOf([...batch, maskOf(numbers)])));
     return summary;
   }
 
-  async #summaryOf(batch: BatchName): Promise<BatchSummary> {
-    return (await this.#link.read(this.#share, ['TORC.BACKUP', 'DIGESTS', ...batch])) as BatchSummary;
+  async #summaryOf(batch: BatchName): Promise<BackupDigestsReply> {
+    return (await this.#link.read(this.#share, ['TORC.BACKUP', 'DIGESTS', ...batch])) as BackupDigestsReply;
   }
 
   async #entriesOf(batch: BatchName): Promise<CompressedBlock[]> {
     return (await this.#link.read(this.#share, ['TORC.BACKUP', 'ENTRIES', ...batch])) as CompressedBlock[];
   }
 
-  #addAll([, entryCount]: BatchSummary, blocks: readonly CompressedBlock[]): void {
+  #addAll([, entryCount]: BackupDigestsReply, blocks: readonly CompressedBlock[]): void {
     writeIncrementalLayerOp(this.#data.buffer, INCREMENTAL_OP_ADD_ENTRIES, entryCount);
     this.#data.addBlocks(blocks);
   }
@@ -129,7 +130,7 @@ export class PartitionCopier {
         writeIncrementalLayerOp(buffer, INCREMENTAL_OP_KEEP_ENTRIES, keptCount);
         keptCount = 0;
       }
-      if (number === ENTRY_NOT_FOUND) {
+      if (number === ENTRY_NOT_FOUND_INDEX) {
         const start = reader.at;
         readEntry(reader);
         writeIncrementalLayerOp(buffer, INCREMENTAL_OP_ADD_ENTRIES, 1);
@@ -160,7 +161,7 @@ export class PartitionCopier {
 function maskOf(numbers: readonly number[]): Uint8Array {
   const mask = new Uint8Array(Math.ceil(numbers.length / 8));
   for (const [index, number] of numbers.entries()) {
-    if (number === ENTRY_NOT_FOUND) mask[index >> 3] = (mask[index >> 3] as number) | (1 << (index & 7));
+    if (number === ENTRY_NOT_FOUND_INDEX) mask[index >> 3] = (mask[index >> 3] as number) | (1 << (index & 7));
   }
   return mask;
 }

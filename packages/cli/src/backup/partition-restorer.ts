@@ -5,7 +5,7 @@
 import { ByteWriter } from '@torc/base/byte-writer';
 import { ringPositionOf } from '@torc/base/position';
 import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
-import { isLastEntryOfKey, PAGED_COLLECTION_ENTRY_KIND, writeEntry } from '@torc/server/backup/entry';
+import { isLastBackupEntryOfKey, PAGED_COLLECTION_ENTRY_KIND, writeEntry } from '@torc/server/backup/entry';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import type { BackupArchive } from './archive.ts';
 import { IncrementalLayerReader, type EncodedBackupEntry } from './layer.ts';
@@ -76,7 +76,7 @@ export class PartitionRestorer {
         const isFull = this.#batch.end >= BATCH_BYTES || this.#batchEntries >= BATCH_ENTRIES;
         if (isFull || place.db !== this.#place.db || place.first !== this.#place.first) await flush();
         this.#add(entry, place);
-        if (isLastEntryOfKey(entry.kind)) wholeCount = count;
+        if (isLastBackupEntryOfKey(entry.kind)) wholeCount = count;
       }
     }
     await flush();

@@ -9,7 +9,7 @@ import { type EntryDigest, decodeEntryDigests } from '@torc/server/backup/digest
 import type { BackupPartReader } from './archive.ts';
 import type { BackupPart } from './manifest.ts';
 
-export const ENTRY_NOT_FOUND = -1;
+export const ENTRY_NOT_FOUND_INDEX = -1;
 
 const WINDOW = 65_536;
 
@@ -31,7 +31,8 @@ export class PreviousBackupIndex {
   }
 
   /**
-   * Returns each entry's number in the previous backup, or `ENTRY_NOT_FOUND`. The numbers ascend, also across calls.
+   * Returns each entry's number in the previous backup, or `ENTRY_NOT_FOUND_INDEX`. The numbers ascend, also across
+   * calls.
    */
   async find(digests: readonly EntryDigest[]): Promise<number[]> {
     const numbers: number[] = [];
@@ -41,7 +42,7 @@ export class PreviousBackupIndex {
         if ((this.#at(this.#next)?.place ?? Infinity) >= digest.place) break;
       }
       const number = isSame(this.#at(this.#next), digest) ? this.#next : this.#search(digest);
-      if (number !== ENTRY_NOT_FOUND) this.#next = number + 1;
+      if (number !== ENTRY_NOT_FOUND_INDEX) this.#next = number + 1;
       numbers.push(number);
     }
     return numbers;
@@ -57,8 +58,8 @@ export class PreviousBackupIndex {
       if (old?.place !== digest.place) break;
       this.#numbers.set(old.content, this.#mappedEnd);
     }
-    const number = this.#numbers.get(digest.content) ?? ENTRY_NOT_FOUND;
-    return number >= this.#next && isSame(this.#at(number), digest) ? number : ENTRY_NOT_FOUND;
+    const number = this.#numbers.get(digest.content) ?? ENTRY_NOT_FOUND_INDEX;
+    return number >= this.#next && isSame(this.#at(number), digest) ? number : ENTRY_NOT_FOUND_INDEX;
   }
 
   #at(number: number): EntryDigest | undefined {

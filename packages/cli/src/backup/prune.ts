@@ -10,16 +10,16 @@
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import {
   type BackupArchive,
-  type FolderListing,
+  type BackupFolderListing,
   BACKUP_HEARTBEAT_INTERVAL_MS,
   MANIFEST_FILE,
   createPartExistsPredicate,
-  RUNNING_MARKER_FILE,
+  BACKUP_RUNNING_MARKER_FILE,
 } from './archive.ts';
 import { BackupError, DamagedBackup } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
 import { type Manifest, backupPartsOf, sumBy } from './manifest.ts';
-import { locationOwnerForNextBackup, wrongStoreMessage } from './store-id.ts';
+import { ownerStoreIdsForNextBackup, wrongStoreMessage } from './store-id.ts';
 
 /** An unfinished backup that has written nothing for this long has broken off. */
 const ABANDONED_MS: number = 15 * BACKUP_HEARTBEAT_INTERVAL_MS;
@@ -69,7 +69,7 @@ export async function prune(archive: BackupArchive, options: PruneOptions): Prom
   const needed = new Set([...(await neededFiles(archive, folders, kept)), ...[...foreign.values()].flat()]);
   const unneeded = folders.flatMap(({ files }) => files).filter(({ name }) => !needed.has(name));
   const rankOf = (name: string): number =>
-    name.endsWith(`/${MANIFEST_FILE}`) ? 0 : name.endsWith(`/${RUNNING_MARKER_FILE}`) ? 2 : 1;
+    name.endsWith(`/${MANIFEST_FILE}`) ? 0 : name.endsWith(`/${BACKUP_RUNNING_MARKER_FILE}`) ? 2 : 1;
   for (const rank of isDryRun ? [] : [0, 1, 2]) {
     const files = unneeded.filter(({ name }) => rankOf(name) === rank);
     await inParallel(files, FILES_AT_ONCE, ({ name }) => archive.target.delete(name));
@@ -83,7 +83,7 @@ export async function prune(archive: BackupArchive, options: PruneOptions): Prom
   };
 }
 
-function namesIn(folders: readonly FolderListing[]): string {
+function namesIn(folders: readonly BackupFolderListing[]): string {
   return folders
     .flatMap(({ files }) => files.map(({ name }) => name))
     .sort()
@@ -96,7 +96,7 @@ function namesIn(folders: readonly FolderListing[]): string {
  */
 async function foreignBackups(
   archive: BackupArchive,
-  folders: readonly FolderListing[],
+  folders: readonly BackupFolderListing[],
   plan: BackupPlan | undefined,
 ): Promise<Map<string, string[]>> {
   const foreign = new Map<string, string[]>();
@@ -108,14 +108,14 @@ async function foreignBackups(
       foreign.set(id, [`${id}/${MANIFEST_FILE}`, ...backupPartsOf(shares).map(({ name }) => name)]);
   }
   if (newest === undefined || plan === undefined) return foreign;
-  if (locationOwnerForNextBackup(newest, plan.storeIds)?.storeId === newest.storeId) return foreign;
+  if (ownerStoreIdsForNextBackup(newest, plan.storeIds)?.storeId === newest.storeId) return foreign;
   throw new BackupError(
     `${wrongStoreMessage(archive.target.location, newest, plan)}, so nothing was deleted: name a node of that store, or use --all-stores`,
   );
 }
 
 /** If the newest finished backup has lost its manifest, it counts as kept, so that the loss is reported. */
-function keptOf(folders: readonly FolderListing[], keep: number): string[] {
+function keptOf(folders: readonly BackupFolderListing[], keep: number): string[] {
   const finished = folders.filter(({ state }) => state !== 'unfinished');
   const backups = finished.filter((folder) => folder.state === 'complete' || folder === finished.at(-1));
   return backups.slice(-keep).map(({ id }) => id);
@@ -123,7 +123,7 @@ function keptOf(folders: readonly FolderListing[], keep: number): string[] {
 
 async function neededFiles(
   archive: BackupArchive,
-  folders: readonly FolderListing[],
+  folders: readonly BackupFolderListing[],
   kept: readonly string[],
 ): Promise<Set<string>> {
   const isPresent = createPartExistsPredicate(folders);

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import type { DatabaseStatus } from '@torc/server/status';
-import { fetchJsonOrRefusal } from '../membership-changes/ask-changes.ts';
+import { fetchJsonOrChangeRefusal } from '../membership-changes/ask-changes.ts';
 import { restoreFunctionLibraries, restoreUsers } from './users-and-libraries.ts';
 import type { BackupArchive } from './archive.ts';
 import { BackupError } from './backup-error.ts';
@@ -10,7 +10,7 @@ import { inParallel } from './in-parallel.ts';
 import { type Manifest, type BackedUpPartition, sumBy } from './manifest.ts';
 import { type NodeConnections, withRetries } from './node-connections.ts';
 import { PartitionRestorer } from './partition-restorer.ts';
-import { storeIdForLegacyRestore } from './store-id.ts';
+import { storeIdFromLegacyManifest } from './store-id.ts';
 
 const SHARES_AT_ONCE = 8;
 /** Followers count their keys a moment after a flush, so a target with keys is checked again after this pause. */
@@ -99,7 +99,7 @@ export class BackupRestorer {
   /** Lets a target that now has all keys of a backup of release 0.2 add backups after it (`store-id.ts`). */
   async #markAsSuccessor(plan: BackupPlan): Promise<void> {
     const isPartial = this.#manifest.databases.some((one) => one.keys > 0 && !this.#databases.includes(one));
-    const storeId = storeIdForLegacyRestore(this.#manifest);
+    const storeId = storeIdFromLegacyManifest(this.#manifest);
     if (storeId === undefined || isPartial || plan.storeIds.length > 0) return;
     await this.#link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(storeId)]);
   }
@@ -121,7 +121,7 @@ export class BackupRestorer {
     for (const layout of ['sharded', 'unsharded']) {
       const list = changing.flatMap((one) => (one.layout === layout ? [one.db] : [])).join();
       if (list === '') continue;
-      const result = await fetchJsonOrRefusal<readonly DatabaseStatus[]>(
+      const result = await fetchJsonOrChangeRefusal<readonly DatabaseStatus[]>(
         this.#link.endpoint,
         'TORC.DB',
         'LAYOUT',

@@ -16,29 +16,28 @@ import type { Manifest } from './manifest.ts';
 const ID_BYTES = 6;
 
 /** The fields by which a new manifest names the stores that may add to its location. */
-export type BackupLocationOwner = Required<Pick<Manifest, 'storeId' | 'originalStoreId'>>;
+export type BackupOwnerStoreIds = Required<Pick<Manifest, 'storeId' | 'originalStoreId'>>;
 
 /** Returns the id for a store that is restored from a backup of release 0.2, and `undefined` for a later backup. */
-export function storeIdForLegacyRestore({ id, originalStoreId }: Manifest): number | undefined {
+export function storeIdFromLegacyManifest({ id, originalStoreId }: Manifest): number | undefined {
   if (originalStoreId !== undefined) return undefined;
   return createHash('sha256').update(id).digest().readUIntLE(0, ID_BYTES) || 1;
 }
 
 /** Returns `undefined` unless one of a store's ids entitles it to add a backup after `newest`. */
-export function locationOwnerForNextBackup(
+export function ownerStoreIdsForNextBackup(
   newest: Manifest,
   storeIds: readonly number[],
-): BackupLocationOwner | undefined {
+): BackupOwnerStoreIds | undefined {
   const { storeId, originalStoreId = null } = newest;
   if (storeIds.includes(storeId)) return { storeId, originalStoreId };
-  if (originalStoreId !== null && storeIds.includes(originalStoreId))
-    return exclusiveBackupLocationOwner(originalStoreId);
-  const successor = storeIds.find((id) => id === storeIdForLegacyRestore(newest));
+  if (originalStoreId !== null && storeIds.includes(originalStoreId)) return soleBackupOwnerStoreIds(originalStoreId);
+  const successor = storeIds.find((id) => id === storeIdFromLegacyManifest(newest));
   return successor === undefined ? undefined : { storeId: successor, originalStoreId: storeId };
 }
 
 /** Claims a location for one store alone. A store without an id gets a new one. */
-export function exclusiveBackupLocationOwner(storeId: number = randomInt(1, 2 ** (8 * ID_BYTES))): BackupLocationOwner {
+export function soleBackupOwnerStoreIds(storeId: number = randomInt(1, 2 ** (8 * ID_BYTES))): BackupOwnerStoreIds {
   return { storeId, originalStoreId: null };
 }
 

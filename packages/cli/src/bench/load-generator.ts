@@ -11,7 +11,7 @@ import { BenchValueGenerator } from './bench-values.ts';
 import type { BenchStatistics } from './bench-statistics.ts';
 import type { RequestPacer } from './request-pacer.ts';
 
-export interface LoadOptions {
+export interface LoadGeneratorOptions {
   readonly keys: number;
   readonly distribution: 'uniform' | 'zipfian';
   /** The fraction of requests that are reads, from 0 to 1. */
@@ -30,7 +30,7 @@ const PAUSE_MS = 50;
 
 export class LoadGenerator {
   readonly #stores: readonly Store[];
-  readonly #options: LoadOptions;
+  readonly #options: LoadGeneratorOptions;
   readonly #figures: BenchStatistics;
   readonly #values = new BenchValueGenerator();
   readonly #nextKey: () => number;
@@ -39,7 +39,7 @@ export class LoadGenerator {
   readonly #isWritten: Uint8Array;
   #writes = 0;
 
-  constructor(stores: readonly Store[], options: LoadOptions, figures: BenchStatistics) {
+  constructor(stores: readonly Store[], options: LoadGeneratorOptions, figures: BenchStatistics) {
     const { keys, distribution, verify, seed } = options;
     this.#stores = stores;
     this.#options = options;

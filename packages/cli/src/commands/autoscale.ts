@@ -10,7 +10,7 @@ import {
 } from '@torc/server/autoscale/autoscale-settings';
 import { AskError } from '@torc/server/net/ask-server';
 import { askClusterLoadMetrics, askAutoscalerStatus } from '../autoscale/ask-autoscaler.ts';
-import { decisionLine, decisionsTable, policyText } from '../autoscale/decision-text.ts';
+import { scalingDecisionLine, scalingDecisionsTable, scalingPolicyText } from '../autoscale/decision-text.ts';
 import { runDemo } from '../autoscale/demo.ts';
 import { readPolicyFile } from '../settings/policy/policy-file.ts';
 import { integerParser } from '../flags/flag-values.ts';
@@ -81,8 +81,8 @@ async function status({ host, port, credentials, json }: NodeConnectionFlags): P
       'No member runs the autoscaler. Start members with --autoscale FILE, or try --advise to preview scaling decisions.\n',
     );
   } else {
-    const head = `${runner} runs the autoscaler${own.advises ? ' in advisory mode: it changes nothing' : ''}.\n${policyText(own.policy)}`;
-    process.stdout.write(`${head}\n${decisionsTable(own.decisions) || 'No decisions yet.\n'}`);
+    const head = `${runner} runs the autoscaler${own.advises ? ' in advisory mode: it changes nothing' : ''}.\n${scalingPolicyText(own.policy)}`;
+    process.stdout.write(`${head}\n${scalingDecisionsTable(own.decisions) || 'No decisions yet.\n'}`);
   }
   return 0;
 }
@@ -97,8 +97,8 @@ async function advise(policy: Policy, { host, port, credentials, count, json }: 
       const { decision, memory: next } = decideScaling(policy, memory, inputs, performance.now());
       const outcome = decision.action === 'hold' ? {} : ({ outcome: 'advised' } as const);
       const record = { timeMs: Date.now(), ...decision, ...outcome, inputs };
-      if (made === 0 && !json) process.stdout.write(policyText(policy));
-      process.stdout.write(json ? `${JSON.stringify(record)}\n` : decisionLine(record));
+      if (made === 0 && !json) process.stdout.write(scalingPolicyText(policy));
+      process.stdout.write(json ? `${JSON.stringify(record)}\n` : scalingDecisionLine(record));
       memory = next;
       made += 1;
     } catch (error) {

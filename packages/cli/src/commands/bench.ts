@@ -6,7 +6,7 @@ import { Command, Option } from 'commander';
 import { MIN_VALUE_BYTES } from '../bench/bench-values.ts';
 import { benchJson, benchText, type BenchResult } from '../bench/bench-text.ts';
 import { BenchStatistics } from '../bench/bench-statistics.ts';
-import { LoadGenerator, type LoadOptions } from '../bench/load-generator.ts';
+import { LoadGenerator, type LoadGeneratorOptions } from '../bench/load-generator.ts';
 import { RequestPacer } from '../bench/request-pacer.ts';
 import { addDataCommandOptions, consistencyLevelOption, type DataCommandFlags } from '../flags/data-flags.ts';
 import { connectToStore, EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
@@ -15,7 +15,7 @@ import { addExamples } from '../command-help.ts';
 import { createStatusLine, type StatusLine } from '../terminal.ts';
 import { parseDuration, parseSize, integerParser } from '../flags/flag-values.ts';
 
-interface BenchFlags extends DataCommandFlags, Omit<LoadOptions, 'reads'> {
+interface BenchFlags extends DataCommandFlags, Omit<LoadGeneratorOptions, 'reads'> {
   /** The percentage of requests that are reads. */
   readonly reads: number;
   readonly connections: number;

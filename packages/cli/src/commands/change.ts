@@ -49,7 +49,7 @@ export function addMemberCommand(): Command {
   });
 }
 
-export function removeCommand(): Command {
+export function removeMemberCommand(): Command {
   const command = new Command('remove')
     .summary('remove a member')
     .description(
@@ -69,7 +69,7 @@ export function removeCommand(): Command {
   ]);
 }
 
-export function replaceCommand(): Command {
+export function replaceMemberCommand(): Command {
   const command = new Command('replace')
     .summary('replace a member with a new node')
     .description(
@@ -87,7 +87,7 @@ export function replaceCommand(): Command {
   return changing(command, { examples, notes }, ([node, at]) => ['REPLACE', String(node), String(at)]);
 }
 
-export function weightCommand(): Command {
+export function setMemberWeightCommand(): Command {
   const command = new Command('weight')
     .summary("change a member's share of the data")
     .description(

@@ -7,7 +7,7 @@ import { AskError } from '@torc/server/net/ask-server';
 import type { CompactionStatus } from '@torc/storage/background/manual-compaction';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
-import { progressLine } from '../convergence/progress.ts';
+import { createProgressLine } from '../convergence/progress.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
@@ -70,7 +70,7 @@ export function compactCommand(): Command {
 async function compact(flags: CompactFlags): Promise<number> {
   const targets = await targetsOf(flags);
   const running = new Map<string, number>();
-  const line = progressLine();
+  const line = createProgressLine();
   const results = await Promise.all(
     targets.map(async (target) => {
       let result = await request(target, ['TORC.COMPACT']);

@@ -5,8 +5,8 @@ import { AskError } from '@torc/server/net/ask-server';
 import type { ClusterView } from '@torc/server/health/cluster-view';
 import { sendCommandToNode, fetchNodeStatus } from '../ask-node.ts';
 import { compareReplicas } from '../convergence/compare-replicas.ts';
-import { comparisonJson, comparisonText } from '../convergence/comparison-text.ts';
-import { partitionProgressText, progressLine } from '../convergence/progress.ts';
+import { replicaComparisonJson, replicaComparisonText } from '../convergence/comparison-text.ts';
+import { partitionProgressText, createProgressLine } from '../convergence/progress.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
@@ -66,11 +66,11 @@ async function ringOf(flags: NodeConnectionFlags): Promise<ClusterView> {
 }
 
 async function compare(flags: NodeConnectionFlags, view: ClusterView, aim: 'verify' | 'repair'): Promise<number> {
-  const line = progressLine();
+  const line = createProgressLine();
   const onProgress = (settled: number, all: number): void => line.show(() => partitionProgressText(settled, all));
   const results = await compareReplicas(flags, view, aim, onProgress).finally(() => line.end());
-  if (flags.json) printJson(comparisonJson(results));
-  else process.stdout.write(comparisonText(results));
+  if (flags.json) printJson(replicaComparisonJson(results));
+  else process.stdout.write(replicaComparisonText(results));
   return results.every(({ verdict }) => verdict === 'equal') ? 0 : 1;
 }
 

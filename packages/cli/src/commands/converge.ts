@@ -12,7 +12,7 @@ import {
 } from '@torc/server/health/replication-backlog';
 import type { ClusterView } from '@torc/server/health/cluster-view';
 import { fetchNodeStatus } from '../ask-node.ts';
-import { progressLine } from '../convergence/progress.ts';
+import { createProgressLine } from '../convergence/progress.ts';
 import { parseDuration } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
@@ -36,7 +36,7 @@ interface ConvergeFlags extends NodeConnectionFlags {
   readonly timeout?: number;
 }
 
-export function convergeCommand(): Command {
+export function convergeReplicasCommand(): Command {
   const command = new Command('converge')
     .summary('wait until every replica has every write')
     .description(
@@ -73,7 +73,7 @@ async function watch(
 ): Promise<{ converged: boolean; pending: ReplicationBacklog }> {
   const { wait, timeout = Number.POSITIVE_INFINITY } = flags;
   const untilMs = performance.now() + (wait ? timeout : FRAMES_MS);
-  const line = progressLine();
+  const line = createProgressLine();
   try {
     for (let view = first; ; ) {
       const pending = replicationBacklogOf(view);

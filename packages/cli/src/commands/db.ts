@@ -2,12 +2,12 @@
 import process from 'node:process';
 import { Argument, Command } from 'commander';
 import type { DatabaseStatus, ShardingLayout } from '@torc/server/status';
-import { closedDatabaseProblems } from '@torc/server/health/database-text';
+import { closedForLayoutChangeProblems } from '@torc/server/health/database-text';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
-import { fetchJsonOrRefusal, ChangePoller } from '../membership-changes/ask-changes.ts';
+import { fetchJsonOrChangeRefusal, MembershipChangePoller } from '../membership-changes/ask-changes.ts';
 import { checkSafeToShard, shardingWarnings, shardingSafetyText } from '../membership-changes/sharding-warnings.ts';
-import { waitForLayoutChanges, layoutChangeLines } from '../membership-changes/wait-for-layouts.ts';
-import { reportRefusal } from '../membership-changes/run-membership-change.ts';
+import { waitForDatabaseLayoutChanges, pendingLayoutChangeLines } from '../membership-changes/wait-for-layouts.ts';
+import { printMembershipChangeRefusal } from '../membership-changes/run-membership-change.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
@@ -53,23 +53,25 @@ export function dbCommand(): Command {
     if (action === 'clear-uses') return reportErrors(() => show(flags, ['CLEARUSES', list]));
     return reportErrors(async () => {
       const refusal = action === 'shard' ? await checkSafeToShard(flags, list) : undefined;
-      return refusal === undefined ? change(flags, list, LAYOUTS[action]) : reportRefusal(refusal, flags.json);
+      return refusal === undefined
+        ? change(flags, list, LAYOUTS[action])
+        : printMembershipChangeRefusal(refusal, flags.json);
     });
   });
 }
 
 async function show(flags: NodeConnectionFlags, words: readonly string[]): Promise<number> {
-  const all = await fetchJsonOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', ...words);
-  if ('refused' in all) return reportRefusal(all, flags.json);
+  const all = await fetchJsonOrChangeRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', ...words);
+  if ('refused' in all) return printMembershipChangeRefusal(all, flags.json);
   print(all, flags);
   return 0;
 }
 
 async function change(flags: DbFlags, list: string, layout: ShardingLayout): Promise<number> {
   const wanted = parseDatabaseList(list);
-  const begun = await fetchJsonOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LAYOUT', list, layout);
-  if ('refused' in begun) return reportRefusal(begun, flags.json);
-  const all = flags.wait ? await waitForLayoutChanges(new ChangePoller(flags), begun, wanted) : begun;
+  const begun = await fetchJsonOrChangeRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LAYOUT', list, layout);
+  if ('refused' in begun) return printMembershipChangeRefusal(begun, flags.json);
+  const all = flags.wait ? await waitForDatabaseLayoutChanges(new MembershipChangePoller(flags), begun, wanted) : begun;
   print(all, flags);
   const lacking = all.filter((one) => wanted.includes(one.db) && (one.change ?? one).layout !== layout);
   if (lacking.length === 0) return 0;
@@ -94,9 +96,9 @@ function listText(all: readonly DatabaseStatus[]): string {
   }));
   const notes = [
     'KEYS and SIZE are estimates for one copy. SIZE omits recent writes that are not yet flushed to tables.',
-    ...layoutChangeLines(all),
+    ...pendingLayoutChangeLines(all),
     ...shardingWarnings(all),
-    ...closedDatabaseProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
+    ...closedForLayoutChangeProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
   ];
   return `${renderTable(rows)}\n${notes.join('\n')}\n`;
 }

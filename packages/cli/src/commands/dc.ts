@@ -2,10 +2,10 @@
 import process from 'node:process';
 import { Argument, Command } from 'commander';
 import type { DcAction, DatacenterChangePlan, DcStatus, ChangePlanWithDuration } from '@torc/server/status';
-import { fetchJsonOrRefusal } from '../membership-changes/ask-changes.ts';
+import { fetchJsonOrChangeRefusal } from '../membership-changes/ask-changes.ts';
 import {
   type MembershipChangeFlags,
-  reportRefusal,
+  printMembershipChangeRefusal,
   runMembershipChange,
 } from '../membership-changes/run-membership-change.ts';
 import { reportErrors } from '../keys/with-store.ts';
@@ -54,8 +54,8 @@ export function dcCommand(): Command {
 }
 
 async function list(flags: DcFlags): Promise<number> {
-  const dcs = await fetchJsonOrRefusal<readonly DcStatus[]>(flags, 'TORC.DC', 'LIST');
-  if ('refused' in dcs) return reportRefusal(dcs, flags.json);
+  const dcs = await fetchJsonOrChangeRefusal<readonly DcStatus[]>(flags, 'TORC.DC', 'LIST');
+  if ('refused' in dcs) return printMembershipChangeRefusal(dcs, flags.json);
   const rows = dcs.map(({ dc, state, members, down, voters, replicas }) => ({
     DC: dc,
     STATE: state,

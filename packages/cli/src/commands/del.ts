@@ -3,7 +3,7 @@ import process from 'node:process';
 import type { BatchResult } from '@torc/client/api/store';
 import { Command } from 'commander';
 import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
-import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
+import { addKeyOptions, parseKeyArgument, type KeyCommandFlags } from '../flags/data-flags.ts';
 import { formatErrorLine, EXIT_FAILED, withStoreConnection } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countText } from '../table.ts';
@@ -29,7 +29,7 @@ export function delCommand(): Command {
   return command.action(del);
 }
 
-async function del(names: readonly string[], flags: KeyFlags): Promise<void> {
+async function del(names: readonly string[], flags: KeyCommandFlags): Promise<void> {
   await withStoreConnection(flags, async (store) => {
     const keys = names.map((name) => parseKeyArgument(name, flags));
     const options = { timeoutMs: BATCH_MS, ...(flags.level === undefined ? {} : { level: flags.level }) };

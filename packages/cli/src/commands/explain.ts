@@ -5,7 +5,7 @@ import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command } from 'commander';
 import { toJsonBytes } from '@torc/server/bytes-text';
 import { sendCommandToNode } from '../ask-node.ts';
-import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
+import { addKeyOptions, parseKeyArgument, type KeyCommandFlags } from '../flags/data-flags.ts';
 import { explainText } from '../keys/explain-text.ts';
 import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
@@ -23,10 +23,10 @@ export function explainCommand(): Command {
       ['torc explain greeting --json | jq -r .lines[]', ''],
     ],
   });
-  return command.action((key: string, flags: KeyFlags) => reportErrors(() => explain(key, flags)));
+  return command.action((key: string, flags: KeyCommandFlags) => reportErrors(() => explain(key, flags)));
 }
 
-async function explain(name: string, flags: KeyFlags): Promise<number> {
+async function explain(name: string, flags: KeyCommandFlags): Promise<number> {
   const key = parseKeyArgument(name, flags);
   const { level, json } = flags;
   const reply = await sendCommandToNode(flags, [

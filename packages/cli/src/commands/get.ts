@@ -8,7 +8,7 @@ import { Command, Option } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { sendCommandToNode, type NodeEndpoint } from '../ask-node.ts';
-import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
+import { addKeyOptions, parseKeyArgument, type KeyCommandFlags } from '../flags/data-flags.ts';
 import { integerParser } from '../flags/flag-values.ts';
 import { COLLECTION_READERS, type SendCommand } from '../keys/collection-reader.ts';
 import { printCollection } from '../keys/print-collection.ts';
@@ -18,7 +18,7 @@ import { printJson } from '../print-json.ts';
 import { renderTable, type TableRow } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 
-interface GetFlags extends KeyFlags {
+interface GetFlags extends KeyCommandFlags {
   readonly siblings: boolean;
   readonly limit: number;
 }

@@ -20,7 +20,7 @@ interface HotFlags extends NodeConnectionFlags {
   readonly count: number;
 }
 
-export function hotCommand(): Command {
+export function hotSpotsCommand(): Command {
   const command = new Command('hot')
     .summary('list the hottest partitions and keys')
     .description(

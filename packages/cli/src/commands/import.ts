@@ -9,7 +9,7 @@ import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/nod
 import { DatabaseMap, parseDatabaseMap, parseSourceDatabases } from '../import/database-map.ts';
 import { ImportError, stripControlCharacters } from '../import/import-error.ts';
 import { ImportRun } from '../import/import-run.ts';
-import { summaryText, verificationText } from '../import/import-text.ts';
+import { summaryText, verificationSummaryText } from '../import/import-text.ts';
 import { FileSource } from '../import/source/file-source.ts';
 import type { SourceServer } from '../import/source/server-connection.ts';
 import { ServerSource } from '../import/source/server-source.ts';
@@ -112,7 +112,7 @@ async function runPasses(
   if (summary !== undefined && !json) process.stdout.write(summaryText(summary, dryRun));
   const verification = verify && target !== undefined ? await run.verify(source, target) : undefined;
   if (json) printJson({ dryRun, ...summary, verification });
-  else if (verification !== undefined) process.stdout.write(verificationText(verification));
+  else if (verification !== undefined) process.stdout.write(verificationSummaryText(verification));
   return (summary?.problemCount ?? 0) + (verification?.problemCount ?? 0) === 0 ? 0 : EXIT_FAILED;
 }
 

@@ -14,8 +14,8 @@ import { inspectTable, type TableReport } from '@torc/storage/inspect/table-repo
 import { tableName } from '@torc/storage/sstable/names';
 import { Command, Option } from 'commander';
 import { integerParser } from '../flags/flag-values.ts';
-import { directoryText } from '../inspect-text/directory-text.ts';
-import { logText } from '../inspect-text/log-text.ts';
+import { dataDirectoryReportText } from '../inspect-text/directory-text.ts';
+import { commitLogReportText } from '../inspect-text/log-text.ts';
 import { manifestText } from '../inspect-text/manifest-text.ts';
 import { sstableReportText } from '../inspect-text/table-text.ts';
 import { EXIT_DAMAGED, EXIT_CANNOT_EXAMINE_DIRECTORY, dataDirectoryCommandAction, EXIT_NO_DAMAGE } from '../offline.ts';
@@ -84,7 +84,7 @@ function inspect(directory: string, disk: ReadOnlyDisk, flags: InspectFlags, use
   if (flags.log !== undefined) {
     requireFile(disk, logSegmentFileName(flags.log));
     const report = inspectLog(disk, flags.log, { entries: flags.entries });
-    return show(flags, report, logText, logIsDamaged(report));
+    return show(flags, report, commitLogReportText, logIsDamaged(report));
   }
   const newest = newestManifest(disk);
   if (flags.manifest) {
@@ -97,7 +97,7 @@ function inspect(directory: string, disk: ReadOnlyDisk, flags: InspectFlags, use
     report.tables.some(tableIsDamaged) ||
     report.logs.some(logIsDamaged) ||
     (report.manifest !== undefined && manifestIsDamaged(report.manifest));
-  return show(flags, { directory, ...report }, (shown) => directoryText(directory, shown), isDamaged);
+  return show(flags, { directory, ...report }, (shown) => dataDirectoryReportText(directory, shown), isDamaged);
 }
 
 /** Requesting a file that does not exist is a usage error, and must not be reported as damage. */

@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import type { MembershipChangeStatus } from '@torc/server/status';
-import { fetchJsonOrRefusal, ChangePoller } from '../membership-changes/ask-changes.ts';
+import { fetchJsonOrChangeRefusal, MembershipChangePoller } from '../membership-changes/ask-changes.ts';
 import {
   changesTable,
   changeResultText,
@@ -11,7 +11,7 @@ import {
   changeStateText,
 } from '../membership-changes/change-text.ts';
 import { waitForChanges } from '../membership-changes/wait-for-changes.ts';
-import { reportRefusal } from '../membership-changes/run-membership-change.ts';
+import { printMembershipChangeRefusal } from '../membership-changes/run-membership-change.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
@@ -23,7 +23,7 @@ interface MovesFlags extends NodeConnectionFlags {
 
 const WORDS = /^(?:(?:(pause|resume|cancel) )?(\d{1,15}))?$/i;
 
-export function movesCommand(): Command {
+export function replicaMovesCommand(): Command {
   const command = new Command('moves')
     .summary('list, pause or cancel membership changes')
     .description(
@@ -51,10 +51,10 @@ export function movesCommand(): Command {
 }
 
 async function show(id: string | undefined, flags: MovesFlags): Promise<number> {
-  const list = new ChangePoller(flags);
+  const list = new MembershipChangePoller(flags);
   const listed = (await list.read()).filter((change) => id === undefined || change.id === Number(id));
   if (id !== undefined && listed.length === 0) {
-    return reportRefusal(
+    return printMembershipChangeRefusal(
       {
         refused: 'unknown',
         message: `there is no change ${id}: run "torc moves" to list the membership changes and their ids`,
@@ -69,16 +69,16 @@ async function show(id: string | undefined, flags: MovesFlags): Promise<number> 
 }
 
 async function steer(action: string, id: string, flags: MovesFlags): Promise<number> {
-  const steered = await fetchJsonOrRefusal<MembershipChangeStatus>(flags, 'TORC.CHANGE', action, id);
-  if ('refused' in steered) return reportRefusal(steered, flags.json);
-  const [change = steered] = await awaited(new ChangePoller(flags), [steered], flags);
+  const steered = await fetchJsonOrChangeRefusal<MembershipChangeStatus>(flags, 'TORC.CHANGE', action, id);
+  if ('refused' in steered) return printMembershipChangeRefusal(steered, flags.json);
+  const [change = steered] = await awaited(new MembershipChangePoller(flags), [steered], flags);
   if (flags.json) printJson({ changes: [change] });
   else process.stdout.write(`${isChangeInProgress(change) ? changeStateText(change) : changeResultText(change)}\n`);
   return 0;
 }
 
 async function awaited(
-  list: ChangePoller,
+  list: MembershipChangePoller,
   changes: readonly MembershipChangeStatus[],
   { wait }: MovesFlags,
 ): Promise<readonly MembershipChangeStatus[]> {

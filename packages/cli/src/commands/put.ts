@@ -6,13 +6,13 @@ import type { PutOptions } from '@torc/client/api/store';
 import { MAX_CONFIGURABLE_VALUE_BYTES } from '@torc/server/serve-defaults';
 import { Command, InvalidArgumentError } from 'commander';
 import { toJsonBytes } from '@torc/server/bytes-text';
-import { addKeyOptions, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
+import { addKeyOptions, parseKeyArgument, type KeyCommandFlags } from '../flags/data-flags.ts';
 import { withStoreConnection } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
 import { parseDuration, sizeText } from '../flags/flag-values.ts';
 
-interface PutFlags extends KeyFlags {
+interface PutFlags extends KeyCommandFlags {
   readonly ttl?: number;
   readonly context?: Context;
 }

@@ -3,11 +3,11 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { QuiesceStatus } from '@torc/server/status';
-import { fetchJsonOrRefusal } from '../membership-changes/ask-changes.ts';
+import { fetchJsonOrChangeRefusal } from '../membership-changes/ask-changes.ts';
 import { utcTimeText } from '../membership-changes/change-text.ts';
 import { MEMBER_ARGUMENT_HELP, resolveMemberName } from '../membership-changes/member-name.ts';
-import { reportRefusal } from '../membership-changes/run-membership-change.ts';
-import { progressLine } from '../convergence/progress.ts';
+import { printMembershipChangeRefusal } from '../membership-changes/run-membership-change.ts';
+import { createProgressLine } from '../convergence/progress.ts';
 import { parseDuration } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { reportErrors } from '../keys/with-store.ts';
@@ -70,19 +70,24 @@ function time(text: string): number {
 async function quiesce(typed: string, flags: QuiesceFlags): Promise<number> {
   const node = await resolveMemberName(flags, typed);
   const untilMs = performance.now() + flags.timeout;
-  const line = progressLine();
-  let status = await fetchJsonOrRefusal<QuiesceStatus>(flags, 'TORC.QUIESCE', node, String(flags.end ? 0 : flags.for));
+  const line = createProgressLine();
+  let status = await fetchJsonOrChangeRefusal<QuiesceStatus>(
+    flags,
+    'TORC.QUIESCE',
+    node,
+    String(flags.end ? 0 : flags.for),
+  );
   try {
     while (!flags.end && !('refused' in status) && !canStop(status) && performance.now() < untilMs) {
       const text = waitText(status);
       line.show(() => text);
       await sleep(POLL_MS);
-      status = await fetchJsonOrRefusal<QuiesceStatus>(flags, 'TORC.QUIESCE', node);
+      status = await fetchJsonOrChangeRefusal<QuiesceStatus>(flags, 'TORC.QUIESCE', node);
     }
   } finally {
     line.end();
   }
-  if ('refused' in status) return reportRefusal(status, flags.json);
+  if ('refused' in status) return printMembershipChangeRefusal(status, flags.json);
   if (flags.json) printJson({ ...status, canStop: canStop(status) });
   else process.stdout.write(`${flags.end ? `${node} may lead again.` : endText(status)}\n`);
   return flags.end || canStop(status) ? 0 : 1;

@@ -9,7 +9,7 @@ import { SLOT_COUNT } from '@torc/base/position';
 import { AskError, replyText } from '@torc/server/net/ask-server';
 import {
   recoverWithDataLoss,
-  findStuckPartitions,
+  findPartitionsUnableToElectLeader,
   type SendCommand,
   type StuckPartition,
 } from '@torc/server/recovery/recover';
@@ -57,7 +57,7 @@ async function recover({ host, port, credentials, json, acceptLoss: isAccepted }
   const width = SLOT_COUNT / status.ring.partitions;
   const askMember: SendCommand = async (at, words, waitMs) =>
     replyText(await sendCommandToNode({ ...at, credentials }, words, waitMs));
-  const found = await findStuckPartitions(status, askMember);
+  const found = await findPartitionsUnableToElectLeader(status, askMember);
   const partitions = found.map(({ placementClass, partition, left, lost }): Shown => {
     const [first, count] = placementClass === UNSHARDED_PLACEMENT_CLASS ? [0, SLOT_COUNT] : [partition * width, width];
     return { placementClass, partition, slots: [first, first + count - 1], left, lost };

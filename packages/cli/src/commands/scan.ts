@@ -7,13 +7,18 @@ import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command, Option } from 'commander';
 import { toJsonBytes, printableValue } from '@torc/server/bytes-text';
 import { sendCommandToNode } from '../ask-node.ts';
-import { addDataCommandOptions, consistencyLevelOption, parseKeyArgument, type KeyFlags } from '../flags/data-flags.ts';
+import {
+  addDataCommandOptions,
+  consistencyLevelOption,
+  parseKeyArgument,
+  type KeyCommandFlags,
+} from '../flags/data-flags.ts';
 import { integerParser } from '../flags/flag-values.ts';
 import { COLLECTION_READERS } from '../keys/collection-reader.ts';
 import { EXIT_FAILED, withStoreConnection } from '../keys/with-store.ts';
 import { addExamples } from '../command-help.ts';
 
-interface ScanFlags extends KeyFlags {
+interface ScanFlags extends KeyCommandFlags {
   readonly prefix?: string;
   readonly match?: string;
   readonly type?: string;

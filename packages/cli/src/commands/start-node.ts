@@ -6,12 +6,12 @@ import { NodeLog } from '@torc/server/log/node-log';
 import { formCluster } from '@torc/server/join/form-cluster';
 import { PEER_PORT_OFFSET, type PeerListEntry } from '@torc/server/settings/peer-list';
 import { TorcServer, type ServeOptions } from '@torc/server/server';
-import { keepHeapSmall } from '@torc/server/process/small-heap';
+import { limitV8HeapGrowth } from '@torc/server/process/small-heap';
 import { LostDirectoryError } from '@torc/server/directory/directory-lock-guard';
 import { resolveOwnAddress, REJOIN_ADVICE, ProcessSupersededError } from '@torc/server/join/peer-network';
 import { UnsafeBindError } from '@torc/server/secure-bind';
 import { setExitCode } from '../exit.ts';
-import type { RingFormation } from '../settings/ring-formation.ts';
+import type { RingCreateOrJoinOptions } from '../settings/ring-formation.ts';
 import { startErrorMessage } from '../settings/start-error-message.ts';
 
 /**
@@ -28,13 +28,13 @@ interface FoundRing {
  * Starts the node and runs it until it is stopped. If `forming` is given, the node first creates or joins a ring,
  * unless its data directory shows that it is already a member.
  */
-export async function startNode(options: ServeOptions, forming: RingFormation | undefined): Promise<void> {
+export async function startNode(options: ServeOptions, forming: RingCreateOrJoinOptions | undefined): Promise<void> {
   const { dataDirectory, logger, peering, port } = options;
   const own = peering && resolveOwnAddress(peering, options);
   const isStandalone = own === undefined && forming === undefined;
   // Limit the growth of V8's heap. This must happen early, because it cannot shrink a young generation that has already
   // grown.
-  keepHeapSmall();
+  limitV8HeapGrowth();
   const ports = isStandalone
     ? port
     : `${own?.port ?? port} or ${own?.peerPort ?? options.peerPort ?? port + PEER_PORT_OFFSET}`;

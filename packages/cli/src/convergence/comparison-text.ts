@@ -10,7 +10,7 @@ const SHOWN_KEYS = 5;
 
 type Difference = PartitionComparison['differences'][0];
 
-export function comparisonJson(results: readonly PartitionComparison[]): object {
+export function replicaComparisonJson(results: readonly PartitionComparison[]): object {
   const notable = results.filter(({ verdict, differences }) => verdict !== 'equal' || differences.length > 0);
   const partitions = notable.map(({ differences, ...result }) => ({
     ...result,
@@ -25,7 +25,7 @@ export function comparisonJson(results: readonly PartitionComparison[]): object 
   return { ...countsOf(results), partitions };
 }
 
-export function comparisonText(results: readonly PartitionComparison[]): string {
+export function replicaComparisonText(results: readonly PartitionComparison[]): string {
   const { equal, repaired, differ, unknown } = countsOf(results);
   const skipped = [...new Set(results.flatMap((result) => result.skipped))];
   const why = skipped.length > 0 ? `${skipped.join(', ')} did not participate` : 'they have no leader';

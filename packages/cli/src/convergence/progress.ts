@@ -5,7 +5,7 @@ import { type StatusLine, createStatusLine } from '../terminal.ts';
 const LINE_EVERY_MS = 2000;
 const BAR_WIDTH = 30;
 
-export function progressLine(): StatusLine {
+export function createProgressLine(): StatusLine {
   if (process.stderr.isTTY) return createStatusLine();
   let [shownMs, last] = [performance.now(), ''];
   return {

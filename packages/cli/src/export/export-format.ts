@@ -1,12 +1,12 @@
 /** Turns the serialized values that nodes return into the bytes of an export file. */
 import { CodecError } from '@torc/base/errors';
-import { stringEncodingVariesByRedisVersion } from '@torc/rdb/encodings/listpack';
+import { isUnportableListpackStringLength } from '@torc/rdb/encodings/listpack';
 import { entryIdText } from '@torc/rdb/entry-id';
 import type { RdbKey } from '@torc/rdb/events';
 import { REDIS_7_0_RDB_VERSION, REDIS_7_4_RDB_VERSION, RDB_VALUE_TYPE } from '@torc/rdb/format';
 import { ValueReader } from '@torc/rdb/read/value-reader';
 import { RdbWriter } from '@torc/rdb/write/rdb-writer';
-import { createLibraryRedisCompatCheck } from '@torc/server/scripts/exported-libraries';
+import { createLuaLibraryRedisCompatCheck } from '@torc/server/scripts/exported-libraries';
 import { JsonLinesEncoder } from '../json-lines/encoder.ts';
 
 export interface ExportFormat {
@@ -30,7 +30,7 @@ export function rdbFormat(): ExportFormat {
   return {
     keepsFieldExpiries: false,
     start: () => [writer.header()],
-    libraryProblem: createLibraryRedisCompatCheck(),
+    libraryProblem: createLuaLibraryRedisCompatCheck(),
     library: (code) => [writer.library(code)],
     key(key, warn) {
       let partCount = 0;
@@ -52,7 +52,7 @@ function checkEntries(stream: ValueReader, part: Uint8Array, warn: (detail: stri
   for (let event = stream.next(); event !== undefined; event = stream.next()) {
     for (const { id, strings } of event.kind === 'entries' ? event.entries : []) {
       const length = strings
-        .find((string) => stringEncodingVariesByRedisVersion(string.length))
+        .find((string) => isUnportableListpackStringLength(string.length))
         ?.length.toLocaleString('en');
       if (length === undefined) continue;
       warn(`its entry ${entryIdText(id)} has a string of ${length} bytes, which crashes Redis 8.8 and Valkey 9.1`);

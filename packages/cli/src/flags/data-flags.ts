@@ -10,7 +10,7 @@ export interface DataCommandFlags extends NodeConnectionFlags {
   readonly db: number;
 }
 
-export interface KeyFlags extends DataCommandFlags {
+export interface KeyCommandFlags extends DataCommandFlags {
   readonly level?: Level;
   readonly hex: boolean;
 }
@@ -40,7 +40,7 @@ export function consistencyLevelOption(): Option {
 }
 
 /** Converts an argument to a key. Throws an `InvalidArgumentError` for invalid UTF-8 or invalid hexadecimal. */
-export function parseKeyArgument(text: string, { hex }: Pick<KeyFlags, 'hex'>): Uint8Array {
+export function parseKeyArgument(text: string, { hex }: Pick<KeyCommandFlags, 'hex'>): Uint8Array {
   if (!hex) {
     // Node replaces invalid UTF-8 in arguments with U+FFFD, which would silently address a different key.
     if (text.includes('\ufffd')) {

@@ -14,7 +14,7 @@ import { ReplicationLink } from './source/replication-link.ts';
 import type { ServerSource } from './source/server-source.ts';
 import type { ReadProgress, ImportSource } from './source/source.ts';
 import { type ImportSummary, ImportTally } from './tally.ts';
-import { TargetDatabases } from './target/target-databases.ts';
+import { TargetDatabaseChecker } from './target/target-database-checker.ts';
 import type { ImportTarget } from './target/target.ts';
 
 export interface ImportOptions {
@@ -65,7 +65,7 @@ export class ImportRun {
 
   async import(source: ImportSource, target: ImportTarget): Promise<ImportSummary> {
     const { map, maxValueBytes, replace } = this.#options;
-    const databases = new TargetDatabases(target, replace ? undefined : REPLACE_ADVICE);
+    const databases = new TargetDatabaseChecker(target, replace ? undefined : REPLACE_ADVICE);
     this.#filter = new KeyFilter(new KeyWriter(target, this.tally, databases, replace), this.tally, map, maxValueBytes);
     await this.#pass('importing', source, this.#filter, this.tally);
     this.#isImported = true;
@@ -77,7 +77,7 @@ export class ImportRun {
     const { tally } = this;
     const { server } = source;
     const { map, maxValueBytes } = this.#options;
-    const databases = new TargetDatabases(target, FOLLOW_ADVICE);
+    const databases = new TargetDatabaseChecker(target, FOLLOW_ADVICE);
     const writer = new KeyWriter(target, tally, databases, false);
     const filter = new KeyFilter(writer, tally, map, maxValueBytes);
     const link = new ReplicationLink(server);

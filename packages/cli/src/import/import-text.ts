@@ -25,7 +25,7 @@ export function functionLibraryLabel(code: Uint8Array): string {
   return `"${Buffer.from(code.subarray(0, 300)).toString().split('\n')[0]}"`;
 }
 
-export function verificationText({ keys, problemCount }: ImportSummary): string {
+export function verificationSummaryText({ keys, problemCount }: ImportSummary): string {
   if (problemCount === 0) return `verified ${countText(keys, 'key')}: no differences\n`;
   return `verified ${countText(keys, 'key')}, and found ${countText(problemCount, 'difference')}, listed above\n`;
 }

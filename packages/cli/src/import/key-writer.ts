@@ -17,7 +17,7 @@ import type { ImportTally } from './tally.ts';
 import type { CommandBuffer, CommandArgument } from './target/command-buffer.ts';
 import { RequestPipeline } from './target/request-pipeline.ts';
 import type { ImportTarget } from './target/target.ts';
-import type { TargetDatabases } from './target/target-databases.ts';
+import type { TargetDatabaseChecker } from './target/target-database-checker.ts';
 
 /** A transaction ends once it has this much. That keeps it far below the limit on the pages that it may change. */
 const PART_ITEMS = 1024;
@@ -41,7 +41,7 @@ interface Draft {
 export class KeyWriter implements KeySink {
   readonly #target: ImportTarget;
   readonly #tally: ImportTally;
-  readonly #databases: TargetDatabases;
+  readonly #databases: TargetDatabaseChecker;
   readonly #replaces: boolean;
   /** The subject of a request is its key; a deletion has none. */
   readonly #pipeline: RequestPipeline<KeyToImport | undefined>;
@@ -51,7 +51,7 @@ export class KeyWriter implements KeySink {
   readonly #withLostPending = new WeakSet<KeyToImport>();
 
   /** With `replaces`, the target may have keys of its own, and its function libraries may be overwritten. */
-  constructor(target: ImportTarget, tally: ImportTally, databases: TargetDatabases, replaces: boolean) {
+  constructor(target: ImportTarget, tally: ImportTally, databases: TargetDatabaseChecker, replaces: boolean) {
     this.#target = target;
     this.#tally = tally;
     this.#databases = databases;

@@ -9,7 +9,7 @@ import { logSegmentTableRow } from './log-text.ts';
 import { manifestSummaryText } from './manifest-text.ts';
 import { compressionStatsText, falsePositiveRateText } from './table-text.ts';
 
-export function directoryText(directory: string, report: DirectoryReport): string {
+export function dataDirectoryReportText(directory: string, report: DirectoryReport): string {
   const { manifest, logs, others, totals } = report;
   const parts = [
     `${colourText('bold', directory)}  ${countText(totals.files, 'file')}, ${sizeText(totals.bytes)}\n`,

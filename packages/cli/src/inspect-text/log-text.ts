@@ -12,7 +12,7 @@ const ENDS: Readonly<Record<LogReport['end'], string>> = {
   damaged: 'damaged',
 };
 
-export function logText(log: LogReport): string {
+export function commitLogReportText(log: LogReport): string {
   const malformed = log.malformed.map(
     ({ offset, detail }) => `${colourText('red', 'malformed')} at byte ${offset}: ${detail}\n`,
   );

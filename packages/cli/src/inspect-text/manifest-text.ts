@@ -2,7 +2,7 @@
 import type { ManifestContents, VersionEdit } from '@torc/storage/manifest/edit';
 import type { ManifestReport } from '@torc/storage/inspect/manifest-report';
 import {
-  STATE_ACTOR_ID,
+  STATE_VERSION_VECTOR_ACTOR_ID,
   STATE_BOOT_COUNT,
   STATE_MAX_PEER_HLC_STAMP,
   STATE_FIRST_RETAINED_SEGMENT,
@@ -20,7 +20,7 @@ import { colourText } from '../terminal.ts';
 const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_HLC_STAMP_CEILING, 'stamp ceiling'],
   [STATE_BOOT_COUNT, 'boot'],
-  [STATE_ACTOR_ID, 'actor'],
+  [STATE_VERSION_VECTOR_ACTOR_ID, 'actor'],
   [STATE_EXPIRY_CLOCK_MS, 'wall clock'],
   [STATE_MAX_PEER_HLC_STAMP, 'highest peer stamp'],
   [STATE_FIRST_RETAINED_SEGMENT, 'log kept from segment'],

@@ -5,7 +5,7 @@
 import type { Reading } from '@torc/client/api/driver';
 import { printableValue, quoteBytes } from '@torc/server/bytes-text';
 
-export interface CommandOutput {
+export interface CliOutputAndExitCode {
   readonly out: Uint8Array | string;
   readonly err: string;
   readonly code: 0 | 1;
@@ -20,7 +20,7 @@ export function formatReadResult(
   { values, context }: Reading,
   live: number,
   isTerminal: boolean,
-): CommandOutput {
+): CliOutputAndExitCode {
   const [first, ...others] = values;
   const name = quoteBytes(key);
   if (first === undefined) return { out: '', err: `torc: ${name} has no value\n`, code: 1 };

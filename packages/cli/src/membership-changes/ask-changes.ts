@@ -13,7 +13,7 @@ const WAIT_MS = 30_000;
 const REFUSAL = /^-REFUSED (\w+): (.*)$/s;
 
 /** Sends a command and returns its JSON reply, or the refusal. Other failures reject with an `AskError`. */
-export async function fetchJsonOrRefusal<Answer>(
+export async function fetchJsonOrChangeRefusal<Answer>(
   endpoint: NodeEndpoint,
   ...words: readonly string[]
 ): Promise<Answer | RefusedTopologyChange> {
@@ -24,7 +24,7 @@ export async function fetchJsonOrRefusal<Answer>(
     : { refused: code as RefusedTopologyChange['refused'], message };
 }
 
-export class ChangePoller {
+export class MembershipChangePoller {
   readonly #first: NodeEndpoint;
   /** The members to poll, in the order in which they are tried. The one that responded most recently is first. */
   #members: readonly NodeEndpoint[];

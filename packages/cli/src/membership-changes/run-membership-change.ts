@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline/promises';
 import type { MembershipChangeStatus, RefusedTopologyChange, ChangePlanWithDuration } from '@torc/server/status';
 import type { NodeConnectionFlags } from '../flags/node-flags.ts';
 import { printJson } from '../print-json.ts';
-import { fetchJsonOrRefusal, ChangePoller } from './ask-changes.ts';
+import { fetchJsonOrChangeRefusal, MembershipChangePoller } from './ask-changes.ts';
 import { changeResultText, isChangeInProgress } from './change-text.ts';
 import { waitForChanges } from './wait-for-changes.ts';
 import { changePlanText } from './plan-text.ts';
@@ -39,8 +39,8 @@ export async function runMembershipChange<Plan extends ChangePlanWithDuration>(
 ): Promise<number> {
   const { json, dryRun, yes, wait } = flags;
   const say = (text: string): void => void (json || process.stdout.write(text));
-  const plan = await fetchJsonOrRefusal<Plan>(flags, kind.command, 'PLAN', ...order);
-  if ('refused' in plan) return reportRefusal(plan, json);
+  const plan = await fetchJsonOrChangeRefusal<Plan>(flags, kind.command, 'PLAN', ...order);
+  if ('refused' in plan) return printMembershipChangeRefusal(plan, json);
   say(changePlanText(plan, Date.now()) + kind.moreText(plan));
   if (dryRun || !(yes || (!json && (await isConfirmed())))) {
     if (json) printJson({ plan, change: null });
@@ -49,10 +49,10 @@ export async function runMembershipChange<Plan extends ChangePlanWithDuration>(
     if (!dryRun) process.stderr.write(`Nothing was changed.${hint}\n`);
     return dryRun ? 0 : 1;
   }
-  const list = new ChangePoller(flags);
+  const list = new MembershipChangePoller(flags);
   if (wait) await list.discoverMembers();
-  const begun = await fetchJsonOrRefusal<MembershipChangeStatus>(flags, kind.command, 'APPLY', ...order);
-  if ('refused' in begun) return reportRefusal(begun, json);
+  const begun = await fetchJsonOrChangeRefusal<MembershipChangeStatus>(flags, kind.command, 'APPLY', ...order);
+  if ('refused' in begun) return printMembershipChangeRefusal(begun, json);
   if (isChangeInProgress(begun))
     say(
       `Change ${begun.id} has started, and continues if you interrupt this command. Progress: torc moves ${begun.id}\n`,
@@ -66,7 +66,7 @@ export async function runMembershipChange<Plan extends ChangePlanWithDuration>(
   return change.state === 'cancelled' ? 1 : 0;
 }
 
-export function reportRefusal(refusal: RefusedTopologyChange, json: boolean): number {
+export function printMembershipChangeRefusal(refusal: RefusedTopologyChange, json: boolean): number {
   if (json) printJson(refusal);
   process.stderr.write(`torc: refused: ${refusal.message}\n`);
   return 1;

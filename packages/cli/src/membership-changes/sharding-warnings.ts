@@ -3,7 +3,7 @@ import process from 'node:process';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { type DatabaseStatus, type RefusedTopologyChange, multiSlotUsageWarnings } from '@torc/server/status';
 import type { NodeEndpoint } from '../ask-node.ts';
-import { fetchJsonOrRefusal } from './ask-changes.ts';
+import { fetchJsonOrChangeRefusal } from './ask-changes.ts';
 
 const VERDICTS = {
   safe: 'safe',
@@ -25,7 +25,7 @@ export async function checkSafeToShard(
   flags: NodeEndpoint & { readonly force: boolean },
   list: string,
 ): Promise<RefusedTopologyChange | undefined> {
-  const all = await fetchJsonOrRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LIST');
+  const all = await fetchJsonOrChangeRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LIST');
   if ('refused' in all) return all;
   const wanted = parseDatabaseList(list);
   const chosen = all.filter(({ db }) => wanted.includes(db));

@@ -3,12 +3,12 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AskError } from '@torc/server/net/ask-server';
 import type { MembershipChangeStatus } from '@torc/server/status';
-import { progressLine } from '../convergence/progress.ts';
-import type { ChangePoller } from './ask-changes.ts';
+import { createProgressLine } from '../convergence/progress.ts';
+import type { MembershipChangePoller } from './ask-changes.ts';
 import { isChangeInProgress, changeProgressText } from './change-text.ts';
 
 /** Polling interval. */
-export const POLL_MS = 200;
+export const CHANGE_POLL_INTERVAL_MS = 200;
 export const NO_RESPONSE_TIMEOUT_MS = 30_000;
 
 /** The exit code when the user stops waiting with Ctrl-C. By convention it is 128 plus the signal number of SIGINT. */
@@ -19,10 +19,10 @@ export const EXIT_INTERRUPTED = 130;
  * `NO_RESPONSE_TIMEOUT_MS`.
  */
 export async function waitForChanges(
-  list: ChangePoller,
+  list: MembershipChangePoller,
   changes: readonly MembershipChangeStatus[],
 ): Promise<readonly MembershipChangeStatus[]> {
-  const line = progressLine();
+  const line = createProgressLine();
   const leave = (): void => {
     line.end();
     process.stderr.write(
@@ -35,7 +35,7 @@ export async function waitForChanges(
     let [latest, heardMs] = [changes, performance.now()];
     while (latest.some(isChangeInProgress)) {
       line.show(() => changeProgressText(latest.find(isChangeInProgress) as MembershipChangeStatus));
-      await sleep(POLL_MS);
+      await sleep(CHANGE_POLL_INTERVAL_MS);
       try {
         const listed = await list.read();
         // Keep the last known status of a change that is missing from the reply. The member that replied may have an

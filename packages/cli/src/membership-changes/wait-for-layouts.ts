@@ -3,12 +3,12 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { AskError } from '@torc/server/net/ask-server';
 import type { DatabaseStatus } from '@torc/server/status';
-import { progressLine } from '../convergence/progress.ts';
-import type { ChangePoller } from './ask-changes.ts';
-import { EXIT_INTERRUPTED, POLL_MS, NO_RESPONSE_TIMEOUT_MS } from './wait-for-changes.ts';
+import { createProgressLine } from '../convergence/progress.ts';
+import type { MembershipChangePoller } from './ask-changes.ts';
+import { EXIT_INTERRUPTED, CHANGE_POLL_INTERVAL_MS, NO_RESPONSE_TIMEOUT_MS } from './wait-for-changes.ts';
 
 /** Returns one line for each unfinished change. */
-export function layoutChangeLines(all: readonly DatabaseStatus[]): string[] {
+export function pendingLayoutChangeLines(all: readonly DatabaseStatus[]): string[] {
   return all.flatMap(({ db, change }) => {
     if (change === undefined) return [];
     const { layout, obstacle, partitions, placed } = change;
@@ -21,16 +21,16 @@ export function layoutChangeLines(all: readonly DatabaseStatus[]): string[] {
  * Returns the list of databases once none of the `followed` ones is changing. Rejects with an `AskError` if no member
  * responds for `NO_RESPONSE_TIMEOUT_MS`.
  */
-export async function waitForLayoutChanges(
-  list: ChangePoller,
+export async function waitForDatabaseLayoutChanges(
+  list: MembershipChangePoller,
   first: readonly DatabaseStatus[],
   followed: readonly number[],
 ): Promise<readonly DatabaseStatus[]> {
   const progressIn = (all: readonly DatabaseStatus[]): string | undefined =>
-    layoutChangeLines(all.filter(({ db }) => followed.includes(db)))[0];
+    pendingLayoutChangeLines(all.filter(({ db }) => followed.includes(db)))[0];
   if (progressIn(first) === undefined) return first;
   await list.discoverMembers();
-  const line = progressLine();
+  const line = createProgressLine();
   const leave = (): void => {
     line.end();
     process.stderr.write('The change continues in the background. Use torc db to see its progress.\n');
@@ -42,7 +42,7 @@ export async function waitForLayoutChanges(
       const text = progressIn(latest);
       if (text === undefined) return latest;
       line.show(() => text);
-      await sleep(POLL_MS);
+      await sleep(CHANGE_POLL_INTERVAL_MS);
       try {
         [latest, heardMs] = [await list.databases(), performance.now()];
       } catch (error) {

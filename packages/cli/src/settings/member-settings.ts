@@ -14,7 +14,7 @@ import {
   integerSetting,
 } from './setting.ts';
 
-export const MEMBER_SETTINGS: readonly Setting[] = [
+export const RING_MEMBER_SETTINGS: readonly Setting[] = [
   textSetting(
     'node',
     'name',

@@ -1,7 +1,7 @@
 /** Validates the settings with which one node creates a ring and other nodes join it. */
 import type { FormClusterOptions } from '@torc/server/join/form-cluster';
 import { addressText } from '@torc/server/settings/node-address';
-import type { PinnedDatabaseLayouts } from '@torc/server/settings/database-list';
+import type { OperatorPinnedDatabaseLayouts } from '@torc/server/settings/database-list';
 import type { PeerListEntry } from '@torc/server/settings/peer-list';
 import { SettingsError } from './settings-error.ts';
 
@@ -17,7 +17,7 @@ export interface RingFormationSettings {
   readonly weight?: number;
 }
 
-interface RelatedSettings extends RingFormationSettings, PinnedDatabaseLayouts {
+interface RelatedSettings extends RingFormationSettings, OperatorPinnedDatabaseLayouts {
   readonly node?: string;
   readonly members?: readonly PeerListEntry[];
   readonly mayFound?: boolean;
@@ -25,13 +25,13 @@ interface RelatedSettings extends RingFormationSettings, PinnedDatabaseLayouts {
   readonly partitions?: number;
 }
 
-export type RingFormation = Pick<FormClusterOptions, 'how' | 'own'>;
+export type RingCreateOrJoinOptions = Pick<FormClusterOptions, 'how' | 'own'>;
 
 /**
  * Returns how the node creates or joins a ring, or `undefined` for a standalone node or a member listed in `--peers`.
  * Throws a `SettingsError` if the settings conflict.
  */
-export function ringFormationOf(settings: RelatedSettings): RingFormation | undefined {
+export function ringCreateOrJoinOptionsOf(settings: RelatedSettings): RingCreateOrJoinOptions | undefined {
   const { node, members, mayFound = false, expect, join, standby = false, dc, rack, hostLabel, weight } = settings;
   const given = Object.entries({ node, dc, rack, hostLabel, weight }).filter(([, value]) => value !== undefined);
   if (settings.joinsUnlisted === true && (members === undefined || node === undefined))

@@ -5,7 +5,7 @@
  */
 import type { LogFormat, LOG_LEVELS } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
-import type { PinnedDatabaseLayouts } from '@torc/server/settings/database-list';
+import type { OperatorPinnedDatabaseLayouts } from '@torc/server/settings/database-list';
 import type { PeerSettings } from '@torc/server/join/peer-network';
 import type { EngineOptions } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
@@ -34,7 +34,7 @@ export type StartOptions = Partial<
   readonly logFormat?: LogFormat;
   readonly policyFile?: string;
 } & RingFormationSettings &
-  PinnedDatabaseLayouts;
+  OperatorPinnedDatabaseLayouts;
 
 /**
  * A setting's default: a string as it would be given on the command line, `undefined` for none, or an object that

@@ -1,6 +1,6 @@
 /** Checks that the settings of `torc start` are consistent, and converts them to server options. */
 import { DamageError } from '@torc/base/errors';
-import { initialDatabaseLayouts, pinnedLayoutConflict } from '@torc/server/settings/database-list';
+import { initialDatabaseLayouts, pinnedDatabaseLayoutConflict } from '@torc/server/settings/database-list';
 import { readNodeNameIfSoleRingFounder } from '@torc/server/directory/members-file';
 import { hostToAdvertise, ownAddress } from '@torc/server/settings/own-address';
 import { PeerListError } from '@torc/server/settings/peer-list';
@@ -12,7 +12,7 @@ import { CredentialError } from '@torc/server/process/credential-files';
 import { requireSecureBind, UnsafeBindError } from '@torc/server/secure-bind';
 import type { ServeOptions } from '@torc/server/server';
 import { sizeText } from '../flags/flag-values.ts';
-import { ringFormationOf, type RingFormation } from './ring-formation.ts';
+import { ringCreateOrJoinOptionsOf, type RingCreateOrJoinOptions } from './ring-formation.ts';
 import { SettingsError } from './settings-error.ts';
 import type { StartOptions } from './setting.ts';
 import type { ResolvedSetting } from './resolve-settings.ts';
@@ -29,13 +29,13 @@ export interface StartPlan {
    * value that the node will actually use.
    */
   readonly resolved: readonly ResolvedSetting[];
-  readonly start: { readonly options: ServeOptions; readonly forming?: RingFormation };
+  readonly start: { readonly options: ServeOptions; readonly forming?: RingCreateOrJoinOptions };
 }
 
 /** Throws a `SettingsError` if the settings conflict. */
 export function planStart(resolved: readonly ResolvedSetting[], options: StartOptions, version: string): StartPlan {
   requireMemory(options);
-  const conflict = pinnedLayoutConflict(options);
+  const conflict = pinnedDatabaseLayoutConflict(options);
   const problems = [
     ...tlsProblems(options),
     ...redisModeConflicts(options),
@@ -58,7 +58,7 @@ function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, ver
   const logOutput = new LogOutput();
   const logger = nodeLogger(logLevel, logFormat, logOutput);
   const common = { ...given, ...bound, port, version, logger, logOutput } as ServeOptions;
-  const forming = ringFormationOf(options);
+  const forming = ringCreateOrJoinOptionsOf(options);
   const advertised = common.bind === undefined ? common.advertise?.host : undefined;
   const withBind = (one: ResolvedSetting): ResolvedSetting =>
     one.setting.name === 'bind' && advertised !== undefined
@@ -121,7 +121,7 @@ function requireMemory({ engine }: StartOptions): void {
  * Checks that the node's credentials are valid, and are sufficient for the network addresses that it would listen on.
  * Throws a `SettingsError` otherwise.
  */
-function requireExposable(options: ServeOptions, forming: RingFormation | undefined): void {
+function requireExposable(options: ServeOptions, forming: RingCreateOrJoinOptions | undefined): void {
   const { peering, tlsCluster, host, bind = [host], port } = options;
   const node = peering?.node ?? forming?.own.node;
   if (tlsCluster === true && forming !== undefined && node === undefined) {

@@ -27,7 +27,7 @@ import { DEFAULT_ENGINE_OPTIONS as USUAL } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
 import { sizeText } from '../flags/flag-values.ts';
 import { parseHosts } from '../flags/host-list.ts';
-import { rethrowAsArgumentError, MEMBER_SETTINGS } from './member-settings.ts';
+import { rethrowAsArgumentError, RING_MEMBER_SETTINGS } from './member-settings.ts';
 import { REDIS_MODE_SETTINGS } from './mode-settings.ts';
 import {
   choiceSetting,
@@ -233,7 +233,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
   {
     title: 'Ring',
     settings: [
-      ...MEMBER_SETTINGS,
+      ...RING_MEMBER_SETTINGS,
       choiceSetting(
         'without-majority',
         'how simple reads and writes (such as GET and SET) at level quorum are handled while a majority of replicas is unreachable; with "serve", reads use any reachable replica and writes are stored as hints',

@@ -4,9 +4,9 @@ import { existsSync, rmSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 
-const place = new ShellSandbox();
+const place = new TorcShellSandbox();
 after(() => place.remove());
 
 function folderOf({ output }: TorcCliProcess): string {

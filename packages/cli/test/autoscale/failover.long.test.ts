@@ -13,12 +13,12 @@ import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 const LIMIT_MS = 120_000;
 
 test("when the autoscaler's member is killed, another takes over, adds a node and logs the reason", async (t) => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   t.after(async () => {
     await stopNode(join(place.folder, 'auto-1'));
     await place.remove();

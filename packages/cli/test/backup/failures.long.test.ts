@@ -7,7 +7,7 @@ import { after, describe, test } from 'node:test';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 import { fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { BackupArchive } from '../../src/backup/archive.ts';
@@ -20,7 +20,7 @@ import { assertSameContents, readAllKeys, commandsForEveryType, sendCommands, ar
 const MIB = 1024 * 1024;
 
 describe('torc backup', { timeout: 900_000 }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   after(() => place.remove());
 
   async function sh(line: string, port: number, code = 0, environment = {}): Promise<string> {

@@ -4,7 +4,7 @@ import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { after, before, describe, test } from 'node:test';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { BackupArchive } from '../../src/backup/archive.ts';
 import { DirectoryTarget } from '../../src/backup/directory-target.ts';
 import { encodeManifest } from '../../src/backup/manifest.ts';
@@ -13,7 +13,7 @@ import { backupCommand } from '../../src/commands/backup.ts';
 import { sendCommands } from './contents.ts';
 
 describe('a backup location shared by a store and its restored copy', { timeout: 600_000 }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   let original = 0;
   let first: string[] = [];
 

@@ -2,9 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { packBlocks } from '@torc/server/backup/block';
-import { type EntryDigest, DigestWriter } from '@torc/server/backup/digest-list';
+import { type EntryDigest, EntryDigestListWriter } from '@torc/server/backup/digest-list';
 import { BackupArchive } from '../../src/backup/archive.ts';
-import { PreviousBackupIndex, ENTRY_NOT_FOUND } from '../../src/backup/previous-backup-index.ts';
+import { PreviousBackupIndex, ENTRY_NOT_FOUND_INDEX } from '../../src/backup/previous-backup-index.ts';
 import { MemoryTarget } from './memory-target.ts';
 
 const COUNT = 150_000;
@@ -21,16 +21,16 @@ for (const [name, perPlace] of [
     const archive = new BackupArchive(new MemoryTarget());
     const parts = [];
     for (let at = 0; at < COUNT; at += PART_DIGESTS) {
-      const writer = new DigestWriter();
+      const writer = new EntryDigestListWriter();
       for (const { place, content, version } of old.slice(at, at + PART_DIGESTS)) writer.add(place, content, version);
       parts.push(await archive.write(`index/${at}`, packBlocks(writer.list())));
     }
     const current = old.flatMap((digest, at): [EntryDigest, number][] => {
       if (at % 11 === 0 || (at > 70_000 && at < 120_000)) return [];
-      if (at % 13 === 0) return [[{ ...digest, version: 8 }, ENTRY_NOT_FOUND]];
+      if (at % 13 === 0) return [[{ ...digest, version: 8 }, ENTRY_NOT_FOUND_INDEX]];
       return at % 17 === 0
         ? [
-            [{ ...digest, content: COUNT + at }, ENTRY_NOT_FOUND],
+            [{ ...digest, content: COUNT + at }, ENTRY_NOT_FOUND_INDEX],
             [digest, at],
           ]
         : [[digest, at]];

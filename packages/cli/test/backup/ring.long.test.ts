@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, replyToText } from '@torc/testkit/clients/reply-reader';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { BackupArchive } from '../../src/backup/archive.ts';
@@ -21,7 +21,7 @@ const TRANSFER = "redis.call('decr', KEYS[1]) redis.call('rpush', KEYS[3], ARGV[
 const SIBLINGS = ['--bucket', 'db2:siblings'];
 
 describe('torc backup on a ring', { timeout: 600_000 }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   const store = join(place.folder, 'store');
   let source: TorcRing;
   /** The keys that the load does not touch. */

@@ -6,7 +6,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { until } from '@torc/testkit/until';
 import { inParallel } from '../../src/backup/in-parallel.ts';
 import { S3Target } from '../../src/backup/s3-target.ts';
@@ -17,7 +17,7 @@ const minio = process.env['TORC_MINIO'];
 test('backups in S3 can be created, pruned and restored, and a wrong bucket or secret is explained', {
   skip: minio === undefined && 'needs minio: set TORC_MINIO',
 }, async (context) => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   const torc = async (
     line: string,
     port: number,

@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
 import { assertSameContents, readAllKeys, commandsForEveryType, sendCommands, arrayOf } from './contents.ts';
 
 const FIXTURE = fileURLToPath(new URL('../fixtures/backup-1', import.meta.url));
@@ -21,7 +21,7 @@ interface Created {
 }
 
 describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   let [source, target, metricsPort] = [0, 0, 0];
   let first: Created;
   let original: Map<string, string>;

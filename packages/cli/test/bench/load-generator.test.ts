@@ -8,7 +8,7 @@ import { TorcError } from '@torc/client/api/errors';
 import { Store } from '@torc/client/api/store';
 import { NODE_JS_PLATFORM } from '@torc/client/socket';
 import { BenchStatistics } from '../../src/bench/bench-statistics.ts';
-import { LoadGenerator, type LoadOptions } from '../../src/bench/load-generator.ts';
+import { LoadGenerator, type LoadGeneratorOptions } from '../../src/bench/load-generator.ts';
 import { RequestPacer, type PacerOptions } from '../../src/bench/request-pacer.ts';
 
 const STALL_MS = 300;
@@ -45,7 +45,7 @@ function storeOf(before: (request: number, values: Map<string, Buffer>) => Promi
 async function measured(
   store: Store,
   pace: Partial<PacerOptions>,
-  load: Partial<LoadOptions> = {},
+  load: Partial<LoadGeneratorOptions> = {},
 ): Promise<BenchStatistics> {
   const figures = new BenchStatistics();
   const usual = {

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { after, describe, test } from 'node:test';
 import { packageVersion } from '../../src/version.ts';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 describe('command aliases and output', { timeout: 480_000 }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   after(() => place.remove());
 
   for (const line of ['torc -v', 'torc -V', 'torc version', 'torc --version']) {

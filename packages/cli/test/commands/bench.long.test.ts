@@ -1,7 +1,7 @@
 /** `torc bench` against real nodes: request counts, verification, overload and Ctrl-C. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { ShellSandbox, TorcCliProcess } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox, TorcCliProcess } from '@torc/testkit/processes/running-torc';
 
 interface Result {
   readonly stopped: boolean;
@@ -15,7 +15,7 @@ interface Result {
 }
 
 describe('torc bench', { timeout: 240_000 }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   let port = 0;
 
   async function bench(flags: string): Promise<{ readonly code: number | null; readonly result: Result }> {

@@ -3,9 +3,9 @@ import assert from 'node:assert/strict';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
-import { ShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
 
-const place = new ShellSandbox();
+const place = new TorcShellSandbox();
 let port = 0;
 const sh = (line: string): Promise<ShellResult> => place.sh(line, port);
 

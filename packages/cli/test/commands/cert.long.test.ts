@@ -4,9 +4,9 @@ import { chmodSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { loadCertificates } from '@torc/server/tls/certificates';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
-const place = new ShellSandbox();
+const place = new TorcShellSandbox();
 const path = (name: string): string => join(place.folder, 'certs', name);
 after(() => place.remove());
 

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 const pages = ['checkpoints.md', 'upgrade.md']
   .map((name) => readFileSync(new URL(`../../../../docs/operating/${name}`, import.meta.url), 'utf8'))
@@ -14,7 +14,7 @@ const [backUp = '', restore = '', backUpMember = '', restoreMember = '', waitFor
 ].map(([, lines = '']) => lines);
 
 describe("the manual's commands for checkpoints and upgrades", { timeout: 600_000 }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   after(() => place.remove());
 
   /** Runs shell commands from a documentation page, and asserts that each succeeds. */

@@ -6,11 +6,11 @@ import { after, before, describe, test } from 'node:test';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { FsDisk } from '@torc/server/ports/disk-fs';
 import { SystemRandom } from '@torc/server/ports/random-system';
-import { DamagePolicy } from '@torc/storage/commit-log/salvage';
+import { StartupDamagePolicy } from '@torc/storage/commit-log/salvage';
 import { Manifest } from '@torc/storage/manifest/manifest';
-import { ShellSandbox, type ShellResult, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox, type ShellResult, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 import { sendCommandToNode } from '../../src/ask-node.ts';
-import { comparisonText } from '../../src/convergence/comparison-text.ts';
+import { replicaComparisonText } from '../../src/convergence/comparison-text.ts';
 
 const READY = /^torc ready resp=\S+:(\d+)/m;
 const NUMBERS = Array.from({ length: 2100 }, (_, n) => String(n));
@@ -19,7 +19,7 @@ const MAX_ID = '18446744073709551615-18446744073709551615';
 /** Makes the manifest hide the tables' records whose keys start with this byte: 0 for keys, and 0x40 for pages. */
 async function hideInTables(folder: string, byte: number): Promise<void> {
   const ports = { disk: new FsDisk(folder), random: new SystemRandom(), probe: NO_OP_PROBE };
-  const manifest = Manifest.open(ports, new DamagePolicy(false));
+  const manifest = Manifest.open(ports, new StartupDamagePolicy(false));
   const holes = [{ from: Uint8Array.of(byte), to: Uint8Array.of(byte + 1) }];
   await manifest.append({ put: [...manifest.contents.tables.values()].map((table) => ({ ...table, holes })) });
   await manifest.settle();
@@ -27,7 +27,7 @@ async function hideInTables(folder: string, byte: number): Promise<void> {
 }
 
 describe('CLI commands on collections', { timeout: 240_000 }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   let node: TorcCliProcess;
   let port = 0;
   const sh = (line: string): Promise<ShellResult> => place.sh(line, port);
@@ -94,7 +94,7 @@ describe('CLI commands on collections', { timeout: 240_000 }, () => {
   test('torc verify reports which page of a large collection is missing on which replica', () => {
     const pages = [{ db: 1, collection: '7:99', page: 3, lacking: 'follower' } as const];
     const differences = [{ leader: 'n1', node: 'n2', verdict: 'differs', leaves: 1, keys: [], pages } as const];
-    const text = comparisonText([
+    const text = replicaComparisonText([
       { placementClass: 'default', partition: 0, verdict: 'differs', differences, skipped: [] },
     ]);
     assert.match(text, /db 1 page 3 of collection 7:99: missing on n2/);

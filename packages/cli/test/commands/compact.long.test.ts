@@ -9,7 +9,7 @@ import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { memberProcesses } from '../member-processes.ts';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 const MB = 1_000_000;
 
@@ -34,7 +34,7 @@ function storedBytes(directory: string): number {
 }
 
 test('torc compact shrinks a standalone node, and needs admin rights', { timeout: 240_000 }, async (t) => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   t.after(() => place.remove());
   const port = await place.node();
   const client = connect(port);

@@ -5,14 +5,14 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { torcProgram } from '../../src/program.ts';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 function missing(shell: string): string | false {
   return spawnSync(shell, ['--version']).status === 0 ? false : `${shell} is not installed`;
 }
 
 describe('torc completion', { timeout: 480_000 }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   mkdirSync(join(place.folder, 'a directory'));
   after(() => place.remove());
 

@@ -3,10 +3,10 @@ import assert from 'node:assert/strict';
 import { readdirSync, statSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 test('--config-check reports a truncated commit log with the same message as a real start', async () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   after(() => place.remove());
   const node = await place.start(/^torc ready/m, 'start', '--port', '0', '--data', 'd');
   const port = Number(/^torc ready resp=\S+:(\d+)/m.exec(node.output)?.[1]);

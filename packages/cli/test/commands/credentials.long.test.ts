@@ -6,10 +6,10 @@ import { after, before, describe, test } from 'node:test';
 import { TestCertificateAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 describe('a node with ACL users, a plain-text port and a TLS port', () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   let authority: TestCertificateAuthority;
   let node: TorcProcess;
   let tls: string;

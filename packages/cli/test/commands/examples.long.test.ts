@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { torcProgram } from '../../src/program.ts';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 /** Extracts the example commands from a help text in the format of `teach`. */
 function examplesOf(help: string): string[] {
@@ -22,7 +22,7 @@ function examplesOf(help: string): string[] {
 const MAY_FAIL = /^torc del code backup|^eval |^torc dc \w+ east /;
 
 describe('the examples in the help texts', { timeout: 480_000 }, async () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   let port = 0;
   /** Port of the first standby node. The examples refer to the two standbys as ports 7382 and 7383. */
   let standbyPort = 0;

@@ -1,13 +1,13 @@
 /** Runs the key commands from a shell, against a standalone node and against a ring of three processes. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { ShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox, type ShellResult } from '@torc/testkit/processes/running-torc';
 
 const NODES = ['a standalone node', 'a ring'] as const;
 
 for (const kind of NODES) {
   describe(`key commands on ${kind}`, { timeout: 240_000 }, () => {
-    const place = new ShellSandbox();
+    const place = new TorcShellSandbox();
     let port = 0;
     const sh = (line: string): Promise<ShellResult> => place.sh(line, port);
 

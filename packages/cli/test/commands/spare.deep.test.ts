@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 
 interface RingJson {
   readonly classes: readonly { readonly seats: readonly (readonly number[])[] }[];
@@ -16,7 +16,7 @@ interface RingJson {
 const KEYS = 'a b c d e f';
 
 test('other nodes take over the replicas of a killed node until it returns', { timeout: 480_000 }, async (t) => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   t.after(() => place.remove());
   const port = await freePortRange(4);
   const peers = [0, 1, 2, 3].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();

@@ -4,10 +4,10 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 describe('starting while other nodes are running', { timeout: 240_000 }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   after(() => place.remove());
 
   test('--config-check predicts the result of a start, creates no files, and works while a node runs', async () => {

@@ -4,10 +4,10 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 describe('torc start', { timeout: 600_000 }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   after(() => place.remove());
 
   test('--help names every setting with its default', async () => {

@@ -4,12 +4,12 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { ShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox, type TorcCliProcess } from '@torc/testkit/processes/running-torc';
 
 test('torc topology lists past changes, and recovers from a lost majority of voters only with --accept-loss', {
   timeout: 480_000,
 }, async (t) => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   t.after(() => place.remove());
   const port = await freePortRange(3);
   const peers = [0, 1, 2].map((n) => `n${n + 1}=127.0.0.1:${port + n + 10_000}/resp=${port + n}`).join();

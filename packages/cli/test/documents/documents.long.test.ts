@@ -9,7 +9,7 @@ import { after, before, describe, test } from 'node:test';
 import { root } from '../../../../tools/root.ts';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { RedisProcess } from '@torc/testkit/processes/redis-process';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { ServerCommand } from './server-command.ts';
 import {
   commandsOf,
@@ -50,7 +50,7 @@ const blocks = documentedCodeBlocks();
 const isInTutorial = ({ at }: CodeBlock): boolean => at.startsWith(`${TUTORIAL}:`);
 
 describe('the README and the manual', { timeout: 900_000 }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   let ring = 0;
   /** Counts the code blocks run so far, so that the nodes that npm starts get a separate directory for each block. */
   let started = 0;

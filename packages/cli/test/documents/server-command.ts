@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import type { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import type { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 const LIMIT_MS = 120_000;
 
@@ -18,7 +18,7 @@ export class ServerCommand {
   readonly #ready: Promise<void>;
   #output = '';
 
-  constructor(place: ShellSandbox, line: string, port: number) {
+  constructor(place: TorcShellSandbox, line: string, port: number) {
     // Use a separate process group, because npm and shells do not forward signals.
     const env = place.environment(port);
     this.#child = spawn('bash', ['-c', line], { cwd: place.folder, env, detached: true });

@@ -3,16 +3,16 @@ import assert from 'node:assert/strict';
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { runCommand } from '@torc/testkit/clients/every-type';
+import { sendCommandOrFail } from '@torc/testkit/clients/every-type';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 
 describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   let ring: TorcRing;
   let port: number;
   let torc: RawRespClient;
@@ -30,19 +30,19 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
     RedisProcess.start('--dir', place.folder, '--dbfilename', file, '--sanitize-dump-payload', 'yes');
 
   test('a stream that is too large for DUMP is exported', async () => {
-    await runCommand(torc, 'SELECT', 3);
+    await sendCommandOrFail(torc, 'SELECT', 3);
     const value = Buffer.alloc(1_300_000, 'v');
-    for (let id = 1; id <= 17; id += 1) await runCommand(torc, 'XADD', 'huge', id, 'f', value);
-    await assert.rejects(runCommand(torc, 'DUMP', 'huge'), /use torc export/);
+    for (let id = 1; id <= 17; id += 1) await sendCommandOrFail(torc, 'XADD', 'huge', id, 'f', value);
+    await assert.rejects(sendCommandOrFail(torc, 'DUMP', 'huge'), /use torc export/);
     const { code, err } = await place.sh('torc export huge.rdb --databases 3', port);
     assert.equal(code, 0, err);
     await using redis = await load('huge.rdb');
     using client = await RawRespClient.connect(redis.port);
-    await runCommand(client, 'SELECT', 3);
-    assert.equal(await runCommand(client, 'XLEN', 'huge'), 17);
+    await sendCommandOrFail(client, 'SELECT', 3);
+    assert.equal(await sendCommandOrFail(client, 'XLEN', 'huge'), 17);
     assert.deepEqual(
-      await runCommand(client, 'XRANGE', 'huge', 17, 17),
-      await runCommand(torc, 'XRANGE', 'huge', 17, 17),
+      await sendCommandOrFail(client, 'XRANGE', 'huge', 17, 17),
+      await sendCommandOrFail(torc, 'XRANGE', 'huge', 17, 17),
     );
   });
 
@@ -65,9 +65,9 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
   });
 
   test('an export continues when a node is killed, and leaves no file when it is interrupted', async () => {
-    await runCommand(torc, 'SELECT', 4);
+    await sendCommandOrFail(torc, 'SELECT', 4);
     const keys = Array.from({ length: 30_000 }, (_, at) => `key ${at}`);
-    await runCommand(torc, 'MSET', ...keys.flatMap((key) => [key, key.repeat(20)]));
+    await sendCommandOrFail(torc, 'MSET', ...keys.flatMap((key) => [key, key.repeat(20)]));
     /** Waits until the export in the background has written its first bytes. */
     const started = 'until [ -s out/*.partial ]; do sleep 0.01; done';
     await place.sh(`mkdir out; torc export out/a.rdb --databases 4 & ${started}; kill $!; wait`, port);
@@ -81,7 +81,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
     await place.sh('mv out/a.rdb killed.rdb');
     await using redis = await load('killed.rdb');
     using client = await RawRespClient.connect(redis.port);
-    await runCommand(client, 'SELECT', 4);
-    assert.equal(await runCommand(client, 'DBSIZE'), keys.length);
+    await sendCommandOrFail(client, 'SELECT', 4);
+    assert.equal(await sendCommandOrFail(client, 'DBSIZE'), keys.length);
   });
 });

@@ -5,7 +5,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
-import { expectStartFailure } from '@torc/testkit/processes/start-failure';
+import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { waitUntilJoined, waitUntilCaughtUp, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 
@@ -55,7 +55,7 @@ test('a node with a peer secret grows to three nodes, survives a lost disk, and 
   await n3.process.kill();
   await rm(n3.process.folder, { recursive: true });
   const asAnother = ['--port', String(n3.port), '--join', `127.0.0.1:${n2.port}`, '--node', 'n9', ...secretOf('a')];
-  assert.match(await expectStartFailure(n3.process.folder, ...asAnother), /address of the member n3.*--node n3/);
+  assert.match(await expectNodeStartFailure(n3.process.folder, ...asAnother), /address of the member n3.*--node n3/);
   await n3.process.restart();
   await waitUntilJoined(n3.process);
   await waitUntilCaughtUp(ring.nodes.map(({ process }) => process));
@@ -63,7 +63,7 @@ test('a node with a peer secret grows to three nodes, survives a lost disk, and 
   const name = (await fetchTorcProcessStatus(standalone.process)).ring?.node;
   await ring.run(`torc remove ${name} --fewer-copies --yes`);
   await ring.waitUntilRemoved(standalone);
-  assert.match(await expectStartFailure(standalone.process.folder), /was removed from cluster/);
+  assert.match(await expectNodeStartFailure(standalone.process.folder), /was removed from cluster/);
   await ring.run('torc remove n2 --fewer-copies --yes');
   await ring.waitUntilRemoved(n2);
   assert.equal((await ring.run('torc get kept --level strict')).text.trim(), '1');

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { Cluster } from 'ioredis';
 import type { MembershipChangeStatus, ChangePlanWithDuration } from '@torc/server/status';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { expectStartFailure } from '@torc/testkit/processes/start-failure';
+import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
@@ -44,7 +44,7 @@ test('adding, removing and replacing nodes under load loses no write, and no ret
   assert.equal(n1.process.exitStatus, 0);
   const list = [n1, n2, n3].map(({ name, port }) => `${name}=127.0.0.1:${port + 10_000}`).join();
   const again = ['--bootstrap', '--node', 'n1', '--peers', list, '--port', String(n1.port)];
-  assert.match(await expectStartFailure(n1.process.folder, ...again), /n1 was removed from cluster/);
+  assert.match(await expectNodeStartFailure(n1.process.folder, ...again), /n1 was removed from cluster/);
 
   await n3.process.kill();
   const n5 = await ring.standby('n5');

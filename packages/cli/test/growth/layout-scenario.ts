@@ -82,7 +82,11 @@ class Scenario {
     const ring = this.#ring;
     using clients = await LongLivedClients.connect(ring.node('n2').port);
     const load = new ReadVerifyingWorkload({ ports: () => ring.ports, clients: 4, thinkMs: 5, valueBytes: 100 });
-    await work().finally(() => load.stop());
+    try {
+      await work();
+    } finally {
+      await load.stop();
+    }
     this.#options.report({
       name,
       seconds: load.seconds.length,

@@ -7,7 +7,7 @@ import { encodeJoinCandidate } from '@torc/server/join/peer-requests';
 import { NodeCredentials } from '@torc/server/node-credentials';
 import { PeerPort } from '@torc/server/ports/transport-tcp';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
-import { expectStartFailure } from '@torc/testkit/processes/start-failure';
+import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 import { ResizableRing, type RingNode } from '@torc/testkit/processes/resizable-ring';
 
@@ -97,6 +97,6 @@ describe('a ring', { timeout: 480_000 }, () => {
     await ring.waitUntilRemoved(n2);
     const remedy = /n2 was removed from .* an empty directory .*--join/;
     await n2.process.waitForOutput(remedy);
-    assert.match(await expectStartFailure(n2.process.folder, '--standby', '--node', 'n2'), remedy);
+    assert.match(await expectNodeStartFailure(n2.process.folder, '--standby', '--node', 'n2'), remedy);
   });
 });

@@ -9,11 +9,11 @@ import { NODE_JS_PLATFORM } from '@torc/client/socket';
 import { fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import type { RingAccessStats } from '../../src/hot-keys/access-stats.ts';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 const LIMIT_MS = 120_000;
 
-const place = new ShellSandbox();
+const place = new TorcShellSandbox();
 let ring: TorcRing;
 let store: Store;
 before(async () => {

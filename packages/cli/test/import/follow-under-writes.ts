@@ -1,8 +1,8 @@
 /** The scenario for `torc import --follow`, which runs against several sources and targets. */
 import assert from 'node:assert/strict';
-import { runCommand } from '@torc/testkit/clients/every-type';
+import { sendCommandOrFail } from '@torc/testkit/clients/every-type';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import type { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import type { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { assertSameDatabase, SourceWrites } from './source-writes.ts';
 
 /** Makes Redis send its snapshot at once, and keep enough changes for a replica that reconnects late. */
@@ -13,7 +13,7 @@ export const SOURCE_FLAGS = ['--repl-diskless-sync-delay', '0', '--repl-backlog-
  * Then it switches over as an operator would, and compares.
  */
 export async function followUnderWrites(
-  place: ShellSandbox,
+  place: TorcShellSandbox,
   sourcePort: number,
   targetPort: number,
   disturb: () => Promise<void> = () => Promise.resolve(),
@@ -31,10 +31,10 @@ export async function followUnderWrites(
   const args = ['import', `redis://127.0.0.1:${sourcePort}`, '--follow', '--verify', '--port', String(targetPort)];
   const importer = await whileWriting(place.start(/^following: the snapshot is loaded/m, ...args));
   await writes.send(client, 500);
-  await runCommand(client, 'FLUSHDB');
+  await sendCommandOrFail(client, 'FLUSHDB');
   await writes.send(client, 500);
-  assert.equal(await runCommand(client, 'CLIENT', 'KILL', 'TYPE', 'replica'), 1);
-  await runCommand(client, 'CLIENT', 'KILL', 'TYPE', 'normal');
+  assert.equal(await sendCommandOrFail(client, 'CLIENT', 'KILL', 'TYPE', 'replica'), 1);
+  await sendCommandOrFail(client, 'CLIENT', 'KILL', 'TYPE', 'normal');
   await whileWriting(importer.waitForOutput(/^reconnected to the source/m));
   await whileWriting(disturb());
   importer.output = '';

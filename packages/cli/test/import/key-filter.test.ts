@@ -11,7 +11,7 @@ import { KeyVerifier } from '../../src/import/key-verifier.ts';
 import { KeyWriter } from '../../src/import/key-writer.ts';
 import { SourceConnectionError } from '../../src/import/source/server-connection.ts';
 import { ImportTally } from '../../src/import/tally.ts';
-import { TargetDatabases } from '../../src/import/target/target-databases.ts';
+import { TargetDatabaseChecker } from '../../src/import/target/target-database-checker.ts';
 import { ImportTarget } from '../../src/import/target/target.ts';
 
 const KEY: RdbKey = { db: 0, name: Buffer.from('key'), expiresAtMs: undefined };
@@ -137,7 +137,7 @@ test('an expired or empty duplicate of an imported key deletes that key, except 
       const writer = new KeyWriter(
         target,
         new ImportTally(assert.fail),
-        new TargetDatabases(target, undefined),
+        new TargetDatabaseChecker(target, undefined),
         replaces,
       );
       await filterInto(writer).run(sourceOf([{ kind: 'string', key: KEY, value: BYTES }, ...duplicate]));

@@ -10,7 +10,7 @@ import { NodeConnections } from '../../src/backup/node-connections.ts';
 import { KeyWriter } from '../../src/import/key-writer.ts';
 import { ImportTally } from '../../src/import/tally.ts';
 import { ImportTarget } from '../../src/import/target/target.ts';
-import { TargetDatabases } from '../../src/import/target/target-databases.ts';
+import { TargetDatabaseChecker } from '../../src/import/target/target-database-checker.ts';
 
 const SOURCE = "#!lua name=lib\nredis.register_function('f', function() return 1 end)";
 const OTHER_SOURCE = SOURCE.replace('return 1', 'return 2');
@@ -45,7 +45,7 @@ async function importInto(context: TestContext, ring: Ring): Promise<string[]> {
   const target = new ImportTarget(ASKED, assert.fail);
   context.mock.method(target, 'attempt', (_: number, ...words: unknown[]) => ring.answer(words));
   const tally = new ImportTally((line) => problems.push(line));
-  await new KeyWriter(target, tally, new TargetDatabases(target, undefined), false).library(Buffer.from(SOURCE));
+  await new KeyWriter(target, tally, new TargetDatabaseChecker(target, undefined), false).library(Buffer.from(SOURCE));
   return problems;
 }
 

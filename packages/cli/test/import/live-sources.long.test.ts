@@ -3,14 +3,19 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { FAR_FUTURE_MS, runCommand, writeEveryType, writeFieldExpiries } from '@torc/testkit/clients/every-type';
+import {
+  FAR_FUTURE_MS,
+  sendCommandOrFail,
+  writeEveryType,
+  writeHashesWithFieldExpiries,
+} from '@torc/testkit/clients/every-type';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { TestCertificateAuthority, tlsPortOf } from '@torc/testkit/processes/certificates';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { findRedisServerOfVersion, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { followUnderWrites, SOURCE_FLAGS } from './follow-under-writes.ts';
@@ -26,7 +31,7 @@ const SERVERS = [
 ];
 
 describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   after(() => place.remove());
 
   for (const { name, program, missing } of SERVERS) {
@@ -38,13 +43,13 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
       using source = await RawRespClient.connect(redis.port);
       using target = await RawRespClient.connect(port);
       await writeEveryType(source);
-      if (!name.endsWith('6.2')) await writeFieldExpiries(source);
+      if (!name.endsWith('6.2')) await writeHashesWithFieldExpiries(source);
       const { code, err } = await place.sh(`torc import redis://127.0.0.1:${redis.port}`, port);
       assert.equal(code, 1);
       assert.match(err, /^db 0, key "stream:large": left out pending entries/m);
-      await runCommand(source, 'XACK', 'stream:large', 'workers', '1000-1', '141000-5001');
+      await sendCommandOrFail(source, 'XACK', 'stream:large', 'workers', '1000-1', '141000-5001');
       await assertSameDatabase(redis.port, port, 0);
-      for (const client of [source, target]) await runCommand(client, 'FLUSHALL');
+      for (const client of [source, target]) await sendCommandOrFail(client, 'FLUSHALL');
       await followUnderWrites(place, redis.port, port);
     });
   }
@@ -57,11 +62,12 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     const importer = await place.start(/^following: the snapshot/m, ...args);
     importer.child.kill('SIGSTOP');
     const commands = [['MULTI'], ['SET', 'a', 'x', 'PX', 500], ['APPEND', 'a', 'y'], ['PEXPIREAT', 'a', FAR_FUTURE_MS]];
-    for (const words of [...commands, ['SET', 'clock', '', 'PX', 600], ['EXEC']]) await runCommand(source, ...words);
+    for (const words of [...commands, ['SET', 'clock', '', 'PX', 600], ['EXEC']])
+      await sendCommandOrFail(source, ...words);
     await until(
       'the first expiry passes',
       LIMIT_MS,
-      async () => (await runCommand(source, 'GET', 'clock')) === null || undefined,
+      async () => (await sendCommandOrFail(source, 'GET', 'clock')) === null || undefined,
     );
     importer.child.kill('SIGCONT');
     assert.equal(await importer.stop(), 0, importer.output);
@@ -73,21 +79,25 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     const port = await place.node();
     using source = await RawRespClient.connect(redis.port);
     using target = await RawRespClient.connect(port);
-    await runCommand(source, 'DEBUG', 'SET-ACTIVE-EXPIRE', 0);
+    await sendCommandOrFail(source, 'DEBUG', 'SET-ACTIVE-EXPIRE', 0);
     const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(port)];
     const importer = await place.start(/^following: the snapshot/m, ...args);
     importer.child.kill('SIGSTOP');
     const commands = [['MULTI'], ['SET', 'hits', 1, 'PX', 500], ['INCR', 'hits'], ['SET', 'clock', '', 'PX', 600]];
-    for (const words of [...commands, ['EXEC']]) await runCommand(source, ...words);
+    for (const words of [...commands, ['EXEC']]) await sendCommandOrFail(source, ...words);
     await until(
       'the expiry passes',
       LIMIT_MS,
-      async () => (await runCommand(source, 'GET', 'clock')) === null || undefined,
+      async () => (await sendCommandOrFail(source, 'GET', 'clock')) === null || undefined,
     );
     importer.child.kill('SIGCONT');
-    await until('the key is back', LIMIT_MS, async () => (await runCommand(target, 'TTL', 'hits')) === -1 || undefined);
+    await until(
+      'the key is back',
+      LIMIT_MS,
+      async () => (await sendCommandOrFail(target, 'TTL', 'hits')) === -1 || undefined,
+    );
     assert.equal(await importer.stop(), 0, importer.output);
-    assert.equal(await runCommand(target, 'GET', 'hits'), null);
+    assert.equal(await sendCommandOrFail(target, 'GET', 'hits'), null);
   });
 
   test('an interrupted import leaves no partial collection, and says how to import again', async () => {
@@ -104,7 +114,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     );
     assert.equal(text, '1\n');
     assert.match(err, /^torc: interrupted while importing\ntorc: .* add --replace$/m);
-    assert.deepEqual(await runCommand(target, 'KEYS', '*'), [Buffer.from('whole')]);
+    assert.deepEqual(await sendCommandOrFail(target, 'KEYS', '*'), [Buffer.from('whole')]);
   });
 
   test('a key with a million tiny elements is imported, verified and exported in a small heap', async () => {
@@ -124,8 +134,8 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     const tlsPort = await freePortRange(1);
     await using redis = await RedisProcess.start(...SOURCE_FLAGS, '--tls-port', String(tlsPort), ...node.flags);
     using source = await RawRespClient.connect(redis.port);
-    await runCommand(source, 'MSET', ...Array.from({ length: 500 }, (_, at) => [`key:${at}`, at]).flat());
-    await runCommand(source, 'ACL', 'SETUSER', 'reader', 'on', '>source-secret', '~*', ...FOLLOWER_RIGHTS);
+    await sendCommandOrFail(source, 'MSET', ...Array.from({ length: 500 }, (_, at) => [`key:${at}`, at]).flat());
+    await sendCommandOrFail(source, 'ACL', 'SETUSER', 'reader', 'on', '>source-secret', '~*', ...FOLLOWER_RIGHTS);
 
     const users = 'user default on nopass ~* &* +@all\nuser mover on >target-secret ~* +@all -@admin\n';
     const flags = ['--aclfile', secrets.write('users.acl', users), '--tls-port', '0', ...node.flags];
@@ -165,8 +175,8 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     const args = ['import', `redis://127.0.0.1:${redis.port}`, '--follow', '--port', String(await place.node())];
     const importer = await place.start(/^following: the snapshot/m, ...args);
     importer.child.kill('SIGSTOP');
-    await runCommand(source, 'CLIENT', 'KILL', 'TYPE', 'replica');
-    for (let count = 0; count < 100; count += 1) await runCommand(source, 'SET', 'a', 'x'.repeat(10_000));
+    await sendCommandOrFail(source, 'CLIENT', 'KILL', 'TYPE', 'replica');
+    for (let count = 0; count < 100; count += 1) await sendCommandOrFail(source, 'SET', 'a', 'x'.repeat(10_000));
     importer.child.kill('SIGCONT');
     assert.equal(await importer.ended, 1);
     assert.match(importer.output, /no longer has the changes.*repl-backlog-size/);
@@ -180,15 +190,15 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     await using second = await start(1);
     using one = await RawRespClient.connect(first.port);
     using two = await RawRespClient.connect(second.port);
-    await runCommand(one, 'CLUSTER', 'ADDSLOTSRANGE', 0, 8191);
-    await runCommand(two, 'CLUSTER', 'ADDSLOTSRANGE', 8192, 16_383);
-    await runCommand(one, 'CLUSTER', 'MEET', '127.0.0.1', second.port, busPort + 1);
+    await sendCommandOrFail(one, 'CLUSTER', 'ADDSLOTSRANGE', 0, 8191);
+    await sendCommandOrFail(two, 'CLUSTER', 'ADDSLOTSRANGE', 8192, 16_383);
+    await sendCommandOrFail(one, 'CLUSTER', 'MEET', '127.0.0.1', second.port, busPort + 1);
     for (const client of [one, two]) {
       const isUp = async (): Promise<boolean> =>
-        replyToText(await runCommand(client, 'CLUSTER', 'INFO')).includes('state:ok');
+        replyToText(await sendCommandOrFail(client, 'CLUSTER', 'INFO')).includes('state:ok');
       await until('the cluster is up', LIMIT_MS, async () => (await isUp()) || undefined);
       const rights = '+psync +replconf +info +ping +cluster|slots +cluster|nodes'.split(' ');
-      await runCommand(client, 'ACL', 'SETUSER', 'mover', 'on', '>secret', ...rights);
+      await sendCommandOrFail(client, 'ACL', 'SETUSER', 'mover', 'on', '>secret', ...rights);
       // Each master accepts its own keys, and redirects the others.
       await Promise.all(Array.from({ length: 500 }, (_, at) => client.command('SET', `key:${at}`, String(at))));
     }
@@ -198,7 +208,14 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     assert.equal(code, 0, err);
     assert.match(text, /^imported 500 keys .*\nverified 500 keys/m);
     assert.match((await place.sh(`${command} --follow`, port)).err, /--follow needs a single server/);
-    await runCommand(one, 'CLUSTER', 'SETSLOT', 5, 'MIGRATING', replyToText(await runCommand(two, 'CLUSTER', 'MYID')));
+    await sendCommandOrFail(
+      one,
+      'CLUSTER',
+      'SETSLOT',
+      5,
+      'MIGRATING',
+      replyToText(await sendCommandOrFail(two, 'CLUSTER', 'MYID')),
+    );
     assert.match((await place.sh(`${command} --replace`, port)).err, /is moving slots/);
   });
 
@@ -217,7 +234,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     await until(
       'the import is under way',
       LIMIT_MS,
-      async () => (await runCommand(target, 'EXISTS', 'list:3')) === 1 || undefined,
+      async () => (await sendCommandOrFail(target, 'EXISTS', 'list:3')) === 1 || undefined,
     );
     await ring.node(1).kill();
     const { code, text, err } = await importing;

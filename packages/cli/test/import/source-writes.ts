@@ -1,6 +1,11 @@
 /** Seeded writes to a Redis server that is being followed, and the comparison of source and target afterwards. */
 import assert from 'node:assert/strict';
-import { readDatabaseContents, FAR_FUTURE_MS, type KeyContents, runCommand } from '@torc/testkit/clients/every-type';
+import {
+  readDatabaseContents,
+  FAR_FUTURE_MS,
+  type KeyTypeValueAndExpiry,
+  sendCommandOrFail,
+} from '@torc/testkit/clients/every-type';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 
 type Words = readonly (string | number)[];
@@ -76,9 +81,9 @@ export class SourceWrites {
 }
 
 /** Reads a database, without the details of streams that an import does not keep or that Redis does not replicate. */
-export async function importedContents(port: number, db: number): Promise<Map<string, KeyContents>> {
+export async function importedContents(port: number, db: number): Promise<Map<string, KeyTypeValueAndExpiry>> {
   using client = await RawRespClient.connect(port);
-  await runCommand(client, 'SELECT', db);
+  await sendCommandOrFail(client, 'SELECT', db);
   const contents = await readDatabaseContents(client);
   for (const { value } of contents.values()) {
     if (typeof value !== 'object' || !('groups' in value)) continue;

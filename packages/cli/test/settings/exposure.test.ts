@@ -8,7 +8,7 @@ import { resolveSettings } from '../../src/settings/resolve-settings.ts';
 import { SettingsError } from '../../src/settings/settings-error.ts';
 import { planStart } from '../../src/settings/start-plan.ts';
 import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
 type Flags = Readonly<Record<string, string>>;
 
@@ -98,7 +98,7 @@ test('inconsistent TLS, peer and bind settings are rejected with the reason', ()
 });
 
 test('--config-check exits with 2 for a non-loopback address without authentication', async () => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   const { code, err } = await place.sh('torc start --bind 192.0.2.1 --config-check');
   await place.remove();
   assert.equal(code, 2);

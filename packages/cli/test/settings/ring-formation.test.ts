@@ -2,28 +2,28 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { parsePeerList } from '@torc/server/settings/peer-list';
-import { ringFormationOf } from '../../src/settings/ring-formation.ts';
+import { ringCreateOrJoinOptionsOf } from '../../src/settings/ring-formation.ts';
 import { SettingsError } from '../../src/settings/settings-error.ts';
 import { ALL_SETTINGS } from '../../src/settings/start-settings.ts';
 
 const ENDPOINT = '127.0.0.1:7379';
 
 test('--bootstrap with --expect, and --join, are parsed into options for creating or joining a ring', () => {
-  assert.deepEqual(ringFormationOf({ mayFound: true, expect: 3, node: 'n1' }), {
+  assert.deepEqual(ringCreateOrJoinOptionsOf({ mayFound: true, expect: 3, node: 'n1' }), {
     how: { expect: 3 },
     own: { node: 'n1' },
   });
-  assert.deepEqual(ringFormationOf({ join: ENDPOINT }), { how: { join: ENDPOINT }, own: {} });
+  assert.deepEqual(ringCreateOrJoinOptionsOf({ join: ENDPOINT }), { how: { join: ENDPOINT }, own: {} });
   const own = { dc: 'd', rack: 'r', hostLabel: 'h', weight: 2 };
-  assert.deepEqual(ringFormationOf({ join: ENDPOINT, ...own }), { how: { join: ENDPOINT }, own });
-  assert.equal(ringFormationOf({ mayFound: true, node: 'n1', members: [] }), undefined);
+  assert.deepEqual(ringCreateOrJoinOptionsOf({ join: ENDPOINT, ...own }), { how: { join: ENDPOINT }, own });
+  assert.equal(ringCreateOrJoinOptionsOf({ mayFound: true, node: 'n1', members: [] }), undefined);
 });
 
 test('with --join-unlisted, a node that is not in --peers joins through the listed nodes', () => {
   const shared = { mayFound: true, joinsUnlisted: true, members: parsePeerList('n1=db1:17379,n2=db2:17379') };
-  assert.equal(ringFormationOf({ ...shared, node: 'n2' }), undefined);
+  assert.equal(ringCreateOrJoinOptionsOf({ ...shared, node: 'n2' }), undefined);
   const how = { join: 'db1:7379', others: ['db2:7379'] };
-  assert.deepEqual(ringFormationOf({ ...shared, node: 'n3' }), { how, own: { node: 'n3' } });
+  assert.deepEqual(ringCreateOrJoinOptionsOf({ ...shared, node: 'n3' }), { how, own: { node: 'n3' } });
 });
 
 test('conflicting settings for creating or joining a ring are rejected with the reason', () => {
@@ -37,7 +37,7 @@ test('conflicting settings for creating or joining a ring are rejected with the 
     [{ node: 'n1', members: [], dc: 'd' }, /set them in the peer list/],
   ] as const) {
     assert.throws(
-      () => ringFormationOf(settings),
+      () => ringCreateOrJoinOptionsOf(settings),
       (error) => error instanceof SettingsError && why.test(error.problems.join()),
     );
   }

@@ -7,9 +7,9 @@ import process from 'node:process';
 import { after, test } from 'node:test';
 import { systemErrorToDiskError } from '@torc/server/ports/disk-fs-file';
 import { startErrorMessage } from '../../src/settings/start-error-message.ts';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 
-const place = new ShellSandbox();
+const place = new TorcShellSandbox();
 after(() => place.remove());
 
 function systemError(code: string): Error {

@@ -16,7 +16,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
-export type CallClock = Pick<Clock, 'monotonicMs' | 'setTimer'>;
+export type CallTimeoutClock = Pick<Clock, 'monotonicMs' | 'setTimer'>;
 
 export class PendingCall {
   readonly level: Level | undefined;
@@ -28,12 +28,12 @@ export class PendingCall {
   mayHaveTakenEffect = false;
   /** Whether the call runs a script, whose errors have a code of their own. */
   runsScript = false;
-  readonly #clock: CallClock;
+  readonly #clock: CallTimeoutClock;
   readonly #signal: AbortSignal | undefined;
   #interruption: TorcError | undefined;
   #interruptListeners: (() => void)[] = [];
 
-  constructor(clock: CallClock, options: CallOptions, timeoutMs: number, isWrite: boolean) {
+  constructor(clock: CallTimeoutClock, options: CallOptions, timeoutMs: number, isWrite: boolean) {
     const limitMs = options.timeoutMs ?? timeoutMs;
     if (!(limitMs > 0 && limitMs <= 2 ** 31))
       throw new TorcError('invalid', 'timeoutMs must be above 0 and at most 2^31');

@@ -9,13 +9,13 @@
  *   the leader, reads of the key fail with `unavailable` until it arrives. Otherwise the version was never committed:
  *   the session forgets it and reads that key at level `strict` from then on.
  */
-import { hintedWriteActorId } from '@torc/base/record/dot';
+import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { bytesOf, bytesToMapKey, type Bytes, type NodeBuffer } from './bytes.ts';
 import type { CallOptions } from './call.ts';
 import { Context } from './context.ts';
 import type { Applied, Reading } from './driver.ts';
 import { TorcError } from './errors.ts';
-import { resolveToSingleValue, type GetOptions, type PutOptions, type Store } from './store.ts';
+import { resolveSiblingsToSingleValue, type GetOptions, type PutOptions, type Store } from './store.ts';
 
 /**
  * Maximum number of keys in a session; calls on further keys fail with `busy`. Published in `docs/reference/limits.md`.
@@ -43,7 +43,7 @@ export class Session {
 
   /** Like `Store.get`, with the session's guarantees. */
   async get(key: Bytes, options: GetOptions = {}): Promise<NodeBuffer | undefined> {
-    return resolveToSingleValue(await this.read(key, options), options.resolver);
+    return resolveSiblingsToSingleValue(await this.read(key, options), options.resolver);
   }
 
   /** Like `Store.read`, with the session's guarantees. */
@@ -96,7 +96,7 @@ export class Session {
 
   #forgetRolledBack(name: string, { seen }: KeyState, { context, met }: Reading): void {
     if (met !== 'linearizable' || context.covers(seen)) return;
-    const hinted = Context.of(seen.vector.filter(({ actor }) => actor >= hintedWriteActorId(0)));
+    const hinted = Context.of(seen.vector.filter(({ actor }) => actor >= actorIdForHintedHandoffWrites(0)));
     if (context.covers(hinted)) this.#keys.set(name, { seen: context, isStrict: true });
   }
 

@@ -4,7 +4,7 @@
  */
 import { groupBy } from '@torc/base/group-by';
 import { bufferOf, bytesOf, bytesToMapKey, type Bytes, type NodeBuffer } from './bytes.ts';
-import { PendingCall, type CallClock, type CallOptions } from './call.ts';
+import { PendingCall, type CallTimeoutClock, type CallOptions } from './call.ts';
 import { Context } from './context.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteParameters } from './driver.ts';
 import { TorcError } from './errors.ts';
@@ -87,13 +87,13 @@ export interface StoreOptions {
  */
 export class Store {
   readonly #driver: StoreDriver;
-  readonly #clock: CallClock;
+  readonly #clock: CallTimeoutClock;
   readonly #options: StoreOptions;
   readonly #subscriptions = new Set<Subscription>();
   #closing: Promise<void> | undefined;
 
   /** @internal */
-  constructor(driver: StoreDriver, clock: CallClock, options: StoreOptions) {
+  constructor(driver: StoreDriver, clock: CallTimeoutClock, options: StoreOptions) {
     this.#driver = driver;
     this.#clock = clock;
     this.#options = options;
@@ -101,7 +101,7 @@ export class Store {
 
   /** Returns the value of a key, or `undefined` if it does not exist. Siblings are merged with `options.resolver`. */
   async get(key: Bytes, options: GetOptions = {}): Promise<NodeBuffer | undefined> {
-    return resolveToSingleValue(await this.read(key, options), options.resolver);
+    return resolveSiblingsToSingleValue(await this.read(key, options), options.resolver);
   }
 
   /** Returns all values of a key, and the context for a write that supersedes them. */
@@ -268,7 +268,10 @@ export class Store {
 }
 
 /** Reduces the values of a read to the single value that `get` returns. */
-export function resolveToSingleValue({ values }: Reading, resolver: Resolver | undefined): NodeBuffer | undefined {
+export function resolveSiblingsToSingleValue(
+  { values }: Reading,
+  resolver: Resolver | undefined,
+): NodeBuffer | undefined {
   const [first, ...others] = values;
   if (first === undefined) return undefined;
   if (resolver !== undefined) return bufferOf(resolver([first, ...others]));

@@ -24,7 +24,7 @@ import {
   parseTorcGetReply,
   parsePublishReply,
   parseDelReply,
-  parseResolveReply,
+  parseResolveWriteOutcomeReply,
   parseEvalReply,
   toUnknownOutcomeError,
 } from './reply-parsers.ts';
@@ -42,7 +42,7 @@ export interface DriverOptions {
   readonly retryBlindWrites?: boolean;
 }
 
-export class CommandDriver implements StoreDriver {
+export class RedisCommandStoreDriver implements StoreDriver {
   readonly #channel: CommandChannel;
   readonly #options: DriverOptions;
 
@@ -121,7 +121,7 @@ export class CommandDriver implements StoreDriver {
 
   resolve(key: Uint8Array, id: string, call: PendingCall): Resolution | Promise<Resolution> {
     const args = ['TORC.RESOLVE', key, id, ...levelWords(call.level ?? this.#options.readLevel)];
-    return this.#ask(call, { key, args, mayRepeat: true }, parseResolveReply);
+    return this.#ask(call, { key, args, mayRepeat: true }, parseResolveWriteOutcomeReply);
   }
 
   eval(

@@ -1,5 +1,5 @@
 /** Converts RESP replies into the library's results and errors. */
-import { CodecError, stripNothingWrittenClause } from '@torc/base/errors';
+import { CodecError, stripNothingWrittenFromMessage } from '@torc/base/errors';
 import { ErrorReply, MapReply, type Reply } from '@torc/wire/resp/reply';
 import { bufferOf } from '../api/bytes.ts';
 import type { PendingCall } from '../api/call.ts';
@@ -49,7 +49,7 @@ export function toUnknownOutcomeError(error: TorcError, { id }: PendingCall): To
   if (error instanceof UnknownOutcome) return error;
   return new UnknownOutcome(
     id,
-    `the write may or may not have been applied: ${stripNothingWrittenClause(error.message)}`,
+    `the write may or may not have been applied: ${stripNothingWrittenFromMessage(error.message)}`,
     {
       cause: error,
     },
@@ -109,7 +109,7 @@ export function parseDelReply(reply: Reply): boolean {
 }
 
 /** Parses the reply to `TORC.RESOLVE`. The outcome is either the whole reply or its first field. */
-export function parseResolveReply(reply: Reply): Resolution {
+export function parseResolveWriteOutcomeReply(reply: Reply): Resolution {
   const words = typeof reply === 'string' || reply instanceof Uint8Array ? [reply] : flatOf(reply);
   const word = words.map((one) => (isText(one) ? textOf(one).toLowerCase() : '')).find((text) => text !== 'outcome');
   if (word === 'applied') return 'applied';

@@ -4,7 +4,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { operationIdText } from '@torc/base/hex';
-import { hintedWriteActorId } from '@torc/base/record/dot';
+import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { bytesOf } from '../../src/api/bytes.ts';
 import { Context } from '../../src/api/context.ts';
 import type { Applied, Reading } from '../../src/api/driver.ts';
@@ -163,7 +163,7 @@ describe('a session', () => {
   });
 
   it('rejects reads of a key until the leader has the hinted-handoff write that the session read earlier', async () => {
-    const hinted = A1.union(Context.of([{ actor: hintedWriteActorId(2), since: 20, upto: 20 }]));
+    const hinted = A1.union(Context.of([{ actor: actorIdForHintedHandoffWrites(2), since: 20, upto: 20 }]));
     const { session } = over([reading(hinted), committed(A1), committed(A1), committed(hinted)]);
     await session.read('k', { level: 'one' });
     await assert.rejects(session.read('k'), (error: TorcError) => error.code === 'unavailable');

@@ -1,6 +1,6 @@
 /** The services that a node provides to the protocol by which members agree on the next topology. */
 import type { Clock } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
 import type { Topology } from '../topology/topology.ts';
 import type { AgreementReply, AgreementRequest, Vote } from './messages.ts';
@@ -11,7 +11,7 @@ export interface AgreementHost {
   readonly actor: number;
   readonly clock: Clock;
   readonly random: Random;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   /** Returns the newest committed topology on this node's disk. */
   topology(): Topology;
   /** Persists a committed topology, then applies it. Resolves to whether it, or a newer one, is now in use. */

@@ -13,7 +13,7 @@
  *    these numbers far enough to skip them.
  */
 import { termAfter } from '../replication/term.ts';
-import { setVoters, skipEpochs } from '../topology/edits.ts';
+import { setVoters, advanceTopologyEpochBy } from '../topology/edits.ts';
 import { withHistoryEntry } from '../topology/history.ts';
 import { memberOf, type Topology } from '../topology/topology.ts';
 import type { AgreementHost } from './host.ts';
@@ -184,7 +184,7 @@ export class Proposer {
 
   #nextTopology(last: Topology, change: TopologyChange, skipReason: string | undefined): Topology | undefined {
     const { actor, clock } = this.#host;
-    const from = skipReason === undefined ? last : skipEpochs(last, this.#epochSkip);
+    const from = skipReason === undefined ? last : advanceTopologyEpochBy(last, this.#epochSkip);
     const next = change(from) ?? from;
     if (next === last) return undefined;
     const by = memberOf(last, actor)?.id ?? String(actor);

@@ -2,7 +2,7 @@
  * A local failure detector, used for routing requests. A peer is considered down if it refused a connection, or has
  * sent nothing for a second despite a pending request. The ring-wide status of a member comes from gossip instead.
  */
-import { BusyNodes } from './busy-nodes.ts';
+import { StallWarningTracker } from './stall-warning-tracker.ts';
 
 /** How long a peer must have sent nothing before it can be considered down. */
 export const SILENCE_TIMEOUT_MS = 1000;
@@ -28,14 +28,14 @@ interface Contact {
 
 export class SilenceDetector {
   /** The silence of a peer that has sent a stall warning is counted from the end of that warning. */
-  readonly busy: BusyNodes = new BusyNodes();
+  readonly busy: StallWarningTracker = new StallWarningTracker();
   readonly #contacts = new Map<number, Contact>();
   /** When `tick` was last called. It is called periodically, so a long gap means that this process was paused. */
   #tickedMs = Number.POSITIVE_INFINITY;
 
   /**
-   * Detects pauses of this process; call it every `SURE_MS / 2`. A pause is not counted as silence of the peers,
-   * because their messages may be waiting unread.
+   * Detects pauses of this process; call it every `PROCESS_PAUSE_THRESHOLD_MS / 2`. A pause is not counted as silence
+   * of the peers, because their messages may be waiting unread.
    */
   tick(nowMs: number): void {
     const sleptMs = nowMs - this.#tickedMs - PROCESS_PAUSE_THRESHOLD_MS;

@@ -7,10 +7,10 @@
  * 3. Only a new incarnation clears a suspicion. A higher counter does not, because it may have been sent before a
  *    crash.
  */
-import { SUSPICIONS_TO_MARK_DOWN, type GossipEntry, HEALTH_STATES, EMPTY_PUBLISHED_STATUS } from './messages.ts';
+import { SUSPICIONS_TO_MARK_DOWN, type GossipEntry, HEALTH_STATES, EMPTY_GOSSIPED_MEMBER_STATUS } from './messages.ts';
 
 export function initialGossipEntry(actor: number): GossipEntry {
-  return { actor, incarnation: 0, counter: 0, health: 'alive', accusers: [], facts: EMPTY_PUBLISHED_STATUS };
+  return { actor, incarnation: 0, counter: 0, health: 'alive', accusers: [], facts: EMPTY_GOSSIPED_MEMBER_STATUS };
 }
 
 /** Returns the same object as `known` if the received entry, `received`, adds nothing. */

@@ -10,7 +10,7 @@
  * 3. Every message to a suspect or down member tells it that status. Members that are down are still pinged.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
 import { LocalHealth } from '../failure/local-health.ts';
 import { HeartbeatMonitor } from '../failure/heartbeat-monitor.ts';
@@ -57,7 +57,7 @@ export interface GossipDeps {
   readonly boot: number;
   readonly clock: Pick<Clock, 'monotonicMs' | 'wallMs'>;
   readonly random: Random;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   send(to: number, message: GossipMessage): void;
   /** Called when this node's gossip state about another member changes. */
   onChange(entry: GossipEntry, before: GossipEntry): void;

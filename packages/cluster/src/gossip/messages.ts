@@ -40,7 +40,7 @@ export interface GossipedMemberStatus {
   readonly horizon: number;
 }
 
-export const EMPTY_PUBLISHED_STATUS: GossipedMemberStatus = {
+export const EMPTY_GOSSIPED_MEMBER_STATUS: GossipedMemberStatus = {
   epoch: 0,
   formatNumber: 0,
   release: '',

@@ -16,7 +16,7 @@
  * 7. Delivery is rate-limited only when no new hints are arriving. While they are arriving, delivery must keep up with
  *    them, because commands wait for earlier hints to be delivered.
  */
-import { STAMPS_PER_MS } from '@torc/base/record/dot';
+import { HYBRID_CLOCK_STAMPS_PER_MS } from '@torc/base/record/dot';
 import { byteRangeOfChanges } from '../replication/changes.ts';
 import { requestsToReplicateWithEntry } from '../replication/leader/entry-requests.ts';
 import { requestIdText } from '../replication/request-log.ts';
@@ -117,7 +117,7 @@ export class HintedHandoff {
     this.#announcedAtStamp = this.#startStamp;
     // Sort by timestamp: the disk returns hints unordered, but each queue must start with its oldest hint.
     for (const hint of hints.toSorted((a, b) => a.stamp - b.stamp))
-      this.#enqueue(hint, Math.max(this.#startStamp - hint.stamp, 0) / STAMPS_PER_MS);
+      this.#enqueue(hint, Math.max(this.#startStamp - hint.stamp, 0) / HYBRID_CLOCK_STAMPS_PER_MS);
   }
 
   /** The sequence number of the newest hint. */

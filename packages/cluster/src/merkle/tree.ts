@@ -44,7 +44,7 @@ export interface TreeNode extends Digest {
 }
 
 /** The hash key: two random 32-bit words, chosen anew for each comparison. */
-export interface DigestSeed {
+export interface DigestHashSeed {
   readonly key0: number;
   readonly key1: number;
 }
@@ -118,7 +118,7 @@ export class MerkleTree {
   }
 }
 
-export function digestOf(entry: KeyAndRecordBytes, { key0, key1 }: DigestSeed): Digest {
+export function digestOf(entry: KeyAndRecordBytes, { key0, key1 }: DigestHashSeed): Digest {
   return { low: wordOf(entry, key0, key1), high: wordOf(entry, key1, ~key0) };
 }
 

@@ -14,7 +14,7 @@ import {
   UNSHARDED_PLACEMENT_CLASS,
 } from '../topology/topology.ts';
 import { planTargetReplicas } from './target-placement.ts';
-import { ChangeRefusal, type MemberChangeRequest, placementGoalOf, startChange } from './requests.ts';
+import { MemberChangeRefusal, type MemberChangeRequest, placementGoalOf, startMemberChange } from './requests.ts';
 
 /**
  * The free disk space that a member needs in order to receive replicas: at least `bytes`, and at least the fraction
@@ -50,7 +50,7 @@ export interface MemberDiskUsageForecast {
   readonly freeBytes: number | null;
 }
 
-export interface ChangePlan {
+export interface MemberChangePlan {
   readonly epoch: number;
   /** The number of replicas to copy, including the unfinished work of earlier changes. */
   readonly replicas: number;
@@ -93,15 +93,15 @@ export function replicaBytesOf(topology: Topology, diskUsages: ReadonlyMap<strin
 
 /**
  * Previews a membership change without applying it. `diskUsages` holds the disk usage of the reachable members and of
- * any joining node. Throws a `TopologyError` (usually a `ChangeRefusal`) if the change is not possible.
+ * any joining node. Throws a `TopologyError` (usually a `MemberChangeRefusal`) if the change is not possible.
  */
-export function planChange(
+export function planMemberChange(
   topology: Topology,
   request: MemberChangeRequest,
   diskUsages: ReadonlyMap<string, DiskUsage>,
-): ChangePlan {
+): MemberChangePlan {
   const silent = topology.members.map(({ id }) => id).filter((id) => !diskUsages.has(id));
-  const next = startChange(topology, request, { by: 'plan', wallMs: 0, silent });
+  const next = startMemberChange(topology, request, { by: 'plan', wallMs: 0, silent });
   const sizes = partitionSizes(topology, diskUsages);
   const bytesOn = (actor: number, holders: Rows): number =>
     Math.round(sizes.reduce((sum, bytes, at) => sum + (holders[at]?.includes(actor) ? bytes : 0), 0));
@@ -208,7 +208,7 @@ function requireFreeSpace(
   const neededBytes = bytes + requiredFreeBytes(bytesBefore + bytes);
   if (arriving.length === 0 || freeBytes === null || freeBytes >= neededBytes) return;
   const mib = (count: number): string => `${Math.ceil(count / 2 ** 20)} MiB`;
-  throw new ChangeRefusal(
+  throw new MemberChangeRefusal(
     'room',
     `${node} would receive ${mib(bytes)} and needs ${mib(neededBytes)} free for that: free ${mib(neededBytes - freeBytes)} more on its disk, lower its weight, or add a node first`,
   );

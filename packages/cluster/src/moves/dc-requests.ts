@@ -9,7 +9,12 @@ import { prefixMessageWithPlacementClass, type Topology } from '../topology/topo
 import { type DataCentreFenceResult, fenceDataCentre } from './fence.ts';
 import { planTargetReplicas, withTargetPlacement } from './target-placement.ts';
 import { mergeMemberChanges, appendToChangeLog } from './unfinished-member-changes.ts';
-import { type ChangeRequestOrigin, ChangeRefusal, type MemberChangeRequest, startChange } from './requests.ts';
+import {
+  type MemberChangeRequestOrigin,
+  MemberChangeRefusal,
+  type MemberChangeRequest,
+  startMemberChange,
+} from './requests.ts';
 import { chooseVoters } from './voters.ts';
 
 export const DC_ACTIONS = ['evacuate', 'fence', 'failback'] as const;
@@ -36,7 +41,7 @@ export interface DcChange extends Omit<DataCentreFenceResult, 'classes'> {
 
 /**
  * Applies a request to evacuate, fence or fail back a data centre to the topology. `sound` holds the members that are
- * reachable and have intact, up-to-date disks. Throws a `ChangeRefusal` if the request is not allowed.
+ * reachable and have intact, up-to-date disks. Throws a `MemberChangeRefusal` if the request is not allowed.
  */
 export function planDcChange(last: Topology, request: DcRequest, sound: ReadonlySet<number>): DcChange {
   const { action, dc } = request;
@@ -48,7 +53,7 @@ export function planDcChange(last: Topology, request: DcRequest, sound: Readonly
     action === 'failback' ? undefined : action === 'fence' ? 'fenced' : 'evacuated',
   );
   if (!membersInService(marked).some(({ state, weight }) => state === 'active' && weight > 0)) {
-    throw new ChangeRefusal(
+    throw new MemberChangeRefusal(
       'copies',
       `no member outside ${dc} can hold the data: add one, or return another data centre to service with torc dc failback`,
     );
@@ -68,10 +73,10 @@ export function planDcChange(last: Topology, request: DcRequest, sound: Readonly
 export function startDcChange(
   change: DcChange,
   { action, dc }: DcRequest,
-  asker: ChangeRequestOrigin,
+  asker: MemberChangeRequestOrigin,
   replicaBytes: number,
 ): Topology {
-  const next = startChange(change.topology, DC_REBALANCE_REQUEST, asker, replicaBytes);
+  const next = startMemberChange(change.topology, DC_REBALANCE_REQUEST, asker, replicaBytes);
   const risk = change.atRisk > 0 ? `: ${change.atRisk} partitions may have lost writes` : '';
   const begun = appendToChangeLog(
     next.changes?.at(-1) as MemberChange,
@@ -86,25 +91,26 @@ function validateRequest(topology: Topology, { action, dc }: DcRequest, sound: R
   const state = outOfServiceDcs(topology).get(dc);
   if (members.length === 0 && (action !== 'failback' || state === undefined)) {
     const known = [...new Set(topology.members.map((member) => member.dc))].sort().join(', ');
-    throw new ChangeRefusal('unknown', `unknown data centre ${dc}; the data centres are ${known}`);
+    throw new MemberChangeRefusal('unknown', `unknown data centre ${dc}; the data centres are ${known}`);
   }
   const namesOf = (answers: boolean): string =>
     members.flatMap(({ actor, id }) => (sound.has(actor) === answers ? [id] : [])).join(', ');
   if (action === 'fence' && namesOf(true) !== '') {
-    throw new ChangeRefusal(
+    throw new MemberChangeRefusal(
       'invalid',
       `${dc} is not lost: ${namesOf(true)} answered. Evacuate it instead, or stop those nodes before fencing it`,
     );
   }
-  if (action === 'evacuate' && state !== undefined) throw new ChangeRefusal('invalid', `${dc} is already ${state}`);
+  if (action === 'evacuate' && state !== undefined)
+    throw new MemberChangeRefusal('invalid', `${dc} is already ${state}`);
   if (action !== 'failback') return;
   if (state === undefined)
-    throw new ChangeRefusal(
+    throw new MemberChangeRefusal(
       'invalid',
       `${dc} is neither evacuated nor fenced, so it is already in service and needs no failback`,
     );
   if (namesOf(false) !== '') {
-    throw new ChangeRefusal(
+    throw new MemberChangeRefusal(
       'invalid',
       `${namesOf(false)} did not answer: start every node of ${dc}, or remove the lost ones`,
     );
@@ -115,7 +121,7 @@ function requireOtherPlace({ classes, members }: Topology, dc: string): void {
   const inDc = new Set(members.filter((member) => member.dc === dc).map(({ actor }) => actor));
   const bound = classes.find(({ homes = [] }) => homes.some((home) => home.some((actor) => inDc.has(actor))));
   if (bound !== undefined)
-    throw new ChangeRefusal(
+    throw new MemberChangeRefusal(
       'copies',
       prefixMessageWithPlacementClass(
         bound.name,

@@ -19,12 +19,12 @@ import { withNextEpoch } from '../topology/edits.ts';
 import {
   pendingLayoutSwitchOf,
   placementClassOfDatabase,
-  hasStagingPlacementClass,
+  hasPlacementClassForLayoutChange,
   partitionIndexesOfDatabase,
   labelsWithLayoutState,
   type LayoutChangeRequest,
   layoutChangeRequestsOf,
-  STAGING_PLACEMENT_CLASS,
+  LAYOUT_CHANGE_PLACEMENT_CLASS,
   type LayoutSwitch,
 } from '../topology/layout-changes.ts';
 import {
@@ -44,7 +44,7 @@ import { withUnshardedPlacementClass } from './unsharded-class.ts';
  *   mistakes the class for an earlier one of the same name.
  * - `edit`: propose this topology.
  */
-export type LayoutStep =
+export type LayoutChangeStep =
   | ({ readonly kind: 'switch' | 'stage' } & LayoutSwitch)
   | { readonly kind: 'edit'; readonly next: Topology };
 
@@ -84,25 +84,27 @@ export function withLayoutChangeRequests(
 /** Returns the request that is being carried out. The others wait for it. */
 export function activeLayoutChangeRequest(topology: Topology): LayoutChangeRequest | undefined {
   const requests = layoutChangeRequestsOf(topology);
-  return requests.find(({ db }) => placementClassOfDatabase(topology, db) === STAGING_PLACEMENT_CLASS) ?? requests[0];
+  return (
+    requests.find(({ db }) => placementClassOfDatabase(topology, db) === LAYOUT_CHANGE_PLACEMENT_CLASS) ?? requests[0]
+  );
 }
 
 /** Returns `undefined` if there is nothing to do, or if the change waits for replicas to move or to be rebuilt. */
-export function nextLayoutStep(topology: Topology): LayoutStep | undefined {
+export function nextLayoutChangeStep(topology: Topology): LayoutChangeStep | undefined {
   if (databasesClosedForLayoutChange(topology) !== undefined || pendingLayoutSwitchOf(topology) !== undefined)
     return undefined;
   const request = activeLayoutChangeRequest(topology);
   if (request === undefined) {
-    if (!hasStagingPlacementClass(topology)) return undefined;
+    if (!hasPlacementClassForLayoutChange(topology)) return undefined;
     return { kind: 'edit', next: withNextEpoch(topology, { classes: renumbered(topology).slice(0, -1) }) };
   }
   const { db } = request;
   const [from, to] = [placementClassOfDatabase(topology, db), finalClassOf(topology, request)];
   if (from === to) return { kind: 'edit', next: withLayoutChangeRequests(topology, []) as Topology };
   if (maySwitch(topology, { db, to })) return { kind: 'switch', db, to };
-  if (from === STAGING_PLACEMENT_CLASS) return aimStaging(topology, db, to);
-  if (hasStagingPlacementClass(topology)) {
-    const staging = { db, to: STAGING_PLACEMENT_CLASS };
+  if (from === LAYOUT_CHANGE_PLACEMENT_CLASS) return aimStaging(topology, db, to);
+  if (hasPlacementClassForLayoutChange(topology)) {
+    const staging = { db, to: LAYOUT_CHANGE_PLACEMENT_CLASS };
     return maySwitch(topology, staging) ? { kind: 'switch', ...staging } : aimStaging(topology, db, from);
   }
   const targets = homesOf(topology, to, db);
@@ -111,13 +113,13 @@ export function nextLayoutStep(topology: Topology): LayoutStep | undefined {
 }
 
 /** Returns the next topology, with an empty staging class on the database's current replicas. */
-export function withStagingPlacementClass(topology: Topology, db: number): Topology {
+export function withPlacementClassForLayoutChange(topology: Topology, db: number): Topology {
   const from = placementClassOfDatabase(topology, db);
   const { replicaCount, replicaCountByDc } = placementClassNamed(topology, from);
   const number = nextPlacementNumber(topology);
   const placements = placementsOf(topology, from, db).map(({ replicas }) => ({ number, replicas }));
   const staging = {
-    name: STAGING_PLACEMENT_CLASS,
+    name: LAYOUT_CHANGE_PLACEMENT_CLASS,
     replicaCount,
     replicaCountByDc,
     placements,
@@ -144,16 +146,16 @@ export function completeLayoutSwitch(topology: Topology): Topology {
   assert(attempt?.epoch === topology.epoch, 'a switch directly follows the start of its attempt');
   assert(maySwitch(topology, attempt), 'a switch moves no record');
   const { db, to } = attempt;
-  const isLast = to !== STAGING_PLACEMENT_CLASS;
+  const isLast = to !== LAYOUT_CHANGE_PLACEMENT_CLASS;
   const requests = layoutChangeRequestsOf(topology).filter((request) => request.db !== db || !isLast);
   return withNextEpoch(topology, {
     buckets: topology.buckets.map((bucket) => (bucket.db === db ? { ...bucket, placementClass: to } : bucket)),
-    classes: renumbered(topology).filter(({ name }) => name !== STAGING_PLACEMENT_CLASS || !isLast),
+    classes: renumbered(topology).filter(({ name }) => name !== LAYOUT_CHANGE_PLACEMENT_CLASS || !isLast),
     labels: labelsWithLayoutState(topology, { requests, attempt: undefined, lastSwitch: attempt }),
   });
 }
 
-export function layoutProgressOf(topology: Topology, request: LayoutChangeRequest): LayoutChangeProgress {
+export function layoutChangeProgressOf(topology: Topology, request: LayoutChangeRequest): LayoutChangeProgress {
   const matches = matchesOf(topology, { db: request.db, to: finalClassOf(topology, request) });
   return { placed: matches.filter(Boolean).length, partitions: matches.length };
 }
@@ -165,7 +167,7 @@ export function canChangeLayoutWithoutCopying(topology: Topology, request: Layou
 
 function finalClassOf(topology: Topology, { db, layout }: LayoutChangeRequest): string {
   const now = placementClassOfDatabase(topology, db);
-  if (now !== STAGING_PLACEMENT_CLASS && databaseLayoutOf(topology, db) === layout) return now;
+  if (now !== LAYOUT_CHANGE_PLACEMENT_CLASS && databaseLayoutOf(topology, db) === layout) return now;
   return layout === 'unsharded' ? UNSHARDED_PLACEMENT_CLASS : (topology.classes[0]?.name ?? '');
 }
 
@@ -184,12 +186,12 @@ function matchesOf(topology: Topology, { db, to }: LayoutSwitch): boolean[] {
 }
 
 /** Makes the staging partitions move to the homes of another class, unless they do already. */
-function aimStaging(topology: Topology, db: number, placementClass: string): LayoutStep | undefined {
+function aimStaging(topology: Topology, db: number, placementClass: string): LayoutChangeStep | undefined {
   const homes = homesOf(topology, placementClass, db);
-  if (JSON.stringify(homes) === JSON.stringify(placementClassNamed(topology, STAGING_PLACEMENT_CLASS).homes))
+  if (JSON.stringify(homes) === JSON.stringify(placementClassNamed(topology, LAYOUT_CHANGE_PLACEMENT_CLASS).homes))
     return undefined;
   const classes = topology.classes.map((placed) =>
-    placed.name === STAGING_PLACEMENT_CLASS ? { ...placed, homes } : placed,
+    placed.name === LAYOUT_CHANGE_PLACEMENT_CLASS ? { ...placed, homes } : placed,
   );
   return { kind: 'edit', next: withNextEpoch(topology, { classes }) };
 }
@@ -205,7 +207,7 @@ function homesOf(topology: Topology, placementClass: string, db: number): (reado
 /** Converts a list with one item for each partition of a class into one with an item for each hash range. */
 function byRange<T>(topology: Topology, placementClass: string, db: number, items: readonly T[]): T[] {
   const isWhole = placementClass === UNSHARDED_PLACEMENT_CLASS;
-  return partitionIndexesOfDatabase(topology, STAGING_PLACEMENT_CLASS, db).map(
+  return partitionIndexesOfDatabase(topology, LAYOUT_CHANGE_PLACEMENT_CLASS, db).map(
     (index) => items[isWhole ? db : index] as T,
   );
 }

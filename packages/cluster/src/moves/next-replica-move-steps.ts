@@ -23,7 +23,7 @@
  *    leader is active (`fence.ts`).
  */
 import { assert } from '@torc/base/assert';
-import { pendingLayoutSwitchOf, hasStagingPlacementClass } from '../topology/layout-changes.ts';
+import { pendingLayoutSwitchOf, hasPlacementClassForLayoutChange } from '../topology/layout-changes.ts';
 import type { ReplicaEdit } from '../topology/replica-edits.ts';
 import { needsUnanimousVote, type Member, type PartitionPlacement, type Topology } from '../topology/topology.ts';
 import {
@@ -178,7 +178,7 @@ function moveContextOf(situation: ReplicaMovePlanningInputs): MoveContext {
     members: new Map(topology.members.map((member) => [member.actor, member])),
     dead,
     away: new Set([...away, ...dead]),
-    steady: open.length > paused.length || hasStagingPlacementClass(topology) ? new Set(up) : steady,
+    steady: open.length > paused.length || hasPlacementClassForLayoutChange(topology) ? new Set(up) : steady,
     isPaused: (actor) => isAllPaused || subjects.has(actor),
   };
 }

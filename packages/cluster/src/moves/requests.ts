@@ -43,7 +43,7 @@ export type MemberChangeRequest =
 export type RefusalCode = 'unknown' | 'invalid' | 'copies' | 'room' | 'unavailable';
 
 /** A rejected membership request. The message says what the operator can do instead. */
-export class ChangeRefusal extends TopologyError {
+export class MemberChangeRefusal extends TopologyError {
   readonly code: RefusalCode;
 
   constructor(code: RefusalCode, message: string) {
@@ -52,7 +52,7 @@ export class ChangeRefusal extends TopologyError {
   }
 }
 
-export interface ChangeRequestOrigin {
+export interface MemberChangeRequestOrigin {
   /** The name of the member that received the request. */
   readonly by: string;
   readonly wallMs: number;
@@ -61,10 +61,10 @@ export interface ChangeRequestOrigin {
 }
 
 /** Returns the next topology, with the new change last in its list. `replicaBytes` is the average replica size. */
-export function startChange(
+export function startMemberChange(
   last: Topology,
   request: MemberChangeRequest,
-  origin: ChangeRequestOrigin,
+  origin: MemberChangeRequestOrigin,
   replicaBytes = 0,
 ): Topology {
   const topology = withTargetPlacement(last);
@@ -98,14 +98,14 @@ export function placementGoalOf(request: MemberChangeRequest): PlacementGoal {
 }
 
 /** Pauses or resumes the moves of a change. Returns `undefined` if it is already in that state. */
-export function pauseChange(
+export function setMemberChangePaused(
   topology: Topology,
   id: number,
   isPaused: boolean,
-  origin: ChangeRequestOrigin,
+  origin: MemberChangeRequestOrigin,
 ): Topology | undefined {
   const change = openChange(topology, id);
-  if (change.state === 'cancelling') throw new ChangeRefusal('invalid', `change ${id} is being cancelled`);
+  if (change.state === 'cancelling') throw new MemberChangeRefusal('invalid', `change ${id} is being cancelled`);
   const state = isPaused ? 'paused' : 'running';
   if (change.state === state) return undefined;
   const line = `${isPaused ? 'paused' : 'resumed'} via ${origin.by}`;
@@ -118,7 +118,11 @@ export function pauseChange(
  * Cancels a membership change by restoring the members' former states and weights, which makes the replicas move back.
  * Returns `undefined` if the change is already cancelled.
  */
-export function cancelChange(topology: Topology, id: number, origin: ChangeRequestOrigin): Topology | undefined {
+export function cancelMemberChange(
+  topology: Topology,
+  id: number,
+  origin: MemberChangeRequestOrigin,
+): Topology | undefined {
   const state = topology.changes?.find((one) => one.id === id)?.state;
   if (state === 'cancelling' || state === 'cancelled') return undefined;
   const change = openChange(topology, id);
@@ -149,13 +153,17 @@ export function cancelChange(topology: Topology, id: number, origin: ChangeReque
 
 function openChange({ changes = [] }: Topology, id: number): MemberChange {
   const change = changes.find((one) => one.id === id);
-  if (change === undefined) throw new ChangeRefusal('unknown', `there is no membership change ${id}`);
+  if (change === undefined) throw new MemberChangeRefusal('unknown', `there is no membership change ${id}`);
   if (!isMemberChangeUnfinished(change))
-    throw new ChangeRefusal('invalid', `change ${id} has ended: it is ${change.state}`);
+    throw new MemberChangeRefusal('invalid', `change ${id} has ended: it is ${change.state}`);
   return change;
 }
 
-function changeOf(topology: Topology, request: MemberChangeRequest, { by, silent }: ChangeRequestOrigin): MemberChange {
+function changeOf(
+  topology: Topology,
+  request: MemberChangeRequest,
+  { by, silent }: MemberChangeRequestOrigin,
+): MemberChange {
   const { kind } = request;
   const node = kind === 'rebalance' ? '' : kind === 'add' ? request.node.id : request.node;
   return {
@@ -191,7 +199,7 @@ function membersAfter(topology: Topology, request: MemberChangeRequest): Members
       return joined({ ...topology, members: changed(topology, request.node, { state: 'leaving' }) }, request.by);
     case 'weight':
       if (requireMember(topology, request.node).state === 'leaving') {
-        throw new ChangeRefusal('invalid', `${request.node} is leaving: cancel that change first`);
+        throw new MemberChangeRefusal('invalid', `${request.node} is leaving: cancel that change first`);
       }
       return { members: changed(topology, request.node, { weight: request.weight }) };
     case 'rebalance':
@@ -203,7 +211,7 @@ function membersBefore(topology: Topology, change: MemberChange, joiner: string)
   const { kind, node, formerWeight } = change;
   if (kind === 'weight') return changed(topology, node, { weight: formerWeight });
   if (kind !== 'add' && leavingMemberOf(topology, change) === undefined) {
-    throw new ChangeRefusal('invalid', `${node} has already left: add it again, with an empty directory`);
+    throw new MemberChangeRefusal('invalid', `${node} has already left: add it again, with an empty directory`);
   }
   return topology.members.map((member) => {
     if (member.id === joiner) return { ...member, state: 'leaving' };
@@ -214,13 +222,13 @@ function membersBefore(topology: Topology, change: MemberChange, joiner: string)
 function joined(topology: Topology, { id, host, rack, dc, weight, address }: JoiningNode): Members {
   const { members, nextActor: actor } = topology;
   if (memberNamed(topology, id) !== undefined) {
-    throw new ChangeRefusal(
+    throw new MemberChangeRefusal(
       'invalid',
       `${id} is already a member: give the new node another name, or, to take the place of ${id}, start it with an empty directory and --join`,
     );
   }
   if (actor > TOPOLOGY_LIMITS.actor)
-    throw new ChangeRefusal('invalid', 'cannot add a member: the ring has no node ids left');
+    throw new MemberChangeRefusal('invalid', 'cannot add a member: the ring has no node ids left');
   const member: Member = { id, actor, host, rack, dc, weight, state: 'active', address };
   return { members: [...members, member], nextActor: actor + 1 };
 }
@@ -234,14 +242,14 @@ export function requireMember(topology: Topology, name: string): Member {
   const member = memberNamed(topology, name);
   if (member !== undefined) return member;
   const names = topology.members.map(({ id }) => id);
-  throw new ChangeRefusal('unknown', `${name} is not a member; the members are ${names.sort().join(', ')}`);
+  throw new MemberChangeRefusal('unknown', `${name} is not a member; the members are ${names.sort().join(', ')}`);
 }
 
 function replanned(topology: Topology, members: Members, goal: PlacementGoal): Topology {
   // Validate the new member list before planning, because the replica planner assumes that it is valid.
   const next = requireValidTopology({ ...topology, ...members });
   if (!next.members.some(({ state, weight }) => state === 'active' && weight > 0)) {
-    throw new ChangeRefusal('copies', 'no member would be left to hold the data: add a node first');
+    throw new MemberChangeRefusal('copies', 'no member would be left to hold the data: add a node first');
   }
   return { ...next, classes: planTargetReplicas(next, goal) };
 }
@@ -273,7 +281,7 @@ function requireReplicaCount(last: Topology, next: Topology, allowsFewer: boolea
     const inDc = (home: readonly number[], dc: string): number =>
       next.members.filter((member) => member.dc === dc && home.includes(member.actor)).length;
     const short = replicaCountByDc.find(({ dc }) => inDc(after, dc) < inDc(before, dc))?.dc;
-    throw new ChangeRefusal(
+    throw new MemberChangeRefusal(
       'copies',
       prefixMessageWithPlacementClass(
         name,
@@ -289,7 +297,7 @@ function requireOtherReplica(topology: Topology, dead: string): void {
     .flatMap(({ placements }) => placements)
     .filter(({ replicas }) => replicas.length > 0 && replicas.every((one) => one.actor === actor || !one.counted));
   if (length === 0) return;
-  throw new ChangeRefusal(
+  throw new MemberChangeRefusal(
     'copies',
     `${dead} is unreachable and has the only replica of ${length} partitions: start it first (with an empty directory if its data is lost)`,
   );

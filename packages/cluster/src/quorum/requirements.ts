@@ -88,7 +88,7 @@ export function quorumRequirementsOf(
  * Whether, at this consistency level, the leader must confirm its leadership with a majority before answering a command
  * that wrote nothing, such as a read. At other levels, holding the leader lease is enough.
  */
-export function needsLeaderConfirmation(level: Level): boolean {
+export function readNeedsLeadershipConfirmation(level: Level): boolean {
   return level === 'strict' || level === 'all';
 }
 

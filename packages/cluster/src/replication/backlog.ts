@@ -14,13 +14,13 @@
 import { assert } from '@torc/base/assert';
 import { readF64, readU32, dataViewOf } from '@torc/base/bytes';
 import type { KeysMissedByFollower } from './catch-up/missed-keys.ts';
-import type { Changes, ReplicaStore, EncodedKeys } from './changes.ts';
+import type { EncodedRecordChanges, ReplicaStore, EncodedKeys } from './changes.ts';
 import { comparePositions, type LogPosition } from './position.ts';
 import { compareTerms, type Term } from './term.ts';
 
 export interface BacklogEntry {
   readonly at: LogPosition;
-  readonly changes: Changes;
+  readonly changes: EncodedRecordChanges;
 }
 
 export interface ChangedKeyHistoryEntry {
@@ -181,7 +181,7 @@ export class Backlog {
     return copy;
   }
 
-  add({ term, number }: LogPosition, changes: Changes): void {
+  add({ term, number }: LogPosition, changes: EncodedRecordChanges): void {
     this.beginTerm(term);
     this.addRange(number, dataViewOf(changes), 0, changes.length);
   }
@@ -274,7 +274,7 @@ export class Backlog {
    * Discards the entries after the log position `commit`, and records the `changes` of a catch-up message in their
    * place. This corresponds to Raft's log truncation.
    */
-  replaceAfter(commit: LogPosition, at: LogPosition, changes: Changes): void {
+  replaceAfter(commit: LogPosition, at: LogPosition, changes: EncodedRecordChanges): void {
     for (const chunk of this.#chunks) {
       for (const start of chunk.startsAfter(commit).reverse()) {
         this.#shrink(chunk, readU32(chunk.bytes, start + SIZE_AT));

@@ -14,7 +14,7 @@ import type { Term } from './term.ts';
  * can also state that a key has no record. The changes of a command may have patches in place of records, which only a
  * replica with exactly the leader's records can apply.
  */
-export type Changes = Uint8Array;
+export type EncodedRecordChanges = Uint8Array;
 
 /**
  * Encoded writes, given as a byte range of a larger buffer. This avoids allocating an array per log entry on the hot
@@ -26,11 +26,11 @@ export interface ChangesByteRange {
   readonly end: number;
 }
 
-export function byteRangeOfChanges(changes: Changes): ChangesByteRange {
+export function byteRangeOfChanges(changes: EncodedRecordChanges): ChangesByteRange {
   return { words: dataViewOf(changes), start: 0, end: changes.length };
 }
 
-export function changesInByteRange({ words, start, end }: ChangesByteRange): Changes {
+export function changesInByteRange({ words, start, end }: ChangesByteRange): EncodedRecordChanges {
   return new Uint8Array(words.buffer, words.byteOffset + start, end - start);
 }
 
@@ -63,7 +63,7 @@ export interface PartitionKeyRange {
 }
 
 /** A background search for the differences between the leader's copy and a follower's. */
-export interface ReplicaComparison {
+export interface RunningReplicaComparison {
   /**
    * The key ranges in which the two replicas differ, sorted by key. `all` if the comparison failed or is not
    * worthwhile; undefined while it is running.
@@ -72,7 +72,7 @@ export interface ReplicaComparison {
 }
 
 /** A request to send a follower the SSTables of a partition. */
-export interface TableTransferRequest {
+export interface SstableTransferRequest {
   readonly partition: number;
   readonly follower: number;
   readonly term: Term;
@@ -86,7 +86,7 @@ export interface TableTransferRequest {
 }
 
 /** A background transfer of a partition's SSTables to a follower. */
-export interface TableTransfer {
+export interface SstableTransfer {
   /** Whether the transfer has taken its snapshot of the SSTables to send. */
   readonly hasBegun: boolean;
   /**
@@ -102,7 +102,7 @@ export interface SstableTransferHost {
    * that worthwhile.
    */
   suit(follower: number): boolean;
-  send(order: TableTransferRequest): TableTransfer;
+  send(order: SstableTransferRequest): SstableTransfer;
   /**
    * Whether SSTables are being installed in the local replica. The replica must accept no other writes during that
    * time.
@@ -121,7 +121,7 @@ export interface ReplicaToMergeIntoLeader {
 
 export interface RecordPageForKeyRange {
   /** Encoded writes that, when applied, replace all records in this page's key range. */
-  readonly changes: Changes;
+  readonly changes: EncodedRecordChanges;
   /** The first key of the next page; undefined on the last page. */
   readonly next: Uint8Array | undefined;
 }
@@ -131,7 +131,7 @@ export interface RecordPageForKeyList {
    * The current records of as many keys from the start of the list as fit into the page. A key without a record is
    * encoded as absent.
    */
-  readonly changes: Changes;
+  readonly changes: EncodedRecordChanges;
   /** The requested keys that did not fit into this page, if any. */
   readonly rest: EncodedKeys | undefined;
 }
@@ -151,7 +151,7 @@ export interface ReplicaStore {
    * Applies changes. The log position `at` is stored with them, so that the list of recently changed keys can be
    * rebuilt after a restart.
    */
-  put(partition: number, changes: Changes, at: LogPosition): void;
+  put(partition: number, changes: EncodedRecordChanges, at: LogPosition): void;
   /** Applies a batch of entries, as `put` does for one. All of their partitions' local replicas must be caught up. */
   putAll(entries: PackedLogEntries, positionIn: (partition: number) => LogPosition): void;
   /** Returns the changes that a command has just made, with complete records in place of any patches. */
@@ -172,7 +172,7 @@ export interface ReplicaStore {
    * disk blocks are being loaded: retry later. Keys of other partitions, which a list from before a partition split may
    * contain, are skipped.
    */
-  valuesOf(partition: number, keys: readonly EncodedKeys[]): Changes | undefined;
+  valuesOf(partition: number, keys: readonly EncodedKeys[]): EncodedRecordChanges | undefined;
   /**
    * Returns the current records of as many keys from the start of the list as fit into one page, and of at least one
    * key. Returns `undefined` while disk blocks are being loaded.
@@ -191,7 +191,11 @@ export interface ReplicaStore {
    * Merges a page of records from another replica into the local one. Each resulting change is passed to `changed`,
    * which returns the number of the append that will replicate it. Returns false if there was no room for all records.
    */
-  gather(source: ReplicaToMergeIntoLeader, page: RecordPageForKeyRange, changed: (changes: Changes) => number): boolean;
+  gather(
+    source: ReplicaToMergeIntoLeader,
+    page: RecordPageForKeyRange,
+    changed: (changes: EncodedRecordChanges) => number,
+  ): boolean;
   /** Whether the local copy may have records that are valid only together: the head and the pages of a collection. */
   hasPages(partition: number): boolean;
   /** Deletes the local copy. */
@@ -208,5 +212,10 @@ export interface ReplicaStore {
    * A version that is absent locally and older than the timestamp `horizon` is skipped, because it may have been
    * deleted and its tombstone purged.
    */
-  merge(partition: number, changes: Changes, number: number, horizon: number): Changes | 'had' | 'loading';
+  merge(
+    partition: number,
+    changes: EncodedRecordChanges,
+    number: number,
+    horizon: number,
+  ): EncodedRecordChanges | 'had' | 'loading';
 }

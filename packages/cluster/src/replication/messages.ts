@@ -3,7 +3,7 @@
  * arrive in order, and a lost append ends its stream; acknowledgements arrive in order too. One message covers many
  * partitions, so electing leaders for all partitions takes one message per peer and round.
  */
-import type { Changes, EncodedKeys } from './changes.ts';
+import type { EncodedRecordChanges, EncodedKeys } from './changes.ts';
 import type { PackedLogEntries } from './codec/entries.ts';
 import type { ReplicaDataStatus, ReplicationStreamId } from './persisted-state.ts';
 import type { LogPosition } from './position.ts';
@@ -96,7 +96,7 @@ export interface CatchUpMessage {
    * the leader or the follower changed after that position.
    */
   readonly since: LogPosition;
-  readonly changes: Changes;
+  readonly changes: EncodedRecordChanges;
   /**
    * The forwarded requests that ran after the log position `since`. The follower stores them so that it can recognize
    * retries. The next field, `requestsSince`, is the timestamp after which the leader's own record of executed requests
@@ -114,7 +114,7 @@ export interface FullCopyChunk {
    * The records in this chunk of the full copy. The first chunk is always empty. Between the first and the second
    * chunk, the leader separately sends the records that it has not committed yet.
    */
-  readonly changes: Changes;
+  readonly changes: EncodedRecordChanges;
   readonly isFirst: boolean;
   /**
    * Whether the follower may overwrite its data as the chunks arrive. If false, it buffers them until the full copy is
@@ -142,7 +142,7 @@ export interface ProbeRequest extends PartitionTerm {
  * was restored from a backup or written by an earlier release.
  */
 export interface FollowerRecordsToMerge extends PartitionTerm {
-  readonly changes: Changes;
+  readonly changes: EncodedRecordChanges;
   /** The first key of the next page; undefined on the last page. */
   readonly next: Uint8Array | undefined;
 }
@@ -240,7 +240,7 @@ export interface Hint {
   readonly partition: number;
   readonly stamp: number;
   /** The key's complete record, encoded as a list of changes. */
-  readonly changes: Changes;
+  readonly changes: EncodedRecordChanges;
 }
 
 /**

@@ -216,7 +216,7 @@ export class Outbox {
   }
 }
 
-export function toStandaloneAck({ stream, number, echoMs }: PiggybackedAck): Ack {
+export function piggybackedAckToAckMessage({ stream, number, echoMs }: PiggybackedAck): Ack {
   return { type: 'ack', stream, number, echoMs, rejected: [], inventories: [], offers: [], condition: 0 };
 }
 

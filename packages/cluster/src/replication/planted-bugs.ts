@@ -1,5 +1,5 @@
 /** Planted bugs. Each disables one rule of the protocol, to verify that the simulator detects the consequences. */
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 
 const BUGS = {
   positionRises: 'leader-position-rises',
@@ -36,7 +36,7 @@ const BUGS = {
 /** The planted bugs that are enabled. All are false in production. */
 export type PlantedReplicationBugs = Readonly<Record<keyof typeof BUGS, boolean>>;
 
-export function plantedReplicationBugsOf(probe: Probe): PlantedReplicationBugs {
+export function plantedReplicationBugsOf(probe: TestInstrumentationProbe): PlantedReplicationBugs {
   return Object.fromEntries(
     Object.entries(BUGS).map(([flaw, bug]) => [flaw, probe.planted(bug)]),
   ) as PlantedReplicationBugs;

@@ -2,9 +2,9 @@
  * The options, injected dependencies and state that are shared by the components of the replication protocol on one
  * node.
  */
-import type { Probe } from '@torc/base/ports/probe';
-import { BusyNodes } from '../failure/busy-nodes.ts';
-import type { ReplicaComparison, ReplicaStore, SstableTransferHost } from './changes.ts';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
+import { StallWarningTracker } from '../failure/stall-warning-tracker.ts';
+import type { RunningReplicaComparison, ReplicaStore, SstableTransferHost } from './changes.ts';
 import type { ElectionCause } from './election/election-cause.ts';
 import { type PlantedReplicationBugs, plantedReplicationBugsOf } from './planted-bugs.ts';
 import { TombstonePurgeHorizon } from './tombstone-purge-horizon.ts';
@@ -60,7 +60,7 @@ export interface ProtocolDeps {
   readonly boot: number;
   readonly store: ReplicaStore;
   readonly options: LeaderOptions;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   /** Returns a hybrid logical clock timestamp greater than any that this node has issued or seen. */
   readonly stamp: () => number;
   readonly nowMs: number;
@@ -81,7 +81,7 @@ export interface ProtocolDeps {
    * Starts to compare the local replica with a follower's, to find the key ranges that differ. If this function is
    * omitted, all key ranges are treated as different.
    */
-  readonly compare?: (partition: number, follower: number) => ReplicaComparison;
+  readonly compare?: (partition: number, follower: number) => RunningReplicaComparison;
   /** Transfers table files for a full copy. If omitted, full copies are sent as individual records. */
   readonly tables?: SstableTransferHost;
   /** Runs `work` now, or returns false to have it retried on the next tick. Default: no pacing. */
@@ -97,7 +97,7 @@ export interface ProtocolDeps {
    */
   readonly wake?: () => void;
   /** The nodes that have sent a stall warning, including this one. Default: none. */
-  readonly busy?: BusyNodes;
+  readonly busy?: StallWarningTracker;
 }
 
 /**
@@ -106,7 +106,7 @@ export interface ProtocolDeps {
  */
 const STREAMS_PER_RESTART = 2 ** 24;
 
-export const ALL_RANGES_DIFFER: ReplicaComparison = { differing: 'all' };
+export const ALL_RANGES_DIFFER: RunningReplicaComparison = { differing: 'all' };
 
 const NO_TABLES: SstableTransferHost = {
   suit: () => false,
@@ -127,17 +127,17 @@ export class ProtocolContext {
   readonly boot: number;
   readonly store: ReplicaStore;
   readonly options: LeaderOptions;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   readonly stamp: () => number;
   readonly onCatchUp: ProtocolDeps['onCatchUp'];
   readonly onElection: ProtocolDeps['onElection'];
   readonly isDamaged: (partition: number) => boolean;
-  readonly compare: (partition: number, follower: number) => ReplicaComparison;
+  readonly compare: (partition: number, follower: number) => RunningReplicaComparison;
   readonly pace: (kind: RateLimitedWorkKind, work: () => void) => boolean;
   readonly tables: SstableTransferHost;
   readonly holdsCommands: () => boolean;
   readonly wake: () => void;
-  readonly busy: BusyNodes;
+  readonly busy: StallWarningTracker;
   /**
    * The reasons why each node should not lead (`Ack.condition` bits), including this node. Nodes with none are omitted.
    */
@@ -195,7 +195,7 @@ export class ProtocolContext {
     this.pace = deps.pace ?? atOnce;
     this.holdsCommands = deps.holdsCommands ?? (() => false);
     this.wake = deps.wake ?? (() => {});
-    this.busy = deps.busy ?? new BusyNodes();
+    this.busy = deps.busy ?? new StallWarningTracker();
     this.node = node;
     this.boot = boot;
     this.store = store;

@@ -14,9 +14,9 @@
  * none.
  */
 import { assert } from '@torc/base/assert';
-import { STAMPS_PER_MS } from '@torc/base/record/dot';
+import { HYBRID_CLOCK_STAMPS_PER_MS } from '@torc/base/record/dot';
 import type { Backlog, BacklogEntry, ChangedKeyHistory } from './backlog.ts';
-import type { Changes, EncodedKeys } from './changes.ts';
+import type { EncodedRecordChanges, EncodedKeys } from './changes.ts';
 import { type RequestLogLimits, RequestLog } from './request-log.ts';
 import {
   commitPositionOf,
@@ -65,7 +65,7 @@ export interface FullCopyProgress {
    * The records of the full copy that have arrived so far. They are buffered here when the replica's existing data must
    * stay intact until the copy is complete. Undefined if the records are written to storage as they arrive.
    */
-  readonly staged: Changes[] | undefined;
+  readonly staged: EncodedRecordChanges[] | undefined;
   /**
    * The keys that the leader has changed since it began to send this full copy, and the keys that had uncommitted
    * changes at that time. When the copy completes, these become the replica's list of recently changed keys
@@ -231,7 +231,7 @@ export class Replica {
    */
   logRequest({ id, reply }: ReplicatedRequest, at: LogPosition, stamp: number, limits: RequestLogLimits): void {
     this.requests.add(id, at, stamp, reply);
-    this.requests.trim(limits.maxRequestIds, limits.replyBytes, stamp - limits.retryMs * STAMPS_PER_MS);
+    this.requests.trim(limits.maxRequestIds, limits.replyBytes, stamp - limits.retryMs * HYBRID_CLOCK_STAMPS_PER_MS);
   }
 
   /**

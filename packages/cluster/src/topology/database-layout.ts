@@ -37,7 +37,7 @@ export function databaseLayoutOf(topology: Topology, db: number): ShardingLayout
  * Returns the next topology, in which the databases have this layout. No data moves. For `unsharded`, the topology must
  * already have the partitions of unsharded databases (`withUnshardedPlacementClass`).
  */
-export function withLayout(topology: Topology, databases: readonly number[], layout: ShardingLayout): Topology {
+export function withDatabaseLayout(topology: Topology, databases: readonly number[], layout: ShardingLayout): Topology {
   const placementClass = layout === 'unsharded' ? UNSHARDED_PLACEMENT_CLASS : (topology.classes[0]?.name ?? '');
   const changes = (db: number): boolean => databases.includes(db) && databaseLayoutOf(topology, db) !== layout;
   const buckets = topology.buckets.map((bucket) => (changes(bucket.db) ? { ...bucket, placementClass } : bucket));
@@ -50,6 +50,9 @@ export function databasesClosedForLayoutChange(topology: Topology): DatabasesClo
 }
 
 /** Returns the next topology, in which exactly the databases of `closure` are closed. */
-export function withClosedDatabases(topology: Topology, closure: DatabasesClosedForLayoutChange | undefined): Topology {
+export function withDatabasesClosedForLayoutChange(
+  topology: Topology,
+  closure: DatabasesClosedForLayoutChange | undefined,
+): Topology {
   return withLabel(topology, CLOSED, closure && `${closure.databases.join(' ')}@${closure.owner}`);
 }

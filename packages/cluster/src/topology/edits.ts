@@ -148,7 +148,7 @@ export function doublePartitions(topology: Topology): Topology {
  * lost, so that their version numbers are not used again. For the same reason, it also skips the replica configuration
  * versions and node ids that those topologies may have assigned.
  */
-export function skipEpochs(topology: Topology, count: number): Topology {
+export function advanceTopologyEpochBy(topology: Topology, count: number): Topology {
   const classes = topology.classes.map((one) => ({
     ...one,
     placements: one.placements.map(({ number, replicas }) => ({ number: number === 0 ? 0 : number + count, replicas })),

@@ -11,7 +11,7 @@ import { type Label, partitionCountOf, type Topology, TopologyError, UNSHARDED_P
  * The placement class that holds one database while its replicas move between the two layouts. It exists only
  * meanwhile. Its name sorts last, so that no other partition's number changes when it is added or removed.
  */
-export const STAGING_PLACEMENT_CLASS = 'unsharded.staging';
+export const LAYOUT_CHANGE_PLACEMENT_CLASS = 'unsharded.staging';
 
 const REQUESTS = 'layout-requests';
 const ATTEMPT = 'layout-attempt';
@@ -63,8 +63,8 @@ export function isShardingRequested(topology: Topology, db: number): boolean {
   return isWanted && databaseLayoutOf(topology, db) === 'unsharded';
 }
 
-export function hasStagingPlacementClass({ classes }: Topology): boolean {
-  return classes.at(-1)?.name === STAGING_PLACEMENT_CLASS;
+export function hasPlacementClassForLayoutChange({ classes }: Topology): boolean {
+  return classes.at(-1)?.name === LAYOUT_CHANGE_PLACEMENT_CLASS;
 }
 
 /** Returns the topology's labels with these parts of the state replaced. */

@@ -3,8 +3,8 @@
 /**
  * The kinds and (below) the states of a membership change. The topology encoding stores each as its index in the list.
  */
-export const CHANGE_KINDS = ['add', 'remove', 'replace', 'weight', 'rebalance'] as const;
-export const CHANGE_STATES = ['running', 'paused', 'cancelling', 'done', 'cancelled'] as const;
+export const MEMBER_CHANGE_KINDS = ['add', 'remove', 'replace', 'weight', 'rebalance'] as const;
+export const MEMBER_CHANGE_STATES = ['running', 'paused', 'cancelling', 'done', 'cancelled'] as const;
 
 export interface ChangeLogLine {
   readonly wallMs: number;
@@ -17,8 +17,8 @@ export interface ChangeLogLine {
 export interface MemberChange {
   /** The id of this membership change. Ids start at 1 and increase. */
   readonly id: number;
-  readonly kind: (typeof CHANGE_KINDS)[number];
-  readonly state: (typeof CHANGE_STATES)[number];
+  readonly kind: (typeof MEMBER_CHANGE_KINDS)[number];
+  readonly state: (typeof MEMBER_CHANGE_STATES)[number];
   /** The name of the affected member; empty for a rebalance. */
   readonly node: string;
   /** The name of the member that replaces `node`; empty for other kinds of change. */

@@ -6,7 +6,7 @@ import type { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { readAscii, readList, readName, writeAscii, writeName } from './codec-fields.ts';
 import { TOPOLOGY_LIMITS } from './limits.ts';
-import { CHANGE_KINDS, CHANGE_STATES, type MemberChange } from './member-change.ts';
+import { MEMBER_CHANGE_KINDS, MEMBER_CHANGE_STATES, type MemberChange } from './member-change.ts';
 import type { Topology } from './topology.ts';
 
 /**
@@ -58,8 +58,8 @@ export function readTopologyV3Fields(reader: ByteReader, body: Topology): Topolo
 
 function writeChange(writer: ByteWriter, change: MemberChange): void {
   writer.u32(change.id);
-  writer.u8(CHANGE_KINDS.indexOf(change.kind));
-  writer.u8(CHANGE_STATES.indexOf(change.state));
+  writer.u8(MEMBER_CHANGE_KINDS.indexOf(change.kind));
+  writer.u8(MEMBER_CHANGE_STATES.indexOf(change.state));
   writer.u8(Number(change.isDead));
   writer.u16(change.weight);
   writer.u16(change.formerWeight);
@@ -76,8 +76,8 @@ function writeChange(writer: ByteWriter, change: MemberChange): void {
 function readChange(reader: ByteReader): MemberChange {
   return {
     id: reader.u32(),
-    kind: reader.choice(CHANGE_KINDS, 'kind of change'),
-    state: reader.choice(CHANGE_STATES, 'state of a change'),
+    kind: reader.choice(MEMBER_CHANGE_KINDS, 'kind of change'),
+    state: reader.choice(MEMBER_CHANGE_STATES, 'state of a change'),
     isDead: reader.choice([false, true], 'flag'),
     weight: reader.u16(),
     formerWeight: reader.u16(),

@@ -5,11 +5,16 @@ import { test } from 'node:test';
 import { CodecError } from '@torc/base/errors';
 import fc from 'fast-check';
 import { decodeGossip, encodeGossip } from '../../src/gossip/codec.ts';
-import { GOSSIP_TYPES, type GossipMessage, HEALTH_STATES, EMPTY_PUBLISHED_STATUS } from '../../src/gossip/messages.ts';
+import {
+  GOSSIP_TYPES,
+  type GossipMessage,
+  HEALTH_STATES,
+  EMPTY_GOSSIPED_MEMBER_STATUS,
+} from '../../src/gossip/messages.ts';
 
 const PAGE = readFileSync(new URL('../../../../docs/internals/protocols/gossip-messages.md', import.meta.url), 'utf8');
 const FACTS = {
-  ...EMPTY_PUBLISHED_STATUS,
+  ...EMPTY_GOSSIPED_MEMBER_STATUS,
   epoch: 5,
   formatNumber: 1,
   release: '0.1.0',
@@ -21,7 +26,14 @@ const EXAMPLE: GossipMessage = {
   third: 0,
   entries: [
     { actor: 1, incarnation: 65_536, counter: 40, health: 'alive', accusers: [], facts: FACTS },
-    { actor: 2, incarnation: 65_537, counter: 12, health: 'down', accusers: [1, 3], facts: EMPTY_PUBLISHED_STATUS },
+    {
+      actor: 2,
+      incarnation: 65_537,
+      counter: 12,
+      health: 'down',
+      accusers: [1, 3],
+      facts: EMPTY_GOSSIPED_MEMBER_STATUS,
+    },
   ],
 };
 

@@ -3,19 +3,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import {
-  nextLayoutStep,
+  nextLayoutChangeStep,
   beginLayoutSwitch,
   withLayoutChangeRequests,
-  withStagingPlacementClass,
+  withPlacementClassForLayoutChange,
   completeLayoutSwitch,
 } from '../../src/moves/layout-steps.ts';
 import type { ShardingLayout } from '../../src/topology/database-layout.ts';
 import { withNextEpoch } from '../../src/topology/edits.ts';
 import {
-  hasStagingPlacementClass,
+  hasPlacementClassForLayoutChange,
   isShardingRequested,
   layoutChangeRequestsOf,
-  STAGING_PLACEMENT_CLASS,
+  LAYOUT_CHANGE_PLACEMENT_CLASS,
 } from '../../src/topology/layout-changes.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
 import { type Topology, UNSHARDED_PLACEMENT_CLASS } from '../../src/topology/topology.ts';
@@ -41,9 +41,9 @@ function numbersOf({ classes }: Topology): number[] {
 
 test("unsharding a database takes one step if no data must move, and raises every replica set's version", () => {
   const before = requested(ringOf(3), 'unsharded');
-  assert.deepEqual(nextLayoutStep(before), { kind: 'switch', ...TO_UNSHARDED });
+  assert.deepEqual(nextLayoutChangeStep(before), { kind: 'switch', ...TO_UNSHARDED });
   const after = completeLayoutSwitch(beginLayoutSwitch(before, TO_UNSHARDED));
-  assert.deepEqual([layoutChangeRequestsOf(after), nextLayoutStep(after)], [[], undefined]);
+  assert.deepEqual([layoutChangeRequestsOf(after), nextLayoutChangeStep(after)], [[], undefined]);
   assert.ok(Math.min(...numbersOf(after)) > Math.max(...numbersOf(before)));
   assert.deepEqual([isShardingRequested(after, 0), isShardingRequested(requested(after, 'sharded'), 0)], [false, true]);
 });
@@ -55,15 +55,15 @@ test("switching a database's sharding layout fails if the topology was edited af
 
 test('unsharding a database does not proceed while a replica is being rebuilt', () => {
   const loss = { kind: 'rebuilding', placementClass: 'default', partition: 5, actor: 2 } as const;
-  assert.equal(nextLayoutStep(changeReplicas(requested(ringOf(3), 'unsharded'), [loss])), undefined);
+  assert.equal(nextLayoutChangeStep(changeReplicas(requested(ringOf(3), 'unsharded'), [loss])), undefined);
 });
 
 test('unsharding a database onto other nodes creates a temporary replica placement, removed on cancellation', () => {
   const before = requested(ringOf(5), 'unsharded');
-  assert.equal(nextLayoutStep(before)?.kind, 'stage');
-  const staging = withStagingPlacementClass(before, 0);
-  assert.deepEqual(nextLayoutStep(staging), { kind: 'switch', db: 0, to: STAGING_PLACEMENT_CLASS });
-  const step = nextLayoutStep(requested(staging, 'sharded'));
-  assert.ok(step?.kind === 'edit' && !hasStagingPlacementClass(step.next));
+  assert.equal(nextLayoutChangeStep(before)?.kind, 'stage');
+  const staging = withPlacementClassForLayoutChange(before, 0);
+  assert.deepEqual(nextLayoutChangeStep(staging), { kind: 'switch', db: 0, to: LAYOUT_CHANGE_PLACEMENT_CLASS });
+  const step = nextLayoutChangeStep(requested(staging, 'sharded'));
+  assert.ok(step?.kind === 'edit' && !hasPlacementClassForLayoutChange(step.next));
   assert.ok(Math.min(...numbersOf(step.next)) > Math.max(...numbersOf(staging)));
 });

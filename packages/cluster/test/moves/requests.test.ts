@@ -8,17 +8,17 @@ import { CodecError } from '@torc/base/errors';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { SimRandom } from '@torc/sim/random';
 import { nextChangeCompletionStep } from '../../src/moves/change-completion.ts';
-import { planChange, type DiskUsage } from '../../src/moves/change-plan.ts';
+import { planMemberChange, type DiskUsage } from '../../src/moves/change-plan.ts';
 import { planDcChange, startDcChange } from '../../src/moves/dc-requests.ts';
 import { targetPlacementOf } from '../../src/moves/target-placement.ts';
 import { nextReplicaMoveSteps } from '../../src/moves/next-replica-move-steps.ts';
 import { leavingMemberOf, unfinishedMemberChanges } from '../../src/moves/unfinished-member-changes.ts';
 import {
-  cancelChange,
-  ChangeRefusal,
+  cancelMemberChange,
+  MemberChangeRefusal,
   type MemberChangeRequest,
-  pauseChange,
-  startChange,
+  setMemberChangePaused,
+  startMemberChange,
 } from '../../src/moves/requests.ts';
 import { chooseVoters } from '../../src/moves/voters.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
@@ -114,7 +114,7 @@ function unlessRefused(topology: Topology, edit: () => Topology | undefined): To
   try {
     return edit() ?? topology;
   } catch (error) {
-    if (!(error instanceof ChangeRefusal)) throw error;
+    if (!(error instanceof MemberChangeRefusal)) throw error;
     return topology;
   }
 }
@@ -125,10 +125,10 @@ test('a single membership change copies exactly as many replicas as its plan pre
     let topology = ringOf(1 + random.below(5), 1 + random.below(4));
     for (let count = 0; count < 5; count += 1) {
       const [last, request] = [topology, drawRequest(random, topology)];
-      const started = unlessRefused(last, () => startChange(last, request, ASKER));
+      const started = unlessRefused(last, () => startMemberChange(last, request, ASKER));
       if (started === last) continue;
       const end = settled(started);
-      assert.equal(end.adds, planChange(last, request, stocksOf(last)).replicas, `seed ${seed}`);
+      assert.equal(end.adds, planMemberChange(last, request, stocksOf(last)).replicas, `seed ${seed}`);
       assert.equal(end.adds, started.changes?.at(-1)?.replicas, `seed ${seed}`);
       topology = end.topology;
     }
@@ -138,16 +138,21 @@ test('a single membership change copies exactly as many replicas as its plan pre
 test('overlapping, paused and cancelled membership changes all end with replicas at the target placement', () => {
   for (let seed = 0; seed < 60; seed += 1) {
     const random = new SimRandom(seed);
-    let topology = startChange(ringOf(1 + random.below(5), 1 + random.below(4)), { kind: 'rebalance' }, ASKER);
+    let topology = startMemberChange(ringOf(1 + random.below(5), 1 + random.below(4)), { kind: 'rebalance' }, ASKER);
     for (let count = 0; count < 10; count += 1) {
       const [last, id] = [topology, 1 + random.below(topology.changes?.length ?? 1)];
-      const start = (): Topology => startChange(last, drawRequest(random, last), ASKER);
-      const edits = [start, start, () => cancelChange(last, id, ASKER), () => pauseChange(last, id, true, ASKER)];
+      const start = (): Topology => startMemberChange(last, drawRequest(random, last), ASKER);
+      const edits = [
+        start,
+        start,
+        () => cancelMemberChange(last, id, ASKER),
+        () => setMemberChangePaused(last, id, true, ASKER),
+      ];
       topology = settled(unlessRefused(last, random.pick(edits)), random.below(5)).topology;
       if (count === 5 && seed % 4 === 0) topology = doublePartitions(topology);
     }
     for (const { id, state } of unfinishedMemberChanges(topology)) {
-      if (state === 'paused') topology = pauseChange(topology, id, false, ASKER) as Topology;
+      if (state === 'paused') topology = setMemberChangePaused(topology, id, false, ASKER) as Topology;
     }
     topology = settled(topology).topology;
     const { homes, placements } = placementClassNamed(topology, 'main');
@@ -172,7 +177,7 @@ test('a rejected membership request has an error code, and a message that sugges
     code: string,
     message: RegExp,
     stocks = stocksOf(ring),
-  ): void => assert.throws(() => planChange(ring, request, stocks), { code, message });
+  ): void => assert.throws(() => planMemberChange(ring, request, stocks), { code, message });
   const remove = { kind: 'remove', node: 'n1' } as const;
   refuses(ringOf(3), remove, 'copies', /2 of its 3 replicas: add a node on another host first, or/);
   refuses(ringOf(3), { kind: 'weight', node: 'n1', weight: 0 }, 'copies', /2 of its 3 replicas/);
@@ -197,7 +202,7 @@ test('a rejected membership request has an error code, and a message that sugges
 
 test('a change plan shows the bytes to copy, the balance and the constraints that cannot be met', () => {
   const ring = ringOf(['d/r1/1', 'd/r1/2', 'd/r2/3']);
-  const plan = planChange(ring, added('n4', 'd/r2/4'), stocksOf(ring));
+  const plan = planMemberChange(ring, added('n4', 'd/r2/4'), stocksOf(ring));
   assert.deepEqual([plan.replicas, plan.bytes, plan.imbalanceAfter], [12, 0.75 * GIB, 0]);
   assert.deepEqual(plan.violations, ['class main: 3 replicas of a partition are in only 2 racks']);
   assert.deepEqual(
@@ -212,8 +217,8 @@ test('a change plan shows the bytes to copy, the balance and the constraints tha
 });
 
 test('a leaving member is removed only once it reports its hints delivered, and an outdated report is ignored', () => {
-  const first = startChange(ringOf(4), { kind: 'weight', node: 'n4', weight: 0 }, ASKER);
-  const leaving = startChange(settled(first).topology, { kind: 'remove', node: 'n4' }, ASKER);
+  const first = startMemberChange(ringOf(4), { kind: 'weight', node: 'n4', weight: 0 }, ASKER);
+  const leaving = startMemberChange(settled(first).topology, { kind: 'remove', node: 'n4' }, ASKER);
   const facts = { down: new Set<number>(), up: new Set([1, 2, 3, 4]), wallMs: 0 };
   assert.equal(nextChangeCompletionStep(leaving, { ...facts, drained: new Map([[4, 1]]) }), undefined);
   assert.equal(nextChangeCompletionStep(leaving, { ...facts, drained: new Map([[4, 2]]) })?.members.length, 3);
@@ -227,7 +232,7 @@ test('voters are spread over data centres, and a member that is down gets no vot
 });
 
 function grown(): Topology {
-  return withLabel(startChange(ringOf(2), added('n3'), ASKER, 1000), 'autoscaler', 'n2');
+  return withLabel(startMemberChange(ringOf(2), added('n3'), ASKER, 1000), 'autoscaler', 'n2');
 }
 
 test('a version 3 topology is decoded from and encoded to the bytes of its fixture', () => {
@@ -257,15 +262,15 @@ test('mutated version 3 bytes with a valid checksum are rejected, or re-encode i
 test('rebalancing a large ring groups replicas into copysets, and copies exactly the planned number', () => {
   const places = Array.from({ length: 16 }, (_, n) => `d/r${n % 4}/h${n % 12}`);
   const topology = ringOf(places, 3, [], 6);
-  const plan = planChange(topology, { kind: 'rebalance' }, stocksOf(topology));
+  const plan = planMemberChange(topology, { kind: 'rebalance' }, stocksOf(topology));
   assert.match(
     plan.warnings.join(),
     /^class main: replicas will be regrouped: .* at most [4-8] others instead of 1\d$/,
   );
-  const end = settled(startChange(topology, { kind: 'rebalance' }, ASKER));
+  const end = settled(startMemberChange(topology, { kind: 'rebalance' }, ASKER));
   assert.deepEqual(unfinishedMemberChanges(end.topology), []);
   assert.equal(end.adds, plan.replicas);
-  const again = planChange(end.topology, { kind: 'rebalance' }, stocksOf(topology));
+  const again = planMemberChange(end.topology, { kind: 'rebalance' }, stocksOf(topology));
   assert.deepEqual([again.replicas, again.warnings], [0, []]);
 });
 
@@ -273,7 +278,7 @@ test('removing a node or data centre moves only the replicas on it, and a node r
   const places = Array.from({ length: 16 }, (_, n) => `d${n < 15 ? n % 3 : 3}/r/h${n}`);
   const topology = ringOf(places, 3, [], 6);
   const share = (3 * 64) / 16;
-  const removal = planChange(topology, { kind: 'remove', node: 'n16' }, stocksOf(topology));
+  const removal = planMemberChange(topology, { kind: 'remove', node: 'n16' }, stocksOf(topology));
   assert.equal(removal.replicas, share);
   assert.match(
     removal.warnings.join(),

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { byteRangeOfChanges } from '../../src/replication/changes.ts';
 import { unpackEntries } from '../../src/replication/codec/entries.ts';
 import { type Ack, type Append, NODE_STOPPING_FLAG } from '../../src/replication/messages.ts';
-import { Outbox, toStandaloneAck as receiptAck } from '../../src/replication/outbox.ts';
+import { Outbox, piggybackedAckToAckMessage as receiptAck } from '../../src/replication/outbox.ts';
 import { OutgoingStreams } from '../../src/replication/leader/streams.ts';
 import { NO_TERM } from '../../src/replication/term.ts';
 

@@ -5,11 +5,11 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
-import { planChange } from '../../src/moves/change-plan.ts';
+import { planMemberChange } from '../../src/moves/change-plan.ts';
 import {
   beginLayoutSwitch,
   withLayoutChangeRequests,
-  withStagingPlacementClass,
+  withPlacementClassForLayoutChange,
   completeLayoutSwitch,
 } from '../../src/moves/layout-steps.ts';
 import { withUnshardedPlacementClass } from '../../src/moves/unsharded-class.ts';
@@ -19,14 +19,14 @@ import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import {
   databasesClosedForLayoutChange,
   unshardedDatabases,
-  withClosedDatabases,
-  withLayout,
+  withDatabasesClosedForLayoutChange,
+  withDatabaseLayout,
 } from '../../src/topology/database-layout.ts';
 import { doublePartitions, withNextEpoch } from '../../src/topology/edits.ts';
 import {
   lastLayoutSwitchOf,
   layoutChangeRequestsOf,
-  STAGING_PLACEMENT_CLASS,
+  LAYOUT_CHANGE_PLACEMENT_CLASS,
 } from '../../src/topology/layout-changes.ts';
 import { placementClassNamed, type Topology, UNSHARDED_PLACEMENT_CLASS } from '../../src/topology/topology.ts';
 
@@ -49,7 +49,7 @@ function shardedRing(members: number): Topology {
 }
 
 function ringOf(members: number): Topology {
-  return withLayout(withUnshardedPlacementClass(shardedRing(members)), [1, 2], 'unsharded');
+  return withDatabaseLayout(withUnshardedPlacementClass(shardedRing(members)), [1, 2], 'unsharded');
 }
 
 test('unsharded databases are spread evenly over the members, and do not affect where sharded ones are placed', () => {
@@ -73,7 +73,10 @@ test('a version 4 topology is decoded from and encoded to the bytes of its fixtu
     [bytes[8], unshardedDatabases(read), databasesClosedForLayoutChange(read)],
     [4, [1, 2], { databases: [0, 2], owner: 'a' }],
   );
-  assert.deepEqual(encodeTopology(withClosedDatabases(ringOf(4), { databases: [0, 2], owner: 'a' })), bytes);
+  assert.deepEqual(
+    encodeTopology(withDatabasesClosedForLayoutChange(ringOf(4), { databases: [0, 2], owner: 'a' })),
+    bytes,
+  );
 });
 
 for (const [fixture, formatNumber, before] of [
@@ -92,13 +95,13 @@ for (const [fixture, formatNumber, before] of [
 test('a version 6 topology in the middle of sharding a database decodes from and encodes to its fixture', () => {
   const requested = withLayoutChangeRequests(ringOf(4), [{ db: 1, layout: 'sharded' }]) as Topology;
   const staged = completeLayoutSwitch(
-    beginLayoutSwitch(withStagingPlacementClass(requested, 1), { db: 1, to: STAGING_PLACEMENT_CLASS }),
+    beginLayoutSwitch(withPlacementClassForLayoutChange(requested, 1), { db: 1, to: LAYOUT_CHANGE_PLACEMENT_CLASS }),
   );
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-6', import.meta.url)));
   const read = decodeTopology(bytes);
   assert.deepEqual(
     [bytes[8], read.buckets[1]?.placementClass, layoutChangeRequestsOf(read), lastLayoutSwitchOf(read)?.db],
-    [6, STAGING_PLACEMENT_CLASS, [{ db: 1, layout: 'sharded' }], 1],
+    [6, LAYOUT_CHANGE_PLACEMENT_CLASS, [{ db: 1, layout: 'sharded' }], 1],
   );
   assert.deepEqual(encodeTopology(staged), bytes);
 });
@@ -143,6 +146,6 @@ test('a membership change plan uses the actual size of an unsharded database tha
       }),
     );
   const request = { kind: 'remove', node: holders[0] as string } as const;
-  assert.equal(planChange(topology, request, stocksWith(20 * GIB)).bytes, 10 * GIB);
-  assert.throws(() => planChange(topology, request, stocksWith(11 * GIB)), /would receive 10240 MiB/);
+  assert.equal(planMemberChange(topology, request, stocksWith(20 * GIB)).bytes, 10 * GIB);
+  assert.throws(() => planMemberChange(topology, request, stocksWith(11 * GIB)), /would receive 10240 MiB/);
 });

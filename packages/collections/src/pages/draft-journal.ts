@@ -4,7 +4,7 @@
  */
 import { dataViewOf } from '@torc/base/bytes';
 import { ByteRange } from '@torc/base/byte-range';
-import { ChangesTooLarge } from '@torc/base/errors';
+import { WriteSetTooLargeError } from '@torc/base/errors';
 
 const CHUNK_BYTES: number = 64 * 1024;
 
@@ -16,10 +16,12 @@ const MAX_DRAFT_BYTES: number = 64 * 1024 * 1024;
 /** Throws a `Refusal` if one write set's drafts may not take this much memory. */
 export function checkPageDraftMemoryLimit(sizeBytes: number): void {
   if (sizeBytes <= MAX_DRAFT_BYTES) return;
-  throw new ChangesTooLarge(`a command or transaction may change at most ${MAX_DRAFT_BYTES} bytes of collections`);
+  throw new WriteSetTooLargeError(
+    `a command or transaction may change at most ${MAX_DRAFT_BYTES} bytes of collections`,
+  );
 }
 
-export class PageDraftJournal {
+export class PageDraftSpliceJournal {
   /** The encoded splices. `reserve` may replace both views. */
   bytes: Uint8Array;
   words: DataView;

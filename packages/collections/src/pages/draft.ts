@@ -10,7 +10,7 @@
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
 import { copyBytes, copyBetweenDataViews } from '@torc/base/bytes';
-import type { PageDraftJournal } from './draft-journal.ts';
+import type { PageDraftSpliceJournal } from './draft-journal.ts';
 
 const NONE = -1;
 const LINK_BYTES = 4;
@@ -20,8 +20,8 @@ const MAX_SPLICED_BYTES = 0xffff;
 /** Extra room in the buffer of an assembled page, so that it can grow without being moved. */
 const SPARE_BYTES = 512;
 
-export class PageDraft {
-  readonly journal: PageDraftJournal;
+export class UncommittedPageDraft {
+  readonly journal: PageDraftSpliceJournal;
   /** The contents before the first splice. They must not change while the draft exists. */
   base: ByteRange;
   /** The size after the last splice. */
@@ -38,7 +38,7 @@ export class PageDraft {
   /** The capacity of the buffer behind `#content`, or 0 while `#content` is the read-only base. */
   #capacityBytes = 0;
 
-  constructor(journal: PageDraftJournal, base: ByteRange) {
+  constructor(journal: PageDraftSpliceJournal, base: ByteRange) {
     this.journal = journal;
     this.base = base;
     this.#content = base;

@@ -11,12 +11,12 @@ import { ByteRange } from '@torc/base/byte-range';
 import { readU32, readU53, writeU53 } from '@torc/base/bytes';
 import { halfSipHash13 } from '@torc/base/hash';
 import { DamagedCollectionError } from './damaged-collection-error.ts';
-import type { PageDraft } from './draft.ts';
-import type { PageDraftJournal } from './draft-journal.ts';
+import type { UncommittedPageDraft } from './draft.ts';
+import type { PageDraftSpliceJournal } from './draft-journal.ts';
 import {
   type CollectionId,
   type CollectionIdAndHashSeed,
-  NO_OP_MEMORY_RELEASE_COUNTER,
+  NO_OP_PAGE_MEMORY_RELEASE_COUNTER,
   COLLECTION_OWNER_KEY_PAGE_NUMBER,
   type PageStore,
   type PageMemoryReleaseCounter,
@@ -48,14 +48,14 @@ export function emptyCollectionHead(treeCount: number, fieldBytes: number): Byte
 }
 
 /** Returns the timestamp in the id of the head that begins at `at`, or 0 if the collection has never had a page. */
-export function readStampOfCollectionId(bytes: Uint8Array, at: number): number {
+export function readCollectionIdTimestamp(bytes: Uint8Array, at: number): number {
   const isPaged = ((bytes[at + 1] as number) & PAGED) !== 0;
   return isPaged ? readU53(bytes, at + TYPE_METADATA_OFFSET + (bytes[at + 3] as number) + 8) : 0;
 }
 
 /** Returns the id of the head that begins at `at`, unless the collection has never had a page. */
 export function readCollectionId(bytes: Uint8Array, at: number): CollectionId | undefined {
-  const stamp = readStampOfCollectionId(bytes, at);
+  const stamp = readCollectionIdTimestamp(bytes, at);
   const idAt = at + TYPE_METADATA_OFFSET + (bytes[at + 3] as number);
   return stamp === 0 ? undefined : { position: readU32(bytes, idAt), actor: readU32(bytes, idAt + 4), stamp };
 }
@@ -81,7 +81,7 @@ export function copyHeadWithNewCollectionId(head: Uint8Array, { position, actor,
   return bytes;
 }
 
-export class CollectionHead {
+export class CollectionHeadRecord {
   readonly store: PageStore;
   readonly treeCount: number;
   /** Undefined until the collection has had a page. */
@@ -96,7 +96,7 @@ export class CollectionHead {
   readonly #releaseCountAtOpen: number;
   #flags: number;
   #nextPage = 0;
-  #draft: PageDraft | undefined;
+  #draft: UncommittedPageDraft | undefined;
 
   constructor(store: PageStore, content: ByteRange) {
     const { bytes, words, start, end } = content;
@@ -104,7 +104,7 @@ export class CollectionHead {
       throw new DamagedCollectionError('unknown encoding');
     this.store = store;
     this.#opened = content;
-    this.#releases = store.releases ?? NO_OP_MEMORY_RELEASE_COUNTER;
+    this.#releases = store.releases ?? NO_OP_PAGE_MEMORY_RELEASE_COUNTER;
     this.#releaseCountAtOpen = this.#releases.count;
     this.#flags = bytes[start + 1] as number;
     this.treeCount = bytes[start + 2] as number;
@@ -135,11 +135,11 @@ export class CollectionHead {
   }
 
   /** The journal into which the bytes of a splice are written. Available after the first splice. */
-  get journal(): PageDraftJournal {
-    return (this.#draft as PageDraft).journal;
+  get journal(): PageDraftSpliceJournal {
+    return (this.#draft as UncommittedPageDraft).journal;
   }
 
-  /** See `PageDraft.splice`. */
+  /** See `UncommittedPageDraft.splice`. */
   splice(offset: number, removedBytes: number, insertedBytes: number): number {
     this.edits += 1;
     return (this.#draft ??= this.store.editHead(this.#opened)).splice(offset, removedBytes, insertedBytes);
@@ -180,7 +180,7 @@ export class CollectionHead {
     return page;
   }
 
-  editPage(number: number, content: ByteRange): PageDraft {
+  editPage(number: number, content: ByteRange): UncommittedPageDraft {
     return this.store.edit(this.identity as CollectionIdAndHashSeed, number, content);
   }
 

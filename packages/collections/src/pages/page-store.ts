@@ -1,6 +1,6 @@
 /** The port through which one collection reads and changes its head and its pages. */
 import type { ByteRange } from '@torc/base/byte-range';
-import type { PageDraft } from './draft.ts';
+import type { UncommittedPageDraft } from './draft.ts';
 import type { TreeSizeLimits } from './tree-size-limits.ts';
 
 /** Identifies a collection's pages. No two collections ever have the same actor and stamp. */
@@ -31,7 +31,7 @@ export interface PageMemoryReleaseCounter {
 }
 
 /** The counter of a store that hands out only copies. */
-export const NO_OP_MEMORY_RELEASE_COUNTER: PageMemoryReleaseCounter = { count: 0 };
+export const NO_OP_PAGE_MEMORY_RELEASE_COUNTER: PageMemoryReleaseCounter = { count: 0 };
 
 export const PAGE_USED_AFTER_RELEASE_MESSAGE = 'a borrowed head or page was used after a memtable was released';
 
@@ -43,7 +43,7 @@ export interface PageStore {
   readonly sizes: TreeSizeLimits;
   /**
    * It must not change while the collection is in use, which the collection asserts. Default:
-   * `NO_OP_MEMORY_RELEASE_COUNTER`.
+   * `NO_OP_PAGE_MEMORY_RELEASE_COUNTER`.
    */
   readonly releases?: PageMemoryReleaseCounter;
   /**
@@ -52,13 +52,13 @@ export interface PageStore {
    */
   read(id: CollectionId, number: number): ByteRange | undefined;
   /** Returns the page's draft. If it has none yet, the new draft starts from `content`, the result of `read`. */
-  edit(id: CollectionId, number: number, content: ByteRange): PageDraft;
+  edit(id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft;
   /** Adds a page, and returns its buffer, which the caller must fill at once. */
   create(id: CollectionId, number: number, sizeBytes: number): ByteRange;
   /** Deletes an existing page. `sizeBytes` is an estimate of its size. */
   free(id: CollectionId, number: number, sizeBytes: number): void;
   /** Like `edit`, for the head. */
-  editHead(content: ByteRange): PageDraft;
+  editHead(content: ByteRange): UncommittedPageDraft;
   /** Chooses the collection's identity, and creates its owner page. */
   identify(): CollectionIdAndHashSeed;
   /** Reports that a subtree was detached, so that its pages are freed later. */

@@ -1,6 +1,6 @@
 /** A borrowed range of bytes: a command's argument, or a key or value inside a page. */
 import { compareBytes, copyBytes, copyBetweenDataViews, equalBytes } from '@torc/base/bytes';
-import { allocateSlabRange } from '@torc/base/slab';
+import { allocateSlabByteRange } from '@torc/base/slab';
 
 export class ByteSpan {
   readonly bytes: Uint8Array;
@@ -35,7 +35,7 @@ export class ByteSpan {
 
   /** Returns a copy, which stays valid after the collection has changed. It should not outlive the request. */
   copy(): ByteSpan {
-    const { bytes, words, start, end } = allocateSlabRange(this.end - this.start);
+    const { bytes, words, start, end } = allocateSlabByteRange(this.end - this.start);
     this.copyTo(bytes, words, start);
     return new ByteSpan(bytes, start, end, words);
   }

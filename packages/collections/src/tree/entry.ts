@@ -7,7 +7,7 @@
  */
 import { compareBytes } from '@torc/base/bytes';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import { type CollectionHead, readPageNumber, writePageNumber } from '../pages/head.ts';
+import { type CollectionHeadRecord, readPageNumber, writePageNumber } from '../pages/head.ts';
 import { OVERFLOW_PAGE_KIND } from '../pages/page-store.ts';
 import { ByteSpan } from '../pages/span.ts';
 import { ROOT_PAGE_NUMBER, LEAF_SLOT_BYTES, type Node, keyPrefixOf } from './node.ts';
@@ -57,7 +57,7 @@ function fitsInline(leaf: Node, keyBytes: number, valueBytes: number, replacedBy
 }
 
 /** Creates the overflow page, and returns the part of the stub that follows the key. */
-function writeOverflow(head: CollectionHead, key: ByteSpan, value: ByteSpan): ByteSpan {
+function writeOverflow(head: CollectionHeadRecord, key: ByteSpan, value: ByteSpan): ByteSpan {
   const hasKey = key.length > MAX_KEY_PREFIX_BYTES;
   const { bytes, words, start } = head.createPage(1 + (hasKey ? key.length : 0) + value.length);
   bytes[start] = OVERFLOW_PAGE_KIND;
@@ -73,13 +73,13 @@ export function hasOverflowPage(leaf: Node, index: number): boolean {
 }
 
 /** The number of key bytes in the entry's body. */
-export function inlineKeyBytes(leaf: Node, index: number): number {
+export function inlineKeyLength(leaf: Node, index: number): number {
   return leaf.words.getUint16(leaf.slotAt(index) + 6, true) & ~OVERFLOWS;
 }
 
 /** The key, or its beginning if the entry is a stub. Here and below, `bodyAt` is `leaf.bodyAt(index)`. */
 export function inlineKey(leaf: Node, index: number, bodyAt: number): ByteSpan {
-  return leaf.span(bodyAt, bodyAt + inlineKeyBytes(leaf, index));
+  return leaf.span(bodyAt, bodyAt + inlineKeyLength(leaf, index));
 }
 
 export function keyOf(leaf: Node, index: number, bodyAt: number): ByteSpan {
@@ -90,13 +90,13 @@ export function keyOf(leaf: Node, index: number, bodyAt: number): ByteSpan {
 export function valueOf(leaf: Node, index: number, bodyAt: number): ByteSpan {
   if (hasOverflowPage(leaf, index))
     return readOverflow(leaf, index, bodyAt).slice(overflowKeyBytes(leaf, index, bodyAt));
-  return leaf.span(bodyAt + inlineKeyBytes(leaf, index), bodyAt + leaf.bodyBytes(index));
+  return leaf.span(bodyAt + inlineKeyLength(leaf, index), bodyAt + leaf.bodyBytes(index));
 }
 
 /** Compares `key` with an entry's key. It reads the overflow page only if the stub does not decide. */
 export function compareWithEntry(key: ByteSpan, leaf: Node, index: number): number {
   const bodyAt = leaf.bodyAt(index);
-  const keyEnd = bodyAt + inlineKeyBytes(leaf, index);
+  const keyEnd = bodyAt + inlineKeyLength(leaf, index);
   if (overflowKeyBytes(leaf, index, bodyAt) === 0) {
     return compareBytes(key.bytes, key.start, key.end, leaf.bytes, bodyAt, keyEnd);
   }
@@ -112,7 +112,7 @@ export function compareWithEntry(key: ByteSpan, leaf: Node, index: number): numb
 }
 
 export function overflowPageOf(leaf: Node, index: number, bodyAt: number): number {
-  return readPageNumber(leaf.words, bodyAt + inlineKeyBytes(leaf, index));
+  return readPageNumber(leaf.words, bodyAt + inlineKeyLength(leaf, index));
 }
 
 /** Frees the overflow pages of the entries in `[from, to)`. */
@@ -128,7 +128,7 @@ export function freeOverflowPages(leaf: Node, from: number, to: number): void {
 /** The number of key bytes in the entry's overflow page, or 0 if the leaf holds the whole key. */
 function overflowKeyBytes(leaf: Node, index: number, bodyAt: number): number {
   if (!hasOverflowPage(leaf, index)) return 0;
-  const keyBytes = leaf.words.getUint32(bodyAt + inlineKeyBytes(leaf, index) + 6, true);
+  const keyBytes = leaf.words.getUint32(bodyAt + inlineKeyLength(leaf, index) + 6, true);
   return keyBytes > MAX_KEY_PREFIX_BYTES ? keyBytes : 0;
 }
 

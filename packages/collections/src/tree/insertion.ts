@@ -8,7 +8,7 @@ import {
   hasOverflowPage,
   MAX_KEY_PREFIX_BYTES,
   inlineKey,
-  inlineKeyBytes,
+  inlineKeyLength,
 } from './entry.ts';
 import {
   type ChildReference,
@@ -57,7 +57,7 @@ export function replaceValue(path: readonly Node[], depth: number, value: ByteSp
   const { index } = leaf;
   const bodyAt = leaf.bodyAt(index);
   const bodyBytes = leaf.bodyBytes(index);
-  if (!hasOverflowPage(leaf, index) && inlineKeyBytes(leaf, index) + value.length === bodyBytes) {
+  if (!hasOverflowPage(leaf, index) && inlineKeyLength(leaf, index) + value.length === bodyBytes) {
     const at = leaf.splice(bodyAt + bodyBytes - value.length, value.length, value.length);
     value.copyTo(leaf.journal.bytes, leaf.journal.words, at);
   } else {
@@ -79,7 +79,7 @@ export function maxNodeBytes({ level, page, root }: Node): number {
 
 function placeOf(path: readonly Node[], depth: number, key: ByteSpan): Place {
   // A new first leaf would need a separator for the old one. Only trees with empty keys need none.
-  let isFront = key.length === 0 && inlineKeyBytes(path[depth] as Node, 0) === 0;
+  let isFront = key.length === 0 && inlineKeyLength(path[depth] as Node, 0) === 0;
   let isBack = true;
   for (let at = 0; at <= depth; at += 1) {
     const { index, slotCount } = path[at] as Node;

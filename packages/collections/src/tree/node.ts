@@ -14,9 +14,9 @@
 import type { ByteRange } from '@torc/base/byte-range';
 import { EMPTY_RANGE } from '@torc/base/byte-range';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import type { PageDraft } from '../pages/draft.ts';
+import type { UncommittedPageDraft } from '../pages/draft.ts';
 import { readPageNumber, writePageNumber } from '../pages/head.ts';
-import type { PageDraftJournal } from '../pages/draft-journal.ts';
+import type { PageDraftSpliceJournal } from '../pages/draft-journal.ts';
 import { ByteSpan } from '../pages/span.ts';
 import type { Root } from './root.ts';
 
@@ -68,7 +68,7 @@ export class Node {
   /** The slot that a cursor's path goes through. */
   index = 0;
   #content: ByteRange = EMPTY_RANGE;
-  #draft: PageDraft | undefined;
+  #draft: UncommittedPageDraft | undefined;
 
   constructor(root: Root) {
     this.root = root;
@@ -184,13 +184,13 @@ export class Node {
   }
 
   /** The journal into which the bytes of a splice are written. Available after the first splice. */
-  get journal(): PageDraftJournal {
-    return this.page === ROOT_PAGE_NUMBER ? this.root.head.journal : (this.#draft as PageDraft).journal;
+  get journal(): PageDraftSpliceJournal {
+    return this.page === ROOT_PAGE_NUMBER ? this.root.head.journal : (this.#draft as UncommittedPageDraft).journal;
   }
 
   /**
-   * Like `PageDraft.splice`, for the position `at` in `bytes`. An edit with several splices must make them from back to
-   * front, so that the positions of the others stay valid.
+   * Like `UncommittedPageDraft.splice`, for the position `at` in `bytes`. An edit with several splices must make them
+   * from back to front, so that the positions of the others stay valid.
    */
   splice(at: number, removedBytes: number, insertedBytes: number): number {
     const { root } = this;

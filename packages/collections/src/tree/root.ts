@@ -1,9 +1,9 @@
 /** The place of one tree in its collection's head. */
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import { type CollectionHead, TREE_HEADER_BYTES } from '../pages/head.ts';
+import { type CollectionHeadRecord, TREE_HEADER_BYTES } from '../pages/head.ts';
 
 export class Root {
-  readonly head: CollectionHead;
+  readonly head: CollectionHeadRecord;
   /** The number of entries in the tree. */
   count: number;
   /** The size of the root node. */
@@ -14,7 +14,7 @@ export class Root {
   readonly #previous: Root | undefined;
   #savedBytes: number;
 
-  constructor(head: CollectionHead, previous: Root | undefined) {
+  constructor(head: CollectionHeadRecord, previous: Root | undefined) {
     this.head = head;
     this.#previous = previous;
     const { words, start, end } = head.content();

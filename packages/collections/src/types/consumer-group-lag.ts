@@ -4,13 +4,13 @@
  */
 import type { Stream } from './stream.ts';
 import type { StreamGroup } from './stream-group.ts';
-import { addInteger64, type Integer64, type StreamId } from './stream-id.ts';
+import { addInteger64, type NumberOrBigInt64, type StreamId } from './stream-id.ts';
 
 type Position = Pick<StreamGroup, 'lastDeliveredId' | 'entriesRead'>;
 
 /** Valid while the stream's entries do not change. */
 export class ConsumerGroupLag {
-  readonly #added: Integer64;
+  readonly #added: NumberOrBigInt64;
   readonly #length: number;
   readonly #firstId: StreamId;
   readonly #lastId: StreamId;
@@ -28,14 +28,14 @@ export class ConsumerGroupLag {
   }
 
   /** Returns a group's number of read entries after it has also read the next entry, `id`. */
-  afterReading(id: StreamId, { lastDeliveredId, entriesRead }: Position): Integer64 | undefined {
+  afterReading(id: StreamId, { lastDeliveredId, entriesRead }: Position): NumberOrBigInt64 | undefined {
     // If the group is behind the first entry, trimming may have removed entries that it never read.
     const isContiguous = lastDeliveredId.compare(this.#firstId) >= 0 && !this.#hasDeletionFrom(lastDeliveredId);
     if (entriesRead !== undefined && isContiguous) return addInteger64(entriesRead, 1);
     return this.#added === 0 ? entriesRead : this.#addedThrough(id);
   }
 
-  lag({ lastDeliveredId, entriesRead }: Position): Integer64 | undefined {
+  lag({ lastDeliveredId, entriesRead }: Position): NumberOrBigInt64 | undefined {
     if (this.#added === 0 || this.#length === 0) return 0;
     if (!this.#hasGaps && lastDeliveredId.compare(this.#firstId) < 0) return this.#length;
     const isExact = entriesRead !== undefined && !this.#hasDeletionFrom(lastDeliveredId);
@@ -48,7 +48,7 @@ export class ConsumerGroupLag {
   }
 
   /** The number of entries that were ever added with an ID up to `id`. It is known only at the ends of the stream. */
-  #addedThrough(id: StreamId): Integer64 | undefined {
+  #addedThrough(id: StreamId): NumberOrBigInt64 | undefined {
     if (id.compare(this.#maxDeletedId) < 0) return undefined;
     if (id.compare(this.#lastId) === 0) return this.#added;
     return !this.#hasGaps && id.compare(this.#firstId) === 0 ? addInteger64(this.#added, 1 - this.#length) : undefined;

@@ -8,7 +8,7 @@
  * The first half of the tree is therefore sorted by time, and the rank of a time is the number of earlier expiries.
  */
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
-import { TreeKeyBuffer } from '../tree-key-buffer.ts';
+import { CompositeTreeKeyBuffer } from '../tree-key-buffer.ts';
 import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
 import type { Tree } from '../tree/tree.ts';
 
@@ -19,8 +19,8 @@ const TIME_KEY_BYTES = 1 + TIME_BYTES;
 const TWO_16 = 65536;
 
 /** The two keys of a field are in use at the same time. */
-const TIME_KEYS = new TreeKeyBuffer();
-const FIELD_KEYS = new TreeKeyBuffer();
+const TIME_KEYS = new CompositeTreeKeyBuffer();
+const FIELD_KEYS = new CompositeTreeKeyBuffer();
 
 /** All times are Unix times in ms. 0 stands for no expiry. */
 export class FieldExpiries {

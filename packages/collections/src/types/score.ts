@@ -3,7 +3,7 @@
  * other bits are also inverted if it is negative. -0 is stored as 0, because both must sort as equal.
  */
 import { readU32BigEndian } from '@torc/base/bytes';
-import { TreeKeyBuffer } from '../tree-key-buffer.ts';
+import { CompositeTreeKeyBuffer } from '../tree-key-buffer.ts';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
 
@@ -11,7 +11,7 @@ export const SCORE_BYTES = 8;
 
 const SIGN = 0x80000000 | 0;
 const DOUBLE = new DataView(new ArrayBuffer(SCORE_BYTES));
-const KEYS = new TreeKeyBuffer();
+const KEYS = new CompositeTreeKeyBuffer();
 
 /** Returns the score followed by the member. The result is valid until the next call of a function that makes a key. */
 export function encodeScoreMemberKey(score: number, member: ByteSpan): ByteSpan {

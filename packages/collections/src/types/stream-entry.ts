@@ -1,6 +1,6 @@
 /** The value of a stream entry: a varint count of its fields and values, then each of them with a varint length. */
 import { copyBytes } from '@torc/base/bytes';
-import { allocateSlabRange } from '@torc/base/slab';
+import { allocateSlabByteRange } from '@torc/base/slab';
 import { varintBytes, writeVarint } from '@torc/base/varint';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import { ByteSpan } from '../pages/span.ts';
@@ -25,7 +25,7 @@ export function encodedEntryBytes({ starts, ends, count }: Strings, first: numbe
 
 /** `sizeBytes` must be the result of `encodedEntryBytes`. */
 export function encodeEntry(strings: Strings, first: number, sizeBytes: number): ByteSpan {
-  const { bytes, words, start, end } = allocateSlabRange(sizeBytes);
+  const { bytes, words, start, end } = allocateSlabByteRange(sizeBytes);
   let at = writeVarint(bytes, start, strings.count - first);
   for (let index = first; index < strings.count; index += 1) {
     const from = strings.starts[index] as number;

@@ -7,14 +7,23 @@
  * 2. A consumer is listed twice: by its name, and by its number. The consumer of each pending entry exists.
  */
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
-import { allocateSlabRange } from '@torc/base/slab';
-import { TreeKeyBuffer } from '../tree-key-buffer.ts';
+import { allocateSlabByteRange } from '@torc/base/slab';
+import { CompositeTreeKeyBuffer } from '../tree-key-buffer.ts';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import { EMPTY_SPAN, ByteSpan } from '../pages/span.ts';
 import type { Cursor } from '../tree/cursor.ts';
 import type { Tree } from '../tree/tree.ts';
 import { CONSUMER_GROUPS_TREE_INDEX, entryIdAt, type Stream } from './stream.ts';
-import { addInteger64, ID_BYTES, type Integer64, MAX_ID, readU64, StreamId, writeU64, ZERO_ID } from './stream-id.ts';
+import {
+  addInteger64,
+  ID_BYTES,
+  type NumberOrBigInt64,
+  MAX_ID,
+  readU64,
+  StreamId,
+  writeU64,
+  ZERO_ID,
+} from './stream-id.ts';
 
 /** The groups themselves are listed by name under this number, which no group has. */
 const DIRECTORY = 0;
@@ -31,7 +40,7 @@ const CONSUMER_BYTES = NUMBER_BYTES + 8;
 const PENDING_BYTES = NUMBER_BYTES + 16;
 
 /** All groups share this buffer, so a key must not be kept across calls. */
-const KEYS = new TreeKeyBuffer();
+const KEYS = new CompositeTreeKeyBuffer();
 
 export interface Consumer {
   readonly number: number;
@@ -45,11 +54,11 @@ export interface PendingStreamEntry {
   /** The number of the consumer. */
   readonly owner: number;
   readonly deliveredAtMs: number;
-  readonly deliveries: Integer64;
+  readonly deliveries: NumberOrBigInt64;
 }
 
 /** Consecutive ranks in the tree. They are outdated once an entry has been added or removed before them. */
-export interface TreeRankRange {
+export interface ConsumerOrPendingEntryRankRange {
   readonly first: number;
   readonly count: number;
 }
@@ -59,7 +68,7 @@ export class StreamGroup {
   readonly name: ByteSpan;
   /** Call `save` after changing this field or the next. */
   lastDeliveredId: StreamId = ZERO_ID;
-  entriesRead: Integer64 | undefined;
+  entriesRead: NumberOrBigInt64 | undefined;
   readonly #tree: Tree;
   readonly #number: number;
 
@@ -114,7 +123,7 @@ export class StreamGroup {
   }
 
   /** The ranks of the consumers, in the order of their names. */
-  consumers(): TreeRankRange {
+  consumers(): ConsumerOrPendingEntryRankRange {
     return this.#sections(NAMES, NAMES);
   }
 
@@ -166,7 +175,7 @@ export class StreamGroup {
   }
 
   /** The ranks of the pending entries of the group, or of one consumer, with IDs from `from` to `to` inclusive. */
-  pendingRanks(consumer?: Consumer, from: StreamId = ZERO_ID, to: StreamId = MAX_ID): TreeRankRange {
+  pendingRanks(consumer?: Consumer, from: StreamId = ZERO_ID, to: StreamId = MAX_ID): ConsumerOrPendingEntryRankRange {
     const first = this.#tree.rankOf(this.#pendingKey(consumer?.number, from));
     const cursor = this.#tree.cursor();
     const isPresent = cursor.find(this.#pendingKey(consumer?.number, to));
@@ -226,12 +235,12 @@ export class StreamGroup {
     return true;
   }
 
-  #sections(firstSection: number, lastSection: number): TreeRankRange {
+  #sections(firstSection: number, lastSection: number): ConsumerOrPendingEntryRankRange {
     const first = this.#tree.rankOf(keyOf(this.#number, firstSection));
     return { first, count: this.#tree.rankOf(keyOf(this.#number, lastSection + 1)) - first };
   }
 
-  #trim({ first, count }: TreeRankRange): void {
+  #trim({ first, count }: ConsumerOrPendingEntryRankRange): void {
     this.stream.collection.trim(CONSUMER_GROUPS_TREE_INDEX, first, count);
   }
 
@@ -261,7 +270,7 @@ function keyOf(group: number, section: number, name: ByteSpan = EMPTY_SPAN, spar
 
 /** Returns a value that starts with `number`. The caller fills the rest. */
 function valueOf(number: number, sizeBytes: number): ByteSpan {
-  const { bytes, words, start, end } = allocateSlabRange(sizeBytes);
+  const { bytes, words, start, end } = allocateSlabByteRange(sizeBytes);
   writeNumber(bytes, start, number);
   return new ByteSpan(bytes, start, end, words);
 }

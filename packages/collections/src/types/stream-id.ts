@@ -2,7 +2,7 @@
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 
 /** A 64-bit integer: a number if it is a safe integer, and otherwise a bigint. Equal values are therefore identical. */
-export type Integer64 = number | bigint;
+export type NumberOrBigInt64 = number | bigint;
 
 export const MAX_U64: bigint = (1n << 64n) - 1n;
 export const ID_BYTES = 16;
@@ -10,33 +10,33 @@ export const ID_BYTES = 16;
 const TWO_32 = 4294967296;
 const MAX_SAFE_HIGH = 0x1fffff;
 
-export function integer64Of(value: bigint): Integer64 {
+export function integer64Of(value: bigint): NumberOrBigInt64 {
   const near = Number(value);
   return Number.isSafeInteger(near) ? near : value;
 }
 
-export function addInteger64(a: Integer64, b: Integer64): Integer64 {
+export function addInteger64(a: NumberOrBigInt64, b: NumberOrBigInt64): NumberOrBigInt64 {
   if (typeof a === 'number' && typeof b === 'number' && Number.isSafeInteger(a + b)) return a + b;
   return integer64Of(BigInt(a) + BigInt(b));
 }
 
-export function readU64(bytes: Uint8Array, at: number): Integer64 {
+export function readU64(bytes: Uint8Array, at: number): NumberOrBigInt64 {
   const high = readU32BigEndian(bytes, at);
   const low = readU32BigEndian(bytes, at + 4);
   return high <= MAX_SAFE_HIGH ? high * TWO_32 + low : (BigInt(high) << 32n) | BigInt(low);
 }
 
-export function writeU64(bytes: Uint8Array, at: number, value: Integer64): void {
+export function writeU64(bytes: Uint8Array, at: number, value: NumberOrBigInt64): void {
   const isSafe = typeof value === 'number';
   writeU32BigEndian(bytes, at, isSafe ? Math.floor(value / TWO_32) : Number(BigInt.asUintN(32, value >> 32n)));
   writeU32BigEndian(bytes, at + 4, isSafe ? value >>> 0 : Number(BigInt.asUintN(32, value)));
 }
 
 export class StreamId {
-  readonly ms: Integer64;
-  readonly sequence: Integer64;
+  readonly ms: NumberOrBigInt64;
+  readonly sequence: NumberOrBigInt64;
 
-  constructor(ms: Integer64, sequence: Integer64) {
+  constructor(ms: NumberOrBigInt64, sequence: NumberOrBigInt64) {
     this.ms = ms;
     this.sequence = sequence;
   }

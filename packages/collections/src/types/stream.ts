@@ -12,7 +12,7 @@ import { ByteSpan } from '../pages/span.ts';
 import { type EmptyCollectionTemplate, emptyCollectionTemplateOf } from '../template.ts';
 import type { Cursor } from '../tree/cursor.ts';
 import type { Tree } from '../tree/tree.ts';
-import { addInteger64, ID_BYTES, type Integer64, readU64, StreamId, writeU64, ZERO_ID } from './stream-id.ts';
+import { addInteger64, ID_BYTES, type NumberOrBigInt64, readU64, StreamId, writeU64, ZERO_ID } from './stream-id.ts';
 
 const ENTRIES_TREE = 0;
 export const CONSUMER_GROUPS_TREE_INDEX = 1;
@@ -61,7 +61,7 @@ export class Stream {
   }
 
   /** The number of entries that were ever added. */
-  get entriesAdded(): Integer64 {
+  get entriesAdded(): NumberOrBigInt64 {
     return this.#long(ADDED_AT);
   }
 
@@ -107,7 +107,7 @@ export class Stream {
   }
 
   /** `id` must not be less than the ID of any entry. */
-  setLast(id: StreamId, entriesAdded: Integer64): void {
+  setLast(id: StreamId, entriesAdded: NumberOrBigInt64): void {
     id.write(SCRATCH.bytes, 0);
     writeU64(SCRATCH.bytes, ID_BYTES, entriesAdded);
     this.collection.setField(LAST_ID_AT, SCRATCH_ID_AND_COUNT);
@@ -142,7 +142,7 @@ export class Stream {
     return StreamId.read(bytes, start + TYPE_METADATA_OFFSET + offset);
   }
 
-  #long(offset: number): Integer64 {
+  #long(offset: number): NumberOrBigInt64 {
     const { bytes, start } = this.collection.head.content();
     return readU64(bytes, start + TYPE_METADATA_OFFSET + offset);
   }

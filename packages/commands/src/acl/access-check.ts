@@ -7,7 +7,7 @@ import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { queuedTransactionCalls } from '../table/keys.ts';
 import { CommandPermissions } from './command-permissions.ts';
-import type { AclAccount, PermissionDenial, RequiredPermissions } from './rights.ts';
+import type { AclUserWithRights, PermissionDenial, RequiredPermissions } from './rights.ts';
 import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from './user.ts';
 
 /** ACL LOG truncates a key or channel to this length. */
@@ -30,7 +30,7 @@ export function permissionErrorOf(call: Call, command: Command): string | undefi
 /** Checks a call against an account's rules, and records a denial in the ACL log. */
 export function checkAndLogDenial(
   { args, server, session }: Call,
-  { rights }: AclAccount,
+  { rights }: AclUserWithRights,
   command: Command,
   db: number,
 ): PermissionDenial | undefined {

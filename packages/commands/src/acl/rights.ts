@@ -47,7 +47,7 @@ export type PermissionDenial =
   /** `index` is the position of `channel` in `RequiredPermissions.channels`. */
   | { readonly reason: 'channel'; readonly channel: string; readonly index: number };
 
-export interface AclAccount {
+export interface AclUserWithRights {
   readonly name: string;
   user: User;
   rights: CompiledAclRights;

@@ -1,26 +1,27 @@
 /** The interface through which commands read and change the ACL users, and the errors of a rejected change. */
 import type { CommandCatalog } from './command-catalog.ts';
-import type { AclAccount } from './rights.ts';
+import type { AclUserWithRights } from './rights.ts';
 
 /**
- * An `AclAccount` remains the same object while its user exists. A change resolves with the names of the affected users
- * once it is durable. If it rejects with a `RuleError`, `UsersError` or `DiskError`, nothing has changed.
+ * An `AclUserWithRights` remains the same object while its user exists. A change resolves with the names of the
+ * affected users once it is durable. If it rejects with a `RuleError`, `UsersError` or `DiskError`, nothing has
+ * changed.
  */
 export interface UserStore {
   readonly catalog: CommandCatalog;
   readonly aclFile: string | undefined;
-  readonly default: AclAccount;
+  readonly default: AclUserWithRights;
   /** All accounts, sorted by user name. */
-  readonly accounts: readonly AclAccount[];
+  readonly accounts: readonly AclUserWithRights[];
   /** Whether `default` is the only user, and needs no password. */
   readonly isUnused: boolean;
   /** The lines of ACL LIST. */
   readonly lines: readonly string[];
   /** Calls `watcher` after every change, whether it was made on this node or on a peer. */
   watch(watcher: () => void): void;
-  find(name: string): AclAccount | undefined;
+  find(name: string): AclUserWithRights | undefined;
   /** Returns the account if the password is correct. An unknown name takes the same time as a wrong password. */
-  authenticate(name: string, password: Uint8Array): AclAccount | undefined;
+  authenticate(name: string, password: Uint8Array): AclUserWithRights | undefined;
   setUser(name: string, rules: readonly string[]): Promise<readonly string[]>;
   deleteUsers(names: readonly string[]): Promise<readonly string[]>;
   /** Replaces the users with those in the ACL file. */

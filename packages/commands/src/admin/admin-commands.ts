@@ -1,4 +1,6 @@
-/** Lists the administrative commands, which need an `AdminServer`. Add the commands of a new source file here. */
+/**
+ * Lists the administrative commands, which need an `AdminCommandServices`. Add the commands of a new source file here.
+ */
 import type { Command } from '../command.ts';
 import { defineCommandGroup } from '../table/row.ts';
 import { client } from './clients/client.ts';
@@ -15,9 +17,9 @@ import { torcAutoscale } from './ring/autoscale.ts';
 import { torcCompact } from './ring/compact.ts';
 import { torcRepair, torcVerify } from './ring/compare.ts';
 import { torcDb } from './ring/db.ts';
-import { torcDc, torcQuiesce } from './ring/dc.ts';
-import { torcHot } from './ring/hot.ts';
-import { torcMoves } from './ring/moves.ts';
+import { torcDataCentreCommand, torcQuiesceMemberCommand } from './ring/dc.ts';
+import { torcHotSpotsCommand } from './ring/hot.ts';
+import { torcReplicaMovesCommand } from './ring/moves.ts';
 import { torcRecover } from './ring/recover.ts';
 import { torcTopology, torcVoters } from './ring/topology.ts';
 import { sentinel } from './sentinel/sentinel.ts';
@@ -52,12 +54,12 @@ export const ADMIN_COMMANDS: readonly Command[] = [
   ...defineCommandGroup('pubsub', SUBSCRIBE_COMMANDS),
   ...defineCommandGroup('cluster', [cluster, torcSlots]),
   ...defineCommandGroup('server', [
-    torcDc,
-    torcQuiesce,
+    torcDataCentreCommand,
+    torcQuiesceMemberCommand,
     torcDb,
     torcAutoscale,
-    torcHot,
-    torcMoves,
+    torcHotSpotsCommand,
+    torcReplicaMovesCommand,
     torcRecover,
     torcRepair,
     torcVerify,

@@ -4,7 +4,7 @@
  */
 import type { AdvertisedAddress, LocalEndpoint } from '@torc/base/address';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
-import type { Call, CommandServerServices } from '../call.ts';
+import type { Call, ServicesForCommands } from '../call.ts';
 import type { CommandTable } from '../table/command-table.ts';
 import type { ContainerCommandRow, CommandTableRow, Subcommand } from '../table/row.ts';
 import type { AdminRingAccess } from './admin-ring.ts';
@@ -15,13 +15,13 @@ import type { CommandStats } from './info/command-stats.ts';
 import type { Monitors } from './monitor/monitors.ts';
 import type { SentinelEventPublisher } from './sentinel/sentinel-event-publisher.ts';
 
-export type AdminCall = Call<AdminServer>;
-export type AdminCommandRow = CommandTableRow<AdminServer>;
-export type AdminContainerCommand = ContainerCommandRow<AdminServer>;
-export type AdminSubcommand = Subcommand<AdminServer>;
+export type AdminCall = Call<AdminCommandServices>;
+export type AdminCommandRow = CommandTableRow<AdminCommandServices>;
+export type AdminContainerCommand = ContainerCommandRow<AdminCommandServices>;
+export type AdminSubcommand = Subcommand<AdminCommandServices>;
 
-export interface AdminServer
-  extends CommandServerServices,
+export interface AdminCommandServices
+  extends ServicesForCommands,
     ServerSettings,
     ServerCounters,
     ClientConnections,
@@ -35,7 +35,7 @@ export interface AdminServer
   /** The encoding thresholds that CONFIG SET has changed. They have no effect. */
   readonly encodingThresholds: Map<string, number>;
   readonly monitors: Monitors;
-  readonly saves: SaveCheckpointControl;
+  readonly saves: SaveCommandCheckpointer;
   /** The days left until the node's certificates expire, or `undefined` if the node has no certificate. */
   certificateDays(): CertificateDaysLeft | undefined;
   /** Disk space used by the data directory. */
@@ -115,14 +115,14 @@ export interface ProcessInfo {
   /** The name, release and architecture of the operating system, and the word size. */
   platform(): { readonly os: string; readonly archBits: number };
   /**
-   * Returns bytes from the operating system's generator. Unlike `CommandServerServices.random`, it is suitable for
+   * Returns bytes from the operating system's generator. Unlike `ServicesForCommands.random`, it is suitable for
    * secrets.
    */
   secureRandomBytes(count: number): Uint8Array;
 }
 
 /** The checkpoints that SAVE and BGSAVE write into the data directory. */
-export interface SaveCheckpointControl {
+export interface SaveCommandCheckpointer {
   readonly isRunning: boolean;
   /** The time of the last successful save, or of the process start. */
   readonly lastMs: number;

@@ -2,7 +2,7 @@
 import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from '../acl/user.ts';
 import { type CommandArgs, isKeywordArg } from '../args.ts';
 import type { Call } from '../call.ts';
-import { copyValue, countHitOrMiss, readString } from '../key-access.ts';
+import { readStringCopy, countHitOrMiss, readString } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
@@ -33,7 +33,7 @@ function* runFields(call: Call, isReadOnly: boolean): TimeSlicedSteps {
   if (typeof steps === 'string') return reply.error(steps);
   const length = byteLengthNeededForWrites(steps);
   if (length === 0) {
-    const stored = copyValue(call, 1);
+    const stored = readStringCopy(call, 1);
     yield* applyOperations(reply, stored ?? new Uint8Array(0), steps);
     // The lookup is counted last, because the command may be started again at a yield.
     return countHitOrMiss(call, 1, stored !== undefined);

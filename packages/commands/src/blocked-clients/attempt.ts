@@ -2,7 +2,7 @@
 import { RoutedRequestWithCallback, type RequestOutcome } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
-import type { Command, AsyncPreparationResult } from '../command.ts';
+import type { Command, CommandPreparationResult } from '../command.ts';
 import { execute } from '../execute.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { encodeBlockingAttempt, leaderExecutionTimeUsOf } from '../routing/wire-format.ts';
@@ -28,7 +28,7 @@ export function tryBlockingCommandLocally(
   call: Call,
   command: Command,
   onResult: BlockingAttemptCallback,
-  prepared?: AsyncPreparationResult,
+  prepared?: CommandPreparationResult,
 ): void {
   const { reply, server } = call;
   const beganMs = server.clock.monotonicMs();
@@ -49,13 +49,13 @@ function resumeLocally(
   call: Call,
   command: Command,
   onResult: BlockingAttemptCallback,
-  prepared: AsyncPreparationResult,
+  prepared: CommandPreparationResult,
 ): void {
   if (call.session.closing || call.ringHost !== undefined) onResult(undefined);
   else tryBlockingCommandLocally(call, command, onResult, prepared);
 }
 
-export interface BlockingAttemptRoute {
+export interface BlockingCommandRoute {
   readonly ringHost: RingAccess;
   readonly rangeId: number;
   /** The client's session. */
@@ -69,7 +69,7 @@ export interface BlockingAttemptRoute {
 export function tryBlockingCommandAtLeader(
   { args, db, origin, reply }: Call,
   command: Command,
-  { ringHost: { leaders, ring }, rangeId, session }: BlockingAttemptRoute,
+  { ringHost: { leaders, ring }, rangeId, session }: BlockingCommandRoute,
   onResult: BlockingAttemptCallback,
 ): void {
   const { writes } = command;

@@ -15,7 +15,7 @@ import { argsFromValues, type CommandArgs, copyArgs } from '../args.ts';
 import { awaitedKeys, type BlockingCommand, waitConditionOf } from '../blocking-specs/wait-condition.ts';
 import type { Call } from '../call.ts';
 import { encodeForwardedCommand } from '../routing/wire-format.ts';
-import { isStillBlockedReply, retryArgsOfStillBlockedReply } from '../routing/empty-attempt.ts';
+import { isStillBlockedReply, decodeBlockingRetryArgs } from '../routing/empty-attempt.ts';
 import { encodeErrorReply } from '../routing/reply-from-leader-result.ts';
 import { isError } from '../routing/reply-parsing.ts';
 import { CROSS_SLOT, routingErrorReply, HashRangeOfKeysFinder } from '../routing/shared-hash-range.ts';
@@ -179,7 +179,7 @@ export class BlockedCall {
     if (this.#isSettled) return;
     if (result === undefined) part.isDue = true;
     else if (isStillBlockedReply(result.reply)) {
-      part.args = retryArgsOfStillBlockedReply(result.reply) ?? part.args;
+      part.args = decodeBlockingRetryArgs(result.reply) ?? part.args;
       if (this.hasWaited) this.#arm(part);
     } else if (isError(result.reply) || this.#parts.length === 1 || this.command.blocking.readsAllKeys !== true) {
       // Return the entries that earlier attempts have read. The client's next call will get the error.

@@ -3,7 +3,7 @@ import type { WaitCondition } from '@torc/node/blocking/waiters';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { BlockingSpec, Command } from '../command.ts';
-import { CommandAborted, failureText } from '../errors.ts';
+import { CommandAborted, errorReplyOfException } from '../errors.ts';
 import { keyArguments, copyKeyArg } from '../table/keys.ts';
 
 export interface BlockingCommand extends Command {
@@ -37,7 +37,7 @@ export function waitConditionOf(call: Call, command: BlockingCommand): WaitCondi
     try {
       return blocking.isReady?.(call, awaited[index] as number) === true;
     } catch (error) {
-      if (failureText(error) === undefined) throw error;
+      if (errorReplyOfException(error) === undefined) throw error;
       // The next attempt reports the error.
       return true;
     }

@@ -2,7 +2,7 @@
 import { type Level, levelText } from '@torc/node/admin/ring-api';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { RING_ONLY_ERROR } from '../errors.ts';
+import { COMMAND_REQUIRES_RING_ERROR } from '../errors.ts';
 import { parseConsistencyLevelArg } from '../routing/levels.ts';
 import type { CommandTableRow } from '../table/row.ts';
 
@@ -20,7 +20,7 @@ const torcLevel: CommandTableRow = {
     // detect a standalone node. Without the error, that client would connect to the address in CLUSTER SLOTS instead of
     // its configured address. If the client connects through a tunnel, the CLUSTER SLOTS address may reach a different
     // server.
-    if (call.ringHost === undefined && call.args.count === 1) return call.reply.error(RING_ONLY_ERROR);
+    if (call.ringHost === undefined && call.args.count === 1) return call.reply.error(COMMAND_REQUIRES_RING_ERROR);
     const { reply } = call;
     const problem = setLevels(call);
     if (problem !== undefined) return reply.error(problem);

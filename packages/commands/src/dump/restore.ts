@@ -1,7 +1,7 @@
 /** RESTORE: creates a key from a DUMP payload of Redis, Valkey or Torc. */
 import { CodecError } from '@torc/base/errors';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
-import type { KeyEvent } from '@torc/rdb/events';
+import type { KeyValueParseEvent } from '@torc/rdb/events';
 import { RDB_VALUE_TYPE } from '@torc/rdb/format';
 import { parseDumpPayload } from '@torc/rdb/payload';
 import { ValueReader } from '@torc/rdb/read/value-reader';
@@ -81,7 +81,7 @@ function parse(call: Call): { readonly replaces: boolean; readonly isAbsolute: b
 /** Returns false, and writes nothing, for a hash whose fields have all expired. */
 function* store(
   call: Call,
-  events: Iterable<KeyEvent | undefined>,
+  events: Iterable<KeyValueParseEvent | undefined>,
   expiresAtMs: number,
   existed: boolean,
 ): TimeSlicedSteps<boolean> {
@@ -106,7 +106,7 @@ function* store(
  * Yields the value's events, and `undefined` between two steps of input. The builders yield only for elements, and a
  * payload can have any amount of data without one, such as empty nodes or deleted stream entries.
  */
-function* eventsOf(reader: ValueReader, value: Uint8Array): Generator<KeyEvent | undefined, void, void> {
+function* eventsOf(reader: ValueReader, value: Uint8Array): Generator<KeyValueParseEvent | undefined, void, void> {
   // A string is decoded at once, so steps would only add a copy.
   const stepBytes = value[0] === RDB_VALUE_TYPE.string ? value.length : STEP_BYTES;
   try {

@@ -15,7 +15,7 @@ export interface RdbValueSection {
 
 export type RdbValueSections = Generator<RdbValueSection, void, void>;
 
-export function rdbSectionOfOneWrite(write: (out: RdbOutput) => void): RdbValueSection {
+export function singleItemRdbSection(write: (out: RdbOutput) => void): RdbValueSection {
   return { count: 1, from: () => write };
 }
 

@@ -9,7 +9,7 @@ import { RDB_VALUE_TYPE, GROUP_ENTRIES_READ_UNKNOWN } from '@torc/rdb/format';
 import type { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { writeStreamNode } from '@torc/rdb/write/stream-node-writer';
 import { CommandAborted } from '../errors.ts';
-import { rdbSectionOfElements, type RdbValueSections, rdbSectionOfOneWrite } from './sections.ts';
+import { rdbSectionOfElements, type RdbValueSections, singleItemRdbSection } from './sections.ts';
 
 /** The number of nodes precedes them, so every node has the same number of entries, whatever their size. */
 export const STREAM_ENTRIES_PER_RDB_NODE = 16;
@@ -21,7 +21,7 @@ export function* streamToRdbSections(stream: Stream, entriesPerNode: number): Rd
   const { length } = stream;
   const nodeCount = Math.ceil(length / entriesPerNode);
   const groupCount = StreamGroup.count(stream);
-  yield rdbSectionOfOneWrite((out) => {
+  yield singleItemRdbSection((out) => {
     out.u8(RDB_VALUE_TYPE.stream2);
     out.length(nodeCount);
   });
@@ -35,7 +35,7 @@ export function* streamToRdbSections(stream: Stream, entriesPerNode: number): Rd
       };
     },
   };
-  yield rdbSectionOfOneWrite((out) => {
+  yield singleItemRdbSection((out) => {
     out.length(length);
     for (const id of [stream.lastId, stream.firstId, stream.maxDeletedId]) writeIdAsLengths(out, id);
     out.length(stream.entriesAdded);
@@ -73,7 +73,7 @@ function* groupSections(group: StreamGroup): RdbValueSections {
   const pending = group.pendingRanks();
   const consumers = group.consumers();
   const cursor = group.cursorAt(pending.first);
-  yield rdbSectionOfOneWrite((out) => {
+  yield singleItemRdbSection((out) => {
     out.string(group.name.view());
     writeIdAsLengths(out, group.lastDeliveredId);
     out.length(group.entriesRead ?? GROUP_ENTRIES_READ_UNKNOWN);
@@ -85,11 +85,11 @@ function* groupSections(group: StreamGroup): RdbValueSections {
     out.timeMs(deliveredAtMs);
     out.length(deliveries);
   });
-  yield rdbSectionOfOneWrite((out) => out.length(consumers.count));
+  yield singleItemRdbSection((out) => out.length(consumers.count));
   for (let index = 0; index < consumers.count; index += 1) {
     const consumer = group.consumerAt(consumers.first + index);
     const owned = group.pendingRanks(consumer);
-    yield rdbSectionOfOneWrite((out) => {
+    yield singleItemRdbSection((out) => {
       out.string(consumer.name.view());
       out.timeMs(consumer.seenAtMs);
       out.length(owned.count);

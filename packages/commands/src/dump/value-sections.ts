@@ -7,7 +7,7 @@ import { SetCollection } from '@torc/collections/types/set';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import { Stream } from '@torc/collections/types/stream';
 import { RDB_VALUE_TYPE } from '@torc/rdb/format';
-import { rdbSectionOfElements, type RdbValueSection, type RdbValueSections, rdbSectionOfOneWrite } from './sections.ts';
+import { rdbSectionOfElements, type RdbValueSection, type RdbValueSections, singleItemRdbSection } from './sections.ts';
 import { streamToRdbSections } from './stream-sections.ts';
 
 export interface DumpOptions {
@@ -63,7 +63,7 @@ function* hashSections(hash: Hash, keepsExpiries: boolean): RdbValueSections {
   const { map } = hash;
   const hasExpiries = keepsExpiries && hash.expiringCount() > 0;
   const earliestMs = earliestFieldExpiry(hash.collection);
-  yield rdbSectionOfOneWrite((out) => {
+  yield singleItemRdbSection((out) => {
     out.u8(hasExpiries ? RDB_VALUE_TYPE.hashWithExpiries : RDB_VALUE_TYPE.hash);
     if (hasExpiries) out.timeMs(earliestMs);
     out.length(hash.count());
@@ -78,7 +78,7 @@ function* hashSections(hash: Hash, keepsExpiries: boolean): RdbValueSections {
 }
 
 function header(type: number, count: number): RdbValueSection {
-  return rdbSectionOfOneWrite((out) => {
+  return singleItemRdbSection((out) => {
     out.u8(type);
     out.length(count);
   });

@@ -11,14 +11,14 @@ import type { Reply } from '@torc/wire/resp/reply';
 import { argsFromValues, type CommandArgValues } from '../args.ts';
 import { type BlockingCommand, isBlockingCommand, blockingTimeoutMsOf } from '../blocking-specs/wait-condition.ts';
 import { Call } from '../call.ts';
-import type { Command, AsyncPreparationResult } from '../command.ts';
+import type { Command, CommandPreparationResult } from '../command.ts';
 import { dispatch } from '../dispatch.ts';
 import { CommandAborted } from '../errors.ts';
 import { execute } from '../execute.ts';
 import { toReplyRenderer, type ReplyRenderer, renderException } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { forward } from '../routing/forward.ts';
-import { mustRunOnKeyLeaders } from '../routing/shared-hash-range.ts';
+import { mustRunOnPartitionLeaders } from '../routing/shared-hash-range.ts';
 import { Session } from '../session.ts';
 import { BlockedCall } from '../blocked-clients/blocked-call.ts';
 import type { DecodingReplyBuffer } from './decoding-reply-buffer.ts';
@@ -84,7 +84,8 @@ export class EmbeddedCommands {
       const timeoutMs = blockingTimeoutMsOf(command, args);
       if (timeoutMs !== undefined) return this.#block(call, command, timeoutMs, caller);
     }
-    const isRouted = command.publishes !== true && (command.onRing !== undefined || mustRunOnKeyLeaders(call, command));
+    const isRouted =
+      command.publishes !== true && (command.onRing !== undefined || mustRunOnPartitionLeaders(call, command));
     if (ringHost !== undefined && isRouted) return this.#runOnRing(call, command, ringHost, caller);
     return this.#run(call, command, caller, () => this.ask(words, db, level, caller));
   }
@@ -98,7 +99,7 @@ export class EmbeddedCommands {
     command: Command,
     caller: EmbeddedCaller,
     again: () => Reply | Promise<Reply>,
-    prepared?: AsyncPreparationResult,
+    prepared?: CommandPreparationResult,
   ): Reply | Promise<Reply> {
     call.failure = undefined;
     const waiting = execute(call, command, prepared);

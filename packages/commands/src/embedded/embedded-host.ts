@@ -4,7 +4,7 @@ import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import { BatchDurabilityWaiters } from '@torc/storage/commit-log/batch-durability-waiters';
 import { commandCatalogOf } from '../acl/command-catalog-of.ts';
-import type { CommandServerServices } from '../call.ts';
+import type { ServicesForCommands } from '../call.ts';
 import { DATA_COMMANDS } from '../data-commands.ts';
 import { ScanCursors } from '../keys/scan-cursors.ts';
 import { ForwardedCommandRunner } from '../routing/forwarded-command-runner.ts';
@@ -12,7 +12,7 @@ import type { ScriptWorkers } from '../scripting/lua/bridge.ts';
 import { ScriptingState } from '../scripting/scripts.ts';
 import { CommandTable } from '../table/command-table.ts';
 
-export interface EmbeddedHost extends CommandServerServices {
+export interface EmbeddedHost extends ServicesForCommands {
   readonly table: CommandTable;
   /** The commands that are waiting for a write batch. The node's listener reports durable and rejected batches here. */
   readonly batches: BatchDurabilityWaiters;

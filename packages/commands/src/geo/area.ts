@@ -1,5 +1,5 @@
 /** Distances on a spherical Earth, and the cells that cover a circle or a box. All lengths are in metres. */
-import { type Bounds, boundsOf, type Cell, cellAt, FINEST_LEVEL, type Position } from './geohash.ts';
+import { type Bounds, cellBoundsOf, type Cell, geohashCellAt, FINEST_GEOHASH_LEVEL, type Position } from './geohash.ts';
 
 export type SearchShape = { readonly radiusM: number } | { readonly widthM: number; readonly heightM: number };
 
@@ -50,9 +50,9 @@ export function distanceIfInsideArea({ centre, outline }: SearchArea, position: 
 /** Returns up to nine different cells: the one with the centre, and the neighbours into which the area reaches. */
 export function coveringCells(area: SearchArea): Cell[] {
   const bounds = boundsAround(area);
-  let middle = cellAt(area.centre, levelFor(area));
-  if (middle.level > 1 && !neighboursCover(middle, bounds)) middle = cellAt(area.centre, middle.level - 1);
-  const own = boundsOf(middle);
+  let middle = geohashCellAt(area.centre, levelFor(area));
+  if (middle.level > 1 && !neighboursCover(middle, bounds)) middle = geohashCellAt(area.centre, middle.level - 1);
+  const own = cellBoundsOf(middle);
   const cells: Cell[] = [];
   for (const [east, north] of NEIGHBOURS) {
     const isBeyond =
@@ -70,10 +70,10 @@ export function coveringCells(area: SearchArea): Cell[] {
 /** Estimates the finest level at which nine cells cover the area. Cells are narrower near the poles. */
 function levelFor({ centre, outline }: SearchArea): number {
   const reachM = 'radiusM' in outline ? outline.radiusM : Math.hypot(outline.widthM / 2, outline.heightM / 2);
-  if (reachM === 0) return FINEST_LEVEL;
+  if (reachM === 0) return FINEST_GEOHASH_LEVEL;
   const latitude = Math.abs(centre.latitude);
   let level = latitude > 80 ? -3 : latitude > 66 ? -2 : -1;
-  for (let sizeM = reachM; sizeM < HALF_MAP_M && level < FINEST_LEVEL; sizeM *= 2) level += 1;
+  for (let sizeM = reachM; sizeM < HALF_MAP_M && level < FINEST_GEOHASH_LEVEL; sizeM *= 2) level += 1;
   return Math.max(1, level);
 }
 
@@ -92,8 +92,8 @@ function boundsAround({ centre: { longitude, latitude }, outline }: SearchArea):
 }
 
 function neighboursCover(middle: Cell, bounds: Bounds): boolean {
-  const { north, east } = boundsOf(neighbourOf(middle, 1, 1));
-  const { south, west } = boundsOf(neighbourOf(middle, -1, -1));
+  const { north, east } = cellBoundsOf(neighbourOf(middle, 1, 1));
+  const { south, west } = cellBoundsOf(neighbourOf(middle, -1, -1));
   return !(north < bounds.north || south > bounds.south || east < bounds.east || west > bounds.west);
 }
 

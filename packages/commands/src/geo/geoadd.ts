@@ -10,7 +10,7 @@ import { ZaddOperation, ZADD_FLAG_CH, ZADD_FLAG_NX, parseZaddFlagArg, ZADD_FLAG_
 import type { CommandTableRow } from '../table/row.ts';
 import { distanceMetres } from './area.ts';
 import { parsePositionArgs, replyDistance, replyPosition, UNIT_SYNTAX, parseUnitArgAsMetres } from './geo-values.ts';
-import { geohashText, type Position, positionOf, scoreOf } from './geohash.ts';
+import { geohashText, type Position, positionOfGeohashScore, geohashScoreOf } from './geohash.ts';
 
 const READS_MEMBERS: Pick<CommandTableRow, 'since' | 'flags' | 'keySpecs' | 'complexity'> = {
   since: '3.2.0',
@@ -22,7 +22,7 @@ const READS_MEMBERS: Pick<CommandTableRow, 'since' | 'flags' | 'keySpecs' | 'com
 /** Returns the position of the member in an argument, or `undefined` if it is absent. */
 export function memberPosition(call: Call, set: SortedSet | undefined, arg: number): Position | undefined {
   const score = set?.score(argBytes(call, arg));
-  return score === undefined ? undefined : positionOf(score);
+  return score === undefined ? undefined : positionOfGeohashScore(score);
 }
 
 const geoadd: CommandTableRow = {
@@ -43,7 +43,7 @@ const geoadd: CommandTableRow = {
     const hasTriples = first < count && (count - first) % 3 === 0;
     if (!hasTriples || (options & (ZADD_FLAG_NX | ZADD_FLAG_XX)) === (ZADD_FLAG_NX | ZADD_FLAG_XX))
       return call.reply.error(SYNTAX_ERROR);
-    new ZaddOperation(call, options, first, 3, (_, arg) => scoreOf(parsePositionArgs(call, arg))).run();
+    new ZaddOperation(call, options, first, 3, (_, arg) => geohashScoreOf(parsePositionArgs(call, arg))).run();
   },
 };
 

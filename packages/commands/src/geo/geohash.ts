@@ -22,7 +22,7 @@ export interface Bounds {
   readonly north: number;
 }
 
-export const FINEST_LEVEL = 26;
+export const FINEST_GEOHASH_LEVEL = 26;
 
 const MAX_LONGITUDE = 180;
 /** The limit of the Web Mercator projection. */
@@ -34,12 +34,16 @@ export function isValidPosition({ longitude, latitude }: Position): boolean {
   return Math.abs(longitude) <= MAX_LONGITUDE && Math.abs(latitude) <= MAX_LATITUDE;
 }
 
-export function cellAt({ longitude, latitude }: Position, level: number, maxLatitude: number = MAX_LATITUDE): Cell {
+export function geohashCellAt(
+  { longitude, latitude }: Position,
+  level: number,
+  maxLatitude: number = MAX_LATITUDE,
+): Cell {
   const indexOf = (degrees: number, max: number): number => Math.floor(((degrees + max) / (2 * max)) * 2 ** level);
   return { level, column: indexOf(longitude, MAX_LONGITUDE), row: indexOf(latitude, maxLatitude) };
 }
 
-export function boundsOf({ level, column, row }: Cell): Bounds {
+export function cellBoundsOf({ level, column, row }: Cell): Bounds {
   const edgeOf = (index: number, max: number): number => ((index >>> 0) / 2 ** level) * (2 * max) - max;
   return {
     west: edgeOf(column, MAX_LONGITUDE),
@@ -51,22 +55,22 @@ export function boundsOf({ level, column, row }: Cell): Bounds {
 
 /** Returns the lowest score in a cell, and the lowest one after it. */
 export function scoreRangeOf(cell: Cell): readonly [number, number] {
-  const width = 4 ** (FINEST_LEVEL - cell.level);
+  const width = 4 ** (FINEST_GEOHASH_LEVEL - cell.level);
   const number = numberOf(cell);
   return [number * width, (number + 1) * width];
 }
 
-export function scoreOf(position: Position): number {
-  return numberOf(cellAt(position, FINEST_LEVEL));
+export function geohashScoreOf(position: Position): number {
+  return numberOf(geohashCellAt(position, FINEST_GEOHASH_LEVEL));
 }
 
 /** Returns the centre of a score's cell. ZADD can store any score, so it is first reduced to 64 bits. */
-export function positionOf(score: number): Position {
+export function positionOfGeohashScore(score: number): Position {
   const whole = Math.abs(score) < 2 ** 64 && score > -(2 ** 63) ? Math.trunc(score) : score < 0 ? 2 ** 63 : 0;
   const high = Math.floor(whole / TWO_32) >>> 0;
   const low = whole >>> 0;
-  const { west, east, south, north } = boundsOf({
-    level: FINEST_LEVEL,
+  const { west, east, south, north } = cellBoundsOf({
+    level: FINEST_GEOHASH_LEVEL,
     column: evenBits(high >>> 1) * 0x10000 + evenBits(low >>> 1),
     row: evenBits(high) * 0x10000 + evenBits(low),
   });
@@ -78,10 +82,11 @@ export function positionOf(score: number): Position {
 
 /** Returns the standard geohash, whose grid reaches the poles. A score has bits for only ten of its 11 characters. */
 export function geohashText(position: Position): string {
-  const { column, row } = cellAt(position, FINEST_LEVEL, 90);
-  const number = numberOf({ level: FINEST_LEVEL, column: column % 2 ** FINEST_LEVEL, row });
+  const { column, row } = geohashCellAt(position, FINEST_GEOHASH_LEVEL, 90);
+  const number = numberOf({ level: FINEST_GEOHASH_LEVEL, column: column % 2 ** FINEST_GEOHASH_LEVEL, row });
   let text = '';
-  for (let shift = 2 * FINEST_LEVEL - 5; shift > 0; shift -= 5) text += BASE_32[Math.floor(number / 2 ** shift) % 32];
+  for (let shift = 2 * FINEST_GEOHASH_LEVEL - 5; shift > 0; shift -= 5)
+    text += BASE_32[Math.floor(number / 2 ** shift) % 32];
   return `${text}0`;
 }
 

@@ -12,7 +12,7 @@ import { requireResultWithinMemoryLimit, mergeSortInSteps } from '../sorted-sets
 import type { CommandTableRow } from '../table/row.ts';
 import { coveringCells, distanceIfInsideArea } from './area.ts';
 import { replyDistance, replyPosition, UNIT_SYNTAX } from './geo-values.ts';
-import { positionOf, scoreRangeOf } from './geohash.ts';
+import { positionOfGeohashScore, scoreRangeOf } from './geohash.ts';
 import { type SearchCommand, SearchQuery } from './search-query.ts';
 
 interface Match {
@@ -34,7 +34,7 @@ function* matchesOf(set: SortedSet | undefined, query: SearchQuery): Generator<M
     const [lowest, end] = scoreRangeOf(cell);
     for (const members = set.from(set.countBelow(lowest, false)); members.next() && members.score < end; ) {
       const { score } = members;
-      const distanceM = distanceIfInsideArea(area, positionOf(score));
+      const distanceM = distanceIfInsideArea(area, positionOfGeohashScore(score));
       if (++work % MEMBERS_PER_YIELD === 0) yield undefined;
       if (distanceM === undefined) continue;
       yield { member: members.member, score, distanceM };
@@ -81,7 +81,7 @@ function replyMatch(reply: ReplyBuffer, query: SearchQuery, { member, score, dis
   replyWithBulkString(reply, member);
   if (switches.has('withdist')) replyDistance(reply, distanceM / query.unitM);
   if (switches.has('withhash')) reply.int64(Number.isSafeInteger(score) ? score : BigInt(Math.trunc(score)));
-  if (switches.has('withcoord')) replyPosition(reply, positionOf(score));
+  if (switches.has('withcoord')) replyPosition(reply, positionOfGeohashScore(score));
 }
 
 function* search(call: Call, form: SearchCommand, acceptsStore: boolean): TimeSlicedSteps {

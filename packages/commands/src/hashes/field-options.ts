@@ -14,13 +14,13 @@ const CONDITIONS = ['nx', 'xx', 'gt', 'lt'] as const;
 export type ExpiryCondition = (typeof CONDITIONS)[number];
 
 /** The arguments from `first` up to, but not including, `end`. */
-export interface FieldArgs {
+export interface FieldArgIndexRange {
   readonly first: number;
   readonly end: number;
 }
 
 /** Parses a FIELDS clause that follows the key and ends the command. */
-export function parseFieldsClause(call: Call): FieldArgs {
+export function parseFieldsClause(call: Call): FieldArgIndexRange {
   if (!call.isWord(2, 'fields')) abort('Mandatory argument FIELDS is missing or not at the right position');
   const count = call.int64(3);
   if (count === undefined || count < 1) abort('Number of fields must be a positive integer');
@@ -39,10 +39,10 @@ export function parseFieldExpiryArg(call: Call, arg: number, unit: ExpiryOption,
 }
 
 /** Parses the arguments of HEXPIRE and its variants that follow the time. */
-export function parseExpireOptions(call: Call): { fields: FieldArgs; condition: ExpiryCondition | undefined } {
+export function parseExpireOptions(call: Call): { fields: FieldArgIndexRange; condition: ExpiryCondition | undefined } {
   const { count } = call.args;
   const conditions = new Set<ExpiryCondition>();
-  let fields: FieldArgs | undefined;
+  let fields: FieldArgIndexRange | undefined;
   for (let at = 3; at < count; at += 1) {
     if (call.isWord(at, 'fields')) {
       if (fields !== undefined) abort(REPEATED_FIELDS);
@@ -57,7 +57,7 @@ export function parseExpireOptions(call: Call): { fields: FieldArgs; condition: 
 }
 
 export interface GetSetExOptions {
-  readonly fields: FieldArgs;
+  readonly fields: FieldArgIndexRange;
   /** A Unix time in ms, `flag` for PERSIST or KEEPTTL, or `undefined` if there is no option. */
   readonly expiry: number | 'flag' | undefined;
   readonly condition: 'fnx' | 'fxx' | undefined;
@@ -68,7 +68,7 @@ export function parseGetSetExOptions(call: Call, name: 'hgetex' | 'hsetex'): Get
   const { count } = call.args;
   const sets = name === 'hsetex';
   const flag = sets ? 'KEEPTTL' : 'PERSIST';
-  let fields: FieldArgs | undefined;
+  let fields: FieldArgIndexRange | undefined;
   let expiry: GetSetExOptions['expiry'];
   let condition: GetSetExOptions['condition'];
   for (let at = 2; at < count; at += 1) {
@@ -95,7 +95,7 @@ const REPEATED_FIELDS = 'FIELDS keyword specified multiple times';
 const MISSING_FIELDS = 'missing FIELDS argument';
 
 /** Parses the clause whose keyword is argument `at`, and which has `width` arguments for each field. */
-function fieldsAt(call: Call, at: number, width: number, invalidCount: string): FieldArgs {
+function fieldsAt(call: Call, at: number, width: number, invalidCount: string): FieldArgIndexRange {
   const count = call.int64(at + 1);
   if (count === undefined || count < 1 || count > MAX_FIELDS) abort(invalidCount);
   const end = at + 2 + Number(count) * width;

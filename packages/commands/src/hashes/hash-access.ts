@@ -3,7 +3,7 @@ import { HASH } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { Hash, EMPTY_HASH_TEMPLATE } from '@torc/collections/types/hash';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
-import type { ExpiredFields } from '@torc/node/store/expired-fields';
+import type { ExpiredHashFields } from '@torc/node/store/expired-hash-fields';
 import { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
 import { argBytes, lookUpCollection, newCollection, openCollection } from '../collection-access.ts';
@@ -41,7 +41,7 @@ function open(call: Call, opener: typeof openCollection): Hash | undefined {
 export function hashFromCollection(call: Call, arg: number, collection: Collection, nowMs: number): Hash {
   const hash = new Hash(collection, nowMs, call.view.expiresAtMs);
   const { keyLocks, running } = call.node;
-  let found: ExpiredFields | undefined;
+  let found: ExpiredHashFields | undefined;
   let areLocksNotified = false;
   hash.onExpired = (field) => {
     (found ??= running.foundExpiredFields(call.db, argBytes(call, arg), nowMs))?.add(field);

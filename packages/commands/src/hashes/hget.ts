@@ -3,7 +3,7 @@ import type { ByteSpan } from '@torc/collections/pages/span';
 import type { Hash } from '@torc/collections/types/hash';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argBytes, replyWithBulkString } from '../collection-access.ts';
 import { REDIS_COMPACT_ENCODING_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
@@ -18,7 +18,7 @@ import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger, INT64_MAX } from '../values/int64.ts';
 import { liveFields, lookUpHash } from './hash-access.ts';
 
-export function replyValue(reply: ReplyBuffer, value: ByteSpan | undefined): void {
+export function replyWithValueOrNull(reply: ReplyBuffer, value: ByteSpan | undefined): void {
   if (value === undefined) reply.null();
   else replyWithBulkString(reply, value);
 }
@@ -31,14 +31,14 @@ const hget: CommandTableRow = {
   summary: 'Returns the value of a field of a hash.',
   complexity: 'O(log N)',
   syntax: 'key field',
-  run: (call) => replyValue(call.reply, lookUpHash(call)?.get(argBytes(call, 2))),
+  run: (call) => replyWithValueOrNull(call.reply, lookUpHash(call)?.get(argBytes(call, 2))),
 };
 
-const VALUES: ArgumentBatches<Hash | undefined> = {
+const VALUES: ArgumentBatchingSpec<Hash | undefined> = {
   first: 2,
   width: 1,
   run(call, first, end, hash): number {
-    for (let arg = first; arg < end; arg += 1) replyValue(call.reply, hash?.get(argBytes(call, arg)));
+    for (let arg = first; arg < end; arg += 1) replyWithValueOrNull(call.reply, hash?.get(argBytes(call, arg)));
     return end - first;
   },
 };

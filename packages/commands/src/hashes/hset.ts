@@ -3,7 +3,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import { ByteSpan } from '@torc/collections/pages/span';
 import type { Hash } from '@torc/collections/types/hash';
 import { NOT_AN_INTEGER } from '../args.ts';
-import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argBytes, argBytesWithinValueSizeLimit, replyWithBulkString } from '../collection-access.ts';
 import { CommandAborted, wrongArity } from '../errors.ts';
@@ -14,7 +14,7 @@ import { notifyHashEditAndDeleteIfEmpty, newHash, openHash } from './hash-access
 
 const ZERO = ByteSpan.of(asciiBytes('0'));
 
-const HSET_PAIRS: ArgumentBatches<Hash> = {
+const HSET_PAIRS: ArgumentBatchingSpec<Hash> = {
   first: 2,
   width: 2,
   run(call, first, end, hash): number {
@@ -44,7 +44,7 @@ const hset: CommandTableRow = {
   run: (call) => runInArgumentBatches(call, HSET_PAIRS, openForPairs(call, hset)),
 };
 
-const HMSET_PAIRS: ArgumentBatches<Hash> = {
+const HMSET_PAIRS: ArgumentBatchingSpec<Hash> = {
   ...HSET_PAIRS,
   finish(call, _, hash): void {
     notifyHashEditAndDeleteIfEmpty(call, hash, 'hset');
@@ -83,7 +83,7 @@ const hsetnx: CommandTableRow = {
   },
 };
 
-const DELETIONS: ArgumentBatches<Hash> = {
+const DELETIONS: ArgumentBatchingSpec<Hash> = {
   first: 2,
   width: 1,
   run(call, first, end, hash): number {

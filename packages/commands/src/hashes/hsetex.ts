@@ -7,7 +7,7 @@ import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/slice
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { type GetSetExOptions, FIELDS_SYNTAX, parseFieldsClause, parseGetSetExOptions } from './field-options.ts';
 import { notifyHashEditAndDeleteIfEmpty, newHash, openHash } from './hash-access.ts';
-import { replyValue } from './hget.ts';
+import { replyWithValueOrNull } from './hget.ts';
 
 const EXPIRY_SYNTAX =
   'EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time';
@@ -73,7 +73,7 @@ const hgetex: CommandTableRow = {
     for (let arg = fields.first; arg < fields.end; arg += 1) {
       const field = argBytes(call, arg);
       const value = hash?.get(field);
-      replyValue(reply, value);
+      replyWithValueOrNull(reply, value);
       if (pace.shouldYield(field.length + (value?.length ?? 0))) yield;
       if (hash === undefined || value === undefined || expiry === undefined) continue;
       isChanged ||= expiry !== 'flag' || hash.expiryOf(field) !== 0;
@@ -101,7 +101,7 @@ const hgetdel: CommandTableRow = {
     for (let arg = first; arg < end; arg += 1) {
       const field = argBytes(call, arg);
       const value = hash?.get(field);
-      replyValue(reply, value);
+      replyWithValueOrNull(reply, value);
       hash?.delete(field);
       if (pace.shouldYield(field.length + (value?.length ?? 0))) yield;
     }

@@ -1,13 +1,13 @@
 /** DEL, UNLINK, EXISTS, TOUCH and TYPE. */
 import { TYPE_NAMES } from '@torc/base/record/value-type';
-import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { lookUpKey, removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 
-const DELETIONS: ArgumentBatches = { first: 1, width: 1, run: deleteKeys, finish: replyCount };
-const LOOKUPS: ArgumentBatches = { first: 1, width: 1, run: countKeys, finish: replyCount };
+const DELETIONS: ArgumentBatchingSpec = { first: 1, width: 1, run: deleteKeys, finish: replyCount };
+const LOOKUPS: ArgumentBatchingSpec = { first: 1, width: 1, run: countKeys, finish: replyCount };
 
 function deleteKeys(call: Call, first: number, end: number): number {
   let removed = 0;

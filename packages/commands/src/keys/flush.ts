@@ -2,7 +2,7 @@
  * FLUSHDB and FLUSHALL. A standalone node, or the leader of an unsharded database, deletes the keys while other
  * commands wait. In a sharded database they are deleted page by page while other commands run.
  */
-import { stripNothingWrittenClause, Refusal } from '@torc/base/errors';
+import { stripNothingWrittenFromMessage, Refusal } from '@torc/base/errors';
 import { MAX_BYTES_WRITTEN_PER_COMMAND } from '@torc/node/store/running-command';
 import type { EngineKey } from '@torc/storage/key';
 import { KEY_WRITE_PERMISSION } from '../acl/user.ts';
@@ -18,7 +18,7 @@ import { deleteViaLeaders } from './remove-keys.ts';
 import { scanRingKeys } from './walk.ts';
 import {
   runAtDatabaseLeader,
-  databaseRoutingKey,
+  routingKeyForWholeDatabase,
   requireUnshardedDatabase,
   keysSeenByTransaction,
   defineWholeDatabaseHandlers,
@@ -54,7 +54,7 @@ const flushall: CommandTableRow = {
   summary: 'Deletes every key in all databases.',
   databases: () => 'all',
   coversDatabase: false,
-  places: (call) => allDatabases(call).map(databaseRoutingKey),
+  places: (call) => allDatabases(call).map(routingKeyForWholeDatabase),
   begin: (call) => flushLocally(call, allDatabases(call)),
   onRing: (call, ring, ringHost) => flushOnRing(call, ringHost, ring.buckets),
 };
@@ -110,7 +110,7 @@ async function flushOnRing(call: Call, ringHost: RingAccess, dbs: readonly numbe
       dbs.slice(at, at + BUCKETS_AT_ONCE).map((db) => flushBucket(call, ringHost, db)),
     );
     const problem = problems.find((one) => one !== undefined);
-    if (problem !== undefined) return renderError(`${stripNothingWrittenClause(problem)}; ${INCOMPLETE}`);
+    if (problem !== undefined) return renderError(`${stripNothingWrittenFromMessage(problem)}; ${INCOMPLETE}`);
   }
   return (reply) => reply.ok();
 }

@@ -6,7 +6,7 @@ import { setEncodingOf } from '@torc/collections/types/set';
 import type { Call } from '../call.ts';
 import { openCollectionOfAnyType } from '../collection-access.ts';
 import { parseInt64 } from '../values/int64.ts';
-import { readKey, keyWriteStamp } from '../key-access.ts';
+import { readKey, lastWriteStampOfKey } from '../key-access.ts';
 import type { ContainerCommandRow } from '../table/row.ts';
 
 /** Redis calls a string up to this length `embstr`. */
@@ -50,7 +50,7 @@ export const object: ContainerCommandRow = {
       run(call): void {
         const { node, reply } = call;
         if (!readKey(call, 2)) return reply.null();
-        reply.integer(Math.max(0, Math.floor((node.wallMs() - wallMsFromStamp(keyWriteStamp(call, 2))) / 1000)));
+        reply.integer(Math.max(0, Math.floor((node.wallMs() - wallMsFromStamp(lastWriteStampOfKey(call, 2))) / 1000)));
       },
     },
     refcount: {

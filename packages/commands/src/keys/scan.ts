@@ -5,7 +5,7 @@ import type { KeyVisitor, NextScanPageStart } from '@torc/node/store/key-walk';
 import type { KeyFilter } from '../acl/rights.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { renderError, renderRejection, type ReplyRenderer } from '../render.ts';
+import { renderError, renderRejectedRequest, type ReplyRenderer } from '../render.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
@@ -65,7 +65,7 @@ async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
   }
   const scope = isExact ? undefined : ringHost.scanScope?.of(db);
   const scanned = await ringHost.ring.scan(db, asked.cursor, asked.count, call.session.readLevel, scope, asked.type);
-  if (scanned.outcome === 'rejected') return renderRejection(scanned);
+  if (scanned.outcome === 'rejected') return renderRejectedRequest(scanned);
   const keys = scanned.keys.filter((key) => isWanted(asked, key, 0, key.length));
   return page(scanned.cursor, keys);
 }

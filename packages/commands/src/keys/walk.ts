@@ -2,8 +2,8 @@
 import { ringPositionOf } from '@torc/base/position';
 import { firstCursorAtRingPosition, type RejectedOutcome, type RingApi } from '@torc/node/admin/ring-api';
 import type { KeyFilter } from '../acl/rights.ts';
-import type { Call, CommandServerServices } from '../call.ts';
-import { renderRejection, type ReplyRenderer } from '../render.ts';
+import type { Call, ServicesForCommands } from '../call.ts';
+import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';
 import type { RingPositionFilter } from '../ring-access.ts';
 import { ownSlotsKeyFilter } from '../routing/slots-scanned-by-this-node.ts';
 import type { CommandTableRow } from '../table/row.ts';
@@ -14,7 +14,7 @@ export const MAX_RING_POSITION = 0xffff_ffff;
  * Builds the command table fields for a command that computes its reply asynchronously. The arguments are valid only
  * until the first `await` in `work`.
  */
-export function defineAsyncCommandHandlers<Server extends CommandServerServices = CommandServerServices>(
+export function defineAsyncCommandHandlers<Server extends ServicesForCommands = ServicesForCommands>(
   work: (call: Call<Server>) => Promise<ReplyRenderer>,
 ): Pick<CommandTableRow<Server>, 'begin' | 'run' | 'onRing' | 'comesAfterAll'> {
   return {
@@ -48,7 +48,7 @@ export async function forEachAclReadableKey(
     keys.some((key) => (to !== undefined && ringPositionOf(key, 0, key.length) > to) || visit(key, 0, key.length));
   const isWanted = to === undefined ? ownSlotsKeyFilter(ringHost, db) : undefined;
   const failed = await scanRingKeys(call, ringHost.ring, { db, from, isWanted, take });
-  return failed && renderRejection(failed);
+  return failed && renderRejectedRequest(failed);
 }
 
 const PAGE_KEYS = 1024;

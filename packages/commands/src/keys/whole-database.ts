@@ -4,7 +4,7 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import type { RequestOutcome } from '@torc/node/request';
-import { TransactionKeys } from '@torc/node/store/transaction-keys';
+import { TransactionKeyLister } from '@torc/node/store/transaction-key-lister';
 import { EngineKey } from '@torc/storage/key';
 import type { KeyFilter } from '../acl/rights.ts';
 import { argsFromValues } from '../args.ts';
@@ -13,7 +13,7 @@ import { CommandAborted } from '../errors.ts';
 import type { ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { encodeWholeDatabaseCall } from '../routing/wire-format.ts';
-import { recordWholeDatabaseAsMultiSlot } from '../routing/multi-slot-use.ts';
+import { recordWholeDatabaseCommandUse } from '../routing/multi-slot-use.ts';
 import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendCallToLeaders } from '../routing/send.ts';
@@ -27,7 +27,7 @@ const NO_NAME = new Uint8Array(0);
 const LEADER_CANNOT_RUN = /^(UNAVAILABLE|ERR malformed forwarded command)/;
 
 /** A key that stands for its whole database, so that the command is routed and waits like one with keys. */
-export function databaseRoutingKey(db: number): EngineKey {
+export function routingKeyForWholeDatabase(db: number): EngineKey {
   return new EngineKey().pointAt(db, NO_NAME, 0, 0);
 }
 
@@ -41,20 +41,20 @@ export function defineWholeDatabaseHandlers(
   return {
     coversDatabase: true,
     isHintable: false,
-    places: ({ db }) => [databaseRoutingKey(db)],
+    places: ({ db }) => [routingKeyForWholeDatabase(db)],
     run(call): void {
       if (call.result !== undefined) return (call.result as ReplyRenderer)(call.reply);
       requireUnshardedDatabase(call);
-      if (call.keyspace.isAtomic || call.session.isScript) recordWholeDatabaseAsMultiSlot(call);
+      if (call.keyspace.isAtomic || call.session.isScript) recordWholeDatabaseCommandUse(call);
       runTimeSlicedSteps(call, steps(call));
     },
   };
 }
 
 /** The keys as the call's transaction or script sees them. The reply will wait until the stored ones are committed. */
-export function keysSeenByTransaction(call: Call): TransactionKeys {
+export function keysSeenByTransaction(call: Call): TransactionKeyLister {
   call.waitForAll();
-  return new TransactionKeys(call.node, call.keyspace, call.db);
+  return new TransactionKeyLister(call.node, call.keyspace, call.db);
 }
 
 /** Like `Session.visibleKeys`, also if the command's user is that of a script or of a forwarded transaction. */

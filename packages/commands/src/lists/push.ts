@@ -1,7 +1,7 @@
 /** LPUSH, RPUSH, LPUSHX and RPUSHX. */
 import type { Collection } from '@torc/collections/collection';
 import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, type ListEnd, pushElement } from '@torc/collections/types/list';
-import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import {
   argBytesWithinValueSizeLimit,
   notifyCollectionChange,
@@ -12,7 +12,7 @@ import type { CommandTableRow } from '../table/row.ts';
 
 function pushRow(name: string, since: string, end: ListEnd, creates: boolean): CommandTableRow {
   const event = end === 'left' ? 'lpush' : 'rpush';
-  const pushes: ArgumentBatches<Collection> = {
+  const pushes: ArgumentBatchingSpec<Collection> = {
     first: 2,
     width: 1,
     run(call, firstArg, endArg, list): number {

@@ -1,6 +1,6 @@
 /** Reports a command's changes as keyspace notifications. */
 import { messagesForKeyspaceEvent, type KeyEvent, NEW_KEY_EVENT_FLAG } from '@torc/node/pubsub/keyspace-events';
-import { ReadView } from '@torc/node/store/views';
+import { KeyReadResultView } from '@torc/node/store/views';
 import type { Call } from '../call.ts';
 
 /**
@@ -25,7 +25,7 @@ export function isNewKeyEventEnabled({ node }: Call): boolean {
 /** Reports the event `new` if the key has no value. Call it just before a value is written. It keeps `call.view`. */
 export function notifyIfNewKey(call: Call, arg: number, db: number = call.db): void {
   const { bytes, starts, ends } = call.args;
-  if (!call.keyspace.read(db, bytes, starts[arg] as number, ends[arg] as number, new ReadView()))
+  if (!call.keyspace.read(db, bytes, starts[arg] as number, ends[arg] as number, new KeyReadResultView()))
     notifyKeyspaceEvent(call, 'new', arg, db);
 }
 

@@ -14,7 +14,7 @@ import { encodeForwardedCommand } from './wire-format.ts';
 import { encodeErrorReply, replyFromLeaderResult } from './reply-from-leader-result.ts';
 import { elementByteRanges, isErrorReplyBytes } from './reply-parsing.ts';
 import { sendRequests, type ForwardedRequestSettings } from './send.ts';
-import { encodeArray, type PerLeaderCommandPart } from './split.ts';
+import { encodeRespArray, type PerLeaderCommandPart } from './split.ts';
 
 /**
  * Maximum number of keys in MGET's first batch of reads. `estimated` applies if an earlier MGET gave an estimate of the
@@ -84,7 +84,7 @@ export async function readAcrossPartitions(
       }
       session.largestValueBytes = largest;
       if (bytes > MAX_REPLY_BYTES) return [TOO_LONG, outcomes];
-      if (left.length === 0) return [encodeArray(values), outcomes];
+      if (left.length === 0) return [encodeRespArray(values), outcomes];
       if (bytes > WAVE_BYTES && all.bytes > MAX_REPLY_BYTES) return [NO_ROOM, outcomes];
     }
   } finally {

@@ -28,7 +28,7 @@ export function appendBlockingRetryArgs(call: Call, { blocking }: Command): void
 }
 
 /** Returns the arguments that an empty attempt has resolved, if any. */
-export function retryArgsOfStillBlockedReply(reply: Uint8Array): CommandArgs | undefined {
+export function decodeBlockingRetryArgs(reply: Uint8Array): CommandArgs | undefined {
   const start = nullBytes(reply);
   return start === reply.length ? undefined : decodeArgs(reply.slice(start));
 }

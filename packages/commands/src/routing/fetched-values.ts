@@ -1,6 +1,6 @@
 /**
  * Runs a read-only command, such as LCS, on keys in several slots. Each value is read from its own leader, and the
- * command then runs on this node. The command must read its values with `copyValue`.
+ * command then runs on this node. The command must read its values with `readStringCopy`.
  */
 import { assert } from '@torc/base/assert';
 import { ringPositionOf } from '@torc/base/position';

@@ -6,8 +6,8 @@ import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import { type CommandArgs, copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { CallArgsAndSession, Command, ForwardingContext, ReplySink } from '../command.ts';
-import { failureText } from '../errors.ts';
+import type { CallArgsAndSession, Command, CommandForwardingContext, ReplySink } from '../command.ts';
+import { errorReplyOfException } from '../errors.ts';
 import {
   renderError,
   withReplyMemoryAccounting,
@@ -97,12 +97,13 @@ export function targetHashRangeIdOf(call: Call, { leaders }: RingAccess, command
 export function forwardToRingPosition(
   call: Call,
   { leaders, ring }: RingAccess,
-  { command, sink }: ForwardingContext,
+  { command, sink }: CommandForwardingContext,
   { bucket, position }: EngineKey,
   level: Level,
 ): void {
   const rangeId = leaders.rangeIdAt(bucket, position);
-  if (rangeId === undefined) return sink.settle(renderError(unroutableError(leaders, bucket)), 0, snapshotCaller(call));
+  if (rangeId === undefined)
+    return sink.settle(renderError(unroutableError(leaders, bucket)), 0, copyCallArgsWithSession(call));
   leaders.run(new ForwardedCall(call, command, rangeId, ring.monotonicMs() + ring.options.deadlineMs, sink, level));
 }
 
@@ -124,7 +125,7 @@ function forwardWhole(
   redirect: RedirectErrorCallback | undefined,
 ): void {
   const moved = redirect?.(command);
-  if (moved !== undefined) return sink.settle(renderError(moved), 0, snapshotCaller(call));
+  if (moved !== undefined) return sink.settle(renderError(moved), 0, copyCallArgsWithSession(call));
   const deadlineMs = call.origin.deadlineMs ?? call.session.lastInputMs + ring.options.deadlineMs;
   const request = new ForwardedCall(call, command, rangeId, deadlineMs, sink);
   sink.order?.(request);
@@ -140,7 +141,7 @@ function forwardSeveral(
 ): void {
   try {
     if (command.forward !== undefined) return command.forward(call, ringHost, { command, sink, redirect });
-    const caller = snapshotCaller(call);
+    const caller = copyCallArgsWithSession(call);
     const settle = (render: ReplyRenderer, tookUs = 0): void => sink.settle(render, tookUs, caller);
     const parts = splitByPartition(call, command, ringHost.leaders);
     if (typeof parts === 'string') {
@@ -152,8 +153,8 @@ function forwardSeveral(
     if (only !== undefined && parts.length === 1) forwardWhole(call, ringHost, command, only.rangeId, sink, redirect);
     else forwardParts(call, ringHost, command, parts, caller, sink);
   } catch (error) {
-    if (!(error instanceof CodecError) && failureText(error) === undefined) throw error;
-    sink.settle(renderException(error), 0, snapshotCaller(call));
+    if (!(error instanceof CodecError) && errorReplyOfException(error) === undefined) throw error;
+    sink.settle(renderException(error), 0, copyCallArgsWithSession(call));
   }
 }
 
@@ -190,7 +191,7 @@ function forwardParts(
   });
 }
 
-export function snapshotCaller({ args, session }: Call): CallArgsAndSession {
+export function copyCallArgsWithSession({ args, session }: Call): CallArgsAndSession {
   return { args: copyArgs(args), session };
 }
 

@@ -12,11 +12,11 @@ import { runInBackground } from '@torc/storage/background-errors';
 import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { waitConditionOf, isBlockingCommand } from '../blocking-specs/wait-condition.ts';
-import { Call, type CommandServerServices } from '../call.ts';
-import type { Command, AsyncPreparationResult } from '../command.ts';
+import { Call, type ServicesForCommands } from '../call.ts';
+import type { Command, CommandPreparationResult } from '../command.ts';
 import { arityFits, dispatch } from '../dispatch.ts';
 import { execute } from '../execute.ts';
-import { loadKeys } from '../load-keys.ts';
+import { loadKeysFromDisk } from '../load-keys.ts';
 import { Session } from '../session.ts';
 import type { CommandTable } from '../table/command-table.ts';
 import { commandKeys, commandKeysUpToLimit } from '../table/keys.ts';
@@ -42,14 +42,14 @@ const KEEP_BYTES: number = 256 * 1024;
 const MAX_PRELOADED_KEYS = 16;
 
 export class ForwardedCommandRunner implements CommandRunner {
-  readonly #server: CommandServerServices;
+  readonly #server: ServicesForCommands;
   readonly #table: CommandTable;
   readonly #args = new DecodedArgs();
   /**
    * The results of finished disk loads, keyed by the encoded command that needed them. A command that must load keys
    * from disk is run a second time when the load finishes, and finds the result here.
    */
-  readonly #prepared = new WeakMap<Uint8Array, AsyncPreparationResult>();
+  readonly #prepared = new WeakMap<Uint8Array, CommandPreparationResult>();
   readonly #skipsLayoutCheck: boolean;
   readonly #dropsLongReplies: boolean;
   /** The session in which the conditions of waiters are evaluated. It never gets a reply. */
@@ -60,7 +60,7 @@ export class ForwardedCommandRunner implements CommandRunner {
   /** Whether that body has a command that opens collections. */
   #opensCollections = false;
 
-  constructor(server: CommandServerServices, table: CommandTable) {
+  constructor(server: ServicesForCommands, table: CommandTable) {
     this.#server = server;
     this.#table = table;
     this.#skipsLayoutCheck = server.node.probe.planted('leader-ignores-database-layout');
@@ -74,7 +74,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     const keys = commandKeysUpToLimit(command, this.#call, MAX_PRELOADED_KEYS);
     void runInBackground(
       this.#server.clock,
-      loadKeys(this.#call, [], () => keys).then(() => {}),
+      loadKeysFromDisk(this.#call, [], () => keys).then(() => {}),
     );
   }
 
@@ -166,7 +166,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     return db === undefined;
   }
 
-  async #remember(body: Uint8Array, waiting: Promise<AsyncPreparationResult>): Promise<void> {
+  async #remember(body: Uint8Array, waiting: Promise<CommandPreparationResult>): Promise<void> {
     this.#prepared.set(body, await waiting);
   }
 

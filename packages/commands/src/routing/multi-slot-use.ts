@@ -4,7 +4,7 @@
  * rules by which a ring routes them, and runs on the node that executes them.
  */
 import { latin1Bytes, printableText } from '@torc/base/bytes';
-import { hashTagPrefixLength, ringPositionOf, slotOf } from '@torc/base/position';
+import { keyLengthThroughHashTag, ringPositionOf, slotOf } from '@torc/base/position';
 import type { MultiSlotUsageKind } from '@torc/node/databases/multi-slot-usage-record';
 import type { CommandArgs } from '../args.ts';
 import { isBlockingCommand, blockingTimeoutMsOf } from '../blocking-specs/wait-condition.ts';
@@ -51,7 +51,7 @@ export function recordCrossSlotSortPattern({ db, node }: Call, pattern: string):
 }
 
 /** Records a command on all keys that is part of a transaction or script. */
-export function recordWholeDatabaseAsMultiSlot(call: Call): void {
+export function recordWholeDatabaseCommandUse(call: Call): void {
   const { db, node, session } = call;
   const name = call.text(0).toUpperCase();
   // A sharded database runs a queued DBSIZE after the rest of its transaction.
@@ -142,7 +142,7 @@ function haveOneTagPrefix({ keySpecs }: Command, { bytes, starts, ends, count }:
   if (spec === undefined || keySpecs.length > 1 || spec.find !== undefined || spec.countAt !== undefined) return false;
   const { first, last, step } = spec;
   const from = starts[first] as number;
-  const length = hashTagPrefixLength(bytes, from, ends[first] as number);
+  const length = keyLengthThroughHashTag(bytes, from, ends[first] as number);
   const lastArg = Math.min(
     last < 0 ? count + last : first + last,
     count - 1,

@@ -38,7 +38,7 @@ const IS_SCRIPT_IMPLIED = 2;
 /**
  * The first byte of a `ScriptResendNeededError` reply. No RESP reply starts with it, so a script cannot imitate one.
  */
-export const RESEND_REQUEST_PREFIX = '?';
+export const SCRIPT_RESEND_REPLY_PREFIX = '?';
 
 /**
  * A leader has not run a script, and wants the command again: with the script's `source`, or at the leader of another
@@ -46,7 +46,7 @@ export const RESEND_REQUEST_PREFIX = '?';
  */
 export class ScriptResendNeededError extends CommandAborted {
   constructor(wanted: 'source' | number) {
-    super(`${RESEND_REQUEST_PREFIX}${wanted}\r\n`);
+    super(`${SCRIPT_RESEND_REPLY_PREFIX}${wanted}\r\n`);
   }
 }
 

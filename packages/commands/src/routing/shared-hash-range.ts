@@ -9,7 +9,7 @@ import { keyArguments, singleKeyArgIndex } from '../table/keys.ts';
 /** Clients receive this text through `routingErrorReply`. */
 export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot: give them the same hash tag";
 
-export const CROSS_DATABASE =
+export const CROSS_DATABASE_ERROR =
   'CROSSSLOT an unsharded database is stored apart from all others, so one command or transaction cannot use both: keep its keys in one database';
 
 /** Adds the second remedy to an error about keys in different slots. */
@@ -44,7 +44,7 @@ export function canForwardWholeDatabaseCommand(call: Call, db: number): boolean 
 }
 
 /** Whether this call must run on the leaders of its keys. */
-export function mustRunOnKeyLeaders(call: Call, command: Command): boolean {
+export function mustRunOnPartitionLeaders(call: Call, command: Command): boolean {
   if (call.ringHost === undefined || command.onRing !== undefined) return false;
   return command.isForwarded?.(call) ?? (command.keys[0] > 0 || keyArguments(command, call.args).length > 0);
 }
@@ -73,11 +73,11 @@ export class HashRangeOfKeysFinder {
       this.rangeId = rangeId;
       this.position = position;
     } else if (isUnsharded(rangeId) || isUnsharded(this.rangeId)) {
-      if (this.rangeId !== rangeId) this.problem ??= CROSS_DATABASE;
+      if (this.rangeId !== rangeId) this.problem ??= CROSS_DATABASE_ERROR;
     } else if (slotOf(this.position) !== slotOf(position)) {
       this.problem ??= CROSS_SLOT;
     } else if (this.rangeId !== rangeId) {
-      this.problem ??= CROSS_DATABASE;
+      this.problem ??= CROSS_DATABASE_ERROR;
     }
   }
 

@@ -6,7 +6,7 @@ import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText } from '@torc/base/bytes';
-import { stripNothingWrittenClause } from '@torc/base/errors';
+import { stripNothingWrittenFromMessage } from '@torc/base/errors';
 import { ringPositionOf } from '@torc/base/position';
 import type { RouterApi } from '@torc/node/request';
 import type { CommandArgs } from '../args.ts';
@@ -84,10 +84,10 @@ function list(
       inOrder[((picks[1 + at * step] as number) - 1) / step] = element;
     }
   }
-  return encodeArray(inOrder);
+  return encodeRespArray(inOrder);
 }
 
-export function encodeArray(elements: readonly ByteRange[]): Uint8Array {
+export function encodeRespArray(elements: readonly ByteRange[]): Uint8Array {
   const head = asciiBytes(`*${elements.length}\r\n`);
   const writer = new ByteWriter(elements.reduce((sum, { length }) => sum + length, head.length));
   writer.raw(head);
@@ -129,5 +129,5 @@ export function partialFailureText(keys: number, failed: readonly FailedKey[]): 
   const named = failed.slice(0, NAMED_KEYS).map(({ key, code }) => `'${shown(key)}' (${code})`);
   const more = failed.length > NAMED_KEYS ? ` and ${failed.length - NAMED_KEYS} more` : '';
   const counts = `${keys - failed.length} of ${keys} keys succeeded; failed or unknown: ${named.join(', ')}${more}`;
-  return `${worst?.code} ${stripNothingWrittenClause(worst?.text ?? '')}; ${counts}`;
+  return `${worst?.code} ${stripNothingWrittenFromMessage(worst?.text ?? '')}; ${counts}`;
 }

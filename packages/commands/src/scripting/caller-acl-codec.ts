@@ -3,7 +3,7 @@
  * and without passwords, because the leader may not know the user yet, and an embedded node knows no users at all.
  */
 import type { CommandCatalog } from '../acl/command-catalog.ts';
-import { type AclAccount, CompiledAclRights } from '../acl/rights.ts';
+import { type AclUserWithRights, CompiledAclRights } from '../acl/rights.ts';
 import { type KeyPattern, NEW_USER_DEFAULTS, type Selector } from '../acl/user.ts';
 import { isListOf, isText, parseJson } from './json-checks.ts';
 
@@ -13,20 +13,20 @@ const MAX_ACCOUNTS = 256;
 export class CallerAclCodec {
   readonly #catalog: () => CommandCatalog;
   readonly #texts = new WeakMap<CompiledAclRights, string>();
-  readonly #accounts = new Map<string, AclAccount>();
+  readonly #accounts = new Map<string, AclUserWithRights>();
 
   constructor(catalog: () => CommandCatalog) {
     this.#catalog = catalog;
   }
 
-  encode({ name, rights, user }: AclAccount): string {
+  encode({ name, rights, user }: AclUserWithRights): string {
     let text = this.#texts.get(rights);
     if (text === undefined) this.#texts.set(rights, (text = JSON.stringify([name, user.root, ...user.selectors])));
     return text;
   }
 
   /** Returns an account without any permissions if the text is malformed. */
-  decode(text: string): AclAccount {
+  decode(text: string): AclUserWithRights {
     const known = this.#accounts.get(text);
     if (known !== undefined) return known;
     const parsed = parseJson(text);

@@ -9,7 +9,7 @@
 import { type RouterApi, type RoutedRequestInit, type RequestOutcome, RoutedRequest } from '@torc/node/request';
 import { argText, type CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { CallArgsAndSession, Command, ForwardingContext, ReplySink } from '../command.ts';
+import type { CallArgsAndSession, Command, CommandForwardingContext, ReplySink } from '../command.ts';
 import { renderError, withReplyMemoryAccounting, withPubSubMessages, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import {
@@ -20,12 +20,12 @@ import {
   encodeScriptCall,
   leaderExecutionTimeUsOf,
 } from '../routing/wire-format.ts';
-import { snapshotCaller } from '../routing/forward.ts';
+import { copyCallArgsWithSession } from '../routing/forward.ts';
 import { messagesPublishedOnLeader, replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { firstLineOf } from '../routing/reply-parsing.ts';
 import {
   type ForwardedScriptSource,
-  RESEND_REQUEST_PREFIX,
+  SCRIPT_RESEND_REPLY_PREFIX,
   type ForwardedScriptContext,
 } from '../routing/script-context.ts';
 import { recordWriteForWaitCommand } from '../routing/send.ts';
@@ -41,7 +41,7 @@ const NO_PROGRAMS: readonly ForwardedScriptSource[] = [];
 export function forwardScript(
   call: Call,
   { leaders, ring }: RingAccess,
-  { command, redirect, sink }: ForwardingContext,
+  { command, redirect, sink }: CommandForwardingContext,
 ): void {
   const { args, db, session } = call;
   const script = resolveScript(call, command);
@@ -53,7 +53,7 @@ export function forwardScript(
     return sink.settle(
       renderError(routingErrorReply(refusal ?? unroutableError(leaders, db), db)),
       0,
-      snapshotCaller(call),
+      copyCallArgsWithSession(call),
     );
   }
   const body = encodeScriptCall(args, db, call.reply.protocol, {
@@ -152,7 +152,7 @@ class ForwardedScript extends RoutedRequest implements CallArgsAndSession {
     const { session, sink } = this.#sender;
     if (
       outcome.outcome === 'answered' &&
-      outcome.reply.bytes[outcome.reply.start] === RESEND_REQUEST_PREFIX.charCodeAt(0)
+      outcome.reply.bytes[outcome.reply.start] === SCRIPT_RESEND_REPLY_PREFIX.charCodeAt(0)
     ) {
       return this.#resend(firstLineOf(replyFromLeaderResult(outcome)));
     }

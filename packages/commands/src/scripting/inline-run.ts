@@ -4,10 +4,10 @@
  */
 import { LimitError } from '@torc/lua/runtime/errors';
 import type { Call } from '../call.ts';
-import { RESTART_AS_LONG_RUNNING } from '../restart.ts';
+import { RESTART_AS_LONG_RUNNING_SIGNAL } from '../restart.ts';
 import { runCommand } from '../run-command.ts';
 import { spendEventLoopTurnBudget, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';
-import { invocationOf, type ResolvedScript, resolveScript, type ScriptCommand } from './invocation.ts';
+import { scriptInvocationOf, type ResolvedScript, resolveScript, type ScriptCommand } from './invocation.ts';
 import type { ScriptCommandRequest, ScriptHost } from './lua/bridge.ts';
 import { scriptLimitExceededError, ScriptCommandRunner } from './script-command-runner.ts';
 
@@ -31,7 +31,7 @@ export function runScriptOnMainThread(call: Call, command: ScriptCommand): void 
     if (!(error instanceof LimitError)) throw error;
     // A worker has a far larger stack, and can tell live memory from garbage.
     throw (error.limit === 'depth' || error.limit === 'memory') && allowance.mayMove
-      ? RESTART_AS_LONG_RUNNING
+      ? RESTART_AS_LONG_RUNNING_SIGNAL
       : scriptLimitExceededError(error.message);
   } finally {
     call.node.workBudget.end();
@@ -41,12 +41,12 @@ export function runScriptOnMainThread(call: Call, command: ScriptCommand): void 
 
 function runResolved(call: Call, script: ResolvedScript, allowance: Allowance): void {
   const { node, reply, server } = call;
-  if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw RESTART_AS_LONG_RUNNING;
+  if (allowance.mayMove && node.probe.cruel('script-runs-long')) throw RESTART_AS_LONG_RUNNING_SIGNAL;
   const commands = new ScriptCommandRunner(call, script);
   commands.call.slicing.mayRunLong = allowance.mayMove;
   const host = new InlineHost(commands, allowance);
   try {
-    node.withFrozenClock(() => server.scripts.interpreter.run(invocationOf(call, script), host, commands.reply));
+    node.withFrozenClock(() => server.scripts.interpreter.run(scriptInvocationOf(call, script), host, commands.reply));
     reply.reserveValues(commands.reply.end);
     reply.append(commands.reply);
     commands.keepMessages();
@@ -68,7 +68,8 @@ class Allowance {
 
   checkSteps(steps: number): void {
     const total = steps + (this.#call.transaction?.scriptSteps ?? 0);
-    if (total > MAX_INLINE_STEPS) throw this.mayMove ? RESTART_AS_LONG_RUNNING : scriptLimitExceededError(CANNOT_MOVE);
+    if (total > MAX_INLINE_STEPS)
+      throw this.mayMove ? RESTART_AS_LONG_RUNNING_SIGNAL : scriptLimitExceededError(CANNOT_MOVE);
   }
 
   spend(units: number): void {

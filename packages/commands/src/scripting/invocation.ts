@@ -6,13 +6,13 @@ import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
 import { ScriptResendNeededError } from '../routing/script-context.ts';
 import { FIRST_SCRIPT_KEY_ARG_INDEX } from '../table/keys.ts';
-import type { Invocation, LuaProgramSource } from './lua/bridge.ts';
+import type { ScriptInvocation, LuaProgramSource } from './lua/bridge.ts';
 import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
 import { SHA1_HEX_LENGTH } from './script-cache.ts';
 
 export type ScriptCommand = Pick<Command, 'script' | 'writes'>;
 
-export interface ResolvedScript extends Pick<Invocation, 'program' | 'functionName'> {
+export interface ResolvedScript extends Pick<ScriptInvocation, 'program' | 'functionName'> {
   readonly keyCount: number;
   readonly isReadOnly: boolean;
 }
@@ -42,7 +42,7 @@ export function resolveScript(call: Call, { script, writes }: ScriptCommand): Re
   return { program, functionName, keyCount, isReadOnly };
 }
 
-export function invocationOf(call: Call, { program, functionName, keyCount }: ResolvedScript): Invocation {
+export function scriptInvocationOf(call: Call, { program, functionName, keyCount }: ResolvedScript): ScriptInvocation {
   const { args, reply, server } = call;
   const firstArg = FIRST_SCRIPT_KEY_ARG_INDEX + keyCount;
   return {

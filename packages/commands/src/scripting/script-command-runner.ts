@@ -5,18 +5,18 @@
  * An error that a command gives because of its arguments or its data goes to the script. If instead the node cannot
  * serve the command, or the script has written too much, the script is aborted and all its writes are dropped.
  */
-import { ChangesTooLarge, DamageError, DiskError } from '@torc/base/errors';
+import { WriteSetTooLargeError, DamageError, DiskError } from '@torc/base/errors';
 import { MAX_BYTES_WRITTEN_PER_COMMAND } from '@torc/node/store/running-command';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { checkAndLogDenial } from '../acl/access-check.ts';
 import { CommandPermissions } from '../acl/command-permissions.ts';
-import type { AclAccount, PermissionDenial } from '../acl/rights.ts';
+import type { AclUserWithRights, PermissionDenial } from '../acl/rights.ts';
 import { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
-import { CommandAborted, failureText, isNodeRejectingWrites, memberNeedsUpgradeError } from '../errors.ts';
+import { CommandAborted, errorReplyOfException, isNodeRejectingWrites, memberNeedsUpgradeError } from '../errors.ts';
 import { lockConflictingWithWrites, conflictingFlushLock } from '../locked-keys.ts';
-import { RESTART_KEY_LOCKED } from '../restart.ts';
+import { RESTART_ON_LOCKED_KEY_SIGNAL } from '../restart.ts';
 import { ScriptCrossSlotTracker } from '../routing/multi-slot-use.ts';
 import { isUnshardedDatabase } from '../routing/shared-hash-range.ts';
 import { Session } from '../session.ts';
@@ -40,7 +40,7 @@ export function scriptLimitExceededError(problem: string): CommandAborted {
 }
 
 /** Whether a command is synchronous, and changes nothing but keys. A transaction of such commands can be repeated. */
-export function isSafeToRerun(call: Call, command: Command): boolean {
+export function isCommandSafeToRerun(call: Call, command: Command): boolean {
   if (command.script !== undefined || command.blocking !== undefined || command.coversDatabase === true) return true;
   // A long run has its own session, of which only the selected database is kept.
   if (command.needsConnection === true && command.selects === undefined) return false;
@@ -110,8 +110,8 @@ export class ScriptCommandRunner {
     const writtenBytes = command.writes ? keyspace.pendingBytes - this.#earlierBytes : 0;
     if (writtenBytes > MAX_BYTES_WRITTEN_PER_COMMAND)
       throw scriptLimitExceededError(`the script wrote more than ${MAX_BYTES_WRITTEN_PER_COMMAND} bytes`);
-    if (command.writes && failure instanceof ChangesTooLarge) throw scriptLimitExceededError(failure.limit);
-    if (failure !== undefined && isNodeFailure(failure)) throw new CommandAborted(failureText(failure));
+    if (command.writes && failure instanceof WriteSetTooLargeError) throw scriptLimitExceededError(failure.limit);
+    if (failure !== undefined && isNodeFailure(failure)) throw new CommandAborted(errorReplyOfException(failure));
     if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;
     call.server.onScriptCommand(command, call);
   }
@@ -160,12 +160,12 @@ export class ScriptCommandRunner {
     this.#use?.add(call, command);
     const mayWait = call.node.keyLocks.any && this.#outer.transaction?.isRepeatable !== false;
     if (mayWait && (conflictingFlushLock(call) ?? lockConflictingWithWrites(call, command)) !== undefined)
-      throw RESTART_KEY_LOCKED;
+      throw RESTART_ON_LOCKED_KEY_SIGNAL;
   }
 }
 
 /** Returns the account whose rules apply to a script, or `undefined` if its caller may do everything. */
-export function scriptAclAccountOf({ origin, server, session }: Call): AclAccount | undefined {
+export function scriptAclAccountOf({ origin, server, session }: Call): AclUserWithRights | undefined {
   const { scriptContext } = origin;
   if (scriptContext === undefined) return session.needsAclCheck ? session.account : undefined;
   return scriptContext.user === '' ? undefined : server.scripts.callers.decode(scriptContext.user);

@@ -7,7 +7,7 @@ import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
 import { ScriptResendNeededError } from '../routing/script-context.ts';
-import { appendUnshardHintToError, CROSS_DATABASE, unroutableError } from '../routing/shared-hash-range.ts';
+import { appendUnshardHintToError, CROSS_DATABASE_ERROR, unroutableError } from '../routing/shared-hash-range.ts';
 import { keyArguments, singleKeyArgIndex } from '../table/keys.ts';
 
 const OTHER_SLOT =
@@ -63,7 +63,7 @@ export class ScriptKeyScope implements LockedKeySet {
   #requireKey(bucket: number, position: number): void {
     const leaders = this.#leaders;
     if (this.covers(bucket, position) && leaders.admits(this.partition, bucket)) return;
-    if (!this.covers(bucket, this.#position)) throw new CommandAborted(CROSS_DATABASE);
+    if (!this.covers(bucket, this.#position)) throw new CommandAborted(CROSS_DATABASE_ERROR);
     if (!leaders.admits(this.partition, bucket)) throw new CommandAborted(unroutableError(leaders, bucket));
     throw this.#isGuess
       ? new ScriptResendNeededError(position)

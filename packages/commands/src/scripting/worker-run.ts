@@ -4,7 +4,7 @@
  */
 import { assert } from '@torc/base/assert';
 import type { LongRunningCommandContext } from '../command.ts';
-import { invocationOf, resolveScript, type ScriptCommand } from './invocation.ts';
+import { scriptInvocationOf, resolveScript, type ScriptCommand } from './invocation.ts';
 import type { WorkerScriptExecution } from './lua/bridge.ts';
 import { scriptLimitExceededError, ScriptCommandRunner } from './script-command-runner.ts';
 
@@ -17,7 +17,7 @@ export async function runInWorker(run: LongRunningCommandContext, command: Scrip
   const script = resolveScript(call, command);
   const commands = new ScriptCommandRunner(call, script);
   const rollBack = lock.savepoint();
-  const worker = workers.start(invocationOf(call, script));
+  const worker = workers.start(scriptInvocationOf(call, script));
   lock.onEnd = () => worker.stop();
   const running = { args: call.args, beganMs: call.server.clock.monotonicMs() };
   if (script.functionName !== undefined) runningFunctions.add(running);

@@ -1,7 +1,7 @@
 /** The commands that add and remove the members of a set. */
 import type { SetCollection } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import {
   argBytes,
@@ -19,7 +19,7 @@ import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { newSet, openSet } from './set-access.ts';
 import { replyMembers } from './smembers.ts';
 
-const ADDITIONS: ArgumentBatches<SetCollection> = {
+const ADDITIONS: ArgumentBatchingSpec<SetCollection> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {
@@ -45,7 +45,7 @@ const sadd: CommandTableRow = {
   run: (call) => runInArgumentBatches(call, ADDITIONS, openSet(call, 1) ?? newSet(call, 1)),
 };
 
-const REMOVALS: ArgumentBatches<SetCollection> = {
+const REMOVALS: ArgumentBatchingSpec<SetCollection> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {

@@ -1,7 +1,7 @@
 /** The commands that read one set. */
 import type { SetCollection } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argBytes, replyWithBulkString } from '../collection-access.ts';
 import { REDIS_COMPACT_ENCODING_LIMITS, ElementScan, SCAN_SYNTAX } from '../collection-reads/element-scan.ts';
@@ -37,7 +37,7 @@ const sismember: CommandTableRow = {
   run: (call) => call.reply.integer(lookUpSet(call, 1)?.has(argBytes(call, 2)) === true ? 1 : 0),
 };
 
-const MEMBERSHIPS: ArgumentBatches<SetCollection | undefined> = {
+const MEMBERSHIPS: ArgumentBatchingSpec<SetCollection | undefined> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {

@@ -6,14 +6,19 @@
  * loaded, and that execution applies the writes and writes the reply. Only this last entry carries the command's
  * request id, so a run that a failover interrupts starts anew, and a script can always be killed.
  */
-import { KEY_LOCK_ENDED_ERROR, KeyLockTimeSlicer } from '@torc/node/store/key-lock-time-slicer';
+import { KEY_LOCK_NO_LONGER_HELD_ERROR, KeyLockTimeSlicer } from '@torc/node/store/key-lock-time-slicer';
 import type { KeyLock, KeyLockEndReason } from '@torc/node/store/key-lock';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from '../call.ts';
-import type { Command, LongRunningCommandContext, LongRunningCommandWork, AsyncPreparationResult } from '../command.ts';
-import { CommandAborted, failureText, isNodeRejectingWrites } from '../errors.ts';
+import type {
+  Command,
+  LongRunningCommandContext,
+  LongRunningCommandWork,
+  CommandPreparationResult,
+} from '../command.ts';
+import { CommandAborted, errorReplyOfException, isNodeRejectingWrites } from '../errors.ts';
 import { holdReplyUntilWriteCommits } from '../key-access.ts';
-import { loadKeys } from '../load-keys.ts';
+import { loadKeysFromDisk } from '../load-keys.ts';
 import { RETRY_COMMAND_AFTER_WAIT } from '../restart.ts';
 import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
 import { replyWithFailure, runCommandOrThrow } from '../run-command.ts';
@@ -55,7 +60,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
     node.probe.reached(this.lock.isExclusive ? 'script: runs in a worker' : 'command: runs in slices');
   }
 
-  async complete(): Promise<AsyncPreparationResult> {
+  async complete(): Promise<CommandPreparationResult> {
     const { lock } = this;
     const { clock } = this.call.server;
     // Let the abandoned execution end first.
@@ -71,7 +76,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
     } catch (error) {
       const { isValid } = lock;
       lock.close('released');
-      if (error !== KEY_LOCK_ENDED_ERROR && failureText(error) === undefined) throw error;
+      if (error !== KEY_LOCK_NO_LONGER_HELD_ERROR && errorReplyOfException(error) === undefined) throw error;
       return isValid ? { failure: error as Error } : this.#interrupted();
     } finally {
       limit?.cancel();
@@ -91,7 +96,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
     try {
       await this.#execute(call, command);
     } catch (error) {
-      if (failureText(error) === undefined || isNodeRejectingWrites(error)) throw error;
+      if (errorReplyOfException(error) === undefined || isNodeRejectingWrites(error)) throw error;
       rollBack();
       outbox.truncate(size);
       replyWithFailure(call, command, error);
@@ -119,13 +124,13 @@ export class LongRunningCommand implements LongRunningCommandContext {
       if (!(error instanceof NeedsDisk)) throw error;
       call.reply.truncate(call.replyBegin);
       outbox.truncate(size);
-      await loadKeys(call, commandKeysUpToLimit(command, call));
+      await loadKeysFromDisk(call, commandKeysUpToLimit(command, call));
       rest = call.node.withLoaded(begin);
     }
     if (rest !== undefined) await this.steps(rest);
   }
 
-  #interrupted(): AsyncPreparationResult {
+  #interrupted(): CommandPreparationResult {
     const text = END_REPLIES[this.lock.end ?? 'outdated'];
     if (text === undefined) return RETRY_COMMAND_AFTER_WAIT;
     if (!this.#keepsKilledWrites) return { failure: new CommandAborted(text) };

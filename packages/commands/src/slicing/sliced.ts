@@ -8,7 +8,7 @@
  * `call.view` or shared buffers.
  */
 import type { Call } from '../call.ts';
-import { RESTART_AS_LONG_RUNNING, RESTART_NEXT_EVENT_LOOP_TURN } from '../restart.ts';
+import { RESTART_AS_LONG_RUNNING_SIGNAL, RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL } from '../restart.ts';
 import { MAX_KEYS_EXTRACTED_PER_COMMAND } from '../table/keys.ts';
 import type { CommandTableRow } from '../table/row.ts';
 
@@ -22,10 +22,10 @@ const MAX_INLINE_BYTES: number = 2 * 1024 * 1024;
 /** A command or transaction with more arguments runs long: it may have too many keys to load from disk in advance. */
 export const MAX_ARGS_BEFORE_TIME_SLICING: number = MAX_KEYS_EXTRACTED_PER_COMMAND;
 
-/** The cost of the work between two yields, in the units of `WorkBudget`. */
+/** The cost of the work between two yields, in the units of `CommandWorkBudget`. */
 export const WORK_UNITS_PER_YIELD = 4;
 
-/** The same cost as a size, for `announceBusy`. */
+/** The same cost as a size, for `warnOfStall`. */
 const YIELD_BYTES = 4096;
 
 export function timeSlicedCommandHandler(steps: (call: Call) => TimeSlicedSteps): Pick<CommandTableRow, 'run'> {
@@ -38,22 +38,23 @@ export function runTimeSlicedSteps(call: Call, steps: TimeSlicedSteps): void {
   const { node } = call;
   if (call.slicing.mayRunLong && call.keyspace === node.keyspace) return runWithinBudget(call, steps);
   // The total is unknown, so the stall warning to the peers grows with the work. Small work causes none.
-  while (steps.next().done !== true) node.announceBusy(YIELD_BYTES);
+  while (steps.next().done !== true) node.warnOfStall(YIELD_BYTES);
 }
 
 /** Counts work of the current run. Throws a `CommandRestartSignal` if the run must not go on in this turn. */
 export function spendEventLoopTurnBudget({ node }: Call, units: number): void {
   const verdict = node.workBudget.spend(units);
-  if (verdict !== 'within') throw verdict === 'long' ? RESTART_AS_LONG_RUNNING : RESTART_NEXT_EVENT_LOOP_TURN;
+  if (verdict !== 'within')
+    throw verdict === 'long' ? RESTART_AS_LONG_RUNNING_SIGNAL : RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL;
 }
 
 function runWithinBudget(call: Call, steps: TimeSlicedSteps): void {
   const { keyspace, node } = call;
-  if (call.args.count > MAX_ARGS_BEFORE_TIME_SLICING) throw RESTART_AS_LONG_RUNNING;
+  if (call.args.count > MAX_ARGS_BEFORE_TIME_SLICING) throw RESTART_AS_LONG_RUNNING_SIGNAL;
   const pagesBefore = node.pageLookups;
   const bytesBefore = keyspace.pendingBytes;
   if (steps.next().done === true) return;
-  if (node.probe.cruel('command-runs-long')) throw RESTART_AS_LONG_RUNNING;
+  if (node.probe.cruel('command-runs-long')) throw RESTART_AS_LONG_RUNNING_SIGNAL;
   node.workBudget.begin();
   try {
     let countedPages = pagesBefore;
@@ -67,7 +68,7 @@ function runWithinBudget(call: Call, steps: TimeSlicedSteps): void {
         yields > MAX_INLINE_YIELDS ||
         pageLookups - pagesBefore > MAX_INLINE_PAGES ||
         keyspace.pendingBytes - bytesBefore > MAX_INLINE_BYTES;
-      if (isLong) throw RESTART_AS_LONG_RUNNING;
+      if (isLong) throw RESTART_AS_LONG_RUNNING_SIGNAL;
     } while (steps.next().done !== true);
   } finally {
     node.workBudget.end();

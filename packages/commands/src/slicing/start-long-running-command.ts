@@ -2,7 +2,7 @@
 import { MAX_KEY_LOCKS } from '@torc/node/store/key-locks';
 import { copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { Command, LongRunningCommandWork, AsyncPreparationResult } from '../command.ts';
+import type { Command, LongRunningCommandWork, CommandPreparationResult } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
 import { sharedLocksOnCommandKeys } from '../locked-keys.ts';
 import { RETRY_AS_LONG_RUNNING } from '../restart.ts';
@@ -16,7 +16,7 @@ export function startLongRunningCommand(
   call: Call,
   command: Command,
   hasWaited: boolean,
-): Promise<AsyncPreparationResult> {
+): Promise<CommandPreparationResult> {
   const { node } = call;
   const work = command.longWork?.(call) ?? commandWork(call, command);
   const isExclusive = work.scope !== undefined;

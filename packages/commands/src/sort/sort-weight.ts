@@ -9,7 +9,7 @@ const INFINITE = /^[+-]?inf(?:inity)?$/i;
 const HEXADECIMAL = /^[+-]?0x/i;
 
 /** Returns `undefined` if the text is not a number, or is out of range. Empty text is 0. */
-export function parseWeight(text: string): number | undefined {
+export function parseSortWeight(text: string): number | undefined {
   const nul = text.indexOf('\0');
   const whole = nul < 0 ? text : text.slice(0, nul);
   if (whole === '') return 0;

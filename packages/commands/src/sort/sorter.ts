@@ -7,7 +7,7 @@ import { KeyPattern, bytesAsText } from './key-pattern.ts';
 import { mergeSort } from './merge-sort.ts';
 import type { SortOptions } from './sort-options.ts';
 import type { SortSource } from './sort-source.ts';
-import { parseWeight } from './sort-weight.ts';
+import { parseSortWeight } from './sort-weight.ts';
 
 /** Each element, and each value of a pattern, counts with its length and `ITEM_BYTES` (`docs/reference/limits.md`). */
 const MAX_SORT_BYTES: number = 64 * 1024 * 1024;
@@ -108,7 +108,7 @@ export class Sorter {
 }
 
 function numberIn(text: string): number {
-  const weight = parseWeight(text);
+  const weight = parseSortWeight(text);
   if (weight === undefined) throw new CommandAborted("ERR One or more scores can't be converted into double");
   return weight;
 }

@@ -47,7 +47,7 @@ export function* storeSortedSet(
 }
 
 /** Removes a range of ranks, which must not be empty, and deletes the key if no member is left. */
-export function removeRanks(
+export function removeMembersInRankRange(
   call: Call,
   arg: number,
   event: KeyEvent,

@@ -19,14 +19,14 @@ export interface SetOperationOutput {
   put(member: ByteSpan, score: number): void;
 }
 
-export interface WeightedInput {
+export interface WeightedSetOperationInput {
   /** Undefined if the key has no value. */
   readonly source: SetOperationInput | undefined;
   readonly weight: number;
 }
 
 export interface SetOperationRequest {
-  readonly inputs: readonly WeightedInput[];
+  readonly inputs: readonly WeightedSetOperationInput[];
   readonly aggregate: 'sum' | 'min' | 'max';
   /** An intersection ends when it has this many members. */
   readonly limit: number;
@@ -74,13 +74,16 @@ export function* intersection(
   { inputs, aggregate, limit }: SetOperationRequest,
   result: SetOperationOutput,
 ): TimeSlicedSteps {
-  const [{ source, weight }, ...others] = smallestFirst(inputs) as [WeightedInput, ...WeightedInput[]];
+  const [{ source, weight }, ...others] = smallestFirst(inputs) as [
+    WeightedSetOperationInput,
+    ...WeightedSetOperationInput[],
+  ];
   const pace = new YieldPacer();
   for (const members = source?.from(0); result.count < limit && members?.next() === true; ) {
     const { member } = members;
     let score: number | undefined = orZero(members.score * weight);
     for (let at = 0; at < others.length && score !== undefined; at += 1) {
-      const other = others[at] as WeightedInput;
+      const other = others[at] as WeightedSetOperationInput;
       const found = other.source?.score(member);
       score = found === undefined ? undefined : aggregated(aggregate, score, found * other.weight);
       if (pace.shouldYield(member.length)) yield;
@@ -107,7 +110,7 @@ export function* difference({ inputs }: SetOperationRequest, result: SetOperatio
 }
 
 /** Redis also adds scores in this order, which decides how a sum is rounded. */
-function smallestFirst(inputs: readonly WeightedInput[]): WeightedInput[] {
+function smallestFirst(inputs: readonly WeightedSetOperationInput[]): WeightedSetOperationInput[] {
   return inputs.toSorted((a, b) => (a.source?.count ?? 0) - (b.source?.count ?? 0));
 }
 

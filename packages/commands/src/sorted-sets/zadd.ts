@@ -3,7 +3,7 @@ import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
 import {
   argsFitOneBatch,
-  type ArgumentBatches,
+  type ArgumentBatchingSpec,
   forEachArgumentBatch,
   runInArgumentBatches,
 } from '../argument-batches.ts';
@@ -170,7 +170,7 @@ const zincrby: CommandTableRow = {
   run: (call) => parseAndAdd(call, INCR),
 };
 
-const REMOVALS: ArgumentBatches<SortedSet> = {
+const REMOVALS: ArgumentBatchingSpec<SortedSet> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {

@@ -1,6 +1,6 @@
 /** Counts or removes a range without visiting its members: ZCOUNT, ZLEXCOUNT and the ZREMRANGEBY commands. */
 import type { CommandTableRow } from '../table/row.ts';
-import { lookUpSortedSet, openSortedSet, removeRanks } from './access.ts';
+import { lookUpSortedSet, openSortedSet, removeMembersInRankRange } from './access.ts';
 import { type RankScoreOrLexRange, parseRangeArgs, resolveRangeToRanks, ASCENDING_WITHOUT_LIMIT } from './ranges.ts';
 
 const RANGES = {
@@ -43,7 +43,7 @@ function removalRow(by: RankScoreOrLexRange['by'], since: string): CommandTableR
       const set = openSortedSet(call, 1);
       if (set === undefined) return call.reply.integer(0);
       const ranks = resolveRangeToRanks(set, range, ASCENDING_WITHOUT_LIMIT);
-      if (ranks.count > 0) removeRanks(call, 1, name, set, ranks);
+      if (ranks.count > 0) removeMembersInRankRange(call, 1, name, set, ranks);
       call.reply.integer(ranks.count);
     },
   };

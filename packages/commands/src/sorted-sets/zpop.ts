@@ -11,7 +11,7 @@ import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { openSortedSet, removeRanks } from './access.ts';
+import { openSortedSet, removeMembersInRankRange } from './access.ts';
 import {
   cursorOverRanks,
   type MemberScoreLayout,
@@ -51,7 +51,7 @@ function* popMany(
   }
   const ranks = { first: end === 'min' ? 0 : set.count - count, count };
   yield* replyMembers(call.reply, layout, cursorOverRanks(set, ranks, end === 'max'), count);
-  if (count > 0) removeRanks(call, arg, EVENTS[end], set, ranks);
+  if (count > 0) removeMembersInRankRange(call, arg, EVENTS[end], set, ranks);
 }
 
 function popRow(end: End): CommandTableRow {

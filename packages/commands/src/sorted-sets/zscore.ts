@@ -2,7 +2,7 @@
 import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import { argBytes } from '../collection-access.ts';
 import { wrongArity } from '../errors.ts';
 import type { CommandTableRow } from '../table/row.ts';
@@ -34,7 +34,7 @@ const zscore: CommandTableRow = {
   run: (call) => replyScore(call.reply, lookUpSortedSet(call, 1)?.score(argBytes(call, 2))),
 };
 
-const SCORES: ArgumentBatches<SortedSet | undefined> = {
+const SCORES: ArgumentBatchingSpec<SortedSet | undefined> = {
   first: 2,
   width: 1,
   run(call, first, end, set): number {

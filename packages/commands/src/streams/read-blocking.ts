@@ -4,7 +4,7 @@ import type { CommandArgValues } from '../args.ts';
 import { sliceArgs } from '../blocking-specs/standard-forms.ts';
 import type { BlockingSpec } from '../command.ts';
 import type { Call } from '../call.ts';
-import { parseReadOptions, type ReadOptions } from './read-options.ts';
+import { parseReadOptions, type XreadOptions } from './read-options.ts';
 
 /** As in Redis, a client that has waited without COUNT gets at most this many entries. */
 const WOKEN_LIMIT = 1000;
@@ -23,6 +23,6 @@ export function streamReadBlockingSpec(hasGroup: boolean): BlockingSpec {
 }
 
 /** The maximum number of entries that this run may return from each stream. */
-export function maxEntriesPerStreamOf({ origin }: Call, { limit }: ReadOptions): number {
+export function maxEntriesPerStreamOf({ origin }: Call, { limit }: XreadOptions): number {
   return origin.isWoken && limit === Infinity ? WOKEN_LIMIT : limit;
 }

@@ -2,7 +2,7 @@
 import { type CommandArgs, isKeywordArg, SYNTAX_ERROR } from '../args.ts';
 import { abortCommand, parseSafeIntegerArg } from './stream-args.ts';
 
-export interface ReadOptions {
+export interface XreadOptions {
   /** The maximum number of entries from each stream. */
   limit: number;
   /** Undefined without BLOCK. */
@@ -26,8 +26,8 @@ export function streamKeys(args: CommandArgs): number[] {
   return Array.from({ length: Math.max(0, args.count - arg - 1) >>> 1 }, (_, index) => arg + 1 + index);
 }
 
-export function parseReadOptions(args: CommandArgs, hasGroup: boolean): ReadOptions {
-  const options: ReadOptions = {
+export function parseReadOptions(args: CommandArgs, hasGroup: boolean): XreadOptions {
+  const options: XreadOptions = {
     limit: Infinity,
     timeoutMs: undefined,
     groupArg: 0,

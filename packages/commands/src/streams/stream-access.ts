@@ -56,7 +56,7 @@ export function createConsumer(call: Call, group: StreamGroup, keyArg: number, n
  * Returns a consumer that has asked for entries. Creates it, or records that it has been seen. `isEmpty` says that it
  * gets none.
  */
-export function touchConsumer(
+export function createConsumerOrMarkSeen(
   call: Call,
   group: StreamGroup,
   keyArg: number,

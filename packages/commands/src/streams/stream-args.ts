@@ -1,5 +1,12 @@
 /** Parses the IDs and integers of stream commands. An invalid argument aborts the command. */
-import { type Integer64, integer64Of, MAX_ID, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
+import {
+  type NumberOrBigInt64,
+  integer64Of,
+  MAX_ID,
+  MAX_U64,
+  StreamId,
+  ZERO_ID,
+} from '@torc/collections/types/stream-id';
 import { argText, type CommandArgs, parseInt64Arg, NOT_AN_INTEGER } from '../args.ts';
 import { CommandAborted } from '../errors.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
@@ -22,7 +29,7 @@ export function argEqualsChar({ bytes, starts, ends }: CommandArgs, arg: number,
   return ends[arg] === start + 1 && bytes[start] === symbol.charCodeAt(0);
 }
 
-export function parseLongArg(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): Integer64 {
+export function parseLongArg(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): NumberOrBigInt64 {
   const value = parseInt64Arg(args, arg) ?? abortCommand(error);
   return typeof value === 'number' ? value : integer64Of(value);
 }
@@ -36,7 +43,7 @@ export function parseSafeIntegerArg(args: CommandArgs, arg: number, error: strin
 export function parseId(
   args: CommandArgs,
   arg: number,
-  defaultSequence: Integer64 = 0,
+  defaultSequence: NumberOrBigInt64 = 0,
   skipBytes = 0,
 ): StreamId | undefined {
   const { bytes } = args;
@@ -55,7 +62,7 @@ export function parseIdArg(args: CommandArgs, arg: number): StreamId {
 }
 
 /** Returns the milliseconds of an argument of the form `ms-*`, or `undefined` for any other. */
-export function parseWildcardId(args: CommandArgs, arg: number): Integer64 | undefined {
+export function parseWildcardId(args: CommandArgs, arg: number): NumberOrBigInt64 | undefined {
   const start = args.starts[arg] as number;
   const dash = (args.ends[arg] as number) - 2;
   const isOpen = dash > start && dash + 2 - start <= MAX_ID_CHARS && args.bytes[dash + 1] === 0x2a;
@@ -63,7 +70,7 @@ export function parseWildcardId(args: CommandArgs, arg: number): Integer64 | und
 }
 
 /** Like `parseIdArg`, and accepts `-` and `+` for the smallest and the greatest ID. */
-export function parseIdOrMinMaxArg(args: CommandArgs, arg: number, defaultSequence: Integer64 = 0): StreamId {
+export function parseIdOrMinMaxArg(args: CommandArgs, arg: number, defaultSequence: NumberOrBigInt64 = 0): StreamId {
   if (argEqualsChar(args, arg, '-')) return ZERO_ID;
   return argEqualsChar(args, arg, '+') ? MAX_ID : (parseId(args, arg, defaultSequence) ?? abortCommand(INVALID_ID));
 }
@@ -90,7 +97,7 @@ function isExclusive({ bytes, starts, ends }: CommandArgs, arg: number): boolean
 }
 
 /** Parses the bytes from `start` to `end`, which lie in argument `arg`, as an unsigned 64-bit integer. */
-function parsePart(args: CommandArgs, arg: number, start: number, end: number): Integer64 | undefined {
+function parsePart(args: CommandArgs, arg: number, start: number, end: number): NumberOrBigInt64 | undefined {
   let value = 0;
   let at = start;
   for (; at < end; at += 1) {
@@ -104,7 +111,7 @@ function parsePart(args: CommandArgs, arg: number, start: number, end: number): 
 }
 
 /** Accepts long numbers, and like Redis also leading white space and a plus. */
-function parseUnusualPart(text: string): Integer64 | undefined {
+function parseUnusualPart(text: string): NumberOrBigInt64 | undefined {
   const digits = /^[ \t-\r]*(?:\+|-(?=0+$))?(\d+)$/.exec(text)?.[1];
   return digits === undefined || BigInt(digits) > MAX_U64 ? undefined : integer64Of(BigInt(digits));
 }

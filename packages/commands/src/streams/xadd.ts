@@ -2,9 +2,9 @@
 import { FEATURE_COLLECTIONS, FEATURE_REDIS_8_COMMANDS } from '@torc/base/ports/transport';
 import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
 import { encodeEntry, encodedEntryBytes } from '@torc/collections/types/stream-entry';
-import { type Integer64, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
+import { type NumberOrBigInt64, MAX_U64, StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
 import { type CommandArgs, SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argBytesWithinValueSizeLimit, newCollection, notifyCollectionChange } from '../collection-access.ts';
 import { wrongArity } from '../errors.ts';
@@ -35,7 +35,7 @@ const xadd: CommandTableRow = {
     const { args, reply } = call;
     const trimming = new TrimOptions();
     let mayCreate = true;
-    let wanted: StreamId | Integer64 | undefined;
+    let wanted: StreamId | NumberOrBigInt64 | undefined;
     let arg = 2;
     while (wanted === undefined && arg < args.count && !argEqualsChar(args, arg, '*')) {
       const isNoCreate = call.isWord(arg, 'nomkstream');
@@ -74,7 +74,7 @@ function* trim(call: Call, trimming: TrimOptions, stream: Stream): TimeSlicedSte
 }
 
 /** `wanted` is a whole ID, only its milliseconds, or nothing. If the clock is behind, the last ID is incremented. */
-function nextId(last: StreamId, wanted: StreamId | Integer64 | undefined, nowMs: number): StreamId {
+function nextId(last: StreamId, wanted: StreamId | NumberOrBigInt64 | undefined, nowMs: number): StreamId {
   if (last.isMax) abortCommand('ERR The stream has exhausted the last possible ID, unable to add more items');
   if (wanted === undefined) return nowMs > last.ms ? new StreamId(nowMs, 0) : (last.next() as StreamId);
   if (wanted === last.ms && last.sequence !== MAX_U64) return last.next() as StreamId;
@@ -107,7 +107,7 @@ const xtrim: CommandTableRow = {
   }),
 };
 
-const DELETIONS: ArgumentBatches<Stream> = {
+const DELETIONS: ArgumentBatchingSpec<Stream> = {
   first: 2,
   width: 1,
   run(call, first, end, stream): number {
@@ -150,7 +150,7 @@ const xsetid: CommandTableRow = {
   run(call): void {
     const { args } = call;
     const id = parseIdArg(args, 2);
-    let added: Integer64 | undefined;
+    let added: NumberOrBigInt64 | undefined;
     let maxDeleted = ZERO_ID;
     for (let arg = 3; arg < args.count; arg += 2) {
       if (arg + 1 === args.count) abortCommand(SYNTAX_ERROR);

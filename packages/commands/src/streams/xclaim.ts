@@ -1,13 +1,13 @@
 /** XCLAIM and XAUTOCLAIM: hand pending entries to another consumer. */
 import type { Consumer, PendingStreamEntry, StreamGroup } from '@torc/collections/types/stream-group';
-import { addInteger64, type Integer64, type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
+import { addInteger64, type NumberOrBigInt64, type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
 import { parseInt64Arg, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { INT64_MAX } from '../values/int64.ts';
-import { requireGroup, touchConsumer, ENTRIES_PER_YIELD } from './stream-access.ts';
+import { requireGroup, createConsumerOrMarkSeen, ENTRIES_PER_YIELD } from './stream-access.ts';
 import {
   abortCommand,
   parseSafeIntegerArg,
@@ -28,7 +28,7 @@ class Claims {
   isIdOnly = false;
   deliveredAtMs: number;
   /** The number of deliveries to record. If it is negative, the claim counts as one more. */
-  deliveries: Integer64 = -1;
+  deliveries: NumberOrBigInt64 = -1;
   readonly ids: StreamId[] = [];
   readonly nowMs: number;
   readonly #call: Call;
@@ -49,8 +49,8 @@ class Claims {
     if (Math.max(0, this.nowMs - deliveredAtMs) >= this.#minIdleMs) this.take(id, deliveries);
   }
 
-  take(id: StreamId, formerDeliveries: Integer64): void {
-    this.#consumer ??= touchConsumer(this.#call, this.#group, 1, 3, false);
+  take(id: StreamId, formerDeliveries: NumberOrBigInt64): void {
+    this.#consumer ??= createConsumerOrMarkSeen(this.#call, this.#group, 1, 3, false);
     const deliveries = this.deliveries >= 0 ? this.deliveries : addInteger64(formerDeliveries, this.isIdOnly ? 0 : 1);
     this.#group.setPending({ id, owner: this.#consumer.number, deliveredAtMs: this.deliveredAtMs, deliveries });
     this.ids.push(id);
@@ -59,7 +59,7 @@ class Claims {
   /** Records the attempt of a consumer that got nothing, and writes the claimed entries. */
   *finish(): TimeSlicedSteps {
     const { reply } = this.#call;
-    this.#consumer ??= touchConsumer(this.#call, this.#group, 1, 3, true);
+    this.#consumer ??= createConsumerOrMarkSeen(this.#call, this.#group, 1, 3, true);
     reply.array(this.ids.length);
     const pace = new YieldPacer();
     for (const id of this.ids) {

@@ -1,7 +1,7 @@
 /** XGROUP: creates and removes the consumer groups of a stream, and their consumers. */
 import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
 import { StreamGroup } from '@torc/collections/types/stream-group';
-import { type Integer64, ZERO_ID } from '@torc/collections/types/stream-id';
+import { type NumberOrBigInt64, ZERO_ID } from '@torc/collections/types/stream-id';
 import type { Call } from '../call.ts';
 import { argBytes, argBytesWithinValueSizeLimit, newCollection, notifyCollectionChange } from '../collection-access.ts';
 import { subcommandSyntaxError } from '../errors.ts';
@@ -114,7 +114,10 @@ function* deleteConsumer(call: Call): TimeSlicedSteps {
   call.reply.integer(count);
 }
 
-function atMostAdded(entriesRead: Integer64 | undefined, { entriesAdded }: Stream): Integer64 | undefined {
+function atMostAdded(
+  entriesRead: NumberOrBigInt64 | undefined,
+  { entriesAdded }: Stream,
+): NumberOrBigInt64 | undefined {
   return entriesRead !== undefined && entriesRead > entriesAdded ? entriesAdded : entriesRead;
 }
 
@@ -122,9 +125,12 @@ function requireStream(call: Call): Stream {
   return openStream(call, 2) ?? abortCommand(NEEDS_KEY);
 }
 
-function parseOptions(call: Call, isCreate: boolean): { entriesRead: Integer64 | undefined; makesStream: boolean } {
+function parseOptions(
+  call: Call,
+  isCreate: boolean,
+): { entriesRead: NumberOrBigInt64 | undefined; makesStream: boolean } {
   const { args } = call;
-  let entriesRead: Integer64 = -1;
+  let entriesRead: NumberOrBigInt64 = -1;
   let makesStream = false;
   for (let arg = 5; arg < args.count; arg += 1) {
     if (isCreate && call.isWord(arg, 'mkstream')) makesStream = true;

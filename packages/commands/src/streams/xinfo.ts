@@ -1,7 +1,7 @@
 /** XINFO: describes a stream, its groups and their consumers. */
 import { entryIdAt, type Stream } from '@torc/collections/types/stream';
 import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
-import type { Integer64 } from '@torc/collections/types/stream-id';
+import type { NumberOrBigInt64 } from '@torc/collections/types/stream-id';
 import { ConsumerGroupLag } from '@torc/collections/types/consumer-group-lag';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
@@ -96,7 +96,7 @@ function writeProgress(reply: ReplyBuffer, group: StreamGroup, progress: Consume
   writeIfKnown(field(reply, 'lag'), progress.lag(group));
 }
 
-function writeIfKnown(reply: ReplyBuffer, value: Integer64 | undefined): void {
+function writeIfKnown(reply: ReplyBuffer, value: NumberOrBigInt64 | undefined): void {
   if (value === undefined) reply.null();
   else reply.int64(value);
 }

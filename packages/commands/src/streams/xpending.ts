@@ -1,6 +1,10 @@
 /** XPENDING: lists the entries that a group has delivered, and that have not been acknowledged. */
 import { entryIdAt } from '@torc/collections/types/stream';
-import type { PendingStreamEntry, TreeRankRange, StreamGroup } from '@torc/collections/types/stream-group';
+import type {
+  PendingStreamEntry,
+  ConsumerOrPendingEntryRankRange,
+  StreamGroup,
+} from '@torc/collections/types/stream-group';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argBytes, replyWithBulkString } from '../collection-access.ts';
@@ -25,7 +29,7 @@ export const xpending: CommandTableRow = {
 /** Visits the pending entries with these ranks, until `visit` returns false. */
 export function* visitPendingEntries(
   group: StreamGroup,
-  { first, count }: TreeRankRange,
+  { first, count }: ConsumerOrPendingEntryRankRange,
   visit: (pending: PendingStreamEntry) => boolean,
 ): TimeSlicedSteps {
   const cursor = group.cursorAt(first);

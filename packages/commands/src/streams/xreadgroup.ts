@@ -1,20 +1,20 @@
 /** XREADGROUP and XACK: deliver entries to the consumers of a group, and acknowledge them. */
 import { STREAM } from '@torc/base/record/value-type';
 import { entryIdAt } from '@torc/collections/types/stream';
-import type { Consumer, TreeRankRange, StreamGroup } from '@torc/collections/types/stream-group';
+import type { Consumer, ConsumerOrPendingEntryRankRange, StreamGroup } from '@torc/collections/types/stream-group';
 import { addInteger64, type StreamId } from '@torc/collections/types/stream-id';
 import { ConsumerGroupLag } from '@torc/collections/types/consumer-group-lag';
 import { argText } from '../args.ts';
-import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { readKey } from '../key-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { streamReadBlockingSpec, maxEntriesPerStreamOf } from './read-blocking.ts';
-import { parseReadOptions, type ReadOptions, streamKeys } from './read-options.ts';
+import { parseReadOptions, type XreadOptions, streamKeys } from './read-options.ts';
 import { XreadReplyWriter } from './xread-reply-writer.ts';
-import { findGroup, lookUpStream, noGroupError, openStream, touchConsumer } from './stream-access.ts';
+import { findGroup, lookUpStream, noGroupError, openStream, createConsumerOrMarkSeen } from './stream-access.ts';
 import { abortCommand, parseIdArg, argEqualsChar } from './stream-args.ts';
 import { replyEntry } from './stream-reply.ts';
 
@@ -49,7 +49,7 @@ function* read(call: Call): TimeSlicedSteps {
     const first = after === undefined ? group.stream.countThrough(group.lastDeliveredId) : 0;
     const isEmpty = after === undefined && first === length;
     const keyArg = options.firstKey + index;
-    const consumer = touchConsumer(call, group, keyArg, options.groupArg + 1, isEmpty);
+    const consumer = createConsumerOrMarkSeen(call, group, keyArg, options.groupArg + 1, isEmpty);
     if (isEmpty) continue;
     reply.addKey(keyArg);
     if (after !== undefined) yield* redeliver(call, group, consumer, after, limit, pace);
@@ -64,7 +64,7 @@ function* read(call: Call): TimeSlicedSteps {
 /** Validates all keys and IDs. A key that is named twice is opened once. */
 function* openSources(
   call: Call,
-  { firstKey, keyCount, groupArg }: ReadOptions,
+  { firstKey, keyCount, groupArg }: XreadOptions,
   pace: YieldPacer,
 ): TimeSlicedSteps<Source[]> {
   const { args } = call;
@@ -101,7 +101,7 @@ function* deliver(
   call: Call,
   group: StreamGroup,
   owner: Consumer | undefined,
-  { first, count }: TreeRankRange,
+  { first, count }: ConsumerOrPendingEntryRankRange,
   pace: YieldPacer,
 ): TimeSlicedSteps {
   const { reply } = call;
@@ -153,7 +153,7 @@ function isReady(call: Call, arg: number): boolean {
   return group === undefined || group.stream.countThrough(group.lastDeliveredId) < group.stream.length;
 }
 
-const ACKNOWLEDGEMENTS: ArgumentBatches<StreamGroup> = {
+const ACKNOWLEDGEMENTS: ArgumentBatchingSpec<StreamGroup> = {
   first: 3,
   width: 1,
   run(call, first, end, group): number {

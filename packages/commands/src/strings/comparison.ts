@@ -4,9 +4,9 @@
  */
 import { equalBytes } from '@torc/base/bytes';
 import { xxh3 } from '@torc/base/xxh3';
-import type { ReadView } from '@torc/node/store/views';
+import type { KeyReadResultView } from '@torc/node/store/views';
 import { argText, type CommandArgs, isKeywordArg } from '../args.ts';
-import { requireString } from '../key-access.ts';
+import { requireStringType } from '../key-access.ts';
 
 export type ValueComparisonOption = 'ifeq' | 'ifne' | 'ifdeq' | 'ifdne';
 
@@ -32,7 +32,7 @@ export function hasValueComparisonOption(args: CommandArgs, first: number): bool
  * Whether the comparison needs a digest, and its operand has the wrong length for one. Redis checks only the length,
  * and reports `BAD_DIGEST` only if the key exists.
  */
-export function hasBadDigest(
+export function hasWrongDigestLength(
   comparison: ValueComparisonOption,
   { starts, ends }: CommandArgs,
   operandArg: number,
@@ -42,18 +42,22 @@ export function hasBadDigest(
 
 /** Whether the key that was read into `current` satisfies the comparison. A missing key differs from every operand. */
 export function passesValueComparison(
-  current: ReadView,
+  current: KeyReadResultView,
   comparison: ValueComparisonOption,
   args: CommandArgs,
   operandArg: number,
 ): boolean {
-  requireString(current);
+  requireStringType(current);
   const isEqual = current.live && (usesDigest(comparison) ? hasDigest : hasValue)(current, args, operandArg);
   return isEqual === (comparison === 'ifeq' || comparison === 'ifdeq');
 }
 
 /** Returns the digest of a live value: its XXH3 hash in lower-case hexadecimal. */
-export function digestOf({ bytes, valueStart, valueEnd }: Pick<ReadView, 'bytes' | 'valueStart' | 'valueEnd'>): string {
+export function valueDigestOf({
+  bytes,
+  valueStart,
+  valueEnd,
+}: Pick<KeyReadResultView, 'bytes' | 'valueStart' | 'valueEnd'>): string {
   return xxh3(bytes, valueStart, valueEnd).toString(16).padStart(DIGEST_CHARS, '0');
 }
 
@@ -61,11 +65,11 @@ function usesDigest(comparison: ValueComparisonOption): boolean {
   return comparison === 'ifdeq' || comparison === 'ifdne';
 }
 
-function hasValue(current: ReadView, { bytes, starts, ends }: CommandArgs, arg: number): boolean {
+function hasValue(current: KeyReadResultView, { bytes, starts, ends }: CommandArgs, arg: number): boolean {
   const { valueStart, valueEnd } = current;
   return equalBytes(current.bytes, valueStart, valueEnd, bytes, starts[arg] as number, ends[arg] as number);
 }
 
-function hasDigest(current: ReadView, args: CommandArgs, arg: number): boolean {
-  return digestOf(current) === argText(args, arg).toLowerCase();
+function hasDigest(current: KeyReadResultView, args: CommandArgs, arg: number): boolean {
+  return valueDigestOf(current) === argText(args, arg).toLowerCase();
 }

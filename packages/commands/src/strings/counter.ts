@@ -8,7 +8,7 @@ import type { Call } from '../call.ts';
 import {
   CONDITIONAL_WRITE_SKIP,
   readString,
-  requireString,
+  requireStringType,
   updateKey,
   CONDITIONAL_WRITE_APPLY,
 } from '../key-access.ts';
@@ -69,7 +69,7 @@ function addToCounter(call: Call, by: Int64): void {
   let sum: Int64 | undefined = 0;
   let isNumber = true;
   const wrote = updateKey(call, 1, (current, next) => {
-    requireString(current);
+    requireStringType(current);
     const { bytes, valueStart, valueEnd } = current;
     const value = current.live ? parseInt64(bytes, valueStart, valueEnd) : 0;
     isNumber = value !== undefined;

@@ -11,7 +11,7 @@ import {
   BAD_DIGEST,
   type ValueComparisonOption,
   parseValueComparisonArg,
-  hasBadDigest,
+  hasWrongDigestLength,
   passesValueComparison,
 } from './comparison.ts';
 
@@ -36,7 +36,7 @@ const delex: CommandTableRow = {
     if (call.view.type !== STRING) return reply.error('ERR Key should be of string type if conditions are specified');
     const comparison = parseValueComparisonArg(args, 2);
     if (comparison === undefined) return reply.error('ERR Invalid condition. Use IFEQ, IFNE, IFDEQ, or IFDNE');
-    if (hasBadDigest(comparison, args, 3)) return reply.error(BAD_DIGEST);
+    if (hasWrongDigestLength(comparison, args, 3)) return reply.error(BAD_DIGEST);
     answer(call, deleteIf(call, comparison, 3));
   },
 };

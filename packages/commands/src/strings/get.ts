@@ -3,23 +3,23 @@ import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import { STRING } from '@torc/base/record/value-type';
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import {
-  copyValue,
+  readStringCopy,
   countHitOrMiss,
   CONDITIONAL_WRITE_SKIP,
   lookUpKey,
   lookUpString,
   readKey,
-  requireString,
+  requireStringType,
   updateKey,
   CONDITIONAL_WRITE_APPLY,
 } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { digestOf } from './comparison.ts';
-import { StringOptions } from './string-options.ts';
+import { valueDigestOf } from './comparison.ts';
+import { StringCommandOptions } from './string-command-options.ts';
 
 const get: CommandTableRow = {
   name: 'get',
@@ -47,7 +47,7 @@ const getdel: CommandTableRow = {
     const { reply } = call;
     let old: Uint8Array | undefined;
     updateKey(call, 1, (current, next) => {
-      requireString(current);
+      requireStringType(current);
       if (!current.live) return CONDITIONAL_WRITE_SKIP;
       old = current.bytes.slice(current.valueStart, current.valueEnd);
       next.deletion();
@@ -61,7 +61,7 @@ const getdel: CommandTableRow = {
 };
 
 /** One parser for GETEX's options is shared by all calls. This is safe because each call uses it synchronously. */
-const options = new StringOptions();
+const options = new StringCommandOptions();
 
 const getex: CommandTableRow = {
   name: 'getex',
@@ -79,7 +79,7 @@ const getex: CommandTableRow = {
     const expiresAtMs = options.expiresAtMs(call, 'getex');
     if (typeof expiresAtMs === 'string') return reply.error(expiresAtMs);
     const changes = options.unit !== undefined || options.persists;
-    const old = copyValue(call, 1) as Uint8Array;
+    const old = readStringCopy(call, 1) as Uint8Array;
     if (changes) renew(call, old, expiresAtMs);
     reply.bulk(old, 0, old.length);
   },
@@ -122,7 +122,7 @@ const digest: CommandTableRow = {
   syntax: 'key',
   needsFeature: FEATURE_CONDITIONAL_WRITES,
   run(call): void {
-    call.reply.value(lookUpString(call, 1) ? digestOf(call.view) : null);
+    call.reply.value(lookUpString(call, 1) ? valueDigestOf(call.view) : null);
   },
 };
 
@@ -151,7 +151,7 @@ const mget: CommandTableRow = {
   },
 };
 
-const VALUES: ArgumentBatches = { first: 1, width: 1, run: replyValues };
+const VALUES: ArgumentBatchingSpec = { first: 1, width: 1, run: replyValues };
 
 function replyValues(call: Call, first: number, end: number): number {
   const { reply, view } = call;

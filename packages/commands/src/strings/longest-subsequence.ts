@@ -3,7 +3,7 @@
 /** Maximum size of the table, at 4 bytes per cell. Building a larger one would block all clients for too long. */
 export const MAX_LCS_CELLS: number = 8 * 1024 * 1024;
 
-export interface CommonRange {
+export interface SubsequenceMatchRange {
   readonly aFrom: number;
   readonly aTo: number;
   readonly bFrom: number;
@@ -14,7 +14,7 @@ export interface CommonSubsequence {
   readonly length: number;
   readonly bytes: Uint8Array;
   /** The matching ranges, last first. Their ends are inclusive. */
-  readonly ranges: readonly CommonRange[];
+  readonly ranges: readonly SubsequenceMatchRange[];
 }
 
 export function lcsCellCount(a: Uint8Array, b: Uint8Array): number {
@@ -26,8 +26,8 @@ export function commonSubsequence(a: Uint8Array, b: Uint8Array): CommonSubsequen
   const lengths = lengthsOf(a, b);
   const length = lengths[a.length * width + b.length] as number;
   const bytes = new Uint8Array(length);
-  const ranges: CommonRange[] = [];
-  let open: CommonRange | undefined;
+  const ranges: SubsequenceMatchRange[] = [];
+  let open: SubsequenceMatchRange | undefined;
   let left = length;
   let i = a.length;
   let j = b.length;

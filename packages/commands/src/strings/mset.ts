@@ -4,7 +4,7 @@
  */
 import { FEATURE_CONDITIONAL_WRITES } from '@torc/base/ports/transport';
 import { argLength, type CommandArgs, hasKeywordArg, parseInt64Arg, SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatches, runInArgumentBatches } from '../argument-batches.ts';
+import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { wrongArity } from '../errors.ts';
 import { readKey, requireKeyAndValueSizeLimits, setKeyToArgValue } from '../key-access.ts';
@@ -13,7 +13,7 @@ import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
-import { StringOptions } from './string-options.ts';
+import { StringCommandOptions } from './string-command-options.ts';
 
 const mset: CommandTableRow = {
   name: 'mset',
@@ -34,7 +34,7 @@ const mset: CommandTableRow = {
   },
 };
 
-const PAIRS: ArgumentBatches = { first: 1, width: 2, run: writePairs, finish: ({ reply }) => reply.ok() };
+const PAIRS: ArgumentBatchingSpec = { first: 1, width: 2, run: writePairs, finish: ({ reply }) => reply.ok() };
 
 function writePairs(call: Call, first: number, end: number): number {
   for (let at = first; at < end; at += 2) {
@@ -84,7 +84,7 @@ const msetnx: CommandTableRow = {
 };
 
 /** One parser for MSETEX's options is shared by all calls. This is safe because none uses it after a yield. */
-const options = new StringOptions();
+const options = new StringCommandOptions();
 
 const MAX_NUMKEYS = 2 ** 31 - 1;
 

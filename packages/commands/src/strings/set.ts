@@ -15,11 +15,11 @@ import { notifySetAndExpireEvents } from '../pubsub/notify.ts';
 import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { invalidExpiryError, type ExpiryOption, expiryTimeMsIfAmountPositive } from '../values/expiry.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
-import { BAD_DIGEST, hasBadDigest, hasValueComparisonOption, passesValueComparison } from './comparison.ts';
-import { StringOptions } from './string-options.ts';
+import { BAD_DIGEST, hasWrongDigestLength, hasValueComparisonOption, passesValueComparison } from './comparison.ts';
+import { StringCommandOptions } from './string-command-options.ts';
 
 /** One parser for SET's options is shared by all calls. This is safe because each call uses it synchronously. */
-const options = new StringOptions();
+const options = new StringCommandOptions();
 
 const set: CommandTableRow = {
   name: 'set',
@@ -61,7 +61,7 @@ function perform(call: Call, expiresAtMs: number): void {
     return reply.ok();
   }
   // As in Redis, a malformed digest is an error only if it would be compared: the key exists, and NX is not given.
-  const isMalformed = comparison !== undefined && hasBadDigest(comparison, args, operandArg);
+  const isMalformed = comparison !== undefined && hasWrongDigestLength(comparison, args, operandArg);
   if (isMalformed && condition !== 'absent' && readKey(call, 1)) return reply.error(BAD_DIGEST);
   const old = answersOld ? lookUpValue(call, 1) : undefined;
   const wrote = updateKey(call, 1, (current, next) => {

@@ -4,7 +4,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
-import type { CommandServerServices } from '../call.ts';
+import type { ServicesForCommands } from '../call.ts';
 import type {
   CommandSecurityTraits,
   AclCategory,
@@ -24,7 +24,7 @@ import { arityOf, helpLines } from './syntax.ts';
 type CallTraits = 'isBlind' | 'isHintable' | 'isSeparable' | 'hasShortReply' | 'comesAfterAll';
 
 /** Specify `arity` only if Redis reports a different arity than the syntax implies. */
-interface Declaration<Server extends CommandServerServices>
+interface Declaration<Server extends ServicesForCommands>
   extends Partial<Omit<CommandInfo, 'name' | 'keySpecs'>>,
     Partial<CommandHandlers<Server>>,
     Omit<RoutingTraits, CallTraits | 'replyIfChanged' | 'needsFeature'>,
@@ -41,14 +41,14 @@ interface Declaration<Server extends CommandServerServices>
   readonly needsConnection?: boolean;
 }
 
-export type Subcommand<Server extends CommandServerServices = CommandServerServices> = Declaration<Server> &
+export type Subcommand<Server extends ServicesForCommands = ServicesForCommands> = Declaration<Server> &
   Pick<CommandHandlers<Server>, 'run'>;
 
-export type CommandTableRow<Server extends CommandServerServices = CommandServerServices> = Subcommand<Server> &
+export type CommandTableRow<Server extends ServicesForCommands = ServicesForCommands> = Subcommand<Server> &
   Pick<Command, 'name' | 'since'>;
 
 /** A command with subcommands, which inherit its version, group and categories. Its HELP is generated. */
-export interface ContainerCommandRow<Server extends CommandServerServices = CommandServerServices>
+export interface ContainerCommandRow<Server extends ServicesForCommands = ServicesForCommands>
   extends Declaration<Server> {
   readonly name: string;
   readonly since: string;
@@ -91,7 +91,7 @@ const COLLECTION_GROUPS: readonly CommandGroup[] = ['geo', 'hash', 'list', 'set'
  * Builds commands from their declarations, with `group` as the default group. A command that needs a particular
  * `Server` type must be added only to that server's table.
  */
-export function defineCommandGroup<Server extends CommandServerServices>(
+export function defineCommandGroup<Server extends ServicesForCommands>(
   group: CommandGroup,
   rows: readonly (CommandTableRow<Server> | ContainerCommandRow<Server>)[],
 ): Command[] {

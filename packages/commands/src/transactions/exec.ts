@@ -8,11 +8,11 @@ import { Refusal } from '@torc/base/errors';
 import type { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { EXEC_ABORT, refusalReply } from '../errors.ts';
+import { EXEC_ABORT, errorReplyOfRefusal } from '../errors.ts';
 import { holdReplyUntilWriteCommits } from '../key-access.ts';
-import { CommandRestartSignal, RESTART_AS_LONG_RUNNING } from '../restart.ts';
+import { CommandRestartSignal, RESTART_AS_LONG_RUNNING_SIGNAL } from '../restart.ts';
 import { runCommand, runQueuedCommand } from '../run-command.ts';
-import { isSafeToRerun } from '../scripting/script-command-runner.ts';
+import { isCommandSafeToRerun } from '../scripting/script-command-runner.ts';
 import { MAX_ARGS_BEFORE_TIME_SLICING, spendEventLoopTurnBudget } from '../slicing/sliced.ts';
 import { commandKeys, queuedTransactionCalls } from '../table/keys.ts';
 import type { CommandTableRow } from '../table/row.ts';
@@ -69,7 +69,7 @@ const exec: CommandTableRow = {
     const { transaction } = session;
     if (transaction?.isOpen !== true) return reply.error('ERR EXEC without MULTI');
     if (!transaction.hasFailed && transaction.size > MAX_ARGS_BEFORE_TIME_SLICING && mayRunLong(call, transaction)) {
-      throw RESTART_AS_LONG_RUNNING;
+      throw RESTART_AS_LONG_RUNNING_SIGNAL;
     }
     // Read all of the transaction's keys first. If a key must be loaded from disk, EXEC is abandoned and run again.
     // That must happen before any queued command runs, because commands such as CONFIG SET cannot be undone.
@@ -99,7 +99,9 @@ function transactionKeys(call: Call): EngineKey[] {
 
 function mayRunLong(call: Call, { queue }: Transaction<Command>): boolean {
   const hasWorkers = call.server.scripts.workers !== undefined;
-  return queue.every(({ command }) => (command.script === undefined ? isSafeToRerun(call, command) : hasWorkers));
+  return queue.every(({ command }) =>
+    command.script === undefined ? isCommandSafeToRerun(call, command) : hasWorkers,
+  );
 }
 
 function runAtomically(call: Call, transaction: Transaction<Command>): void {
@@ -116,7 +118,7 @@ function runAtomically(call: Call, transaction: Transaction<Command>): void {
     if (!(error instanceof Refusal)) throw error;
     outbox.truncate(savepoint);
     call.reply.truncate(call.replyBegin);
-    call.reply.error(EXEC_ABORT + refusalReply(error));
+    call.reply.error(EXEC_ABORT + errorReplyOfRefusal(error));
   } finally {
     outbox.step = 0;
     call.node.workBudget.end();

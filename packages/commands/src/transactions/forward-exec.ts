@@ -15,7 +15,7 @@ import { FEATURE_DATABASE_WIDE_COMMANDS } from '@torc/base/ports/transport';
 import type { RequestOutcome } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
-import type { ForwardingContext } from '../command.ts';
+import type { CommandForwardingContext } from '../command.ts';
 import { EXEC_ABORT } from '../errors.ts';
 import { runQueuedCommand } from '../run-command.ts';
 import type { PublishedMessage } from '../pubsub/outbox.ts';
@@ -28,12 +28,12 @@ import {
 } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { type TransactionCommand, encodeTransaction } from '../routing/wire-format.ts';
-import { snapshotCaller } from '../routing/forward.ts';
+import { copyCallArgsWithSession } from '../routing/forward.ts';
 import {
   HashRangeOfKeysFinder,
   CROSS_SLOT,
   canForwardWholeDatabaseCommand,
-  mustRunOnKeyLeaders,
+  mustRunOnPartitionLeaders,
   appendUnshardHintToError,
 } from '../routing/shared-hash-range.ts';
 import {
@@ -74,8 +74,8 @@ interface LeaderResult {
 /** Maps a hash range to the result of its leader. */
 type Replies = ReadonlyMap<number, LeaderResult>;
 
-export function forwardExec(call: Call, ringHost: RingAccess, { sink }: ForwardingContext): void {
-  const caller = snapshotCaller(call);
+export function forwardExec(call: Call, ringHost: RingAccess, { sink }: CommandForwardingContext): void {
+  const caller = copyCallArgsWithSession(call);
   new ForwardedExec(call, ringHost, (render) => sink.settle(render, 0, caller)).start();
 }
 
@@ -218,7 +218,7 @@ class ForwardedExec {
 function runsAtLeader({ call, command }: QueuedTransactionCall): boolean {
   return command.coversDatabase === true
     ? canForwardWholeDatabaseCommand(call, call.db)
-    : mustRunOnKeyLeaders(call, command);
+    : mustRunOnPartitionLeaders(call, command);
 }
 
 /** Whether the command could be queued only because its database had one leader, and that is no longer true. */

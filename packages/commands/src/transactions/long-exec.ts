@@ -1,7 +1,7 @@
 /** Runs the queue of a transaction as a long run (`slicing/long-running-command.ts`). */
 import type { Call } from '../call.ts';
 import type { Command, LongRunningCommandContext, LongRunningCommandWork } from '../command.ts';
-import { failureText, isNodeRejectingWrites } from '../errors.ts';
+import { errorReplyOfException, isNodeRejectingWrites } from '../errors.ts';
 import { replyWithFailure } from '../run-command.ts';
 import { keysLockedByScript } from '../scripting/script-key-scope.ts';
 import { runInWorker } from '../scripting/worker-run.ts';
@@ -57,7 +57,7 @@ async function runScript(run: LongRunningCommandContext, command: Command): Prom
   try {
     await runInWorker(run, command);
   } catch (error) {
-    if (failureText(error) === undefined || isNodeRejectingWrites(error)) throw error;
+    if (errorReplyOfException(error) === undefined || isNodeRejectingWrites(error)) throw error;
     replyWithFailure(run.call, command, error);
   }
 }

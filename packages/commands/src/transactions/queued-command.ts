@@ -1,7 +1,7 @@
 /** Prepares the commands of a transaction, one after the other. */
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { isSafeToRerun } from '../scripting/script-command-runner.ts';
+import { isCommandSafeToRerun } from '../scripting/script-command-runner.ts';
 import type { QueuedCommand, Transaction } from '../transaction.ts';
 
 /** Once the replies exceed this size, the remaining commands are skipped. It leaves room for one maximum-size value. */
@@ -9,7 +9,10 @@ export const MAX_REPLY_BYTES: number = 15 * 1024 * 1024;
 
 /** Marks `call` as the context of a transaction's queued commands, whether they run in one turn or in slices. */
 export function markCallAsInTransaction(call: Call, { queue }: Transaction<Command>): void {
-  call.transaction = { isRepeatable: queue.every(({ command }) => isSafeToRerun(call, command)), scriptSteps: 0 };
+  call.transaction = {
+    isRepeatable: queue.every(({ command }) => isCommandSafeToRerun(call, command)),
+    scriptSteps: 0,
+  };
 }
 
 /**

@@ -6,7 +6,7 @@
 import type { EngineKey } from '@torc/storage/key';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
-import { holdReplyUntilValueCommits } from '../key-access.ts';
+import { holdReplyUntilReadValueCommits } from '../key-access.ts';
 import type { ReplyRenderer } from '../render.ts';
 import { elementsOf, isError, firstLineOf } from '../routing/reply-parsing.ts';
 import type { Session } from '../session.ts';
@@ -42,7 +42,7 @@ const watch: CommandTableRow = {
 /** Whether a key was written, was deleted or has expired since WATCH. */
 export function hasWatchedKeyChanged(call: Call, { key, stamp, wasLive }: WatchedKey): boolean {
   const now = versionOf(call, key);
-  holdReplyUntilValueCommits(call);
+  holdReplyUntilReadValueCommits(call);
   return now.stamp !== stamp || now.wasLive !== wasLive;
 }
 

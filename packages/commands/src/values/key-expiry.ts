@@ -4,12 +4,12 @@
  */
 import { HASH } from '@torc/base/record/value-type';
 import { hashKeyExpiry, setHashKeyExpiry } from '@torc/collections/types/hash-lifetime';
-import type { ReadView } from '@torc/node/store/views';
+import type { KeyReadResultView } from '@torc/node/store/views';
 import type { Call } from '../call.ts';
 import { replaceValueKeepingType } from './rewrite.ts';
 
 /** Returns 0 if the key has no expiry. It must have a value. */
-export function keyExpiryOf({ type, bytes, valueStart, expiresAtMs }: ReadView): number {
+export function keyExpiryOf({ type, bytes, valueStart, expiresAtMs }: KeyReadResultView): number {
   return type === HASH ? hashKeyExpiry(bytes, valueStart, expiresAtMs) : expiresAtMs;
 }
 

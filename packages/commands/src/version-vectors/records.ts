@@ -12,7 +12,7 @@ export function localVersionsOfKey(call: Call): TorcRecord | undefined {
   return keyspace.record(db, args.bytes, args.starts[1] as number, args.ends[1] as number);
 }
 
-export function dotText(node: TorcNode, dot: Dot): string {
+export function versionDotText(node: TorcNode, dot: Dot): string {
   return `${node.nameOf(nodeOfDot(dot))}:${dot.stamp}`;
 }
 

@@ -6,9 +6,9 @@ import { equalBytes, latin1Text } from '@torc/base/bytes';
 import { decodeHex, encodeHex, operationIdText } from '@torc/base/hex';
 import { encodeVector } from '@torc/base/record/vector-codec';
 import { parseConsistencyOption, achievedConsistency } from '../routing/levels.ts';
-import { requireString } from '../key-access.ts';
+import { requireStringType } from '../key-access.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { dotText, nodeIdsToMemberNames, localVersionsOfKey } from './records.ts';
+import { versionDotText, nodeIdsToMemberNames, localVersionsOfKey } from './records.ts';
 
 const torcGet: CommandTableRow = {
   name: 'torc.get',
@@ -26,7 +26,7 @@ const torcGet: CommandTableRow = {
     const level = parseConsistencyOption(call, 2, call.args.count - (met === undefined ? 0 : 1));
     if (typeof level === 'object') return reply.error(level.problem);
     const record = localVersionsOfKey(call);
-    requireString(call.view);
+    requireStringType(call.view);
     const live = node.live(db, record);
     reply.array((met === undefined ? 1 : 2) + live.length);
     if (met !== undefined) reply.text(met);
@@ -53,7 +53,7 @@ const torcSiblings: CommandTableRow = {
     reply.array(siblings.length);
     for (const { dot, value, tombstone, type, expiresAtMs = 0, id } of siblings) {
       reply.value([
-        dotText(node, dot),
+        versionDotText(node, dot),
         tombstone === true || type !== undefined ? null : value,
         expiresAtMs,
         id === undefined ? '' : operationIdText(id),
@@ -83,7 +83,7 @@ const torcResolve: CommandTableRow = {
       (one) => one.id !== undefined && equalBytes(one.id, 0, one.id.length, id, 0, id.length),
     );
     const outcome = found === undefined ? 'not-seen' : 'applied';
-    const dot = found === undefined ? null : dotText(node, found.dot);
+    const dot = found === undefined ? null : versionDotText(node, found.dot);
     call.heldBy = (into, actors) => into.value({ outcome, dot, homes: nodeIdsToMemberNames(node, actors) });
     call.heldBy(reply, [node.identity.actor]);
   },

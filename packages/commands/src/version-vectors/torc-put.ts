@@ -15,7 +15,7 @@ import { notifyIfNewKey, notifySetAndExpireEvents, isNewKeyEventEnabled } from '
 import { achievedConsistency, parseSatisfiableConsistencyArg } from '../routing/levels.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { expiryOption, expiryTimeMsIfAmountPositive } from '../values/expiry.ts';
-import { dotText, nodeIdsToMemberNames, localVersionsOfKey } from './records.ts';
+import { versionDotText, nodeIdsToMemberNames, localVersionsOfKey } from './records.ts';
 
 const CONTEXT_AHEAD = `ERR the context is ahead of this node's clock by more than ${MAX_CLOCK_SKEW_MS / 1000} s: pass the context that TORC.GET returned, and check the clocks`;
 
@@ -46,7 +46,7 @@ export const torcPut: CommandTableRow = {
     holdReplyUntilWriteCommits(call);
     notifySetAndExpireEvents(call, 1, expiresAtMs);
     const { actor } = node.identity;
-    const dot = dotText(node, { actor, stamp: keyspace.lastStamp });
+    const dot = versionDotText(node, { actor, stamp: keyspace.lastStamp });
     call.heldBy = (into, actors) => {
       // Write the map field by field: this is the library's hot path, and passing a whole map to `into.value` would
       // allocate for each field.

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { encodeCommandAsResp } from '@torc/testkit/clients/raw-client';
 import type { ReplyTree } from '@torc/testkit/clients/reply-tree';
-import type { Exchange, TranscriptCase } from '@torc/testkit/clients/transcript';
+import type { RequestReplyExchange, TranscriptCase } from '@torc/testkit/clients/transcript';
 import { applyFilter, argumentsOf, formatReply, matchesReply } from './cli-text.ts';
 
 export interface TestServer {
@@ -19,7 +19,7 @@ export interface TestConnection {
   close(): Promise<void>;
 }
 
-export interface ReplayedExchange extends Exchange {
+export interface ReplayedExchange extends RequestReplyExchange {
   readonly actual: string;
 }
 
@@ -59,7 +59,7 @@ export function assertReplies(path: string, replayed: readonly ReplayedExchange[
 }
 
 /** Resets only the state that a case can see: on a ring, FLUSHALL costs more than most cases. */
-function resetRequestsFor(exchanges: readonly Exchange[]): string[] {
+function resetRequestsFor(exchanges: readonly RequestReplyExchange[]): string[] {
   const uses = (commands: RegExp): boolean => exchanges.some(({ request }) => commands.test(request));
   return [
     uses(/^(SELECT|SWAPDB|MOVE|COPY) /i) ? 'FLUSHALL' : 'FLUSHDB',
@@ -73,7 +73,7 @@ async function prepare(connection: TestConnection, request: string): Promise<voi
   assert.notEqual(kind, '-', `${request} failed: ${text}`);
 }
 
-async function replyTo(connection: TestConnection, { request, reply, filter }: Exchange): Promise<string> {
+async function replyTo(connection: TestConnection, { request, reply, filter }: RequestReplyExchange): Promise<string> {
   if (request !== '') connection.send(encodeCommandAsResp(argumentsOf(request)));
   const received = await (reply === BLOCKED ? connection.receiveUnlessBlocked() : connection.receive());
   return received === undefined ? BLOCKED : formatReply(applyFilter(filter, received));

@@ -6,7 +6,7 @@ import { RingApi } from '@torc/node/admin/ring-api';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
-import type { NodeListener } from '@torc/node/node-parts';
+import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { RespServer } from '@torc/server/resp/resp-server';
 import { SimClock } from '@torc/sim/clock';
@@ -14,7 +14,7 @@ import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { SimSocket } from '@torc/sim/cluster/member-resp-server';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { SimNetwork } from '@torc/sim/network/network';
-import { SimProbe } from '@torc/sim/probe';
+import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
@@ -118,9 +118,14 @@ export class SimulatedTorc implements TestServer {
     const random = this.#random.fork(name);
     const clock = new SimClock(this.#scheduler, { wallStartMs: WALL_START_MS });
     const disk = new SimDisk({ clock, random: random.fork('disk') });
-    const ports = createEnginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
+    const ports = createEnginePorts({
+      clock,
+      disk,
+      random,
+      probe: new SimCoverageAndFaultProbe({ random, cruelty: 0 }),
+    });
     let server: RespServer | undefined;
-    const listener: NodeListener = {
+    const listener: CommitLogBatchListener = {
       durable: (batch) => server?.durable(batch),
       abandoned: (above) => server?.abandoned(above),
       refused: () => assert.fail('the disk is full'),

@@ -50,7 +50,7 @@ test('addition is exact, and returns undefined on overflow', () => {
   );
 });
 
-test('clampToSafe clamps to the range of safe integers', () => {
+test('clampToSafeInteger clamps to the range of safe integers', () => {
   assert.equal(clampToSafeInteger(INT64_MAX), Number.MAX_SAFE_INTEGER);
   assert.equal(clampToSafeInteger(INT64_MIN), -Number.MAX_SAFE_INTEGER);
   assert.equal(clampToSafeInteger(1_000_000_000_000_000n), 1e15);

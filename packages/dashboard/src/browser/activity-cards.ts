@@ -4,7 +4,7 @@ import type {
   AutoscalerStatus,
   HotKey,
   DatabaseAndKey,
-  ShardingIncompatibilityFinding,
+  ReasonNotToShardDatabase,
   SlowCommand,
   DashboardSnapshot,
   BackgroundTask,
@@ -12,13 +12,13 @@ import type {
 import { horizontalBar, card, htmlElement, emptyStateNote, bidiIsolatedText, type View } from './elements.ts';
 import { timeOfDayText, latencyText, rateText } from './formatting.ts';
 
-const EFFECTS: Readonly<Record<ShardingIncompatibilityFinding['effect'], string>> = {
+const EFFECTS: Readonly<Record<ReasonNotToShardDatabase['effect'], string>> = {
   fails: 'commands would fail',
   'loses-atomicity': 'commands would lose atomicity',
   unknown: 'unknown, because earlier uses were not recorded',
 };
 
-export function activityCards(snapshot: DashboardSnapshot, locate: (name: DatabaseAndKey) => void): View {
+export function clusterActivityCards(snapshot: DashboardSnapshot, locate: (name: DatabaseAndKey) => void): View {
   const { tasks, hotKeys, slowCommands, autoscaler, shardingFindings, timeMs, partitions } = snapshot;
   const isRing = partitions > 0;
   return htmlElement(
@@ -109,7 +109,7 @@ function decisionList({ isConfigured, decisions }: AutoscalerStatus): View {
   );
 }
 
-function findingList(findings: readonly ShardingIncompatibilityFinding[], nowMs: number): View {
+function findingList(findings: readonly ReasonNotToShardDatabase[], nowMs: number): View {
   const rows = findings.map(({ databases, effect, timeMs, example }) =>
     htmlElement(
       'li',

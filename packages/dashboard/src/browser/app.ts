@@ -3,7 +3,7 @@ import { h } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { SignInPolicy } from '../model.ts';
 import type { View } from './elements.ts';
-import { LivePage } from './live-page.ts';
+import { LiveDashboardPage } from './live-page.ts';
 import { NodeClient } from './node-client.ts';
 import { SignIn } from './sign-in.ts';
 
@@ -32,7 +32,7 @@ export function App(): View {
   }
   const signOut = { label: 'Sign out', run: () => begin(signIn) };
   const showForm = { label: 'Sign in', run: () => setClient(undefined) };
-  return h(LivePage, {
+  return h(LiveDashboardPage, {
     // A new key discards everything that the previous user saw.
     key: String(client.isSignedIn),
     client,

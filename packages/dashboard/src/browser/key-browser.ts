@@ -2,7 +2,7 @@
 import { sizeText } from '@torc/base/quantity-text';
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import { KEY_TYPES, type KeyMetadata, type DatabaseAndKey, type KeyPage, type KeyQuery } from '../model.ts';
+import { KEY_TYPES, type KeyMetadata, type DatabaseAndKey, type KeyListPage, type KeyListQuery } from '../model.ts';
 import {
   card,
   type Column,
@@ -29,7 +29,7 @@ export interface KeyBrowserProps {
 }
 
 export function KeyBrowser({ client, databases, onLocate }: KeyBrowserProps): View {
-  const [filter, setFilter] = useState<Omit<KeyQuery, 'cursor'>>({ db: 0, pattern: '', type: null });
+  const [filter, setFilter] = useState<Omit<KeyListQuery, 'cursor'>>({ db: 0, pattern: '', type: null });
   const [round, setRound] = useState(0);
   const [chosen, setChosen] = useState<DatabaseAndKey>();
   const paging = usePaging(JSON.stringify(filter));
@@ -79,7 +79,7 @@ function globOf(pattern: string): string {
   return /[*?[]|^".*"$/.test(pattern) ? pattern : `${pattern}*`;
 }
 
-function keyList({ keys, cursor }: KeyPage, chosen: string | undefined, choose: (key: string) => void): View {
+function keyList({ keys, cursor }: KeyListPage, chosen: string | undefined, choose: (key: string) => void): View {
   if (keys.length === 0)
     return emptyStateNote(cursor === null ? 'No keys were found.' : 'No match so far. Next searches on.');
   const columns: Column<KeyMetadata>[] = [

@@ -2,16 +2,16 @@
 import { h } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import type { DatabaseAndKey } from '../model.ts';
-import { activityCards } from './activity-cards.ts';
+import { clusterActivityCards } from './activity-cards.ts';
 import { Banner } from './banner.ts';
 import { historyChartsCard } from './charts.ts';
 import { htmlElement, type View } from './elements.ts';
 import { KeyBrowser } from './key-browser.ts';
 import type { NodeClient } from './node-client.ts';
 import { RingCard } from './ring-card.ts';
-import { type DashboardFeedState, useFeed } from './use-feed.ts';
+import { type DashboardFeedState, useLiveDashboardFeed } from './use-feed.ts';
 
-export interface LivePageProps {
+export interface LiveDashboardPageProps {
   readonly client: NodeClient;
   /** The button that signs in or out. */
   readonly action: { readonly label: string; readonly run: () => void } | undefined;
@@ -19,8 +19,8 @@ export interface LivePageProps {
   readonly onDenied: () => void;
 }
 
-export function LivePage({ client, action, onDenied }: LivePageProps): View {
-  const feed = useFeed(client);
+export function LiveDashboardPage({ client, action, onDenied }: LiveDashboardPageProps): View {
+  const feed = useLiveDashboardFeed(client);
   const [lookup, setLookup] = useState<DatabaseAndKey>({ db: 0, key: '' });
   const { update, samples, outage } = feed;
   const isDenied = outage?.refusal?.status === 401;
@@ -43,14 +43,14 @@ export function LivePage({ client, action, onDenied }: LivePageProps): View {
         outage === undefined ? 'cards' : 'cards stale',
         snapshot && h(RingCard, { client, snapshot, databases, lookup, onLookup: setLookup }),
         snapshot && historyChartsCard(samples),
-        snapshot && activityCards(snapshot, locate),
+        snapshot && clusterActivityCards(snapshot, locate),
         update && h(KeyBrowser, { client, databases, onLocate: snapshot && locate }),
       ),
     ),
   ];
 }
 
-function topBar({ update, outage }: DashboardFeedState, action: LivePageProps['action']): View {
+function topBar({ update, outage }: DashboardFeedState, action: LiveDashboardPageProps['action']): View {
   const snapshot = update?.snapshot;
   const isLive = update !== undefined && outage === undefined;
   const place = snapshot?.partitions === 0 ? 'standalone node' : `seen from ${snapshot?.self}`;

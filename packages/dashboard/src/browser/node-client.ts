@@ -2,12 +2,12 @@
 import type {
   SignInPolicy,
   DatabaseAndKey,
-  KeyPage,
-  KeyQuery,
+  KeyListPage,
+  KeyListQuery,
   KeyReplicas,
   DashboardFeedEvent,
-  ValuePage,
-  ValueQuery,
+  KeyContentsPage,
+  KeyContentsQuery,
 } from '../model.ts';
 
 /** The node answered with an error. */
@@ -22,8 +22,8 @@ export class HttpError extends Error {
 
 /** The request and the reply of each query. */
 export interface RequestAndReplyByQueryName {
-  readonly keys: [KeyQuery, KeyPage];
-  readonly value: [ValueQuery, ValuePage];
+  readonly keys: [KeyListQuery, KeyListPage];
+  readonly value: [KeyContentsQuery, KeyContentsPage];
   readonly replicas: [DatabaseAndKey, KeyReplicas];
 }
 

@@ -15,7 +15,7 @@ export interface DashboardFeedState {
   readonly outage?: { readonly forMs: number; readonly refusal: HttpError | undefined };
 }
 
-export function useFeed(client: NodeClient): DashboardFeedState {
+export function useLiveDashboardFeed(client: NodeClient): DashboardFeedState {
   const [state, setState] = useState<DashboardFeedState>({ samples: [] });
   const isVisible = useVisibility();
   useEffect(() => {

@@ -1,7 +1,7 @@
 /** Shows one key's value: a string as text, and a collection as a table with pages. */
 import { sizeText } from '@torc/base/quantity-text';
 import { useEffect, useRef } from 'preact/hooks';
-import type { DatabaseAndKey, ValuePage } from '../model.ts';
+import type { DatabaseAndKey, KeyContentsPage } from '../model.ts';
 import {
   htmlElement,
   emptyStateNote,
@@ -49,7 +49,7 @@ export function ValueView({ client, name, round, onLocate }: ValueViewProps): Vi
   );
 }
 
-function facts({ type, length, ttlMs, sizeBytes }: ValuePage): View {
+function facts({ type, length, ttlMs, sizeBytes }: KeyContentsPage): View {
   const entries = [
     ['Type', type],
     [type === 'string' ? 'Bytes' : 'Elements', length.toLocaleString('en')],
@@ -65,7 +65,7 @@ function facts({ type, length, ttlMs, sizeBytes }: ValuePage): View {
   );
 }
 
-function content({ columns, rows }: ValuePage): View {
+function content({ columns, rows }: KeyContentsPage): View {
   if (columns.length === 0) return htmlElement('pre', '', bidiIsolatedText(rows[0]?.[0] ?? ''));
   return table(
     columns.map((title, at) => ({ title, cell: (row: readonly string[]) => bidiIsolatedText(row[at] ?? '') })),

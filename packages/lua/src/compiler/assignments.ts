@@ -11,7 +11,7 @@ import {
   type CompiledStatement,
 } from './code.ts';
 import { assignTableElement } from './tables.ts';
-import { compileUpvalueBoxLookup, declareLocal, isBoxedVariable, mustReadAfterLaterOperands } from './variables.ts';
+import { compileUpvalueBoxLookup, declareLocal, isBoxedVariable, isLocalCapturedByClosure } from './variables.ts';
 
 /** The target of an assignment. Its table and key are evaluated before the values, and are `nil` for a variable. */
 interface Place {
@@ -101,7 +101,7 @@ function compilePlace(
   const [objectOf, keyOf] = [compiler.expression(target.object), compiler.expression(target.key)];
   // Lua does copy a variable that the statement itself is about to assign.
   const isLate = (node: Expression): boolean =>
-    mustReadAfterLaterOperands(node) &&
+    isLocalCapturedByClosure(node) &&
     !laterTargets.some((later) => later.kind === 'variable' && later.variable === node.variable);
   const [isObjectLate, isKeyLate] = [isLate(target.object), isLate(target.key)];
   if (!isObjectLate && !isKeyLate) return { objectOf, keyOf, write };

@@ -3,10 +3,16 @@ import type { Frame, OperationSourceLocation } from '../runtime/frame.ts';
 import { firstResultOf, isResultList, NO_VALUES, type CallResults, type Value } from '../runtime/values.ts';
 import type { Call, Expression } from '../syntax/tree.ts';
 import { LuaClosure } from './closure.ts';
-import { describeExpression, variableOrFieldNameOf, RETURN, operationSourceLocationOf, TAIL_CALL } from './code.ts';
+import {
+  describeExpression,
+  variableOrFieldNameOf,
+  RETURN_COMPLETION,
+  operationSourceLocationOf,
+  TAIL_CALL_COMPLETION,
+} from './code.ts';
 import type {
   Compiler,
-  Completion,
+  StatementCompletionCode,
   CompiledExpression,
   CompiledMultiValue,
   CompiledExpressionList,
@@ -75,7 +81,7 @@ export function compileReturn(compiler: Compiler, nodes: readonly Expression[]):
   else resultsOf = nodes.length === 0 ? () => NO_VALUES : compileExpressionList(compiler, nodes);
   return (frame) => {
     frame.results = resultsOf(frame);
-    return RETURN;
+    return RETURN_COMPLETION;
   };
 }
 
@@ -127,12 +133,12 @@ function callForValue(frame: Frame, site: OperationSourceLocation, callee: Value
   return firstResultOf(call(frame, site, callee, args));
 }
 
-function tailCall(frame: Frame, site: OperationSourceLocation, callee: Value, args: Value[]): Completion {
+function tailCall(frame: Frame, site: OperationSourceLocation, callee: Value, args: Value[]): StatementCompletionCode {
   if (callee instanceof LuaClosure) {
     frame.tailCallee = callee;
     frame.results = args;
-    return TAIL_CALL;
+    return TAIL_CALL_COMPLETION;
   }
   frame.results = call(frame, site, callee, args);
-  return RETURN;
+  return RETURN_COMPLETION;
 }

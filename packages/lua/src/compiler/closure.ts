@@ -5,7 +5,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from '../runtime/table.ts';
 import { LuaFunction, NO_VALUES, type CallResults, type Value } from '../runtime/values.ts';
 import type { FunctionDefinition, Variable } from '../syntax/tree.ts';
-import { TAIL_CALL, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
+import { TAIL_CALL_COMPLETION, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
 import { compileUpvalueBoxLookup, declareLocal } from './variables.ts';
 
 /** The compiled code of a function. It refers to no machine, so any machine can run it. */
@@ -41,7 +41,7 @@ export class LuaClosure extends LuaFunction {
     let frame = this.#enter(caller, args);
     let code = this.#code;
     // Tail calls run in this loop, so that they use no stack.
-    while (code.execute(frame) === TAIL_CALL) {
+    while (code.execute(frame) === TAIL_CALL_COMPLETION) {
       const callee = frame.tailCallee as LuaClosure;
       frame = callee.#enter(caller, frame.results as readonly Value[]);
       frame.isTailCall = true;

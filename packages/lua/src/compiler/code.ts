@@ -13,15 +13,19 @@ export type CompiledMultiValue = (frame: Frame) => CallResults;
 export type CompiledExpressionList = (frame: Frame) => Value[];
 
 export const NORMAL_COMPLETION = 0;
-export const BREAK = 1;
+export const BREAK_COMPLETION = 1;
 /** The function returns `frame.results`. */
-export const RETURN = 2;
+export const RETURN_COMPLETION = 2;
 /** The function continues as `frame.tailCallee`, with `frame.results` as the arguments. */
-export const TAIL_CALL = 3;
-export type Completion = typeof NORMAL_COMPLETION | typeof BREAK | typeof RETURN | typeof TAIL_CALL;
+export const TAIL_CALL_COMPLETION = 3;
+export type StatementCompletionCode =
+  | typeof NORMAL_COMPLETION
+  | typeof BREAK_COMPLETION
+  | typeof RETURN_COMPLETION
+  | typeof TAIL_CALL_COMPLETION;
 
 /** Executes a statement or a block. */
-export type CompiledStatement = (frame: Frame) => Completion;
+export type CompiledStatement = (frame: Frame) => StatementCompletionCode;
 
 /** Compiles the children of a node. */
 export interface Compiler {

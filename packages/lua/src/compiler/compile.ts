@@ -12,7 +12,7 @@ import { compileAssignment, compileLocal, compileLocalFunction } from './assignm
 import { compileCall, compileSingleResultCall, compileReturn } from './calls.ts';
 import { compileFunction, compilePrototype, type Prototype } from './closure.ts';
 import {
-  BREAK,
+  BREAK_COMPLETION,
   NORMAL_COMPLETION,
   type Compiler,
   type CompiledExpression,
@@ -121,7 +121,7 @@ class TreeCompiler implements Compiler {
       case 'return':
         return compileReturn(this, node.values);
       case 'break':
-        return () => BREAK;
+        return () => BREAK_COMPLETION;
     }
   }
 }

@@ -4,7 +4,13 @@ import { toNumber } from '../runtime/operators.ts';
 import { isTruthy, resultListOf, type Value } from '../runtime/values.ts';
 import type { Block, IfClause, Expression, GenericFor, NumericFor, Variable } from '../syntax/tree.ts';
 import { compileExpressionList } from './calls.ts';
-import { BREAK, NORMAL_COMPLETION, operationSourceLocationOf, type Compiler, type CompiledStatement } from './code.ts';
+import {
+  BREAK_COMPLETION,
+  NORMAL_COMPLETION,
+  operationSourceLocationOf,
+  type Compiler,
+  type CompiledStatement,
+} from './code.ts';
 import { declareLocal } from './variables.ts';
 
 export function sequenceStatements(statements: readonly CompiledStatement[]): CompiledStatement {
@@ -52,7 +58,7 @@ export function compileWhile(compiler: Compiler, condition: Expression, body: Bl
     while (isTruthy(test(frame))) {
       frame.runtime.spend(steps);
       const completion = execute(frame);
-      if (completion !== NORMAL_COMPLETION) return completion === BREAK ? NORMAL_COMPLETION : completion;
+      if (completion !== NORMAL_COMPLETION) return completion === BREAK_COMPLETION ? NORMAL_COMPLETION : completion;
     }
     return NORMAL_COMPLETION;
   };
@@ -66,7 +72,7 @@ export function compileRepeat(compiler: Compiler, condition: Expression, body: B
     do {
       frame.runtime.spend(steps);
       const completion = execute(frame);
-      if (completion !== NORMAL_COMPLETION) return completion === BREAK ? NORMAL_COMPLETION : completion;
+      if (completion !== NORMAL_COMPLETION) return completion === BREAK_COMPLETION ? NORMAL_COMPLETION : completion;
     } while (!isTruthy(test(frame)));
     return NORMAL_COMPLETION;
   };
@@ -92,7 +98,7 @@ export function compileNumericFor(compiler: Compiler, node: NumericFor): Compile
       frame.runtime.spend(steps);
       declareLocal(frame, variable, value);
       const completion = execute(frame);
-      if (completion !== NORMAL_COMPLETION) return completion === BREAK ? NORMAL_COMPLETION : completion;
+      if (completion !== NORMAL_COMPLETION) return completion === BREAK_COMPLETION ? NORMAL_COMPLETION : completion;
     }
     return NORMAL_COMPLETION;
   };
@@ -128,7 +134,7 @@ export function compileGenericFor(
       if (control === undefined) return NORMAL_COMPLETION;
       for (let at = 0; at < variables.length; at += 1) declareLocal(frame, variables[at] as Variable, results[at]);
       const completion = execute(frame);
-      if (completion !== NORMAL_COMPLETION) return completion === BREAK ? NORMAL_COMPLETION : completion;
+      if (completion !== NORMAL_COMPLETION) return completion === BREAK_COMPLETION ? NORMAL_COMPLETION : completion;
     }
   };
 }

@@ -62,7 +62,7 @@ export function compileUnmeteredVariableRead({ variable, upvalue }: VariableRefe
  * Whether an operand must be read after the operands that follow it. Lua does not copy a local variable that is an
  * operand, so the operation sees the value that a call in a later operand has assigned, as in `t[n] = nextItem()`.
  */
-export function mustReadAfterLaterOperands(node: Expression): node is VariableReference {
+export function isLocalCapturedByClosure(node: Expression): node is VariableReference {
   return node.kind === 'variable' && node.upvalue === undefined && node.variable.isCaptured;
 }
 
@@ -73,7 +73,7 @@ export function compileOperands(
   second: Expression,
 ): [CompiledExpression, CompiledExpression] {
   const [firstOf, secondOf] = [compiler.expression(first), compiler.expression(second)];
-  if (!mustReadAfterLaterOperands(first) || second.kind === 'constant' || second.kind === 'variable')
+  if (!isLocalCapturedByClosure(first) || second.kind === 'constant' || second.kind === 'variable')
     return [firstOf, secondOf];
   let pending: Value;
   return [

@@ -4,7 +4,7 @@ import type { Runtime } from '../runtime/runtime.ts';
 import { LuaTable } from '../runtime/table.ts';
 import type { Value } from '../runtime/values.ts';
 import { decodeFloat, decodeInteger, encodeFloat, encodeInteger } from './binary.ts';
-import { arrayCountAndMaxIndex, forEachEntry, rawSet } from './raw-access.ts';
+import { entryCountAndMaxIndexIfArray, forEachEntry, rawSet } from './raw-access.ts';
 import { StringBuilder } from './string-builder.ts';
 
 export const CMSGPACK_LIBRARY: LibraryMembers = {
@@ -38,7 +38,7 @@ function packValue(runtime: Runtime, output: StringBuilder, value: Value, nestin
 }
 
 function packTable(runtime: Runtime, output: StringBuilder, table: LuaTable, nesting: number): void {
-  const shape = arrayCountAndMaxIndex(runtime, table);
+  const shape = entryCountAndMaxIndexIfArray(runtime, table);
   if (shape !== undefined && shape.count === shape.maxIndex) {
     output.add(header(shape.count, 16, 0x90, 0xdc));
     for (let index = 1; index <= shape.count; index += 1) packValue(runtime, output, table.get(index), nesting);

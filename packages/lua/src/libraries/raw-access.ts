@@ -33,7 +33,7 @@ export function forEachEntry(runtime: Runtime, table: LuaTable, visit: (key: Val
 }
 
 /** Returns the number of entries and the largest key if all keys are positive integers, and otherwise `undefined`. */
-export function arrayCountAndMaxIndex(
+export function entryCountAndMaxIndexIfArray(
   runtime: Runtime,
   table: LuaTable,
 ): { count: number; maxIndex: number } | undefined {

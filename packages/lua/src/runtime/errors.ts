@@ -21,13 +21,13 @@ export class LuaError extends Error {
   }
 }
 
-export type LimitName = 'steps' | 'memory' | 'depth' | 'source' | 'result';
+export type ResourceLimitName = 'steps' | 'memory' | 'depth' | 'source' | 'result';
 
 /** A script exceeded one of its limits. It cannot catch this error. */
 export class LimitError extends Error {
-  readonly limit: LimitName;
+  readonly limit: ResourceLimitName;
 
-  constructor(limit: LimitName, message: string) {
+  constructor(limit: ResourceLimitName, message: string) {
     super(message);
     this.limit = limit;
   }

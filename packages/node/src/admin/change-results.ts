@@ -1,15 +1,15 @@
 /** The results of membership and topology changes. They are plain JSON, and their field names are public. */
-import type { ChangePlan } from '@torc/cluster/moves/change-plan';
+import type { MemberChangePlan } from '@torc/cluster/moves/change-plan';
 import {
   type MemberChangeRequest,
   type JoiningNode,
   type RefusalCode,
-  ChangeRefusal,
+  MemberChangeRefusal,
 } from '@torc/cluster/moves/requests';
 import type { MemberChange } from '@torc/cluster/topology/member-change';
 import { TopologyError } from '@torc/cluster/topology/topology';
 
-export type { ChangePlan, MemberChangeRequest, JoiningNode };
+export type { MemberChangePlan, MemberChangeRequest, JoiningNode };
 
 export interface RefusedTopologyChange {
   readonly refused: RefusalCode;
@@ -41,7 +41,7 @@ export interface MembershipChangeStatus {
 }
 
 /** The data that a new node needs to start as a member. */
-export interface JoinAdmission {
+export interface NewMemberBootstrapData {
   readonly actor: number;
   /** The encoded topology. */
   readonly topology: Uint8Array;
@@ -62,6 +62,6 @@ export async function catchTopologyError<T>(work: () => Promise<T>): Promise<T |
     return await work();
   } catch (error) {
     if (!(error instanceof TopologyError)) throw error;
-    return { refused: error instanceof ChangeRefusal ? error.code : 'invalid', message: error.message };
+    return { refused: error instanceof MemberChangeRefusal ? error.code : 'invalid', message: error.message };
   }
 }

@@ -11,7 +11,7 @@ import {
 import type { FollowerComparisonVerdict } from '../anti-entropy/anti-entropy.ts';
 import { Partitions } from '../replication/partitions.ts';
 import type { RingMember } from '../member.ts';
-import { collectionIdOfPage, numberOfPage } from '../store/collections/page-key.ts';
+import { collectionIdOfPage, pageNumberOfKey } from '../store/collections/page-key.ts';
 
 /** Maximum number of differing keys, and of pages, reported per follower. */
 const MAX_REPORTED_KEYS = 100;
@@ -83,5 +83,5 @@ function isPage({ key }: KeyDifference): boolean {
 function differingPageOf({ key, lacking }: KeyDifference): DifferingCollectionPage {
   const page = new EngineKey().pointAtEncoded(key, 0, key.length);
   const { actor, stamp } = collectionIdOfPage(page);
-  return { db: databaseOfBucket(page.bucket), collection: `${actor}:${stamp}`, page: numberOfPage(page), lacking };
+  return { db: databaseOfBucket(page.bucket), collection: `${actor}:${stamp}`, page: pageNumberOfKey(page), lacking };
 }

@@ -1,7 +1,7 @@
 /** Implements `torc db`: lists the databases, and changes their layout. The field names are public. */
 import type { Clock } from '@torc/base/ports/clock';
 import { canChangeLayoutWithoutCopying, withLayoutChangeRequests } from '@torc/cluster/moves/layout-steps';
-import { ChangeRefusal } from '@torc/cluster/moves/requests';
+import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
 import {
   databasesClosedForLayoutChange,
   hasUnshardedPlacementClass,
@@ -127,7 +127,7 @@ export class DatabaseApi {
       await this.#request(databases, layout);
       if (!(await this.#waitForChanges(databases, timeoutMs))) return 'pending';
       if (databases.every((db) => databaseLayoutOf(this.#member.ring.topology, db) === layout)) return 'done';
-      throw new ChangeRefusal('unavailable', 'the layout change was cancelled by another request');
+      throw new MemberChangeRefusal('unavailable', 'the layout change was cancelled by another request');
     });
   }
 
@@ -135,13 +135,14 @@ export class DatabaseApi {
   cancel(databases: readonly number[]): Promise<DatabaseStatus[] | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const requests = layoutChangeRequestsOf(this.#member.ring.topology).filter(({ db }) => databases.includes(db));
-      if (requests.length === 0) throw new ChangeRefusal('unknown', 'none of these databases is changing its layout');
+      if (requests.length === 0)
+        throw new MemberChangeRefusal('unknown', 'none of these databases is changing its layout');
       const former = requests.map(({ db }) => ({ db, layout: databaseLayoutOf(this.#member.ring.topology, db) }));
       await this.#edit((now) => {
         const switched = requests.find(({ db, layout }) => databaseLayoutOf(now, db) === layout);
         if (switched === undefined) return withLayoutChangeRequests(now, former);
         const undo = `torc db ${switched.layout === 'sharded' ? 'unshard' : 'shard'} ${switched.db}`;
-        throw new ChangeRefusal(
+        throw new MemberChangeRefusal(
           'invalid',
           `database ${switched.db} is ${switched.layout} already: undo that with ${undo}`,
         );
@@ -181,7 +182,7 @@ export class DatabaseApi {
     const changing = this.#withOtherLayout(databases, layout);
     if (changing.length === 0 && !this.#isPending(databases)) return;
     if (changing.length > 0 && layouts.unavailableReason !== undefined)
-      throw new ChangeRefusal('unavailable', layouts.unavailableReason);
+      throw new MemberChangeRefusal('unavailable', layouts.unavailableReason);
     if (layout === 'unsharded') requireDiskSpace(ring.topology, changing, await this.#spaces());
     const requests = databases.map((db) => ({ db, layout }));
     await this.#edit((now) => withLayoutChangeRequests(now, requests));
@@ -207,7 +208,7 @@ export class DatabaseApi {
 
   async #edit(change: TopologyChange): Promise<void> {
     const refusal = await this.#membership.edit(change);
-    if (refusal !== undefined) throw new ChangeRefusal(refusal.refused, refusal.message);
+    if (refusal !== undefined) throw new MemberChangeRefusal(refusal.refused, refusal.message);
   }
 
   async #reports(): Promise<Map<number, MemberDatabaseStatsReport>> {

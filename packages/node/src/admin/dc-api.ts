@@ -1,6 +1,6 @@
 /** Implements `torc dc` (`docs/operating/data-centres.md`). The field names are public: they appear in its JSON. */
 import type { Clock } from '@torc/base/ports/clock';
-import { planChange, replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
+import { planMemberChange, replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import {
   DC_REBALANCE_REQUEST,
   type DcChange,
@@ -8,14 +8,14 @@ import {
   type DcRequest,
   startDcChange,
 } from '@torc/cluster/moves/dc-requests';
-import { ChangeRefusal } from '@torc/cluster/moves/requests';
+import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
 import { type DcOutOfServiceState, outOfServiceDcs } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { RingMember } from '../member.ts';
-import { ProposedMembershipChange, requestOriginOf } from './proposed-membership-change.ts';
+import { ProposedMembershipChange, memberChangeRequestOriginOf } from './proposed-membership-change.ts';
 import type { MembershipApi } from './membership-api.ts';
 import {
-  type ChangePlan,
+  type MemberChangePlan,
   type MembershipChangeStatus,
   type RefusedTopologyChange,
   catchTopologyError,
@@ -32,7 +32,7 @@ export interface DcStatus {
   readonly replicas: number;
 }
 
-export interface DatacenterChangePlan extends ChangePlan {
+export interface DatacenterChangePlan extends MemberChangePlan {
   /**
    * The replication factor of each placement class (a group of databases with the same replication settings), before
    * and after the change.
@@ -108,12 +108,12 @@ export class DcApi {
       this.#planOf(request, survey);
       allowed(ring.topology);
       if (survey.gone !== undefined && !(await changes.recover(survey.gone))) {
-        throw new ChangeRefusal(
+        throw new MemberChangeRefusal(
           'unavailable',
           'could not appoint new voters, or the set of reachable members has changed: try again',
         );
       }
-      const origin = requestOriginOf(ring, this.#clock, survey.diskUsages);
+      const origin = memberChangeRequestOriginOf(ring, this.#clock, survey.diskUsages);
       const replicaBytes = replicaBytesOf(ring.topology, survey.diskUsages);
       const asked = new ProposedMembershipChange(ring.topology, origin, { kind: 'rebalance', node: '' });
       const refusal = await this.#membership.edit(
@@ -130,7 +130,7 @@ export class DcApi {
   #planOf(request: DcRequest, { gone, sound, diskUsages }: RingSurvey): DatacenterChangePlan {
     const last = this.#member.ring.topology;
     const { topology, changed, atRisk, stranded } = planDcChange(last, request, sound);
-    const plan = planChange(topology, DC_REBALANCE_REQUEST, diskUsages);
+    const plan = planMemberChange(topology, DC_REBALANCE_REQUEST, diskUsages);
     const copies = topology.classes.map(({ name, homes }, at) => ({
       placementClass: name,
       before: (last.classes[at]?.homes?.[0] ?? last.classes[at]?.placements[0]?.replicas)?.length ?? 0,
@@ -143,7 +143,7 @@ export class DcApi {
     const { changes, mover, ring } = this.#member;
     const [voters, diskUsages] = await Promise.all([changes.plan(), mover.queries.queryDiskUsage([])]);
     if (voters === undefined)
-      throw new ChangeRefusal('unavailable', 'the topology keeps changing while it is being read: try again');
+      throw new MemberChangeRefusal('unavailable', 'the topology keeps changing while it is being read: try again');
     const unsound = [...voters.silent, ...voters.doubtful];
     return {
       diskUsages: new Map([...diskUsages].map(([actor, usage]) => [ring.member(actor)?.id ?? '', usage])),
@@ -155,7 +155,7 @@ export class DcApi {
 
 function requireLossAccepted(change: DcChange, acceptsLoss: boolean): DcChange {
   if (change.atRisk === 0 || acceptsLoss) return change;
-  throw new ChangeRefusal(
+  throw new MemberChangeRefusal(
     'invalid',
     `${change.atRisk} partitions have no reachable majority, so their latest acknowledged writes may be lost: start more of their replicas, or use --accept-loss`,
   );

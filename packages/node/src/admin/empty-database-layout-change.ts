@@ -13,15 +13,15 @@
  * therefore stay closed until a later change takes them over and completes step 4.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { ChangeRefusal } from '@torc/cluster/moves/requests';
+import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
 import {
   databasesClosedForLayoutChange,
   type ShardingLayout,
   databaseLayoutOf,
   unshardedDatabases,
-  withClosedDatabases,
-  withLayout,
+  withDatabasesClosedForLayoutChange,
+  withDatabaseLayout,
 } from '@torc/cluster/topology/database-layout';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { MemberDatabaseStatsReport, NoReportReason } from '../databases/database-survey.ts';
@@ -49,7 +49,7 @@ const NO_STAGED_COPY: Check = ({ hasStagedCopy }) =>
   hasStagedCopy ? 'is receiving a copy of a partition: run torc converge, and try again' : undefined;
 
 /** Thrown if a database has keys. Nothing was changed. */
-export class DatabaseNotEmpty extends ChangeRefusal {}
+export class DatabaseNotEmpty extends MemberChangeRefusal {}
 
 export class EmptyDatabaseLayoutChange {
   readonly #member: RingMember;
@@ -78,7 +78,7 @@ export class EmptyDatabaseLayoutChange {
     this.#owner = `${member.ring.actor}.${member.node.identity.boot}.${clock.monotonicMs()}`;
   }
 
-  /** Throws a `ChangeRefusal` if the layout was not changed, or if the databases could not be reopened. */
+  /** Throws a `MemberChangeRefusal` if the layout was not changed, or if the databases could not be reopened. */
   async run(): Promise<void> {
     const { ring } = this.#member;
     if (this.#databases.length === 0 && databasesClosedForLayoutChange(ring.topology) === undefined) return;
@@ -88,7 +88,7 @@ export class EmptyDatabaseLayoutChange {
     try {
       await this.#switch();
     } catch (error) {
-      if (!(error instanceof ChangeRefusal)) throw error;
+      if (!(error instanceof MemberChangeRefusal)) throw error;
       await this.#reopen();
       throw error;
     }
@@ -105,7 +105,7 @@ export class EmptyDatabaseLayoutChange {
     if (earlier === undefined && this.#databases.length === 0) return undefined;
     this.#mayDisagree ||= earlier !== undefined;
     const databases = [...new Set([...(earlier?.databases ?? []), ...this.#databases])].sort((a, b) => a - b);
-    return withClosedDatabases(this.#layout === 'unsharded' ? withUnshardedPlacementClass(now) : now, {
+    return withDatabasesClosedForLayoutChange(this.#layout === 'unsharded' ? withUnshardedPlacementClass(now) : now, {
       databases,
       owner: this.#owner,
     });
@@ -125,8 +125,11 @@ export class EmptyDatabaseLayoutChange {
       if (this.#changing(now).length === 0) return undefined;
       // If replicas have moved since the first report, the survey may have missed their keys.
       if (now.epoch !== epoch || reports.some((report) => report.epoch !== epoch))
-        throw new ChangeRefusal('unavailable', 'the topology changed meanwhile: wait until no replicas are moving');
-      return withLayout(now, this.#databases, this.#layout);
+        throw new MemberChangeRefusal(
+          'unavailable',
+          'the topology changed meanwhile: wait until no replicas are moving',
+        );
+      return withDatabaseLayout(now, this.#databases, this.#layout);
     });
   }
 
@@ -143,19 +146,25 @@ export class EmptyDatabaseLayoutChange {
         if (databasesClosedForLayoutChange(now) === undefined) return undefined;
         this.#requireOwn(now);
         // A proposal of the new layout that had timed out may have been committed after the survey.
-        if (unshardedDatabases(now).join() === surveyed) return withClosedDatabases(now, undefined);
-        throw new ChangeRefusal('unavailable', 'not every member is known to have the new layout');
+        if (unshardedDatabases(now).join() === surveyed) return withDatabasesClosedForLayoutChange(now, undefined);
+        throw new MemberChangeRefusal('unavailable', 'not every member is known to have the new layout');
       });
     } catch (error) {
-      if (!(error instanceof ChangeRefusal) || databasesClosedForLayoutChange(ring.topology)?.owner !== this.#owner)
+      if (
+        !(error instanceof MemberChangeRefusal) ||
+        databasesClosedForLayoutChange(ring.topology)?.owner !== this.#owner
+      )
         throw error;
-      throw new ChangeRefusal(error.code, `${error.message}. The databases stay closed until you repeat this command`);
+      throw new MemberChangeRefusal(
+        error.code,
+        `${error.message}. The databases stay closed until you repeat this command`,
+      );
     }
   }
 
   #requireOwn(now: Topology): void {
     if (databasesClosedForLayoutChange(now)?.owner === this.#owner) return;
-    throw new ChangeRefusal('unavailable', 'another layout change has taken over: check the result with torc db');
+    throw new MemberChangeRefusal('unavailable', 'another layout change has taken over: check the result with torc db');
   }
 
   /** Checks that a member has freed the pages of the emptied databases. */
@@ -190,12 +199,12 @@ export class EmptyDatabaseLayoutChange {
       if (actor === undefined || report === undefined)
         return answers.map(([, one]) => one as MemberDatabaseStatsReport);
       if (report === 'too-old' || peers.isClosed || this.#clock.monotonicMs() >= deadlineMs)
-        throw new ChangeRefusal('unavailable', `${ring.nameOf(actor)} ${problemOf(report)}`);
+        throw new MemberChangeRefusal('unavailable', `${ring.nameOf(actor)} ${problemOf(report)}`);
     }
   }
 
   async #edit(change: TopologyChange): Promise<void> {
     const refusal = await this.#membership.edit(change);
-    if (refusal !== undefined) throw new ChangeRefusal(refusal.refused, refusal.message);
+    if (refusal !== undefined) throw new MemberChangeRefusal(refusal.refused, refusal.message);
   }
 }

@@ -1,7 +1,11 @@
 /** Checks requests to change the layout of databases with data, and reports the progress of such changes. */
 import { requiredFreeBytes } from '@torc/cluster/moves/change-plan';
-import { activeLayoutChangeRequest, nextLayoutStep, layoutProgressOf } from '@torc/cluster/moves/layout-steps';
-import { ChangeRefusal } from '@torc/cluster/moves/requests';
+import {
+  activeLayoutChangeRequest,
+  nextLayoutChangeStep,
+  layoutChangeProgressOf,
+} from '@torc/cluster/moves/layout-steps';
+import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
 import { databasesClosedForLayoutChange, type ShardingLayout } from '@torc/cluster/topology/database-layout';
 import { placementClassOfDatabase, layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
@@ -26,7 +30,7 @@ export async function layoutChangesOf({ layouts, ring }: RingMember): Promise<Ma
   const { topology } = ring;
   const current = activeLayoutChangeRequest(topology);
   if (current === undefined) return new Map();
-  const step = nextLayoutStep(topology);
+  const step = nextLayoutChangeStep(topology);
   const obstacle =
     databasesClosedForLayoutChange(topology) !== undefined
       ? 'an interrupted change has left databases closed: repeat that command'
@@ -37,7 +41,7 @@ export async function layoutChangesOf({ layouts, ring }: RingMember): Promise<Ma
       request.db,
       {
         layout: request.layout,
-        ...layoutProgressOf(topology, request),
+        ...layoutChangeProgressOf(topology, request),
         obstacle: request.db === current.db ? (obstacle ?? null) : `database ${current.db} changes first`,
       },
     ]),
@@ -53,8 +57,8 @@ export interface MemberDiskSpace {
 }
 
 /**
- * Throws a `ChangeRefusal` unless every member would keep its reserve of free space after it has received a whole copy
- * of those databases for whose unsharded partition it is planned. `spaces` is keyed by numeric node id.
+ * Throws a `MemberChangeRefusal` unless every member would keep its reserve of free space after it has received a whole
+ * copy of those databases for whose unsharded partition it is planned. `spaces` is keyed by numeric node id.
  */
 export function requireDiskSpace(
   topology: Topology,
@@ -78,7 +82,7 @@ export function requireDiskSpace(
     const requiredBytes = neededBytes + requiredFreeBytes(space.storedBytes + neededBytes);
     if (neededBytes === 0 || space.freeBytes >= requiredBytes) continue;
     const [required, free] = [Math.ceil(requiredBytes / MIB), Math.floor(space.freeBytes / MIB)];
-    throw new ChangeRefusal(
+    throw new MemberChangeRefusal(
       'room',
       `an unsharded database must fit on each of its nodes, and ${id} would need ${required} MiB of free space, but has ${free} MiB: delete data, or enlarge its disk`,
     );

@@ -9,11 +9,11 @@ import { withTargetPlacement } from '@torc/cluster/moves/target-placement';
 import { withLayoutChangeRequests } from '@torc/cluster/moves/layout-steps';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import {
-  type ChangeRequestOrigin,
-  cancelChange,
-  ChangeRefusal,
-  pauseChange,
-  startChange,
+  type MemberChangeRequestOrigin,
+  cancelMemberChange,
+  MemberChangeRefusal,
+  setMemberChangePaused,
+  startMemberChange,
 } from '@torc/cluster/moves/requests';
 import { databaseLayoutOf, unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
@@ -30,12 +30,12 @@ import type { RingMember } from '../member.ts';
 import type { TopologyChange } from '../membership/topology-change-proposer.ts';
 import { MIN_FORMAT_FOR_REPLICA_MOVES } from '../moves/replica-mover.ts';
 import { sleep } from '../time/sleep.ts';
-import { ProposedMembershipChange, requestOriginOf } from './proposed-membership-change.ts';
+import { ProposedMembershipChange, memberChangeRequestOriginOf } from './proposed-membership-change.ts';
 import { membershipChangeStatus } from './membership-change-status.ts';
 import {
-  type JoinAdmission,
+  type NewMemberBootstrapData,
   type MembershipChangeOptions,
-  type ChangePlan,
+  type MemberChangePlan,
   type MemberChangeRequest,
   type MembershipChangeStatus,
   type JoiningNode,
@@ -45,7 +45,7 @@ import {
 import {
   decideShardOnGrowth,
   DECISION_NOT_TO_SHARD,
-  planChangeWithSharding,
+  planMemberChangeWithSharding,
   type ShardOnGrowthDecision,
 } from './sharding-on-growth.ts';
 
@@ -102,10 +102,10 @@ export class MembershipApi {
   plan(
     request: MemberChangeRequest,
     options: MembershipChangeOptions = {},
-  ): Promise<ChangePlan | RefusedTopologyChange> {
+  ): Promise<MemberChangePlan | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const diskUsages = await this.#prepare(request, options);
-      return planChangeWithSharding(
+      return planMemberChangeWithSharding(
         await this.#decideSharding(request),
         this.#member.ring.topology,
         request,
@@ -126,14 +126,14 @@ export class MembershipApi {
       const { ring } = this.#member;
       const diskUsages = await this.#prepare(request, options);
       const sharding = await this.#decideSharding(request);
-      planChangeWithSharding(sharding, ring.topology, request, diskUsages);
+      planMemberChangeWithSharding(sharding, ring.topology, request, diskUsages);
       if (sharding.shards) await this.#shardFirst();
-      const origin = requestOriginOf(ring, this.#clock, diskUsages);
+      const origin = memberChangeRequestOriginOf(ring, this.#clock, diskUsages);
       const replicaBytes = replicaBytesOf(ring.topology, diskUsages);
       const node = request.kind === 'add' ? request.node.id : request.kind === 'rebalance' ? '' : request.node;
       const asked = new ProposedMembershipChange(ring.topology, origin, { kind: request.kind, node });
       await this.#proposeWithRetries(
-        asked.idempotent((now) => startChange(withAddresses(now, options), request, origin, replicaBytes)),
+        asked.idempotent((now) => startMemberChange(withAddresses(now, options), request, origin, replicaBytes)),
       );
       // Nodes that join at the same time may each have found too few members.
       if (request.kind === 'add' && !sharding.shards && (await decideShardOnGrowth(this.#member, 0)).shards)
@@ -149,7 +149,7 @@ export class MembershipApi {
   async admit(
     node: JoiningNode,
     options: MembershipChangeOptions & { readonly replaces?: string } = {},
-  ): Promise<JoinAdmission | RefusedTopologyChange> {
+  ): Promise<NewMemberBootstrapData | RefusedTopologyChange> {
     const { replaces } = options;
     const known = this.#admission(node, replaces);
     if (known !== undefined) return known;
@@ -169,16 +169,16 @@ export class MembershipApi {
 
   /** Stops starting new replica moves for this change. Moves in progress are completed. */
   pause(id: number): Promise<MembershipChangeStatus | RefusedTopologyChange> {
-    return this.#edit(id, (now, origin) => pauseChange(now, id, true, origin));
+    return this.#edit(id, (now, origin) => setMemberChangePaused(now, id, true, origin));
   }
 
   resume(id: number): Promise<MembershipChangeStatus | RefusedTopologyChange> {
-    return this.#edit(id, (now, origin) => pauseChange(now, id, false, origin));
+    return this.#edit(id, (now, origin) => setMemberChangePaused(now, id, false, origin));
   }
 
   /** Restores the members' previous states and weights, and moves replicas back. A node being added is removed. */
   cancel(id: number): Promise<MembershipChangeStatus | RefusedTopologyChange> {
-    return this.#edit(id, (now, origin) => cancelChange(now, id, origin));
+    return this.#edit(id, (now, origin) => cancelMemberChange(now, id, origin));
   }
 
   addressOf(name: string): string | undefined {
@@ -202,7 +202,7 @@ export class MembershipApi {
       const found = labelOf(now, key);
       if (found === value) return undefined;
       if (expected === undefined || expected.value === found) return withLabel(now, key, value);
-      throw new ChangeRefusal(
+      throw new MemberChangeRefusal(
         'invalid',
         `the topology label ${key} was changed concurrently by another request: it is now ${found ?? 'not set'}`,
       );
@@ -264,11 +264,11 @@ export class MembershipApi {
 
   #edit(
     id: number,
-    change: (now: Topology, origin: ChangeRequestOrigin) => Topology | undefined,
+    change: (now: Topology, origin: MemberChangeRequestOrigin) => Topology | undefined,
   ): Promise<MembershipChangeStatus | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const diskUsages = await this.#diskUsages();
-      const origin = requestOriginOf(this.#member.ring, this.#clock, diskUsages);
+      const origin = memberChangeRequestOriginOf(this.#member.ring, this.#clock, diskUsages);
       await this.#proposeWithRetries((now) => change(now, origin));
       return this.#statusOf(id);
     });
@@ -279,7 +279,7 @@ export class MembershipApi {
    * node's name, host, rack and data centre. Also returns `undefined` while the member named by `replaces` is still
    * active.
    */
-  #admission(node: JoiningNode, replaces: string | undefined): JoinAdmission | undefined {
+  #admission(node: JoiningNode, replaces: string | undefined): NewMemberBootstrapData | undefined {
     const { bytes, topology } = this.#member.ring;
     const member = memberNamed(topology, node.id);
     const isSame = member?.host === node.host && member.rack === node.rack && member.dc === node.dc;
@@ -298,7 +298,7 @@ export class MembershipApi {
   #statusOf(id: number): MembershipChangeStatus {
     const change = this.#member.ring.topology.changes?.find((one) => one.id === id);
     if (change === undefined)
-      throw new ChangeRefusal(
+      throw new MemberChangeRefusal(
         'unknown',
         `there is no membership change ${id}: run "torc moves" to list the changes and their ids`,
       );
@@ -345,7 +345,7 @@ export class MembershipApi {
       try {
         return await requireUpgradableFormat(this.#member, excused());
       } catch (error) {
-        const mayPass = error instanceof ChangeRefusal && error.code === 'unavailable';
+        const mayPass = error instanceof MemberChangeRefusal && error.code === 'unavailable';
         if (!mayPass || !(await this.#pauseBeforeRetry(deadlineMs))) throw error;
       }
     }
@@ -355,13 +355,13 @@ export class MembershipApi {
     const deadlineMs = this.#clock.monotonicMs() + TIMEOUT_MS;
     do {
       if (this.isRemoved)
-        throw new ChangeRefusal(
+        throw new MemberChangeRefusal(
           'unavailable',
           'this node was removed from the ring: send the request to a current member',
         );
       if (await this.#member.changes.propose(change, deadlineMs)) return;
     } while (await this.#pauseBeforeRetry(deadlineMs));
-    throw new ChangeRefusal('unavailable', NO_MAJORITY);
+    throw new MemberChangeRefusal('unavailable', NO_MAJORITY);
   }
 
   /** Pauses before a retry. Resolves to false if there is no time left for one. */
@@ -395,9 +395,9 @@ function withAddresses(topology: Topology, { addresses = {} }: MembershipChangeO
 }
 
 /**
- * Throws a `ChangeRefusal` unless the ring can upgrade to the topology format that allows membership changes. Earlier
- * releases cannot read that format, so the upgrade happens only when first needed. The members in `excused` may be
- * down.
+ * Throws a `MemberChangeRefusal` unless the ring can upgrade to the topology format that allows membership changes.
+ * Earlier releases cannot read that format, so the upgrade happens only when first needed. The members in `excused` may
+ * be down.
  */
 async function requireUpgradableFormat(
   { gossip, mover, peers, ring }: RingMember,
@@ -413,14 +413,14 @@ async function requireUpgradableFormat(
       surveys === undefined && (gossip.statusOf(actor).facts?.formatNumber ?? 0) >= MIN_FORMAT_FOR_MEMBER_CHANGES;
     if (!isUp && !isKnown) {
       const why = `${id} is unreachable, and a ring's first membership change needs every member to be up: start it, or replace it`;
-      throw new ChangeRefusal('unavailable', why);
+      throw new MemberChangeRefusal('unavailable', why);
     }
     if (surveys !== undefined && surveys.get(actor)?.hasOldCopies !== false) {
-      throw new ChangeRefusal('unavailable', `${id} is still starting: try again`);
+      throw new MemberChangeRefusal('unavailable', `${id} is still starting: try again`);
     }
   }
   if (!usesTopologyVoting(topology))
-    throw new ChangeRefusal(
+    throw new MemberChangeRefusal(
       'unavailable',
       'the ring is still choosing the members that vote on topology changes: try again',
     );

@@ -4,7 +4,7 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { DiskUsage } from '@torc/cluster/moves/change-plan';
-import type { ChangeRequestOrigin } from '@torc/cluster/moves/requests';
+import type { MemberChangeRequestOrigin } from '@torc/cluster/moves/requests';
 import type { MemberChange } from '@torc/cluster/topology/member-change';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { RingView } from '../membership/ring-view.ts';
@@ -14,21 +14,21 @@ import type { TopologyChange } from '../membership/topology-change-proposer.ts';
  * Describes the origin of a membership change: the requesting member (this one), the time, and the members that did not
  * answer the status query before the change. `diskUsages` holds the answers that did arrive, by member name.
  */
-export function requestOriginOf(
+export function memberChangeRequestOriginOf(
   { self, topology }: RingView,
   clock: Clock,
   diskUsages: ReadonlyMap<string, DiskUsage>,
-): ChangeRequestOrigin {
+): MemberChangeRequestOrigin {
   const silent = topology.members.map(({ id }) => id).filter((id) => !diskUsages.has(id));
   return { by: self?.id ?? '', wallMs: Math.max(Math.floor(clock.wallMs()), 0), silent };
 }
 
 export class ProposedMembershipChange {
-  readonly #origin: ChangeRequestOrigin;
+  readonly #origin: MemberChangeRequestOrigin;
   readonly #subject: Pick<MemberChange, 'kind' | 'node'>;
   readonly #lastId: number;
 
-  constructor(before: Topology, origin: ChangeRequestOrigin, subject: Pick<MemberChange, 'kind' | 'node'>) {
+  constructor(before: Topology, origin: MemberChangeRequestOrigin, subject: Pick<MemberChange, 'kind' | 'node'>) {
     this.#origin = origin;
     this.#subject = subject;
     this.#lastId = before.changes?.at(-1)?.id ?? 0;

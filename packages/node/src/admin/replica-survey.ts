@@ -39,7 +39,7 @@ export async function surveyReplicasOf({ mover, ring }: RingMember, actor: numbe
   return surveyed;
 }
 
-export function isMajority(replicas: readonly number[], { counted }: SurveyedPartition): boolean {
+export function isMajorityOfReplicas(replicas: readonly number[], { counted }: SurveyedPartition): boolean {
   return 2 * replicas.length > counted.length;
 }
 
@@ -48,7 +48,7 @@ export function keepsMajorityWithoutLeavingReplicas(
   partition: SurveyedPartition,
   isLeaving: (actor: number) => boolean,
 ): boolean {
-  return isMajority(
+  return isMajorityOfReplicas(
     partition.caughtUp.filter((one) => !isLeaving(one)),
     partition,
   );

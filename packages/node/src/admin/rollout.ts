@@ -5,7 +5,7 @@
  * Both checks ignore partitions whose majority is down. Otherwise an outage would block the very restarts that might
  * end it. It would also keep clients away from members that can still serve other partitions.
  */
-import { isMajority, keepsMajorityWithoutLeavingReplicas, type SurveyedPartition } from './replica-survey.ts';
+import { isMajorityOfReplicas, keepsMajorityWithoutLeavingReplicas, type SurveyedPartition } from './replica-survey.ts';
 
 /**
  * The smallest replica count at which a partition keeps its majority when one replica stops. With fewer replicas, every
@@ -30,7 +30,7 @@ export function rolloutStatus(
   actor: number,
   quiesced: Pick<ReadonlySet<number>, 'has'>,
 ): RolloutStatus {
-  const available = held.filter((partition) => isMajority(partition.up, partition));
+  const available = held.filter((partition) => isMajorityOfReplicas(partition.up, partition));
   const needed = available.filter(
     (partition) =>
       partition.counted.length >= MIN_REPLICAS_TO_SPARE_ONE &&

@@ -1,7 +1,7 @@
 /** Decides whether the addition of a node shards database 0 first, and shows that in the addition's plan. */
-import { FEATURE_DATABASE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
-import { type ChangePlan, planChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
-import { databaseLayoutOf, withLayout } from '@torc/cluster/topology/database-layout';
+import { FEATURE_DATABASE_SHARD_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { type MemberChangePlan, planMemberChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
+import { databaseLayoutOf, withDatabaseLayout } from '@torc/cluster/topology/database-layout';
 import { layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { AUTO_SHARDED_DATABASE as DB, isShardOnGrowthEnabled } from '@torc/cluster/topology/shard-on-growth';
 import type { Topology } from '@torc/cluster/topology/topology';
@@ -31,7 +31,7 @@ export async function decideShardOnGrowth(member: RingMember, added: number): Pr
 }
 
 /** Whether the addition of another member may shard database 0. */
-export function mayShardOnNextJoin(topology: Topology): boolean {
+export function mayShardDatabaseOnNextJoin(topology: Topology): boolean {
   return isShardOnGrowthEnabled(topology) && exceedsReplicaCount(topology, 1);
 }
 
@@ -39,22 +39,22 @@ export function mayShardOnNextJoin(topology: Topology): boolean {
 function obstacleOf({ node, peers, ring }: RingMember): string | undefined {
   if (!isShardOnGrowthEnabled(ring.topology)) return 'its layout is pinned';
   const old = ring.others.find(
-    (actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_DATABASE_LAYOUT_CHANGES),
+    (actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_DATABASE_SHARD_LAYOUT_CHANGES),
   );
   if (old !== undefined) return `${ring.nameOf(old)} runs an older release`;
   return shardingMayBreakClients(node.uses.of(DB)) ? 'sharding it may break its programs' : undefined;
 }
 
-/** Like `planChange`, for the topology that the decision leads to. */
-export function planChangeWithSharding(
+/** Like `planMemberChange`, for the topology that the decision leads to. */
+export function planMemberChangeWithSharding(
   { shards, notes }: ShardOnGrowthDecision,
   topology: Topology,
   request: MemberChangeRequest,
   diskUsages: ReadonlyMap<string, DiskUsage>,
-): ChangePlan {
+): MemberChangePlan {
   const plan = shards
-    ? planChange(withLayout(topology, [DB], 'sharded'), request, countedAsSharded(diskUsages))
-    : planChange(topology, request, diskUsages);
+    ? planMemberChange(withDatabaseLayout(topology, [DB], 'sharded'), request, countedAsSharded(diskUsages))
+    : planMemberChange(topology, request, diskUsages);
   return { ...plan, epoch: topology.epoch, shards: shards ? [DB] : [], warnings: [...notes, ...plan.warnings] };
 }
 

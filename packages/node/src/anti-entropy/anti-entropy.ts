@@ -5,13 +5,13 @@
  * logged. Partitions are compared one at a time in the background, each once a day, and on an operator's request.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import type { ReplicaComparison } from '@torc/cluster/replication/changes';
+import type { RunningReplicaComparison } from '@torc/cluster/replication/changes';
 import type { KeyDifference } from '@torc/cluster/merkle/key-differences';
 import { runInBackground } from '@torc/storage/background-errors';
 import { CatchUpMerkleComparer } from './catch-up.ts';
 import { DigestReader } from './digests.ts';
 import { FollowerMerkleTrees } from './follower-merkle-trees.ts';
-import { KnownFollowerDifferences } from './known-follower-differences.ts';
+import { KnownDivergedFollowers } from './known-diverged-followers.ts';
 import { LeaderMerkleTrees, type LeaderMerkleTreesDeps, type ReplicaComparisonUrgency } from './leader-merkle-trees.ts';
 
 /** Duration of one background pass over all partitions. */
@@ -50,7 +50,7 @@ export interface ReplicaComparisonStats extends Readonly<Record<FollowerComparis
 
 export class AntiEntropy {
   readonly follower: FollowerMerkleTrees;
-  readonly differences: KnownFollowerDifferences;
+  readonly differences: KnownDivergedFollowers;
   /** Counts of comparisons by result since the node started, excluding those made for catch-up. */
   figures: ReplicaComparisonStats = { equal: 0, differs: 0, unknown: 0 };
   /** Partitions that are to be compared and repaired as soon as possible. */
@@ -76,7 +76,7 @@ export class AntiEntropy {
   constructor(deps: AntiEntropyDeps) {
     this.#deps = deps;
     this.#digests = new DigestReader(deps.node);
-    this.differences = new KnownFollowerDifferences(deps.node.identity.actor, () => deps.partitions());
+    this.differences = new KnownDivergedFollowers(deps.node.identity.actor, () => deps.partitions());
     this.follower = new FollowerMerkleTrees(deps, this.#digests, (partition) => this.differences.forget(partition));
     this.#trees = new LeaderMerkleTrees(deps, this.#digests);
     this.#catchUp = new CatchUpMerkleComparer(deps, this.#trees, () => deps.wake());
@@ -99,7 +99,7 @@ export class AntiEntropy {
     this.#timer = clock.setTimer(restMs, () => void runInBackground(clock, step()));
   }
 
-  compare(partition: number, follower: number): ReplicaComparison {
+  compare(partition: number, follower: number): RunningReplicaComparison {
     return this.#catchUp.compare(partition, follower);
   }
 

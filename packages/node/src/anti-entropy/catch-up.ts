@@ -3,7 +3,7 @@
  * down for so long that the leader no longer has the list of changes that it missed. Comparisons are queued per
  * follower, and a few run at a time.
  */
-import type { ReplicaComparison } from '@torc/cluster/replication/changes';
+import type { RunningReplicaComparison } from '@torc/cluster/replication/changes';
 import { ALL_RANGES_DIFFER } from '@torc/cluster/replication/protocol-context';
 import { PerFollowerJobQueues } from '../pacing/per-follower-job-queues.ts';
 import type { LeaderMerkleTrees, LeaderMerkleTreesDeps } from './leader-merkle-trees.ts';
@@ -35,9 +35,9 @@ export class CatchUpMerkleComparer {
    * replication protocol calls this method in the middle of its own work, so the method must not read records or commit
    * a log batch before it returns.
    */
-  compare(partition: number, follower: number): ReplicaComparison {
+  compare(partition: number, follower: number): RunningReplicaComparison {
     if (!this.#deps.peers.isConnected(follower) || this.#isSmall(partition)) return ALL_RANGES_DIFFER;
-    const comparison: { differing: ReplicaComparison['differing'] } = { differing: undefined };
+    const comparison: { differing: RunningReplicaComparison['differing'] } = { differing: undefined };
     this.#queues.add(follower, partition, async () => {
       const ranges = await this.#trees.rangesToCopy(partition, follower);
       comparison.differing = ranges ?? 'all';

@@ -7,7 +7,7 @@
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { KeyDigest, KeyDigests } from '@torc/cluster/merkle/key-differences';
-import { type Digest, type DigestSeed, digestOf, MerkleTree } from '@torc/cluster/merkle/tree';
+import { type Digest, type DigestHashSeed, digestOf, MerkleTree } from '@torc/cluster/merkle/tree';
 import { isPurgeable } from '@torc/storage/compaction/purge-rule';
 import type { Cursor } from '@torc/storage/cursor';
 import type { KeyRange } from '@torc/storage/key';
@@ -40,7 +40,7 @@ export interface KeyRangeDigests {
 }
 
 /** The parameters of a Merkle tree comparison. The leader and the follower must use the same ones. */
-export interface DigestOptions extends DigestSeed {
+export interface DigestOptions extends DigestHashSeed {
   /** Tombstones below this timestamp are ignored, because each replica purges them on its own compaction schedule. */
   readonly horizon: number;
   readonly isCaughtUp: boolean;
@@ -178,7 +178,7 @@ export class DigestReader {
     return this.#isClosed;
   }
 
-  #digestAt({ cursor }: RecordWalk, key: DigestSeed): Digest {
+  #digestAt({ cursor }: RecordWalk, key: DigestHashSeed): Digest {
     if (!this.#ignoresRecords) return digestOf(cursor, key);
     const { keyBytes, keyStart, keyEnd } = cursor;
     return digestOf({ keyBytes, keyStart, keyEnd, recordBytes: keyBytes, recordStart: 0, recordEnd: 0 }, key);

@@ -17,7 +17,7 @@ import type {
 } from '@torc/wire/peer/merkle-messages';
 import { type ReplyBody, refusalReply } from '../peers/peer-request.ts';
 import type { DigestReader } from './digests.ts';
-import { rangesOfLeaves, type ReplicaDeps } from './replica-parts.ts';
+import { rangesOfLeaves, type ReplicaComparisonDeps } from './replica-parts.ts';
 
 /** Trees kept per leader. A leader compares only a few partitions at a time, so older trees are no longer needed. */
 const MAX_KEPT = 16;
@@ -29,7 +29,7 @@ const NOT_FOLLOWING = refusalReply(
 const UNREADABLE = refusalReply('damaged', 'the records of this replica cannot be read');
 
 export class FollowerMerkleTrees {
-  readonly #deps: ReplicaDeps;
+  readonly #deps: ReplicaComparisonDeps;
   readonly #digests: DigestReader;
   readonly #onCompared: (partition: number) => void;
   /**
@@ -39,7 +39,7 @@ export class FollowerMerkleTrees {
   readonly #recentTrees = new Map<number, Map<number, MerkleTree>>();
 
   /** `onCompared` is called when a leader compares one of this node's caught-up replicas. */
-  constructor(deps: ReplicaDeps, digests: DigestReader, onCompared: (partition: number) => void) {
+  constructor(deps: ReplicaComparisonDeps, digests: DigestReader, onCompared: (partition: number) => void) {
     this.#onCompared = onCompared;
     this.#deps = deps;
     this.#digests = digests;

@@ -30,7 +30,7 @@ export interface MerkleLeafComparisonContext {
 }
 
 /** Returns the differing parts of a leaf in key order, or `undefined` if it could not be compared. */
-export async function differingRangesOf(
+export async function differingKeyRangesOfLeaf(
   leaf: KeyRange,
   comparison: MerkleLeafComparisonContext,
 ): Promise<KeyRange[] | undefined> {

@@ -17,12 +17,12 @@ import type { RequestBody, NoReplyReason, PeerReply } from '../peers/peer-reques
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { DigestReader } from './digests.ts';
 import {
-  differingRangesOf,
+  differingKeyRangesOfLeaf,
   MERKLE_LEAF_SIZE_LIMITS,
   type MerkleLeafSizeLimits,
   SIMULATOR_LEAF_SIZE_LIMITS,
 } from './large-leaves.ts';
-import { rangesOfLeaves, type ReplicaDeps } from './replica-parts.ts';
+import { rangesOfLeaves, type ReplicaComparisonDeps } from './replica-parts.ts';
 
 /**
  * Timeout for a follower to read and hash a whole partition. It need not detect a failed follower, because an
@@ -34,7 +34,7 @@ const OPEN_MS = 10_000;
 /** Maximum number of mismatched Merkle tree leaves for which the individual differing keys are listed. */
 const NAMED_LEAVES = 64;
 
-export type LeaderMerkleTreesDeps = ReplicaDeps & PickNodeDependencies<'node' | 'peers' | 'random'>;
+export type LeaderMerkleTreesDeps = ReplicaComparisonDeps & PickNodeDependencies<'node' | 'peers' | 'random'>;
 
 /** A comparison is `urgent` if an operator is waiting for it. */
 export type ReplicaComparisonUrgency = 'urgent' | 'background';
@@ -91,7 +91,7 @@ export class LeaderMerkleTrees {
       this.#begin(follower, { kind: 'digest-ranges', ...subject, bounds });
     for (const leaf of leaves.filter((one) => canDivide && tree.bytesIn(one) > largeBytes)) {
       const [range] = rangesOfLeaves([leaf], partitions, partition) as [KeyRange];
-      const differing = await differingRangesOf(range, { digests: this.#digests, subject, rangeBytes, ask });
+      const differing = await differingKeyRangesOfLeaf(range, { digests: this.#digests, subject, rangeBytes, ask });
       if (differing === undefined) break;
       this.#deps.node.ports.probe.reached('trees: a large leaf is compared by ranges');
       whole.delete(leaf);

@@ -13,7 +13,7 @@ export interface PartitionsToCompare {
   rangesOf(partition: number): KeyRange[];
 }
 
-export interface ReplicaDeps {
+export interface ReplicaComparisonDeps {
   partitions(): PartitionsToCompare;
   /**
    * The replication protocol. Undefined after `close`, and from when a full disk rolls a log batch back until the

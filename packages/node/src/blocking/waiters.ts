@@ -16,7 +16,7 @@ import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { RecordStore } from '../store/record-store.ts';
-import { ReadView } from '../store/views.ts';
+import { KeyReadResultView } from '../store/views.ts';
 
 /** After this time, the element of a woken waiter that has not taken it is offered to the next waiter. */
 const RESERVED_MS = 50;
@@ -76,7 +76,7 @@ export class Waiters {
   /** The queues by the hash of their key. */
   readonly #queues = new Map<number, Queue[]>();
   readonly #changed = new Set<Queue>();
-  readonly #view = new ReadView();
+  readonly #view = new KeyReadResultView();
   #wakesLeft = 0;
   /** Whether `serve` is running, or will run at the end of the turn. */
   #isBusy = false;

@@ -7,7 +7,7 @@
  * 2. A wait is woken at most once for each call of `arm`.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { EngineKey } from '@torc/storage/key';
 import type { BlockingWaitRequest } from '@torc/wire/peer/wait-messages';
 import { type WaitCondition, Waiter, type Waiters } from './waiters.ts';
@@ -23,7 +23,7 @@ export const MAX_BLOCKING_WAITS_MEMORY_BYTES: number = 64 * 1024 * 1024;
 /** An estimate of the memory that a wait takes for each key, besides the key's bytes. */
 const KEY_OVERHEAD_BYTES = 512;
 
-export interface BlockingWaitOwner {
+export interface BlockingWaitListener {
   /** A key may be ready. The owner runs its command again, and then arms or ends the wait. */
   woken(): void;
   /** The node is stopping. The owner must end the wait. */
@@ -37,7 +37,7 @@ export class ClientWait implements BlockingWaitRequest {
   /** @internal The form in which the wait is registered if this node is the leader. */
   readonly waiter: Waiter;
   /** @internal */
-  readonly owner: BlockingWaitOwner;
+  readonly owner: BlockingWaitListener;
   /** @internal The node at which the wait is registered. */
   at: number | undefined;
   /** @internal */
@@ -45,7 +45,7 @@ export class ClientWait implements BlockingWaitRequest {
   /** @internal */
   isArmed = false;
 
-  constructor({ wait, since, body }: BlockingWaitRequest, interest: WaitCondition, owner: BlockingWaitOwner) {
+  constructor({ wait, since, body }: BlockingWaitRequest, interest: WaitCondition, owner: BlockingWaitListener) {
     this.wait = wait;
     this.since = since;
     this.body = body;
@@ -72,7 +72,7 @@ export interface BlockingWaitTransport {
 
 export interface ClientWaitsDeps {
   readonly clock: Clock;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   readonly actor: number;
   readonly waiters: Waiters;
 }
@@ -97,7 +97,7 @@ export class ClientWaits {
    * Creates a wait, which is not armed yet. `body` is the command, from which another node derives `interest`. Returns
    * `undefined` if the node has too many waits.
    */
-  open(body: Uint8Array, interest: WaitCondition, owner: BlockingWaitOwner): ClientWait | undefined {
+  open(body: Uint8Array, interest: WaitCondition, owner: BlockingWaitListener): ClientWait | undefined {
     const wait = new ClientWait({ wait: this.#count + 1, since: this.link?.stamp() ?? 0, body }, interest, owner);
     if (this.#heldBytes + sizeOf(wait) > MAX_BLOCKING_WAITS_MEMORY_BYTES) return undefined;
     this.#count += 1;

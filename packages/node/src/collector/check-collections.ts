@@ -13,7 +13,7 @@ import { Collection } from '@torc/collections/collection';
 import { DamagedCollectionError } from '@torc/collections/pages/damaged-collection-error';
 import {
   type CollectionId,
-  NO_OP_MEMORY_RELEASE_COUNTER,
+  NO_OP_PAGE_MEMORY_RELEASE_COUNTER,
   COLLECTION_OWNER_KEY_PAGE_NUMBER,
 } from '@torc/collections/pages/page-store';
 import { DEFAULT_TREE_SIZE_LIMITS } from '@torc/collections/pages/tree-size-limits';
@@ -62,7 +62,7 @@ export function checkCollectionsInRecords(records: SortedRecordSource): Collecti
 
 class Check implements PageReader {
   readonly treeSizes = DEFAULT_TREE_SIZE_LIMITS;
-  readonly releases = NO_OP_MEMORY_RELEASE_COUNTER;
+  readonly releases = NO_OP_PAGE_MEMORY_RELEASE_COUNTER;
   readonly #records: SortedRecordSource;
   readonly #pageCursor: Cursor;
   readonly #pageKey = new PageKey();

@@ -11,7 +11,7 @@ import type { Snapshot } from '@torc/storage/read/snapshot';
 import {
   encodedPageKey,
   keyAfterCollectionPages,
-  numberOfPage,
+  pageNumberOfKey,
   PageKey,
   keyRangeOfCollectionPages,
 } from '../store/collections/page-key.ts';
@@ -61,7 +61,7 @@ export class CollectionPageLister {
     const pages = [];
     let more = await walk.seek(encodedPageKey(key));
     for (let left = LISTED_RECORDS; more && isCursorKeyBelowUpperBound(walk.cursor, end); left -= 1) {
-      const number = numberOfPage(walk.key);
+      const number = pageNumberOfKey(walk.key);
       if (left === 0) return { pages, nextPage: number };
       const { recordBytes, recordStart, recordEnd } = walk.cursor;
       if (!winningSiblingIsTombstone(recordBytes, recordStart))

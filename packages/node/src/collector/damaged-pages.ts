@@ -10,7 +10,7 @@ import { DamageError } from '@torc/base/errors';
 import { winningSiblingType, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
 import { readCollectionId } from '@torc/collections/pages/head';
 import { type CollectionId, COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
-import { discardDamagedRangesWithin, markDamage } from '@torc/storage/maintenance/damage';
+import { discardDamagedRangesWithin, markKeyRangeDamaged } from '@torc/storage/maintenance/damage';
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
@@ -34,7 +34,7 @@ export async function discardDamagedPages(
 ): Promise<boolean> {
   const { engine, keyLocks } = deps;
   const { db, id } = garbage;
-  await markDamage(engine, error);
+  await markKeyRangeDamaged(engine, error);
   if (isClosed() || keyLocks.building.has(id.stamp)) return false;
   engine.commitOrThrow();
   const owner = ownerOf(deps, garbage);

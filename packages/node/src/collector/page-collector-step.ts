@@ -10,7 +10,7 @@
  *    is shared with them (`collector-key-lock-arbiter.ts`).
  */
 import type { Clock } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import {
   winningSiblingExpiresAtMs,
   winningSiblingStamp,
@@ -25,10 +25,10 @@ import { EngineKey } from '@torc/storage/key';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import { type GarbageEntry, isCollectionHead } from '../store/collections/garbage-queue.ts';
-import type { Expirer } from '../store/expirer.ts';
+import type { ExpiredValueTombstoneWriter } from '../store/expired-value-tombstone-writer.ts';
 import type { KeyLocks } from '../store/key-locks.ts';
 import type { RecordStore } from '../store/record-store.ts';
-import { ReadView } from '../store/views.ts';
+import { KeyReadResultView } from '../store/views.ts';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 import type { PageCollectorScope } from './page-collector-scope.ts';
 import { CollectorKeyLockArbiter } from './collector-key-lock-arbiter.ts';
@@ -39,11 +39,11 @@ import { CollectionPageLister } from './collection-page-lister.ts';
 export type PageCollectorStepResult = 'done' | 'more' | 'later';
 
 export interface PageCollectorStepDeps {
-  readonly ports: { readonly clock: Clock; readonly probe: Probe };
+  readonly ports: { readonly clock: Clock; readonly probe: TestInstrumentationProbe };
   readonly clock: ExpiryClock;
   readonly engine: Engine;
   readonly recordStore: RecordStore;
-  readonly expirer: Expirer;
+  readonly expirer: ExpiredValueTombstoneWriter;
   readonly keyLocks: KeyLocks;
 }
 
@@ -79,7 +79,7 @@ export class PageCollectorStep {
   readonly #bugs: Record<'trustsQueue' | 'ignoresLocks' | 'leavesExpiredHead', boolean>;
   readonly #turns = new CollectorKeyLockArbiter();
   readonly #record = new RecordView();
-  readonly #head = new ReadView();
+  readonly #head = new KeyReadResultView();
   /** The key of the head that the step has read last. */
   #headKey = new EngineKey();
   #confirmed = { wallMs: 0, atMs: Number.NEGATIVE_INFINITY };

@@ -24,11 +24,11 @@ import { handleBackgroundError } from '@torc/storage/background-errors';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import { isUnsharded } from '../request.ts';
 import { isCollectionHead } from '../store/collections/garbage-queue.ts';
-import { collectionIdOfPage, keyAfterCollectionPages, numberOfPage } from '../store/collections/page-key.ts';
+import { collectionIdOfPage, keyAfterCollectionPages, pageNumberOfKey } from '../store/collections/page-key.ts';
 import { keyRangeOfBucket } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import { sleep } from '../time/sleep.ts';
-import { relocateCollection, type RelocationDeps } from './relocate-collection.ts';
+import { relocateCollection, type CollectionRelocationDeps } from './relocate-collection.ts';
 
 /** Owner pages read in one step. */
 const STEP_OWNERS = 64;
@@ -46,7 +46,7 @@ const OBSTACLES = {
   done: undefined,
 } as const;
 
-export interface CollectionPageRelocatorDeps extends RelocationDeps {
+export interface CollectionPageRelocatorDeps extends CollectionRelocationDeps {
   readonly leaders: Pick<ReplicationHost, 'partitions' | 'trusted'>;
   /** Whether the database is unsharded, and a change to sharded has been requested. */
   isPending(db: number): boolean;
@@ -191,7 +191,7 @@ export class CollectionPageRelocator {
 
 /** Returns the key that the current record names, if it is an owner page: a kind byte, followed by the key. */
 function ownerOf(db: number, { key, recordBytes, recordStart }: RecordWalk): EngineKey | undefined {
-  if (numberOfPage(key) !== COLLECTION_OWNER_KEY_PAGE_NUMBER || winningSiblingIsTombstone(recordBytes, recordStart))
+  if (pageNumberOfKey(key) !== COLLECTION_OWNER_KEY_PAGE_NUMBER || winningSiblingIsTombstone(recordBytes, recordStart))
     return undefined;
   const start = winningSiblingValueOffset(recordBytes, recordStart);
   const bytes = recordBytes.slice(start + 1, start + winningSiblingValueLength(recordBytes, recordStart));

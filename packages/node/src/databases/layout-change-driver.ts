@@ -6,16 +6,16 @@
  */
 import type { Timer } from '@torc/base/ports/clock';
 import {
-  type LayoutStep,
-  nextLayoutStep,
+  type LayoutChangeStep,
+  nextLayoutChangeStep,
   beginLayoutSwitch,
   abortLayoutSwitch,
-  withStagingPlacementClass,
+  withPlacementClassForLayoutChange,
   completeLayoutSwitch,
 } from '@torc/cluster/moves/layout-steps';
 import {
   pendingLayoutSwitchOf,
-  hasStagingPlacementClass,
+  hasPlacementClassForLayoutChange,
   layoutChangeRequestsOf,
   type LayoutSwitch,
   type LayoutSwitchAttempt,
@@ -91,18 +91,18 @@ export class LayoutChangeDriver {
     const { changes, clock, ring } = this.#deps;
     const attempt = pendingLayoutSwitchOf(ring.topology);
     if (attempt !== undefined) return this.#isAbandoned(attempt) ? this.#abort(attempt) : undefined;
-    const step = changes.isLeading ? nextLayoutStep(ring.topology) : undefined;
+    const step = changes.isLeading ? nextLayoutChangeStep(ring.topology) : undefined;
     if (step === undefined) return;
     if (step.kind === 'edit') {
       return this.#propose((now) => {
-        const current = nextLayoutStep(now);
+        const current = nextLayoutChangeStep(now);
         return current?.kind === 'edit' ? current.next : undefined;
       });
     }
     const { epoch } = ring;
     if (clock.monotonicMs() < this.#nextAttemptMs || (await this.check(step)) !== undefined) return;
     if (step.kind === 'switch') return this.#attempt(step);
-    await this.#propose((now) => (now.epoch === epoch ? withStagingPlacementClass(now, step.db) : undefined));
+    await this.#propose((now) => (now.epoch === epoch ? withPlacementClassForLayoutChange(now, step.db) : undefined));
   }
 
   #isAbandoned({ epoch }: LayoutSwitchAttempt): boolean {
@@ -114,7 +114,9 @@ export class LayoutChangeDriver {
 
   async #attempt(change: LayoutSwitch): Promise<void> {
     const { clock, probe, ring } = this.#deps;
-    await this.#propose((now) => (isSwitch(nextLayoutStep(now), change) ? beginLayoutSwitch(now, change) : undefined));
+    await this.#propose((now) =>
+      isSwitch(nextLayoutChangeStep(now), change) ? beginLayoutSwitch(now, change) : undefined,
+    );
     const attempt = pendingLayoutSwitchOf(ring.topology);
     if (attempt === undefined) return;
     if (await this.#prepare(attempt)) {
@@ -153,10 +155,10 @@ function hasWork(topology: Topology): boolean {
   return (
     layoutChangeRequestsOf(topology).length > 0 ||
     pendingLayoutSwitchOf(topology) !== undefined ||
-    hasStagingPlacementClass(topology)
+    hasPlacementClassForLayoutChange(topology)
   );
 }
 
-function isSwitch(step: LayoutStep | undefined, { db, to }: LayoutSwitch): boolean {
+function isSwitch(step: LayoutChangeStep | undefined, { db, to }: LayoutSwitch): boolean {
   return step?.kind === 'switch' && step.db === db && step.to === to;
 }

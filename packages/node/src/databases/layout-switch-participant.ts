@@ -8,11 +8,14 @@
  * - `confirm`: every replica has acknowledged an append that its leader sent during this step. No write can follow, so
  *   all replicas have the same records of the database for as long as the attempt lasts.
  */
-import { FEATURE_DATABASE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { FEATURE_DATABASE_SHARD_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import type { Leadership } from '@torc/cluster/leadership';
 import { isUnsharded } from '@torc/cluster/ring/partition-number';
 import type { LayoutSwitch } from '@torc/cluster/topology/layout-changes';
-import type { DatabaseLayoutSwitchRequest, DatabaseLayoutSwitchReply } from '@torc/wire/peer/database-messages';
+import type {
+  DatabaseShardLayoutSwitchRequest,
+  DatabaseShardLayoutSwitchReply,
+} from '@torc/wire/peer/database-messages';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { Router } from '../routing/router.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
@@ -33,8 +36,8 @@ export interface LayoutSwitchParticipantDeps extends PickNodeDependencies<'clock
   shardingObstacle(db: number): string | undefined;
 }
 
-export type LayoutSwitchStepRequest = Pick<DatabaseLayoutSwitchRequest, 'step' | 'epoch' | 'db' | 'to'>;
-type Report = Pick<DatabaseLayoutSwitchReply, 'kind' | 'obstacle' | 'led'>;
+export type LayoutSwitchStepRequest = Pick<DatabaseShardLayoutSwitchRequest, 'step' | 'epoch' | 'db' | 'to'>;
+type Report = Pick<DatabaseShardLayoutSwitchReply, 'kind' | 'obstacle' | 'led'>;
 
 export class LayoutSwitchParticipant {
   readonly #deps: LayoutSwitchParticipantDeps;
@@ -70,7 +73,7 @@ export class LayoutSwitchParticipant {
     const { peers, ring } = this.#deps;
     if (!peers.isConnected(actor) || peers.isDown(actor))
       return `${ring.nameOf(actor)} is unreachable, and a layout change needs every member: start it, or remove it from the ring`;
-    if (peers.hasFeature(actor, FEATURE_DATABASE_LAYOUT_CHANGES)) return undefined;
+    if (peers.hasFeature(actor, FEATURE_DATABASE_SHARD_LAYOUT_CHANGES)) return undefined;
     return `${ring.nameOf(actor)} runs a release that can change the layout only of empty databases: upgrade every member first`;
   }
 

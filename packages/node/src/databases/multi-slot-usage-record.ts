@@ -45,7 +45,7 @@ export interface DatabaseMultiSlotUsage {
 }
 
 /** For each database and kind, a node records at most this many uses per window. */
-export const USAGE_RECORDING_RATE_LIMIT = { uses: 8, windowMs: 60_000 } as const;
+export const MULTI_SLOT_RECORDING_RATE_LIMIT = { uses: 8, windowMs: 60_000 } as const;
 
 interface SampleWindow {
   readonly endMs: number;
@@ -115,8 +115,8 @@ export class MultiSlotUsageRecord implements SharedDocumentReplica {
     if (window !== undefined && nowMs < window.endMs) window.usesLeft -= 1;
     else
       this.#windows[kind][db] = {
-        endMs: nowMs + USAGE_RECORDING_RATE_LIMIT.windowMs,
-        usesLeft: USAGE_RECORDING_RATE_LIMIT.uses - 1,
+        endMs: nowMs + MULTI_SLOT_RECORDING_RATE_LIMIT.windowMs,
+        usesLeft: MULTI_SLOT_RECORDING_RATE_LIMIT.uses - 1,
       };
     void runInBackground(this.#clock, this.#addOwn([db], kind, example.slice(0, MAX_EXAMPLE_COMMAND_CHARS)));
   }

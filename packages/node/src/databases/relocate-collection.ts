@@ -9,18 +9,22 @@ import type { CollectionType } from '@torc/base/record/value-type';
 import { copyPages } from '@torc/collections/copy';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
-import { KEY_LOCK_ENDED_ERROR, KeyLockTimeSlicer } from '../store/key-lock-time-slicer.ts';
+import { KEY_LOCK_NO_LONGER_HELD_ERROR, KeyLockTimeSlicer } from '../store/key-lock-time-slicer.ts';
 import type { KeyLock } from '../store/key-lock.ts';
 import type { CollectionPageBuilderHost } from '../store/collection-page-builder.ts';
-import { ReadView } from '../store/views.ts';
+import { KeyReadResultView } from '../store/views.ts';
 
-export interface RelocationDeps {
+export interface CollectionRelocationDeps {
   readonly node: CollectionPageBuilderHost & { whileOpen<T>(work: Promise<T>): Promise<T> };
   readonly parts: Pick<NodeParts, 'collector' | 'keyLocks' | 'ports' | 'recordStore'>;
 }
 
 /** Makes one attempt, which a write to the key or a loss of leadership ends early. Throws if a write is rejected. */
-export async function relocateCollection(host: RelocationDeps, partition: number, key: EngineKey): Promise<void> {
+export async function relocateCollection(
+  host: CollectionRelocationDeps,
+  partition: number,
+  key: EngineKey,
+): Promise<void> {
   const { keyLocks, ports } = host.parts;
   await Promise.all(keyLocks.on(key).map(({ waited }) => waited));
   await keyLocks.waitForVacancy(false, false);
@@ -32,7 +36,7 @@ export async function relocateCollection(host: RelocationDeps, partition: number
     slicer.requireLock();
     replaceHead(host, lock, key);
   } catch (error) {
-    if (error !== KEY_LOCK_ENDED_ERROR) throw error;
+    if (error !== KEY_LOCK_NO_LONGER_HELD_ERROR) throw error;
   } finally {
     lock.close('released');
   }
@@ -42,7 +46,7 @@ function* copySteps(
   { keyspace }: KeyLock,
   { bucket, bytes, start, end, position }: EngineKey,
 ): Generator<void, void, void> {
-  const view = new ReadView();
+  const view = new KeyReadResultView();
   const source = keyspace.openCollection(bucket, bytes, start, end, view);
   const identity = source?.head.identity;
   if (source === undefined || identity === undefined || slotOf(identity.position) === slotOf(position)) return;
@@ -51,7 +55,7 @@ function* copySteps(
   yield* copyPages(source, keyspace.newCollection(bucket, bytes, start, end, template));
 }
 
-function replaceHead({ node, parts: { recordStore } }: RelocationDeps, lock: KeyLock, key: EngineKey): void {
+function replaceHead({ node, parts: { recordStore } }: CollectionRelocationDeps, lock: KeyLock, key: EngineKey): void {
   const store = (): void => {
     if (lock.apply() === 'written') node.probe.reached('layout: a renamed collection was relocated');
   };

@@ -3,7 +3,7 @@
  */
 import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, FIRST_RESERVED_BUCKET_NUMBER, type KeyRange } from '@torc/storage/key';
-import type { Expirer } from '../store/expirer.ts';
+import type { ExpiredValueTombstoneWriter } from '../store/expired-value-tombstone-writer.ts';
 import { persistExpiryClock } from '../time/expiry-clock.ts';
 
 export interface ExpirySweepScope {
@@ -24,7 +24,7 @@ export interface ExpirySweepScope {
    * The result is at most `ownMs`, the time on this node's clock.
    */
   confirmTime(ownMs: number): Promise<number>;
-  /** Deletes the key's values that have expired at `cutoffMs`. See `Expirer.expire`. */
+  /** Deletes the key's values that have expired at `cutoffMs`. See `ExpiredValueTombstoneWriter.expire`. */
   expire(key: EngineKey, cutoffMs: number): boolean;
 }
 
@@ -32,7 +32,7 @@ export interface ExpirySweepScope {
  * Background expiry for a standalone node, which expires all client keys by its own clock. The time by which keys are
  * expired is first saved to disk, so that the node's expiry clock cannot go back before that time after a restart.
  */
-export function standaloneExpirySweepScope(engine: Engine, expirer: Expirer): ExpirySweepScope {
+export function standaloneExpirySweepScope(engine: Engine, expirer: ExpiredValueTombstoneWriter): ExpirySweepScope {
   return {
     canGrow: false,
     refresh: () => [],

@@ -28,7 +28,7 @@ import {
 } from '../request.ts';
 import { rejectedOutcome } from '../outcome.ts';
 import { MergedReplicaAndHintRecords, encodeChangeList } from './merged-replica-and-hint-records.ts';
-import type { HintMaker } from './hint-maker.ts';
+import type { HintRecordBuilder } from './hint-record-builder.ts';
 import type { HintPolicy } from './hint-policy.ts';
 import type { LocalReplicaAndHintReader } from './local-replica-and-hint-reader.ts';
 import { LeaderlessRecordOverlay } from './leaderless-record-overlay.ts';
@@ -45,7 +45,7 @@ const TOO_OLD =
 export interface LeaderlessCommandHost {
   readonly node: NodeParts;
   readonly localReader: LocalReplicaAndHintReader;
-  readonly maker: HintMaker;
+  readonly maker: HintRecordBuilder;
   readonly policy: Pick<HintPolicy, 'hintAgeMs'>;
   runner(): CommandRunner;
   /** Returns this node's store of hinted writes, or `undefined` if the node cannot store hints at the moment. */

@@ -8,9 +8,9 @@ import type { TorcRecord } from '@torc/base/record/record';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import type { WriteBufferingRecordAccess } from '../store/keyspace.ts';
-import type { ValueVersionToWrite, ReadView } from '../store/views.ts';
+import type { ValueVersionToWrite, KeyReadResultView } from '../store/views.ts';
 import { type MergedReplicaAndHintRecords, encodeChangeList } from './merged-replica-and-hint-records.ts';
-import type { HintedWrite } from './hint-maker.ts';
+import type { HintedWrite } from './hint-record-builder.ts';
 
 type Make = (write: Pick<HintedWrite, 'key' | 'next' | 'context' | 'base'>) => TorcRecord;
 
@@ -32,7 +32,7 @@ export class LeaderlessRecordOverlay implements WriteBufferingRecordAccess {
     return this.#node.stamps.last;
   }
 
-  read(key: EngineKey, into: ReadView): boolean {
+  read(key: EngineKey, into: KeyReadResultView): boolean {
     return into.show(this.#node.recordStore.live(key.bucket, this.record(key))[0]);
   }
 

@@ -5,9 +5,9 @@
 import { asciiBytes, equalBytes, readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { DamageError, UnknownFormatError } from '@torc/base/errors';
-import type { BootCountAndId } from '@torc/wire/peer/messages';
+import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 
-export interface NodeBoot extends BootCountAndId {
+export interface NodeBoot extends NodeBootCountAndBootId {
   /** The numeric id of the node that started. It is stored as a u32. */
   readonly actor: number;
 }
@@ -24,7 +24,7 @@ const HEAD_BYTES = 16;
 const ITEM_BYTES = 16;
 const CRC_BYTES = 4;
 
-export function isSameBoot(a: BootCountAndId | undefined, b: BootCountAndId | undefined): boolean {
+export function isSameBoot(a: NodeBootCountAndBootId | undefined, b: NodeBootCountAndBootId | undefined): boolean {
   return a !== undefined && b !== undefined && a.boot === b.boot && a.bootId === b.bootId;
 }
 

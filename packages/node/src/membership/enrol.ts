@@ -107,7 +107,7 @@ export function requireStandaloneDirectory(disk: Disk): void {
 }
 
 /** Throws if the directory cannot be used for a new member, because it belongs to one already or holds data. */
-export function requireUnusedDirectory(disk: Disk): void {
+export function requireUnusedDataDirectory(disk: Disk): void {
   const found = identityOf(disk);
   if (found !== undefined) {
     throw new MembershipError(
@@ -125,7 +125,7 @@ async function enrolNew(disk: Disk, expected: EnrolOptions): Promise<EnrolResult
     throw new MembershipError('the directory belongs to no cluster: use --bootstrap to create a new cluster');
   }
   const topology = first ?? bootstrapTopology(expected);
-  if (!keepsData || topology.members.length > 1) requireUnusedDirectory(disk);
+  if (!keepsData || topology.members.length > 1) requireUnusedDataDirectory(disk);
   const member = topology.members.find(({ id }) => id === node);
   if (member === undefined) throw new MembershipError(`the list of members does not include this node, ${node}`);
   const identity = { clusterId, node, actor: member.actor, boot: 1 };

@@ -7,7 +7,7 @@ import { type Bucket, DEFAULT_BUCKETS } from '../bucket.ts';
 import { DEFAULT_REPLICATION_FACTOR } from './first-topology.ts';
 
 /** The layouts that an operator has chosen, as database numbers. */
-export interface PinnedDatabaseLayouts {
+export interface OperatorPinnedDatabaseLayouts {
   readonly sharded?: readonly number[];
   /** If this is set, all other databases are sharded. */
   readonly unsharded?: readonly number[];
@@ -21,7 +21,7 @@ export interface InitialDatabaseLayouts {
 }
 
 export function initialDatabaseLayouts(
-  { sharded = [], unsharded }: PinnedDatabaseLayouts,
+  { sharded = [], unsharded }: OperatorPinnedDatabaseLayouts,
   memberCount: number,
   buckets: readonly Bucket[] = DEFAULT_BUCKETS,
 ): InitialDatabaseLayouts {
@@ -35,7 +35,10 @@ export function initialDatabaseLayouts(
 }
 
 /** Returns the reason why these pins contradict each other, if they do. */
-export function pinnedLayoutConflict({ sharded = [], unsharded = [] }: PinnedDatabaseLayouts): string | undefined {
+export function pinnedDatabaseLayoutConflict({
+  sharded = [],
+  unsharded = [],
+}: OperatorPinnedDatabaseLayouts): string | undefined {
   const db = sharded.find((one) => unsharded.includes(one));
   return db === undefined
     ? undefined

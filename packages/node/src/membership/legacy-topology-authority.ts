@@ -12,9 +12,9 @@
  * 3. By rule 1, a lost disk held at most one change that had not reached a majority. After a disk loss, the authority
  *    therefore skips one topology version (epoch), and the replica list versions that such a change may have used.
  */
-import { skipEpochs } from '@torc/cluster/topology/edits';
+import { advanceTopologyEpochBy } from '@torc/cluster/topology/edits';
 import { usesTopologyVoting } from '@torc/cluster/topology/topology';
-import type { BootCountAndId } from '@torc/wire/peer/messages';
+import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { announceTopology } from './spread-topology.ts';
 import type { TopologyChange } from './topology-change-proposer.ts';
@@ -28,7 +28,7 @@ const RETRY_MS = 10;
 
 export interface TopologyAuthorityDeps
   extends PickNodeDependencies<'clock' | 'ring' | 'peers' | 'stamps' | 'recoveryStatus'> {
-  readonly start: BootCountAndId;
+  readonly start: NodeBootCountAndBootId;
 }
 
 export class LegacyTopologyAuthority {
@@ -68,7 +68,7 @@ export class LegacyTopologyAuthority {
     // `others` is how many members besides this node are needed for a majority.
     const others = members >> 1;
     if (!(await this.#confirm(isOwnLoss ? members - 1 : others))) return false;
-    const next = change(isOwnLoss ? skipEpochs(topology, 1) : topology);
+    const next = change(isOwnLoss ? advanceTopologyEpochBy(topology, 1) : topology);
     if (next === undefined) return true;
     if (!(await ring.adopt(next))) return false;
     announceTopology(ring, peers, stamps);

@@ -2,7 +2,7 @@
  * This node's boots as recorded on this disk, newest last. If a peer has recorded a boot that is not in this list, the
  * node has run on a different disk.
  */
-import type { BootCountAndId } from '@torc/wire/peer/messages';
+import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { AtomicFile } from './atomic-file.ts';
 import { decodeBootList, encodeBootList, isSameBoot, type NodeBoot } from './boot-list.ts';
 
@@ -35,7 +35,7 @@ export class OwnBootHistory {
     return this.#wasAccepted;
   }
 
-  knows(start: BootCountAndId): boolean {
+  knows(start: NodeBootCountAndBootId): boolean {
     const [oldest] = this.#boots;
     if (this.#boots.length === MAX_STARTS && oldest !== undefined && start.boot < oldest.boot) return true;
     return this.#boots.some((own) => isSameBoot(own, start));
@@ -45,7 +45,7 @@ export class OwnBootHistory {
    * Durably adds a boot to the list: the current one, or an earlier one that this disk had lost. Rejects with a
    * `DiskError`.
    */
-  async add({ boot, bootId }: BootCountAndId): Promise<void> {
+  async add({ boot, bootId }: NodeBootCountAndBootId): Promise<void> {
     const starts = [...this.#boots, { actor: this.#actor, boot, bootId }].slice(-MAX_STARTS);
     await this.#save(starts, this.#wasAccepted);
   }

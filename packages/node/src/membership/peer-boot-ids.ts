@@ -5,13 +5,13 @@
  * peer's list also contains the boot that is stored here. The list on a replaced or restored disk does not. The stored
  * boot is then kept, as evidence that the peer's disk is stale.
  */
-import type { BootCountAndId } from '@torc/wire/peer/messages';
+import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { AtomicFile } from './atomic-file.ts';
 import { decodeBootList, encodeBootList, isSameBoot } from './boot-list.ts';
 
 export class PeerBootIds {
   readonly #file: AtomicFile;
-  readonly #boots = new Map<number, BootCountAndId>();
+  readonly #boots = new Map<number, NodeBootCountAndBootId>();
   /**
    * Incremented whenever a peer's stored boot changes in memory. `#savedVersion` is the value that it had at the last
    * durable save.
@@ -29,7 +29,7 @@ export class PeerBootIds {
   }
 
   /** The last known boot of a peer. */
-  of(actor: number): BootCountAndId | undefined {
+  of(actor: number): NodeBootCountAndBootId | undefined {
     return this.#boots.get(actor);
   }
 
@@ -42,9 +42,9 @@ export class PeerBootIds {
    */
   async record(
     actor: number,
-    start: BootCountAndId,
-    after: BootCountAndId | undefined,
-  ): Promise<BootCountAndId | undefined> {
+    start: NodeBootCountAndBootId,
+    after: NodeBootCountAndBootId | undefined,
+  ): Promise<NodeBootCountAndBootId | undefined> {
     const known = this.#boots.get(actor);
     if (known !== undefined && !isSameBoot(known, start) && !isSameBoot(known, after)) return known;
     if (!isSameBoot(known, start)) {

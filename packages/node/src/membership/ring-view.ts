@@ -2,7 +2,7 @@
 import { assert } from '@torc/base/assert';
 import { CodecError, DiskError } from '@torc/base/errors';
 import { ringPositionOf } from '@torc/base/position';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
 import {
   placementClassNamed,
@@ -35,7 +35,7 @@ export class RingView {
   #queue: Promise<unknown> = Promise.resolve();
   readonly #alwaysKeepsHints: boolean;
 
-  constructor(actor: number, topology: Topology, save: SaveTopology, probe?: Probe) {
+  constructor(actor: number, topology: Topology, save: SaveTopology, probe?: TestInstrumentationProbe) {
     this.#alwaysKeepsHints = probe?.planted('member-removed-acknowledges') === true;
     this.#isDraining = isDraining(topology, actor);
     this.actor = actor;

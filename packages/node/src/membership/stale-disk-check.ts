@@ -13,7 +13,7 @@
  */
 import { DiskError } from '@torc/base/errors';
 import { runInBackground } from '@torc/storage/background-errors';
-import type { AnnounceNodeBootRequest, BootCountAndId } from '@torc/wire/peer/messages';
+import type { AnnounceNodeBootRequest, NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { AtomicFile } from './atomic-file.ts';
 import { MARKER_FILE_CONTENT } from './cluster-files.ts';
@@ -41,7 +41,7 @@ export interface StaleDiskCheckDeps extends PickNodeDependencies<'clock' | 'ring
    * marked as rebuilding.
    */
   readonly marker: AtomicFile;
-  readonly start: BootCountAndId;
+  readonly start: NodeBootCountAndBootId;
   /**
    * Durably advances the logical clock past the timestamps of any writes that this node made before its disk was lost.
    * This keeps new writes from reusing those timestamps, and keeps their version vectors from claiming to include the
@@ -63,12 +63,12 @@ export class StaleDiskCheck {
   readonly #connectionCounts = new Map<number, number>();
   readonly #greeting = new Set<number>();
   /** Earlier boots of this node that peers remember but its disk does not. */
-  #forgotten: BootCountAndId[] = [];
+  #forgotten: NodeBootCountAndBootId[] = [];
   /**
    * The boots of this node that peers have reported and that were missing from this disk's list of boots. A boot stays
    * in this array even after it has been added to the list on disk.
    */
-  readonly #foreign: BootCountAndId[] = [];
+  readonly #foreign: NodeBootCountAndBootId[] = [];
   /** The highest topology version (epoch) that any peer has reported. */
   #epoch = 0;
   /**
@@ -132,7 +132,7 @@ export class StaleDiskCheck {
   async #greet(actor: number): Promise<void> {
     const { peers, clock, start, recoveryStatus, ownBoots, marker } = this.#deps;
     const reached = this.#connectionCounts.get(actor);
-    let after: BootCountAndId | undefined;
+    let after: NodeBootCountAndBootId | undefined;
     for (;;) {
       const greet = { kind: 'greet', ...start, ...(after === undefined ? {} : { after }) } as const;
       const reply = await peers.ask(actor, greet, clock.monotonicMs() + GREET_WITHIN_MS);
@@ -171,7 +171,7 @@ export class StaleDiskCheck {
     }
   }
 
-  #isForeign(start: BootCountAndId): boolean {
+  #isForeign(start: NodeBootCountAndBootId): boolean {
     if (this.#foreign.some((foreign) => isSameBoot(foreign, start))) return true;
     if (this.#deps.ownBoots.knows(start)) return false;
     this.#foreign.push(start);

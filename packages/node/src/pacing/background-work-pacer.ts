@@ -10,7 +10,7 @@
  * 4. Work that clients are waiting for counts as foreground work, and does not go through the pacer.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import {
   INITIAL_PACING_STATE,
   nextPacingState,
@@ -56,7 +56,7 @@ export interface BackgroundWorkPacerStats {
 
 export class BackgroundWorkPacer {
   readonly #clock: Clock;
-  readonly #probe: Probe;
+  readonly #probe: TestInstrumentationProbe;
   readonly #lanes = Object.fromEntries(BACKGROUND_WORK_KINDS.map((kind) => [kind, new Lane()])) as Record<
     BackgroundWorkKind,
     Lane
@@ -76,7 +76,7 @@ export class BackgroundWorkPacer {
   #timedBatch = 0;
   #timedSinceMs = 0;
 
-  constructor(clock: Clock, probe: Probe) {
+  constructor(clock: Clock, probe: TestInstrumentationProbe) {
     this.#clock = clock;
     this.#probe = probe;
   }

@@ -14,7 +14,7 @@ import {
   type Transport,
 } from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
-import type { BusyNodes } from '@torc/cluster/failure/busy-nodes';
+import type { StallWarningTracker } from '@torc/cluster/failure/stall-warning-tracker';
 import type { SilenceDetector } from '@torc/cluster/failure/detector';
 import { ROUND_MS } from '@torc/cluster/gossip/gossip';
 import { runInBackground } from '@torc/storage/background-errors';
@@ -22,7 +22,7 @@ import { encodeMessageInto, REPLICATION_BODY_OFFSET, encodedMessageBytes } from 
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import type { Deadlines } from '../time/deadlines.ts';
-import { EventLoopBusyNotices } from './event-loop-busy-notices.ts';
+import { StallWarningExchange } from './stall-warning-exchange.ts';
 import { KnownPeerFeatures } from './known-peer-features.ts';
 import { PeerHandlers } from './peer-handlers.ts';
 import { receiveMessage } from './receive-message.ts';
@@ -78,8 +78,8 @@ export class Peers {
   readonly #deps: PeersDeps;
   readonly #links = new Map<number, Link>();
   readonly inbound: InboundConnections;
-  readonly busy: BusyNodes;
-  readonly busyNotices: EventLoopBusyNotices;
+  readonly busy: StallWarningTracker;
+  readonly stallWarnings: StallWarningExchange;
   readonly knownFeatures: KnownPeerFeatures = new KnownPeerFeatures();
   /** The incoming connections that carry published messages. */
   readonly #publishing = new InboundConnections((actor) => this.handlers.emit('publisher-left', actor));
@@ -103,7 +103,7 @@ export class Peers {
     this.#deps = deps;
     this.inbound = new InboundConnections((actor) => this.handlers.emit('left', actor));
     this.busy = deps.detector.busy;
-    this.busyNotices = new EventLoopBusyNotices({ ...deps, clock: ports.clock, peers: this, busy: this.busy });
+    this.stallWarnings = new StallWarningExchange({ ...deps, clock: ports.clock, peers: this, busy: this.busy });
     deps.ring.onChange(() => this.#syncLinks());
   }
 
@@ -275,7 +275,7 @@ export class Peers {
   #send(connection: Connection, message: PeerMessage, isHeld = false): boolean {
     const length = encodedMessageBytes(message);
     // Nothing else from this node arrives on the connection until a large message has been transmitted.
-    this.busyNotices.announce(length);
+    this.stallWarnings.announce(length);
     const bytes = length <= OUT.length ? OUT : new Uint8Array(length);
     try {
       encodeMessageInto(message, bytes, 0);
@@ -396,7 +396,7 @@ export class Peers {
   }
 
   #decode(bytes: Uint8Array, start: number, end: number): PeerMessage | undefined {
-    this.busyNotices.announce(end - start);
+    this.stallWarnings.announce(end - start);
     return receiveMessage(bytes, start, end, this.#deps.stamps);
   }
 

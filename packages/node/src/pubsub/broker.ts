@@ -6,7 +6,7 @@
  * 2. Messages reach every subscriber in the order of the calls to `publish` on this node.
  * 3. A keyspace event is published only after its write is committed, and never if the write may have been rolled back.
  */
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { SubscriberCount } from './codec.ts';
 import { PublishAfterCommitQueue } from './publish-after-commit-queue.ts';
 import type { Message } from './message.ts';
@@ -19,7 +19,7 @@ import { Subscriptions, type TopicQuery } from './subscriptions.ts';
 export const MAX_UNCOMMITTED_KEYSPACE_EVENT_BYTES: number = 64 * 1024 * 1024;
 
 /** The broker's interface to the other members of a ring. */
-export interface RingBroker {
+export interface CrossNodePubSubBroker {
   /** The name of a member whose release has no pub/sub, if one is known. */
   readonly outdatedMember: string | undefined;
   send(message: Message): void;
@@ -62,14 +62,14 @@ export class Broker {
   /** Whether keyspace events go only to this node's subscribers, as in Redis Cluster. */
   keepsEventsLocal = false;
   /** Set when the node becomes a ring member. */
-  ring: RingBroker | undefined;
+  ring: CrossNodePubSubBroker | undefined;
   readonly #events = new PublishAfterCommitQueue((message) => this.#publish(message, !this.keepsEventsLocal));
   readonly #skipsCommit: boolean;
   #committedBatch = 0;
   #isDeferring = false;
   #deferred: { readonly batch: number; readonly message: Message }[] = [];
 
-  constructor(probe: Probe, eventClasses = 0) {
+  constructor(probe: TestInstrumentationProbe, eventClasses = 0) {
     this.eventClasses = eventClasses;
     this.#skipsCommit = probe.planted('event-leaves-before-commit');
   }

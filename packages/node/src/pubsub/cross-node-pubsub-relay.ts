@@ -17,11 +17,11 @@ import {
 } from '@torc/wire/peer/pubsub-messages';
 import { type ReplyBody, type RequestBody, type PeerReply, refusalReply } from '../peers/peer-request.ts';
 import { tryDecode } from '../peers/receive-message.ts';
-import type { RingBroker } from './broker.ts';
+import type { CrossNodePubSubBroker } from './broker.ts';
 import { readMessagesAndSubscriberCounts, type SubscriberCount, writeSubscriberCount } from './codec.ts';
 import { IncomingPeerMessageQueue } from './incoming-peer-message-queue.ts';
 import type { Message } from './message.ts';
-import { type RelayDeps, RelaySender } from './relay-sender.ts';
+import { type PubSubRelayDeps, RelaySender } from './relay-sender.ts';
 import type { TopicQuery } from './subscriptions.ts';
 
 /** How long PUBSUB and CONFIG SET wait for a peer. Published in `docs/reference/limits.md`. */
@@ -33,14 +33,14 @@ const MAX_NAMES_BYTES = 1024 * 1024;
 /** The subscriber counts of one peer, by kind and name. */
 type Counts = Record<TopicKind, Map<string, number>>;
 
-export class CrossNodePubSubRelay implements RingBroker {
-  readonly #deps: RelayDeps;
+export class CrossNodePubSubRelay implements CrossNodePubSubBroker {
+  readonly #deps: PubSubRelayDeps;
   readonly #sender: RelaySender;
   readonly #incoming: IncomingPeerMessageQueue;
   readonly #reported = new Map<number, Counts>();
   readonly #lastBatches = new Map<number, Pick<PublishMessage, 'bootId' | 'sequence'>>();
 
-  constructor(deps: RelayDeps) {
+  constructor(deps: PubSubRelayDeps) {
     const { broker, peers, ring } = deps;
     const { handlers } = peers;
     this.#deps = deps;

@@ -21,14 +21,14 @@ const BATCH_BYTES = 128 * 1024;
 /** Messages for a peer are dropped while this much is queued for it. Published in `docs/reference/limits.md`. */
 const MAX_QUEUED_BYTES = 32 * 1024 * 1024;
 
-export interface RelayDeps extends PickNodeDependencies<'clock' | 'ring' | 'peers' | 'stamps'> {
+export interface PubSubRelayDeps extends PickNodeDependencies<'clock' | 'ring' | 'peers' | 'stamps'> {
   readonly broker: Broker;
   /** The random id of this start of the node. */
   readonly bootId: number;
 }
 
 export class RelaySender {
-  readonly #deps: RelayDeps;
+  readonly #deps: PubSubRelayDeps;
   readonly #connections = new Map<number, Connection>();
   /** Peers whose connection has closed in this heartbeat round. They are not dialled again before the next round. */
   readonly #failed = new Set<number>();
@@ -41,7 +41,7 @@ export class RelaySender {
   #isFlushSet = false;
   #isClosed = false;
 
-  constructor(deps: RelayDeps) {
+  constructor(deps: PubSubRelayDeps) {
     const { handlers } = deps.peers;
     this.#deps = deps;
     deps.broker.subscriptions.onChange = (kind, name) => {

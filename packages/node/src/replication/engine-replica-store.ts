@@ -13,7 +13,7 @@ import { DiskError, Refusal } from '@torc/base/errors';
 import type { ChangedKeyHistory } from '@torc/cluster/replication/backlog';
 import {
   type ChangesByteRange,
-  type Changes,
+  type EncodedRecordChanges,
   changesInByteRange,
   type ReplicaStore,
   type ReplicaToMergeIntoLeader,
@@ -34,10 +34,10 @@ import type {
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { LogPosition } from '@torc/cluster/replication/position';
 import { EMPTY_REPLICA_STATE } from '@torc/cluster/replication/replica';
-import { copyEntryKeys } from '@torc/storage/commit-log/entry';
+import { copyEntryHeadersAndKeys } from '@torc/storage/commit-log/entry';
 import { readBucketFromKeyPrefix, type EngineKey, isCollectionPageBucket } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
-import { RecordOverwriter } from '../store/record-overwriter.ts';
+import { LocalRecordOverwriter } from '../store/local-record-overwriter.ts';
 import { LogPositionBookmarks } from './replica-store/bookmarks.ts';
 import { encodeKeyList, decodeDistinctKeys } from './replica-store/change-list.ts';
 import { DroppedPartitions } from './replica-store/dropped-partitions.ts';
@@ -50,7 +50,11 @@ import {
   readLogRangeWithoutPartitionWrites,
   writeLogRangeWithoutPartitionWrites,
 } from './replica-store/state-codec.ts';
-import { ReplicationStateRecords, syncPendingLogBatch, readUnlessDamaged } from './replica-store/state-records.ts';
+import {
+  ReplicationStateRecords,
+  syncPendingCommitLogBatch,
+  readUnlessDamaged,
+} from './replica-store/state-records.ts';
 import { ReplicationState } from './replica-store/replication-state.ts';
 import { PartitionRecordAccess } from './replica-store/partition-record-access.ts';
 import { FollowerPatchApplier } from './replica-store/follower-patch-applier.ts';
@@ -65,7 +69,7 @@ import type { Partitions } from './partitions.ts';
 const IDLE_COMMIT_MS = 1000;
 
 export class EngineReplicaStore implements ReplicaStore {
-  readonly copyKeys: ReplicaStore['copyKeys'] = copyEntryKeys;
+  readonly copyKeys: ReplicaStore['copyKeys'] = copyEntryHeadersAndKeys;
   /**
    * Called after a write from another node has been merged into a local record. `number` identifies the replication
    * append that sends the merged record to followers. Reads of the record must wait until that append is committed.
@@ -80,7 +84,7 @@ export class EngineReplicaStore implements ReplicaStore {
   isStateLost = false;
   readonly #parts: NodeParts;
   readonly #partitions: () => Partitions;
-  readonly #putter: RecordOverwriter;
+  readonly #putter: LocalRecordOverwriter;
   readonly #patches: FollowerPatchApplier;
   readonly #records: PartitionRecordAccess;
   readonly #merger: ReplicaMerger;
@@ -102,7 +106,7 @@ export class EngineReplicaStore implements ReplicaStore {
     const { engine, ports } = parts;
     this.#parts = parts;
     this.#partitions = partitions;
-    this.#putter = new RecordOverwriter(engine);
+    this.#putter = new LocalRecordOverwriter(engine);
     this.#patches = new FollowerPatchApplier(engine, this.#putter, ports.probe);
     this.#records = new PartitionRecordAccess(
       engine,
@@ -215,7 +219,7 @@ export class EngineReplicaStore implements ReplicaStore {
 
   /** Writes and syncs the open log batch before returning. Returns false if the disk refused it. */
   commit(): boolean {
-    return syncPendingLogBatch(this.#parts.engine);
+    return syncPendingCommitLogBatch(this.#parts.engine);
   }
 
   /**
@@ -243,7 +247,7 @@ export class EngineReplicaStore implements ReplicaStore {
     for (const hint of this.hints) this.keepHint(hint);
   }
 
-  put(partition: number, changes: Changes, at: LogPosition): void {
+  put(partition: number, changes: EncodedRecordChanges, at: LogPosition): void {
     this.#state.beforeCatchUp(partition, at);
     const isApplied = this.#records.put(changes);
     if (this.#patches.failedOffsets.splice(0).length > 0 || !isApplied) this.failedPartitions.push(partition);
@@ -281,7 +285,7 @@ export class EngineReplicaStore implements ReplicaStore {
     return this.#records.pageOfKeys(partition, keys, (start) => partitions.ofKey(keys, start) === partition);
   }
 
-  valuesOf(partition: number, keys: readonly EncodedKeys[]): Changes | undefined {
+  valuesOf(partition: number, keys: readonly EncodedKeys[]): EncodedRecordChanges | undefined {
     const partitions = this.#partitions();
     const own = decodeDistinctKeys(keys).filter((key) => partitions.ofKey(key, 0) === partition);
     return this.#records.valuesOf(partition, own);
@@ -341,13 +345,18 @@ export class EngineReplicaStore implements ReplicaStore {
   gather(
     source: ReplicaToMergeIntoLeader,
     page: RecordPageForKeyRange,
-    changed: (changes: Changes) => number,
+    changed: (changes: EncodedRecordChanges) => number,
   ): boolean {
     this.#state.beforeLocalWrite();
     return this.#merger.gather(source, page, (changes) => this.onMerged(changed(changes)));
   }
 
-  merge(_partition: number, changes: Changes, number = 0, horizon = 0): Changes | 'had' | 'loading' {
+  merge(
+    _partition: number,
+    changes: EncodedRecordChanges,
+    number = 0,
+    horizon = 0,
+  ): EncodedRecordChanges | 'had' | 'loading' {
     this.#state.beforeLocalWrite();
     const merged = this.#records.merge(changes, this.#parts.recordStore, horizon);
     if (typeof merged !== 'string') this.onMerged(number);

@@ -12,7 +12,7 @@
  */
 import { assert } from '@torc/base/assert';
 import type { ProtocolDeps } from '@torc/cluster/replication/protocol-context';
-import type { ReplicaComparison } from '@torc/cluster/replication/changes';
+import type { RunningReplicaComparison } from '@torc/cluster/replication/changes';
 import { decodeReplicationMessage, encodeReplicationMessage } from '@torc/cluster/replication/codec/codec';
 import {
   LEADER_OPTIONS,
@@ -33,7 +33,7 @@ import { EngineReplicaStore } from './engine-replica-store.ts';
 import { LogBatchToReplicationAppendMap } from './log-batch-to-replication-append-map.ts';
 import { ReplicationLifecycle } from './replication-lifecycle.ts';
 import type { Partitions } from './partitions.ts';
-import { PlacementApplier } from './placement-applier.ts';
+import { ReplicaPlacementApplier } from './replica-placement-applier.ts';
 import { ReplicaRecovery } from './recovery/replica-recovery.ts';
 import { SstableTransfers, type SstableTransfersDeps } from './transfer/sstable-transfers.ts';
 
@@ -105,7 +105,7 @@ export class ReplicationHost {
   readonly counts: ReplicationCounts = { terms: 0, elections: new Map(), catchUps: new Map() };
   readonly #deps: ReplicationHostDeps;
   readonly #lifecycle = new ReplicationLifecycle();
-  readonly #placing: PlacementApplier;
+  readonly #placing: ReplicaPlacementApplier;
   /**
    * The peers to which a new replication stream must be opened, each with the earliest time at which that may happen.
    * The stream is opened only after the peer has also confirmed that this node's disk is not a stale copy.
@@ -148,7 +148,7 @@ export class ReplicationHost {
       tick: (nowMs, sleptMs) => this.#tick(nowMs, sleptMs),
       isIdle: (nowMs) => this.#isIdle(nowMs),
     });
-    this.#placing = new PlacementApplier({
+    this.#placing = new ReplicaPlacementApplier({
       ...deps,
       engine,
       split: (times, renumber) => this.#split(times, renumber),
@@ -216,7 +216,7 @@ export class ReplicationHost {
     return this.#placing.isWaiting;
   }
 
-  /** See `PlacementApplier.freeze`. */
+  /** See `ReplicaPlacementApplier.freeze`. */
   freeze(): boolean {
     return this.trusted !== undefined && this.#placing.freeze(this.trusted);
   }
@@ -318,7 +318,7 @@ export class ReplicationHost {
       isDamaged: (partition: number): boolean => this.recovery.damage.has(partition),
       onElection: (cause: string): void => void elections.set(cause, (elections.get(cause) ?? 0) + 1),
       onCatchUp: (outcome: string): void => void catchUps.set(outcome, (catchUps.get(outcome) ?? 0) + 1),
-      compare: (partition: number, follower: number): ReplicaComparison =>
+      compare: (partition: number, follower: number): RunningReplicaComparison =>
         this.antiEntropy.compare(partition, follower),
       pace: (kind: RateLimitedWorkKind, work: () => void): boolean => node.pacer.attempt(kind, work),
       holdsCommands: (): boolean => this.#observer?.holdsCommands === true,

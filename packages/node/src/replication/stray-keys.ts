@@ -15,10 +15,10 @@ import { collectionPageBucketOf } from '@torc/storage/key';
 import { STATE_MAY_HAVE_OLD_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
 
 /** Returns the databases that have local keys or pages, and whose layout differs between the topologies. */
-export function databasesWithStrayKeys(engine: Engine, before: Topology, now: Topology): number[] {
+export function databasesWithKeysFromOldLayout(engine: Engine, before: Topology, now: Topology): number[] {
   // A ring of one member keeps its keys when the layout changes.
   if (before.members.length === 1 || now.members.length === 1) return [];
-  // So does a switch, after which `LayoutSwitchRecord` tells whether the disk is outdated.
+  // So does a switch, after which `PersistedLayoutSwitchState` tells whether the disk is outdated.
   const last = lastLayoutSwitchOf(now);
   const switched = last?.epoch === lastLayoutSwitchOf(before)?.epoch ? undefined : last?.db;
   return nonEmptyDatabases(engine, now).filter(
@@ -33,8 +33,11 @@ export function nonEmptyDatabases(engine: Engine, { buckets }: Topology): number
 }
 
 /** Call before `next` is stored. Throws a `DiskError` if the note cannot be written. */
-export function markDatabasesWithStrayKeys(engine: Engine, current: Topology, next: Topology): void {
-  if (databasesWithStrayKeys(engine, current, next).length === 0 || engine.setState(STATE_MAY_HAVE_OLD_LAYOUT_KEYS, 1))
+export function markDatabasesWithKeysFromOldLayout(engine: Engine, current: Topology, next: Topology): void {
+  if (
+    databasesWithKeysFromOldLayout(engine, current, next).length === 0 ||
+    engine.setState(STATE_MAY_HAVE_OLD_LAYOUT_KEYS, 1)
+  )
     return;
   throw new DiskError('full', '', 'cannot store a new topology because the disk is full');
 }

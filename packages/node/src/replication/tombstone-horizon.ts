@@ -17,7 +17,7 @@ import { Refusal } from '@torc/base/errors';
 import { stampFromWallMs, wallMsFromStamp } from '@torc/base/record/dot';
 import type { GossipedMemberStatus } from '@torc/cluster/gossip/messages';
 import type { Leadership } from '@torc/cluster/leadership';
-import type { PurgeRule } from '@torc/storage/compaction/purge-rule';
+import type { TombstonePurgeRule } from '@torc/storage/compaction/purge-rule';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
 import { persistExpiryClock } from '../time/expiry-clock.ts';
@@ -135,7 +135,7 @@ export class TombstoneHorizon {
    * Tombstones are purged only below a cutoff timestamp that is already durable. Hinted writes older than the cutoff
    * must be rejected even after a restart, because such a write could resurrect a key whose tombstone has been purged.
    */
-  async #forgetRule(): Promise<PurgeRule> {
+  async #forgetRule(): Promise<TombstonePurgeRule> {
     const { clock, engine, ports, stamps } = this.#deps.node;
     const wanted = Math.min(this.purgesBelow, stamps.last);
     if (wanted > this.#durable) {

@@ -15,7 +15,11 @@
  * 6. A command that follows another takes effect after it (`request-chain.ts`). Its deadline applies only once it is
  *    the first of its chain, and is renewed when the command before it succeeds.
  */
-import { type BusyNodes, estimateBusyTimeMs, MAX_ANNOUNCED_BUSY_TIME_MS } from '@torc/cluster/failure/busy-nodes';
+import {
+  type StallWarningTracker,
+  estimateEventLoopStallMs,
+  MAX_STALL_WARNING_DURATION_MS,
+} from '@torc/cluster/failure/stall-warning-tracker';
 import type { HintedHandoff } from '@torc/cluster/hints/hinted-handoff';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
@@ -74,7 +78,7 @@ export interface CommandCoordinatorDeps extends PickNodeDependencies<'clock' | '
     PartitionRoutingTable,
     'to' | 'heard' | 'leaderOf' | 'isReachable' | 'hasMajority' | 'demandOf' | 'replicasOf'
   >;
-  readonly busy: Pick<BusyNodes, 'isBusy' | 'untilMs'>;
+  readonly busy: Pick<StallWarningTracker, 'isBusy' | 'untilMs'>;
   readonly node: number;
   readonly bootId: number;
   /** Returns a hybrid logical clock timestamp above all those known to this node. */
@@ -389,7 +393,9 @@ export class CommandCoordinator {
     const { body, writes } = request;
     const nowMs = this.#deps.sendTimeMs(to);
     const maxMs =
-      writes && request.mayRunLeaderless ? LEADER_WAIT_MS + estimateBusyTimeMs(body.length) : Number.POSITIVE_INFINITY;
+      writes && request.mayRunLeaderless
+        ? LEADER_WAIT_MS + estimateEventLoopStallMs(body.length)
+        : Number.POSITIVE_INFINITY;
     const withinMs = Math.max(0, Math.floor(Math.min(request.deadlineMs - nowMs, maxMs)));
     if (request.attempt === 0 && body.length > 0)
       counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
@@ -565,7 +571,7 @@ export class CommandCoordinator {
     const involved = [node, ...routes.replicasOf(request.partition)];
     if (involved.every((one) => busy.untilMs(one) < nowMs - RECENTLY_BUSY_MS)) return;
     request.hasBusyExtension = true;
-    request.deadlineMs = nowMs + MAX_ANNOUNCED_BUSY_TIME_MS;
+    request.deadlineMs = nowMs + MAX_STALL_WARNING_DURATION_MS;
   }
 }
 

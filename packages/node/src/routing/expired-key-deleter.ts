@@ -13,8 +13,8 @@ import { HASH } from '@torc/base/record/value-type';
 import { Hash } from '@torc/collections/types/hash';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
-import { ExpiredFields } from '../store/expired-fields.ts';
-import { ReadView } from '../store/views.ts';
+import { ExpiredHashFields } from '../store/expired-hash-fields.ts';
+import { KeyReadResultView } from '../store/views.ts';
 
 /** The number of keys and fields in one slice, which is one log entry. */
 const SLICE_ITEMS = 128;
@@ -40,7 +40,7 @@ interface Job {
 export class ExpiredKeyDeleter {
   readonly #node: NodeParts;
   readonly #write: RunAndReplicateWrites;
-  readonly #head = new ReadView();
+  readonly #head = new KeyReadResultView();
   #jobs: Job[] = [];
   #timer: Timer | undefined;
 
@@ -95,7 +95,7 @@ export class ExpiredKeyDeleter {
       const [current, maxCount] = [key, left];
       let count = 0;
       try {
-        if (!(current instanceof ExpiredFields))
+        if (!(current instanceof ExpiredHashFields))
           engine.withLoaded(() => expirer.expireEvenIfLocked(current, clock.wallMs()));
         else if (waitsForLocks && keyLocks.all.some((lock) => !lock.isExclusive && lock.covers(current))) return;
         else count = engine.withLoaded(() => this.#deleteFields(current, maxCount));
@@ -109,7 +109,7 @@ export class ExpiredKeyDeleter {
   }
 
   /** Returns the number of fields that it has dealt with, which is less than `maxCount` only if none is left. */
-  #deleteFields(found: ExpiredFields, maxCount: number): number {
+  #deleteFields(found: ExpiredHashFields, maxCount: number): number {
     const { clock, expirer, recordStore } = this.#node;
     const writes = recordStore.writeSet();
     if (!writes.read(found, this.#head) || this.#head.type !== HASH) {

@@ -20,7 +20,7 @@ import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import { requestIdText } from '@torc/cluster/replication/request-log';
 import type { Leadership } from '@torc/cluster/leadership';
-import { needsLeaderConfirmation, isQuorumMet, type Quorum } from '@torc/cluster/quorum/requirements';
+import { readNeedsLeadershipConfirmation, isQuorumMet, type Quorum } from '@torc/cluster/quorum/requirements';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
@@ -256,7 +256,7 @@ export class LeaderExecutor {
   #run(leadership: Leadership, request: ForwardedRequest, nowMs: number): number {
     const { store, appends, node } = this.#deps;
     const { body, partition } = request;
-    node.recordStore.announceBusy(body.length);
+    node.recordStore.warnOfStall(body.length);
     store.begin(request.firstSentStamp);
     this.runningRequest = request;
     const result = body.length === 0 ? undefined : this.#deps.runner().run(body, partition, nowMs);
@@ -309,7 +309,7 @@ export class LeaderExecutor {
       leadership.whenWritten(partition, number, this.#token(request));
     } else if (leadership.canRun(partition)) {
       request.progress = 'unchanged';
-      const isStrict = needsLeaderConfirmation(request.level);
+      const isStrict = readNeedsLeadershipConfirmation(request.level);
       // A read that has nothing to wait for can be answered at once, unless it comes from this node's own client. A
       // synchronous reply would make that client's next command start re-entrantly, inside this call.
       const mayEndNow = number === 0 && !isStrict && request.node !== this.#deps.node.identity.actor;

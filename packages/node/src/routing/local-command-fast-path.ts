@@ -11,12 +11,12 @@ import type { Level } from '@torc/base/consistency-level';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { Engine } from '@torc/storage/engine';
 import type { ReplicationHost } from '../replication/replication-host.ts';
-import type { LocalFastPath } from '../request.ts';
+import type { LocalCommandFastPathApi } from '../request.ts';
 import type { RunningCommand } from '../store/running-command.ts';
 import type { ExpiredKeyDeleter } from './expired-key-deleter.ts';
 import type { RequestCounts } from './request-counts.ts';
 
-export interface LocalCommandsDeps {
+export interface LocalCommandFastPathDeps {
   readonly engine: Engine;
   readonly running: RunningCommand;
   readonly leaders: Pick<ReplicationHost, 'hasCompleteReplica' | 'partitions'>;
@@ -31,9 +31,9 @@ export interface LocalCommandsDeps {
   onAppend(batch: number, number: number): void;
 }
 
-export class LocalCommandFastPath implements LocalFastPath {
+export class LocalCommandFastPath implements LocalCommandFastPathApi {
   readsLocalReplica = false;
-  readonly #deps: LocalCommandsDeps;
+  readonly #deps: LocalCommandFastPathDeps;
   #leadership: Leadership | undefined;
   #partition = 0;
   /**
@@ -48,7 +48,7 @@ export class LocalCommandFastPath implements LocalFastPath {
   #batch = 0;
   #number = 0;
 
-  constructor(deps: LocalCommandsDeps) {
+  constructor(deps: LocalCommandFastPathDeps) {
     this.#deps = deps;
   }
 

@@ -15,7 +15,7 @@ import type { RingView } from '../membership/ring-view.ts';
 /** How long a command waits for a leader, or for a majority to become reachable, before it runs without a leader. */
 export const LEADER_WAIT_MS = 1000;
 
-export interface RoutesDeps {
+export interface PartitionRoutingTableDeps {
   readonly ring: Pick<RingView, 'actor' | 'member' | 'nameOf' | 'dcOf' | 'topology'>;
   readonly peers: Pick<Peers, 'areAllUp' | 'isConnected' | 'isDown' | 'incompatible'>;
   partitions(): Partitions;
@@ -27,7 +27,7 @@ export interface RoutesDeps {
 }
 
 export class PartitionRoutingTable {
-  readonly #deps: RoutesDeps;
+  readonly #deps: PartitionRoutingTableDeps;
   /** The last leader that another node reported for each partition. */
   readonly #reportedLeaders = new Map<number, number>();
   /** Unreachable peers, with the time since which they have been unreachable. */
@@ -37,7 +37,7 @@ export class PartitionRoutingTable {
   #reportedFor: Partitions | undefined;
   #nowMs = 0;
 
-  constructor(deps: RoutesDeps) {
+  constructor(deps: PartitionRoutingTableDeps) {
     this.#deps = deps;
   }
 

@@ -17,7 +17,7 @@ import type { ReplicationNotice } from '@torc/cluster/replication/outbox';
 import { isHashRangeId } from '@torc/cluster/ring/doubling';
 import type { EngineKey } from '@torc/storage/key';
 import { MergedReplicaAndHintRecords, encodeChangeList } from '../hints/merged-replica-and-hint-records.ts';
-import { HintMaker } from '../hints/hint-maker.ts';
+import { HintRecordBuilder } from '../hints/hint-record-builder.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
 import { LocalReplicaAndHintReader } from '../hints/local-replica-and-hint-reader.ts';
 import { LeaderlessCommand, type LeaderlessCommandHost } from '../hints/leaderless-command.ts';
@@ -465,7 +465,7 @@ export class Router implements RouterApi, ReplicationObserver {
     return {
       ...deps,
       localReader: new LocalReplicaAndHintReader({ node, hasCompleteReplica, hinted: () => store.hinted }),
-      maker: new HintMaker(node, () => store.hinted.memoryBytes >= deps.policy.hintBytes),
+      maker: new HintRecordBuilder(node, () => store.hinted.memoryBytes >= deps.policy.hintBytes),
       hints: () => (trusted()?.isPlaced === true && deps.ring.keepsHints ? trusted()?.hints : undefined),
       isReachable: (peer) => this.routes.isReachable(peer),
       nextId: () => this.#coordinator.nextId(),

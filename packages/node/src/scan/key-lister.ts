@@ -54,14 +54,14 @@ interface ScannedNode {
   whileOpen<T>(work: Promise<T>): Promise<T>;
 }
 
-export interface ScanDeps extends PickNodeDependencies<'clock' | 'ring'> {
+export interface KeyScanDeps extends PickNodeDependencies<'clock' | 'ring'> {
   readonly node: ScannedNode;
   readonly leaders: ReplicationHost;
   readonly router: Router;
   readonly cursors: Cursors;
 }
 
-export async function listKeys(deps: ScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
+export async function listKeys(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
   const { leaders, node, ring, router } = deps;
   for (let flush; (flush = node.keyLocks.barrierOf(ask.bucket)) !== undefined; ) await flush.waited;
   const partitions = partitionsOf(deps, ask);
@@ -93,7 +93,7 @@ export async function listKeys(deps: ScanDeps, ask: ListKeysRequest, deadlineMs:
  * any other command, the read locates the leader, and triggers an election if the leader does not respond.
  */
 export function confirmPartitionHasLeader(
-  { leaders, router }: Pick<ScanDeps, 'leaders' | 'router'>,
+  { leaders, router }: Pick<KeyScanDeps, 'leaders' | 'router'>,
   partition: number,
   deadlineMs: number,
 ): Promise<boolean> {
@@ -109,7 +109,7 @@ export function confirmPartitionHasLeader(
 }
 
 export async function confirmPartitionsHaveLeaders(
-  deps: ScanDeps,
+  deps: KeyScanDeps,
   ask: ListKeysRequest,
   deadlineMs: number,
 ): Promise<boolean> {
@@ -117,7 +117,7 @@ export async function confirmPartitionsHaveLeaders(
   return (await Promise.all(confirmed)).every(Boolean);
 }
 
-function partitionsOf({ leaders }: ScanDeps, { bucket, ranges }: ListKeysRequest): number[] {
+function partitionsOf({ leaders }: KeyScanDeps, { bucket, ranges }: ListKeysRequest): number[] {
   const partitions: number[] = [];
   const bits = leaders.partitions.bitsOfDatabase(bucket);
   for (const { from, to } of ranges) {
@@ -130,7 +130,7 @@ function partitionsOf({ leaders }: ScanDeps, { bucket, ranges }: ListKeysRequest
 }
 
 /** The confirmation of the page commits the deletion, so an omitted key cannot return under a slower clock. */
-function deleteIfExpired({ leaders, node, router }: ScanDeps, walk: RecordWalk): void {
+function deleteIfExpired({ leaders, node, router }: KeyScanDeps, walk: RecordWalk): void {
   if (winningSiblingIsTombstone(walk.recordBytes, walk.recordStart)) return;
   const { bucket, bytes, start, end, position } = walk.key;
   const key = new EngineKey().pointAt(bucket, bytes.slice(start, end), 0, end - start);
@@ -138,7 +138,7 @@ function deleteIfExpired({ leaders, node, router }: ScanDeps, walk: RecordWalk):
   if (partition !== undefined) node.engine.withLoaded(() => router.expire(partition, key, node.wallMs()));
 }
 
-async function walkPage(deps: ScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
+async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
   const { clock, cursors, node } = deps;
   const { bucket, limit, place, ranges } = ask;
   const first = firstCursorAtRingPosition(ranges[0]?.from ?? 0) + place;

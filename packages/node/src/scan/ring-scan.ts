@@ -29,7 +29,7 @@ import {
   listKeys,
   KEY_SCAN_PAGE_BYTES,
   type ListKeysRequest,
-  type ScanDeps,
+  type KeyScanDeps,
 } from './key-lister.ts';
 
 /**
@@ -88,9 +88,9 @@ interface Page {
 }
 
 export class RingScan {
-  readonly #deps: ScanDeps & { readonly peers: Peers };
+  readonly #deps: KeyScanDeps & { readonly peers: Peers };
 
-  constructor(deps: ScanDeps & { readonly peers: Peers }) {
+  constructor(deps: KeyScanDeps & { readonly peers: Peers }) {
     this.#deps = deps;
     deps.peers.handlers.onRequest('list-keys', (_from, request, deadlineMs) => listKeys(deps, request, deadlineMs));
     deps.peers.handlers.onRequest('list-typed-keys', (_from, request, deadlineMs) =>

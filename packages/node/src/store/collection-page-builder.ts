@@ -3,7 +3,7 @@
  * therefore be larger than one entry of the commit log.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { Engine } from '@torc/storage/engine';
 import { sleep } from '../time/sleep.ts';
 import type { KeyLock } from './key-lock.ts';
@@ -14,7 +14,7 @@ const ENTRY_BYTES: number = 512 * 1024;
 /** The part of a `TorcNode` that stores pages. */
 export interface CollectionPageBuilderHost {
   readonly engine: Engine;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   readonly agreedBatch: number;
   writeAside(partition: number | undefined, work: () => void): boolean;
 }

@@ -13,7 +13,7 @@ import { sleep } from '../time/sleep.ts';
 import type { KeyLock } from './key-lock.ts';
 import { keyRangeOfBucket } from './ranges.ts';
 import { RecordWalk } from './record-walk.ts';
-import { ValueVersionToWrite, ReadView } from './views.ts';
+import { ValueVersionToWrite, KeyReadResultView } from './views.ts';
 
 const BATCH = { keys: 256, keyBytes: 1024 * 1024 };
 
@@ -122,7 +122,7 @@ export class DatabaseFlush {
 
 /** With `mustWrite`, there is a log entry to carry the request id even if all the keys are already gone. */
 function deleteKeys({ clock, expirer, recordStore }: Deps, keys: readonly EngineKey[], mustWrite: boolean): void {
-  const view = new ReadView();
+  const view = new KeyReadResultView();
   const next = new ValueVersionToWrite();
   recordStore.prepare();
   for (const key of keys) {

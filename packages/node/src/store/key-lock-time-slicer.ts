@@ -12,7 +12,7 @@ const SLICE_MS = 2;
 const SLICE_STEPS = 256;
 
 /** Thrown instead of running a slice if the lock is no longer valid. */
-export const KEY_LOCK_ENDED_ERROR: Error = new Error('the key lock of a long run has ended');
+export const KEY_LOCK_NO_LONGER_HELD_ERROR: Error = new Error('the key lock of a long run has ended');
 
 type Steps = Generator<void, void, void>;
 
@@ -82,6 +82,6 @@ export class KeyLockTimeSlicer {
   }
 
   requireLock(): void {
-    if (!this.#lock.isValid) throw KEY_LOCK_ENDED_ERROR;
+    if (!this.#lock.isValid) throw KEY_LOCK_NO_LONGER_HELD_ERROR;
   }
 }

@@ -7,7 +7,7 @@ import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import type { EngineKey } from '@torc/storage/key';
 import type { RecordStore } from './record-store.ts';
 import { ScratchBuffer } from './scratch-buffer.ts';
-import { type ValueVersionToWrite, type ReadView, ValueBytesCopier } from './views.ts';
+import { type ValueVersionToWrite, type KeyReadResultView, ValueBytesCopier } from './views.ts';
 import { WriteSet } from './write-set.ts';
 
 export interface UncommittedCollection {
@@ -65,7 +65,7 @@ export class KeyLockWriteSet extends WriteSet {
     if (this.hasAccessed(key)) this.hasAccessedExpiredField = true;
   }
 
-  override read(key: EngineKey, into: ReadView): boolean {
+  override read(key: EngineKey, into: KeyReadResultView): boolean {
     this.access(key);
     return super.read(key, into);
   }

@@ -16,7 +16,7 @@ import { EngineKey } from '@torc/storage/key';
 import { MAX_PREFETCH_KEYS } from '@torc/storage/memtable/memtable';
 import type { BufferedKeyExistenceChanges } from './buffered-key-existence-changes.ts';
 import type { RecordStore } from './record-store.ts';
-import { ValueVersionToWrite, ReadView } from './views.ts';
+import { ValueVersionToWrite, KeyReadResultView } from './views.ts';
 
 /**
  * The results of `ConditionalWrite.decide`, the callback of a conditional write: leave the key unchanged
@@ -31,13 +31,16 @@ export const CONDITIONAL_WRITE_APPLY = 1;
  * reused for all requests of a session.
  */
 export interface ConditionalWrite {
-  decide(current: ReadView, next: ValueVersionToWrite): typeof CONDITIONAL_WRITE_SKIP | typeof CONDITIONAL_WRITE_APPLY;
+  decide(
+    current: KeyReadResultView,
+    next: ValueVersionToWrite,
+  ): typeof CONDITIONAL_WRITE_SKIP | typeof CONDITIONAL_WRITE_APPLY;
 }
 
 type Reads = 'read' | 'stampOf' | 'record';
 type Writes = 'prepare' | 'requireSizes' | 'write' | 'writeSeen' | 'lastStamp';
 
-export interface RecordAccess
+export interface RecordReadWriteAccess
   extends Pick<RecordStore, Reads | Writes>,
     Partial<Pick<RecordStore, 'fetch' | 'forget' | 'collection'>> {
   /** Whether these records may be out of date, so that a key that is absent here may have a value on other replicas. */
@@ -48,7 +51,7 @@ export interface RecordAccess
 }
 
 /** A view of the node's records that buffers writes. The writes can be rolled back until `apply` stores them. */
-export interface WriteBufferingRecordAccess extends RecordAccess {
+export interface WriteBufferingRecordAccess extends RecordReadWriteAccess {
   readonly size: number;
   readonly keyChanges?: BufferedKeyExistenceChanges;
   newCollection?(key: EngineKey, template: EmptyCollectionTemplate): Collection;
@@ -64,11 +67,11 @@ interface Ranges {
 
 export class Keyspace {
   /** The records that commands read and write. While `atomically` runs, this is an overlay that buffers the writes. */
-  #records: RecordAccess;
+  #records: RecordReadWriteAccess;
   #writeSet: WriteBufferingRecordAccess | undefined;
   readonly #key = new EngineKey();
   readonly #next = new ValueVersionToWrite();
-  readonly #view = new ReadView();
+  readonly #view = new KeyReadResultView();
   /**
    * The keys that `prefetch` has loaded and hashed. Commands access them in the same order, so a lookup only has to
    * compare with the next key in this list.
@@ -77,7 +80,7 @@ export class Keyspace {
   #prefetchedCount = 0;
   #nextPrefetched = 0;
 
-  constructor(records: RecordAccess) {
+  constructor(records: RecordReadWriteAccess) {
     this.#records = records;
   }
 
@@ -138,7 +141,7 @@ export class Keyspace {
   }
 
   /** Reads the key's newest live value. `into` points into engine memory and is valid until the next call. */
-  read(db: number, bytes: Uint8Array, start: number, end: number, into: ReadView): boolean {
+  read(db: number, bytes: Uint8Array, start: number, end: number, into: KeyReadResultView): boolean {
     return this.#records.read(this.#aim(db, bytes, start, end), into);
   }
 
@@ -146,7 +149,13 @@ export class Keyspace {
    * Like `read`, and opens the value if it is a collection. The collection is valid until the command ends, and can be
    * changed inside `atomically`. Only a leader or a whole replica can do this.
    */
-  openCollection(db: number, bytes: Uint8Array, start: number, end: number, into: ReadView): Collection | undefined {
+  openCollection(
+    db: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    into: KeyReadResultView,
+  ): Collection | undefined {
     const records = this.#records;
     const key = this.#aim(db, bytes, start, end);
     if (!records.read(key, into) || into.type === STRING) return undefined;
@@ -202,7 +211,14 @@ export class Keyspace {
    * Atomically reads the key into `seen`, lets `change` decide from that value whether to write, and performs the write
    * if so. Returns whether the key was written.
    */
-  update(db: number, bytes: Uint8Array, start: number, end: number, change: ConditionalWrite, seen: ReadView): boolean {
+  update(
+    db: number,
+    bytes: Uint8Array,
+    start: number,
+    end: number,
+    change: ConditionalWrite,
+    seen: KeyReadResultView,
+  ): boolean {
     const key = this.#aim(db, bytes, start, end);
     this.#records.read(key, seen);
     if (change.decide(seen, this.#next) === CONDITIONAL_WRITE_SKIP) return false;
@@ -271,7 +287,7 @@ export class Keyspace {
    * written, unless these records may be out of date (`mayBeStale`). `seen.pendingBatch` is set if the result depends
    * on a write that is not durable yet.
    */
-  remove(db: number, bytes: Uint8Array, start: number, end: number, seen: ReadView = this.#view): boolean {
+  remove(db: number, bytes: Uint8Array, start: number, end: number, seen: KeyReadResultView = this.#view): boolean {
     const key = this.#aim(db, bytes, start, end);
     const isLive = this.#records.read(key, seen);
     if (isLive || this.#records.mayBeStale) this.#records.write(key, this.#next.deletion());

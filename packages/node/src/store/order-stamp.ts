@@ -8,7 +8,7 @@
  */
 import { vectorCoversDot, type VersionVector } from '@torc/base/record/version-vector';
 import { lastWriteWinsStamp, type TorcRecord } from '@torc/base/record/record';
-import { orderingStampOfForwardedWrite } from '@torc/base/record/write';
+import { forwardedLastWriteWinsStamp } from '@torc/base/record/write';
 
 /**
  * Returns the timestamp that ranks a forwarded write among concurrent versions of its key. A result of 0 means that the
@@ -30,5 +30,5 @@ export function forwardedWriteOrderStamp(
   const vector = local?.vector ?? [];
   if (context?.every(({ actor, upto }) => vectorCoversDot(vector, { actor, stamp: upto })) === false) return 0;
   const winner = local?.siblings[0];
-  return orderingStampOfForwardedWrite(sentStamp, stamp, winner === undefined ? 0 : lastWriteWinsStamp(winner));
+  return forwardedLastWriteWinsStamp(sentStamp, stamp, winner === undefined ? 0 : lastWriteWinsStamp(winner));
 }

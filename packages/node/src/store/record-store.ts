@@ -23,7 +23,7 @@ import { mergeRecords } from '@torc/base/record/merge';
 import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import {
   vectorLengthAfterBlindWrite,
-  recordBytesAfterBlindWrite,
+  recordSizeAfterBlindWrite,
   readHighestStamp,
   isSingleSiblingRecord,
   optionalRecordFieldsBytes,
@@ -41,13 +41,13 @@ import {
   type BlindWriteMetadata,
 } from '@torc/base/record/encoded-record';
 import {
-  highestStampInRecordOrContext,
-  orderingStampOfForwardedWrite,
+  highestStampInRecordOrCausalContext,
+  forwardedLastWriteWinsStamp,
   recordAfterWrite,
 } from '@torc/base/record/write';
 import { copyToSlab } from '@torc/base/slab';
 import type { Collection } from '@torc/collections/collection';
-import type { PageDraft } from '@torc/collections/pages/draft';
+import type { UncommittedPageDraft } from '@torc/collections/pages/draft';
 import type { Engine } from '@torc/storage/engine';
 import {
   KEY_COUNT_INCREMENT,
@@ -69,10 +69,10 @@ import { StoredPages } from './collections/stored-pages.ts';
 import { ExpiredAccessReporter } from './expired-access-reporter.ts';
 import { RunningCommand } from './running-command.ts';
 import { ScratchBuffer } from './scratch-buffer.ts';
-import { requireSiblingLimits } from './sibling-limits.ts';
+import { requireWithinSiblingLimits } from './sibling-limits.ts';
 import { forwardedWriteOrderStamp } from './order-stamp.ts';
 import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
-import { type ValueVersionToWrite, type ReadView, ValueBytesCopier } from './views.ts';
+import { type ValueVersionToWrite, type KeyReadResultView, ValueBytesCopier } from './views.ts';
 import { WriteSet, type WriteSetTotals } from './write-set.ts';
 import type { WriteSetBug } from './write-set-bugs.ts';
 
@@ -140,7 +140,7 @@ export class RecordStore {
   /** Like `onWrite`. It is set while clients wait for keys (`blocking/waiters.ts`). */
   onWriteWhileWaiting: ((key: EngineKey) => void) | undefined;
   /** Called with the size of work that is about to be done in one turn. A ring member then warns its peers. */
-  announceBusy: (bytes: number) => void = () => {};
+  warnOfStall: (bytes: number) => void = () => {};
   readonly #values = new ValueBytesCopier();
   /**
    * Copies the values of transactions into their records. One instance serves all transactions, because consecutive
@@ -189,7 +189,7 @@ export class RecordStore {
   }
 
   /** Reads the key's newest live value. Throws `NEEDS_DISK_ERROR` if that requires a disk read. */
-  read(key: EngineKey, into: ReadView): boolean {
+  read(key: EngineKey, into: KeyReadResultView): boolean {
     const view = this.#view;
     into.live = false;
     into.pendingBatch = 0;
@@ -218,7 +218,7 @@ export class RecordStore {
   }
 
   /** See `StoredCollections.open`. */
-  collection(key: EngineKey, view: ReadView): Collection {
+  collection(key: EngineKey, view: KeyReadResultView): Collection {
     return this.collections.open(key, view);
   }
 
@@ -226,7 +226,7 @@ export class RecordStore {
    * Reads the newest live value of a key whose winning version is deleted or expired. Such a value can exist in a
    * database that keeps concurrent versions (siblings).
    */
-  #readBehindWinner({ bucket }: EngineKey, into: ReadView): boolean {
+  #readBehindWinner({ bucket }: EngineKey, into: KeyReadResultView): boolean {
     const { bytes, start, end } = this.#view;
     if (siblingCount(bytes, start) === 1) return false;
     return into.show(this.live(bucket, decodeRecord(bytes, start, end))[0], into.pendingBatch);
@@ -374,7 +374,7 @@ export class RecordStore {
    * Writes the changed head of a collection as a patch, with a reserved timestamp. `next` has its type and expiry.
    * Returns false, and changes nothing, if it must be written whole.
    */
-  patch(key: EngineKey, next: ValueVersionToWrite, draft: PageDraft): boolean {
+  patch(key: EngineKey, next: ValueVersionToWrite, draft: UncommittedPageDraft): boolean {
     const old = this.#view;
     if (!this.#engine.readForWrite(key, old) || old.from !== RECORD_FROM_ACTIVE_MEMTABLE) return false;
     const words = this.#engine.memtable.wordsOf(old.ref);
@@ -401,7 +401,7 @@ export class RecordStore {
     if (intervals < 0) return this.#writeLong(key, next);
     const version = this.#aim(next, oldAt);
     const change = keyCountDeltaOfWrite(found && !winningSiblingIsTombstone(old.bytes, oldAt), !next.tombstone);
-    const ref = engine.stage(key, old, recordBytesAfterBlindWrite(intervals, version), false);
+    const ref = engine.stage(key, old, recordSizeAfterBlindWrite(intervals, version), false);
     const into = engine.memtable.bytesOf(ref);
     const words = engine.memtable.wordsOf(ref);
     const at = engine.memtable.recordAt(ref);
@@ -438,7 +438,7 @@ export class RecordStore {
     version.firstStamp =
       sentStamp === 0
         ? 0
-        : orderingStampOfForwardedWrite(
+        : forwardedLastWriteWinsStamp(
             sentStamp,
             version.stamp,
             winningSiblingLastWriteWinsStamp(this.#view.bytes, oldAt),
@@ -476,7 +476,7 @@ export class RecordStore {
       const bytes = encodeRecord(merged);
       if (equalBytes(bytes, 0, size, view.bytes, view.start, view.end)) return view.pendingBatch;
     }
-    requireSiblingLimits(merged, size, Number.POSITIVE_INFINITY);
+    requireWithinSiblingLimits(merged, size, Number.POSITIVE_INFINITY);
     this.#engine.admit(merged.siblings.every((sibling) => sibling.tombstone === true));
     if (found) this.garbage.replaces(key.bucket, view);
     const ref = this.#engine.stage(key, view, size, false);
@@ -599,7 +599,7 @@ export class RecordStore {
     const before = this.record(key);
     // If reserving the timestamp synced the log, read the record again. A failed sync may have rolled back the version
     // that was just read.
-    const isSynced = this.#stamps.prepare({ highest: highestStampInRecordOrContext(before, context) });
+    const isSynced = this.#stamps.prepare({ highest: highestStampInRecordOrCausalContext(before, context) });
     this.put(key, this.draft(isSynced ? this.record(key) : before, next, context));
   }
 
@@ -609,7 +609,7 @@ export class RecordStore {
     // The new version must win over all known versions, so its timestamp must exceed theirs. Conflict resolution may
     // order a forwarded write by the time at which it was sent, instead of by its timestamp. That time is never later
     // than the timestamp, so exceeding the timestamps is enough.
-    const seen = { highest: highestStampInRecordOrContext(local, context) };
+    const seen = { highest: highestStampInRecordOrCausalContext(local, context) };
     this.#stamps.prepare(seen);
     const dot = { actor, stamp: this.#stamps.next(seen) };
     const version = next.version(forwardedWriteOrderStamp(local, this.running.sentStamp, dot.stamp, context));
@@ -619,7 +619,7 @@ export class RecordStore {
       dot,
       context === undefined ? { lineageFloor } : { lineageFloor, context },
     );
-    requireSiblingLimits(record, encodedRecordBytes(record), this.#limits.siblings);
+    requireWithinSiblingLimits(record, encodedRecordBytes(record), this.#limits.siblings);
     return tombstoneLosingCollectionSiblings(record);
   }
 

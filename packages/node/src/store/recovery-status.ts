@@ -18,12 +18,12 @@
  * - A copy that was made after the node's last start on the original disk is never detected.
  */
 import { assert } from '@torc/base/assert';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 
 export type RecoveryState = 'new' | 'sound' | 'suspect';
 
 export interface RecoveryStatusDeps {
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   /**
    * Whether any peer has ever accepted this node's startup check while the node was using its current disk. In that
    * check, peers look for evidence that the disk was replaced or is an older copy.

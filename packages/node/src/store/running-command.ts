@@ -4,14 +4,14 @@
  * log batch that is being filled.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { ChangesTooLarge, Refusal } from '@torc/base/errors';
+import { WriteSetTooLargeError, Refusal } from '@torc/base/errors';
 import { type ChangesByteRange, changesInByteRange, byteRangeOfChanges } from '@torc/cluster/replication/changes';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { ByteSpan } from '@torc/collections/pages/span';
 import { ENTRY_HEADER_BYTES, ENTRY_TYPE_STATE_VARIABLE } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, FIRST_RESERVED_BUCKET_NUMBER, KEY_PREFIX_BYTES } from '@torc/storage/key';
-import { ExpiredFields } from './expired-fields.ts';
+import { ExpiredHashFields } from './expired-hash-fields.ts';
 
 /**
  * Maximum total size of the records that one command writes. They must fit into one replication message. The margin of
@@ -31,7 +31,9 @@ export class RunningCommand {
    * because its further writes would not be replicated.
    */
   isHalted = false;
-  /** The keys, or `ExpiredFields`, that the most recent command found expired, or `undefined` if there were none. */
+  /**
+   * The keys, or `ExpiredHashFields`, that the most recent command found expired, or `undefined` if there were none.
+   */
   expired: EngineKey[] | undefined;
   /** Called if the commit log is about to write its current batch to disk in the middle of this command. */
   onCut: () => void = () => {};
@@ -104,14 +106,14 @@ export class RunningCommand {
     const { bucket, bytes, start, end } = key;
     this.expired ??= [];
     this.expired.push(
-      key instanceof ExpiredFields ? key : new EngineKey().pointAt(bucket, bytes.slice(start, end), 0, end - start),
+      key instanceof ExpiredHashFields ? key : new EngineKey().pointAt(bucket, bytes.slice(start, end), 0, end - start),
     );
   }
 
   /** Returns the list for the expired fields of a hash that was read at `nowMs`, or `undefined` if none is needed. */
-  foundExpiredFields(db: number, { bytes, start, end }: ByteSpan, nowMs: number): ExpiredFields | undefined {
+  foundExpiredFields(db: number, { bytes, start, end }: ByteSpan, nowMs: number): ExpiredHashFields | undefined {
     if (!this.isActive) return undefined;
-    const fields = new ExpiredFields(nowMs);
+    const fields = new ExpiredHashFields(nowMs);
     fields.pointAt(db, bytes.slice(start, end), 0, end - start);
     this.foundExpired(fields);
     return fields;
@@ -124,7 +126,7 @@ export class RunningCommand {
   requireRoom(bytes: number): void {
     if (this.isActive && this.isHalted) throw new Refusal('disk-full', 'the disk is full: nothing was written');
     if (!this.isActive || this.#writtenBytes + bytes <= MAX_BYTES_WRITTEN_PER_COMMAND) return;
-    throw new ChangesTooLarge(
+    throw new WriteSetTooLargeError(
       `on a ring, a command or transaction may change at most ${MAX_BYTES_WRITTEN_PER_COMMAND} bytes`,
     );
   }

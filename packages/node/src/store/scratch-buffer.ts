@@ -3,8 +3,8 @@
  * write sets reuse one buffer. A set that needs more gets a larger one of its own.
  */
 import { dataViewOf } from '@torc/base/bytes';
-import { ChangesTooLarge } from '@torc/base/errors';
-import { PageDraftJournal } from '@torc/collections/pages/draft-journal';
+import { WriteSetTooLargeError } from '@torc/base/errors';
+import { PageDraftSpliceJournal } from '@torc/collections/pages/draft-journal';
 
 const INITIAL_BYTES = 64 * 1024;
 
@@ -17,9 +17,9 @@ const MAX_BYTES = 256 * 1024 * 1024;
 export class ScratchBuffer {
   readonly bytes: Uint8Array;
   readonly words: DataView;
-  readonly journal: PageDraftJournal;
+  readonly journal: PageDraftSpliceJournal;
 
-  constructor(sizeBytes: number = INITIAL_BYTES, journal: PageDraftJournal = new PageDraftJournal()) {
+  constructor(sizeBytes: number = INITIAL_BYTES, journal: PageDraftSpliceJournal = new PageDraftSpliceJournal()) {
     this.journal = journal;
     this.bytes = new Uint8Array(sizeBytes);
     this.words = dataViewOf(this.bytes);
@@ -28,7 +28,9 @@ export class ScratchBuffer {
   /** Returns a copy that has room for `sizeBytes`, with the same journal. Throws a `Refusal` beyond the limit. */
   grownTo(sizeBytes: number): ScratchBuffer {
     if (sizeBytes > MAX_BYTES) {
-      throw new ChangesTooLarge(`a transaction may write at most ${MAX_BYTES} bytes, including overwritten values`);
+      throw new WriteSetTooLargeError(
+        `a transaction may write at most ${MAX_BYTES} bytes, including overwritten values`,
+      );
     }
     const larger = new ScratchBuffer(Math.min(MAX_BYTES, Math.max(sizeBytes, 2 * this.bytes.length)), this.journal);
     larger.bytes.set(this.bytes);

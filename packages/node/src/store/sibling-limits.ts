@@ -1,12 +1,12 @@
 /** The limits on the concurrent versions (siblings) of one key. */
 import { Refusal } from '@torc/base/errors';
-import { distinctVersions } from '@torc/base/record/visibility';
+import { dedupeSiblingsByOperationId } from '@torc/base/record/visibility';
 import type { TorcRecord } from '@torc/base/record/record';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 
 /** Throws a `Refusal` if the record has more than `maxSiblings` versions, or does not fit into a peer message. */
-export function requireSiblingLimits(record: TorcRecord, recordBytes: number, maxSiblings: number): void {
-  if (distinctVersions(record.siblings).length > maxSiblings) {
+export function requireWithinSiblingLimits(record: TorcRecord, recordBytes: number, maxSiblings: number): void {
+  if (dedupeSiblingsByOperationId(record.siblings).length > maxSiblings) {
     throw new Refusal(
       'too-many-siblings',
       `the key would exceed the limit of ${maxSiblings} siblings: read and merge them, then write with the context`,

@@ -20,7 +20,7 @@ import type { ExpiryClock } from '../time/expiry-clock.ts';
 import { keyRangeOfBucket } from './ranges.ts';
 import type { RecordStore } from './record-store.ts';
 import { RecordWalk } from './record-walk.ts';
-import { ValueVersionToWrite, ReadView } from './views.ts';
+import { ValueVersionToWrite, KeyReadResultView } from './views.ts';
 
 /**
  * Maximum number of distinct keys in the two databases of a swap. `MAX_BYTES` limits the total size of their keys and
@@ -102,7 +102,7 @@ async function listKeys(
  * the number of the log batch that must be durable before the swap is acknowledged.
  */
 function exchange({ engine, recordStore }: SwapDeps, pairs: readonly Pair<EngineKey>[]): number {
-  const [view, next] = [new ReadView(), new ValueVersionToWrite()];
+  const [view, next] = [new KeyReadResultView(), new ValueVersionToWrite()];
   let [bytes, pendingBatch] = [0, 0];
   const read = (key: EngineKey): Value | undefined => {
     const isLive = recordStore.read(key, view);

@@ -12,7 +12,7 @@ const NO_BYTES = new Uint8Array(0);
 const KEEP_BYTES = 64 * 1024;
 
 /** The result of a read. Its bytes are in the storage engine's memory, so copy them before calling the engine again. */
-export class ReadView {
+export class KeyReadResultView {
   /** Whether there is a live value. */
   live = false;
   /**

@@ -1,5 +1,5 @@
 /** The planted bugs of write sets, which test the simulator's checkers. */
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 
 const WRITE_SET_BUGS = [
   'page-changes-without-head',
@@ -9,6 +9,6 @@ const WRITE_SET_BUGS = [
 
 export type WriteSetBug = (typeof WRITE_SET_BUGS)[number];
 
-export function plantedWriteSetBug(probe: Probe): WriteSetBug | undefined {
+export function plantedWriteSetBug(probe: TestInstrumentationProbe): WriteSetBug | undefined {
   return WRITE_SET_BUGS.find((bug) => probe.planted(bug));
 }

@@ -20,12 +20,12 @@ import { Refusal } from '@torc/base/errors';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { Collection } from '@torc/collections/collection';
-import { PageDraft } from '@torc/collections/pages/draft';
-import { type PageDraftJournal, checkPageDraftMemoryLimit } from '@torc/collections/pages/draft-journal';
+import { UncommittedPageDraft } from '@torc/collections/pages/draft';
+import { type PageDraftSpliceJournal, checkPageDraftMemoryLimit } from '@torc/collections/pages/draft-journal';
 import {
   type CollectionId,
   type CollectionIdAndHashSeed,
-  NO_OP_MEMORY_RELEASE_COUNTER,
+  NO_OP_PAGE_MEMORY_RELEASE_COUNTER,
   type PageMemoryReleaseCounter,
   PAGE_USED_AFTER_RELEASE_MESSAGE,
 } from '@torc/collections/pages/page-store';
@@ -45,7 +45,7 @@ import type { ExpiryCause } from './expired-access-reporter.ts';
 import { BufferedKeyExistenceChanges } from './buffered-key-existence-changes.ts';
 import type { RecordStore } from './record-store.ts';
 import type { ScratchBuffer } from './scratch-buffer.ts';
-import { ValueVersionToWrite, type ReadView, type ValueBytesCopier } from './views.ts';
+import { ValueVersionToWrite, type KeyReadResultView, type ValueBytesCopier } from './views.ts';
 
 /**
  * One write that a transaction has buffered. The object is kept flat to save memory, because one command can make half
@@ -62,7 +62,7 @@ interface PendingWrite
   /** The running total of the memory that replaced writes keep. */
   readonly replacedBytes: number;
   /** The head of a collection that is being edited. It replaces the value in the shared buffer, which is then empty. */
-  readonly draft: PageDraft | undefined;
+  readonly draft: UncommittedPageDraft | undefined;
   readonly bucket: number;
   readonly position: number;
   readonly hash: number;
@@ -116,7 +116,7 @@ export class WriteSet implements PageReader, PageEditor {
   readonly mayBeStale = false;
   /** Whether heads and pages are copied when they are read, as is necessary if the set outlasts the turn. */
   protected readonly copiesPages: boolean = false;
-  readonly #journal: PageDraftJournal;
+  readonly #journal: PageDraftSpliceJournal;
   #pages: PendingPageWrites | undefined;
   #keyChanges: BufferedKeyExistenceChanges | undefined;
   #editsOldHead = false;
@@ -181,7 +181,7 @@ export class WriteSet implements PageReader, PageEditor {
     return this.#store.lastStamp;
   }
 
-  read(key: EngineKey, into: ReadView): boolean {
+  read(key: EngineKey, into: KeyReadResultView): boolean {
     const write = this.#find(key);
     if (write === undefined) return this.#store.read(key, into);
     const { draft, expiresAtMs, record, tombstone, type } = write;
@@ -201,7 +201,7 @@ export class WriteSet implements PageReader, PageEditor {
   }
 
   /** Opens the collection whose head has just been read into `view`. */
-  collection(key: EngineKey, { bytes, words, valueStart, valueEnd, type, expiresAtMs }: ReadView): Collection {
+  collection(key: EngineKey, { bytes, words, valueStart, valueEnd, type, expiresAtMs }: KeyReadResultView): Collection {
     const mustCopy = words === undefined || this.copiesPages;
     const head = mustCopy
       ? this.#store.pages.copy(bytes, valueStart, valueEnd)
@@ -218,7 +218,7 @@ export class WriteSet implements PageReader, PageEditor {
   }
 
   get releases(): PageMemoryReleaseCounter {
-    return this.copiesPages ? NO_OP_MEMORY_RELEASE_COUNTER : this.#store.pages.releases;
+    return this.copiesPages ? NO_OP_PAGE_MEMORY_RELEASE_COUNTER : this.#store.pages.releases;
   }
 
   readPage(db: number, id: CollectionId, number: number): ByteRange | undefined {
@@ -226,10 +226,10 @@ export class WriteSet implements PageReader, PageEditor {
     return pending === undefined ? this.#store.pages.read(db, id, number, this.copiesPages) : pending.draft?.content();
   }
 
-  editPage(db: number, id: CollectionId, number: number, content: ByteRange): PageDraft {
+  editPage(db: number, id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft {
     const pending = this.#pages?.find(id, number)?.draft;
     if (pending !== undefined) return this.#withinLimits(pending);
-    const draft = new PageDraft(this.#journal, content);
+    const draft = new UncommittedPageDraft(this.#journal, content);
     this.#addPage(db, id, number, draft, draft.sizeBytes);
     return draft;
   }
@@ -240,7 +240,7 @@ export class WriteSet implements PageReader, PageEditor {
     }
     this.#store.garbage.createdPages += 1;
     const content = this.#journal.allocate(sizeBytes);
-    this.#addPage(db, id, number, new PageDraft(this.#journal, content), -1);
+    this.#addPage(db, id, number, new UncommittedPageDraft(this.#journal, content), -1);
     return content;
   }
 
@@ -248,7 +248,7 @@ export class WriteSet implements PageReader, PageEditor {
     this.#addPage(db, id, number, undefined, sizeBytes);
   }
 
-  editHead({ key, type, expiresAtMs, isNew }: OpenedCollectionRecord, content: ByteRange): PageDraft {
+  editHead({ key, type, expiresAtMs, isNew }: OpenedCollectionRecord, content: ByteRange): UncommittedPageDraft {
     const store = this.#store;
     const hash = store.hashOf(key);
     const collision = this.#lastWith(hash);
@@ -258,7 +258,7 @@ export class WriteSet implements PageReader, PageEditor {
       store.collections.requireAllowed(key.bucket);
       store.requireSizes(key.end - key.start, 0);
     } else this.#editsOldHead = true;
-    const draft = new PageDraft(this.#journal, content);
+    const draft = new UncommittedPageDraft(this.#journal, content);
     const before = this.#totalsWithout(previous);
     const totals = store.measure(key, draft.sizeBytes, before);
     const next = this.#next.value(content.bytes, 0, 0, expiresAtMs).typed(type);
@@ -277,7 +277,13 @@ export class WriteSet implements PageReader, PageEditor {
     this.#store.garbage.add(db, id);
   }
 
-  #addPage(db: number, id: CollectionId, number: number, draft: PageDraft | undefined, storedBytes: number): void {
+  #addPage(
+    db: number,
+    id: CollectionId,
+    number: number,
+    draft: UncommittedPageDraft | undefined,
+    storedBytes: number,
+  ): void {
     const savepoint = this.size;
     (this.#pages ??= new PendingPageWrites()).add(db, id, number, draft, storedBytes, savepoint);
     this.#withinLimits(undefined);
@@ -417,7 +423,7 @@ export class WriteSet implements PageReader, PageEditor {
     const totals = this.#writes.at(-1) ?? NO_WRITES;
     const pages = this.#pages?.all;
     if (this.#journal.end > 0) store.running.requireRoom(this.#logBytes);
-    store.announceBusy(this.#logBytes);
+    store.warnOfStall(this.#logBytes);
     // A head whose patch is given up uses two timestamps.
     store.reserveStamps(totals, 2 * this.#writes.length + 1);
     this.#requireNoRollback();

@@ -12,7 +12,7 @@
  * commands do not have to wait for them.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 
 /**
  * The time budget for running commands in one event-loop turn. A turn of 20 ms is considered a stall. The budget is
@@ -28,7 +28,7 @@ const CHECK_BYTES = 4096;
 
 export class EventLoopTurnTimeBudget {
   readonly #clock: Clock;
-  readonly #probe: Probe;
+  readonly #probe: TestInstrumentationProbe;
   readonly #onServed: ((sinceMs: number) => void) | undefined;
   readonly #turnEnded = (): void => {
     if (this.#began) this.#onServed?.(this.#beganMs);
@@ -42,7 +42,7 @@ export class EventLoopTurnTimeBudget {
   #bytes = 0;
 
   /** `onServed` is called at the end of an event-loop turn, with the time at which the turn's first command began. */
-  constructor(clock: Clock, probe: Probe, onServed?: (sinceMs: number) => void) {
+  constructor(clock: Clock, probe: TestInstrumentationProbe, onServed?: (sinceMs: number) => void) {
     this.#onServed = onServed;
     this.#clock = clock;
     this.#probe = probe;

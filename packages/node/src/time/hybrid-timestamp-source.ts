@@ -10,7 +10,7 @@
  * they must stay close to real time, because they order writes made on different sides of a network partition. A ring
  * member therefore sets its ceiling only slightly ahead, and waits at startup for the wall clock to catch up.
  */
-import { MAX_STAMP, STAMPS_PER_MS, stampFromWallMs, wallMsFromStamp } from '@torc/base/record/dot';
+import { MAX_STAMP, HYBRID_CLOCK_STAMPS_PER_MS, stampFromWallMs, wallMsFromStamp } from '@torc/base/record/dot';
 import { Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 
@@ -20,8 +20,8 @@ import type { Clock } from '@torc/base/ports/clock';
  * covered half of that distance, which costs one commit log entry. If the clock passes the bound while the node is
  * idle, the next write needs an extra sync.
  */
-const STANDALONE_AHEAD_STAMPS: number = 10_000 * STAMPS_PER_MS;
-const MEMBER_AHEAD_STAMPS: number = 1000 * STAMPS_PER_MS;
+const STANDALONE_AHEAD_STAMPS: number = 10_000 * HYBRID_CLOCK_STAMPS_PER_MS;
+const MEMBER_AHEAD_STAMPS: number = 1000 * HYBRID_CLOCK_STAMPS_PER_MS;
 
 /**
  * A node reserves timestamps ahead of its clock by saving an upper bound to disk. At least this fraction of the normal
@@ -33,13 +33,13 @@ const MIN_AHEAD_SHARE = 0.1;
  * This node saves an upper bound on the timestamps that it has received from peers. The bound is set this far above the
  * highest one, so that it rarely needs to be saved again.
  */
-const PEER_AHEAD_STAMPS: number = 10_000 * STAMPS_PER_MS;
+const PEER_AHEAD_STAMPS: number = 10_000 * HYBRID_CLOCK_STAMPS_PER_MS;
 
 /**
  * When a peer's timestamp exceeds the upper bound on timestamps that this node has saved to disk, the new bound is set
  * this far above that timestamp.
  */
-const COVERED_AHEAD_STAMPS: number = 100 * STAMPS_PER_MS;
+const COVERED_AHEAD_STAMPS: number = 100 * HYBRID_CLOCK_STAMPS_PER_MS;
 
 /**
  * Ten years. A peer's timestamp that is further ahead is ignored, because adopting it could exhaust the range of
@@ -146,7 +146,7 @@ export class HybridTimestampSource {
    */
   get startDelayMs(): number {
     const leadMs = wallMsFromStamp(this.#last) - this.#clock.wallMs();
-    return Math.min(Math.max(leadMs, 0), this.#aheadStamps / STAMPS_PER_MS);
+    return Math.min(Math.max(leadMs, 0), this.#aheadStamps / HYBRID_CLOCK_STAMPS_PER_MS);
   }
 
   /** The highest stamp issued or adopted so far. */
@@ -326,12 +326,12 @@ export class HybridTimestampSource {
    * never issued a timestamp more than `ms` ahead of the ones that its peers received.
    */
   skipAhead(ms: number): void {
-    this.#last = Math.min(this.#following(this.#highestFromPeers) + ms * STAMPS_PER_MS, MAX_STAMP - 1);
+    this.#last = Math.min(this.#following(this.#highestFromPeers) + ms * HYBRID_CLOCK_STAMPS_PER_MS, MAX_STAMP - 1);
   }
 
   #following(above: number): number {
     if (!this.#wallIsKnown) this.#readWall();
-    if (this.#isWallOnly) return this.#wallStamp + ((this.#last + 1) % STAMPS_PER_MS);
+    if (this.#isWallOnly) return this.#wallStamp + ((this.#last + 1) % HYBRID_CLOCK_STAMPS_PER_MS);
     const before = above > this.#last ? above : this.#last;
     return before < this.#wallStamp ? this.#wallStamp : before + 1;
   }

@@ -14,7 +14,7 @@ import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/so
 import { collectionPageBucketOf } from '@torc/storage/key';
 import { checkCollections } from '../../src/collector/check-collections.ts';
 import type { NodeOptions } from '../../src/options.ts';
-import { ValueVersionToWrite, ReadView } from '../../src/store/views.ts';
+import { ValueVersionToWrite, KeyReadResultView } from '../../src/store/views.ts';
 import { EAGER_PURGE_OPTIONS, NodeWorld } from '../support/node-world.ts';
 
 const TINY: NodeOptions = { ...EAGER_PURGE_OPTIONS, treeSizes: TINY_TREE_SIZE_LIMITS_FOR_TESTS };
@@ -36,7 +36,7 @@ class World extends NodeWorld {
     this.node.withLoaded(() =>
       keyspace.atomically(() => {
         const collection =
-          keyspace.openCollection(0, bytes, 0, bytes.length, new ReadView()) ??
+          keyspace.openCollection(0, bytes, 0, bytes.length, new KeyReadResultView()) ??
           keyspace.newCollection(0, bytes, 0, bytes.length, template);
         work(collection);
         identity = collection.head.identity;

@@ -6,7 +6,7 @@ import { EMPTY_SPAN, ByteSpan } from '@torc/collections/pages/span';
 import { EMPTY_LIST_TEMPLATE } from '@torc/collections/types/list';
 import { damagedRanges } from '@torc/storage/maintenance/damage';
 import type { NodeOptions } from '../../src/options.ts';
-import { ReadView } from '../../src/store/views.ts';
+import { KeyReadResultView } from '../../src/store/views.ts';
 import { NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 const UNCOMPRESSED: NodeOptions = { ...TEST_NODE_OPTIONS, engine: { ...TEST_NODE_OPTIONS.engine, codec: 0 } };
@@ -35,7 +35,7 @@ class World extends NodeWorld {
     const path = this.node.engine.parts.versionSet.current.runs[0]?.tables[0]?.table.path ?? '';
     this.node.withLoaded(() =>
       keyspace.atomically(() =>
-        keyspace.openCollection(0, asciiBytes(key), 0, key.length, new ReadView())?.head.splice(0, 0, 0),
+        keyspace.openCollection(0, asciiBytes(key), 0, key.length, new KeyReadResultView())?.head.splice(0, 0, 0),
       ),
     );
     await this.flush();

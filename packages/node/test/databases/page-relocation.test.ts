@@ -14,11 +14,11 @@ import {
   CollectionPageRelocator,
   type CollectionPageRelocatorDeps,
 } from '../../src/databases/collection-page-relocator.ts';
-import type { NodeListener } from '../../src/node-parts.ts';
+import type { CommitLogBatchListener } from '../../src/node-parts.ts';
 import { TorcNode } from '../../src/node.ts';
 import type { NodeOptions } from '../../src/options.ts';
 import type { Keyspace } from '../../src/store/keyspace.ts';
-import { ValueVersionToWrite, ReadView } from '../../src/store/views.ts';
+import { ValueVersionToWrite, KeyReadResultView } from '../../src/store/views.ts';
 import { asBytes, NodeWorld } from '../support/node-world.ts';
 
 const [OLD_KEY, KEY] = [asBytes('old'), asBytes('new')];
@@ -33,7 +33,11 @@ class World extends NodeWorld {
   #relocation: CollectionPageRelocator | undefined;
 
   /** Background expiry is not started, so only the collector deletes an expired head. */
-  protected override async compose(ports: NodePorts, listener: NodeListener, options: NodeOptions): Promise<TorcNode> {
+  protected override async compose(
+    ports: NodePorts,
+    listener: CommitLogBatchListener,
+    options: NodeOptions,
+  ): Promise<TorcNode> {
     const parts = await composeNodeParts(ports, listener, options, { actor: 1, isStandalone: true });
     const node = new TorcNode(parts);
     const term = {};
@@ -87,7 +91,7 @@ async function withList(length: number): Promise<World> {
 }
 
 function openList(keyspace: Keyspace, key: Uint8Array): Collection {
-  return keyspace.openCollection(0, key, 0, key.length, new ReadView()) as Collection;
+  return keyspace.openCollection(0, key, 0, key.length, new KeyReadResultView()) as Collection;
 }
 
 /** Moves only the head, as RENAME does. */

@@ -5,13 +5,13 @@ import { asciiBytes, printableText } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { DamageError } from '@torc/base/errors';
 import { encodeTopology } from '@torc/cluster/topology/codec';
-import { startChange } from '@torc/cluster/moves/requests';
+import { startMemberChange } from '@torc/cluster/moves/requests';
 import {
   enrolDataDirectory,
   enrolAdmittedNode,
   MembershipError,
   requireStandaloneDirectory,
-  requireUnusedDirectory,
+  requireUnusedDataDirectory,
   type EnrolOptions,
 } from '@torc/node/membership/enrol';
 import { firstTopology } from '@torc/node/membership/first-topology';
@@ -130,7 +130,7 @@ test('a directory that a member has used is reported as damaged if its identity 
   disk.remove(IDENTITY_FILE);
   requireStandaloneDirectory(disk);
   await settle(disk, replaceSmallFile(disk, 'cluster/starts', asciiBytes('a start')));
-  for (const ask of [() => requireStandaloneDirectory(disk), () => requireUnusedDirectory(disk)]) {
+  for (const ask of [() => requireStandaloneDirectory(disk), () => requireUnusedDataDirectory(disk)]) {
     assert.throws(ask, { name: 'DamageError', path: IDENTITY_FILE });
   }
   await assert.rejects(enrolDataDirectory(disk, expected('n1')), { name: 'DamageError', path: IDENTITY_FILE });
@@ -221,7 +221,7 @@ test('a node that joined restarts without a member list, and is rejected after i
   const disk = freshDisk();
   const first = firstTopology('ducks', MEMBERS, { partitionBits: 1 });
   const node = { id: 'n4', host: 'n4', rack: 'r', dc: 'd', weight: 1, address: 'n4:6379' };
-  const grown = startChange(first, { kind: 'add', node }, { by: 'n1', wallMs: 0, silent: [] });
+  const grown = startMemberChange(first, { kind: 'add', node }, { by: 'n1', wallMs: 0, silent: [] });
   const admission = { actor: 4, topology: encodeTopology(grown) };
   await assert.rejects(settle(disk, enrolAdmittedNode(disk, 'n3', admission)), /the ring has not admitted n3/);
   await settle(disk, enrolAdmittedNode(disk, 'n4', admission));
@@ -232,7 +232,7 @@ test('a node that joined restarts without a member list, and is rejected after i
     actor: 4,
     boot: 2,
   });
-  const without = startChange(first, { kind: 'rebalance' }, { by: 'n1', wallMs: 0, silent: [] });
+  const without = startMemberChange(first, { kind: 'rebalance' }, { by: 'n1', wallMs: 0, silent: [] });
   await settle(disk, replaceSmallFile(disk, TOPOLOGY_FILE, encodeTopology(without)));
   await assert.rejects(settle(disk, enrolDataDirectory(disk, again)), /n4 was removed from cluster ducks/);
 });

@@ -4,7 +4,7 @@ import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
 import { isShardOnGrowthEnabled } from '@torc/cluster/topology/shard-on-growth';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
-import { initialDatabaseLayouts, pinnedLayoutConflict } from '@torc/node/membership/initial-database-layouts';
+import { initialDatabaseLayouts, pinnedDatabaseLayoutConflict } from '@torc/node/membership/initial-database-layouts';
 import { firstTopology } from '@torc/node/membership/first-topology';
 
 const ALL = DEFAULT_BUCKETS.map(({ db }) => db);
@@ -32,8 +32,11 @@ test('an explicit list of unsharded databases overrides the defaults, and disabl
 });
 
 test('listing a database as both sharded and unsharded is reported as a conflict', () => {
-  assert.match(pinnedLayoutConflict({ sharded: [1, 2], unsharded: [2, 3] }) ?? '', /^database 2 is listed as both/);
-  assert.equal(pinnedLayoutConflict({ sharded: [1], unsharded: [2] }), undefined);
+  assert.match(
+    pinnedDatabaseLayoutConflict({ sharded: [1, 2], unsharded: [2, 3] }) ?? '',
+    /^database 2 is listed as both/,
+  );
+  assert.equal(pinnedDatabaseLayoutConflict({ sharded: [1], unsharded: [2] }), undefined);
 });
 
 test('the initial topology records whether database 0 is sharded automatically when the ring grows', () => {

@@ -12,7 +12,7 @@ import { fsckDirectory } from '@torc/storage/inspect/fsck';
 import { TorcNode } from '../../src/node.ts';
 import { ChangeListReader } from '../../src/replication/replica-store/change-list.ts';
 import { ReplicationStateRecords } from '../../src/replication/replica-store/state-records.ts';
-import { RecordOverwriter } from '../../src/store/record-overwriter.ts';
+import { LocalRecordOverwriter } from '../../src/store/local-record-overwriter.ts';
 import { TEST_NODE_OPTIONS } from '../support/node-world.ts';
 import {
   logPositionAt,
@@ -44,8 +44,9 @@ function segments(world: ReplicaStoreWorld): number {
 
 /** Counts the stored records that archive the keys of uncommitted changes. */
 function archived({ parts: { engine } }: ReplicaStoreWorld): number {
-  return new ReplicationStateRecords(engine, new RecordOverwriter(engine)).load().filter(({ kind }) => kind === 'tail')
-    .length;
+  return new ReplicationStateRecords(engine, new LocalRecordOverwriter(engine))
+    .load()
+    .filter(({ kind }) => kind === 'tail').length;
 }
 
 /** Keys of one partition. */

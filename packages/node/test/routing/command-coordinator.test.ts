@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ByteRange } from '@torc/base/byte-range';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
-import { BusyNodes, MAX_ANNOUNCED_BUSY_TIME_MS } from '@torc/cluster/failure/busy-nodes';
+import { StallWarningTracker, MAX_STALL_WARNING_DURATION_MS } from '@torc/cluster/failure/stall-warning-tracker';
 import { quorumRequirementsOf } from '@torc/cluster/quorum/requirements';
 import { CommandCoordinator } from '../../src/routing/command-coordinator.ts';
 import { RoutedRequestWithCallback, type RequestOutcome, type RoutedRequest } from '../../src/request.ts';
@@ -26,7 +26,7 @@ interface World {
   readonly sent: SentCommand[];
   readonly ends: string[];
   readonly counts: RequestCounts;
-  readonly busy: BusyNodes;
+  readonly busy: StallWarningTracker;
   leader: number | undefined;
   ask(text: string, writes?: boolean, withinMs?: number): void;
 }
@@ -38,7 +38,7 @@ function world(): World {
   const sent: SentCommand[] = [];
   const ends: string[] = [];
   const counts = new RequestCounts();
-  const busy = new BusyNodes();
+  const busy = new StallWarningTracker();
   const self: World = {
     scheduler,
     busy,
@@ -223,13 +223,13 @@ test("a replica that keeps sending stall warnings extends a command's deadline o
   const ring = world();
   ring.leader = 2;
   ring.ask('a', true, 1000);
-  let notices = 0;
+  let warnings = 0;
   const renew = (): void => {
-    ring.busy.note(3, (notices += 1), MAX_ANNOUNCED_BUSY_TIME_MS, ring.clock.monotonicMs());
+    ring.busy.note(3, (warnings += 1), MAX_STALL_WARNING_DURATION_MS, ring.clock.monotonicMs());
     ring.clock.setTimer(500, renew);
   };
   renew();
   await ring.scheduler.runUntil(() => ring.ends.length > 0, 60_000);
   assert.deepEqual(ring.ends, ['a unknown']);
-  assert.equal(Math.floor(ring.clock.monotonicMs() / 100) * 100, 1000 + MAX_ANNOUNCED_BUSY_TIME_MS);
+  assert.equal(Math.floor(ring.clock.monotonicMs() / 100) * 100, 1000 + MAX_STALL_WARNING_DURATION_MS);
 });

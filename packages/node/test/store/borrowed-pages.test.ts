@@ -5,7 +5,7 @@ import type { Collection } from '@torc/collections/collection';
 import { ByteSpan } from '@torc/collections/pages/span';
 import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
 import type { Keyspace } from '../../src/store/keyspace.ts';
-import { ReadView } from '../../src/store/views.ts';
+import { KeyReadResultView } from '../../src/store/views.ts';
 import { asBytes, NodeWorld } from '../support/node-world.ts';
 
 const KEY = asBytes('list');
@@ -26,7 +26,7 @@ async function withFlushedList(length: number): Promise<NodeWorld> {
 }
 
 function openList(keyspace: Keyspace): Collection {
-  return keyspace.openCollection(0, KEY, 0, KEY.length, new ReadView()) as Collection;
+  return keyspace.openCollection(0, KEY, 0, KEY.length, new KeyReadResultView()) as Collection;
 }
 
 function lengthByWalking(list: Collection): number {

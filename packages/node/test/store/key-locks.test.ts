@@ -5,7 +5,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { Collection } from '@torc/collections/collection';
 import { ByteSpan } from '@torc/collections/pages/span';
 import { EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
-import { ReadView } from '../../src/store/views.ts';
+import { KeyReadResultView } from '../../src/store/views.ts';
 import { NodeWorld } from '../support/node-world.ts';
 
 test("a long-running command's key lock is invalidated when a full disk rolls back a write that it read", async () => {
@@ -22,7 +22,7 @@ test("a long-running command's key lock is invalidated when a full disk rolls ba
   });
   const lock = keyLocks.open({});
   let list: Collection | undefined;
-  lock.run(() => (list = lock.keyspace.openCollection(0, key, 0, key.length, new ReadView())));
+  lock.run(() => (list = lock.keyspace.openCollection(0, key, 0, key.length, new KeyReadResultView())));
   await world.turn();
   assert.ok(engine.refusedBatches > 0);
   assert.throws(() => list?.tree(0).cursor().seekRank(0), /is missing/);

@@ -4,14 +4,14 @@ import { test } from 'node:test';
 import type { Collection } from '@torc/collections/collection';
 import { ByteSpan } from '@torc/collections/pages/span';
 import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, pushElement, removeElements } from '@torc/collections/types/list';
-import { ReadView } from '../../src/store/views.ts';
+import { KeyReadResultView } from '../../src/store/views.ts';
 import { asBytes, NodeWorld } from '../support/node-world.ts';
 
 const KEY = asBytes('queue');
 const ELEMENT_BYTES = 100;
 
 function open({ node }: NodeWorld): Collection | undefined {
-  return node.keyspace.openCollection(0, KEY, 0, KEY.length, new ReadView());
+  return node.keyspace.openCollection(0, KEY, 0, KEY.length, new KeyReadResultView());
 }
 
 /** Changes the list in one write set, and returns the bytes that this adds to the log. */

@@ -5,8 +5,8 @@ import { Refusal, type RefusalCode } from '@torc/base/errors';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY, type ConditionalWrite } from '../../src/store/keyspace.ts';
-import { requireSiblingLimits } from '../../src/store/sibling-limits.ts';
-import { ReadView } from '../../src/store/views.ts';
+import { requireWithinSiblingLimits } from '../../src/store/sibling-limits.ts';
+import { KeyReadResultView } from '../../src/store/views.ts';
 import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 async function opened(options = TEST_NODE_OPTIONS, cruelty = 0): Promise<NodeWorld> {
@@ -55,8 +55,8 @@ test('a write with a causal context replaces the versions in that context, and k
 
 test('a record whose siblings exceed the peer message size limit is rejected', () => {
   const record = { vector: [], siblings: [] };
-  requireSiblingLimits(record, PEER_LIMITS.recordBytes, 100);
-  const tooLarge = (): void => requireSiblingLimits(record, PEER_LIMITS.recordBytes + 1, 100);
+  requireWithinSiblingLimits(record, PEER_LIMITS.recordBytes, 100);
+  const tooLarge = (): void => requireWithinSiblingLimits(record, PEER_LIMITS.recordBytes + 1, 100);
   assert.throws(tooLarge, { name: 'Refusal', code: 'too-many-siblings' });
 });
 
@@ -132,7 +132,7 @@ test('a read or delete of a key whose deletion is unsynced returns the log batch
   const world = await opened();
   world.write('a', 'v');
   await world.turn();
-  const seen = new ReadView();
+  const seen = new KeyReadResultView();
   assert.equal(world.remove('a', seen), true);
   assert.equal(seen.pendingBatch, 0, 'what was deleted was durable');
   assert.deepEqual(world.read('a'), { value: undefined, pendingBatch: world.node.engine.openBatch });
@@ -153,7 +153,7 @@ function setIf(world: NodeWorld, key: string, wanted: 'absent' | 'present', valu
     },
   };
   const bytes = asBytes(key);
-  return world.node.keyspace.update(0, bytes, 0, bytes.length, change, new ReadView());
+  return world.node.keyspace.update(0, bytes, 0, bytes.length, change, new KeyReadResultView());
 }
 
 test('of many set-if-absent writes to one key in one turn, only the first succeeds', async () => {
@@ -186,7 +186,7 @@ test('a conditional write treats deleted and expired keys as absent', async () =
   assert.equal(world.value('a'), 'again');
 });
 
-test('an operation on an uncached key throws NEEDS_LOAD without effect, and succeeds after a load', async () => {
+test('an operation on an uncached key throws NEEDS_DISK_ERROR without effect, and succeeds after a load', async () => {
   const world = await opened(TEST_NODE_OPTIONS, 1);
   for (const value of ['1', '2']) world.write('a', value, { context: [] });
   world.write('b', 'v');

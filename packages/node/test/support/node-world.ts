@@ -7,16 +7,16 @@ import { SimCompressor } from '@torc/sim/compressor';
 import { SimDisk } from '@torc/sim/disk/disk';
 import type { LossMode } from '@torc/sim/disk/loss';
 import { SimExecutor } from '@torc/sim/executor';
-import { SimProbe } from '@torc/sim/probe';
+import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import { EngineKey } from '@torc/storage/key';
 import { createStorageJobs } from '@torc/storage/jobs';
 import { composeNode, type NodePorts } from '../../src/compose.ts';
-import type { NodeListener } from '../../src/node-parts.ts';
+import type { CommitLogBatchListener } from '../../src/node-parts.ts';
 import type { TorcNode } from '../../src/node.ts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '../../src/options.ts';
-import { ValueVersionToWrite, ReadView } from '../../src/store/views.ts';
+import { ValueVersionToWrite, KeyReadResultView } from '../../src/store/views.ts';
 
 export const TEST_NODE_OPTIONS: NodeOptions = {
   ...DEFAULT_NODE_OPTIONS,
@@ -37,7 +37,7 @@ export const EAGER_PURGE_OPTIONS: NodeOptions = {
   engine: { ...TEST_NODE_OPTIONS.engine, tierRuns: 1, upperShare: 0 },
 };
 
-const SILENT: NodeListener = { durable(): void {}, refused(): void {}, stopped(): void {} };
+const SILENT: CommitLogBatchListener = { durable(): void {}, refused(): void {}, stopped(): void {} };
 
 export interface ReadResult {
   readonly value: string | undefined;
@@ -55,10 +55,10 @@ export class NodeWorld {
   clock: SimClock;
   disk: SimDisk;
   /** The probe of the currently running node. */
-  probe: SimProbe | undefined;
+  probe: SimCoverageAndFaultProbe | undefined;
   #bootCount = 0;
   #node: TorcNode | undefined;
-  readonly #view = new ReadView();
+  readonly #view = new KeyReadResultView();
 
   constructor(seed: number | string = 1) {
     this.random = new SimRandom(seed);
@@ -74,11 +74,11 @@ export class NodeWorld {
   async open(
     options: NodeOptions = TEST_NODE_OPTIONS,
     cruelty = 0,
-    listener: NodeListener = SILENT,
+    listener: CommitLogBatchListener = SILENT,
   ): Promise<TorcNode> {
     this.#bootCount += 1;
     const random = this.random.fork(`life ${this.#bootCount}`);
-    const probe = new SimProbe({ random: random.fork('probe'), cruelty });
+    const probe = new SimCoverageAndFaultProbe({ random: random.fork('probe'), cruelty });
     const { clock, disk } = this;
     this.probe = probe;
     const compressor = new SimCompressor();
@@ -90,7 +90,7 @@ export class NodeWorld {
   }
 
   /** A test that needs the node's parts overrides this method. */
-  protected compose(ports: NodePorts, listener: NodeListener, options: NodeOptions): Promise<TorcNode> {
+  protected compose(ports: NodePorts, listener: CommitLogBatchListener, options: NodeOptions): Promise<TorcNode> {
     return composeNode(ports, listener, options);
   }
 
@@ -132,7 +132,7 @@ export class NodeWorld {
     return this.read(key).value;
   }
 
-  remove(key: string | Uint8Array, seen: ReadView = this.#view): boolean {
+  remove(key: string | Uint8Array, seen: KeyReadResultView = this.#view): boolean {
     const bytes = asBytes(key);
     return this.node.keyspace.remove(0, bytes, 0, bytes.length, seen);
   }

@@ -7,7 +7,7 @@ import { SimClock } from '@torc/sim/clock';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { SimDisk } from '@torc/sim/disk/disk';
 import type { LossMode } from '@torc/sim/disk/loss';
-import { SimProbe } from '@torc/sim/probe';
+import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
@@ -18,7 +18,7 @@ import { EngineReplicaStore } from '../../src/replication/engine-replica-store.t
 import { Partitions } from '../../src/replication/partitions.ts';
 import { TorcNode } from '../../src/node.ts';
 import type { NodeOptions } from '../../src/options.ts';
-import { ValueVersionToWrite, ReadView } from '../../src/store/views.ts';
+import { ValueVersionToWrite, KeyReadResultView } from '../../src/store/views.ts';
 import { TEST_NODE_OPTIONS } from './node-world.ts';
 
 const PARTITION_BITS = 1;
@@ -61,7 +61,12 @@ export class ReplicaStoreWorld {
     this.#bootCount += 1;
     const { clock, disk } = this;
     const random = this.random.fork(`life ${this.#bootCount}`);
-    const ports = createEnginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
+    const ports = createEnginePorts({
+      clock,
+      disk,
+      random,
+      probe: new SimCoverageAndFaultProbe({ random, cruelty: 0 }),
+    });
     const listener = {
       durable(): void {},
       refused: (batch: number) => void this.refused.push(batch),
@@ -102,7 +107,7 @@ export class ReplicaStoreWorld {
 
   value(key: string, db = 0): string | undefined {
     const bytes = asciiBytes(key);
-    const view = new ReadView();
+    const view = new KeyReadResultView();
     const isLive = this.parts.engine.withLoaded(() => this.parts.keyspace.read(db, bytes, 0, bytes.length, view));
     return isLive ? String.fromCharCode(...view.bytes.subarray(view.valueStart, view.valueEnd)) : undefined;
   }

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { SimClock } from '@torc/sim/clock';
-import { SimProbe } from '@torc/sim/probe';
+import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import { EVENT_LOOP_TURN_BUDGET_MS, EventLoopTurnTimeBudget } from '../../src/time/event-loop-turn-time-budget.ts';
@@ -45,7 +45,7 @@ test("an event-loop turn's time budget is checked after every large command", ()
 test("the first command of an event-loop turn always runs, even if the turn's time budget is spent", async () => {
   const scheduler = new Scheduler();
   const clock = new SimClock(scheduler);
-  const probe = new SimProbe({ random: new SimRandom(1), cruelty: 1 });
+  const probe = new SimCoverageAndFaultProbe({ random: new SimRandom(1), cruelty: 1 });
   const turn = new EventLoopTurnTimeBudget(clock, probe);
   for (let n = 1; n <= 3; n += 1) {
     assert.equal(work(clock, turn, 0), 1);

@@ -31,7 +31,7 @@ const PADDED_SIZES: readonly number[] = [0x3fff, 0x1fffff, 0xfffffff];
 const LONG_STRING_HEADER_BYTES = 5;
 
 /** Whether a listpack with a string of this length is unreadable for either Redis 7.0 or the newest servers. */
-export function stringEncodingVariesByRedisVersion(lengthBytes: number): boolean {
+export function isUnportableListpackStringLength(lengthBytes: number): boolean {
   return PADDED_SIZES.includes(LONG_STRING_HEADER_BYTES + lengthBytes);
 }
 

@@ -16,7 +16,7 @@ import type { RdbEvent, RdbKey } from '../events.ts';
 import { NEWEST_REDIS_RDB_VERSION, OPCODE, RDB_VALUE_TYPE, VALKEY_RDB_VERSION } from '../format.ts';
 import { skipKeyMetadata, skipModuleValue } from './unsupported-values.ts';
 import { DEFAULT_MAX_STRING_BYTES, RdbInput, OVERSIZED_STRING_SENTINEL, type ResumableParser } from './input.ts';
-import { stringValueEvent, readValueAsEvents } from './value.ts';
+import { parseEventForStringValue, readValueAsEvents } from './value.ts';
 
 export interface RdbReaderOptions {
   /** A key is skipped if it has a longer string, or a longer block of packed elements. Default: 32 MiB. */
@@ -102,7 +102,7 @@ export class RdbReader {
       if (this.#hasMetadata) yield { kind: 'omitted', key, detail: 'metadata of a module' };
       // Most keys are strings, which are read without a further generator.
       const value = code === RDB_VALUE_TYPE.string ? input.tryString() : undefined;
-      if (value !== undefined) yield stringValueEvent(input, key, value);
+      if (value !== undefined) yield parseEventForStringValue(input, key, value);
       else yield* readValueAsEvents(input, this.#version, code, key);
       this.#key = undefined;
       this.#expiresAtMs = undefined;

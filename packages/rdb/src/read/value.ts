@@ -3,7 +3,7 @@ import { CodecError } from '@torc/base/errors';
 import { intsetItems } from '../encodings/intset.ts';
 import { listpackItems } from '../encodings/listpack.ts';
 import { ziplistItems } from '../encodings/ziplist.ts';
-import type { CollectionType, KeyEvent, RdbKey } from '../events.ts';
+import type { CollectionType, KeyValueParseEvent, RdbKey } from '../events.ts';
 import { RDB_VALUE_TYPE, VALKEY_RDB_VERSION } from '../format.ts';
 import type { CollectionParser } from './batch.ts';
 import {
@@ -63,7 +63,7 @@ export function* readValueAsEvents(
   version: number,
   typeNumber: number,
   key: RdbKey,
-): Generator<KeyEvent | undefined, void, void> {
+): Generator<KeyValueParseEvent | undefined, void, void> {
   const isValkey = version === VALKEY_RDB_VERSION;
   const encoding = (isValkey ? VALKEY : REDIS)[typeNumber];
   if (encoding !== undefined) {
@@ -71,7 +71,7 @@ export function* readValueAsEvents(
     if (input.excess === undefined) yield { kind: 'begin', key, type };
     for (const event of content(input, key)) if (event === undefined || input.excess === undefined) yield event;
     yield tooLarge(input, key) ?? { kind: 'end' };
-  } else if (typeNumber === RDB_VALUE_TYPE.string) yield stringValueEvent(input, key, yield* input.string());
+  } else if (typeNumber === RDB_VALUE_TYPE.string) yield parseEventForStringValue(input, key, yield* input.string());
   else if (typeNumber === RDB_VALUE_TYPE.module) {
     const detail = `a value of the module type ${yield* skipModuleValue(input)}`;
     yield { kind: 'skipped', key, reason: 'module', detail };
@@ -81,10 +81,10 @@ export function* readValueAsEvents(
   } else throw new CodecError(`the type ${typeNumber} is unknown`);
 }
 
-export function stringValueEvent(input: RdbInput, key: RdbKey, value: Uint8Array): KeyEvent {
+export function parseEventForStringValue(input: RdbInput, key: RdbKey, value: Uint8Array): KeyValueParseEvent {
   return tooLarge(input, key) ?? { kind: 'string', key, value };
 }
 
-function tooLarge({ excess }: RdbInput, key: RdbKey): KeyEvent | undefined {
+function tooLarge({ excess }: RdbInput, key: RdbKey): KeyValueParseEvent | undefined {
   return excess === undefined ? undefined : { kind: 'skipped', key, reason: 'too-large', detail: excess };
 }

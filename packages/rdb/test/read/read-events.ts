@@ -4,7 +4,7 @@ import { latin1Text } from '@torc/base/bytes';
 import type {
   ConsumerGroupContents,
   HashContents,
-  KeyContents,
+  KeyTypeValueAndExpiry,
   StreamContents,
 } from '@torc/testkit/clients/every-type';
 import { entryIdText } from '../../src/entry-id.ts';
@@ -24,7 +24,7 @@ export function eventsOf(file: Uint8Array, chunkBytes = file.length, options: Rd
 
 const text = (bytes: Uint8Array): string => latin1Text(bytes);
 
-const EMPTY: Readonly<Record<CollectionType, () => KeyContents['value']>> = {
+const EMPTY: Readonly<Record<CollectionType, () => KeyTypeValueAndExpiry['value']>> = {
   list: () => [],
   set: () => new Set(),
   zset: () => new Map(),
@@ -32,9 +32,9 @@ const EMPTY: Readonly<Record<CollectionType, () => KeyContents['value']>> = {
   stream: () => ({ entries: [], lastId: '', maxDeletedId: '', entriesAdded: '', groups: new Map() }),
 };
 
-export function keyContentsOf(events: readonly RdbEvent[], db = 0): Map<string, KeyContents> {
-  const contents = new Map<string, KeyContents>();
-  let open: KeyContents['value'] | undefined;
+export function keyContentsOf(events: readonly RdbEvent[], db = 0): Map<string, KeyTypeValueAndExpiry> {
+  const contents = new Map<string, KeyTypeValueAndExpiry>();
+  let open: KeyTypeValueAndExpiry['value'] | undefined;
   for (const event of events) {
     if (event.kind === 'string' || event.kind === 'begin') {
       assert.equal(open, undefined, 'the previous key has not ended');
@@ -49,7 +49,7 @@ export function keyContentsOf(events: readonly RdbEvent[], db = 0): Map<string, 
   return contents;
 }
 
-function add(value: KeyContents['value'], event: RdbEvent): void {
+function add(value: KeyTypeValueAndExpiry['value'], event: RdbEvent): void {
   if (event.kind === 'elements') {
     if (value instanceof Set) for (const member of event.elements) value.add(text(member));
     else (value as string[]).push(...event.elements.map(text));

@@ -6,10 +6,10 @@ import { test } from 'node:test';
 import { latin1Text } from '@torc/base/bytes';
 import {
   readDatabaseContents,
-  runCommand,
+  sendCommandOrFail,
   type StreamContents,
   writeEveryType,
-  writeFieldExpiries,
+  writeHashesWithFieldExpiries,
 } from '@torc/testkit/clients/every-type';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { findRedisServerOfVersion, RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
@@ -42,7 +42,7 @@ const SERVERS = [
 ];
 
 async function save(redis: RedisProcess, client: RawRespClient): Promise<Buffer> {
-  await runCommand(client, 'SAVE');
+  await sendCommandOrFail(client, 'SAVE');
   return readFile(join(redis.folder, 'dump.rdb'));
 }
 
@@ -53,15 +53,16 @@ for (const { name, program, missing, version, types } of SERVERS) {
     const expected = [];
     const typesSeen = new Set<number>();
     for (const db of [0, 9]) {
-      await runCommand(client, 'SELECT', db);
+      await sendCommandOrFail(client, 'SELECT', db);
       await writeEveryType(client);
-      if (db === 9 && version >= 12) await writeFieldExpiries(client);
+      if (db === 9 && version >= 12) await writeHashesWithFieldExpiries(client);
       const contents = await readDatabaseContents(client);
       expected.push(contents);
-      for (const key of contents.keys()) typesSeen.add(((await runCommand(client, 'DUMP', key)) as Buffer).readUInt8());
+      for (const key of contents.keys())
+        typesSeen.add(((await sendCommandOrFail(client, 'DUMP', key)) as Buffer).readUInt8());
     }
     assert.deepEqual(typesSeen, new Set(types));
-    if (version >= 10) await runCommand(client, 'FUNCTION', 'LOAD', LIBRARY);
+    if (version >= 10) await sendCommandOrFail(client, 'FUNCTION', 'LOAD', LIBRARY);
 
     // The eviction policies add the idle time or the frequency of each key.
     for (const [setting, value, chunkBytes] of [
@@ -69,7 +70,7 @@ for (const { name, program, missing, version, types } of SERVERS) {
       ['maxmemory-policy', 'allkeys-lfu', 61],
       ['rdbcompression', 'no', 4099],
     ] as const) {
-      await runCommand(client, 'CONFIG', 'SET', setting, value);
+      await sendCommandOrFail(client, 'CONFIG', 'SET', setting, value);
       const events = eventsOf(await save(redis, client), chunkBytes);
       assert.deepEqual(events[0], { kind: 'header', dialect: version === 80 ? 'valkey' : 'redis', version });
       assert.deepEqual([keyContentsOf(events, 0), keyContentsOf(events, 9)], expected);
@@ -78,9 +79,9 @@ for (const { name, program, missing, version, types } of SERVERS) {
       assert.deepEqual(describeSkippedData(events), []);
     }
 
-    await runCommand(client, 'FLUSHALL');
-    await runCommand(client, 'CONFIG', 'SET', 'rdbcompression', 'yes');
-    for (const line of SMALL_SAMPLE) await runCommand(client, ...line.split(' '));
+    await sendCommandOrFail(client, 'FLUSHALL');
+    await sendCommandOrFail(client, 'CONFIG', 'SET', 'rdbcompression', 'yes');
+    for (const line of SMALL_SAMPLE) await sendCommandOrFail(client, ...line.split(' '));
     assert.ok(fuzz(await save(redis, client), version * 10_000, 1000) > 300);
   });
 }
@@ -109,7 +110,7 @@ test('a Redis 8.8 dump loads, with unsupported data reported as skipped', { skip
     'ARINSERT array next',
     'VADD vectors VALUES 2 0.5 1 point',
   ]) {
-    await runCommand(client, ...line.split(' '));
+    await sendCommandOrFail(client, ...line.split(' '));
   }
   const events = eventsOf(await save(redis, client));
   assert.deepEqual(describeSkippedData(events).sort(), [

@@ -41,7 +41,7 @@ export function applyRules(user: User, words: readonly string[], context: AclRul
 }
 
 /** The user's rules that name a command or category that Torc does not have. */
-export function rulesWithoutEffect({ root, selectors }: User, { commands }: CommandCatalog): string[] {
+export function rulesNamingUnknownCommands({ root, selectors }: User, { commands }: CommandCatalog): string[] {
   const categories = new Set(['all', ...[...commands.values()].flatMap((entry) => entry.categories)]);
   const hasEffect = (target: string): boolean => {
     if (target.startsWith('@')) return categories.has(target.slice(1));

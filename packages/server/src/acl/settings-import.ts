@@ -13,7 +13,7 @@ import { hashPassword } from './passwords.ts';
 import { IMPORTED_USER_TIMESTAMP, nextUserChangeTimestamp, withUserChanges } from './users-document.ts';
 import type { AclSettingsDigests, StoredUsers } from './users-file.ts';
 
-export interface ConfiguredUsers {
+export interface AclFileUsersAndRequirepass {
   /** The users of the ACL file, if one is set. */
   readonly file: ReadonlyMap<string, User> | undefined;
   /** The hash of the password of `default`, if one is set. */
@@ -28,7 +28,7 @@ export const NO_USERS: StoredUsers = { document: new Map(), imported: { file: ne
  */
 export function importConfiguredUsers(
   stored: StoredUsers,
-  settings: ConfiguredUsers,
+  settings: AclFileUsersAndRequirepass,
   { defaultUser, wallMs }: { readonly defaultUser: User; readonly wallMs: number },
 ): StoredUsers {
   const { document, imported: before } = stored;
@@ -52,7 +52,7 @@ export function importConfiguredUsers(
 }
 
 export function aclSettingsDigestsOf(
-  { file, requirepass }: ConfiguredUsers,
+  { file, requirepass }: AclFileUsersAndRequirepass,
   before: AclSettingsDigests,
 ): AclSettingsDigests {
   return {

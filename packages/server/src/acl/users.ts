@@ -4,11 +4,11 @@
  * 1. Checks are local, so an isolated node can still verify passwords.
  * 2. Changes run one at a time. A local change is durable before it takes effect and before it is sent to peers.
  * 3. A peer's change takes effect immediately, even on a full disk: revoking a password must not wait for free space.
- * 4. An `AclAccount` remains the same object while its user exists, so connections see every change.
+ * 4. An `AclUserWithRights` remains the same object while its user exists, so connections see every change.
  * 5. An ACL file that would lock out all users is rejected, so an accidentally empty file cannot disable the ring.
  */
 import type { CommandCatalog } from '@torc/commands/acl/command-catalog';
-import { type AclAccount, CompiledAclRights } from '@torc/commands/acl/rights';
+import { type AclUserWithRights, CompiledAclRights } from '@torc/commands/acl/rights';
 import {
   canLogIn,
   DEFAULT_USER,
@@ -23,7 +23,12 @@ import type { SharedDocumentExchange } from '@torc/node/membership/shared-docume
 import { readAclFile, writeAclFile } from './acl-file.ts';
 import { acceptsPassword } from './passwords.ts';
 import { applyRules } from './rules.ts';
-import { aclSettingsDigestsOf, importConfiguredUsers, NO_USERS, type ConfiguredUsers } from './settings-import.ts';
+import {
+  aclSettingsDigestsOf,
+  importConfiguredUsers,
+  NO_USERS,
+  type AclFileUsersAndRequirepass,
+} from './settings-import.ts';
 import {
   serializeUsersDocument,
   mergeUsers,
@@ -68,7 +73,7 @@ type Exchange = Pick<SharedDocumentExchange, 'caughtUp' | 'spread'>;
 
 export class Users implements UserStore {
   readonly #deps: UsersDeps;
-  readonly #accounts = new Map<string, AclAccount>();
+  readonly #accounts = new Map<string, AclUserWithRights>();
   readonly #watchers: Watcher[] = [];
   #exchange: Exchange | undefined;
   #stored: StoredUsers = NO_USERS;
@@ -103,12 +108,12 @@ export class Users implements UserStore {
     return this.#deps.aclFile;
   }
 
-  get default(): AclAccount {
-    return this.#accounts.get(DEFAULT_USER) as AclAccount;
+  get default(): AclUserWithRights {
+    return this.#accounts.get(DEFAULT_USER) as AclUserWithRights;
   }
 
   /** All ACL accounts, sorted by user name. */
-  get accounts(): readonly AclAccount[] {
+  get accounts(): readonly AclUserWithRights[] {
     return [...this.#accounts.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
   }
 
@@ -149,12 +154,12 @@ export class Users implements UserStore {
     this.#watchers.push(watcher);
   }
 
-  find(name: string): AclAccount | undefined {
+  find(name: string): AclUserWithRights | undefined {
     return this.#accounts.get(name);
   }
 
   /** Returns the account if the password is correct. An unknown name takes the same time as a wrong password. */
-  authenticate(name: string, password: Uint8Array): AclAccount | undefined {
+  authenticate(name: string, password: Uint8Array): AclUserWithRights | undefined {
     const account = this.#accounts.get(name);
     return acceptsPassword(account?.user ?? NEW_USER_DEFAULTS, password) ? account : undefined;
   }
@@ -320,7 +325,7 @@ export class Users implements UserStore {
     this.#accounts.set(name, Object.assign(this.#accounts.get(name) ?? account, account));
   }
 
-  #settings(): ConfiguredUsers {
+  #settings(): AclFileUsersAndRequirepass {
     const { aclFile, catalog, requirepass } = this.#deps;
     return { file: aclFile === undefined ? undefined : readAclFile(aclFile, catalog), requirepass };
   }

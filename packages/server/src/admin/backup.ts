@@ -8,18 +8,18 @@ import { CodecError, Refusal } from '@torc/base/errors';
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from '@torc/commands/acl/user';
-import { jsonOrRefusalReply } from '@torc/commands/admin/ring/json-reply';
+import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
 import { SYNTAX_ERROR } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
 import { renderError } from '@torc/commands/render';
-import { snapshotCaller, forwardToRingPosition } from '@torc/commands/routing/forward';
+import { copyCallArgsWithSession, forwardToRingPosition } from '@torc/commands/routing/forward';
 import { EngineKey } from '@torc/storage/key';
 import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { backupPartitionName, backupPartitionOf } from '../backup/backup-partition.ts';
 import type { BackupEntryBatch } from '../backup/batch.ts';
 import { HASH_RING_POSITION_COUNT } from '../backup/digest-list.ts';
-import { EntryWriter } from '../backup/entry-writer.ts';
+import { RestoredEntryWriter } from '../backup/entry-writer.ts';
 import { type BackupEntry, NO_BYTES, readEntries } from '../backup/entry.ts';
 import { TRY_AGAIN_ERROR_CODE } from '../backup/open-snapshots.ts';
 import { ringBackupPlan, standaloneBackupPlan } from './backup-plan.ts';
@@ -47,9 +47,9 @@ export const torcBackupCommand: ServerContainerCommand = {
       summary: 'Returns the databases, the partitions with their leaders, and the undelivered hints, as JSON.',
       complexity: 'O(P) with P partitions',
       syntax: '[TLS]',
-      run: ({ node, reply }) => jsonOrRefusalReply(standaloneBackupPlan(node))(reply),
+      run: ({ node, reply }) => jsonOrErrorReply(standaloneBackupPlan(node))(reply),
       onRing: async (call, _, host) =>
-        jsonOrRefusalReply(await ringBackupPlan(call.node, host, call.args.count > 2 && call.isWord(2, 'tls'))),
+        jsonOrErrorReply(await ringBackupPlan(call.node, host, call.args.count > 2 && call.isWord(2, 'tls'))),
     },
     open: {
       summary: 'Takes a snapshot of a partition, and returns its id and its key range once its writes are committed.',
@@ -137,7 +137,7 @@ function atLeader(level: Level): Partial<ServerSubcommand> {
     places: placeKeys,
     forward(call, ringHost, forwarder): void {
       const [place] = placeKeys(call);
-      if (place === undefined) forwarder.sink.settle(renderError(BAD_POSITION), 0, snapshotCaller(call));
+      if (place === undefined) forwarder.sink.settle(renderError(BAD_POSITION), 0, copyCallArgsWithSession(call));
       else forwardToRingPosition(call, ringHost, forwarder, place, level);
     },
   };
@@ -191,7 +191,7 @@ function restore(call: ServerCommandCall): void {
         throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the keys are not in one partition`);
       }
     }
-    reply.integer(new EntryWriter(call, server.backups.builds, keepsExisting).write(entries));
+    reply.integer(new RestoredEntryWriter(call, server.backups.builds, keepsExisting).write(entries));
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
     throw new CommandAborted(`ERR invalid backup entries: ${error.message}`);

@@ -1,11 +1,15 @@
 /** TORC.CHANGE: the server side of `torc add`, `remove`, `replace`, `weight` and `rebalance`. */
-import { jsonOrRefusalReply } from '@torc/commands/admin/ring/json-reply';
+import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
-import { RING_ONLY_ERROR } from '@torc/commands/errors';
+import { COMMAND_REQUIRES_RING_ERROR } from '@torc/commands/errors';
 import { renderError, type ReplyRenderer } from '@torc/commands/render';
 import { DATABASE_LAYOUTS } from '@torc/node/admin/database-api';
 import type { MembershipChangeCommand } from '../join/membership-change-handler.ts';
-import { type PinnedDatabaseLayouts, parseDatabaseList, pinnedLayoutConflict } from '../settings/database-list.ts';
+import {
+  type OperatorPinnedDatabaseLayouts,
+  parseDatabaseList,
+  pinnedDatabaseLayoutConflict,
+} from '../settings/database-list.ts';
 import { parseAddress } from '../settings/node-address.ts';
 import { PeerListError } from '../settings/peer-list.ts';
 import type { ServerCommandCall, ServerContainerCommand, ServerSubcommand } from './server-info.ts';
@@ -50,7 +54,7 @@ function changeSubcommand(verb: 'plan' | 'apply', summary: string): ServerSubcom
       const order = parseChange(call);
       if (typeof order === 'string') return renderError(order);
       if (changes === undefined) return renderError('ERR the members of an embedded ring cannot be changed');
-      return jsonOrRefusalReply(await changes[verb](order));
+      return jsonOrErrorReply(await changes[verb](order));
     },
     run: ({ reply, result }) => (result as ReplyRenderer)(reply),
   };
@@ -60,10 +64,10 @@ function controlSubcommand(verb: 'pause' | 'resume' | 'cancel', summary: string)
   return {
     summary,
     syntax: 'id:integer',
-    run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+    run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
     async onRing(call, ring) {
       const id = call.integer(2);
-      return id === undefined ? renderError(NOT_AN_INTEGER) : jsonOrRefusalReply(await ring.growth[verb](id));
+      return id === undefined ? renderError(NOT_AN_INTEGER) : jsonOrErrorReply(await ring.growth[verb](id));
     },
   };
 }
@@ -94,12 +98,12 @@ function parseChange(call: ServerCommandCall): MembershipChangeCommand | string 
 
 function parseAddition(call: ServerCommandCall): MembershipChangeCommand | string {
   const at = parseAddress(call.text(3, MAX_CHARS));
-  let pins: PinnedDatabaseLayouts | undefined;
+  let pins: OperatorPinnedDatabaseLayouts | undefined;
   for (let arg = 4; arg < call.args.count; arg += 2) {
     const layout = DATABASE_LAYOUTS.find((one) => call.isWord(arg, one));
     if (layout === undefined || pins?.[layout] !== undefined) return SYNTAX_ERROR;
     pins = { ...pins, [layout]: parseDatabaseList(call.text(arg + 1, MAX_CHARS)) };
   }
-  const conflict = pinnedLayoutConflict(pins ?? {});
+  const conflict = pinnedDatabaseLayoutConflict(pins ?? {});
   return conflict === undefined ? { kind: 'add', at, ...(pins && { pins }) } : `ERR ${conflict}`;
 }

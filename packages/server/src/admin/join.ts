@@ -1,8 +1,8 @@
 /** TORC.JOIN member: handles a join request on the RESP port. */
-import { RING_ONLY_ERROR } from '@torc/commands/errors';
+import { COMMAND_REQUIRES_RING_ERROR } from '@torc/commands/errors';
 import type { RefusedTopologyChange } from '@torc/node/admin/change-results';
 import { writeJoinReply } from '../join/bootstrap-server.ts';
-import { memberListAnswer } from '../join/join-answer.ts';
+import { joinAnswerWithMemberList } from '../join/join-answer.ts';
 import { StandaloneMembershipHandler } from '../join/standalone-membership-handler.ts';
 import { parseMember, PeerListError } from '../settings/peer-list.ts';
 import type { ServerCommandCall, ServerCommandTableRow } from './server-info.ts';
@@ -22,13 +22,13 @@ export const torcJoinCommand: ServerCommandTableRow = {
   run(call): void {
     const { ringHost: host, reply } = call;
     if (host !== undefined) {
-      const answer = host.answerJoin ?? ((asker) => memberListAnswer(host.listed, asker));
+      const answer = host.answerJoin ?? ((asker) => joinAnswerWithMemberList(host.listed, asker));
       return writeJoinReply({ answer }, call.text(1, MAX_CHARS), reply);
     }
     const why = call.result;
     call.result = undefined;
     if (why instanceof NoRing) reply.error(`REFUSED ${why.message}`);
-    else call.reply.error(RING_ONLY_ERROR);
+    else call.reply.error(COMMAND_REQUIRES_RING_ERROR);
   },
 };
 

@@ -1,5 +1,8 @@
-/** The state that connections, HTTP and metrics share: `AdminServer`, and the parts that only this package uses. */
-import type { AdminServer } from '@torc/commands/admin/admin-server';
+/**
+ * The state that connections, HTTP and metrics share: `AdminCommandServices`, and the parts that only this package
+ * uses.
+ */
+import type { AdminCommandServices } from '@torc/commands/admin/admin-server';
 import type { ClientAuthenticator } from '@torc/commands/admin/clients/client-authenticator';
 import type { Call } from '@torc/commands/call';
 import type { ContainerCommandRow, CommandTableRow, Subcommand } from '@torc/commands/table/row';
@@ -15,8 +18,8 @@ export type ServerCommandTableRow = CommandTableRow<ServerInfo>;
 export type ServerContainerCommand = ContainerCommandRow<ServerInfo>;
 export type ServerSubcommand = Subcommand<ServerInfo>;
 
-/** The counters of `AdminServer` are writable here. */
-export interface ServerInfo extends AdminServer {
+/** The counters of `AdminCommandServices` are writable here. */
+export interface ServerInfo extends AdminCommandServices {
   ringHost: RingHost | undefined;
   readonly access: ClientAuthenticator<Users>;
   readonly saves: CheckpointSaver;

@@ -2,7 +2,7 @@
 import type { MemberAddress } from '@torc/base/address';
 import { withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
-import type { AdminServer, AdminCommandRow } from '@torc/commands/admin/admin-server';
+import type { AdminCommandServices, AdminCommandRow } from '@torc/commands/admin/admin-server';
 import type { TorcNode } from '@torc/node/node';
 import type { NodeStatus } from '../status.ts';
 
@@ -26,7 +26,7 @@ export type MemoryAndDiskUsage = Required<Pick<NodeStatus, 'residentBytes' | 'di
 /** Measuring `sizes` examines every file, so frequent callers pass recent ones. */
 export function nodeStatusOf(
   node: TorcNode,
-  info: AdminServer,
+  info: AdminCommandServices,
   host: AdminRingAccess | undefined,
   sizes: MemoryAndDiskUsage = { residentBytes: info.residentBytes(), diskBytes: info.diskBytes() },
 ): NodeStatus {

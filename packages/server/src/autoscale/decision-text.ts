@@ -1,7 +1,7 @@
 /** Describes a decision of the autoscaler and its outcome in one line. */
 import type { ScalingDecisionRecord } from '@torc/node/autoscale/autoscaler';
 
-export function decisionText({ action, db, node, outcome, problem, text }: ScalingDecisionRecord): string {
+export function scalingDecisionText({ action, db, node, outcome, problem, text }: ScalingDecisionRecord): string {
   const object = db === undefined ? node : `database ${db}`;
   const deed = object === undefined ? action : `${action} ${object}`;
   if (outcome === 'refused') return `cannot ${deed}: ${problem}`;

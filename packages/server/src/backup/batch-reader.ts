@@ -20,7 +20,12 @@ import { COLLECTION_PAGE_VALUE_TYPE, STRING } from '@torc/base/record/value-type
 import { readCollectionId } from '@torc/collections/pages/head';
 import { type CollectionId, COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import type { TorcNode } from '@torc/node/node';
-import { encodedPageKey, keyAfterCollectionPages, numberOfPage, PageKey } from '@torc/node/store/collections/page-key';
+import {
+  encodedPageKey,
+  keyAfterCollectionPages,
+  pageNumberOfKey,
+  PageKey,
+} from '@torc/node/store/collections/page-key';
 import { keyRangeOfRingPositions } from '@torc/node/store/ranges';
 import { RecordWalk } from '@torc/node/store/record-walk';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
@@ -143,7 +148,7 @@ export class BatchReader {
       if (winningSiblingType(walk.recordBytes, walk.recordStart) === COLLECTION_PAGE_VALUE_TYPE) {
         const page = {
           kind: COLLECTION_PAGE_VALUE_TYPE,
-          number: numberOfPage(walk.key),
+          number: pageNumberOfKey(walk.key),
           key: NO_BYTES,
           value: valueAt(walk),
         };

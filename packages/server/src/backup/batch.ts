@@ -6,8 +6,8 @@ import type { BufferPool } from '@torc/base/buffer-pool';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { copyBytes, dataViewOf } from '@torc/base/bytes';
 import { type CompressedBlock, packBlocks } from './block.ts';
-import { contentHash, DigestWriter, HASH_RING_POSITION_COUNT } from './digest-list.ts';
-import { isLastEntryOfKey, writeEntryHeader } from './entry.ts';
+import { contentHash, EntryDigestListWriter, HASH_RING_POSITION_COUNT } from './digest-list.ts';
+import { isLastBackupEntryOfKey, writeEntryHeader } from './entry.ts';
 
 export const BACKUP_BATCH_BYTES: number = 512 * 1024;
 
@@ -20,7 +20,7 @@ export interface BackupKeyLocation {
 }
 
 /** The reply of TORC.BACKUP DIGESTS. `keys` has a count for each database that has any. */
-export type BatchSummary = [
+export type BackupDigestsReply = [
   digests: Uint8Array,
   entryCount: number,
   sizeBytes: number,
@@ -34,7 +34,7 @@ export class BackupEntryBatch {
   readonly #memory: Uint8Array;
   readonly #entries: ByteWriter;
   #words: DataView;
-  readonly #digests = new DigestWriter();
+  readonly #digests = new EntryDigestListWriter();
   /** The offset at which each entry ends. */
   readonly #ends: number[] = [];
   readonly #keys: [db: number, count: number][] = [];
@@ -65,7 +65,7 @@ export class BackupEntryBatch {
   end({ db, position, hash }: BackupKeyLocation, version: number): void {
     const { bytes, end } = this.#entries;
     const start = this.#ends.at(-1) ?? 0;
-    const isKey = isLastEntryOfKey(bytes[start] as number);
+    const isKey = isLastBackupEntryOfKey(bytes[start] as number);
     this.#ends.push(end);
     if (bytes !== this.#memory) this.#words = dataViewOf(bytes);
     this.#digests.add(
@@ -79,7 +79,7 @@ export class BackupEntryBatch {
     else this.#keys.push([db, 1]);
   }
 
-  summary(): BatchSummary {
+  summary(): BackupDigestsReply {
     return [this.#digests.list(), this.#ends.length, this.sizeBytes, this.isLast ? 1 : 0, this.#keys];
   }
 

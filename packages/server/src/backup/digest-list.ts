@@ -29,7 +29,7 @@ export function contentHash(words: DataView, start: number, end: number, ownerHa
   return xxh32OfDataView(words, start, end, ownerHash | 0);
 }
 
-export class DigestWriter {
+export class EntryDigestListWriter {
   readonly #digests = new ByteWriter();
   #count = 0;
   #place = 0;

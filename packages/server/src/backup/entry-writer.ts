@@ -13,11 +13,11 @@ import { equalBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { type CollectionType, HASH, COLLECTION_PAGE_VALUE_TYPE, STRING } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
-import { verifyHead, verifyPage } from '@torc/collections/layout-check';
+import { verifyCollectionHeadRecord, verifyPage } from '@torc/collections/layout-check';
 import { DamagedCollectionError } from '@torc/collections/pages/damaged-collection-error';
 import {
   emptyCollectionHead,
-  readStampOfCollectionId,
+  readCollectionIdTimestamp,
   copyHeadWithNewCollectionId,
 } from '@torc/collections/pages/head';
 import {
@@ -27,7 +27,7 @@ import {
 } from '@torc/collections/pages/page-store';
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
-import { holdReplyUntilValueCommits } from '@torc/commands/key-access';
+import { holdReplyUntilReadValueCommits } from '@torc/commands/key-access';
 import {
   type BackupEntry,
   PAGED_COLLECTION_ENTRY_KIND,
@@ -56,7 +56,7 @@ interface PagedCollection {
   lastPage: number;
 }
 
-export class EntryWriter {
+export class RestoredEntryWriter {
   readonly #call: Call;
   readonly #builds: CollectionsBeingRestored;
   readonly #keepsExisting: boolean;
@@ -125,7 +125,7 @@ export class EntryWriter {
     this.#paged = undefined;
     const isString = kind === STRING || kind === SIBLINGS_ENTRY_KIND;
     if (!isString) requireWellFormed(() => this.#verifyHead(entry));
-    const hasPages = !isString && readStampOfCollectionId(value, 0) !== 0;
+    const hasPages = !isString && readCollectionIdTimestamp(value, 0) !== 0;
     if (hasPages !== (paged?.owner.db === db && Buffer.compare(paged.owner.key, key) === 0) || (paged && !hasPages)) {
       throw new CodecError('a head does not belong to the pages before it');
     }
@@ -143,7 +143,7 @@ export class EntryWriter {
 
   #verifyHead({ kind, db, key, value }: BackupEntry): void {
     const shape = { type: kind as CollectionType, emptyHead: ByteRange.of(value) };
-    verifyHead(this.#call.keyspace.newCollection(db, key, 0, key.length, shape), shape.type);
+    verifyCollectionHeadRecord(this.#call.keyspace.newCollection(db, key, 0, key.length, shape), shape.type);
   }
 
   /** The first version replaces the key's value. The others have seen nothing, so they become its siblings. */
@@ -159,7 +159,7 @@ export class EntryWriter {
     if (!this.#keepsExisting) return false;
     const { keyspace, view } = this.#call;
     const exists = keyspace.read(db, key, 0, key.length, view);
-    holdReplyUntilValueCommits(this.#call);
+    holdReplyUntilReadValueCommits(this.#call);
     return exists;
   }
 }

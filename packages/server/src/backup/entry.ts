@@ -42,7 +42,7 @@ export interface SiblingValue {
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
 
 /** Whether an entry of this kind is the last one of its key. */
-export function isLastEntryOfKey(kind: number): boolean {
+export function isLastBackupEntryOfKey(kind: number): boolean {
   return kind !== PAGED_COLLECTION_ENTRY_KIND && kind !== COLLECTION_PAGE_VALUE_TYPE;
 }
 

@@ -3,7 +3,7 @@ import { assert } from '@torc/base/assert';
 import type { Disk } from '@torc/base/ports/disk';
 import { checkCollectionsInRecords, type CollectionIntegrityReport } from '@torc/node/collector/check-collections';
 import { IDENTITY_FILE } from '@torc/node/membership/identity-file';
-import { COLLECTIONS_FORMAT_VERSION } from '@torc/storage/commit-log/frame';
+import { FORMAT_VERSION_WITH_COLLECTIONS } from '@torc/storage/commit-log/frame';
 import { withOfflineRecordReader } from '@torc/storage/inspect/offline-records';
 import { NativeCompressor } from '../ports/compressor-native.ts';
 import { SystemRandom } from '../ports/random-system.ts';
@@ -18,7 +18,7 @@ export function checkStoredCollections(disk: Disk): StoredCollectionsReport {
   const ports = { disk, compressor: new NativeCompressor(), random: new SystemRandom() };
   const report = withOfflineRecordReader(ports, (records): CollectionIntegrityReport => {
     // A directory raises its version before it stores its first collection.
-    if (records.logVersion < COLLECTIONS_FORMAT_VERSION)
+    if (records.logVersion < FORMAT_VERSION_WITH_COLLECTIONS)
       return { collections: 0, pages: 0, broken: [], unreachable: [] };
     return checkCollectionsInRecords({
       open: () => records.open(),

@@ -2,7 +2,7 @@
  * SAVE, BGSAVE and LASTSAVE: writes checkpoints into the data directory, one at a time. Like Redis's dump file, a new
  * checkpoint replaces the previous one, which is removed once the new one is complete.
  */
-import type { SaveCheckpointControl } from '@torc/commands/admin/admin-server';
+import type { SaveCommandCheckpointer } from '@torc/commands/admin/admin-server';
 import { USERS_FILE } from '../acl/users-file.ts';
 import { MULTI_SLOT_USAGE_FILE } from '@torc/node/databases/multi-slot-usage-record';
 import { FUNCTIONS_FILE } from '../scripts/functions-file.ts';
@@ -24,7 +24,7 @@ export interface CheckpointStorage {
 /** Matches checkpoints made by SAVE. Checkpoints with other names are never removed. */
 export const SAVED_CHECKPOINT_NAME_PATTERN: RegExp = /^save-\d+$/;
 
-export class CheckpointSaver implements SaveCheckpointControl {
+export class CheckpointSaver implements SaveCommandCheckpointer {
   readonly #ports: CheckpointStorage;
   #isRunning = false;
   #lastMs: number;

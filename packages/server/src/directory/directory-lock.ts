@@ -39,7 +39,7 @@ import {
   type LockHolderLiveness,
   type LockHolderProbe,
 } from './lock-watch.ts';
-import { refillSpareDescriptors, withSpareDescriptors } from '../process/spare-descriptors.ts';
+import { refillSpareDescriptors, retryOpenWithSpareDescriptors } from '../process/spare-descriptors.ts';
 import { LockGuard } from './directory-lock-guard.ts';
 
 const [readFrom, writeTo, closeLater] = [promisify(read), promisify(write), promisify(close)];
@@ -237,7 +237,7 @@ function retryIfDiskFull<T>(directory: string, work: () => T): T {
  */
 async function writeHeartbeat(path: string, holder: LockHolder): Promise<boolean> {
   const bytes = Buffer.from(lockFileText(holder));
-  const descriptor = withSpareDescriptors(() => openSync(path, 'r+'));
+  const descriptor = retryOpenWithSpareDescriptors(() => openSync(path, 'r+'));
   try {
     const found = Buffer.alloc(bytes.length);
     const { bytesRead } = await readFrom(descriptor, found, 0, found.length, 0);

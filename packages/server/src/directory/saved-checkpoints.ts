@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { DiskError } from '@torc/base/errors';
 import { MembershipError } from '@torc/node/membership/enrol';
 import { CHECKPOINTS_DIRECTORY, isCheckpoint } from '@torc/storage/maintenance/checkpoint';
-import type { FilePorts } from '@torc/storage/commit-log/log-file';
+import type { LogFilePorts } from '@torc/storage/commit-log/log-file';
 import { manifestNumbers } from '@torc/storage/commit-log/names';
 import { errorCodeOf } from '../process/error-code.ts';
 import { type CheckpointStorage, SAVED_CHECKPOINT_NAME_PATTERN } from './checkpoint-saver.ts';
@@ -30,7 +30,7 @@ function refuse(folder: string, error: unknown): never {
  * Throws a `MembershipError` if the data directory contains such a nested backup, and no node has run in the directory
  * yet.
  */
-export function requireNoNestedCheckpoint(ports: FilePorts): void {
+export function requireNoCheckpointInSubdirectory(ports: LogFilePorts): void {
   const names = ports.disk.list('');
   const nested = names.findLast((name) => SAVED_CHECKPOINT_NAME_PATTERN.test(name));
   if (nested === undefined || (manifestNumbers(names).length > 0 && !isCheckpoint(ports))) return;

@@ -18,7 +18,7 @@ import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync
 import { join } from 'node:path';
 import { errorCodeOf } from '../process/error-code.ts';
 import { type LockHolder, lockFileText, LOCK_FILE_NAME, parseLockFile } from './lock-holder.ts';
-import { withSpareDescriptors } from '../process/spare-descriptors.ts';
+import { retryOpenWithSpareDescriptors } from '../process/spare-descriptors.ts';
 
 const MUTEX_NAME = `${LOCK_FILE_NAME}.takeover`;
 const OWNER_NAME = 'owner';
@@ -60,7 +60,7 @@ export function removeMutex(directory: string, text: string, nonce: string): voi
 /** Returns `undefined` if the file does not exist. */
 export function readTextIfExists(path: string): string | undefined {
   try {
-    return withSpareDescriptors(() => readFileSync(path, 'utf8'));
+    return retryOpenWithSpareDescriptors(() => readFileSync(path, 'utf8'));
   } catch (error: unknown) {
     if (['ENOENT', 'ENOTDIR', 'EISDIR', 'ESTALE'].includes(errorCodeOf(error))) return undefined;
     throw error;

@@ -4,7 +4,7 @@
  */
 import type { ServerInfo } from '../admin/server-info.ts';
 import { type MemoryAndDiskUsage, nodeStatusOf } from '../admin/status.ts';
-import { decisionText } from '../autoscale/decision-text.ts';
+import { scalingDecisionText } from '../autoscale/decision-text.ts';
 import { fallbackOnSystemError } from '../process/error-code.ts';
 import type { NodeStatus } from '../status.ts';
 import type { NodeStatusWithClockOffset } from './cluster-view.ts';
@@ -49,7 +49,7 @@ export interface MemberReportDetails {
   readonly decisions?: readonly { readonly timeMs: number; readonly text: string }[];
 }
 
-export class MemberReporter {
+export class MemberHealthReporter {
   readonly #info: ServerInfo;
   #sizes: MemoryAndDiskUsage = { diskBytes: 0, residentBytes: 0 };
   #diskMeasuredMs = Number.NEGATIVE_INFINITY;
@@ -98,14 +98,14 @@ export class MemberReporter {
         args: args.slice(0, SLOW_ARGS).map((arg) => Buffer.from(arg).toString('latin1')),
         hasMoreArgs: args.length > SLOW_ARGS,
       })),
-      ...(decisions && { decisions: decisions.map((one) => ({ timeMs: one.timeMs, text: decisionText(one) })) }),
+      ...(decisions && { decisions: decisions.map((one) => ({ timeMs: one.timeMs, text: scalingDecisionText(one) })) }),
     };
   }
 }
 
 /** Returns the function that answers peers' requests for this node's report. */
 export function createHealthReportHandler(info: ServerInfo): (isDetailed: boolean) => Uint8Array {
-  const reporter = new MemberReporter(info);
+  const reporter = new MemberHealthReporter(info);
   return (isDetailed) => {
     const report = reporter.report(isDetailed);
     const { details } = report;

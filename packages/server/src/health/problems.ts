@@ -5,7 +5,7 @@ import type { NodeStatus } from '../status.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockSkewProblem, clockSetBackProblem } from './clock-text.ts';
 import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
-import { closedDatabaseProblems, databaseSizeProblems } from './database-text.ts';
+import { closedForLayoutChangeProblems, databaseSizeProblems } from './database-text.ts';
 
 /** Returns one line per problem, with its remedy. Empty if the ring is healthy. */
 export function ringProblems({ ring, answers }: ClusterView): string[] {
@@ -51,7 +51,7 @@ export function ringProblems({ ring, answers }: ClusterView): string[] {
   return [
     ...problems,
     ...ring.members.flatMap(downMemberProblem),
-    ...closedDatabaseProblems(ring.databases?.closed ?? []),
+    ...closedForLayoutChangeProblems(ring.databases?.closed ?? []),
   ];
 }
 

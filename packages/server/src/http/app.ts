@@ -4,7 +4,7 @@ import { addApiRoutes } from './api.ts';
 import type { HttpApp, HttpContext, HttpEnv } from './context.ts';
 import type { HttpExchange } from './http-exchange.ts';
 import { HttpError } from './http-error.ts';
-import { addLivePageRoutes } from './page/routes.ts';
+import { addStatusPageRoutes } from './page/routes.ts';
 import { errorResponse } from './responses.ts';
 
 const METHODS = ['GET', 'PUT', 'POST', 'DELETE'];
@@ -14,7 +14,7 @@ export function createApp(context: HttpContext, failed: (error: unknown) => Resp
   // Match the path as it was sent, because decoding it or resolving its dot segments would change the key in it.
   const app = new OpenAPIHono<HttpEnv>({ getPath: (_request, options) => (options as { env: HttpExchange }).env.path });
   addApiRoutes(app, context.info.table, context.info.version);
-  addLivePageRoutes(app, context);
+  addStatusPageRoutes(app, context);
   app.notFound(({ env }) => unmatched(app, env.path));
   app.onError(failed);
   return app;

@@ -2,7 +2,7 @@
 import { argsFromValues, isKeywordArg } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
 import type { CommandTable } from '@torc/commands/table/command-table';
-import type { CommandArguments } from './in-memory-command-link.ts';
+import type { CommandArguments } from './in-memory-client-socket.ts';
 
 /** Matches names exactly as `dispatch` does. Returns `undefined` for an unknown command or subcommand. */
 export function lookUpCommand(table: CommandTable, [name = '', word]: CommandArguments): Command | undefined {

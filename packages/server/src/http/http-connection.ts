@@ -13,11 +13,11 @@ import type { ServerInfo } from '../admin/server-info.ts';
 import type { ClientSocket } from '../net/client-socket.ts';
 import type { Connection } from '../resp/connection.ts';
 import type { ConnectionHost } from '../resp/connection/connection-host.ts';
-import { type EvictableBufferOwner, BufferUsage } from '../resp/connection/buffer-memory-limit.ts';
-import { InMemoryCommandLink } from './in-memory-command-link.ts';
+import { type EvictableBufferOwner, ConnectionBufferUsage } from '../resp/connection/buffer-memory-limit.ts';
+import { InMemoryClientSocket } from './in-memory-client-socket.ts';
 import { HttpError } from './http-error.ts';
 import { MAX_BODY_BYTES, MAX_QUEUED_REQUESTS } from './limits.ts';
-import { Login } from './login.ts';
+import { HttpSessionAuthenticator } from './login.ts';
 
 /** Resolves when the whole response has been handed to the socket. */
 export type RequestListener = (incoming: IncomingMessage, outgoing: ServerResponse) => Promise<void>;
@@ -25,8 +25,8 @@ export type RequestListener = (incoming: IncomingMessage, outgoing: ServerRespon
 export class HttpConnection implements EvictableBufferOwner {
   readonly info: ServerInfo;
   readonly session: Session;
-  readonly link: InMemoryCommandLink;
-  readonly login: Login;
+  readonly link: InMemoryClientSocket;
+  readonly login: HttpSessionAuthenticator;
   /** The response in progress. */
   current: ServerResponse | undefined;
   readonly #host: ConnectionHost;
@@ -34,8 +34,8 @@ export class HttpConnection implements EvictableBufferOwner {
   readonly #resp: Connection;
   readonly #listener: RequestListener;
   readonly #queue: ServerResponse[] = [];
-  readonly #held: BufferUsage<EvictableBufferOwner>;
-  readonly #unsent: BufferUsage<EvictableBufferOwner>;
+  readonly #held: ConnectionBufferUsage<EvictableBufferOwner>;
+  readonly #unsent: ConnectionBufferUsage<EvictableBufferOwner>;
   #cancellation: AbortController | undefined;
   #failBody: ((error: HttpError) => void) | undefined;
 
@@ -49,9 +49,9 @@ export class HttpConnection implements EvictableBufferOwner {
     this.#host = host;
     this.#socket = socket;
     this.#listener = listener;
-    this.#held = new BufferUsage(host.inputMemory, this);
-    this.#unsent = new BufferUsage(host.outputMemory, this);
-    this.link = new InMemoryCommandLink(socket, {
+    this.#held = new ConnectionBufferUsage(host.inputMemory, this);
+    this.#unsent = new ConnectionBufferUsage(host.outputMemory, this);
+    this.link = new InMemoryClientSocket(socket, {
       onBufferedBytes: (bytes) => this.#held.set(bytes, true),
       ended: () => this.#ended(),
     });
@@ -59,7 +59,7 @@ export class HttpConnection implements EvictableBufferOwner {
     this.session = this.#resp.session;
     this.session.isHttp = true;
     this.session.libraryName = 'http';
-    this.login = new Login(host.info.access, this.session);
+    this.login = new HttpSessionAuthenticator(host.info.access, this.session);
   }
 
   /** Aborts when the current response is closed, or the node ends the connection. */

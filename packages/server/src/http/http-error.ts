@@ -2,7 +2,7 @@
 import type { ErrorReply } from '@torc/wire/resp/reply';
 
 /** Most codes are those of RESP error replies. A code that is not listed, such as one that a script chose, is a 400. */
-export const STATUS_OF_CODE = {
+export const HTTP_STATUS_BY_ERROR_CODE = {
   ERR: 400,
   CROSSSLOT: 400,
   EXECABORT: 400,
@@ -39,9 +39,9 @@ export const STATUS_OF_CODE = {
   DISKFULL: 507,
 } as const;
 
-export type ErrorCode = keyof typeof STATUS_OF_CODE;
+export type ErrorCode = keyof typeof HTTP_STATUS_BY_ERROR_CODE;
 
-const STATUSES: ReadonlyMap<string, number> = new Map(Object.entries(STATUS_OF_CODE));
+const STATUSES: ReadonlyMap<string, number> = new Map(Object.entries(HTTP_STATUS_BY_ERROR_CODE));
 
 /** RESP has no code for data that exceeds a size limit, and a leader's refusal arrives only as its reply. */
 const SIZE_REFUSAL = /^ERR ((?:(?:key|value|element) too long|(?:command|transaction) too large)\b.*)$/s;
@@ -75,7 +75,7 @@ export class HttpError extends Error {
   }
 
   get status(): number {
-    return STATUSES.get(this.#code) ?? STATUS_OF_CODE.ERR;
+    return STATUSES.get(this.#code) ?? HTTP_STATUS_BY_ERROR_CODE.ERR;
   }
 
   toJSON(): ErrorFields {

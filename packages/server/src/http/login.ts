@@ -10,7 +10,7 @@ import { HttpError } from './http-error.ts';
 
 const AUTHORIZATION = /^(basic|bearer)(?: +(.*))?$/i;
 
-export class Login {
+export class HttpSessionAuthenticator {
   readonly #access: ClientAuthenticator;
   readonly #session: Session;
   /**

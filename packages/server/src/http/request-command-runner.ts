@@ -4,7 +4,7 @@ import { CommandPermissions } from '@torc/commands/acl/command-permissions';
 import { argsFromValues } from '@torc/commands/args';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { useDefaultConsistencyLevels } from '../resp/connection/new-session.ts';
-import type { CommandArguments } from './in-memory-command-link.ts';
+import type { CommandArguments } from './in-memory-client-socket.ts';
 import { lookUpCommand } from './command-lookup.ts';
 import type { HttpConnection } from './http-connection.ts';
 import { HttpError } from './http-error.ts';

@@ -2,7 +2,7 @@
 import { type RouteConfig, z } from '@hono/zod-openapi';
 import type { HttpApp } from './context.ts';
 import type { HttpExchange } from './http-exchange.ts';
-import { STATUS_OF_CODE } from './http-error.ts';
+import { HTTP_STATUS_BY_ERROR_CODE } from './http-error.ts';
 
 /** Its `responses` list only successes. The errors are the same for all routes. */
 export type Route = RouteConfig;
@@ -30,16 +30,16 @@ export function addRoute(app: HttpApp, route: Route, handler: Handler): void {
 export function registerErrorResponses({ openAPIRegistry }: HttpApp): void {
   openAPIRegistry.register('Error', ERROR);
   for (const status of errorStatuses()) {
-    const codes = Object.entries(STATUS_OF_CODE).flatMap(([code, one]) => (one === status ? [code] : []));
+    const codes = Object.entries(HTTP_STATUS_BY_ERROR_CODE).flatMap(([code, one]) => (one === status ? [code] : []));
     openAPIRegistry.registerComponent('responses', `Error${status}`, {
-      description: `${codes.join(', ')}${status === STATUS_OF_CODE.ERR ? ', or any other code' : ''}`,
+      description: `${codes.join(', ')}${status === HTTP_STATUS_BY_ERROR_CODE.ERR ? ', or any other code' : ''}`,
       content: { 'application/json': { schema: { $ref: '#/components/schemas/Error' } } },
     });
   }
 }
 
 function errorStatuses(): number[] {
-  return [...new Set(Object.values(STATUS_OF_CODE))];
+  return [...new Set(Object.values(HTTP_STATUS_BY_ERROR_CODE))];
 }
 
 function errorRef(status: number): { $ref: string } {

@@ -14,7 +14,7 @@ import type { Topology } from '@torc/node/admin/ring-api';
 import { readSmallText, replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
 import type { NodeLog } from '../log/node-log.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
-import { requestAddresses } from './member-requests.ts';
+import { requestMemberAddresses } from './member-requests.ts';
 import { MemberAddresses, type AddressChange } from './member-addresses.ts';
 import { addressText, parseAddress } from '../settings/node-address.ts';
 import { type PeerListEntry, MAX_MEMBERS, PeerListError } from '../settings/peer-list.ts';
@@ -30,7 +30,7 @@ const RETRY_INTERVAL_MS = 1000;
 const ADDRESSES_FILE = 'cluster/addresses';
 const MAX_BYTES = MAX_MEMBERS * 1024;
 
-export interface AddressExchangeDeps {
+export interface MemberAddressExchangeDeps {
   readonly node: string;
   /** Returns the latest topology. It is read on every use, because a new member is dialled as soon as it is added. */
   readonly topology: () => Topology;
@@ -47,10 +47,10 @@ export interface AddressExchangeDeps {
   readonly log: NodeLog;
 }
 
-export class AddressExchange {
+export class MemberAddressExchange {
   /** The node's expiry clock. Set once the node has been created. */
   wallMs: (() => number) | undefined;
-  readonly #deps: AddressExchangeDeps;
+  readonly #deps: MemberAddressExchangeDeps;
   readonly #addresses: MemberAddresses;
   #topology: Topology;
   #members: readonly PeerListEntry[];
@@ -66,9 +66,9 @@ export class AddressExchange {
   #timer: Timer | undefined;
   #saved: Promise<void> = Promise.resolve();
 
-  constructor(deps: AddressExchangeDeps) {
+  constructor(deps: MemberAddressExchangeDeps) {
     const { node, founders, disk, log, clock } = deps;
-    const moves = readAddressChanges(disk);
+    const moves = readAddressChangesFile(disk);
     if (moves === undefined) log.emit('addresses-not-kept', { error: 'the file is damaged' });
     this.#deps = deps;
     this.#topology = deps.topology();
@@ -152,7 +152,7 @@ export class AddressExchange {
     const { signal } = this.#end;
     const told = this.#isAnnouncing ? this.addresses.of(own) : undefined;
     const question = { kind: 'roll-call', clusterId, ...(told && { address: told }) } as const;
-    const presence = await requestAddresses(dialer, {
+    const presence = await requestMemberAddresses(dialer, {
       address,
       question,
       signal,
@@ -196,7 +196,7 @@ export class AddressExchange {
 
   async #save(): Promise<void> {
     try {
-      await writeAddressChanges(this.#deps.disk, this.addresses.addressChanges);
+      await writeAddressChangesFile(this.#deps.disk, this.addresses.addressChanges);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.#deps.log.emit('addresses-not-kept', { error: error.message });
@@ -224,7 +224,7 @@ export class AddressExchange {
  * `undefined` if the file is damaged. The node can still start in that case, because the members announce their
  * addresses again.
  */
-export function readAddressChanges(disk: Disk): readonly AddressChange[] | undefined {
+export function readAddressChangesFile(disk: Disk): readonly AddressChange[] | undefined {
   const text = readSmallText(disk, ADDRESSES_FILE, MAX_BYTES);
   if (text === undefined) return [];
   try {
@@ -241,7 +241,7 @@ export function readAddressChanges(disk: Disk): readonly AddressChange[] | undef
 }
 
 /** Resolves when the file is durable. */
-export function writeAddressChanges(disk: Disk, moves: readonly AddressChange[]): Promise<void> {
+export function writeAddressChangesFile(disk: Disk, moves: readonly AddressChange[]): Promise<void> {
   return replaceSmallFile(disk, ADDRESSES_FILE, asciiBytes(textOf(moves)));
 }
 

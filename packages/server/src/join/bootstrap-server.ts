@@ -7,9 +7,9 @@ import type { Socket } from 'node:net';
 import { printableText } from '@torc/base/bytes';
 import { PROTOCOL_ERROR, COMMAND_READY, RespDecoder } from '@torc/wire/resp/decoder';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { type ClientPortOptions, ClientPorts } from '../net/client-ports.ts';
+import { type ClientPortOptions, ClientPortListeners } from '../net/client-ports.ts';
 import { SystemClock } from '../ports/clock-system.ts';
-import { encodeJoinAnswer, JoinRefusal, type JoinAnswer, refusalReply } from './join-answer.ts';
+import { encodeJoinAnswer, JoinRefusal, type JoinAnswer, joinRefusalReplyText } from './join-answer.ts';
 import { type PeerListEntry, parseMember } from '../settings/peer-list.ts';
 
 /** Maximum number of open connections. Further ones are closed immediately. */
@@ -35,13 +35,13 @@ export class BootstrapServer {
   node: JoinRequestHandler | undefined;
   port = 0;
   readonly #clock = new SystemClock();
-  readonly #ports: ClientPorts;
+  readonly #ports: ClientPortListeners;
   readonly #takesJoins: boolean;
   readonly #sockets = new Set<Socket>();
 
   private constructor(options: ClientPortOptions, takesJoins: boolean) {
     this.#takesJoins = takesJoins;
-    this.#ports = new ClientPorts(this.#clock, options, {
+    this.#ports = new ClientPortListeners(this.#clock, options, {
       freeSlots: () => MAX_CONNECTIONS - this.#sockets.size,
       take: (socket) => this.#accept(socket),
       refuse: (socket) => void socket.destroy(),
@@ -112,7 +112,7 @@ export function writeJoinReply({ answer }: Pick<JoinRequestHandler, 'answer'>, t
   try {
     reply.text(encodeJoinAnswer(answer(parseMember(text))));
   } catch (error) {
-    reply.error(refusalReply(error).slice(1));
+    reply.error(joinRefusalReplyText(error).slice(1));
   }
 }
 

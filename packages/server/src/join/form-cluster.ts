@@ -14,11 +14,14 @@ import type { Disk } from '@torc/base/ports/disk';
 import type { PeerIdentity } from '@torc/base/ports/transport';
 import {
   MembershipError,
-  requireUnusedDirectory,
+  requireUnusedDataDirectory,
   enrolAdmittedNode,
   requireNotRemovedFromRing,
 } from '@torc/node/membership/enrol';
-import { initialDatabaseLayouts, type PinnedDatabaseLayouts } from '@torc/node/membership/initial-database-layouts';
+import {
+  initialDatabaseLayouts,
+  type OperatorPinnedDatabaseLayouts,
+} from '@torc/node/membership/initial-database-layouts';
 import { encodeTopology, firstTopology } from '@torc/node/membership/first-topology';
 import { readIdentity } from '@torc/node/membership/identity-file';
 import { readTopology, decodeTopologyFile } from '@torc/node/membership/topology-file';
@@ -35,10 +38,10 @@ import { FsDisk } from '../ports/disk-fs.ts';
 import { PeerPort } from '../ports/transport-tcp.ts';
 import { type SecurityOptions, requireSecureBind } from '../secure-bind.ts';
 import { clientTlsSettings } from '../tls/node-tls.ts';
-import { type JoinSuccess, Joiner } from './joiner.ts';
+import { type JoinSuccess, RingJoinRetryLoop } from './ring-join-retry-loop.ts';
 import { BootstrapServer } from './bootstrap-server.ts';
 import { BootstrapRegistry } from './bootstrap-registry.ts';
-import { joinAdmittedAnswer, joinReply, JoinRefusal } from './join-answer.ts';
+import { joinAdmittedAnswer, replyTextForJoinRequest, JoinRefusal } from './join-answer.ts';
 import { readMembers, type StoredMembers, writeMembers } from '../directory/members-file.ts';
 import { parseAddress } from '../settings/node-address.ts';
 import { type AddressOptions, hostToAdvertise, ownAddress, type OwnAddress } from '../settings/own-address.ts';
@@ -50,7 +53,7 @@ import { allMembersHaveAddresses, toJoiningNode, membersWithAddresses } from './
 
 const IDLE_TIMEOUT_MS = 3000;
 
-interface Bootstrap extends PinnedDatabaseLayouts {
+interface Bootstrap extends OperatorPinnedDatabaseLayouts {
   readonly expect: number;
 }
 
@@ -112,7 +115,7 @@ export async function formCluster(
   try {
     const known = knownMembers(disk);
     if (known !== undefined) return { ...peeringOf(known, existingMemberAddress(known, options), how), ...rest };
-    requireUnusedDirectory(disk);
+    requireUnusedDataDirectory(disk);
     const formed = await waitForAll(options, disk, stopped);
     return (
       formed && { ...peeringOf(await storeMembership(disk, formed.node, formed.joined), formed.address, how), ...rest }
@@ -177,14 +180,16 @@ async function waitForAll(
     const freeBytes = (): number => disk.freeBytes();
     const { join: asked, others = [] } = 'join' in how ? how : {};
     const joiner =
-      'expect' in how ? undefined : new Joiner({ own, asked, others, freeBytes, log, dialer, signal: end.signal });
+      'expect' in how
+        ? undefined
+        : new RingJoinRetryLoop({ own, asked, others, freeBytes, log, dialer, signal: end.signal });
     server.node = joiner;
     peerPort.authenticator.onRequest = (from, line) => {
       const question = parsePeerRequest(line);
       if (question?.kind === 'describe') return joiner && encodeJoinCandidate({ member: own, freeBytes: freeBytes() });
       if (question?.kind === 'roll-call' && question.address !== undefined) joiner?.onContacted(question.address);
       return question?.kind === 'join' && server.node
-        ? joinReply(server.node.answer, question.member, from)
+        ? replyTextForJoinRequest(server.node.answer, question.member, from)
         : undefined;
     };
     const formed = 'expect' in how ? found(own, how, ports, log) : joiner?.run();
@@ -236,7 +241,7 @@ function found(own: PeerListEntry, how: Bootstrap, { server, peerPort }: Ports, 
  * there are no others, or if all databases are sharded. Otherwise the founder computes the first topology, with the
  * addresses of all members.
  */
-function newRing(members: readonly PeerListEntry[], pins: PinnedDatabaseLayouts): JoinSuccess {
+function newRing(members: readonly PeerListEntry[], pins: OperatorPinnedDatabaseLayouts): JoinSuccess {
   const layouts = initialDatabaseLayouts(pins, members.length);
   if (members.length === 1 || layouts.unsharded.length === 0) return { state: 'formed', members };
   return joinAdmittedAnswer(encodeTopology(firstTopology(randomClusterId(), members.map(toJoiningNode), layouts)));

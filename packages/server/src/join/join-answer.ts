@@ -61,7 +61,7 @@ export class JoinRefusal extends Error {
 }
 
 /** Returns the reply text, with a leading `-` for an error. `from` is the sender's authenticated name. */
-export async function joinReply(
+export async function replyTextForJoinRequest(
   answer: (asker: PeerListEntry) => JoinAnswer | Promise<JoinAnswer>,
   text: string,
   from?: string,
@@ -71,12 +71,12 @@ export async function joinReply(
     if (asker.node !== (from ?? asker.node)) throw new JoinRefusal('refused', `${from} cannot join as ${asker.node}`);
     return encodeJoinAnswer(await answer(asker));
   } catch (error) {
-    return refusalReply(error);
+    return joinRefusalReplyText(error);
   }
 }
 
 /** Formats a rejection as an error reply. Rethrows any other error. */
-export function refusalReply(error: unknown): string {
+export function joinRefusalReplyText(error: unknown): string {
   if (!(error instanceof JoinRefusal || error instanceof PeerListError)) throw error;
   return `-${error instanceof JoinRefusal ? error.code.toUpperCase() : 'REFUSED'} ${error.message}`;
 }
@@ -104,7 +104,7 @@ export function parsePeerPortRedirect(reply: string): number | undefined {
  * `mayUseAddress` says whether `asker` is allowed to use the address given in its request. If `mayUseAddress` is
  * omitted, that address must equal the one in the member list.
  */
-export function memberListAnswer(
+export function joinAnswerWithMemberList(
   members: readonly PeerListEntry[],
   asker: PeerListEntry,
   mayUseAddress?: boolean,

@@ -8,7 +8,7 @@
  *    can supply the member list, so neither the server given with `--join` nor the founder has to be up.
  * 3. The joining node accepts a member list only if the list contains its name and attributes.
  */
-import { memberListAnswer, JoinRefusal, type JoinAnswer } from './join-answer.ts';
+import { joinAnswerWithMemberList, JoinRefusal, type JoinAnswer } from './join-answer.ts';
 import { REGISTRATION_TTL_MS } from './bootstrap-registry.ts';
 import { addressText } from '../settings/node-address.ts';
 import { MAX_MEMBERS, type PeerListEntry } from '../settings/peer-list.ts';
@@ -55,7 +55,7 @@ export class JoinStateMachine {
     if (answer.state === 'formed') {
       // Throw unless the received member list contains this node's name and attributes. This node's address is not
       // compared, because the member that sent the list has already checked the address.
-      memberListAnswer(answer.members, this.#own, true);
+      joinAnswerWithMemberList(answer.members, this.#own, true);
       return answer.members;
     }
     const own = addressText(this.#own);

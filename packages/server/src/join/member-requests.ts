@@ -4,12 +4,17 @@
  */
 import type { Endpoint, MemberAddress } from '@torc/base/address';
 import { DEFAULT_PEER_PROTOCOL_FEATURES } from '@torc/base/ports/transport';
-import { askServer, AskError } from '../net/ask-server.ts';
+import { sendOneRespCommand, AskError } from '../net/ask-server.ts';
 import { DialError, type PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { JoinRefusal, parsePeerPortRedirect } from './join-answer.ts';
 import { isPort } from '../settings/node-address.ts';
 import { type PeerListEntry, memberText } from '../settings/peer-list.ts';
-import { parseAddressReply, type AddressReply, parseStatusAsAddressReply, type PeerRequest } from './peer-requests.ts';
+import {
+  parseAddressReply,
+  type AddressReply,
+  parseMemberAddressesFromStatus,
+  type PeerRequest,
+} from './peer-requests.ts';
 
 export const REQUEST_TIMEOUT_MS = 3000;
 
@@ -22,7 +27,7 @@ export interface MemberRequest {
 }
 
 /** Sends an address request to a member, and returns the reply. Returns `undefined` if no node responds. */
-export async function requestAddresses(
+export async function requestMemberAddresses(
   dialer: PeerDialer,
   { address: { host, peerPort, respPort }, node, question, signal }: MemberRequest,
 ): Promise<(AddressReply & { readonly node: string }) | undefined> {
@@ -36,8 +41,8 @@ export async function requestAddresses(
     if (error.failure !== 'cut' || !dialer.credentials.methods.includes('none')) return undefined;
   }
   try {
-    return parseStatusAsAddressReply(
-      await askServer({ host, port: respPort }, ['TORC.STATUS'], { waitMs: REQUEST_TIMEOUT_MS }),
+    return parseMemberAddressesFromStatus(
+      await sendOneRespCommand({ host, port: respPort }, ['TORC.STATUS'], { waitMs: REQUEST_TIMEOUT_MS }),
     );
   } catch (error) {
     if (!(error instanceof AskError)) throw error;
@@ -87,7 +92,7 @@ export async function sendJoinRequest(
 /** Sends TORC.JOIN to the client port. Returns the reply, or an empty string if the port requires a password or TLS. */
 async function joinViaClientPort(endpoint: Endpoint, member: string): Promise<string> {
   try {
-    const reply = await askServer(endpoint, ['TORC.JOIN', member], { waitMs: REQUEST_TIMEOUT_MS });
+    const reply = await sendOneRespCommand(endpoint, ['TORC.JOIN', member], { waitMs: REQUEST_TIMEOUT_MS });
     return /^-(NOAUTH|NOPERM) /.test(reply) ? '' : reply;
   } catch (error) {
     // If the server accepted the connection and then closed it, assume that the port requires TLS.

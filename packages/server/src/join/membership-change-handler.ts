@@ -13,12 +13,12 @@ import type {
 import { AskError } from '../net/ask-server.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { queryJoinCandidate } from './query-join-candidate.ts';
-import type { PinnedDatabaseLayouts } from '../settings/database-list.ts';
+import type { OperatorPinnedDatabaseLayouts } from '../settings/database-list.ts';
 import type { JoinCandidate, SupportedPeerFeatures } from './peer-requests.ts';
 
 export type MembershipChangeCommand =
   /** `pins` are allowed only when the addition converts a standalone node into a ring. */
-  | { readonly kind: 'add'; readonly at: MemberAddress; readonly pins?: PinnedDatabaseLayouts }
+  | { readonly kind: 'add'; readonly at: MemberAddress; readonly pins?: OperatorPinnedDatabaseLayouts }
   | { readonly kind: 'replace'; readonly node: string; readonly at: MemberAddress }
   | Exclude<MemberChangeRequest, { readonly kind: 'add' | 'replace' }>;
 
@@ -30,7 +30,7 @@ export interface MembershipChangeHandler {
 }
 
 /** Refuses a new member for a ring that may have collections, if its release cannot store them. */
-export function refusalIfReleaseTooOld(
+export function joinRefusalIfReleaseTooOld(
   node: string,
   { features = [] }: SupportedPeerFeatures,
 ): RefusedTopologyChange | undefined {

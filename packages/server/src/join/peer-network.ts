@@ -19,14 +19,19 @@ import { peerRefusalLogger } from '../log/peer-refusals.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { PeerDialer, type PeerEndpoint } from '../peer-auth/peer-dialer.ts';
 import { PeerPort, tcpTransport } from '../ports/transport-tcp.ts';
-import { joinReply } from './join-answer.ts';
+import { replyTextForJoinRequest } from './join-answer.ts';
 import { addressText } from '../settings/node-address.ts';
 import { type AddressOptions, ownAddress, type OwnAddress } from '../settings/own-address.ts';
-import { type PeerListEntry, PeerListError, randomClusterId, type RingSettings } from '../settings/peer-list.ts';
+import {
+  type PeerListEntry,
+  PeerListError,
+  randomClusterId,
+  type RingCreationSettings,
+} from '../settings/peer-list.ts';
 import { parsePeerRequest } from './peer-requests.ts';
 import { RingMembershipHandler } from './ring-membership-handler.ts';
 import { ShardingLayoutSelector } from './sharding-layout-selector.ts';
-import { AddressExchange } from './address-exchange.ts';
+import { MemberAddressExchange } from './address-exchange.ts';
 
 export { MembershipError, REJOIN_ADVICE, requireNotRemovedFromRing };
 export { ProcessSupersededError } from '@torc/node/membership/stale-disk-check';
@@ -37,7 +42,7 @@ export { ProcessSupersededError } from '@torc/node/membership/stale-disk-check';
  */
 const TIMEOUT_MS = 1000;
 
-export interface PeerSettings extends RingSettings {
+export interface PeerSettings extends RingCreationSettings {
   readonly node: string;
   /**
    * The members with which the ring was created, as returned by `parsePeerList`. Members that were added later are not
@@ -85,7 +90,7 @@ export class PeerNetwork {
   readonly #dialer: PeerDialer;
   readonly #log: NodeLog;
   readonly #refused: ReturnType<typeof peerRefusalLogger>;
-  #addressExchange: AddressExchange | undefined;
+  #addressExchange: MemberAddressExchange | undefined;
   /** The running node and its handler for membership changes. Undefined until `serve` is called. */
   #serving: { readonly member: RingMember; readonly changes: RingMembershipHandler } | undefined;
 
@@ -120,7 +125,16 @@ export class PeerNetwork {
     });
     const [port, dialer, log] = [this.port, this.#dialer, this.#log];
     const newest = (): Topology => this.#serving?.member.ring.topology ?? topology;
-    const addressExchange = new AddressExchange({ node, topology: newest, founders, seed, dialer, clock, disk, log });
+    const addressExchange = new MemberAddressExchange({
+      node,
+      topology: newest,
+      founders,
+      seed,
+      dialer,
+      clock,
+      disk,
+      log,
+    });
     this.#addressExchange = addressExchange;
     await requireNoDuplicate(addressExchange, node, this.own.advertised);
     addressExchange.announce(this.own.advertised);
@@ -146,7 +160,7 @@ export class PeerNetwork {
     member: RingMember,
     ring: RingApi,
     mayJoin: (node: string) => boolean,
-  ): { readonly addressExchange: AddressExchange; readonly changes: RingMembershipHandler } {
+  ): { readonly addressExchange: MemberAddressExchange; readonly changes: RingMembershipHandler } {
     const addressExchange = this.#addressExchange;
     assert(addressExchange !== undefined, 'a member is enrolled before it serves');
     const changes = new RingMembershipHandler({
@@ -185,7 +199,11 @@ export class PeerNetwork {
     }
     const changes = this.#serving?.changes;
     if (question?.kind !== 'join' || changes === undefined) return undefined;
-    return joinReply((asker) => changes.admit(asker, question.freeBytes, question), question.member, from);
+    return replyTextForJoinRequest(
+      (asker) => changes.admit(asker, question.freeBytes, question),
+      question.member,
+      from,
+    );
   }
 
   readonly #onAuthFailure = (node: string, why: string): void => this.#refused({ node }, why);
@@ -201,7 +219,11 @@ export class PeerNetwork {
  * running member knows. In that case the older of the two processes stops at its next peer handshake
  * (`@torc/node/membership/stale-disk-check`).
  */
-async function requireNoDuplicate(addressExchange: AddressExchange, node: string, own: MemberAddress): Promise<void> {
+async function requireNoDuplicate(
+  addressExchange: MemberAddressExchange,
+  node: string,
+  own: MemberAddress,
+): Promise<void> {
   const others = Object.entries(addressExchange.addresses.all).filter(([name]) => name !== node);
   await withTimeout(Promise.all(others.map(([name, address]) => addressExchange.queryAt(address, name))));
   const elsewhere = addressExchange.addresses

@@ -87,7 +87,7 @@ export function parseAddressReply(line: string): AddressReply | undefined {
  * Extracts a node's name, clock reading and known member addresses from its `TORC.STATUS` output. This is the fallback
  * for older releases, which do not answer the dedicated address request (`roll-call`).
  */
-export function parseStatusAsAddressReply(text: string): (AddressReply & { readonly node: string }) | undefined {
+export function parseMemberAddressesFromStatus(text: string): (AddressReply & { readonly node: string }) | undefined {
   const status = fieldsOf(jsonOf(text));
   const { node, clusterId } = fieldsOf(status['ring']);
   const presence = addressReplyOf({ ...status, clusterId });

@@ -4,7 +4,7 @@
  * error message can refer to the port that the operator typed.
  */
 import { type Endpoint, endpointText, type MemberAddress } from '@torc/base/address';
-import { AskError, askServer } from '../net/ask-server.ts';
+import { AskError, sendOneRespCommand } from '../net/ask-server.ts';
 import { DialError, type DialFailure, type PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { REQUEST_TIMEOUT_MS, withRequestTimeout } from './member-requests.ts';
 import { addressText, isPort } from '../settings/node-address.ts';
@@ -76,7 +76,7 @@ async function explain(dialer: PeerDialer, typed: Endpoint, peerPort: number, fa
 /** Sends PING and returns the reply, or an empty string if the port uses TLS or does not speak RESP. */
 async function ping(endpoint: Endpoint): Promise<string> {
   try {
-    return await askServer(endpoint, ['PING'], { waitMs: REQUEST_TIMEOUT_MS });
+    return await sendOneRespCommand(endpoint, ['PING'], { waitMs: REQUEST_TIMEOUT_MS });
   } catch (error) {
     if (!(error instanceof AskError)) throw error;
     return '';

@@ -6,7 +6,7 @@
  * 2. Every change writes the addresses of all members into the topology, so an admitted node needs no member list.
  */
 import type { MemberAddress } from '@torc/base/address';
-import { FEATURE_DATABASE_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { FEATURE_DATABASE_SHARD_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import type {
   MembershipChangeOptions,
@@ -16,13 +16,13 @@ import type {
 } from '@torc/node/admin/change-results';
 import { MIN_FORMAT_FOR_LAYOUT_CHANGES } from '@torc/node/admin/database-api';
 import type { RingApi } from '@torc/node/admin/ring-api';
-import { mayShardOnNextJoin } from '@torc/node/admin/sharding-on-growth';
+import { mayShardDatabaseOnNextJoin } from '@torc/node/admin/sharding-on-growth';
 import type { RingView } from '@torc/node/membership/ring-view';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { havePortConflict } from './bootstrap-registry.ts';
 import {
   joinAdmittedAnswer,
-  memberListAnswer,
+  joinAnswerWithMemberList,
   redirectToPeerPortError,
   type JoinAnswer,
   JoinRefusal,
@@ -31,18 +31,18 @@ import {
   fetchJoinCandidateOrRefusal,
   type MembershipChangeHandler,
   type MembershipChangeCommand,
-  refusalIfReleaseTooOld,
+  joinRefusalIfReleaseTooOld,
 } from './membership-change-handler.ts';
 import { addressText } from '../settings/node-address.ts';
 import { type PeerListEntry, MAX_MEMBERS } from '../settings/peer-list.ts';
 import type { SupportedPeerFeatures } from './peer-requests.ts';
-import type { AddressExchange } from './address-exchange.ts';
+import type { MemberAddressExchange } from './address-exchange.ts';
 import { allMembersHaveAddresses, toJoiningNode } from './topology-members.ts';
 
 export interface RingMembershipHandlerDeps {
   readonly ring: RingApi;
   readonly view: RingView;
-  readonly addressExchange: AddressExchange;
+  readonly addressExchange: MemberAddressExchange;
   readonly dialer: PeerDialer;
   /** The ring's founding members, as given to this node at startup. */
   readonly founders: readonly PeerListEntry[];
@@ -91,8 +91,8 @@ export class RingMembershipHandler implements MembershipChangeHandler {
       throw redirectToPeerPortError(asker.node, addresses.of(ring.nameOf(ring.actor))?.peerPort ?? 0);
     const mayReturn = addresses.mayRejoin(asker.node, asker, ring.monotonicMs());
     const isListEnough = !allMembersHaveAddresses(view.topology) && ring.databases.isAlwaysSharded;
-    if (isListEnough) return memberListAnswer(founders, asker, mayReturn);
-    memberListAnswer(members, asker, mayReturn);
+    if (isListEnough) return joinAnswerWithMemberList(founders, asker, mayReturn);
+    joinAnswerWithMemberList(members, asker, mayReturn);
     if (allMembersHaveAddresses(view.topology)) return joinAdmittedAnswer(view.bytes);
     // The member list does not say which databases are unsharded, so the asker needs the topology, with addresses.
     void ring.growth.storeAddresses({ addresses: this.#addresses() });
@@ -150,11 +150,11 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     const { topology } = this.#deps.view;
     const { allowsCollections, formatNumber } = topology;
     if (
-      (formatNumber >= MIN_FORMAT_FOR_LAYOUT_CHANGES || mayShardOnNextJoin(topology)) &&
-      release.features?.includes(FEATURE_DATABASE_LAYOUT_CHANGES) !== true
+      (formatNumber >= MIN_FORMAT_FOR_LAYOUT_CHANGES || mayShardDatabaseOnNextJoin(topology)) &&
+      release.features?.includes(FEATURE_DATABASE_SHARD_LAYOUT_CHANGES) !== true
     )
       return { refused: 'invalid', message: `${node} runs an older release than this ring needs: upgrade it first` };
-    return allowsCollections === true ? refusalIfReleaseTooOld(node, release) : undefined;
+    return allowsCollections === true ? joinRefusalIfReleaseTooOld(node, release) : undefined;
   }
 
   /** Returns the reason why a new member cannot use this address, if there is one. */

@@ -5,9 +5,9 @@
  */
 import { type InitialDatabaseLayouts, initialDatabaseLayouts } from '@torc/node/membership/initial-database-layouts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
-import { requestAddresses } from './member-requests.ts';
+import { requestMemberAddresses } from './member-requests.ts';
 import { parseDatabaseList } from '../settings/database-list.ts';
-import { membershipFromPeerList, type PeerListEntry, type RingSettings } from '../settings/peer-list.ts';
+import { membershipFromPeerList, type PeerListEntry, type RingCreationSettings } from '../settings/peer-list.ts';
 
 /** It is short, so that an unreachable member does not delay the start. */
 const TIMEOUT_MS = 1000;
@@ -20,7 +20,7 @@ export const LEGACY_SHARDING_LAYOUTS: readonly InitialDatabaseLayouts[] = [
 
 export interface ShardingLayoutCandidate {
   readonly clusterId: string;
-  readonly settings: RingSettings;
+  readonly settings: RingCreationSettings;
 }
 
 /**
@@ -29,9 +29,9 @@ export interface ShardingLayoutCandidate {
  */
 export function shardingLayoutCandidates(
   members: readonly PeerListEntry[],
-  configured: RingSettings,
+  configured: RingCreationSettings,
 ): ShardingLayoutCandidate[] {
-  const candidateOf = (settings: RingSettings): ShardingLayoutCandidate => ({
+  const candidateOf = (settings: RingCreationSettings): ShardingLayoutCandidate => ({
     clusterId: membershipFromPeerList(members, '', false, settings).clusterId,
     settings,
   });
@@ -51,7 +51,7 @@ export async function findShardingLayoutOfPeers(
   const replies = await Promise.all(
     candidates.flatMap(({ clusterId }) =>
       others.map((address) =>
-        requestAddresses(dialer, { question: { kind: 'roll-call', clusterId }, signal, address }),
+        requestMemberAddresses(dialer, { question: { kind: 'roll-call', clusterId }, signal, address }),
       ),
     ),
   );

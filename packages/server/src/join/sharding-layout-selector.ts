@@ -16,11 +16,11 @@ import {
   shardingLayoutCandidates,
   findShardingLayoutOfPeers,
 } from './sharding-layout-candidates.ts';
-import { membershipFromPeerList, type PeerListEntry, type RingSettings } from '../settings/peer-list.ts';
+import { membershipFromPeerList, type PeerListEntry, type RingCreationSettings } from '../settings/peer-list.ts';
 
 const POLL_MS = 500;
 
-interface Listed extends RingSettings {
+interface Listed extends RingCreationSettings {
   readonly node: string;
   readonly members: readonly PeerListEntry[];
   readonly mayFound: boolean;

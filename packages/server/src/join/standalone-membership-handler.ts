@@ -10,7 +10,7 @@ import { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-wa
 import {
   type InitialDatabaseLayouts,
   initialDatabaseLayouts,
-  type PinnedDatabaseLayouts,
+  type OperatorPinnedDatabaseLayouts,
 } from '@torc/node/membership/initial-database-layouts';
 import { DEFAULT_PARTITION_COUNT, UNSHARDED_PARTITION_COUNT } from '@torc/node/membership/first-topology';
 import type { TorcNode } from '@torc/node/node';
@@ -22,7 +22,7 @@ import {
   fetchJoinCandidateOrRefusal,
   type MembershipChangeHandler,
   type MembershipChangeCommand,
-  refusalIfReleaseTooOld,
+  joinRefusalIfReleaseTooOld,
 } from './membership-change-handler.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
 import type { JoinCandidate } from './peer-requests.ts';
@@ -103,7 +103,7 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
   /** Converts this node into a ring, if a suitable second member is waiting at this address. */
   async #ringFor(
     at: MemberAddress,
-    pins?: PinnedDatabaseLayouts,
+    pins?: OperatorPinnedDatabaseLayouts,
   ): Promise<MembershipChangeHandler | RefusedTopologyChange> {
     const checked = await this.#check(at);
     if ('refused' in checked) return checked;
@@ -113,7 +113,7 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     return ring;
   }
 
-  #layouts(pins: PinnedDatabaseLayouts = {}): InitialDatabaseLayouts {
+  #layouts(pins: OperatorPinnedDatabaseLayouts = {}): InitialDatabaseLayouts {
     return initialDatabaseLayouts(pins, 1, this.#deps.node.buckets);
   }
 
@@ -127,7 +127,7 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     const name = own.node;
     const candidate = await fetchJoinCandidateOrRefusal(new PeerDialer(name, credentials), at);
     if ('refused' in candidate) return candidate;
-    const tooOld = refusalIfReleaseTooOld(candidate.member.node, candidate);
+    const tooOld = joinRefusalIfReleaseTooOld(candidate.member.node, candidate);
     if (tooOld !== undefined) return tooOld;
     const { member, freeBytes } = candidate;
     if (member.node === name || member.hostLabel === name) {

@@ -9,7 +9,7 @@ import type { NodeLog } from './node-log.ts';
  */
 const SLOW_FLUSH_MS = 5000;
 
-export class JobCounts extends DurationHistogram {
+export class JobCountsAndDurations extends DurationHistogram {
   done = 0;
   failed = 0;
   failedInARow = 0;
@@ -26,12 +26,14 @@ const KINDS: Readonly<Record<JobKind, true>> = {
   receive: true,
 };
 
-export class JobMonitor {
+export class BackgroundJobMonitor {
   /**
    * Counters for each kind of job. All are present from the start with value 0, because Prometheus detects no increase
    * in a series whose first sample is above 0.
    */
-  readonly stats: Map<string, JobCounts> = new Map(Object.keys(KINDS).map((kind) => [kind, new JobCounts()]));
+  readonly stats: Map<string, JobCountsAndDurations> = new Map(
+    Object.keys(KINDS).map((kind) => [kind, new JobCountsAndDurations()]),
+  );
   readonly #log: NodeLog;
   #isClosing = false;
 
@@ -42,7 +44,7 @@ export class JobMonitor {
   readonly ended = (job: string, tookMs: number, error: Error | undefined): void => {
     // Jobs are aborted during shutdown, which is not a failure.
     if (this.#isClosing) return;
-    const counts = this.stats.get(job) ?? new JobCounts();
+    const counts = this.stats.get(job) ?? new JobCountsAndDurations();
     this.stats.set(job, counts);
     counts.observe(tookMs * 1000);
     counts[error === undefined ? 'done' : 'failed'] += 1;

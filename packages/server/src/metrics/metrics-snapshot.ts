@@ -3,7 +3,7 @@ import type { DurationHistogram } from '@torc/base/duration-histogram';
 import type { RingApi, RingStats } from '@torc/node/admin/ring-api';
 import type { NodeStats, TorcNode } from '@torc/node/node';
 import { STATE_LAST_BACKUP_MS } from '@torc/storage/state-variable-ids';
-import type { JobCounts } from '../log/job-monitor.ts';
+import type { JobCountsAndDurations } from '../log/job-monitor.ts';
 import type { LogOutput } from '../log/log-output.ts';
 import type { ServerInfo } from '../admin/server-info.ts';
 
@@ -14,7 +14,7 @@ export interface MetricSources {
   /** Event loop delays. */
   readonly lags: DurationHistogram;
   /** Counters of background jobs, by kind of job. */
-  readonly jobs: ReadonlyMap<string, JobCounts>;
+  readonly jobs: ReadonlyMap<string, JobCountsAndDurations>;
   readonly logOutput?: LogOutput | undefined;
   readonly ring?: RingApi | undefined;
 }

@@ -30,7 +30,7 @@ export class AskError extends Error {
 }
 
 /** Returns the reply text, with a leading `-` for an error. Rejects with an `AskError`. */
-export async function askServer(
+export async function sendOneRespCommand(
   endpoint: Endpoint,
   words: readonly string[],
   { waitMs, remedy = '' }: { readonly waitMs: number; readonly remedy?: string },

@@ -53,7 +53,7 @@ export interface ClientConnectionAcceptor extends SocketHandler {
   freeSlots(): number;
 }
 
-export class ClientPorts {
+export class ClientPortListeners {
   failedHandshakes = 0;
   readonly #options: ClientPortOptions;
   readonly #handler: ClientConnectionAcceptor;

@@ -11,7 +11,7 @@
 import type { Clock, Timer } from '@torc/base/ports/clock';
 
 /** Maximum time that a new connection waits for admission. Published in `docs/reference/limits.md`. */
-export const MAX_WAIT_MS = 60_000;
+export const MAX_CONNECTION_ADMISSION_WAIT_MS = 60_000;
 /**
  * The burst size of the connection rate limiter, as a duration: at most this many milliseconds' worth of new
  * connections are admitted at once. It is small, so that a burst delays the connected clients only briefly.
@@ -80,7 +80,8 @@ export class ConnectionRateLimiter<T> {
     this.#tokens = Math.min(this.#burst, this.#tokens + ((nowMs - this.#filledMs) * perSecond) / 1000);
     this.#filledMs = nowMs;
     for (const queue of [this.#known, this.#unknown]) {
-      while (nowMs - (queue[0]?.sinceMs ?? nowMs) > MAX_WAIT_MS) refuse((queue.shift() as Waiting<T>).connection);
+      while (nowMs - (queue[0]?.sinceMs ?? nowMs) > MAX_CONNECTION_ADMISSION_WAIT_MS)
+        refuse((queue.shift() as Waiting<T>).connection);
     }
     for (; this.#tokens >= 1 && this.waiting > 0; this.#tokens -= 1) admit(this.#next().connection);
     this.#timer = this.waiting === 0 ? undefined : clock.setTimer(BURST_MS / 4, () => this.#admitSome());

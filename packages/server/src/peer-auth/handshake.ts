@@ -23,7 +23,7 @@ export const NONCE_BYTES = 16;
 export type AuthMethod = 'tls' | 'secret' | 'none';
 export type ConnectionPurpose = 'frames' | 'question';
 
-export interface OpeningMessage {
+export interface HandshakeOpeningMessage {
   readonly purpose: ConnectionPurpose;
   readonly method: AuthMethod;
   readonly from: string;
@@ -72,11 +72,11 @@ export function refusalText(refusal: RefusalReason): string {
 }
 
 export class DialerHandshake {
-  readonly #opening: OpeningMessage;
+  readonly #opening: HandshakeOpeningMessage;
   readonly #side: HandshakeCredentials;
   #challenge: string | undefined;
 
-  constructor(opening: OpeningMessage, side: HandshakeCredentials) {
+  constructor(opening: HandshakeOpeningMessage, side: HandshakeCredentials) {
     this.#opening = opening;
     this.#side = side;
   }
@@ -118,7 +118,7 @@ export interface AcceptorCredentials extends HandshakeCredentials {
 
 export class AcceptorHandshake {
   readonly #side: AcceptorCredentials;
-  #opening: OpeningMessage | undefined;
+  #opening: HandshakeOpeningMessage | undefined;
 
   constructor(side: AcceptorCredentials) {
     this.#side = side;
@@ -128,7 +128,7 @@ export class AcceptorHandshake {
    * The first handshake line from the connecting node, once it has been parsed. Its content may not have been
    * authenticated yet.
    */
-  get opening(): OpeningMessage | undefined {
+  get opening(): HandshakeOpeningMessage | undefined {
     return this.#opening;
   }
 
@@ -149,7 +149,7 @@ export class AcceptorHandshake {
     return method === 'secret' ? { say: `CHALLENGE ${challenge}` } : this.#welcome(opening, '');
   }
 
-  #onProof(opening: OpeningMessage, line: string): HandshakeStep {
+  #onProof(opening: HandshakeOpeningMessage, line: string): HandshakeStep {
     const { secrets, nonce, node } = this.#side;
     const proofs = PROOF.exec(line)?.[1]?.trim().split(' ');
     if (proofs === undefined) return refused('malformed');
@@ -161,18 +161,18 @@ export class AcceptorHandshake {
     return this.#welcome(opening, ` ${proofOf(common, `acceptor ${node}`, opening, nonce)}`);
   }
 
-  #welcome({ from, to }: OpeningMessage, proof: string): HandshakeStep {
+  #welcome({ from, to }: HandshakeOpeningMessage, proof: string): HandshakeStep {
     const { node } = this.#side;
     if (to !== WILDCARD_NODE_NAME && to !== node) return refused('another-node');
     return { say: `WELCOME ${node}${proof}`, end: { peer: from } };
   }
 }
 
-function openingLine({ purpose, method, from, to, nonce }: OpeningMessage): string {
+function openingLine({ purpose, method, from, to, nonce }: HandshakeOpeningMessage): string {
   return `${MAGIC} 1 ${purpose} ${method} ${from} ${to} ${nonce}`;
 }
 
-function proofOf(secret: string, role: string, opening: OpeningMessage, challenge: string): string {
+function proofOf(secret: string, role: string, opening: HandshakeOpeningMessage, challenge: string): string {
   return createHmac('sha256', secret)
     .update(`${role}\n${openingLine(opening)}\n${challenge}`)
     .digest('hex');

@@ -27,7 +27,7 @@ const ResizableBuffer = ArrayBuffer as unknown as new (
  */
 const idleWindows: Uint8Array[] = [];
 
-export class BlockAppender {
+export class BlockAlignedLogAppender {
   readonly #cached: number;
   /** A descriptor for the same file with `O_DIRECT`, or undefined if the system does not support that. */
   #direct: number | undefined;

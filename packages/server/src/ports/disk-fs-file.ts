@@ -22,7 +22,7 @@ import { InvariantError } from '@torc/base/assert';
 import { DiskError, type DiskErrorCode } from '@torc/base/errors';
 import type { AppendMode, DiskFile } from '@torc/base/ports/disk';
 import { refillSpareDescriptors } from '../process/spare-descriptors.ts';
-import { BlockAppender } from './block-appender.ts';
+import { BlockAlignedLogAppender } from './block-appender.ts';
 
 const MAX_CALL_BYTES = 1 << 30;
 
@@ -31,7 +31,7 @@ export class FsFile implements DiskFile {
   readonly #descriptor: number;
   readonly #onClose: () => void;
   readonly #requireLock: () => void;
-  #appender: BlockAppender | undefined;
+  #appender: BlockAlignedLogAppender | undefined;
   #pendingCalls = 0;
   #closed = false;
 
@@ -97,7 +97,7 @@ export class FsFile implements DiskFile {
     let written: number;
     try {
       if (append !== undefined) {
-        this.#appender ??= new BlockAppender(this.#descriptor);
+        this.#appender ??= new BlockAlignedLogAppender(this.#descriptor);
         written = this.#appender.write(from, start, length, position, append);
         if (written > 0) return written;
       }

@@ -33,7 +33,7 @@ import { assert } from '@torc/base/assert';
 import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
 import { copyOwnerAndMode, PRIVATE_MODE } from '../process/file-access.ts';
 import { systemErrorToDiskError, hardLinkErrorToDiskError, FsFile } from './disk-fs-file.ts';
-import { refillSpareDescriptors, withSpareDescriptors } from '../process/spare-descriptors.ts';
+import { refillSpareDescriptors, retryOpenWithSpareDescriptors } from '../process/spare-descriptors.ts';
 import { syncDirectory, syncDirectoryAsync } from '../process/sync-directory.ts';
 
 const MODE = 0o644;
@@ -98,7 +98,7 @@ export class FsDisk implements Disk {
   list(directory: string): string[] {
     const absolute = this.#absolute(directory);
     try {
-      return withSpareDescriptors(() => readdirSync(absolute)).sort();
+      return retryOpenWithSpareDescriptors(() => readdirSync(absolute)).sort();
     } catch (error: unknown) {
       throw systemErrorToDiskError(error, directory);
     }
@@ -166,7 +166,7 @@ export class FsDisk implements Disk {
   #file(path: string, open: (absolute: string) => number): DiskFile {
     const absolute = this.#absolute(path);
     try {
-      const descriptor = withSpareDescriptors(() => open(absolute));
+      const descriptor = retryOpenWithSpareDescriptors(() => open(absolute));
       const file = new FsFile(path, descriptor, () => this.#open.delete(file), this.#requireLock);
       this.#open.add(file);
       return file;

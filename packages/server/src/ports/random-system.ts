@@ -10,11 +10,11 @@
  */
 import { createCipheriv, createHash, randomBytes } from 'node:crypto';
 import { assert } from '@torc/base/assert';
-import { type Random, RandomBase } from '@torc/base/ports/random';
+import { type Random, AbstractRandomGenerator } from '@torc/base/ports/random';
 
 const ZEROS = new Uint8Array(1024);
 
-export class SystemRandom extends RandomBase implements Random {
+export class SystemRandom extends AbstractRandomGenerator implements Random {
   /** The generator's seed: a 16-byte AES key, followed by the 16-byte initial counter. */
   readonly #key: Uint8Array;
   #cipher: ReturnType<typeof createCipheriv> | undefined;

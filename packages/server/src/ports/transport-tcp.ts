@@ -8,11 +8,11 @@ import { NO_CREDENTIALS } from '../peer-auth/peer-credentials.ts';
 import { DialError, type DialedPeer, PeerDialer, type PeerEndpoint } from '../peer-auth/peer-dialer.ts';
 import { type PeerAuthenticatorDeps, PeerAuthenticator } from '../peer-auth/peer-authenticator.ts';
 import { FrameTransport, type FrameTransportDeps } from '../transport/frame-transport.ts';
-import type { LinkEndReason, LinkNetwork } from '../transport/link.ts';
+import type { LinkEndReason, LinkDialerAndListener } from '../transport/link.ts';
 import { TcpLink } from '../transport/tcp-link.ts';
 
 /** Called for every dial, because addresses can change. Returns `undefined` for an unknown node. */
-export type AddressBook = (address: string) => PeerEndpoint | undefined;
+export type PeerEndpointLookup = (address: string) => PeerEndpoint | undefined;
 
 /**
  * The port on which peers connect. It is bound before the transport exists, so that a port conflict aborts the start
@@ -43,7 +43,7 @@ export class PeerPort {
 
 export interface TcpTransportDeps extends Omit<FrameTransportDeps, 'network'> {
   readonly port: PeerPort;
-  readonly book: AddressBook;
+  readonly book: PeerEndpointLookup;
   /** Opens and authenticates outgoing connections. By default, no credentials are used. */
   readonly dialer?: PeerDialer;
   /**
@@ -70,7 +70,7 @@ export function tcpTransport({ port, book, dialer, onAuthFailure, ...parts }: Tc
       return 'refused';
     }
   };
-  const network: LinkNetwork = {
+  const network: LinkDialerAndListener = {
     dial: (address) => {
       const place = book(address);
       return place && { link: TcpLink.dialed(clock, (signal) => open(address, place, signal)), node: place.node };

@@ -15,7 +15,7 @@ export class CredentialError extends Error {
   override readonly name = 'CredentialError';
 }
 
-export interface ReloadListener {
+export interface CredentialReloadListener {
   reloaded(): void;
   /** Called when a reload fails. The previous content stays in use. */
   failed(problem: string): void;
@@ -48,7 +48,7 @@ export class CredentialFiles<T> {
     return this.#value;
   }
 
-  watch(listener: ReloadListener): void {
+  watch(listener: CredentialReloadListener): void {
     this.#timer = setInterval(() => this.poll(listener), POLL_MS).unref();
   }
 
@@ -56,7 +56,7 @@ export class CredentialFiles<T> {
    * Reloads the files if they have changed. A problem is reported once, and only after two consecutive checks have
    * found it. A single check could happen just after a certificate was replaced but before its key was.
    */
-  poll(listener: ReloadListener): void {
+  poll(listener: CredentialReloadListener): void {
     try {
       const texts = this.#paths.map(readCredentialFile);
       if (texts.some((text, at) => text !== this.#texts[at])) {

@@ -5,7 +5,7 @@
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fallbackOnSystemError } from './error-code.ts';
-import { withSpareDescriptors } from './spare-descriptors.ts';
+import { retryOpenWithSpareDescriptors } from './spare-descriptors.ts';
 
 /** Descriptors reserved for logs, flushes, compactions, metrics, and clients that are being rejected. */
 const RESERVED_DESCRIPTORS = 48;
@@ -68,11 +68,13 @@ export class DescriptorBudget {
  * at startup.
  */
 function openFileLimit(): number {
-  const limits = fallbackOnSystemError('', () => withSpareDescriptors(() => readFileSync('/proc/self/limits', 'utf8')));
+  const limits = fallbackOnSystemError('', () =>
+    retryOpenWithSpareDescriptors(() => readFileSync('/proc/self/limits', 'utf8')),
+  );
   const soft = /^Max open files\s+(\d+)/m.exec(limits)?.[1];
   return soft === undefined ? Number.POSITIVE_INFINITY : Number(soft);
 }
 
 function openFiles(): number {
-  return fallbackOnSystemError(0, () => withSpareDescriptors(() => readdirSync('/proc/self/fd').length));
+  return fallbackOnSystemError(0, () => retryOpenWithSpareDescriptors(() => readdirSync('/proc/self/fd').length));
 }

@@ -19,7 +19,7 @@ const OLD_GROWTH_PERCENT = 30;
 const MAX_COMPACTED_MIB = 1;
 
 /** Sets the V8 flags that limit heap growth. Call this early: the flags do not shrink a heap that has already grown. */
-export function keepHeapSmall(): void {
+export function limitV8HeapGrowth(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
   setFlagsFromString(`--heap-growing-percent=${OLD_GROWTH_PERCENT}`);
   // Disable V8's pretenuring. With pretenuring, once some objects created at one place in the code have lived long, V8

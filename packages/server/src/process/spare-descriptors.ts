@@ -20,7 +20,7 @@ export function isOutOfDescriptors(error: unknown): boolean {
  * Runs `open`. Each time it fails for lack of file descriptors, closes one of the reserved descriptors and retries.
  * Rethrows the error when none is left.
  */
-export function withSpareDescriptors<T>(open: () => T): T {
+export function retryOpenWithSpareDescriptors<T>(open: () => T): T {
   for (;;) {
     try {
       return open();

@@ -1,10 +1,12 @@
 /** Makes the entries of a directory durable. Both functions throw system errors. */
 import { closeSync, constants, fsync, fsyncSync, openSync } from 'node:fs';
 import { errorCodeOf } from './error-code.ts';
-import { refillSpareDescriptors, withSpareDescriptors } from './spare-descriptors.ts';
+import { refillSpareDescriptors, retryOpenWithSpareDescriptors } from './spare-descriptors.ts';
 
 export function syncDirectory(absolute: string): void {
-  const descriptor = withSpareDescriptors(() => openSync(absolute, constants.O_RDONLY | constants.O_DIRECTORY));
+  const descriptor = retryOpenWithSpareDescriptors(() =>
+    openSync(absolute, constants.O_RDONLY | constants.O_DIRECTORY),
+  );
   try {
     fsyncSync(descriptor);
   } catch (error: unknown) {
@@ -22,7 +24,9 @@ function hasNoDirectorySync(error: unknown): boolean {
 
 /** Syncs a directory on the thread pool. The directory is opened synchronously, because opening does not block. */
 export async function syncDirectoryAsync(absolute: string): Promise<void> {
-  const descriptor = withSpareDescriptors(() => openSync(absolute, constants.O_RDONLY | constants.O_DIRECTORY));
+  const descriptor = retryOpenWithSpareDescriptors(() =>
+    openSync(absolute, constants.O_RDONLY | constants.O_DIRECTORY),
+  );
   try {
     await new Promise<void>((resolve, reject) => {
       fsync(descriptor, (error) => (error === null || hasNoDirectorySync(error) ? resolve() : reject(error)));

@@ -35,7 +35,10 @@ const ROUND_MS = 250;
  * Finds the partitions that cannot elect a leader. Rejects with an `AskError` unless every member reports the state of
  * all its replicas, because an unreported replica might hold the best copy of a partition.
  */
-export async function findStuckPartitions(status: NodeStatus, ask: SendCommand): Promise<StuckPartition[]> {
+export async function findPartitionsUnableToElectLeader(
+  status: NodeStatus,
+  ask: SendCommand,
+): Promise<StuckPartition[]> {
   const reports = (status.ring?.members ?? []).map(async ({ node, seats }) => {
     const own = JSON.parse(await askMember(status, ask, node, [])) as PartitionReplicaReport[];
     if (own.length === seats) return [node, own] as const;
@@ -67,7 +70,7 @@ export async function recoverWithDataLoss(
     });
     await Promise.all(sent);
     await sleep(ROUND_MS);
-    stuck = (await findStuckPartitions(status, ask)).filter((one) => names.has(nameOf(one)));
+    stuck = (await findPartitionsUnableToElectLeader(status, ask)).filter((one) => names.has(nameOf(one)));
   }
   return stuck;
 }

@@ -5,7 +5,7 @@ import {
   blockingTimeoutMsOf,
 } from '@torc/commands/blocking-specs/wait-condition';
 import type { Call } from '@torc/commands/call';
-import type { Command, AsyncPreparationResult } from '@torc/commands/command';
+import type { Command, CommandPreparationResult } from '@torc/commands/command';
 import { dispatch } from '@torc/commands/dispatch';
 import { execute } from '@torc/commands/execute';
 import { MUST_FORWARD_TO_LEADER } from '@torc/commands/restart';
@@ -18,7 +18,7 @@ import type { RespDecoder } from '@torc/wire/resp/decoder';
 import { SENTINEL_PORT_COMMANDS } from '../admin/server-commands.ts';
 import type { ServerCommandCall, ServerInfo } from '../admin/server-info.ts';
 import { keysOfBufferedCommands } from './connection/pipeline-prefetch.ts';
-import type { RingPipeline } from './ring/ring-pipeline.ts';
+import type { CrossNodeCommandPipeline } from './ring/cross-node-command-pipeline.ts';
 
 /**
  * Receives a call when a command has to wait, for example for a disk read, and another call when the command can be
@@ -43,13 +43,13 @@ export class Dispatcher {
    * The result of asynchronous work, such as a disk read, that the next command needed. The result is kept here until
    * the command is retried.
    */
-  prepared: AsyncPreparationResult | undefined;
+  prepared: CommandPreparationResult | undefined;
   /** The command whose preparation step (its `begin` function) has been called, but which has not been executed yet. */
   begun: Command | undefined;
   readonly #call: ServerCommandCall;
   readonly #server: ServerInfo;
   readonly #decoder: RespDecoder;
-  readonly #ring: RingPipeline;
+  readonly #ring: CrossNodeCommandPipeline;
   readonly #listener: CommandWaitListener;
   #local: RouterApi['local'] | undefined;
   readonly #upcomingKeys = (): EngineKey[] => {
@@ -57,7 +57,12 @@ export class Dispatcher {
     return keysOfBufferedCommands(this.#decoder, this.#call.db);
   };
 
-  constructor(call: ServerCommandCall, decoder: RespDecoder, ring: RingPipeline, listener: CommandWaitListener) {
+  constructor(
+    call: ServerCommandCall,
+    decoder: RespDecoder,
+    ring: CrossNodeCommandPipeline,
+    listener: CommandWaitListener,
+  ) {
     this.#call = call;
     this.#server = call.server;
     this.#decoder = decoder;
@@ -112,7 +117,7 @@ export class Dispatcher {
 
   #route(command: Command, local: RouterApi['local']): boolean {
     const ring = this.#ring;
-    this.#call.node.announceBusy(sizeOf(this.#call, command));
+    this.#call.node.warnOfStall(sizeOf(this.#call, command));
     if (ring.any && ring.mustWaitForEarlier(command)) this.#decoder.rewind();
     else if (!ring.followsPending && this.#beginsLocally(command, local)) {
       const { broker } = this.#call.node;
@@ -178,7 +183,7 @@ export class Dispatcher {
   }
 
   /** Rewinds the decoder to the start of the command, and waits for `work`. */
-  #waitFor(work: Promise<AsyncPreparationResult | undefined>, isUnderWay: boolean): void {
+  #waitFor(work: Promise<CommandPreparationResult | undefined>, isUnderWay: boolean): void {
     this.#decoder.rewind();
     this.isWaiting = true;
     this.isUnderWay = isUnderWay;

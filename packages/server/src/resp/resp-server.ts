@@ -10,7 +10,7 @@ import { ScanCursors } from '@torc/commands/keys/scan-cursors';
 import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
 import { ScriptingState } from '@torc/commands/scripting/scripts';
 import type { TorcNode } from '@torc/node/node';
-import type { NodeListener } from '@torc/node/node-parts';
+import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import type { CommandRunner } from '@torc/node/request';
 import type { RespLimits } from '@torc/wire/resp/limits';
 import { Users } from '../acl/users.ts';
@@ -29,7 +29,7 @@ import { diskUsageBytes } from '../directory/disk-usage.ts';
 import { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { CollectionsBeingRestored } from '../backup/collections-being-restored.ts';
 import { CheckpointSaver } from '../directory/checkpoint-saver.ts';
-import { ClientPorts } from '../net/client-ports.ts';
+import { ClientPortListeners } from '../net/client-ports.ts';
 import type { ClientSocket } from '../net/client-socket.ts';
 import { remoteAddressOf, localEndpointOf, localAddressOf } from '../net/socket-addresses.ts';
 import { DEFAULT_SENTINEL_NAME } from '../serve-defaults.ts';
@@ -88,7 +88,7 @@ const WAITING_SHARE = 0.25;
  */
 const FLUSH_BYTES = 64 * 1024;
 
-export class RespServer implements NodeListener, ConnectionHost {
+export class RespServer implements CommitLogBatchListener, ConnectionHost {
   readonly node: TorcNode;
   readonly limits: RespLimits;
   readonly inputBuffers: BufferPool = new BufferPool(IDLE_INPUT_BYTES);
@@ -101,7 +101,7 @@ export class RespServer implements NodeListener, ConnectionHost {
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
   readonly #options: RespServerOptions;
-  readonly ports: ClientPorts;
+  readonly ports: ClientPortListeners;
   readonly #connections = new Map<number, Connection>();
   readonly clock: Clock;
   readonly maxWaitingBytes: number;
@@ -155,7 +155,7 @@ export class RespServer implements NodeListener, ConnectionHost {
     this.inputMemory = new BufferMemoryLimit(Math.min(half, MAX_INPUT_MEMORY_BYTES), (one) => one.dropInput());
     this.inboxes = new SubscriberInboxes(clock, this.inputMemory.maxBytes);
     this.maxWaitingBytes = this.inputMemory.maxBytes * WAITING_SHARE;
-    this.ports = new ClientPorts(clock, options, {
+    this.ports = new ClientPortListeners(clock, options, {
       freeSlots: () => Math.min(options.maxConnections, this.#descriptorLimit()) - this.#connections.size,
       take: (socket) => this.accept(this.#counted(socket)),
       refuse: (socket, canReply) => this.#refuse(this.#counted(socket), canReply ? TOO_MANY_CLIENTS : undefined),

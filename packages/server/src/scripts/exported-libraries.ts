@@ -4,7 +4,7 @@ import { RedisLibraryLoadChecker } from '@torc/commands/scripting/lua/redis-libr
 import { libraryName } from '@torc/commands/scripting/lua/shebang';
 
 /** Returns a function that is called with each library of one file, and says why it must be left out, if it must. */
-export function createLibraryRedisCompatCheck(): (code: Uint8Array) => string | undefined {
+export function createLuaLibraryRedisCompatCheck(): (code: Uint8Array) => string | undefined {
   const redis = new RedisLibraryLoadChecker();
   return (code) => {
     const source = latin1Text(code);

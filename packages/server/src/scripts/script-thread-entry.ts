@@ -1,7 +1,7 @@
 /** The entry point of a thread that runs long scripts. `script-threads.ts` is its counterpart on the main thread. */
 import { parentPort, receiveMessageOnPort, workerData } from 'node:worker_threads';
 import { assert } from '@torc/base/assert';
-import type { Invocation, ScriptHost } from '@torc/commands/scripting/lua/bridge';
+import type { ScriptInvocation, ScriptHost } from '@torc/commands/scripting/lua/bridge';
 import { Interpreter } from '@torc/commands/scripting/lua/interpreter';
 import { lowerThreadPriority } from '../process/thread-priority.ts';
 import { createHeapGauge } from './heap-gauge.ts';
@@ -26,4 +26,4 @@ const host: ScriptHost = {
   checkpoint(): void {},
 };
 
-port.on('message', (invocation: Invocation) => port.postMessage(interpreter.runToEnd(invocation, host)));
+port.on('message', (invocation: ScriptInvocation) => port.postMessage(interpreter.runToEnd(invocation, host)));

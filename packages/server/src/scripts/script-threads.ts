@@ -8,7 +8,7 @@
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads';
 import type {
   ScriptCommandRequest,
-  Invocation,
+  ScriptInvocation,
   ScriptOutcome,
   ScriptWorkers,
   WorkerScriptExecution,
@@ -37,7 +37,7 @@ type Step = ScriptCommandRequest | ScriptOutcome;
 export class ScriptThreads implements ScriptWorkers {
   #idle: { readonly thread: Thread; readonly timer: NodeJS.Timeout } | undefined;
 
-  start(invocation: Invocation): WorkerScriptExecution {
+  start(invocation: ScriptInvocation): WorkerScriptExecution {
     const idle = this.#takeIdle();
     const thread = idle?.isAlive === true ? idle : new Thread();
     let isOver = false;
@@ -100,7 +100,7 @@ class Thread {
   }
 
   /** Starts a script, or answers its last request. Resolves with what the script does next. */
-  exchange(message: Invocation | Uint8Array): Promise<Step | undefined> {
+  exchange(message: ScriptInvocation | Uint8Array): Promise<Step | undefined> {
     if (this.#failure !== undefined) return Promise.resolve(this.#failure);
     if (message instanceof Uint8Array) {
       this.#replies.postMessage(message);

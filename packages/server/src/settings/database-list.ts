@@ -4,8 +4,8 @@ import { PeerListError } from './peer-list.ts';
 
 export {
   initialDatabaseLayouts,
-  type PinnedDatabaseLayouts,
-  pinnedLayoutConflict,
+  type OperatorPinnedDatabaseLayouts,
+  pinnedDatabaseLayoutConflict,
 } from '@torc/node/membership/initial-database-layouts';
 
 /** Like `parseDatabaseNumbers`, but throws a `PeerListError` for an invalid list. */

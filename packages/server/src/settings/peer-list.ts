@@ -60,7 +60,7 @@ export function validateMemberList(list: readonly PeerListEntry[]): readonly Pee
  * The settings with which a new ring is created. They have no effect on an existing ring. Without layouts, all
  * databases are sharded.
  */
-export interface RingSettings extends Partial<InitialDatabaseLayouts> {
+export interface RingCreationSettings extends Partial<InitialDatabaseLayouts> {
   /** The names and conflict rules of the databases. Default: `DEFAULT_BUCKETS`. */
   readonly buckets?: readonly Bucket[];
   /** The partition count, if lower than the default. Must be a power of two. */
@@ -78,7 +78,7 @@ export function membershipFromPeerList(
   list: readonly PeerListEntry[],
   node: string,
   mayFound: boolean,
-  { buckets = DEFAULT_BUCKETS, partitions, unsharded = [], shardsOnGrowth = false }: RingSettings = {},
+  { buckets = DEFAULT_BUCKETS, partitions, unsharded = [], shardsOnGrowth = false }: RingCreationSettings = {},
 ): EnrolOptions {
   const others = [
     bucketText(buckets),

@@ -2,7 +2,7 @@
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext, type SecureContext } from 'node:tls';
 import { CredentialError, CredentialFiles } from '../process/credential-files.ts';
-import { type CertificateChainAndCas, checkReloadForLockout, SERVER_AUTH_OID } from './lockout.ts';
+import { type CertificateChainAndCas, checkCertificateReloadForLockout, SERVER_AUTH_OID } from './lockout.ts';
 
 export interface CertificatePaths {
   readonly certFile: string;
@@ -50,7 +50,7 @@ export function loadCertificates(paths: CertificatePaths, node?: string): Certif
     // name. If such a node uses TLS for peers, the expected name is taken from its current certificate.
     const name = node ?? (current && peerCaFile !== undefined ? nodeNameOf(current.own) : undefined);
     const loaded = parseCertificates(paths, (path) => texts[files.indexOf(path)] ?? '', name);
-    const lockout = current && checkReloadForLockout(loaded, current, paths, Date.now());
+    const lockout = current && checkCertificateReloadForLockout(loaded, current, paths, Date.now());
     if (lockout !== undefined) throw new CredentialError(lockout);
     return loaded;
   });

@@ -29,7 +29,7 @@ export const SERVER_AUTH_OID = '1.3.6.1.5.5.7.3.1';
  * Checks whether switching from the `current` certificates to `next` would lock out clients or peers. Returns a
  * description of the problem, or `undefined` if the switch is safe.
  */
-export function checkReloadForLockout(
+export function checkCertificateReloadForLockout(
   next: CertificateChainAndCas,
   current: CertificateChainAndCas,
   files: CertificateFileNames,

@@ -15,7 +15,7 @@ import type {
 } from '@torc/base/ports/transport';
 import { HEADER_BYTES } from '@torc/wire/frame/frame';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import type { ByteLink, LinkNetwork } from './link.ts';
+import type { ByteLink, LinkDialerAndListener } from './link.ts';
 import { PeerConnection, type PeerConnectionContext } from './peer-connection.ts';
 
 export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
@@ -47,7 +47,7 @@ export interface FrameTransportDeps {
   readonly identity: PeerIdentity;
   /** This node's own address. */
   readonly address: string;
-  readonly network: LinkNetwork;
+  readonly network: LinkDialerAndListener;
   readonly limits?: TransportLimits;
   /** Called for every rejected peer. */
   readonly refused?: RefusalListener;
@@ -59,7 +59,7 @@ export class FrameTransport implements Transport, PeerConnectionContext {
   readonly identity: PeerIdentity;
   readonly refused: RefusalListener;
   readonly #address: string;
-  readonly #network: LinkNetwork;
+  readonly #network: LinkDialerAndListener;
   /** All connections that are open or still closing. A connection is removed when its `closed` callback is called. */
   readonly #connections = new Set<PeerConnection>();
   readonly #incoming = new Set<PeerConnection>();

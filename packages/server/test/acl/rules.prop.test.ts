@@ -8,7 +8,7 @@ import * as fc from 'fast-check';
 import { type RequiredPermissions, CompiledAclRights } from '@torc/commands/acl/rights';
 import { NEW_USER_DEFAULTS, INITIAL_DEFAULT_USER, type User, userRules } from '@torc/commands/acl/user';
 import { RuleError } from '@torc/commands/acl/user-store';
-import { applyRules, rulesWithoutEffect } from '../../src/acl/rules.ts';
+import { applyRules, rulesNamingUnknownCommands } from '../../src/acl/rules.ts';
 import { ACL_COMMAND_CATALOG as catalog } from '../../src/admin/server-commands.ts';
 
 const strict = { catalog, keepsUnknown: false };
@@ -92,8 +92,8 @@ test('rules for unsupported commands are listed as ineffective, and unknown comm
     '+hset +@hash +pfdebug +get +select|1 -xgroup|create -script|debug -client|tracking +@read'.split(' '),
     strict,
   );
-  assert.deepEqual(rulesWithoutEffect(user, catalog), ['+pfdebug', '-script|debug', '-client|tracking']);
+  assert.deepEqual(rulesNamingUnknownCommands(user, catalog), ['+pfdebug', '-script|debug', '-client|tracking']);
   assert.throws(() => applyRules(NEW_USER_DEFAULTS, ['+json.get'], strict), /Unknown command/);
   const fromFile = applyRules(NEW_USER_DEFAULTS, ['+json.get', '+@json'], lenient);
-  assert.deepEqual(rulesWithoutEffect(fromFile, catalog), ['+json.get', '+@json']);
+  assert.deepEqual(rulesNamingUnknownCommands(fromFile, catalog), ['+json.get', '+@json']);
 });

@@ -11,7 +11,7 @@ import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { RespConnection } from '../differential/pair.ts';
-import { replyLine } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
 import { installPrograms } from './installed.ts';
 
 const TORC = ['--conditions=torc-src', fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url))];
@@ -40,7 +40,7 @@ function torc(port: number, ...args: readonly string[]): Promise<string> {
 async function selfDescription(port: number): Promise<unknown> {
   const connection = await RespConnection.open(port);
   const ask = async (...commands: readonly string[]): Promise<string[]> =>
-    (await connection.send(commands.map((command) => command.split(' ')))).map(replyLine);
+    (await connection.send(commands.map((command) => command.split(' ')))).map(formatReplyAsOneLine);
   const resp2 = await ask(...QUERIES);
   const modes = (await ask('HELLO 3', 'INFO server')).map((reply) => /standalone|cluster/.exec(reply)?.[0]);
   const resp3 = await ask(...QUERIES);

@@ -4,7 +4,7 @@ import { createHash } from 'node:crypto';
 import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { installOnce } from '@torc/testkit/install-once';
+import { installDependencyOnce } from '@torc/testkit/install-once';
 
 const LIMIT_MS = 600_000;
 
@@ -40,7 +40,10 @@ export function installPrograms(language: keyof typeof LANGUAGES): InstalledProg
   const folder = fileURLToPath(new URL(`../../../../build/clients-${language}`, import.meta.url));
   const hash = createHash('sha256');
   for (const name of readdirSync(source).sort()) hash.update(name).update(readFileSync(join(source, name)));
-  return { folder, missing: installOnce(folder, hash.digest('hex'), () => install(language, source, folder)) };
+  return {
+    folder,
+    missing: installDependencyOnce(folder, hash.digest('hex'), () => install(language, source, folder)),
+  };
 }
 
 function install(language: keyof typeof LANGUAGES, source: string, folder: string): string | false {

@@ -4,7 +4,7 @@ import { after, before, beforeEach, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { RespConnection } from '../differential/pair.ts';
 import { SeededRandom } from '../differential/random.ts';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { MemberWithClient } from '../support/member-with-client.ts';
 import { StandaloneNode } from '../support/standalone-node.ts';
 
@@ -104,10 +104,10 @@ describe('on a standalone node', () => {
   test('a command whose reply would exceed the size limit fails, and deletes nothing', async () => {
     for (const field of names(34)) await ask('HSET h', field, MEGABYTE);
     await ask('SADD s a');
-    assert.match(replyLine(await ask('HGETALL h')).slice(0, 100), TOO_LONG);
-    assert.match(replyLine(await ask('HGETDEL h FIELDS 34', ...names(34))).slice(0, 100), TOO_LONG);
+    assert.match(formatReplyAsOneLine(await ask('HGETALL h')).slice(0, 100), TOO_LONG);
+    assert.match(formatReplyAsOneLine(await ask('HGETDEL h FIELDS 34', ...names(34))).slice(0, 100), TOO_LONG);
     for (const command of ['SRANDMEMBER s -9223372036854775807', 'HRANDFIELD h -6000000']) {
-      assert.match(replyLine(await ask(command)), TOO_LONG);
+      assert.match(formatReplyAsOneLine(await ask(command)), TOO_LONG);
     }
     assert.deepEqual(await answers('HLEN h'), ['34']);
   });
@@ -122,8 +122,8 @@ describe('on a standalone node', () => {
       '0',
     ]);
     for (const command of ['HKEYS h', 'HRANDFIELD h 5']) assert.deepEqual(texts(await ask(command)), ['live']);
-    assert.equal(replyLine(await ask('HSCAN h 0 COUNT 5000')), '*[$"0" *[$"live" $"1"]]');
-    assert.equal(replyLine(await ask('HTTL h FIELDS 2 old9 live')), '*[:"-2" :"-1"]');
+    assert.equal(formatReplyAsOneLine(await ask('HSCAN h 0 COUNT 5000')), '*[$"0" *[$"live" $"1"]]');
+    assert.equal(formatReplyAsOneLine(await ask('HTTL h FIELDS 2 old9 live')), '*[:"-2" :"-1"]');
     assert.deepEqual(await answers('HDEL h old8', 'HSETNX h old9 5', 'HINCRBY h old99 2', 'HLEN h'), [
       '0',
       '1',
@@ -140,12 +140,12 @@ describe('on a standalone node', () => {
         .split(';')
         .map((command) => `redis.call('${command.replaceAll(' ', "', '")}')`);
     assert.equal(
-      replyLine(await ask('EVAL', `${script.join(' ')} return redis.call('EXISTS', 'a', 'c')`, '0')),
+      formatReplyAsOneLine(await ask('EVAL', `${script.join(' ')} return redis.call('EXISTS', 'a', 'c')`, '0')),
       ':"2"',
     );
     await sleep(35);
     assert.deepEqual(await answers('EXISTS a b c', 'TYPE c', 'PEXPIRETIME kept'), ['0', 'none', `${FAR_MS}`]);
-    assert.equal(replyLine(await ask('SCAN 0')), '*[$"0" *[$"kept"]]');
+    assert.equal(formatReplyAsOneLine(await ask('SCAN 0')), '*[$"0" *[$"kept"]]');
   });
 
   test('SORT refuses to exceed its memory limit, and stores nothing', async () => {
@@ -156,7 +156,7 @@ describe('on a standalone node', () => {
       await ask('SORT same BY nosort GET * STORE l'),
       await ask('SORT l ALPHA STORE l', ...names(10_000).flatMap(() => ['GET', 'none'])),
     ]) {
-      assert.match(replyLine(reply), /^-"ERR SORT may use at most/);
+      assert.match(formatReplyAsOneLine(reply), /^-"ERR SORT may use at most/);
     }
     assert.deepEqual(await answers('LLEN l'), ['100']);
   });

@@ -5,7 +5,7 @@ import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { ConnectionPair, type CommandToSend } from '../differential/pair.ts';
 import { SeededRandom } from '../differential/random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { StandaloneNode } from '../support/standalone-node.ts';
 
 let pair: ConnectionPair;
@@ -20,8 +20,8 @@ const times = <T>(length: number, make: (n: number) => T): T[] => Array.from({ l
 async function same(...commands: (string | CommandToSend)[]): Promise<void> {
   const sent = commands.map((command) => (typeof command === 'string' ? command.split(' ') : command));
   for (const [at, { torc, redis }] of (await pair.send(sent)).entries()) {
-    const shown = `${sent[at]?.join(' ').slice(0, 100)}: ${replyLine(torc).slice(0, 200)}, not ${replyLine(redis).slice(0, 200)}`;
-    assert.ok(replyLine(torc) === replyLine(redis), shown);
+    const shown = `${sent[at]?.join(' ').slice(0, 100)}: ${formatReplyAsOneLine(torc).slice(0, 200)}, not ${formatReplyAsOneLine(redis).slice(0, 200)}`;
+    assert.ok(formatReplyAsOneLine(torc) === formatReplyAsOneLine(redis), shown);
   }
 }
 
@@ -70,7 +70,7 @@ async function blockedPops(): Promise<void> {
     }
     await same(writes[at] as string);
     const { torc, redis } = await popped;
-    assert.equal(replyLine(torc), replyLine(redis));
+    assert.equal(formatReplyAsOneLine(torc), formatReplyAsOneLine(redis));
     await same('ZRANGE z 0 -1', 'DEL z');
   }
 }
@@ -132,7 +132,9 @@ async function heldResults(): Promise<void> {
   const search = 'z FROMLONLAT -180 -85.05112878 BYRADIUS 1 km';
   const commands = ['ZUNION 1 z', `GEOSEARCHSTORE d ${search} COUNT 99`, 'ZRANDMEMBER z -99999999999', 'EXISTS d'];
   await pair.torc.send(members);
-  const [union, stored, picks, exists] = (await pair.torc.send(commands.map((text) => text.split(' ')))).map(replyLine);
+  const [union, stored, picks, exists] = (await pair.torc.send(commands.map((text) => text.split(' ')))).map(
+    formatReplyAsOneLine,
+  );
   for (const reply of [union, stored]) assert.match(reply as string, /^-"ERR the result exceeds/);
   assert.match(picks as string, /^-"ERR the reply exceeds/);
   assert.equal(exists, ':"0"');

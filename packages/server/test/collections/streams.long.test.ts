@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { RespConnection } from '../differential/pair.ts';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { StandaloneNode } from '../support/standalone-node.ts';
 
 const MAX = '18446744073709551615';
@@ -78,9 +78,9 @@ describe('streams on a standalone node', () => {
   test("a consumer group's lag is 0 once it has read all entries that remain after XTRIM", async () => {
     await fill(5);
     await answers('XGROUP CREATE s g 0', 'XREADGROUP GROUP g c COUNT 1 STREAMS s >', 'XTRIM s MAXLEN 2');
-    assert.match(replyLine(await ask('XINFO GROUPS s')), /"lag" :"2"/);
+    assert.match(formatReplyAsOneLine(await ask('XINFO GROUPS s')), /"lag" :"2"/);
     await ask('XREADGROUP GROUP g c STREAMS s >');
-    assert.match(replyLine(await ask('XINFO GROUPS s')), /"entries-read" :"5" \$"lag" :"0"/);
+    assert.match(formatReplyAsOneLine(await ask('XINFO GROUPS s')), /"entries-read" :"5" \$"lag" :"0"/);
   });
 
   test('XACKDEL and XTRIM apply ACKED and DELREF correctly to thousands of entries', async () => {
@@ -92,7 +92,7 @@ describe('streams on a standalone node', () => {
     await ask('XACK s g', ...Array.from({ length: 500 }, (_, n) => `1-${4 * n + 1}`));
     const trims = ['XTRIM s MAXLEN ~ 0 LIMIT 100 ACKED', 'XTRIM s MAXLEN 0 ACKED', 'XTRIM s MINID 1-2998 DELREF'];
     assert.deepEqual(await answers(...trims), ['100', '400', '1248']);
-    assert.equal(replyLine(await ask('XPENDING s g')), '*[:"1" $"1-2999" $"1-2999" *[*[$"c" $"1"]]]');
+    assert.equal(formatReplyAsOneLine(await ask('XPENDING s g')), '*[:"1" $"1-2999" $"1-2999" *[*[$"c" $"1"]]]');
     assert.deepEqual(checkCollections(standalone.server.node.engine).broken, []);
   });
 
@@ -105,7 +105,7 @@ describe('streams on a standalone node', () => {
 
   test('COMMAND GETKEYS finds the keys of XREADGROUP when the group is named "streams"', async () => {
     const keys = await ask('COMMAND GETKEYS XREADGROUP COUNT 1 GROUP streams streams STREAMS a b > >');
-    assert.equal(replyLine(keys), '*[$"a" $"b"]');
+    assert.equal(formatReplyAsOneLine(keys), '*[$"a" $"b"]');
   });
 
   test('commands on a long stream with many pending entries read few pages, and leave it consistent', async () => {
@@ -118,7 +118,10 @@ describe('streams on a standalone node', () => {
     assert.ok((await lookupsOf('XRANGE s 1-3000 + COUNT 1')) <= 4);
     assert.ok((await lookupsOf('XPENDING s g')) < 60);
     assert.equal((await ask('XGROUP DELCONSUMER s g ann')).text, '2500');
-    assert.equal(replyLine(await ask('XPENDING s g')), '*[:"3500" $"1-2500" $"1-5999" *[*[$"bob" $"3500"]]]');
+    assert.equal(
+      formatReplyAsOneLine(await ask('XPENDING s g')),
+      '*[:"3500" $"1-2500" $"1-5999" *[*[$"bob" $"3500"]]]',
+    );
     // Removing the 12,000 listings one by one would read about 700 leaves.
     assert.ok((await lookupsOf('XGROUP DESTROY s h')) < 350);
     assert.equal((await ask('XTRIM s MAXLEN 1')).text, '6001');

@@ -6,13 +6,13 @@
  * standalone Redis replies differently. `[ring]` means that the command is meant for members of a cluster.
  */
 import { readFileSync } from 'node:fs';
-import { type Exchange, parseTranscript } from '@torc/testkit/clients/transcript';
+import { type RequestReplyExchange, parseTranscript } from '@torc/testkit/clients/transcript';
 
 export interface CommandExample {
   /** The command's name in the command table, such as `client|id`. */
   readonly command: string;
   readonly where: 'anywhere' | 'newer' | 'Torc' | 'ring';
-  readonly exchanges: readonly Exchange[];
+  readonly exchanges: readonly RequestReplyExchange[];
 }
 
 export const EXAMPLES: readonly CommandExample[] = parseTranscript(

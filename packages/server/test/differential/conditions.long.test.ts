@@ -10,7 +10,7 @@ import { MemberWithClient } from '../support/member-with-client.ts';
 import { ConnectionPair, type PairOfReplies, type CommandToSend } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { findRedisServerOfVersion, RedisProcess } from '@torc/testkit/processes/redis-process';
-import { replyLine } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
 
 const REDIS = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
 const VALKEY = findRedisServerOfVersion('valkey-server', '9.1', 'TORC_VALKEY_9');
@@ -103,9 +103,9 @@ function words(command: string): CommandToSend {
 async function differences(pair: ConnectionPair, commands: readonly string[]): Promise<string[]> {
   const replies = await pair.send(commands.map(words));
   return replies.flatMap(({ torc, redis }, at) =>
-    replyLine(torc) === replyLine(redis)
+    formatReplyAsOneLine(torc) === formatReplyAsOneLine(redis)
       ? []
-      : [`${commands[at]}: Torc ${replyLine(torc)}, reference ${replyLine(redis)}`],
+      : [`${commands[at]}: Torc ${formatReplyAsOneLine(torc)}, reference ${formatReplyAsOneLine(redis)}`],
   );
 }
 
@@ -193,8 +193,8 @@ for (const { server, commands, calls } of SUITES) {
       const values = lengths.map((length) => Buffer.from(Uint8Array.from({ length }, () => random.int(256))));
       const replies = await pair.send(values.flatMap((value) => [['SET', 'k', value], words('DIGEST k')]));
       assert.deepEqual(
-        replies.map(({ torc: ours }) => replyLine(ours)),
-        replies.map(({ redis }) => replyLine(redis)),
+        replies.map(({ torc: ours }) => formatReplyAsOneLine(ours)),
+        replies.map(({ redis }) => formatReplyAsOneLine(redis)),
       );
     });
   });

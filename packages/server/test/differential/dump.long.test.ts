@@ -5,9 +5,9 @@ import { Crc64 } from '@torc/rdb/encodings/crc64';
 import {
   readDatabaseContents,
   FAR_FUTURE_MS,
-  runCommand,
+  sendCommandOrFail,
   writeEveryType,
-  writeFieldExpiries,
+  writeHashesWithFieldExpiries,
 } from '@torc/testkit/clients/every-type';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
@@ -27,7 +27,14 @@ const SOURCES = [
 async function assertCopies(from: RawRespClient, to: RawRespClient, pattern = /^/): Promise<void> {
   const contents = new Map([...(await readDatabaseContents(from))].filter(([key]) => pattern.test(key)));
   for (const [key, { expiresAtMs = 0 }] of contents) {
-    await runCommand(to, 'RESTORE', key, expiresAtMs, (await runCommand(from, 'DUMP', key)) as Buffer, 'ABSTTL');
+    await sendCommandOrFail(
+      to,
+      'RESTORE',
+      key,
+      expiresAtMs,
+      (await sendCommandOrFail(from, 'DUMP', key)) as Buffer,
+      'ABSTTL',
+    );
   }
   assert.deepEqual(await readDatabaseContents(to), contents);
 }
@@ -46,7 +53,7 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
     node = await StandaloneNode.start();
     torc = await RawRespClient.connect(node.port);
   });
-  beforeEach(() => Promise.all([runCommand(torc, 'SELECT', 0), runCommand(torc, 'FLUSHALL')]));
+  beforeEach(() => Promise.all([sendCommandOrFail(torc, 'SELECT', 0), sendCommandOrFail(torc, 'FLUSHALL')]));
   after(async () => {
     torc[Symbol.dispose]();
     await node[Symbol.asyncDispose]();
@@ -62,7 +69,7 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
     using client = await RawRespClient.connect(redis.port);
     await writeEveryType(client);
     await assertCopies(client, torc);
-    await runCommand(client, 'FLUSHALL');
+    await sendCommandOrFail(client, 'FLUSHALL');
     await assertCopies(torc, client);
   });
 
@@ -71,17 +78,17 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
       await using redis = await RedisProcess.startProgram(program);
       using client = await RawRespClient.connect(redis.port);
       await writeEveryType(client);
-      if (hasFieldExpiries) await writeFieldExpiries(client);
+      if (hasFieldExpiries) await writeHashesWithFieldExpiries(client);
       await assertCopies(client, torc);
       if (program !== REDIS_8.program) return;
-      await runCommand(client, 'FLUSHALL');
+      await sendCommandOrFail(client, 'FLUSHALL');
       await assertCopies(torc, client, /^(hash|set|zset|list):/);
     });
   }
 
   test('RESTORE of a large hash keeps the expiry of each field, and the key expires with the last one', async () => {
     const fields = Array.from({ length: 5000 }, (_, at) => `field ${at}`);
-    await runCommand(
+    await sendCommandOrFail(
       torc,
       'HSETEX',
       'h',
@@ -91,30 +98,43 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
       5000,
       ...fields.flatMap((f) => [f, f.repeat(30)]),
     );
-    await runCommand(torc, 'SET', 'copy', 'old');
-    await runCommand(torc, 'RESTORE', 'copy', 0, (await runCommand(torc, 'DUMP', 'h')) as Buffer, 'REPLACE');
+    await sendCommandOrFail(torc, 'SET', 'copy', 'old');
+    await sendCommandOrFail(
+      torc,
+      'RESTORE',
+      'copy',
+      0,
+      (await sendCommandOrFail(torc, 'DUMP', 'h')) as Buffer,
+      'REPLACE',
+    );
     const contents = await readDatabaseContents(torc);
     assert.deepEqual(contents.get('copy'), contents.get('h'));
     for (const key of ['h', 'copy']) {
-      const [[, , recordExpiresAtMs]] = (await runCommand(torc, 'TORC.SIBLINGS', key)) as [number[]];
+      const [[, , recordExpiresAtMs]] = (await sendCommandOrFail(torc, 'TORC.SIBLINGS', key)) as [number[]];
       assert.equal(recordExpiresAtMs, FAR_FUTURE_MS);
     }
   });
 
   test('expired keys and fields are not restored', async () => {
     const expiredField = '01 0161 0131';
-    await runCommand(torc, 'MSET', 'a', 1, 'b', 2);
-    await runCommand(torc, 'RESTORE', 'a', 1, sealed('00 0178'), 'REPLACE', 'ABSTTL');
-    await runCommand(torc, 'RESTORE', 'b', 0, sealed(`18 e803000000000000 01 ${expiredField}`), 'REPLACE');
-    await runCommand(torc, 'RESTORE', 'c', 1_000_000, sealed(`18 e803000000000000 02 ${expiredField} 00 0162 0132`));
-    assert.equal(await runCommand(torc, 'EXISTS', 'a', 'b'), 0);
-    assert.deepEqual(await runCommand(torc, 'HGETALL', 'c'), [Buffer.from('b'), Buffer.from('2')]);
-    const leftMs = (await runCommand(torc, 'PTTL', 'c')) as number;
+    await sendCommandOrFail(torc, 'MSET', 'a', 1, 'b', 2);
+    await sendCommandOrFail(torc, 'RESTORE', 'a', 1, sealed('00 0178'), 'REPLACE', 'ABSTTL');
+    await sendCommandOrFail(torc, 'RESTORE', 'b', 0, sealed(`18 e803000000000000 01 ${expiredField}`), 'REPLACE');
+    await sendCommandOrFail(
+      torc,
+      'RESTORE',
+      'c',
+      1_000_000,
+      sealed(`18 e803000000000000 02 ${expiredField} 00 0162 0132`),
+    );
+    assert.equal(await sendCommandOrFail(torc, 'EXISTS', 'a', 'b'), 0);
+    assert.deepEqual(await sendCommandOrFail(torc, 'HGETALL', 'c'), [Buffer.from('b'), Buffer.from('2')]);
+    const leftMs = (await sendCommandOrFail(torc, 'PTTL', 'c')) as number;
     assert.ok(leftMs > 0 && leftMs <= 1_000_000);
   });
 
   test('RESTORE REPLACE with an invalid payload keeps the old value, also in a transaction', async () => {
-    await runCommand(torc, 'SET', 'k', 'old');
+    await sendCommandOrFail(torc, 'SET', 'k', 'old');
     const longElement = Buffer.concat([Buffer.from('010201618000100001', 'hex'), Buffer.alloc(0x100001)]);
     for (const [value, message] of [
       ['02 02 0161 0161', /Bad data format/],
@@ -128,10 +148,10 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
     ] as const) {
       const words = ['RESTORE', 'k', '0', sealed(value), 'REPLACE'];
       assert.match(await errorOf(...words), message);
-      await runCommand(torc, 'MULTI');
-      await runCommand(torc, ...words);
-      assert.match(((await runCommand(torc, 'EXEC')) as ErrorReply[])[0]?.message ?? '', message);
-      assert.deepEqual(await runCommand(torc, 'GET', 'k'), Buffer.from('old'));
+      await sendCommandOrFail(torc, 'MULTI');
+      await sendCommandOrFail(torc, ...words);
+      assert.match(((await sendCommandOrFail(torc, 'EXEC')) as ErrorReply[])[0]?.message ?? '', message);
+      assert.deepEqual(await sendCommandOrFail(torc, 'GET', 'k'), Buffer.from('old'));
     }
   });
 
@@ -145,16 +165,18 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
       `HSETEX h PXAT ${FAR_FUTURE_MS} FIELDS 2 a 1 b 2`,
       'ZADD z 1 a 2 b',
     ]) {
-      await runCommand(torc, ...line.split(' '));
+      await sendCommandOrFail(torc, ...line.split(' '));
     }
-    const payloads = (await Promise.all(['s', 's', 'h', 'z'].map((key) => runCommand(torc, 'DUMP', key)))) as Buffer[];
+    const payloads = (await Promise.all(
+      ['s', 's', 'h', 'z'].map((key) => sendCommandOrFail(torc, 'DUMP', key)),
+    )) as Buffer[];
     const outcomes = await Promise.all(
       Array.from({ length: 2000 }, async (_, at) => {
         const value = Buffer.from(random.pick(payloads).subarray(0, -10));
         value[random.int(value.length)] = random.int(256);
         const error = await errorOf('RESTORE', `damaged ${at}`, '0', sealed(value));
-        const payload = await runCommand(torc, 'DUMP', `damaged ${at}`);
-        if (payload !== null) await runCommand(torc, 'RESTORE', `again ${at}`, 0, payload as Buffer);
+        const payload = await sendCommandOrFail(torc, 'DUMP', `damaged ${at}`);
+        if (payload !== null) await sendCommandOrFail(torc, 'RESTORE', `again ${at}`, 0, payload as Buffer);
         assert.ok(error === 'no error' || payload === null);
         return error;
       }),
@@ -163,10 +185,10 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
   });
 
   test('TORC.SCAN rejects an expired cursor, whereas SCAN accepts it and repeats keys', async () => {
-    await runCommand(torc, 'SELECT', 1);
-    await runCommand(torc, 'MSET', ...Array.from({ length: 500 }, (_, at) => [`{tag}${at}`, 'v']).flat());
+    await sendCommandOrFail(torc, 'SELECT', 1);
+    await sendCommandOrFail(torc, 'MSET', ...Array.from({ length: 500 }, (_, at) => [`{tag}${at}`, 'v']).flat());
     const page = async (name: string, cursor: number, count: number): Promise<[number, number]> => {
-      const [next, keys] = (await runCommand(torc, name, cursor, 'COUNT', count)) as [Buffer, Buffer[]];
+      const [next, keys] = (await sendCommandOrFail(torc, name, cursor, 'COUNT', count)) as [Buffer, Buffer[]];
       return [Number(next), keys.length];
     };
     const [cursor, firstCount] = await page('TORC.SCAN', 0, 300);
@@ -178,22 +200,22 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
 
   test('TORC.DUMP returns the DUMP payload in chunks, and null if the key changes between chunks', async () => {
     await writeEveryType(torc);
-    await runCommand(torc, 'XADD', 'stream:large', '*', 'long', 'x'.repeat(300_000));
+    await sendCommandOrFail(torc, 'XADD', 'stream:large', '*', 'long', 'x'.repeat(300_000));
     for (const key of ['stream:large', 'list:large', 'hash:large', 'string:47']) {
       const parts: Buffer[] = [];
       for (let cursor = '0'; parts.length === 0 || cursor !== '0'; ) {
-        const [next, bytes] = (await runCommand(torc, 'TORC.DUMP', key, cursor)) as [Buffer, Buffer];
+        const [next, bytes] = (await sendCommandOrFail(torc, 'TORC.DUMP', key, cursor)) as [Buffer, Buffer];
         parts.push(bytes);
         cursor = String(next);
       }
-      assert.deepEqual(Buffer.concat(parts), ((await runCommand(torc, 'DUMP', key)) as Buffer).subarray(0, -10));
+      assert.deepEqual(Buffer.concat(parts), ((await sendCommandOrFail(torc, 'DUMP', key)) as Buffer).subarray(0, -10));
     }
-    await runCommand(torc, 'RPUSH', 'long', 'a', 'x'.repeat(300_000));
-    assert.equal(((await runCommand(torc, 'TORC.DUMP', 'long', 0)) as Buffer[])[1]?.toString('hex'), '01020161');
-    const [cursor] = (await runCommand(torc, 'TORC.DUMP', 'stream:large', 0)) as [Buffer];
-    assert.notEqual(await runCommand(torc, 'TORC.DUMP', 'stream:large', cursor), null);
-    await runCommand(torc, 'XACK', 'stream:large', 'workers', '71000-1');
-    assert.equal(await runCommand(torc, 'TORC.DUMP', 'stream:large', cursor), null);
+    await sendCommandOrFail(torc, 'RPUSH', 'long', 'a', 'x'.repeat(300_000));
+    assert.equal(((await sendCommandOrFail(torc, 'TORC.DUMP', 'long', 0)) as Buffer[])[1]?.toString('hex'), '01020161');
+    const [cursor] = (await sendCommandOrFail(torc, 'TORC.DUMP', 'stream:large', 0)) as [Buffer];
+    assert.notEqual(await sendCommandOrFail(torc, 'TORC.DUMP', 'stream:large', cursor), null);
+    await sendCommandOrFail(torc, 'XACK', 'stream:large', 'workers', '71000-1');
+    assert.equal(await sendCommandOrFail(torc, 'TORC.DUMP', 'stream:large', cursor), null);
     assert.equal(await errorOf('TORC.DUMP', 'k', 'x'), 'ERR invalid cursor');
   });
 });

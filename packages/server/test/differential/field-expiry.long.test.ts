@@ -8,7 +8,7 @@ import { StandaloneNode } from '../support/standalone-node.ts';
 import { type RespConnection, ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { findRedisServerOfVersion, RedisProcess } from '@torc/testkit/processes/redis-process';
-import { replyLine } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
 import { SEED } from './seed.ts';
 
 const REDIS = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
@@ -77,9 +77,9 @@ async function assertAlike(pair: ConnectionPair, commands: readonly string[][], 
   for (const [at, { torc, redis }] of (await pair.send(commands)).entries()) {
     const context = about.map((words) => words.join(' ')).join('; ');
     assert.equal(
-      replyLine(torc),
-      replyLine(redis),
-      `${commands[at]?.join(' ')}: ${replyLine(torc)}, not ${replyLine(redis)}, in ${context}`,
+      formatReplyAsOneLine(torc),
+      formatReplyAsOneLine(redis),
+      `${commands[at]?.join(' ')}: ${formatReplyAsOneLine(torc)}, not ${formatReplyAsOneLine(redis)}, in ${context}`,
     );
   }
 }
@@ -87,7 +87,7 @@ async function assertAlike(pair: ConnectionPair, commands: readonly string[][], 
 async function events(subscriber: RespConnection): Promise<string[]> {
   const found: string[] = [];
   for (let [reply] = await subscriber.send([['PING']]); reply?.parts[0]?.text === 'pmessage'; ) {
-    found.push(replyLine(reply));
+    found.push(formatReplyAsOneLine(reply));
     [reply] = await subscriber.send([], 1);
   }
   return found;
@@ -142,6 +142,6 @@ describe(`hash field expiry matches Redis 8.8, seed ${SEED}`, { skip: skipUnless
   test('COMMAND INFO gives the same descriptions', async () => {
     using pair = await ConnectionPair.open(standalone.port, redis.port, 2);
     const { torc, redis: theirs } = await pair.one('COMMAND', 'INFO', ...COMMANDS);
-    assert.equal(replyLine(torc), replyLine(theirs).replaceAll(/\$"notes" \$"[^"]*" /g, ''));
+    assert.equal(formatReplyAsOneLine(torc), formatReplyAsOneLine(theirs).replaceAll(/\$"notes" \$"[^"]*" /g, ''));
   });
 });

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { Machine } from '@torc/lua/machine';
+import { LuaInterpreter } from '@torc/lua/machine';
 import { LuaError } from '@torc/lua/runtime/errors';
 import { LuaTable } from '@torc/lua/runtime/table';
 import { firstResultOf } from '@torc/lua/runtime/values';
@@ -56,7 +56,7 @@ function normalize(outcome: string): string {
 }
 
 describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc || redisServerMissing }, () => {
-  const machine = new Machine();
+  const machine = new LuaInterpreter();
   const harness = machine.compile(HARNESS, 'user_script');
   let redis: RedisProcess;
   let client: RawRespClient;

@@ -6,7 +6,7 @@ import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { findRedisServerOfVersion, RedisProcess } from '@torc/testkit/processes/redis-process';
 import { StandaloneNode } from '../support/standalone-node.ts';
 import { RespConnection, ConnectionPair } from './pair.ts';
-import { replyLine } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
 
 const REDIS = findRedisServerOfVersion('redis-server', '8.8', 'TORC_REDIS_8');
 
@@ -44,7 +44,7 @@ describe('Torc and Redis 8.8', { skip: skipUnlessTorc || REDIS.missing }, () => 
     await pair.one('FLUSHALL');
     for (const command of commands) {
       const replies = await pair.one(...command.split(' '));
-      assert.equal(replyLine(replies.torc), replyLine(replies.redis), command);
+      assert.equal(formatReplyAsOneLine(replies.torc), formatReplyAsOneLine(replies.redis), command);
     }
   }
 
@@ -87,6 +87,6 @@ describe('Torc and Redis 8.8', { skip: skipUnlessTorc || REDIS.missing }, () => 
     const read = reader.one('XREAD', 'BLOCK', '0', 'STREAMS', 'new', '+');
     await writer.send(['MULTI', 'XADD new 1 a b', 'XADD new 2 c d', 'EXEC'].map((command) => command.split(' ')));
     const replies = await read;
-    assert.equal(replyLine(replies.torc), replyLine(replies.redis));
+    assert.equal(formatReplyAsOneLine(replies.torc), formatReplyAsOneLine(replies.redis));
   });
 });

@@ -6,7 +6,7 @@ import { suiteOf } from './collections/suites.ts';
 import type { Coverage } from './coverage.ts';
 import { ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { isTorcOnly, RULES } from './rules.ts';
 
 /**
@@ -137,9 +137,11 @@ async function differingState(checker: ConnectionPair, batch: readonly Made[]): 
     ['SELECT', '1'],
     ['MGET', ...KEYS],
   ]);
-  if (replies.every(({ torc, redis }) => replyLine(torc) === replyLine(redis))) return [];
+  if (replies.every(({ torc, redis }) => formatReplyAsOneLine(torc) === formatReplyAsOneLine(redis))) return [];
   const sent = batch.map(({ command }) => JSON.stringify(command.map((arg) => arg.toString('latin1'))));
-  const states = replies.map(({ torc, redis }) => `torc  ${replyLine(torc)}\n  redis ${replyLine(redis)}`);
+  const states = replies.map(
+    ({ torc, redis }) => `torc  ${formatReplyAsOneLine(torc)}\n  redis ${formatReplyAsOneLine(redis)}`,
+  );
   return [`what they hold differs behind\n  ${sent.join('\n  ')}\n  ${states.join('\n  ')}`];
 }
 
@@ -186,16 +188,18 @@ function judge(
   else if (row.name === 'multi' && redis.kind === '+') talk.queue = [];
   else if ((row.name === 'exec' || row.name === 'discard') && !isArityError(redis)) talk.queue = undefined;
   if (!isQueued) coverage.compared(row.name, redis.kind === '-');
-  if (replyLine(torc) === replyLine(redis)) {
+  if (formatReplyAsOneLine(torc) === formatReplyAsOneLine(redis)) {
     if (row.name === 'exec' && redis.parts.length > 0)
       queue?.forEach((one, i) => coverage.compared(one.row.name, redis.parts[i]?.kind === '-'));
     return undefined;
   }
-  const difference = `torc  ${replyLine(torc)}\n  redis ${replyLine(redis)}`;
+  const difference = `torc  ${formatReplyAsOneLine(torc)}\n  redis ${formatReplyAsOneLine(redis)}`;
   if (row.name === 'exec' && queue !== undefined && torc.parts.length === redis.parts.length && torc.parts.length > 0) {
     const wrong = queue.findIndex((one, i) => {
       const [a, b] = [torc.parts[i], redis.parts[i]] as [ReplyTree, ReplyTree];
-      return replyLine(a) !== replyLine(b) && RULES.get(one.row.name)?.allows(a, b, one.sent) !== true;
+      return (
+        formatReplyAsOneLine(a) !== formatReplyAsOneLine(b) && RULES.get(one.row.name)?.allows(a, b, one.sent) !== true
+      );
     });
     return wrong < 0 ? undefined : `of it ${JSON.stringify(queue[wrong]?.sent)}: ${difference}`;
   }

@@ -15,7 +15,7 @@ import { randomCommand } from './arguments.ts';
 import { ConnectionPair, type CommandToSend } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { replyLine } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
 import { isTorcOnly } from './rules.ts';
 
 const ROWS = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ name }) => !isTorcOnly(name));
@@ -60,7 +60,11 @@ describe('ACL decisions match redis-server', {
 
   async function setUser(rules: readonly string[]): Promise<void> {
     const set = await pair.one('ACL', 'SETUSER', 'u', 'reset', ...rules);
-    assert.deepEqual([replyLine(set.torc), replyLine(set.redis)], ['+"OK"', '+"OK"'], rules.join(' '));
+    assert.deepEqual(
+      [formatReplyAsOneLine(set.torc), formatReplyAsOneLine(set.redis)],
+      ['+"OK"', '+"OK"'],
+      rules.join(' '),
+    );
   }
 
   /**
@@ -69,11 +73,11 @@ describe('ACL decisions match redis-server', {
   async function compare(commands: readonly CommandToSend[], about: string): Promise<number> {
     const replies = await pair.send(commands.map((command) => ['ACL', 'DRYRUN', 'u', ...command]));
     for (const [at, { torc: ours, redis: theirs }] of replies.entries()) {
-      if (STRICTER.test(replyLine(ours)) && replyLine(theirs) === '+"OK"') continue;
+      if (STRICTER.test(formatReplyAsOneLine(ours)) && formatReplyAsOneLine(theirs) === '+"OK"') continue;
       // Redis truncates the key name in its reply at a zero byte.
       assert.equal(
-        replyLine(ours).replace(/\\u0000[^']*/, ''),
-        replyLine(theirs),
+        formatReplyAsOneLine(ours).replace(/\\u0000[^']*/, ''),
+        formatReplyAsOneLine(theirs),
         `${about}: ${commands[at]?.join(' ')}`,
       );
     }
@@ -119,7 +123,7 @@ describe('ACL decisions match redis-server', {
   test('PFMERGE without sources needs permission for its destination', async () => {
     await setUser(['+@all', '~other']);
     const { torc: verdict } = await pair.one('ACL', 'DRYRUN', 'u', 'PFMERGE', 'visits');
-    assert.equal(replyLine(verdict), `$"This user has no permissions to access the 'visits' key"`);
+    assert.equal(formatReplyAsOneLine(verdict), `$"This user has no permissions to access the 'visits' key"`);
   });
 
   test('random sequences of command, subcommand and category rules have the same effect', async () => {
@@ -159,7 +163,7 @@ describe('ACL decisions match redis-server', {
     files.write('torc.acl', theirs);
     files.write('redis.acl', ours);
     await pair.one('ACL', 'DELUSER', 'u');
-    assert.equal(replyLine((await pair.one('ACL', 'LOAD')).torc), '+"OK"');
+    assert.equal(formatReplyAsOneLine((await pair.one('ACL', 'LOAD')).torc), '+"OK"');
     pair[Symbol.dispose]();
     pair = await ConnectionPair.open(torc.port, redis.port, 2);
     assert.ok((await compare(SHORTEST, 'loaded')) > 50);

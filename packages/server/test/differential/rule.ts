@@ -1,5 +1,5 @@
 /** The type of an exception to the byte-for-byte comparison of replies, and the exceptions that commands share. */
-import { replyLine, formatReplyTypes, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, formatReplyElementTypes, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 
 export interface DifferenceRule {
   /** The reason for the difference, in one sentence. */
@@ -10,7 +10,7 @@ export interface DifferenceRule {
 
 export const sameShape = (why: string): DifferenceRule => ({
   why,
-  allows: (torc, redis) => formatReplyTypes(torc) === formatReplyTypes(redis),
+  allows: (torc, redis) => formatReplyElementTypes(torc) === formatReplyElementTypes(redis),
 });
 export const sameKind = (why: string): DifferenceRule => ({ why, allows: (torc, redis) => torc.kind === redis.kind });
 
@@ -41,7 +41,7 @@ function unorderedRuns(length: number): DifferenceRule {
       runs.push(
         parts
           .slice(at, at + length)
-          .map(replyLine)
+          .map(formatReplyAsOneLine)
           .join(' '),
       );
     return JSON.stringify([kind, text, runs.sort()]);

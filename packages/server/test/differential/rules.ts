@@ -3,7 +3,7 @@
  * no two servers can agree, such as the time.
  */
 import { isNewerThanRedis7, SUITES } from './collections/suites.ts';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { type DifferenceRule, sameKind, sameShape, UNORDERED } from './rule.ts';
 
 /**
@@ -62,7 +62,7 @@ export const RULES: ReadonlyMap<string, DifferenceRule> = new Map([
     'object|refcount',
     {
       why: 'always 1: Redis shares small integers and queued arguments between objects, but Torc does not',
-      allows: (torc, redis) => replyLine(torc) === ':"1"' && redis.kind === ':' && Number(redis.text) > 1,
+      allows: (torc, redis) => formatReplyAsOneLine(torc) === ':"1"' && redis.kind === ':' && Number(redis.text) > 1,
     },
   ],
   ['object|idletime', sameShape('Torc does not track reads, and returns the time since the last write')],
@@ -94,7 +94,8 @@ export const RULES: ReadonlyMap<string, DifferenceRule> = new Map([
     {
       why: 'for SET, DELEX and BITFIELD, Torc reports all possible access flags; Redis reports those for the given options',
       allows: (torc, redis) =>
-        replyLine(torc).includes('variable_flags') && !replyLine(redis).includes('variable_flags'),
+        formatReplyAsOneLine(torc).includes('variable_flags') &&
+        !formatReplyAsOneLine(redis).includes('variable_flags'),
     },
   ],
   ['command|list', sameKind('Torc lists its own commands')],
@@ -139,7 +140,7 @@ export const RULES: ReadonlyMap<string, DifferenceRule> = new Map([
 
 function withoutOwn({ parts, ...rest }: ReplyTree): string {
   const isOwn = (at: number): boolean => ['id', 'mode'].includes(parts[at - 1]?.text ?? '');
-  return replyLine({ ...rest, parts: parts.filter((_, at) => !isOwn(at)) });
+  return formatReplyAsOneLine({ ...rest, parts: parts.filter((_, at) => !isOwn(at)) });
 }
 
 /** Commands that Redis 7.0 lacks, or whose replies deliberately differ from those of a standalone Redis. */

@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 import type { Coverage } from './coverage.ts';
 import { ConnectionPair, type PairOfReplies, type CommandToSend } from './pair.ts';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { RULES } from './rules.ts';
 
 export interface ScenarioContext {
@@ -45,10 +45,13 @@ export class ReplyComparer implements Disposable {
   async same(...command: CommandToSend): Promise<PairOfReplies> {
     const replies = await this.both(...command);
     const { torc, redis } = replies;
-    if (replyLine(torc) === replyLine(redis)) return replies;
+    if (formatReplyAsOneLine(torc) === formatReplyAsOneLine(redis)) return replies;
     const sent = command.map(String);
     const allowed = RULES.get(rowOf(sent))?.allows(torc, redis, sent) === true;
-    assert.ok(allowed, `${JSON.stringify(sent)}\n  torc  ${replyLine(torc)}\n  redis ${replyLine(redis)}`);
+    assert.ok(
+      allowed,
+      `${JSON.stringify(sent)}\n  torc  ${formatReplyAsOneLine(torc)}\n  redis ${formatReplyAsOneLine(redis)}`,
+    );
     return replies;
   }
 
@@ -61,13 +64,13 @@ export class ReplyComparer implements Disposable {
   /** Asserts an intended difference, by checking each server's reply against its own expected value. */
   async differs(command: CommandToSend, torc: string | RegExp, redis: string | RegExp): Promise<void> {
     const replies = await this.both(...command);
-    matches(replyLine(replies.torc), torc);
-    matches(replyLine(replies.redis), redis);
+    matches(formatReplyAsOneLine(replies.torc), torc);
+    matches(formatReplyAsOneLine(replies.redis), redis);
   }
 
   /** Asserts that a single reply, from either server, matches a pattern. */
   is(reply: ReplyTree | undefined, wanted: RegExp, why: string): void {
-    assert.match(reply === undefined ? '' : replyLine(reply), wanted, why);
+    assert.match(reply === undefined ? '' : formatReplyAsOneLine(reply), wanted, why);
   }
 
   noted(name: string): void {

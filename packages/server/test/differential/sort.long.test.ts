@@ -7,7 +7,7 @@ import { StandaloneNode } from '../support/standalone-node.ts';
 import { ConnectionPair } from './pair.ts';
 import { SeededRandom } from './random.ts';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
-import { replyLine } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
 
 const ELEMENTS = Array.from({ length: 30 }, (_, n) => (n * 7) % 31);
 
@@ -58,7 +58,7 @@ describe('SORT matches redis-server', { skip: skipUnlessTorc || redisServerMissi
   async function assertAlike(commands: readonly string[], on = pair): Promise<void> {
     const replies = await on.send(commands.map((command) => command.split(' ').filter((word) => word !== '')));
     const side = (name: 'torc' | 'redis'): string[] =>
-      replies.map((one, at) => `${commands[at]}: ${replyLine(one[name])}`);
+      replies.map((one, at) => `${commands[at]}: ${formatReplyAsOneLine(one[name])}`);
     assert.deepEqual(side('torc'), side('redis'));
   }
 
@@ -86,7 +86,7 @@ describe('SORT matches redis-server', { skip: skipUnlessTorc || redisServerMissi
     }
     await assertAlike(['ACL SETUSER u resetkeys ~list']);
     const { torc } = await user.one('EVAL', "return redis.call('SORT', 'list', 'GET', 'w*')", '0');
-    assert.match(replyLine(torc), /^-"ERR The user executing the script/);
+    assert.match(formatReplyAsOneLine(torc), /^-"ERR The user executing the script/);
   });
 
   test('with unusual number formats as weights', async () => {
@@ -94,7 +94,7 @@ describe('SORT matches redis-server', { skip: skipUnlessTorc || redisServerMissi
     for (const weight of WEIGHTS) {
       await pair.one('SET', 'n:a', weight);
       const { torc, redis: theirs } = await pair.one('SORT', 'odd', 'BY', 'n:*');
-      assert.equal(replyLine(torc), replyLine(theirs), JSON.stringify(weight));
+      assert.equal(formatReplyAsOneLine(torc), formatReplyAsOneLine(theirs), JSON.stringify(weight));
     }
   });
 });

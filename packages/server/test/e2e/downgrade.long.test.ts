@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { launchCommandFor, skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { expectLaunchFailure } from '@torc/testkit/processes/start-failure';
+import { expectLaunchCommandToFail } from '@torc/testkit/processes/start-failure';
 import { installEarlierRelease } from '@torc/testkit/processes/release';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
@@ -29,12 +29,15 @@ for (const commit of ['ec3adf9', '1dd33f72']) {
     await ask(node, 'HSET', 'hash', 'a', '1');
     await ask(node, 'HSET', 'hash', 'b', '2');
     await node.kill();
-    assert.match(await expectLaunchFailure(await launchCommandFor(node.folder, [], checkout)), /format version 3/);
+    assert.match(
+      await expectLaunchCommandToFail(await launchCommandFor(node.folder, [], checkout)),
+      /format version 3/,
+    );
     await node.restart();
     assert.equal(await ask(node, 'HLEN', 'hash'), '2');
     await node.stop();
     assert.match(
-      await expectLaunchFailure(await launchCommandFor(node.folder, ['--salvage'], checkout)),
+      await expectLaunchCommandToFail(await launchCommandFor(node.folder, ['--salvage'], checkout)),
       /format version 3/,
     );
   });

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { infoNumber } from '@torc/testkit/clients/info';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { askMetricsServer, scrape, metricValueOf } from '@torc/testkit/processes/metrics';
+import { requestFromMetricsServer, scrape, metricValueOf } from '@torc/testkit/processes/metrics';
 import { alertsThatDoNotFire } from '../support/alert-cases.ts';
 import { promtool, promtoolMissing } from '../support/promtool.ts';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
@@ -77,12 +77,12 @@ describe('monitoring a standalone node', { skip: skipUnlessTorc }, () => {
   });
 
   test('the health checks succeed, and other methods and paths are rejected', async () => {
-    assert.deepEqual(await askMetricsServer(torc, '/health'), { status: 200, text: 'alive\n' });
-    assert.deepEqual(await askMetricsServer(torc, '/ready'), { status: 200, text: 'ready\n' });
-    assert.deepEqual(await askMetricsServer(torc, '/caught-up'), { status: 200, text: 'caught up\n' });
-    assert.deepEqual(await askMetricsServer(torc, '/can-stop'), { status: 200, text: 'can stop\n' });
-    assert.equal((await askMetricsServer(torc, '/metrics', 'POST')).status, 405);
-    assert.equal((await askMetricsServer(torc, '/other')).status, 404);
+    assert.deepEqual(await requestFromMetricsServer(torc, '/health'), { status: 200, text: 'alive\n' });
+    assert.deepEqual(await requestFromMetricsServer(torc, '/ready'), { status: 200, text: 'ready\n' });
+    assert.deepEqual(await requestFromMetricsServer(torc, '/caught-up'), { status: 200, text: 'caught up\n' });
+    assert.deepEqual(await requestFromMetricsServer(torc, '/can-stop'), { status: 200, text: 'can stop\n' });
+    assert.equal((await requestFromMetricsServer(torc, '/metrics', 'POST')).status, 405);
+    assert.equal((await requestFromMetricsServer(torc, '/other')).status, 404);
   });
 
   test('startup fails if the metrics port is in use, and the error names the flag', async () => {
@@ -160,14 +160,14 @@ describe('monitoring a ring member', { skip: skipUnlessTorc }, () => {
       waitMs,
       async () => metricValueOf(await scrape(first), 'torc_ring_member_up{member="n2"}') === 0 || undefined,
     );
-    assert.equal((await askMetricsServer(first, '/ready')).status, 200);
-    assert.equal((await askMetricsServer(first, '/caught-up')).status, 503);
+    assert.equal((await requestFromMetricsServer(first, '/ready')).status, 200);
+    assert.equal((await requestFromMetricsServer(first, '/caught-up')).status, 503);
     await second.restart();
     await waitUntilJoined(second);
     await until(
       'n2 has caught up',
       waitMs,
-      async () => (await askMetricsServer(second, '/caught-up')).status === 200 || undefined,
+      async () => (await requestFromMetricsServer(second, '/caught-up')).status === 200 || undefined,
     );
     assert.equal((await line(first, 'peer-back'))['peer'], 'n2');
   });

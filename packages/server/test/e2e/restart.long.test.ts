@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { expectStartFailure } from '@torc/testkit/processes/start-failure';
+import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
@@ -48,7 +48,7 @@ describe('restart', () => {
       const logs = (await readdir(copy)).filter((name) => /^log-\d+$/.test(name)).sort();
       const log = join(copy, logs.at(-1) as string);
       await truncate(log, (await stat(log)).size - 40);
-      const said = await expectStartFailure(copy);
+      const said = await expectNodeStartFailure(copy);
       assert.match(said, /log-\d+ is damaged at byte \d+: the segment had \d+ bytes at the last clean.*--salvage/);
     } finally {
       await rm(copy, { recursive: true });

@@ -8,7 +8,7 @@ import { TestCertificateAuthority, tlsPortOf } from '@torc/testkit/processes/cer
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { expectStartFailure } from '@torc/testkit/processes/start-failure';
+import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
@@ -116,7 +116,12 @@ test('nodes bootstrap a ring over their peer ports while clients need passwords 
     `${peerPort}`,
   );
   await says(n1, /^torc forming/m);
-  const unauthenticated = await expectStartFailure(join(authority.folder, 'data'), '--port', String(three), ...joins);
+  const unauthenticated = await expectNodeStartFailure(
+    join(authority.folder, 'data'),
+    '--port',
+    String(three),
+    ...joins,
+  );
   assert.match(unauthenticated, /this ring requires peer authentication/);
   await using n2 = await TorcProcess.start(...(await flags('n2', two)), ...joins);
   await Promise.all([waitUntilJoined(n1), waitUntilJoined(n2)]);

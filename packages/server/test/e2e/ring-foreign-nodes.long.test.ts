@@ -14,7 +14,7 @@ import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { expectStartFailure } from '@torc/testkit/processes/start-failure';
+import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -107,7 +107,7 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
   test("a node started from a copy of a running member's directory fails, whichever ports it uses", async () => {
     const { port, pid } = ring.node(3);
     const start = (list: string, at: number): Promise<string> =>
-      expectStartFailure(copy, '--node', 'n3', '--peers', list, '--port', String(at));
+      expectNodeStartFailure(copy, '--node', 'n3', '--peers', list, '--port', String(at));
     assert.match(await start(ring.list, port), /port \d+ or \d+ is taken/);
     const [peer = 0, resp = 0] = await freePorts(2);
     const moved = ring.list.replace(/n3=.*$/, `n3=127.0.0.1:${peer}/resp=${resp}`);

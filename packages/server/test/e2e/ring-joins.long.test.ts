@@ -10,7 +10,7 @@ import { after, describe, test } from 'node:test';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli';
-import { expectStartFailure } from '@torc/testkit/processes/start-failure';
+import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { waitUntilJoined, waitUntilCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
@@ -77,7 +77,7 @@ describe('a ring formed with --join', { skip: skipUnlessTorc || redisCliMissing 
     const folder = await mkdtemp(join(tmpdir(), 'torc-late-'));
     const [fifth = 0] = await freePorts(1);
     assert.match(
-      await expectStartFailure(folder, ...joins(fifth, two, '--node', 'n3')),
+      await expectNodeStartFailure(folder, ...joins(fifth, two, '--node', 'n3')),
       /n3 is registered as n3=.*choose another/,
     );
     await rm(folder, { recursive: true });
@@ -107,7 +107,7 @@ describe('a ring formed with --join', { skip: skipUnlessTorc || redisCliMissing 
     const { folder, port } = founder;
     await founder.kill();
     await rm(folder, { recursive: true });
-    const said = await expectStartFailure(folder, ...founds(port, 4));
+    const said = await expectNodeStartFailure(folder, ...founds(port, 4));
     assert.match(said, /node n[234] of the existing cluster torc-[\da-f]{16} expects a member.*--join/);
     const again = await begin(...joins(port, second.port, '--node', 'n1', '--dc', 'east'));
     await again.ready();
@@ -123,7 +123,7 @@ describe('a ring formed with --join', { skip: skipUnlessTorc || redisCliMissing 
     const standalone = await TorcProcess.start();
     await standalone.stop();
     assert.match(
-      await expectStartFailure(standalone.folder, ...joins(port, nobody)),
+      await expectNodeStartFailure(standalone.folder, ...joins(port, nobody)),
       /standalone node: a new member needs an empty directory/,
     );
     await standalone.remove();

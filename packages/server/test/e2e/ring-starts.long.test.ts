@@ -7,7 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { expectStartFailure } from '@torc/testkit/processes/start-failure';
+import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
@@ -41,7 +41,7 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
     assert.deepEqual(others, [one, one]);
     await inFolder(async (folder) => {
       assert.match(
-        await expectStartFailure(folder, ...flagsOf('n1', ring.list, ring.node(1).port)),
+        await expectNodeStartFailure(folder, ...flagsOf('n1', ring.list, ring.node(1).port)),
         /port \d+ or \d+ is taken/,
       );
     });
@@ -52,11 +52,11 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
     const { folder } = node;
     await redisCliOutput(node.port, 'set', 'a', '1');
     await node.stop();
-    assert.match(await expectStartFailure(folder), /belongs to node n3 of cluster torc-/);
+    assert.match(await expectNodeStartFailure(folder), /belongs to node n3 of cluster torc-/);
     const [peer, resp] = await freePorts(2);
     const list = `other=127.0.0.1:${peer}/resp=${resp}`;
     assert.match(
-      await expectStartFailure(folder, '--bootstrap', ...flagsOf('other', list, resp ?? 0)),
+      await expectNodeStartFailure(folder, '--bootstrap', ...flagsOf('other', list, resp ?? 0)),
       /belongs to node n3, not to other/,
     );
     await node.restart();
@@ -70,12 +70,12 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
     const standalone = await TorcProcess.start();
     await standalone.stop();
     assert.match(
-      await expectStartFailure(standalone.folder, '--bootstrap', ...flagsOf('n1', list, resp)),
+      await expectNodeStartFailure(standalone.folder, '--bootstrap', ...flagsOf('n1', list, resp)),
       /data of a standalone node/,
     );
     await standalone.remove();
     await inFolder(async (folder) => {
-      assert.match(await expectStartFailure(folder, ...flagsOf('n1', list, resp)), /--bootstrap/);
+      assert.match(await expectNodeStartFailure(folder, ...flagsOf('n1', list, resp)), /--bootstrap/);
     });
   });
 
@@ -143,7 +143,7 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
     await inFolder(async (folder) => {
       await cp(ring.node(3).folder, join(folder, 'copy'), { recursive: true });
       const flags = flagsOf('n3', ring.list, ring.node(3).port);
-      assert.match(await expectStartFailure(join(folder, 'copy'), ...flags), /is taken|in use/);
+      assert.match(await expectNodeStartFailure(join(folder, 'copy'), ...flags), /is taken|in use/);
     });
     assert.equal(await redisCliOutput(ring.node(3).port, 'get', 'late'), '1');
   });

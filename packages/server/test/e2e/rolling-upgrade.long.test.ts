@@ -17,10 +17,10 @@ import { isForbiddenAnomaly } from '@torc/testkit/nemesis/key-history';
 import { NemesisLoad, SIBLING_VALUES_DB_NUMBER } from '@torc/testkit/nemesis/load';
 import { leaderExecutedCommandMix, strictConsistencyCommandMix } from '@torc/testkit/nemesis/command-mixes';
 import { checkLinearizability, LinearizabilityLoad } from '@torc/testkit/nemesis/linearizability-load';
-import { QueueLoad } from '@torc/testkit/nemesis/queue-load';
+import { JobQueueLoad } from '@torc/testkit/nemesis/queue-load';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { installEarlierRelease } from '@torc/testkit/processes/release';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined, fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -46,7 +46,7 @@ class Loads implements AsyncDisposable {
   readonly #random = new SimRandom(seed);
   readonly #plain: NemesisLoad;
   readonly #ordered = new LinearizabilityLoad();
-  readonly #queues: QueueLoad | undefined;
+  readonly #queues: JobQueueLoad | undefined;
   readonly #callers: NemesisClient[] = [];
 
   constructor(ports: readonly number[], hasQueues: boolean) {
@@ -63,7 +63,7 @@ class Loads implements AsyncDisposable {
         THINK_MS,
       );
     }
-    this.#queues = hasQueues ? new QueueLoad() : undefined;
+    this.#queues = hasQueues ? new JobQueueLoad() : undefined;
     for (let n = 0; n < CLIENTS / 2; n += 1) {
       this.#queues?.add(this.#caller(n % 2 === 0), this.#random.fork(`jobs ${n}`), THINK_MS);
     }
@@ -245,7 +245,7 @@ for (const { name, commit, hasOnlyStrings } of RELEASES) {
     skip: skipUnlessTorc || release.missing,
     timeout: 900_000,
   }, async (t) => {
-    const place = new ShellSandbox();
+    const place = new TorcShellSandbox();
     t.after(() => place.remove());
     await using ring = await TorcRing.startRelease(release.checkout, 3, ...FLAGS);
     await using loads = new Loads(ring.ports, !hasOnlyStrings);

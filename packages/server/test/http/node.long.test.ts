@@ -8,7 +8,7 @@ import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { scrape, metricValueOf } from '@torc/testkit/processes/metrics';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 import { MAX_BODY_BYTES, MAX_HEADER_BYTES, MAX_QUEUED_REQUESTS } from '../../src/http/limits.ts';
@@ -178,7 +178,7 @@ test('with a TLS port, HTTP needs TLS and a client certificate too', async () =>
 });
 
 test('an HTTP connection keeps serving while its standalone node becomes a ring', async (context) => {
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   context.after(() => place.remove());
   const [port = 0, standby = 0, httpPort = 0] = await freePorts(3);
   const flags = (number: number): string[] => ['start', '--port', String(number), '--data', `data-${number}`];

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { test } from 'node:test';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { pythonEnvironment } from '@torc/testkit/python-environment';
 import { httpPortOf } from './http-client.ts';
 
@@ -38,7 +38,7 @@ checks.positive_data_acceptance.expected-statuses = ["2xx", 400, 403, 409, 422]
 
 test('schemathesis finds no fault in the HTTP interface', { skip, timeout: 600_000 }, async (context) => {
   assert.ok('python' in environment);
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
   context.after(() => place.remove());
   // The user can run no administrative command, so that a generated request cannot stop the node or lock it.
   writeFileSync(join(place.folder, 'users.acl'), 'user default off\nuser app on >secret ~* +@all -@dangerous\n');

@@ -3,13 +3,13 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { readSmallText, replaceSmallFile } from '@torc/node/membership/small-file';
-import { memberListAnswer } from '../../src/join/join-answer.ts';
+import { joinAnswerWithMemberList } from '../../src/join/join-answer.ts';
 import { MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS, MemberAddresses } from '../../src/join/member-addresses.ts';
 import { addressText, parseAddress, parseAdvertisedAddress } from '../../src/settings/node-address.ts';
 import { hostToAdvertise, ownAddress } from '../../src/settings/own-address.ts';
 import { memberText, parseMember, parsePeerList } from '../../src/settings/peer-list.ts';
 import { parseAddressReply, parsePeerRequest } from '../../src/join/peer-requests.ts';
-import { readAddressChanges, writeAddressChanges } from '../../src/join/address-exchange.ts';
+import { readAddressChangesFile, writeAddressChangesFile } from '../../src/join/address-exchange.ts';
 import { MemoryDisk } from '../../src/ports/disk-memory.ts';
 
 const MEMBERS = parsePeerList('n1=db1:17379,n2=db2:17379,n3=[2001:db8::3]:17379');
@@ -75,18 +75,18 @@ test("a member's address learned second-hand is dialed, but stored only once the
 
 test('an address change survives a restart, unless the peer list was edited meanwhile', async () => {
   const disk = new MemoryDisk();
-  await writeAddressChanges(disk, [{ node: 'n2', listed: LISTED, now: MOVED }]);
+  await writeAddressChangesFile(disk, [{ node: 'n2', listed: LISTED, now: MOVED }]);
   const text = readSmallText(disk, 'cluster/addresses', 1024) ?? '';
   const page = readFileSync(new URL('../../../../docs/internals/formats/addresses.md', import.meta.url), 'utf8');
   assert.ok(page.includes(`\`\`\`\n${text}\`\`\``), text);
-  const moves = readAddressChanges(disk) ?? [];
+  const moves = readAddressChangesFile(disk) ?? [];
   assert.deepEqual(new MemberAddresses('n1', MEMBERS, moves, 0).of('n2'), MOVED);
   assert.equal(
     new MemberAddresses('n1', parsePeerList('n1=db1:17379,n2=copy2:17379'), moves, 0).of('n2')?.host,
     'copy2',
   );
   await replaceSmallFile(disk, 'cluster/addresses', Buffer.from(text.replace('6379', '6380')));
-  assert.equal(readAddressChanges(disk), undefined);
+  assert.equal(readAddressChangesFile(disk), undefined);
 });
 
 test('membership changes keep the learned addresses of other members, but not of a removed one', () => {
@@ -103,7 +103,7 @@ test('a node may rejoin from a new address only after its old one has been unrea
   const book = new MemberAddresses('n1', MEMBERS, [], 0);
   const asks = (text: string, nowMs: number): string => {
     const asker = parseMember(text);
-    return memberListAnswer(MEMBERS, asker, book.mayRejoin(asker.node, asker, nowMs)).state;
+    return joinAnswerWithMemberList(MEMBERS, asker, book.mayRejoin(asker.node, asker, nowMs)).state;
   };
   assert.equal(asks('n2=db2:17379', 0), 'formed');
   assert.throws(

@@ -3,7 +3,7 @@
  * up, and can lose join requests or their replies. Time advances only when the test advances it.
  */
 import { BootstrapRegistry } from '../../src/join/bootstrap-registry.ts';
-import { memberListAnswer, JoinRefusal, type JoinAnswer } from '../../src/join/join-answer.ts';
+import { joinAnswerWithMemberList, JoinRefusal, type JoinAnswer } from '../../src/join/join-answer.ts';
 import { JoinStateMachine } from '../../src/join/join-state-machine.ts';
 import { parseMember, type PeerListEntry } from '../../src/settings/peer-list.ts';
 
@@ -50,7 +50,7 @@ export class BootstrapNodeModel {
    * join state.
    */
   answer(asker: PeerListEntry, nowMs: number): JoinAnswer {
-    if (this.stored !== undefined) return memberListAnswer(this.stored, asker);
+    if (this.stored !== undefined) return joinAnswerWithMemberList(this.stored, asker);
     const { founding, joining } = this.process as FormingProcess;
     return (
       founding?.ask(asker, nowMs) ?? {

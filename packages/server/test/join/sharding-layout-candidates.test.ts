@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import {
   databaseListText,
   initialDatabaseLayouts,
-  type PinnedDatabaseLayouts,
+  type OperatorPinnedDatabaseLayouts,
   parseDatabaseList,
 } from '../../src/settings/database-list.ts';
 import { shardingLayoutCandidates } from '@torc/server/join/sharding-layout-candidates';
 import { parsePeerList } from '../../src/settings/peer-list.ts';
 
-function candidatesOf(count: number, pins: PinnedDatabaseLayouts): string[] {
+function candidatesOf(count: number, pins: OperatorPinnedDatabaseLayouts): string[] {
   const members = parsePeerList(Array.from({ length: count }, (_, n) => `n${n}=h${n}:17379`).join());
   const candidates = shardingLayoutCandidates(members, initialDatabaseLayouts(pins, count));
   assert.equal(new Set(candidates.map(({ clusterId }) => clusterId)).size, candidates.length);

@@ -9,12 +9,12 @@ import { composeNode, type NodePorts } from '@torc/node/compose';
 import type { RingMember, JoinRingOptions } from '@torc/node/member';
 import { enrolDataDirectory } from '@torc/node/membership/enrol';
 import { readIdentity } from '@torc/node/membership/identity-file';
-import type { NodeListener } from '@torc/node/node-parts';
+import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '@torc/sim/clock';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { SimNetwork } from '@torc/sim/network/network';
-import { SimProbe } from '@torc/sim/probe';
+import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
@@ -54,9 +54,9 @@ class World {
       clock: this.#clock,
       disk: this.#disk,
       random,
-      probe: new SimProbe({ random, cruelty: 0 }),
+      probe: new SimCoverageAndFaultProbe({ random, cruelty: 0 }),
     });
-    const listener: NodeListener = {
+    const listener: CommitLogBatchListener = {
       durable: (batch) => this.#server?.durable(batch),
       abandoned: (above) => this.#server?.abandoned(above),
       refused: () => assert.fail('the disk is full'),

@@ -4,12 +4,12 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { JobMonitor } from '../../src/log/job-monitor.ts';
+import { BackgroundJobMonitor } from '../../src/log/job-monitor.ts';
 import { LogLines } from '../support/log-lines.ts';
 
 test('a series of job failures is logged once when it begins and once when it ends', () => {
   const lines = new LogLines();
-  const watch = new JobMonitor(lines.log);
+  const watch = new BackgroundJobMonitor(lines.log);
   for (let i = 0; i < 3; i += 1) watch.ended('flush', 10, new Error('no room'));
   watch.ended('compact', 10, undefined);
   watch.ended('flush', 10, undefined);
@@ -24,7 +24,7 @@ test('a series of job failures is logged once when it begins and once when it en
 
 test('a slow flush is logged, but a slow compaction, which is throttled, is not', () => {
   const lines = new LogLines();
-  const watch = new JobMonitor(lines.log);
+  const watch = new BackgroundJobMonitor(lines.log);
   watch.ended('compact', 60_000, undefined);
   watch.ended('flush', 4999, undefined);
   watch.ended('flush', 5000.4, undefined);
@@ -33,7 +33,7 @@ test('a slow flush is logged, but a slow compaction, which is throttled, is not'
 
 test('a job that shutdown aborts is not reported as failed', () => {
   const lines = new LogLines();
-  const watch = new JobMonitor(lines.log);
+  const watch = new BackgroundJobMonitor(lines.log);
   watch.close();
   watch.ended('compact', 10, new Error('told to end'));
   assert.deepEqual(lines.take(), []);

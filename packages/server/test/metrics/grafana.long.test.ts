@@ -5,7 +5,7 @@ import { after, before, describe, test } from 'node:test';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { metricsAddress } from '@torc/testkit/processes/metrics';
-import { ShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { Prometheus, prometheusMissing } from '../support/prometheus.ts';
@@ -32,7 +32,7 @@ function expand(query: string): string {
 describe('the Grafana dashboard', { skip: skipUnlessTorc || prometheusMissing }, () => {
   let ring: TorcRing;
   let prometheus: Prometheus;
-  const place = new ShellSandbox();
+  const place = new TorcShellSandbox();
 
   before(async () => {
     ring = await TorcRing.start(2, undefined, '--metrics-port', '0');

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { ConnectionRateLimiter, MAX_WAIT_MS } from '../../src/net/connection-rate-limiter.ts';
+import { ConnectionRateLimiter, MAX_CONNECTION_ADMISSION_WAIT_MS } from '../../src/net/connection-rate-limiter.ts';
 
 class Bench {
   readonly admitted: (readonly [name: string, atMs: number])[] = [];
@@ -52,7 +52,7 @@ test('accepted connections never exceed the rate plus a burst, and each is accep
       bench.arrive(`${random.chance(0.5) ? 'k' : 's'}${i}`, random.chance(0.9));
       if (random.chance(0.05)) bench.pass(random.below(500));
     }
-    bench.pass(2 * MAX_WAIT_MS);
+    bench.pass(2 * MAX_CONNECTION_ADMISSION_WAIT_MS);
     const ends = [...bench.admitted.map(([name]) => name), ...bench.refused];
     assert.deepEqual([ends.length, new Set(ends).size], [400, 400], `seed ${seed}`);
     for (const [from, [, fromMs]] of bench.admitted.entries()) {

@@ -9,16 +9,22 @@ import {
   AcceptorHandshake,
   type AcceptorCredentials,
   DialerHandshake,
-  type OpeningMessage,
+  type HandshakeOpeningMessage,
   type HandshakeCredentials,
   type HandshakeStep,
 } from '../../src/peer-auth/handshake.ts';
 
 const [OLD, NEW, OTHER] = ['o', 'n', 'x'].map((letter) => letter.repeat(32)) as [string, string, string];
-const OPENING: OpeningMessage = { purpose: 'frames', method: 'secret', from: 'n1', to: 'n2', nonce: '1'.repeat(32) };
+const OPENING: HandshakeOpeningMessage = {
+  purpose: 'frames',
+  method: 'secret',
+  from: 'n1',
+  to: 'n2',
+  nonce: '1'.repeat(32),
+};
 
 interface Parties {
-  readonly opening?: Partial<OpeningMessage>;
+  readonly opening?: Partial<HandshakeOpeningMessage>;
   readonly dialer?: Partial<HandshakeCredentials>;
   readonly acceptor?: Partial<AcceptorCredentials>;
 }

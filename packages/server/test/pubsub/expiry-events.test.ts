@@ -1,7 +1,7 @@
 /** Keyspace events of an expired key, however its expiry is discovered. Redis 8.8 sends the same events. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { ValueVersionToWrite, ReadView } from '@torc/node/store/views';
+import { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/views';
 import { LAZY_EXPIRY_CASES } from '@torc/testkit/clients/lazy-expiry-cases';
 import { PlainClient } from '../simulated-server/plain-client.ts';
 import { RespWorld } from '../simulated-server/resp-world.ts';
@@ -71,7 +71,7 @@ test("no expired event is sent if a key expires between a command's read and its
   const { keyspace, engine } = listener.world.node;
   await listener.eventsOf(['SET k v PX 60'], 30);
   const key = Buffer.from('k');
-  const view = new ReadView();
+  const view = new KeyReadResultView();
   keyspace.prepare();
   assert.ok(keyspace.read(0, key, 0, 1, view));
   await listener.world.scheduler.runFor(100);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { RespConnection } from '../differential/pair.ts';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 
 test('each keyspace event is delivered on exactly one node, and a published message on all', {
   skip: skipUnlessTorc,
@@ -14,7 +14,7 @@ test('each keyspace event is delivered on exactly one node, and a published mess
   const subscribers = await Promise.all(ring.ports.map((port) => RespConnection.open(port)));
   for (const subscriber of subscribers) await subscriber.send([['SUBSCRIBE', '__keyevent@0__:set', 'end']], 2);
   const writer = await RespConnection.open(ring.node(1).port);
-  assert.deepEqual((await writer.send([['PUBSUB', 'NUMSUB', 'end']])).map(replyLine), ['*[$"end" :"1"]']);
+  assert.deepEqual((await writer.send([['PUBSUB', 'NUMSUB', 'end']])).map(formatReplyAsOneLine), ['*[$"end" :"1"]']);
   const keys = Array.from({ length: 40 }, (_, n) => `key${n}`);
   await writer.send([...keys.map((key) => ['SET', key, 'value']), ['PUBLISH', 'end', 'end']]);
   const heard: string[][] = [];

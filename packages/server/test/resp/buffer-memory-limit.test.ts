@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   BufferMemoryLimit,
-  BufferUsage,
+  ConnectionBufferUsage,
   EVICTION_EXEMPT_BYTES,
   type EvictableClient,
 } from '../../src/resp/connection/buffer-memory-limit.ts';
@@ -15,13 +15,13 @@ const LARGE = 3 * EVICTION_EXEMPT_BYTES;
 
 class FakeHolder implements EvictableClient {
   readonly session = { noEvict: false };
-  readonly share: BufferUsage<FakeHolder>;
+  readonly share: ConnectionBufferUsage<FakeHolder>;
   isCut = false;
   /** Simulates a connection whose buffer has drained unnoticed. It survives an attempt to evict it. */
   isEmpty = false;
 
   constructor(memory: BufferMemoryLimit<FakeHolder>) {
-    this.share = new BufferUsage(memory, this);
+    this.share = new ConnectionBufferUsage(memory, this);
   }
 
   cut(): boolean {

@@ -9,7 +9,7 @@ import { stampFromWallMs, wallMsFromStamp } from '@torc/base/record/dot';
 import { encodeVector } from '@torc/base/record/vector-codec';
 import { TorcServer } from '../../src/server.ts';
 import { RespConnection } from '../differential/pair.ts';
-import { replyLine as textOf } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine as textOf } from '@torc/testkit/clients/reply-tree';
 import { InProcessMember } from '../support/in-process-member.ts';
 
 const REFUSED = '-"LEVEL two requires 2 replicas, but the partition has 1"';

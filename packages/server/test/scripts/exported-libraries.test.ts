@@ -1,7 +1,7 @@
 /** Names the libraries that Torc loads and Redis does not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createLibraryRedisCompatCheck } from '../../src/scripts/exported-libraries.ts';
+import { createLuaLibraryRedisCompatCheck } from '../../src/scripts/exported-libraries.ts';
 
 const REGISTER = "redis.register_function('f', function() return math.pi, redis.call('PING') end)";
 
@@ -11,15 +11,15 @@ function library(body: string): Buffer {
 
 test('a Lua library is reported as unloadable by Redis if it uses a global that Redis hides at load time', () => {
   for (const name of ['math', 'pairs', 'pcall', '_G', 'server', 'redis.call', 'redis.sha1hex', 'redis.REPL_ALL']) {
-    const problem = createLibraryRedisCompatCheck()(library(`local x = ${name} ${REGISTER}`));
+    const problem = createLuaLibraryRedisCompatCheck()(library(`local x = ${name} ${REGISTER}`));
     assert.ok(problem?.endsWith(`its body uses ${name} while it loads`), problem);
   }
   const allowed = 'redis.log(redis.LOG_DEBUG, redis.REDIS_VERSION:upper(), redis.REDIS_VERSION_NUM)';
-  assert.equal(createLibraryRedisCompatCheck()(library(`${allowed} ${REGISTER}`)), undefined);
+  assert.equal(createLuaLibraryRedisCompatCheck()(library(`${allowed} ${REGISTER}`)), undefined);
 });
 
 test('a library is reported as unloadable by Redis for an unknown flag or a duplicate function name', () => {
-  const check = createLibraryRedisCompatCheck();
+  const check = createLuaLibraryRedisCompatCheck();
   const flagged = "redis.register_function{function_name='f', callback=function() end, flags={'allow-key-locking'}}";
   assert.match(check(library(flagged)) ?? '', /has the flag allow-key-locking/);
   assert.equal(check(library(REGISTER)), undefined);

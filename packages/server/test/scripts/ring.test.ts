@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { sha1Hex } from '@torc/base/sha1';
 import { RespConnection } from '../differential/pair.ts';
-import { replyLine } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
 import { InProcessRing } from '../support/in-process-ring.ts';
 
 /** Enough keys that every node leads some of them. */
@@ -18,7 +18,7 @@ describe('scripts on a ring', () => {
     const connection = await RespConnection.open(ring.nodes[node]?.port ?? 0);
     const replies = await connection.send(commands);
     connection.socket.destroy();
-    return replies.map((reply) => replyLine(reply));
+    return replies.map((reply) => formatReplyAsOneLine(reply));
   }
 
   test('a script may use undeclared keys in its slot, but gets CROSSSLOT and writes nothing outside it', async () => {

@@ -13,7 +13,7 @@ import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { RespConnection } from '../differential/pair.ts';
-import { replyLine } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
 
 const LIMIT_MS = 120_000;
 
@@ -70,7 +70,7 @@ async function repliesOf(port: number, ...commands: readonly string[]): Promise<
   const connection = await RespConnection.open(port);
   const replies = await connection.send(commands.map((command) => command.split(' ')));
   connection.socket.destroy();
-  return replies.map(replyLine);
+  return replies.map(formatReplyAsOneLine);
 }
 
 /** Hides ids, versions, ports and other numbers. Types, field names and their order remain. */

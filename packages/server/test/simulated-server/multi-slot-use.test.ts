@@ -1,7 +1,7 @@
 /** The record of the uses that sharding would affect, on a standalone node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { USAGE_RECORDING_RATE_LIMIT, MULTI_SLOT_USAGE_FILE } from '@torc/node/databases/multi-slot-usage-record';
+import { MULTI_SLOT_RECORDING_RATE_LIMIT, MULTI_SLOT_USAGE_FILE } from '@torc/node/databases/multi-slot-usage-record';
 import { STATE_BOOT_COUNT } from '@torc/storage/state-variable-ids';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
@@ -31,8 +31,8 @@ test('recording of cross-slot commands is rate-limited, and TORC.DB CLEARUSES re
   const world = await RespWorld.open({ hasLedger: false });
   const example = (): string | undefined => world.node.uses.of(0).losesAtomicity?.example;
   await run(world, ...Array.from({ length: 1000 }, (_, n) => `MGET a b${n + 1}`));
-  assert.equal(example(), `MGET with keys 'a' and 'b${USAGE_RECORDING_RATE_LIMIT.uses}'`);
-  await world.scheduler.runFor(USAGE_RECORDING_RATE_LIMIT.windowMs);
+  assert.equal(example(), `MGET with keys 'a' and 'b${MULTI_SLOT_RECORDING_RATE_LIMIT.uses}'`);
+  await world.scheduler.runFor(MULTI_SLOT_RECORDING_RATE_LIMIT.windowMs);
   await run(world, ...Array<string>(1000).fill('DEL a b'));
   assert.equal(example(), "DEL with keys 'a' and 'b'");
   await run(world, 'TORC.DB CLEARUSES 0', 'EXISTS a b');

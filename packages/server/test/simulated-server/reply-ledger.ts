@@ -8,7 +8,7 @@
  */
 import type { Keyspace } from '@torc/node/store/keyspace';
 import type { TorcNode } from '@torc/node/node';
-import { ReadView } from '@torc/node/store/views';
+import { KeyReadResultView } from '@torc/node/store/views';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 
 export interface WriteAttempt {
@@ -112,7 +112,7 @@ export class ReplyLedger {
    * was taken.
    */
   judgeImage(node: TorcNode, known: ObservedWrites, name: string): void {
-    const view = new ReadView();
+    const view = new KeyReadResultView();
     for (const [key, attempts] of this.#attempts) {
       const bytes = Buffer.from(key);
       const shown = node.keyspace.read(0, bytes, 0, bytes.length, view) ? shownBy(view) : undefined;
@@ -144,7 +144,7 @@ export function writeNumberOf(value: string): string {
   return value.slice(0, value.indexOf(':'));
 }
 
-function shownBy(view: ReadView): string {
+function shownBy(view: KeyReadResultView): string {
   return textOf(view.bytes, view.valueStart, view.valueEnd);
 }
 

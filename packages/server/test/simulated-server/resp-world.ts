@@ -1,14 +1,14 @@
 /** Runs the production RESP server and node with virtual time, one simulated disk and fake sockets. */
 import { composeNode, type NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
-import type { NodeListener } from '@torc/node/node-parts';
+import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { SimClock } from '@torc/sim/clock';
 import { SimCompressor } from '@torc/sim/compressor';
 import { SimDisk, type DiskImage, type SimDiskOptions } from '@torc/sim/disk/disk';
 import { SimExecutor } from '@torc/sim/executor';
-import { SimProbe, type SimProbeOptions } from '@torc/sim/probe';
+import { SimCoverageAndFaultProbe, type SimCoverageAndFaultProbeOptions } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import { SimScriptWorkers } from '@torc/sim/script-workers';
@@ -22,14 +22,14 @@ import { ReplyLedger, type ObservedWrites } from './reply-ledger.ts';
 
 const MIB = 1024 * 1024;
 const WALL_START_MS = 1_800_000_000_000;
-const SILENT: NodeListener = { durable(): void {}, refused(): void {}, stopped(): void {} };
+const SILENT: CommitLogBatchListener = { durable(): void {}, refused(): void {}, stopped(): void {} };
 
 export interface RespWorldOptions {
   readonly seed?: number | string;
   /** Probability of taking rarely used code paths. At 1, every sync and every table read runs on the thread pool. */
   readonly cruelty?: number;
   /** Names of rarely used code paths that are forced every time. */
-  readonly always?: SimProbeOptions['always'];
+  readonly always?: SimCoverageAndFaultProbeOptions['always'];
   readonly engine?: Partial<EngineOptions>;
   readonly disk?: SimDiskOptions;
   readonly planted?: readonly PlantedBug[];
@@ -43,7 +43,7 @@ export class RespWorld {
   readonly random: SimRandom;
   readonly clock: SimClock;
   readonly disk: SimDisk;
-  readonly probe: SimProbe;
+  readonly probe: SimCoverageAndFaultProbe;
   readonly ledger: ReplyLedger = new ReplyLedger();
   readonly clients: CheckingClient[] = [];
   readonly cuts: ClientEviction[] = [];
@@ -56,7 +56,7 @@ export class RespWorld {
     this.random = new SimRandom(seed);
     this.clock = new SimClock(this.scheduler, { wallStartMs: WALL_START_MS });
     this.disk = new SimDisk({ clock: this.clock, random: this.random.fork('disk') }, disk);
-    this.probe = new SimProbe({ random: this.random.fork('probe'), cruelty, always, planted });
+    this.probe = new SimCoverageAndFaultProbe({ random: this.random.fork('probe'), cruelty, always, planted });
     const limits = { ...DEFAULT_NODE_OPTIONS.limits, valueBytes: 4 * 1024 * 1024 };
     const small = {
       reserveBytes: 4096,
@@ -106,14 +106,14 @@ export class RespWorld {
     const clock = new SimClock(scheduler, { wallStartMs: WALL_START_MS });
     const random = this.random.fork(name);
     const disk = new SimDisk({ clock, random }, { image });
-    const probe = new SimProbe({ random, cruelty: 0 });
+    const probe = new SimCoverageAndFaultProbe({ random, cruelty: 0 });
     const node = await scheduler.settle(composeNode(portsOf({ clock, disk, random, probe }), SILENT, this.#options));
     this.ledger.judgeImage(node, known, name);
   }
 
   async #open({ latencyBudgetMs, hasLedger = true }: RespWorldOptions): Promise<void> {
     const { clock, disk, probe, ledger } = this;
-    const listener: NodeListener = {
+    const listener: CommitLogBatchListener = {
       durable: (batch) => {
         ledger.durable(batch);
         this.#server?.durable(batch);
@@ -155,7 +155,7 @@ export class RespWorld {
 interface SimPorts {
   readonly clock: SimClock;
   readonly disk: SimDisk;
-  readonly probe: SimProbe;
+  readonly probe: SimCoverageAndFaultProbe;
   readonly random: SimRandom;
 }
 

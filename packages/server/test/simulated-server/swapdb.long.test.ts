@@ -3,11 +3,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { composeNode } from '@torc/node/compose';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
-import { ReadView } from '@torc/node/store/views';
+import { KeyReadResultView } from '@torc/node/store/views';
 import { SimClock } from '@torc/sim/clock';
 import { SimDisk, type DiskImage } from '@torc/sim/disk/disk';
 import { LOSS_MODES } from '@torc/sim/disk/loss';
-import { SimProbe } from '@torc/sim/probe';
+import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
@@ -42,13 +42,13 @@ async function countsAfterStart(image: DiskImage): Promise<string> {
   const scheduler = new Scheduler();
   const [clock, random] = [new SimClock(scheduler, { wallStartMs: 1_800_000_000_000 }), new SimRandom(1)];
   const disk = new SimDisk({ clock, random }, { image });
-  const ports = createEnginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
+  const ports = createEnginePorts({ clock, disk, random, probe: new SimCoverageAndFaultProbe({ random, cruelty: 0 }) });
   const engine = { ...DEFAULT_NODE_OPTIONS.engine, reserveBytes: 4096, aheadBytes: 0, scrubBytesPerSecond: 0 };
   const node = await scheduler.settle(
     composeNode(ports, { durable() {}, refused() {}, stopped() {} }, { ...DEFAULT_NODE_OPTIONS, engine }),
   );
   const has = (db: number, key: string): boolean =>
-    node.withLoaded(() => node.keyspace.read(db, Buffer.from(key), 0, key.length, new ReadView()));
+    node.withLoaded(() => node.keyspace.read(db, Buffer.from(key), 0, key.length, new KeyReadResultView()));
   return [0, 1].map((db) => KEYS.filter((key) => has(db, key)).length).join(' ');
 }
 

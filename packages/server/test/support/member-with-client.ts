@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { CommandTable } from '@torc/commands/table/command-table';
 import type { RequestOutcome } from '@torc/node/request';
 import { RespConnection } from '../differential/pair.ts';
-import { replyLine as textOf } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine as textOf } from '@torc/testkit/clients/reply-tree';
 import { InProcessMember } from './in-process-member.ts';
 
 export class MemberWithClient implements AsyncDisposable {

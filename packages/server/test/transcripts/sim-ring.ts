@@ -7,13 +7,13 @@ import type { Topology } from '@torc/cluster/topology/topology';
 import { RingApi } from '@torc/node/admin/ring-api';
 import { composeNode, type NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
-import type { NodeListener } from '@torc/node/node-parts';
+import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '@torc/sim/clock';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { SimNetwork } from '@torc/sim/network/network';
-import { SimProbe } from '@torc/sim/probe';
+import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
@@ -201,7 +201,7 @@ export class SimRing {
     disk.faults.set({ laterMs: [0, 0] });
     const process: Process = { clock, disk };
     this.#processes.set(name, process);
-    const listener: NodeListener = {
+    const listener: CommitLogBatchListener = {
       durable: (batch) => process.server?.durable(batch),
       abandoned: (above) => process.server?.abandoned(above),
       refused: () => assert.fail('the disk is full'),
@@ -210,7 +210,12 @@ export class SimRing {
     const onSend = (to: string, bytes: Uint8Array): void => {
       if (this.#isShown) for (const line of this.#linesOf(bytes, name, to)) this.#note(name, to, line);
     };
-    const ports = createEnginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
+    const ports = createEnginePorts({
+      clock,
+      disk,
+      random,
+      probe: new SimCoverageAndFaultProbe({ random, cruelty: 0 }),
+    });
     const composed = composeNode(ports, listener, OPTIONS, {
       actor: NAMES.indexOf(name) + 1,
       topology: this.#topology,

@@ -2,7 +2,7 @@
 import type { Connection, ConnectionHandler, PeerIdentity } from '@torc/base/ports/transport';
 import { SystemClock } from '../../src/ports/clock-system.ts';
 import type { FrameTransport } from '../../src/transport/frame-transport.ts';
-import { PeerPort, tcpTransport, type AddressBook } from '../../src/ports/transport-tcp.ts';
+import { PeerPort, tcpTransport, type PeerEndpointLookup } from '../../src/ports/transport-tcp.ts';
 import { SMALL_LIMITS } from './conformance-fixtures.ts';
 
 export interface TestPort extends AsyncDisposable {
@@ -12,7 +12,7 @@ export interface TestPort extends AsyncDisposable {
 }
 
 /** Opens a peer that accepts every connection and echoes each message. It looks up addresses to dial in `book`. */
-export async function openPort(identity: PeerIdentity, book: AddressBook = () => undefined): Promise<TestPort> {
+export async function openPort(identity: PeerIdentity, book: PeerEndpointLookup = () => undefined): Promise<TestPort> {
   const clock = new SystemClock();
   const peerPort = new PeerPort({ host: '127.0.0.1', port: 0 });
   const port = await peerPort.bound;

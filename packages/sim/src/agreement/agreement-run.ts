@@ -18,17 +18,17 @@ import { withNextEpoch, setVoters } from '@torc/cluster/topology/edits';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { TopologyEpochChecker } from '../checkers/topology-epochs.ts';
 import { buildInitialTopology } from '../cluster/cluster-world.ts';
-import { SimProbe } from '../probe.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
-import { type VoterDisk, VoterNode } from './voter-node.ts';
+import { type PersistedVoterState, VoterNode } from './voter-node.ts';
 
 const STEPS = 150;
 const WITHIN_MS = 3000;
 const SIZES = [1, 2, 3, 3, 3, 4, 5, 5, 7];
 
 export class TopologyConsensusSimulation {
-  readonly probe: SimProbe;
+  readonly probe: SimCoverageAndFaultProbe;
   readonly #scheduler = new Scheduler();
   readonly #random: SimRandom;
   readonly #nodes: readonly VoterNode[];
@@ -39,7 +39,7 @@ export class TopologyConsensusSimulation {
   readonly #violations: string[] = [];
   readonly #epochs = new TopologyEpochChecker((what) => this.#violations.push(what));
   readonly #proposals = new Map<string, string>();
-  readonly #diskSnapshots = new Map<VoterNode, VoterDisk>();
+  readonly #diskSnapshots = new Map<VoterNode, PersistedVoterState>();
   /**
    * The sequence numbers of the topology changes that the protocol has reported as agreed. Each simulated change adds a
    * database that is identified by the change's number. If that database is later missing from the topology, the change
@@ -55,7 +55,7 @@ export class TopologyConsensusSimulation {
   constructor(seed: number, planted: readonly PlantedBug[] = []) {
     const random = new SimRandom(seed).fork('agreement run');
     this.#random = random;
-    this.probe = new SimProbe({ random: random.fork('probe'), cruelty: 0, planted });
+    this.probe = new SimCoverageAndFaultProbe({ random: random.fork('probe'), cruelty: 0, planted });
     const first = firstOf(random.pick(SIZES));
     const world = {
       scheduler: this.#scheduler,

@@ -1,7 +1,7 @@
 /**
  * A simulated member that runs only the topology agreement, across restarts. Its disk writes take time and can fail.
  */
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { AgreementHost } from '@torc/cluster/agreement/host';
 import type { AgreementReply, AgreementRequest, Vote } from '@torc/cluster/agreement/messages';
 import { Proposer } from '@torc/cluster/agreement/proposer';
@@ -11,7 +11,7 @@ import { SimClock } from '../clock.ts';
 import type { SimRandom } from '../random.ts';
 import type { Scheduler } from '../scheduler.ts';
 
-export interface VoterDisk {
+export interface PersistedVoterState {
   readonly topology: Topology;
   readonly vote: Vote;
 }
@@ -19,7 +19,7 @@ export interface VoterDisk {
 export interface VoterNodeDependencies {
   readonly scheduler: Scheduler;
   readonly random: SimRandom;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   readonly first: Topology;
   /** Probability that a disk write fails, from 0 to 1. */
   refusals(): number;
@@ -37,7 +37,7 @@ export interface VoterProcess {
 
 export class VoterNode {
   readonly actor: number;
-  disk: VoterDisk;
+  disk: PersistedVoterState;
   /**
    * Whether the node may have forgotten its votes. True from the loss of its disk until it adopts a topology that was
    * proposed after the loss.
@@ -85,7 +85,7 @@ export class VoterNode {
   }
 
   /** Crashes the node. It next starts with an old copy of its disk, or with an empty disk. */
-  replaceDisk(copy: VoterDisk = { topology: this.#world.first, vote: NO_VOTE }): void {
+  replaceDisk(copy: PersistedVoterState = { topology: this.#world.first, vote: NO_VOTE }): void {
     this.crash();
     this.disk = copy;
     this.mayHaveLostVotes = true;

@@ -14,10 +14,10 @@ import { runGossipSimulation } from '../gossip/gossip-run.ts';
 import { runReplicationOnEngines } from '../replication/engine-replication-run.ts';
 import { ReplicationRun } from '../replication/replication-run.ts';
 import { type ReplicationRunOptions, clusterShapeForSeed } from '../replication/run-options.ts';
-import { EngineRun } from '../runs/engine-run.ts';
+import { StorageEngineRun } from '../runs/engine-run.ts';
 import { FileTruncationRun } from '../runs/file-truncation-run.ts';
 import { BitFlipRun } from '../runs/bit-flip-run.ts';
-import { NodeRun } from '../runs/node-run.ts';
+import { SingleNodeCrashRun } from '../runs/node-run.ts';
 import {
   FLUSH_STEP_WEIGHTS,
   COMPACTION_FAULT_STEP_WEIGHTS,
@@ -44,7 +44,7 @@ import { runRollingUpgradeWorkload } from '../workloads/rolling-upgrade.ts';
 import {
   runLaggingFollowerHintScenario,
   runRolledBackWriteScenario,
-  runRolledBackHintScenario,
+  runHintedWriteRollbackScenario,
 } from '../workloads/replication-scenarios.ts';
 import { runListCopyWorkload } from '../workloads/list-copy.ts';
 import { runLuaScriptWorkload } from '../workloads/lua-scripts.ts';
@@ -76,7 +76,8 @@ function nodeRunOf(weightsOf: (seed: number) => RandomWeightsByStepKind): BugDet
     async run(seed, planted) {
       const random = new SimRandom(seed).fork('bug run');
       const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_TIMINGS_IN_OPERATION) };
-      return (await new NodeRun({ seed, steps: 80, weights: weightsOf(seed), planted, crash }).run()).violations;
+      return (await new SingleNodeCrashRun({ seed, steps: 80, weights: weightsOf(seed), planted, crash }).run())
+        .violations;
     },
   };
 }
@@ -159,7 +160,7 @@ const engineRun: BugDetector = {
   name: 'engine run: equal to the model',
   cost: 1,
   async run(seed, planted) {
-    return (await new EngineRun({ seed, steps: 80, flips: seed % 2 === 1, planted }).run()).violations;
+    return (await new StorageEngineRun({ seed, steps: 80, flips: seed % 2 === 1, planted }).run()).violations;
   },
 };
 
@@ -395,7 +396,7 @@ const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'leader-names-outlive-copy': {
     name: 'an undone hint: not lost',
     cost: 300,
-    run: (_, planted) => Promise.resolve(runRolledBackHintScenario(planted)),
+    run: (_, planted) => Promise.resolve(runHintedWriteRollbackScenario(planted)),
   },
   'leader-hints-taken-early': leaderRun,
   'leader-hints-let-go-early': {

@@ -33,7 +33,7 @@ export interface DurableWrite {
 }
 
 /** The state of a key on a node: the winning version of its newest record. */
-export interface ObservedVersion {
+export interface ObservedKeyVersion {
   readonly stamp: number;
   /** The value that a read of the key returns, or `undefined` if the key is deleted or expired. */
   readonly answer: string | undefined;
@@ -84,7 +84,7 @@ export class KeyDurabilityChecker {
    * violation, if any. If `durable` is set, the client may already have seen the result, so the returned write must
    * survive all later crashes.
    */
-  checkRead(shown: ObservedVersion | undefined, wallMs: number, durable: boolean): string | undefined {
+  checkRead(shown: ObservedKeyVersion | undefined, wallMs: number, durable: boolean): string | undefined {
     this.#latestMs = Math.max(this.#latestMs, wallMs);
     const newest = this.#attempts.findLastIndex(({ status }) => status !== 'void');
     const problem = this.#problem(shown, wallMs, newest);
@@ -96,7 +96,7 @@ export class KeyDurabilityChecker {
    * Checks the version that a read returned after a restart, and returns the violation, if any. That version must
    * survive from now on. Newer writes whose outcome was unknown are marked as lost.
    */
-  checkAfterRestart(shown: ObservedVersion | undefined, wallMs: number): string | undefined {
+  checkAfterRestart(shown: ObservedKeyVersion | undefined, wallMs: number): string | undefined {
     this.#latestMs = Math.max(this.#latestMs, wallMs);
     const problem = this.#problem(shown, wallMs, this.#floor);
     const at = shown === undefined ? this.#deadAt() : this.#indexOf(shown.stamp);
@@ -114,7 +114,7 @@ export class KeyDurabilityChecker {
     this.#floor = Math.max(this.#floor, at);
   }
 
-  #problem(shown: ObservedVersion | undefined, wallMs: number, least: number): string | undefined {
+  #problem(shown: ObservedKeyVersion | undefined, wallMs: number, least: number): string | undefined {
     if (shown === undefined) {
       return least < 0 || this.#deadAt(least) >= 0 ? undefined : `it is absent, but ${this.#name(least)} was promised`;
     }

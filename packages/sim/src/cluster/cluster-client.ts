@@ -1,6 +1,6 @@
 /** A client of a simulated ring. It sends one request or one pipeline at a time, each to a node of its choice. */
 import type { Level } from '@torc/base/consistency-level';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { SimRandom } from '../random.ts';
 import { LWW_DB, formatDbAndKey, CUSTOM_REPLICA_COUNT_DB, SIBLINGS_DB } from './buckets.ts';
 import { describeCall, wasServedByLeader, type CompletedCall, type CallLog, type ClientRequest } from './call-log.ts';
@@ -50,7 +50,7 @@ export interface ClusterClientDependencies {
   readonly world: ClusterWorld;
   readonly log: CallLog;
   readonly faults: FaultInjector;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   /**
    * `scans`, `samples` and `violations` are lists shared by all clients, which append their results to them. `scans`
    * holds the completed database scans.

@@ -10,7 +10,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { DEFAULT_HINT_POLICY } from '@torc/node/hints/hint-policy';
 import { CollectionWorkload } from './collections/collection-workload.ts';
 import { RELIABLE_NETWORK, UNRELIABLE_NETWORK } from '../network/settings.ts';
-import { SimProbe } from '../probe.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { formatDbAndKey } from './buckets.ts';
 import { CallLog, FINAL_READ_CLIENT_NAME, type CompletedCall, type OperationCounts } from './call-log.ts';
@@ -26,7 +26,7 @@ import { generatePlan, type GeneratePlanOptions } from './plan-generator.ts';
 import { topologyOfPlan } from './plan-topology.ts';
 import type { ClusterPlan } from './plan.ts';
 import { checkScan, type ScanResult } from './scans.ts';
-import { checkCounterCalls, checkRegisterCalls, type RegisterVerdictCounts } from './strong-keys.ts';
+import { checkCounterIncrementHistory, checkRegisterCalls, type RegisterVerdictCounts } from './strong-keys.ts';
 
 /** Either a plan, or the options from which to generate one. */
 export type ClusterRunOptions = (GeneratePlanOptions | { readonly plan: ClusterPlan }) & {
@@ -63,7 +63,7 @@ export class ClusterRun {
   beganMs = 0;
   readonly #plan: ClusterPlan;
   readonly #random: SimRandom;
-  readonly #probe: SimProbe;
+  readonly #probe: SimCoverageAndFaultProbe;
   readonly #world: ClusterWorld;
   readonly #faults: FaultInjector;
   readonly #collections: CollectionWorkload | undefined;
@@ -78,7 +78,11 @@ export class ClusterRun {
     const { collections } = plan.workload;
     this.#plan = plan;
     this.#random = random;
-    this.#probe = new SimProbe({ random: random.fork('probe'), cruelty: 0.2, planted: options.planted ?? [] });
+    this.#probe = new SimCoverageAndFaultProbe({
+      random: random.fork('probe'),
+      cruelty: 0.2,
+      planted: options.planted ?? [],
+    });
     this.#world = new ClusterWorld({
       random,
       probe: this.#probe,
@@ -219,7 +223,7 @@ export class ClusterRun {
         use === 'mixed'
           ? checkMixedConsistencyLevels(calls, lostAtMs)
           : use === 'counter'
-            ? checkCounterCalls(calls)
+            ? checkCounterIncrementHistory(calls)
             : this.#checkRegister(calls);
       if (first !== undefined) this.#violations.push(`key ${name}: ${first}`);
     }

@@ -31,11 +31,11 @@ import { SimClock } from '../clock.ts';
 import { SimulatedCrash } from '../crash.ts';
 import { SimNetwork } from '../network/network.ts';
 import { RELIABLE_NETWORK, type NetworkSettings } from '../network/settings.ts';
-import type { SimProbe } from '../probe.ts';
+import type { SimCoverageAndFaultProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import { randomEngineOptions } from '../runs/engine-setup.ts';
 import { Scheduler } from '../scheduler.ts';
-import { TimerSlack } from '../timer-slack.ts';
+import { IdleTimerCoalescer } from '../idle-timer-coalescer.ts';
 import type { DbAndKey } from './buckets.ts';
 import { PlacementChecker } from './placement-checker.ts';
 import { SimMember } from './sim-member.ts';
@@ -53,7 +53,7 @@ const SCALED_SIZES = ['segmentBytes', 'memoryBytes', 'memtableBytes', 'logBytes'
 
 export interface ClusterWorldOptions {
   readonly random: SimRandom;
-  readonly probe: SimProbe;
+  readonly probe: SimCoverageAndFaultProbe;
   readonly topology: Topology;
   /** Maximum error of a wall clock, in ms. */
   readonly skewMs?: number;
@@ -73,7 +73,7 @@ export interface ClusterWorldOptions {
   readonly spareAfterMs?: number | undefined;
   /** Partitions are split until there are at least this many per member. If omitted, they are never split. */
   readonly partitionsPerMember?: number | undefined;
-  /** Whether timers may fire late while the ring is idle (see `TimerSlack`). */
+  /** Whether timers may fire late while the ring is idle (see `IdleTimerCoalescer`). */
   readonly hasSlack?: boolean;
   /** How long a node keeps running after it learns of its removal. */
   readonly lingersMs?: number;
@@ -82,7 +82,7 @@ export interface ClusterWorldOptions {
 
 export class ClusterWorld {
   readonly scheduler: Scheduler = new Scheduler();
-  readonly slack: TimerSlack = new TimerSlack(this.scheduler);
+  readonly slack: IdleTimerCoalescer = new IdleTimerCoalescer(this.scheduler);
   readonly trace: Trace;
   readonly network: SimNetwork;
   /** The ring's members, including those that have been removed from the topology but have not stopped yet. */

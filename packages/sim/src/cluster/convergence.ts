@@ -3,7 +3,7 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
-import { hasStagingPlacementClass, layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { hasPlacementClassForLayoutChange, layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { memberOf } from '@torc/cluster/topology/topology';
 import type { RingMember } from '@torc/node/member';
 import { formatDbAndKey, readLocalRecord, bytesToText, type DbAndKey } from './buckets.ts';
@@ -29,14 +29,14 @@ export function convergenceProblems(world: ClusterWorld, keys: readonly DbAndKey
     if (accused !== undefined) return [`gossip at ${id} does not report ${accused.id} as alive`];
     const { leaderless, behind } = member.leaders.overview;
     if (leaderless > 0) return [`${id} has ${leaderless} partitions without a leader`];
-    if (!isFullyRecovered(member)) return [`${id} is not rebuilt`];
+    if (!isMemberFullyRecovered(member)) return [`${id} is not rebuilt`];
     if (member.leaders.hintCount > 0) return [`${id} still holds hints`];
     return behind.size > 0 ? [`followers of ${id} are behind`] : [];
   });
   if (ofNodes.length > 0) return ofNodes;
   const [request] = layoutChangeRequestsOf(topology);
   if (request !== undefined) return [`database ${request.db} is not ${request.layout} yet`];
-  if (hasStagingPlacementClass(topology)) return ['the staging class remains'];
+  if (hasPlacementClassForLayoutChange(topology)) return ['the staging class remains'];
   const leftOver = world.placements.checkFinalPlacement();
   if (leftOver.length > 0) return leftOver;
   return keys.flatMap((key) => {
@@ -74,7 +74,7 @@ export async function flushAndCompactAllMembers(world: ClusterWorld): Promise<vo
  * Whether the node is running and fully recovered: it has no suspected data loss or damage, and knows of no replica
  * that is being rebuilt.
  */
-export function isFullyRecovered(member: RingMember | undefined): boolean {
+export function isMemberFullyRecovered(member: RingMember | undefined): boolean {
   if (member?.recoveryStatus.state !== 'sound' || member.ring.isRebuildingAnywhere) return false;
   const reports = member.leaders.recovery.reports();
   return (

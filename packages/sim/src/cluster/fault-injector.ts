@@ -10,7 +10,7 @@ import {
   type FaultKind,
   isMembershipChange,
 } from './fault-plan.ts';
-import { isFullyRecovered } from './convergence.ts';
+import { isMemberFullyRecovered } from './convergence.ts';
 import { SimClusterOperator } from './operator.ts';
 import type { SimMember } from './sim-member.ts';
 
@@ -99,7 +99,7 @@ export class FaultInjector {
     )
       return undefined;
     const isShaky = ({ disk, member }: SimMember): boolean =>
-      disk.crashed !== undefined || (member !== undefined && !isFullyRecovered(member));
+      disk.crashed !== undefined || (member !== undefined && !isMemberFullyRecovered(member));
     if (members.some(isShaky)) return undefined;
     const sides = holding.flatMap((fault) => (fault.kind === 'cut' ? [this.#sides.get(fault) ?? []] : []));
     // A node that joined during a network partition was assigned to neither side, so it can reach both. Report
@@ -259,7 +259,7 @@ export class FaultInjector {
     const others = members.filter((one) => one !== member);
     return others.every(({ member: other }) => {
       const heard = other?.peerBoots.of(member.actor)?.boot ?? 0;
-      return isFullyRecovered(other) && heard > knownBoot;
+      return isMemberFullyRecovered(other) && heard > knownBoot;
     });
   }
 

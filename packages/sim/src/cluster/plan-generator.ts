@@ -62,7 +62,7 @@ const MINUTE_MS = 60_000;
 const TRICKLE = 4;
 
 /** Whether a run of this seed by the tools changes layouts even if that was not requested. */
-export function isShardingChangeSeed(seed: number): boolean {
+export function shouldSeedChangeShardingLayout(seed: number): boolean {
   return seed % 4 === 3;
 }
 

@@ -3,7 +3,7 @@
  * complete, and there is one database of each kind.
  */
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
-import { withLayout } from '@torc/cluster/topology/database-layout';
+import { withDatabaseLayout } from '@torc/cluster/topology/database-layout';
 import type { DcReplicaCount, Topology } from '@torc/cluster/topology/topology';
 import { LWW_DB, CUSTOM_REPLICA_COUNT_DB, SIBLINGS_DB } from './buckets.ts';
 import { buildInitialTopology } from './cluster-world.ts';
@@ -37,7 +37,9 @@ export function topologyOfPlan({
       })),
     ],
   });
-  return isUnsharded === true ? withLayout(withUnshardedPlacementClass(sharded), [LWW_DB], 'unsharded') : sharded;
+  return isUnsharded === true
+    ? withDatabaseLayout(withUnshardedPlacementClass(sharded), [LWW_DB], 'unsharded')
+    : sharded;
 }
 
 function totalReplicaCount(copies: readonly DcReplicaCount[]): number {

@@ -89,7 +89,7 @@ const EXPECTED_ERROR =
   /^(UNKNOWN|UNAVAILABLE|TIMEOUT|LEVEL|DISKFULL|OOM|DAMAGED|IOERR|SIBLINGS|STOPPED|EXECABORT|ERR the context is ahead)/;
 
 /** Whether the request's kind and consistency level allow it to be served without the partition's leader. */
-export function mayRunLeaderless({ isPlain, level }: SimRequest): boolean {
+export function mayServeRequestWithoutLeader({ isPlain, level }: SimRequest): boolean {
   return isPlain && LEADERLESS_LEVELS.has(level);
 }
 

@@ -8,15 +8,15 @@
  */
 import { inspect } from 'node:util';
 import type { Timer } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import type { SimClock } from '../clock.ts';
-import type { TimerSlack } from '../timer-slack.ts';
+import type { IdleTimerCoalescer } from '../idle-timer-coalescer.ts';
 import { SimSocket, COMMAND_TIMEOUT_MS, type SimMemberRespServer } from './member-resp-server.ts';
 import {
   interpretReply,
-  mayRunLeaderless,
+  mayServeRequestWithoutLeader,
   connectionSetupCommandsFor,
   respCommandsForRequest,
   type RequestResult,
@@ -36,8 +36,8 @@ export interface ConnectionOptions {
   readonly server: Pick<SimMemberRespServer, 'accept' | 'deliver'> | undefined;
   /** The node's clock. Commands are delivered by timers on this clock, so a paused node receives no commands. */
   readonly clock: SimClock;
-  readonly slack: TimerSlack | undefined;
-  readonly probe: Probe;
+  readonly slack: IdleTimerCoalescer | undefined;
+  readonly probe: TestInstrumentationProbe;
   reportViolation(what: string): void;
 }
 
@@ -73,7 +73,9 @@ export class SimConnection {
     if (failedWatch !== undefined) this.close();
     const answer = failedWatch ?? answers.at(-1) ?? SILENT;
     if (steps.at(-1)?.args[0] === 'EXEC') this.#options.probe.reached(`exec: ${answer.code ?? answer.outcome}`);
-    return answer.outcome !== 'applied' || mayRunLeaderless(request) ? answer : { isLeaderless: false, ...answer };
+    return answer.outcome !== 'applied' || mayServeRequestWithoutLeader(request)
+      ? answer
+      : { isLeaderless: false, ...answer };
   }
 
   /**

@@ -6,7 +6,7 @@ import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import { ringPositionOf } from '@torc/base/position';
-import type { NodeListener } from '@torc/node/node-parts';
+import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import type { NodeOptions } from '@torc/node/options';
 import { composeNode } from '@torc/node/compose';
 import type { RingMember, JoinRingOptions } from '@torc/node/member';
@@ -16,14 +16,14 @@ import { SimulatedCrash } from '../crash.ts';
 import { SimDisk, type DiskImage } from '../disk/disk.ts';
 import type { LossMode } from '../disk/loss.ts';
 import type { SimNetwork } from '../network/network.ts';
-import type { SimProbe } from '../probe.ts';
+import type { SimCoverageAndFaultProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import { createEnginePorts } from '../runs/engine-setup.ts';
 import type { Scheduler } from '../scheduler.ts';
-import type { TimerSlack } from '../timer-slack.ts';
+import type { IdleTimerCoalescer } from '../idle-timer-coalescer.ts';
 import type { DbAndKey } from './buckets.ts';
 import { SimMemberRespServer, COMMAND_TIMEOUT_MS } from './member-resp-server.ts';
-import { RawConnection } from './raw-connection.ts';
+import { ReplyRecordingConnection } from './reply-recording-connection.ts';
 import type { RequestResult, SimRequest } from './requests.ts';
 import { REPLY_WAIT_AFTER_DEADLINE_MS, SimConnection } from './sim-connection.ts';
 
@@ -42,10 +42,10 @@ export interface SimMemberOptions {
   readonly rack: string;
   readonly dc: string;
   readonly scheduler: Scheduler;
-  readonly slack: TimerSlack | undefined;
+  readonly slack: IdleTimerCoalescer | undefined;
   readonly network: SimNetwork;
   readonly random: SimRandom;
-  readonly probe: SimProbe;
+  readonly probe: SimCoverageAndFaultProbe;
   readonly options: NodeOptions;
   /** The offset of the member's wall clock from simulated time. */
   readonly skewMs: number;
@@ -144,8 +144,8 @@ export class SimMember {
     });
   }
 
-  connectRaw(): RawConnection {
-    return new RawConnection(this.#member && this.#server, this.#clock);
+  connectRaw(): ReplyRecordingConnection {
+    return new ReplyRecordingConnection(this.#member && this.#server, this.#clock);
   }
 
   /** Opens a new connection to this node, sends one request, and then closes the connection. */
@@ -194,7 +194,7 @@ export class SimMember {
     this.#options.note(() => `${this.id} starts, life ${incarnation}`);
     try {
       let server: SimMemberRespServer | undefined;
-      const events: NodeListener = {
+      const events: CommitLogBatchListener = {
         durable: (batch) => server?.resp.durable(batch),
         abandoned: (above) => server?.resp.abandoned(above),
         refused: (batch) => server?.resp.refused(batch),

@@ -24,7 +24,7 @@ export function checkRegisterCalls(calls: readonly CompletedCall[]): RegisterVer
 }
 
 /** Checks that no increment is lost or applied twice, and that the counter never decreases. */
-export function checkCounterCalls(calls: readonly CompletedCall[]): readonly string[] {
+export function checkCounterIncrementHistory(calls: readonly CompletedCall[]): readonly string[] {
   const applied = calls.filter(({ answer }) => answer.outcome === 'applied');
   const increments = calls.filter(({ kind, answer }) => kind === 'increment' && answer.outcome !== 'rejected');
   const countOf = ({ answer }: CompletedCall): number => Number(answer.values[0] ?? 0);

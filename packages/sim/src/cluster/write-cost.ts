@@ -10,7 +10,7 @@ import type { Topology } from '@torc/cluster/topology/topology';
 import { CLUSTER_INLINE_SYNC_LIMITS } from '@torc/storage/commit-log/inline-sync-policy';
 import { DEFAULT_ENGINE_OPTIONS, type EngineOptions } from '@torc/storage/options';
 import { RELIABLE_NETWORK, sampleLatencyMs } from '../network/settings.ts';
-import { SimProbe } from '../probe.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { ClusterWorld } from './cluster-world.ts';
 import { respCommandsForRequest } from './requests.ts';
@@ -72,7 +72,7 @@ export async function measureWriteCost(
 }
 
 async function startRing(topology: Topology, random: SimRandom): Promise<ClusterWorld> {
-  const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0 });
+  const probe = new SimCoverageAndFaultProbe({ random: random.fork('probe'), cruelty: 0 });
   const world = new ClusterWorld({ random, probe, topology, reportViolation: (what) => assert(false, what) });
   for (const member of world.members) member.engineOptions = ENGINE;
   await world.start();

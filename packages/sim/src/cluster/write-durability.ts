@@ -10,7 +10,7 @@ import { TorcNode } from '@torc/node/node';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { SimClock } from '../clock.ts';
 import { SimDisk, type DiskImage } from '../disk/disk.ts';
-import { SimProbe } from '../probe.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { randomEngineOptions, createEnginePorts } from '../runs/engine-setup.ts';
 import { Scheduler } from '../scheduler.ts';
@@ -45,7 +45,7 @@ async function holds(image: DiskImage, write: ClientRequest): Promise<boolean> {
   const clock = new SimClock(new Scheduler());
   const random = new SimRandom('copy of a disk');
   const disk = new SimDisk({ clock, random }, { image });
-  const ports = createEnginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
+  const ports = createEnginePorts({ clock, disk, random, probe: new SimCoverageAndFaultProbe({ random, cruelty: 0 }) });
   const options = { ...DEFAULT_NODE_OPTIONS, engine: randomEngineOptions(random) };
   const deaf = { durable(): void {}, refused(): void {}, stopped(): void {} };
   const parts = await clock.scheduler.settle(composeNodeParts(ports, deaf, options, { actor: 1, isStandalone: false }));

@@ -15,7 +15,7 @@ import { flushAndCompactAllMembers, convergenceProblems } from '../cluster/conve
 import { topologyOfPlan } from '../cluster/plan-topology.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import type { RequestResult, SimRequest } from '../cluster/requests.ts';
-import { SimProbe } from '../probe.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 
 export const RESURRECTION_SCENARIOS = [
@@ -55,7 +55,7 @@ export class ResurrectionRun {
     const members = [1, 2, 3].map((n) => ({ id: `n${n}`, host: `h${n}`, rack: `r${n}`, dc: 'd' }));
     this.#world = new ClusterWorld({
       random,
-      probe: new SimProbe({ random: random.fork('probe'), cruelty: 0, planted }),
+      probe: new SimCoverageAndFaultProbe({ random: random.fork('probe'), cruelty: 0, planted }),
       topology: topologyOfPlan({ members, partitionBits: 1, copies: [{ dc: 'd', copies: 3 }] }),
       hintPolicy: { tombstoneGraceMs: 0 },
       reportViolation: (what) => this.#violations.push(what),

@@ -27,7 +27,7 @@ import { type CrashPoint, type Operation, OperationLog } from './operations.ts';
 import { checkPath } from '@torc/base/ports/disk-path';
 import { Volume } from './volume.ts';
 
-export interface SimDiskPorts {
+export interface SimDiskDependencies {
   readonly clock: SimClock;
   readonly random: SimRandom;
 }
@@ -84,7 +84,7 @@ export class SimDisk implements Disk {
   readonly #listeners: ((crash: SimulatedCrash) => void)[] = [];
   #crash: SimulatedCrash | undefined;
 
-  constructor(ports: SimDiskPorts, options: SimDiskOptions = {}) {
+  constructor(ports: SimDiskDependencies, options: SimDiskOptions = {}) {
     this.clock = ports.clock;
     this.#random = ports.random;
     this.faults = new DiskFaultInjector(ports.random.fork('faults'), options.faults);

@@ -7,7 +7,7 @@ import { decodeGossip, encodeGossip } from '@torc/cluster/gossip/codec';
 import { Gossip, ROUND_MS } from '@torc/cluster/gossip/gossip';
 import type { GossipEntry, GossipedMemberStatus, GossipMessage, Health } from '@torc/cluster/gossip/messages';
 import { EventQueue } from '../event-queue.ts';
-import { SimProbe } from '../probe.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 
 /**
@@ -56,14 +56,14 @@ export class GossipWorld {
   onHealth: (at: number, entry: GossipEntry) => void = () => {};
   onSend: (from: number, to: number, message: GossipMessage) => void = () => {};
   readonly #loss: number;
-  readonly #probe: SimProbe;
+  readonly #probe: SimCoverageAndFaultProbe;
   readonly #events = new EventQueue();
   #sequence = 0;
 
   constructor({ seed, nodes, loss = 0, planted = [] }: GossipWorldOptions) {
     this.random = new SimRandom(seed).fork('gossip');
     this.#loss = loss;
-    this.#probe = new SimProbe({ random: this.random.fork('probe'), cruelty: 0, planted });
+    this.#probe = new SimCoverageAndFaultProbe({ random: this.random.fork('probe'), cruelty: 0, planted });
     const idle = { gossip: undefined, boot: 0, wallOffsetMs: 0, stalledUntilMs: 0, sentBytes: 0, sentMessages: 0 };
     this.nodes = Array.from({ length: nodes }, (_, at) => ({ ...idle, actor: at + 1, facts: FACTS }));
     for (const node of this.nodes) this.start(node);

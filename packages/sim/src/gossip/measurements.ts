@@ -19,7 +19,7 @@ export interface CrashDetectionStats {
   readonly rounds: number;
 }
 
-export interface FalseAlarmCounts {
+export interface FalseFailureDetectionCounts {
   /**
    * Number of times a running member was suspected, or marked down. A member counts once per gossip incarnation number.
    */
@@ -65,7 +65,12 @@ export function measureCrashDetection(nodes: number, seed: number, crashes: numb
 }
 
 /** Runs without crashes, but with 5% message loss. With `stalls`, one member also stalls for 2 s every 10 s. */
-export function measureFalseAlarms(nodes: number, seed: number, forMs: number, stalls: boolean): FalseAlarmCounts {
+export function measureFalseFailureDetections(
+  nodes: number,
+  seed: number,
+  forMs: number,
+  stalls: boolean,
+): FalseFailureDetectionCounts {
   const world = warmWorld(nodes, seed, 0.05);
   const alarms = { alive: new Set<string>(), suspect: new Set<string>(), down: new Set<string>() };
   world.onHealth = (_, { actor, incarnation, health }) => alarms[health].add(`${actor} ${incarnation}`);

@@ -24,7 +24,7 @@ import { type NetworkPartitionKind, type Host, NetworkPath, type LinkSlowdown } 
 import { RELIABLE_NETWORK, checkSettings, type NetworkSettings } from './settings.ts';
 import { SimTransport } from './transport.ts';
 
-export interface SimNetworkPorts {
+export interface SimNetworkDependencies {
   readonly scheduler: Scheduler;
   readonly random: SimRandom;
   readonly trace?: TraceSink;
@@ -36,7 +36,7 @@ export interface HostOptions {
   readonly dc?: string;
 }
 
-export interface ProcessOptions {
+export interface SimProcessOptions {
   /** The host's name. */
   readonly host: string;
   readonly clock: SimClock;
@@ -57,7 +57,7 @@ export class SimNetwork {
   /** Number of messages sent by all processes so far. */
   sentMessages = 0;
   readonly #faults: Set<HealableFault> = new Set();
-  readonly #ports: SimNetworkPorts;
+  readonly #ports: SimNetworkDependencies;
   readonly #hosts: Map<string, Host> = new Map();
   readonly #paths: Map<Host, Map<Host, NetworkPath>> = new Map();
   /** The host of every address that has ever been used. Entries remain after their process has died. */
@@ -67,7 +67,7 @@ export class SimNetwork {
   readonly #leaving: Set<SimTransport> = new Set();
   #dialed = 0;
 
-  constructor(ports: SimNetworkPorts, settings: Partial<NetworkSettings> = {}) {
+  constructor(ports: SimNetworkDependencies, settings: Partial<NetworkSettings> = {}) {
     this.#ports = ports;
     this.settings = { ...RELIABLE_NETWORK, ...settings };
     checkSettings(this.settings);
@@ -83,7 +83,7 @@ export class SimNetwork {
    * Starts a process, and powers its host on. The boot counter in `identity` need not increase, because a node restored
    * from a backup starts with an old counter.
    */
-  open({ host: name, clock, identity, address = identity.node }: ProcessOptions): SimTransport {
+  open({ host: name, clock, identity, address = identity.node }: SimProcessOptions): SimTransport {
     const host = this.#host(name);
     assert(!this.#processes.has(address), `network: ${address} is taken`);
     const transport = new SimTransport({ network: this, clock, host, address, identity });

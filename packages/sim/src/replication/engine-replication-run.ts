@@ -2,7 +2,7 @@
  * Runs the replication simulation on real storage engines instead of in-memory stores. In half of the runs all nodes
  * occasionally lose power together, so that acknowledged writes survive only on disk.
  */
-import { SimProbe } from '../probe.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { SimEngineReplicaStore } from './sim-engine-replica-store.ts';
 import { ReplicationRun, type ReplicationRunResult } from './replication-run.ts';
@@ -17,7 +17,7 @@ const TWO_RECORDS = 140;
 export async function runReplicationOnEngines(options: ReplicationRunOptions): Promise<ReplicationRunResult> {
   const { messageBytes, nodes, planted, seed } = { ...DEFAULT_RUN_OPTIONS, ...options };
   const random = new SimRandom(seed).fork('engines');
-  const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0.2, planted });
+  const probe = new SimCoverageAndFaultProbe({ random: random.fork('probe'), cruelty: 0.2, planted });
   const stores: SimEngineReplicaStore[] = [];
   for (let node = 0; node < nodes; node += 1)
     stores.push(await SimEngineReplicaStore.open(node, random.fork(`node ${node}`), probe));

@@ -2,7 +2,7 @@
 import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import type { History } from '../checkers/history.ts';
 import { checkRegister } from '../checkers/linearizability.ts';
-import type { SimProbe } from '../probe.ts';
+import type { SimCoverageAndFaultProbe } from '../probe.ts';
 import type { ReplicationNode } from './replication-node.ts';
 import { formatRecords } from './replica-store.ts';
 
@@ -15,7 +15,7 @@ export interface ReplicationRunFinalState {
    */
   readonly asked: ReadonlyMap<number, string>;
   readonly history: History;
-  readonly probe: SimProbe;
+  readonly probe: SimCoverageAndFaultProbe;
 }
 
 /** Runs all checks on the final state of the simulation, and returns the violations found. */

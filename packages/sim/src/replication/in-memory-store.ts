@@ -1,7 +1,7 @@
 /** An in-memory `SimReplicaStore`. A crash discards every batch that was not synced. */
 import type {
   ChangesByteRange,
-  Changes,
+  EncodedRecordChanges,
   ReplicaToMergeIntoLeader,
   RecordPageForKeyList,
   KeyOutputBuffer,
@@ -33,7 +33,7 @@ type Puts = Readonly<Record<string, TimestampedValue | null>>;
 
 interface Stored {
   readonly records: Map<string, TimestampedValue>;
-  readonly log: { at: LogPosition; changes: Changes }[];
+  readonly log: { at: LogPosition; changes: EncodedRecordChanges }[];
   mark: PersistedPartitionState | undefined;
 }
 
@@ -60,7 +60,7 @@ export class InMemoryStore implements SimReplicaStore {
   readonly #deleted: Map<string, number>;
   #open: Operation[] = [];
   /** The changes made by this node's own commands in the current event-loop turn. */
-  #own: { readonly partition: number; readonly changes: Changes }[] = [];
+  #own: { readonly partition: number; readonly changes: EncodedRecordChanges }[] = [];
 
   /** Whenever the store purges a tombstone, it records the tombstone's timestamp in the caller's map `deleted`. */
   constructor(node: number, deleted: Map<string, number> = new Map()) {
@@ -86,18 +86,18 @@ export class InMemoryStore implements SimReplicaStore {
     return 1 + hash32(bytes, 0, bytes.length, 0);
   }
 
-  write(partition: number, key: string, version: TimestampedValue): Changes {
+  write(partition: number, key: string, version: TimestampedValue): EncodedRecordChanges {
     const changes = this.recordOf(partition, key, version);
     this.#apply((image) => putAll(image, partition, changes));
     this.#own.push({ partition, changes });
     return changes;
   }
 
-  recordOf(_partition: number, key: string, version: TimestampedValue): Changes {
+  recordOf(_partition: number, key: string, version: TimestampedValue): EncodedRecordChanges {
     return encode({ [key]: version });
   }
 
-  stampIn(_partition: number, changes: Changes, key: string): number {
+  stampIn(_partition: number, changes: EncodedRecordChanges, key: string): number {
     return decode(changes)[key]?.[1] ?? 0;
   }
 
@@ -109,7 +109,7 @@ export class InMemoryStore implements SimReplicaStore {
     this.#apply((image) => image.hints.delete(nameText(name)));
   }
 
-  merge(partition: number, changes: Changes, number: number): Changes | 'had' {
+  merge(partition: number, changes: EncodedRecordChanges, number: number): EncodedRecordChanges | 'had' {
     const [[key, version]] = Object.entries(decode(changes)) as [[string, TimestampedValue]];
     const here = this.versionOf(partition, key);
     if (here !== undefined && here[1] >= version[1]) return 'had';
@@ -124,7 +124,7 @@ export class InMemoryStore implements SimReplicaStore {
   gather(
     { partition }: ReplicaToMergeIntoLeader,
     { changes: page }: RecordPageForKeyRange,
-    changed: (changes: Changes) => number,
+    changed: (changes: EncodedRecordChanges) => number,
   ): boolean {
     for (const [key, version] of Object.entries(decode(page))) {
       if (version === null || (this.versionOf(partition, key)?.[1] ?? 0) >= version[1]) continue;
@@ -133,7 +133,7 @@ export class InMemoryStore implements SimReplicaStore {
     return true;
   }
 
-  put(partition: number, changes: Changes, at: LogPosition): void {
+  put(partition: number, changes: EncodedRecordChanges, at: LogPosition): void {
     this.#apply((image) => putAll(image, partition, changes));
     this.#log(partition, changes, at);
   }
@@ -160,7 +160,7 @@ export class InMemoryStore implements SimReplicaStore {
     return Object.keys(decode(this.keysOf(lists))).map((key) => encode({ [key]: null }));
   }
 
-  keysOf(changes: readonly Changes[]): EncodedKeys {
+  keysOf(changes: readonly EncodedRecordChanges[]): EncodedKeys {
     return encode(Object.assign({}, ...changes.map((part) => decode(part))) as Puts);
   }
 
@@ -183,7 +183,7 @@ export class InMemoryStore implements SimReplicaStore {
     return { changes, rest: rest.length > 0 ? keyList(rest) : undefined };
   }
 
-  valuesOf(partition: number, keys: readonly EncodedKeys[]): Changes {
+  valuesOf(partition: number, keys: readonly EncodedKeys[]): EncodedRecordChanges {
     const names = keys.flatMap((list) => Object.keys(decode(list)));
     return encode(Object.fromEntries(names.map((key) => [key, this.versionOf(partition, key) ?? null])));
   }
@@ -272,7 +272,7 @@ export class InMemoryStore implements SimReplicaStore {
     }
   }
 
-  #log(partition: number, changes: Changes, at: LogPosition): void {
+  #log(partition: number, changes: EncodedRecordChanges, at: LogPosition): void {
     this.#apply((image) => storedIn(image, partition).log.push({ at, changes }));
   }
 
@@ -291,7 +291,7 @@ function storedIn(image: Image, partition: number): Stored {
   return stored;
 }
 
-function putAll(image: Image, partition: number, changes: Changes): void {
+function putAll(image: Image, partition: number, changes: EncodedRecordChanges): void {
   const { records } = storedIn(image, partition);
   for (const [key, value] of Object.entries(decode(changes))) {
     if (value === null) records.delete(key);
@@ -311,10 +311,10 @@ function keyList(names: readonly string[]): EncodedKeys {
   return encode(Object.fromEntries(names.map((name) => [name, null])));
 }
 
-function encode(puts: Puts): Changes {
+function encode(puts: Puts): EncodedRecordChanges {
   return new TextEncoder().encode(JSON.stringify(puts));
 }
 
-function decode(changes: Changes): Puts {
+function decode(changes: EncodedRecordChanges): Puts {
   return JSON.parse(new TextDecoder().decode(changes)) as Puts;
 }

@@ -1,5 +1,5 @@
 /** The storage of a simulated node, with a few keys per partition: in memory, or on a storage engine. */
-import type { Changes, ReplicaStore } from '@torc/cluster/replication/changes';
+import type { EncodedRecordChanges, ReplicaStore } from '@torc/cluster/replication/changes';
 import type { PartitionStateAtStartup } from '@torc/cluster/leadership';
 import type { Hint } from '@torc/cluster/replication/messages';
 import type { ReplicaMaintenance } from '@torc/cluster/replication/replica-maintenance';
@@ -34,13 +34,13 @@ export interface SimReplicaStore extends ReplicaStore {
    */
   baseOf(partition: number): number;
   /** Applies a command's write, and returns the changes to report to the protocol. */
-  write(partition: number, key: string, version: TimestampedValue): Changes;
+  write(partition: number, key: string, version: TimestampedValue): EncodedRecordChanges;
   /**
    * Encodes a version of a key in the form in which hinted writes are stored. `stampIn` decodes the timestamp from that
    * form, or returns 0 if it belongs to a different key.
    */
-  recordOf(partition: number, key: string, version: TimestampedValue): Changes;
-  stampIn(partition: number, changes: Changes, key: string): number;
+  recordOf(partition: number, key: string, version: TimestampedValue): EncodedRecordChanges;
+  stampIn(partition: number, changes: EncodedRecordChanges, key: string): number;
   /** Makes all writes durable, and returns their batch number. */
   sync(): number;
   /** Returns the store as it is after a crash and restart, or an empty one if `isLost`. */

@@ -4,7 +4,7 @@
  */
 import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import type { History, Request } from '../checkers/history.ts';
-import type { SimProbe } from '../probe.ts';
+import type { SimCoverageAndFaultProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import type { CompletedCommand, ForwardedCommand, ReplicationNode } from './replication-node.ts';
 import { KEY_NAMES_IN_EACH_PARTITION } from './replica-store.ts';
@@ -26,7 +26,7 @@ interface HintedWrite {
 
 export interface ReplicationRunClientsOptions {
   readonly random: SimRandom;
-  readonly probe: SimProbe;
+  readonly probe: SimCoverageAndFaultProbe;
   readonly history: History;
   readonly nodes: readonly ReplicationNode[];
   readonly placements: readonly ReplicaConfiguration[];

@@ -9,7 +9,7 @@ import type { RequestId, Message } from '@torc/cluster/replication/messages';
 import type { ReplicationNotice, OutgoingMessage } from '@torc/cluster/replication/outbox';
 import { RESTORED_REPLICA_STATE, type ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import { NO_TERM } from '@torc/cluster/replication/term';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { Reply, Request } from '../checkers/history.ts';
 import type { SimReplicaStore } from './replica-store.ts';
 import { InMemoryStore } from './in-memory-store.ts';
@@ -18,7 +18,7 @@ export interface ReplicationNodeOptions {
   readonly node: number;
   /** The node's storage. Default: an in-memory `InMemoryStore`. */
   readonly store?: SimReplicaStore | undefined;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   /** The speed of this node's clock relative to simulated time. `offsetMs` is the clock's constant offset. */
   readonly rate: number;
   readonly offsetMs: number;

@@ -11,7 +11,7 @@ import { assert, InvariantError } from '@torc/base/assert';
 import type { ReplicationNotice } from '@torc/cluster/replication/outbox';
 import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import { History, type Request } from '../checkers/history.ts';
-import { SimProbe } from '../probe.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { SimTombstoneHorizonGossip } from './horizon-gossip.ts';
 import { ReplicationRunClients } from './replication-clients.ts';
@@ -35,7 +35,7 @@ type Wait = Generator<Promise<void> | undefined>;
 export class ReplicationRun {
   readonly #options: ReplicationRunOptions & typeof DEFAULT_RUN_OPTIONS;
   readonly #random: SimRandom;
-  readonly #probe: SimProbe;
+  readonly #probe: SimCoverageAndFaultProbe;
   readonly #history = new History();
   readonly #links: SimNetworkLinks;
   readonly #nodes: ReplicationNode[];
@@ -61,7 +61,7 @@ export class ReplicationRun {
     this.#options = { ...DEFAULT_RUN_OPTIONS, ...options };
     const { replicaCount, partitions, planted, seed } = this.#options;
     this.#random = new SimRandom(seed);
-    this.#probe = new SimProbe({ random: this.#random.fork('probe'), cruelty: 0.3, planted });
+    this.#probe = new SimCoverageAndFaultProbe({ random: this.#random.fork('probe'), cruelty: 0.3, planted });
     this.#links = new SimNetworkLinks(this.#random.fork('links'));
     this.#trace = options.trace ?? ((): void => {});
     const replicas = Array.from({ length: replicaCount }, (_, node) => ({ node, counts: true }));

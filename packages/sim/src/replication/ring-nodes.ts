@@ -5,7 +5,7 @@
 import type { LeaderOptions } from '@torc/cluster/replication/protocol-context';
 import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import type { History, Request } from '../checkers/history.ts';
-import type { SimProbe } from '../probe.ts';
+import type { SimCoverageAndFaultProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import { ReplicationNode } from './replication-node.ts';
 import { KEY_NAMES_IN_EACH_PARTITION } from './replica-store.ts';
@@ -18,7 +18,7 @@ const SHORT_BACKLOGS: Partial<LeaderOptions> = { backlogBytes: 8, backlogReviewM
 export function createReplicationNodes(
   { hasShortBacklogs, messageBytes, nodes, isOld, stores }: ReplicationRunOptions & typeof DEFAULT_RUN_OPTIONS,
   ring: SimRandom,
-  probe: SimProbe,
+  probe: SimCoverageAndFaultProbe,
   nowMs: number,
 ): ReplicationNode[] {
   const options = { messageBytes, ...(hasShortBacklogs ? SHORT_BACKLOGS : {}) };

@@ -8,7 +8,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import {
-  type Changes,
+  type EncodedRecordChanges,
   changesInByteRange,
   type ReplicaToMergeIntoLeader,
   type RecordPageForKeyRange,
@@ -22,13 +22,13 @@ import { EngineReplicaStore } from '@torc/node/replication/engine-replica-store'
 import { Partitions } from '@torc/node/replication/partitions';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import { isAbsent } from '@torc/node/store/absent-record';
-import { RecordOverwriter } from '@torc/node/store/record-overwriter';
+import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { SimClock } from '../clock.ts';
 import { buildInitialTopology } from '../cluster/cluster-world.ts';
 import { SimDisk } from '../disk/disk.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
-import type { SimProbe } from '../probe.ts';
+import type { SimCoverageAndFaultProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import { randomEngineOptions, createEnginePorts } from '../runs/engine-setup.ts';
 import { Scheduler } from '../scheduler.ts';
@@ -54,7 +54,7 @@ const PARTITIONS = new Partitions(
 /** The state that outlives a restart. */
 interface Machine {
   readonly node: number;
-  readonly probe: SimProbe;
+  readonly probe: SimCoverageAndFaultProbe;
   readonly random: SimRandom;
   readonly scheduler: Scheduler;
   readonly options: NodeOptions;
@@ -67,7 +67,7 @@ export class SimEngineReplicaStore extends EngineReplicaStore implements SimRepl
   readonly #disk: SimDisk;
   readonly #clock: SimClock;
   readonly #parts: NodeParts;
-  readonly #putter: RecordOverwriter;
+  readonly #putter: LocalRecordOverwriter;
 
   private constructor(machine: Machine, disk: SimDisk, clock: SimClock, parts: NodeParts) {
     super({ ...parts, identity: { ...parts.identity, actor: machine.node } }, () => PARTITIONS);
@@ -75,10 +75,10 @@ export class SimEngineReplicaStore extends EngineReplicaStore implements SimRepl
     this.#disk = disk;
     this.#clock = clock;
     this.#parts = parts;
-    this.#putter = new RecordOverwriter(parts.engine);
+    this.#putter = new LocalRecordOverwriter(parts.engine);
   }
 
-  static open(node: number, random: SimRandom, probe: SimProbe): Promise<SimEngineReplicaStore> {
+  static open(node: number, random: SimRandom, probe: SimCoverageAndFaultProbe): Promise<SimEngineReplicaStore> {
     const options = { ...DEFAULT_NODE_OPTIONS, engine: randomEngineOptions(random.fork('engine')) };
     const machine = { node, probe, random, scheduler: new Scheduler(), options, incarnations: 0 };
     return SimEngineReplicaStore.start(machine);
@@ -139,7 +139,7 @@ export class SimEngineReplicaStore extends EngineReplicaStore implements SimRepl
     return records.baseOf(partition);
   }
 
-  write(partition: number, key: string, version: TimestampedValue): Changes {
+  write(partition: number, key: string, version: TimestampedValue): EncodedRecordChanges {
     this.begin();
     this.#putVersion(partition, key, version);
     const written = this.written();
@@ -157,7 +157,7 @@ export class SimEngineReplicaStore extends EngineReplicaStore implements SimRepl
     this.#parts.engine.withLoaded(() => this.#putter.put(engineKey, changes, reader.keyEnd, reader.end));
   }
 
-  recordOf(partition: number, key: string, [value, stamp]: TimestampedValue): Changes {
+  recordOf(partition: number, key: string, [value, stamp]: TimestampedValue): EncodedRecordChanges {
     const writer = new ChangeListWriter();
     const dot = { actor: ACTOR, stamp };
     const sibling =
@@ -169,7 +169,7 @@ export class SimEngineReplicaStore extends EngineReplicaStore implements SimRepl
     return writer.written.slice();
   }
 
-  stampIn(partition: number, changes: Changes, key: string): number {
+  stampIn(partition: number, changes: EncodedRecordChanges, key: string): number {
     const reader = new ChangeListReader(changes);
     if (!reader.next()) return 0;
     const wanted = keyOf(partition, key);
@@ -181,7 +181,7 @@ export class SimEngineReplicaStore extends EngineReplicaStore implements SimRepl
   override gather(
     source: ReplicaToMergeIntoLeader,
     page: RecordPageForKeyRange,
-    changed: (changes: Changes) => number,
+    changed: (changes: EncodedRecordChanges) => number,
   ): boolean {
     return super.gather(source, page, (changes) => {
       const number = changed(changes);
@@ -190,7 +190,11 @@ export class SimEngineReplicaStore extends EngineReplicaStore implements SimRepl
     });
   }
 
-  override merge(partition: number, changes: Changes, number: number): Changes | 'had' | 'loading' {
+  override merge(
+    partition: number,
+    changes: EncodedRecordChanges,
+    number: number,
+  ): EncodedRecordChanges | 'had' | 'loading' {
     const merged = super.merge(partition, changes);
     if (typeof merged !== 'string') this.touched.set(`${partition}/${letterIn(changes)}`, number);
     return merged;
@@ -228,7 +232,7 @@ function keyOf(partition: number, letter: string): Uint8Array {
   return key;
 }
 
-function letterIn(changes: Changes): string {
+function letterIn(changes: EncodedRecordChanges): string {
   const reader = new ChangeListReader(changes);
   return reader.next() ? String.fromCharCode(changes[reader.keyStart + KEY_PREFIX_BYTES] as number) : '';
 }

@@ -1,7 +1,7 @@
 /** Enumerates every crash point of a script: one run for each combination of disk operation and loss mode. */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { CrashPoint } from '../disk/operations.ts';
-import { CRASH_LOSS_MODES, NodeRun, type CrashLossMode, type NodeActivityAtCrash } from './node-run.ts';
+import { CRASH_LOSS_MODES, SingleNodeCrashRun, type CrashLossMode, type NodeActivityAtCrash } from './node-run.ts';
 import { COMPACTION_STEP_WEIGHTS, type RandomWeightsByStepKind } from './workload-script.ts';
 
 /**
@@ -41,11 +41,11 @@ export async function* enumerateCrashes(
   planted: readonly PlantedBug[] = [],
 ): AsyncGenerator<CrashRunResult> {
   const base = { seed, steps, weights: WEIGHTS, planted, stepsAfter: STEPS_AFTER };
-  const { operations } = await new NodeRun(base).run();
+  const { operations } = await new SingleNodeCrashRun(base).run();
   for (let operation = 1; operation <= operations; operation += 1) {
     for (const loss of CRASH_LOSS_MODES) {
       const crash: CrashPoint = { operation, moment: MOMENTS[loss] };
-      const { violations, reached, struck } = await new NodeRun({ ...base, crash, loss }).run();
+      const { violations, reached, struck } = await new SingleNodeCrashRun({ ...base, crash, loss }).run();
       yield { seed, crash, loss, struck, violations, reached };
     }
   }

@@ -7,11 +7,11 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
-import { ValueVersionToWrite, ReadView } from '@torc/node/store/views';
+import { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/views';
 import type { EngineOptions } from '@torc/storage/options';
 import { SimClock } from '../clock.ts';
 import { SimDisk, type DiskImage } from '../disk/disk.ts';
-import { SimProbe } from '../probe.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
 import { retryAfterDiskRead } from './retry-after-disk-read.ts';
@@ -136,7 +136,7 @@ export class DataDirectoryFixture {
 
   #compare(node: TorcNode, key: number, { values, mayMiss }: Expected, change: string): void {
     const bytes = keyBytesForIndex(key);
-    const view = new ReadView();
+    const view = new KeyReadResultView();
     const found = node.keyspace.read(0, bytes, 0, bytes.length, view);
     const answer = found ? String.fromCharCode(...view.bytes.subarray(view.valueStart, view.valueEnd)) : undefined;
     const allowed = values.slice(-1 - mayMiss);
@@ -146,7 +146,7 @@ export class DataDirectoryFixture {
 
   open(disk: SimDisk, clock: SimClock): Promise<TorcNode> {
     const random = this.#random.fork('probe');
-    const probe = new SimProbe({ random, cruelty: 0, planted: this.#planted, counts: this.reached });
+    const probe = new SimCoverageAndFaultProbe({ random, cruelty: 0, planted: this.#planted, counts: this.reached });
     const ports = createEnginePorts({ clock, disk, probe, random: this.#random.fork('node') });
     return composeNode(ports, SILENT, { ...DEFAULT_NODE_OPTIONS, engine: ENGINE });
   }

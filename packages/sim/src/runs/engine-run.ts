@@ -26,13 +26,13 @@ import type { Snapshot } from '@torc/storage/read/snapshot';
 import { SimClock } from '../clock.ts';
 import { SimulatedCrash } from '../crash.ts';
 import { SimDisk } from '../disk/disk.ts';
-import { SimProbe } from '../probe.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
 import { randomEngineOptions, createEnginePorts } from './engine-setup.ts';
 import type { RunUntilPromiseSettles } from './retry-after-disk-read.ts';
 
-export interface EngineRunOptions {
+export interface StorageEngineRunOptions {
   readonly seed: number;
   readonly steps: number;
   /** Whether to flip bits in tables during the run. */
@@ -40,7 +40,7 @@ export interface EngineRunOptions {
   readonly planted?: readonly PlantedBug[];
 }
 
-export interface EngineRunResult {
+export interface StorageEngineRunResult {
   readonly violations: readonly string[];
   readonly reached: ReadonlyMap<string, number>;
   readonly damaged: number;
@@ -65,11 +65,11 @@ interface HeldSnapshot {
   ended: boolean;
 }
 
-export class EngineRun {
-  readonly #options: EngineRunOptions;
+export class StorageEngineRun {
+  readonly #options: StorageEngineRunOptions;
   readonly #random: SimRandom;
   readonly #scheduler = new Scheduler();
-  readonly #probe: SimProbe;
+  readonly #probe: SimCoverageAndFaultProbe;
   readonly #settings: EngineOptions;
   readonly #model = new Map<number, TorcRecord>();
   readonly #violations: string[] = [];
@@ -82,11 +82,11 @@ export class EngineRun {
   #damaged = 0;
   #flipped = false;
 
-  constructor(options: EngineRunOptions) {
+  constructor(options: StorageEngineRunOptions) {
     this.#options = options;
     this.#random = new SimRandom(options.seed).fork('engine run');
     const random = this.#random.fork('probe');
-    this.#probe = new SimProbe({ random, cruelty: 0.2, planted: options.planted ?? [] });
+    this.#probe = new SimCoverageAndFaultProbe({ random, cruelty: 0.2, planted: options.planted ?? [] });
     const drawn = randomEngineOptions(this.#random.fork('settings'));
     // Use small tables, so that the bottom level of the LSM tree has many of them and rewriting that level takes
     // several compaction steps.
@@ -95,7 +95,7 @@ export class EngineRun {
     this.#disk = new SimDisk({ clock: this.#clock, random: this.#random.fork('disk') });
   }
 
-  async run(): Promise<EngineRunResult> {
+  async run(): Promise<StorageEngineRunResult> {
     let left = this.#options.steps;
     while (left > 0 && this.#violations.length === 0) {
       const before = left;

@@ -12,7 +12,7 @@ import { SimCompressor } from '../compressor.ts';
 import type { SimDisk } from '../disk/disk.ts';
 import { type CurrentBackgroundJob, JobTrackingDisk } from '../disk/job-disk.ts';
 import { SimExecutor } from '../executor.ts';
-import type { SimProbe } from '../probe.ts';
+import type { SimCoverageAndFaultProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 
 const KIB = 1024;
@@ -46,7 +46,7 @@ export function randomEngineOptions(random: SimRandom): EngineOptions {
 export interface EngineEnvironment {
   readonly clock: SimClock;
   readonly disk: SimDisk;
-  readonly probe: SimProbe;
+  readonly probe: SimCoverageAndFaultProbe;
   readonly random: SimRandom;
   /**
    * An object shared with the caller. While a background job makes a disk call, the simulator stores that job's name in

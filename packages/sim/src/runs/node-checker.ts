@@ -6,13 +6,13 @@ import { asciiBytes } from '@torc/base/bytes';
 import type { TorcRecord } from '@torc/base/record/record';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcNode } from '@torc/node/node';
-import { ReadView } from '@torc/node/store/views';
+import { KeyReadResultView } from '@torc/node/store/views';
 import { CausalHistory, formatDot } from '../checkers/causal-history.ts';
 import {
   KeyDurabilityChecker,
   type WriteAttempt,
   type DurableWrite,
-  type ObservedVersion,
+  type ObservedKeyVersion,
 } from '../checkers/key-durability.ts';
 import { retryAfterDiskRead, type RunUntilPromiseSettles } from './retry-after-disk-read.ts';
 
@@ -27,7 +27,7 @@ interface KeyChecks {
   witnessSeen: Set<string>;
 }
 
-interface ObservedRecord extends ObservedVersion {
+interface ObservedRecord extends ObservedKeyVersion {
   /** Whether the winning version is a value (even an expired one) rather than a tombstone. */
   readonly isValue: boolean;
 }
@@ -44,7 +44,7 @@ export class NodeDurabilityAndCausalityChecker {
   writes = 0;
   readonly #keys = new Map<number, KeyChecks>();
   readonly #violations: string[] = [];
-  readonly #view = new ReadView();
+  readonly #view = new KeyReadResultView();
 
   get sound(): boolean {
     return this.#violations.length === 0;

@@ -13,7 +13,7 @@ import { CodecError, DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
-import type { NodeListener } from '@torc/node/node-parts';
+import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import { SimClock } from '../clock.ts';
 import { SimulatedCrash } from '../crash.ts';
@@ -21,7 +21,7 @@ import { SimDisk } from '../disk/disk.ts';
 import { LOSS_MODES, type LossMode } from '../disk/loss.ts';
 import type { CrashPoint } from '../disk/operations.ts';
 import type { CurrentBackgroundJob } from '../disk/job-disk.ts';
-import { SimProbe } from '../probe.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
 import { randomEngineOptions, createEnginePorts } from './engine-setup.ts';
@@ -34,7 +34,7 @@ export type CrashLossMode = LossMode | 'process';
 
 export const CRASH_LOSS_MODES: readonly CrashLossMode[] = [...LOSS_MODES, 'process'];
 
-export interface NodeRunOptions {
+export interface SingleNodeCrashRunOptions {
   readonly seed: number;
   readonly steps: number;
   readonly weights: RandomWeightsByStepKind;
@@ -47,7 +47,7 @@ export interface NodeRunOptions {
   readonly stepsAfter?: number;
 }
 
-export interface NodeRunResult {
+export interface SingleNodeCrashRunResult {
   readonly violations: readonly string[];
   /**
    * Number of mutating disk operations before the node's first crash or restart. Each is a point at which a crash can
@@ -78,13 +78,13 @@ export type NodeActivityAtCrash =
 
 const MAX_INCARNATIONS = 60;
 
-export class NodeRun {
-  readonly #options: NodeRunOptions;
+export class SingleNodeCrashRun {
+  readonly #options: SingleNodeCrashRunOptions;
   readonly #random: SimRandom;
   readonly #script: readonly WorkloadScriptStep[];
   readonly #settings: NodeOptions;
   readonly #scheduler = new Scheduler();
-  readonly #probe: SimProbe;
+  readonly #probe: SimCoverageAndFaultProbe;
   readonly #checker = new NodeDurabilityAndCausalityChecker();
   #clock: SimClock;
   #disk: SimDisk;
@@ -97,21 +97,21 @@ export class NodeRun {
   #serving = false;
   #activityAtCrash: NodeActivityAtCrash | undefined;
 
-  constructor(options: NodeRunOptions) {
+  constructor(options: SingleNodeCrashRunOptions) {
     this.#options = options;
     this.#random = new SimRandom(options.seed);
     this.#settings = { ...DEFAULT_NODE_OPTIONS, engine: randomEngineOptions(this.#random.fork('engine')) };
     this.#script = generateWorkloadScript(this.#random.fork('script'), options.steps, options.weights);
     this.#end = this.#script.length;
     const random = this.#random.fork('probe');
-    this.#probe = new SimProbe({ random, cruelty: 0.2, planted: options.planted ?? [] });
+    this.#probe = new SimCoverageAndFaultProbe({ random, cruelty: 0.2, planted: options.planted ?? [] });
     this.#clock = new SimClock(this.#scheduler, { wallStartMs: 1_800_000_000_000 });
     this.#disk = new SimDisk({ clock: this.#clock, random: this.#random.fork('disk') });
     this.#disk.faults.set({ shortWrites: 0.2 });
     this.#disk.armCrash(options.crash);
   }
 
-  async run(): Promise<NodeRunResult> {
+  async run(): Promise<SingleNodeCrashRunResult> {
     while (this.#next < this.#end && this.#incarnation < MAX_INCARNATIONS && this.#checker.sound)
       await this.#runIncarnation();
     if (this.#checker.sound) await this.#runIncarnation();
@@ -171,7 +171,7 @@ export class NodeRun {
   async #serve(disk: SimDisk): Promise<'clean' | 'process' | 'power'> {
     const settle = <T>(work: Promise<T>): Promise<T> => this.#scheduler.settle(disk.alive(work));
     let failed = false;
-    const listener: NodeListener = {
+    const listener: CommitLogBatchListener = {
       durable: (batch) => this.#checker.durable(batch),
       refused: (batch) => this.#checker.refused(batch),
       stopped: () => {

@@ -3,7 +3,7 @@ import { asciiBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import { CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY, type ConditionalWrite } from '@torc/node/store/keyspace';
 import type { TorcNode } from '@torc/node/node';
-import { ValueVersionToWrite, ReadView } from '@torc/node/store/views';
+import { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/views';
 import { SimulatedCrash } from '../crash.ts';
 import type { SimDisk } from '../disk/disk.ts';
 import type { SimRandom } from '../random.ts';
@@ -19,7 +19,7 @@ export class WorkloadScriptRunner {
   readonly #scheduler: Scheduler;
   readonly #checker: NodeDurabilityAndCausalityChecker;
   readonly #random: SimRandom;
-  readonly #view = new ReadView();
+  readonly #view = new KeyReadResultView();
   #flushes: Promise<unknown> = Promise.resolve();
   /** The snapshot scan in progress, which stays open across steps. */
   #scan: SnapshotScanChecker | undefined;

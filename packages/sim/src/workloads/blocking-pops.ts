@@ -12,7 +12,7 @@ import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
 import { callMembershipApi } from '../cluster/operator.ts';
-import type { RawConnection } from '../cluster/raw-connection.ts';
+import type { ReplyRecordingConnection } from '../cluster/reply-recording-connection.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
 import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
@@ -103,7 +103,7 @@ class BlockingPopWorkload {
     }
   }
 
-  async #produce(connection: RawConnection, load: { readonly isOver: boolean }): Promise<void> {
+  async #produce(connection: ReplyRecordingConnection, load: { readonly isOver: boolean }): Promise<void> {
     const { random, world } = this.#ring;
     for (let pushes = 0; !load.isOver; pushes += 1) {
       const element = String((this.#elements += 1));
@@ -113,7 +113,7 @@ class BlockingPopWorkload {
     }
   }
 
-  async #consume(connection: RawConnection, load: { readonly isOver: boolean }): Promise<void> {
+  async #consume(connection: ReplyRecordingConnection, load: { readonly isOver: boolean }): Promise<void> {
     const { random, violations } = this.#ring;
     for (let pops = 0; !load.isOver; pops += 1) {
       const keys = random.chance(0.5) ? QUEUES : [random.pick(QUEUES)];
@@ -125,7 +125,7 @@ class BlockingPopWorkload {
     }
   }
 
-  async #wake(sleepers: readonly RawConnection[]): Promise<void> {
+  async #wake(sleepers: readonly ReplyRecordingConnection[]): Promise<void> {
     const { violations, world } = this.#ring;
     const pusher = this.#connect(0);
     for (const [n, { received }] of sleepers.entries()) {
@@ -154,12 +154,12 @@ class BlockingPopWorkload {
     this.#seen.add(element);
   }
 
-  #connect(n: number): RawConnection {
+  #connect(n: number): ReplyRecordingConnection {
     return (this.#ring.world.members[n % 2] as SimMember).connectRaw();
   }
 
   /** Returns `undefined`, and reports a violation, if there is no reply. */
-  async #ask(connection: RawConnection, command: readonly string[]): Promise<Reply | undefined> {
+  async #ask(connection: ReplyRecordingConnection, command: readonly string[]): Promise<Reply | undefined> {
     const { violations, world } = this.#ring;
     const at = connection.received.length;
     connection.send(encodeRespCommand(command));

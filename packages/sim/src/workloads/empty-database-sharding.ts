@@ -14,7 +14,7 @@ import {
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
-import { isFullyRecovered } from '../cluster/convergence.ts';
+import { isMemberFullyRecovered } from '../cluster/convergence.ts';
 import type { RequestResult, SimRequest } from '../cluster/requests.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
@@ -99,7 +99,7 @@ class EmptyShardingWorkload {
     await world.settle(victim.start());
     // A member with a new disk routes its first commands by the layout of the first topology.
     await world.settle(this.#writeOnce(victim));
-    for (let ms = 0; ms < WITHIN_MS && !world.members.every(({ member }) => isFullyRecovered(member)); ms += 100)
+    for (let ms = 0; ms < WITHIN_MS && !world.members.every(({ member }) => isMemberFullyRecovered(member)); ms += 100)
       await world.pass(100);
   }
 

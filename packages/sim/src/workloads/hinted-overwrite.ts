@@ -9,7 +9,7 @@ import type { TorcRecord } from '@torc/base/record/record';
 import { EngineKey } from '@torc/storage/key';
 import { readLocalRecord } from '../cluster/buckets.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { sendPipeline, generateListElements, findCollectionTreeCorruption } from './list-client.ts';
+import { sendPipeline, generateListElements, findStoredCollectionCorruption } from './list-client.ts';
 import { createSmallRingFixture } from './small-ring.ts';
 
 const LENGTH = 100;
@@ -31,12 +31,8 @@ export async function runHintedOverwriteWorkload(
     if (!wanted.test(reply)) violations.push(`${line} at ${at.id} answered ${reply.slice(0, 100)}`);
   };
   await world.start();
-  await sendPipeline(
-    world,
-    first,
-    ...KEYS.map((key) => `RPUSH ${key} ${generateListElements('e', LENGTH)}`),
-    'PEXPIRE expired 1000',
-  );
+  const pushes = KEYS.map((key) => `RPUSH ${key} ${generateListElements('e', LENGTH)}`);
+  await sendPipeline(world, first, ...pushes, 'PEXPIRE expired 1000');
   await sendPipeline(world, first, 'EXPIRE set-loses 1000', 'SET replaced text');
   await expect(first, 'TYPE replaced', /^string$/);
   await world.pass(100);
@@ -73,7 +69,7 @@ export async function runHintedOverwriteWorkload(
     for (const key of KEYS) {
       const fault = hasHead(readLocalRecord(member.running.node, { db: 0, key }), 1)
         ? 'a losing head'
-        : findCollectionTreeCorruption(member, 0, key);
+        : findStoredCollectionCorruption(member, 0, key);
       if (fault !== undefined) violations.push(`${key} on ${member.id}: ${fault}`);
     }
   }

@@ -1,7 +1,7 @@
 /** Sends commands to a simulated ring, and checks lists on its replicas. For scripted checks with few keys. */
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
-import { ReadView } from '@torc/node/store/views';
+import { KeyReadResultView } from '@torc/node/store/views';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
@@ -27,14 +27,14 @@ export function generateListElements(name: string, count: number): string {
 }
 
 /** Returns the first fault in the trees of a collection on this member's own disk, or `undefined` if there is none. */
-export function findCollectionTreeCorruption(
+export function findStoredCollectionCorruption(
   { running: { node } }: SimMember,
   db: number,
   key: string,
 ): string | undefined {
   try {
     node.withLoaded(() => [
-      ...(node.keyspace.openCollection(db, asciiBytes(key), 0, key.length, new ReadView())?.pages() ?? []),
+      ...(node.keyspace.openCollection(db, asciiBytes(key), 0, key.length, new KeyReadResultView())?.pages() ?? []),
     ]);
     return undefined;
   } catch (error) {

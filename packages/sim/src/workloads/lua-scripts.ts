@@ -12,7 +12,7 @@ import { sha1Hex } from '@torc/base/sha1';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
-import type { RawConnection } from '../cluster/raw-connection.ts';
+import type { ReplyRecordingConnection } from '../cluster/reply-recording-connection.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
 import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
@@ -37,7 +37,7 @@ export function runLuaScriptWorkload(seed: number, planted: readonly PlantedBug[
 
 class LuaScriptWorkload {
   readonly #ring: SmallRingFixture;
-  readonly #clients: { readonly connection: RawConnection; readonly keys: string[] }[] = [];
+  readonly #clients: { readonly connection: ReplyRecordingConnection; readonly keys: string[] }[] = [];
 
   constructor(ring: SmallRingFixture) {
     this.#ring = ring;
@@ -117,7 +117,7 @@ class LuaScriptWorkload {
     return calls.filter(({ reply }) => Array.isArray(reply)).length;
   }
 
-  #send(commands: readonly string[][], member?: SimMember): RawConnection {
+  #send(commands: readonly string[][], member?: SimMember): ReplyRecordingConnection {
     const connection = (member ?? this.#ring.random.pick(this.#ring.world.members)).connectRaw();
     for (const command of commands) connection.send(encodeRespCommand(command));
     return connection;

@@ -12,7 +12,7 @@ import { DatabaseApi } from '@torc/node/admin/database-api';
 import type { Reply } from '@torc/wire/resp/reply';
 import { type DbAndKey, readLocalRecord, bytesToText } from '../cluster/buckets.ts';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
-import { isFullyRecovered, convergenceProblems } from '../cluster/convergence.ts';
+import { isMemberFullyRecovered, convergenceProblems } from '../cluster/convergence.ts';
 import { callMembershipApi } from '../cluster/operator.ts';
 import type { RequestResult } from '../cluster/requests.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
@@ -164,7 +164,7 @@ class OnlineShardingWorkload {
   }
 
   #isRebuilt(): boolean {
-    return this.#world.members.every(({ member }) => isFullyRecovered(member));
+    return this.#world.members.every(({ member }) => isMemberFullyRecovered(member));
   }
 
   async #serve(at: SimMember): Promise<void> {

@@ -12,7 +12,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { winningSiblingIsTombstone, winningSiblingStamp } from '@torc/base/record/encoded-record';
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
 import { keyRangeOfBucket } from '@torc/node/store/ranges';
-import { RecordOverwriter } from '@torc/node/store/record-overwriter';
+import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply } from '@torc/wire/resp/reply';
@@ -103,7 +103,7 @@ class PatchReplicationWorkload {
     const pages = recordsOf(this.#follower, collectionPageBucketOf(0));
     await this.#setFields(0, FIELDS / 2);
     await world.pass(200);
-    const putter = new RecordOverwriter(this.#follower.running.node.engine);
+    const putter = new LocalRecordOverwriter(this.#follower.running.node.engine);
     this.#follower.running.node.engine.withLoaded(() => {
       for (const { key, record } of pages)
         putter.put(new EngineKey().pointAtEncoded(key, 0, key.length), record, 0, record.length);

@@ -11,7 +11,7 @@ import { latin1Text } from '@torc/base/bytes';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
-import type { RawConnection } from '../cluster/raw-connection.ts';
+import type { ReplyRecordingConnection } from '../cluster/reply-recording-connection.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { LOSS_MODES } from '../disk/loss.ts';
 import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
@@ -34,7 +34,7 @@ export function runPubSubWorkload(seed: number, planted: readonly PlantedBug[]):
 
 class PubSubWorkload {
   readonly #ring: SmallRingFixture;
-  readonly #subscribers: RawConnection[] = [];
+  readonly #subscribers: ReplyRecordingConnection[] = [];
   #publishers = 0;
 
   constructor(ring: SmallRingFixture) {
@@ -72,7 +72,7 @@ class PubSubWorkload {
   }
 
   /** Replaces the subscribers with a new one on each node. */
-  async #subscribe(): Promise<RawConnection[]> {
+  async #subscribe(): Promise<ReplyRecordingConnection[]> {
     const { world } = this.#ring;
     for (const subscriber of this.#subscribers) subscriber.close();
     const fresh = world.members.map((member) => member.connectRaw());
@@ -110,7 +110,7 @@ class PubSubWorkload {
     }
   }
 
-  #checkOrder(subscriber: RawConnection): void {
+  #checkOrder(subscriber: ReplyRecordingConnection): void {
     const { violations } = this.#ring;
     const last = new Map<number, number>();
     const events = new Set<string>();
@@ -151,7 +151,7 @@ function transaction(name: string): string[][] {
   return [['MULTI'], ['SET', name, 'value'], ['PUBLISH', 'keys', name], ['EXEC']];
 }
 
-function messagesOf({ received }: RawConnection): { readonly channel: string; readonly text: string }[] {
+function messagesOf({ received }: ReplyRecordingConnection): { readonly channel: string; readonly text: string }[] {
   return received.flatMap((reply) => {
     const [, channel, payload] = Array.isArray(reply) ? (reply as readonly Reply[]) : [];
     if (!(channel instanceof Uint8Array && payload instanceof Uint8Array)) return [];

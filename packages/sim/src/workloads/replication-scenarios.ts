@@ -12,7 +12,7 @@ import { LEADER_OPTIONS } from '@torc/cluster/replication/protocol-context';
 import { History, type Request } from '../checkers/history.ts';
 import { checkRegister } from '../checkers/linearizability.ts';
 import { ReplicationNode, type ForwardedCommand } from '../replication/replication-node.ts';
-import { SimProbe } from '../probe.ts';
+import { SimCoverageAndFaultProbe } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 
 /**
@@ -38,7 +38,7 @@ export function runRolledBackWriteScenario(planted: readonly PlantedBug[]): read
  * rolled back, and the hint is delivered again. Meanwhile the original leader misses so many writes that it needs a
  * full copy of the partition.
  */
-export function runRolledBackHintScenario(planted: readonly PlantedBug[]): readonly string[] {
+export function runHintedWriteRollbackScenario(planted: readonly PlantedBug[]): readonly string[] {
   const ring = new ScriptedRing(planted);
   const { first, others, outsider, replicas } = ring;
   outsider.keepHint(ring.command(outsider, 'a', { kind: 'write', value: 'v' }), 1, []);
@@ -86,7 +86,7 @@ class ScriptedRing {
   lagging: ReplicationNode | undefined;
 
   constructor(planted: readonly PlantedBug[]) {
-    const probe = new SimProbe({ random: new SimRandom(0), cruelty: 0, planted });
+    const probe = new SimCoverageAndFaultProbe({ random: new SimRandom(0), cruelty: 0, planted });
     const nodeOf = (node: number): ReplicationNode => new ReplicationNode({ node, probe, rate: 1, offsetMs: 0 }, 0);
     this.first = nodeOf(0);
     this.others = [nodeOf(1), nodeOf(2)];

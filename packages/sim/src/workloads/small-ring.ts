@@ -3,20 +3,20 @@
  * per partition.
  */
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
-import { withLayout } from '@torc/cluster/topology/database-layout';
+import { withDatabaseLayout } from '@torc/cluster/topology/database-layout';
 import { ClusterWorld, buildInitialTopology, type ClusterWorldOptions } from '../cluster/cluster-world.ts';
-import { SimProbe, type SimProbeOptions } from '../probe.ts';
+import { SimCoverageAndFaultProbe, type SimCoverageAndFaultProbeOptions } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 
 export interface SmallRingFixture {
   readonly random: SimRandom;
-  readonly probe: SimProbe;
+  readonly probe: SimCoverageAndFaultProbe;
   readonly world: ClusterWorld;
   readonly violations: string[];
 }
 
-type Options = Pick<SimProbeOptions, 'always' | 'planted'> &
-  Partial<Pick<SimProbeOptions, 'cruelty'>> &
+type Options = Pick<SimCoverageAndFaultProbeOptions, 'always' | 'planted'> &
+  Partial<Pick<SimCoverageAndFaultProbeOptions, 'cruelty'>> &
   Pick<ClusterWorldOptions, 'engineScale' | 'lingersMs' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'> & {
     /** The rack of each member. */
     readonly racks: readonly string[];
@@ -30,7 +30,7 @@ type Options = Pick<SimProbeOptions, 'always' | 'planted'> &
 export function createSmallRingFixture(seed: number, name: string, options: Options): SmallRingFixture {
   const { racks, partitionBits, buckets = ['default'], unsharded } = options;
   const random = new SimRandom(seed).fork(name);
-  const probe = new SimProbe({ cruelty: 0.1, ...options, random: random.fork('probe') });
+  const probe = new SimCoverageAndFaultProbe({ cruelty: 0.1, ...options, random: random.fork('probe') });
   const sharded = buildInitialTopology({
     members: racks.map((rack, n) => ({ id: `a${n + 1}`, host: `a${n + 1}`, rack, dc: 'a', weight: 100 })),
     partitionBits,
@@ -38,7 +38,9 @@ export function createSmallRingFixture(seed: number, name: string, options: Opti
     classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
     buckets: buckets.map((bucket, db) => ({ name: bucket, db, conflict: 'latest', placementClass: 'main' })),
   });
-  const topology = unsharded ? withLayout(withUnshardedPlacementClass(sharded), unsharded, 'unsharded') : sharded;
+  const topology = unsharded
+    ? withDatabaseLayout(withUnshardedPlacementClass(sharded), unsharded, 'unsharded')
+    : sharded;
   const violations: string[] = [];
   const reportViolation = (what: string): void => void violations.push(what);
   const world = new ClusterWorld({ roomyShare: 1, ...options, random, probe, topology, reportViolation });

@@ -6,7 +6,7 @@ import { encodeRecord } from '@torc/base/record/codec';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { FollowerComparisonVerdict } from '@torc/node/anti-entropy/anti-entropy';
 import { ringStatus } from '@torc/node/admin/ring-status';
-import { RecordOverwriter } from '@torc/node/store/record-overwriter';
+import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { EngineKey, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import { runMerkleCatchUpWorkload } from '../../src/workloads/merkle-catch-up.ts';
 import { readLocalRecord } from '../../src/cluster/buckets.ts';
@@ -34,7 +34,7 @@ function engineKey(key: string): EngineKey {
 /** Changes one node's copy behind the protocol's back, as a faulty disk or a bug would. */
 function tamper(cluster: TestCluster, id: string, record: Uint8Array | undefined): void {
   const { engine } = cluster.node(id).node;
-  const putter = new RecordOverwriter(engine);
+  const putter = new LocalRecordOverwriter(engine);
   if (record === undefined) putter.putAbsent(engineKey(KEY));
   else engine.withLoaded(() => putter.put(engineKey(KEY), record, 0, record.length));
   engine.commitNow();

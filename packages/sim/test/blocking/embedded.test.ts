@@ -10,7 +10,7 @@ import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { SimClock } from '../../src/clock.ts';
 import { bytesToText } from '../../src/cluster/buckets.ts';
 import { SimDisk } from '../../src/disk/disk.ts';
-import { SimProbe } from '../../src/probe.ts';
+import { SimCoverageAndFaultProbe } from '../../src/probe.ts';
 import { SimRandom } from '../../src/random.ts';
 import { createEnginePorts } from '../../src/runs/engine-setup.ts';
 import { Scheduler } from '../../src/scheduler.ts';
@@ -28,7 +28,7 @@ test('an embedded BLPOP waits until a push, its timeout, an abort or the shutdow
   const [scheduler, random] = [new Scheduler(), new SimRandom('embedded')];
   const clock = new SimClock(scheduler, { wallStartMs: 1_800_000_000_000 });
   const disk = new SimDisk({ clock, random: random.fork('disk') });
-  const ports = createEnginePorts({ clock, disk, random, probe: new SimProbe({ random, cruelty: 0 }) });
+  const ports = createEnginePorts({ clock, disk, random, probe: new SimCoverageAndFaultProbe({ random, cruelty: 0 }) });
   let durable = (_batch: number): void => {};
   const listener = {
     durable: (batch: number) => durable(batch),

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../../src/cluster/buckets.ts';
-import type { RawConnection } from '../../src/cluster/raw-connection.ts';
+import type { ReplyRecordingConnection } from '../../src/cluster/reply-recording-connection.ts';
 import { nodesInDc, TestCluster } from '../cluster/test-cluster.ts';
 
 const KEY = 'jobs';
@@ -26,7 +26,7 @@ async function startRing(seed: string): Promise<Cast> {
   return { cluster, leader, follower, outsider };
 }
 
-async function send(cluster: TestCluster, id: string, command: string, forMs = 30): Promise<RawConnection> {
+async function send(cluster: TestCluster, id: string, command: string, forMs = 30): Promise<ReplyRecordingConnection> {
   const connection = cluster.sim(id).connectRaw();
   connection.send(encodeRespCommand(command.split(' ')));
   await cluster.world.pass(forMs);
@@ -39,11 +39,11 @@ function shown(reply: Reply): string {
   return Array.isArray(reply) ? reply.map(shown).join(' ') : JSON.stringify(reply);
 }
 
-const repliesOf = ({ received }: RawConnection): string => received.map(shown).join();
+const repliesOf = ({ received }: ReplyRecordingConnection): string => received.map(shown).join();
 
 test('blocked clients on different nodes are served in order of arrival, also after a failover', async () => {
   const { cluster, leader, follower, outsider } = await startRing('order');
-  const waiters: RawConnection[] = [];
+  const waiters: ReplyRecordingConnection[] = [];
   for (const id of [outsider, follower, outsider, follower]) waiters.push(await send(cluster, id, `BLPOP ${KEY} 0`));
   await send(cluster, leader, `RPUSH ${KEY} a`);
   cluster.sim(leader).crash('process');

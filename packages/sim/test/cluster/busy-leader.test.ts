@@ -1,8 +1,8 @@
 /** Long turns on a simulated ring: a stall warning avoids an election, and a node that dies in one is replaced. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { FEATURE_EVENT_LOOP_BUSY_NOTICES } from '@torc/base/ports/transport';
-import { MAX_ANNOUNCED_BUSY_TIME_MS } from '@torc/cluster/failure/busy-nodes';
+import { FEATURE_STALL_WARNINGS } from '@torc/base/ports/transport';
+import { MAX_STALL_WARNING_DURATION_MS } from '@torc/cluster/failure/stall-warning-tracker';
 import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
 import { RecordStore } from '@torc/node/store/record-store';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
@@ -100,7 +100,7 @@ test('a leader that sends a stall warning stays leader, and no command fails or 
 });
 
 test('a long stall of the leader causes an election if nodes cannot send stall warnings', async (t) => {
-  const { cluster, leader, followers, elections, ask } = await startRing([FEATURE_EVENT_LOOP_BUSY_NOTICES]);
+  const { cluster, leader, followers, elections, ask } = await startRing([FEATURE_STALL_WARNINGS]);
   whenApplying(t, () => cluster.sim(leader).clock.block(TURN_MS));
   await ask(followers[0], LARGE_WRITE);
   assert.ok(elections() > 0);
@@ -128,13 +128,16 @@ test('a leader does not step down while both followers are stalled applying a la
 
 test('if a leader sends a stall warning and is then isolated, failover waits for the maximum stall time', async () => {
   const { cluster, leader, followers, ask } = await startRing();
-  cluster.node(leader).node.announceBusy(Number.POSITIVE_INFINITY);
+  cluster.node(leader).node.warnOfStall(Number.POSITIVE_INFINITY);
   await cluster.world.pass(50);
   cluster.cutOff(leader);
   const beganMs = cluster.world.scheduler.nowMs();
   assert.equal(await ask(followers[0], [['INCR', 'k']]), 1);
   const tookMs = cluster.world.scheduler.nowMs() - beganMs;
-  assert.ok(tookMs > MAX_ANNOUNCED_BUSY_TIME_MS - 100 && tookMs < MAX_ANNOUNCED_BUSY_TIME_MS + 1000, `${tookMs} ms`);
+  assert.ok(
+    tookMs > MAX_STALL_WARNING_DURATION_MS - 100 && tookMs < MAX_STALL_WARNING_DURATION_MS + 1000,
+    `${tookMs} ms`,
+  );
 });
 
 for (const [title, fail] of [
@@ -150,7 +153,7 @@ for (const [title, fail] of [
   test(`a leader ${title} is replaced within a second`, async () => {
     const ring = await startRing();
     const { cluster, leader, followers, ask } = ring;
-    cluster.node(leader).node.announceBusy(Number.POSITIVE_INFINITY);
+    cluster.node(leader).node.warnOfStall(Number.POSITIVE_INFINITY);
     await cluster.world.pass(50);
     await fail(ring);
     const beganMs = cluster.world.scheduler.nowMs();
@@ -165,9 +168,9 @@ test('a leader that is always busy still steps down without a majority', async (
   cluster.cutOff(leader);
   void cluster.startWrite(leader, 'k', 'v', 'strict');
   await cluster.until(() => {
-    node.announceBusy(Number.POSITIVE_INFINITY);
+    node.warnOfStall(Number.POSITIVE_INFINITY);
     return cluster.leader('k') !== leader;
-  }, MAX_ANNOUNCED_BUSY_TIME_MS + 2000);
+  }, MAX_STALL_WARNING_DURATION_MS + 2000);
 });
 
 /** Makes every MSET lock keys for `ms` before it runs, as a very large one does. Returns how often that work began. */

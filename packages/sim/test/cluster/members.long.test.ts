@@ -13,7 +13,7 @@ import type {
   JoiningNode,
   RefusedTopologyChange,
 } from '@torc/node/admin/change-results';
-import { isFullyRecovered, convergenceProblems } from '../../src/cluster/convergence.ts';
+import { isMemberFullyRecovered, convergenceProblems } from '../../src/cluster/convergence.ts';
 import { callMembershipApi } from '../../src/cluster/operator.ts';
 import { nodesInDc, TestCluster, type TestClusterOptions, valuesOf } from './test-cluster.ts';
 
@@ -226,7 +226,7 @@ test('a member whose known peers all left while it was down learns the topology 
   await cluster.until(() => cluster.world.departed.length === 2);
   await cluster.world.settle(sleeper.start());
   await cluster.until(
-    () => isFullyRecovered(sleeper.member) && sleeper.running.ring.epoch === cluster.world.topology.epoch,
+    () => isMemberFullyRecovered(sleeper.member) && sleeper.running.ring.epoch === cluster.world.topology.epoch,
   );
   await settles(cluster, 'a3 b c d');
 });

@@ -9,7 +9,7 @@ import { sendPipeline, replyText } from '../../src/workloads/list-client.ts';
 import { SHARDED_AND_UNSHARDED_DBS, UNSHARDED_DB } from '../../src/workloads/pipeline-ordering.ts';
 import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
-import type { RawConnection } from '../../src/cluster/raw-connection.ts';
+import type { ReplyRecordingConnection } from '../../src/cluster/reply-recording-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
 import { until } from '../collections/list-ring.ts';
 
@@ -25,7 +25,7 @@ class Ring {
   readonly follower: SimMember;
   readonly third: SimMember;
   readonly #db: number;
-  readonly #connection: RawConnection;
+  readonly #connection: ReplyRecordingConnection;
   #awaited = 0;
 
   private constructor(world: ClusterWorld, db: number) {

@@ -5,7 +5,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { RequestLog } from '@torc/cluster/replication/request-log';
 import { Transaction } from '@torc/commands/transaction';
-import { HintMaker } from '@torc/node/hints/hint-maker';
+import { HintRecordBuilder } from '@torc/node/hints/hint-record-builder';
 import { RunningCommand } from '@torc/node/store/running-command';
 import { PartitionRoutingTable } from '@torc/node/routing/partition-routing-table';
 import { CallLog, type CompletedCall, type ClientRequest } from '../../src/cluster/call-log.ts';
@@ -13,7 +13,7 @@ import { checkMixedConsistencyLevels } from '../../src/cluster/mixed-keys.ts';
 import { EXEC_ABORTED } from '../../src/cluster/requests.ts';
 import type { SimConnection } from '../../src/cluster/sim-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { checkCounterCalls, checkRegisterCalls } from '../../src/cluster/strong-keys.ts';
+import { checkCounterIncrementHistory, checkRegisterCalls } from '../../src/cluster/strong-keys.ts';
 import { LWW_DB, nodesInDc, SIBLINGS_DB, TestCluster, valuesOf } from './test-cluster.ts';
 
 const READ: ClientRequest = {
@@ -70,10 +70,10 @@ function sentTwice(write: Partial<ClientRequest>): Promise<readonly CompletedCal
 }
 
 test('an INCR or SET GET whose reply was lost is retried, and runs only once', async (t) => {
-  assert.deepEqual(checkCounterCalls(await sentTwice({ kind: 'increment' })), []);
+  assert.deepEqual(checkCounterIncrementHistory(await sentTwice({ kind: 'increment' })), []);
   assert.equal(checkRegisterCalls(await sentTwice({ kind: 'swap', value: 'v' })).verdict, 'legal');
   forgetNames(t);
-  assert.match(checkCounterCalls(await sentTwice({ kind: 'increment' })).join(), /counts more than/);
+  assert.match(checkCounterIncrementHistory(await sentTwice({ kind: 'increment' })).join(), /counts more than/);
   assert.equal(checkRegisterCalls(await sentTwice({ kind: 'swap', value: 'v' })).verdict, 'illegal');
 });
 
@@ -94,10 +94,14 @@ test('a write that was both forwarded to the leader and stored for hinted handof
     [],
     'its stamp is enough where its name is forgotten',
   );
-  const make = Reflect.get(HintMaker.prototype, 'make');
-  t.mock.method(HintMaker.prototype, 'make', function (this: HintMaker, write: Parameters<typeof make>[0]) {
-    return make.call(this, { ...write, sentStamp: 0 });
-  });
+  const make = Reflect.get(HintRecordBuilder.prototype, 'make');
+  t.mock.method(
+    HintRecordBuilder.prototype,
+    'make',
+    function (this: HintRecordBuilder, write: Parameters<typeof make>[0]) {
+      return make.call(this, { ...write, sentStamp: 0 });
+    },
+  );
   assert.match(checkMixedConsistencyLevels(await play(script), -1).join(), /returns first again/);
 });
 
@@ -234,8 +238,8 @@ test('the counter checker requires a pipelined read to see the increment that wa
       log.ask(cluster.sim(follower), { ...READ, pipeline: 'p', ...more }, undefined, connection);
     await cluster.world.settle(Promise.all([send({ kind: 'increment' }), send({})]));
   });
-  assert.deepEqual(checkCounterCalls(calls), []);
+  assert.deepEqual(checkCounterIncrementHistory(calls), []);
   const stale = calls.map((call, at) => (at === 1 ? { ...call, answer: { ...call.answer, values: [] } } : call));
-  assert.match(checkCounterCalls(stale).join(), /does not count/);
-  assert.deepEqual(checkCounterCalls(stale.map((call) => ({ ...call, pipeline: undefined }))), []);
+  assert.match(checkCounterIncrementHistory(stale).join(), /does not count/);
+  assert.deepEqual(checkCounterIncrementHistory(stale.map((call) => ({ ...call, pipeline: undefined }))), []);
 });

@@ -12,7 +12,7 @@ import { type ClusterShape, ClusterWorld, buildInitialTopology } from '../../src
 import type { RequestResult, SimRequest } from '../../src/cluster/requests.ts';
 import { readLocalRecord, bytesToText } from '../../src/cluster/buckets.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { SimProbe } from '../../src/probe.ts';
+import { SimCoverageAndFaultProbe } from '../../src/probe.ts';
 import { SimRandom } from '../../src/random.ts';
 
 export const LWW_DB = 0;
@@ -46,9 +46,9 @@ export function nodesInDc(dc: string, count: number): readonly NewMember[] {
 export class TestCluster {
   readonly world: ClusterWorld;
   readonly random: SimRandom;
-  readonly probe: SimProbe;
+  readonly probe: SimCoverageAndFaultProbe;
 
-  private constructor(world: ClusterWorld, random: SimRandom, probe: SimProbe) {
+  private constructor(world: ClusterWorld, random: SimRandom, probe: SimCoverageAndFaultProbe) {
     this.probe = probe;
     this.world = world;
     this.random = random;
@@ -70,7 +70,7 @@ export class TestCluster {
     hasFixedAuthority,
   }: TestClusterOptions): Promise<TestCluster> {
     const random = new SimRandom(`story ${seed}`);
-    const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0, planted });
+    const probe = new SimCoverageAndFaultProbe({ random: random.fork('probe'), cruelty: 0, planted });
     const world = new ClusterWorld({
       random,
       probe,

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
-import { ReadView } from '@torc/node/store/views';
+import { KeyReadResultView } from '@torc/node/store/views';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
 import { memberAt, startRing, until } from './list-ring.ts';
 
@@ -91,7 +91,7 @@ test("a running command is marked outdated when another client's GET expires a k
   await sendPipeline(world, memberAt(world, 0), `SET key v PX ${TTL_MS}`);
   const leader = world.members.find(({ actor, running }) => running.router.leaderOf(0) === actor) ?? assert.fail();
   const lock = leader.running.node.keyLocks.open({ partition: 0 });
-  lock.run(() => assert.ok(lock.keyspace.read(0, asciiBytes('key'), 0, 3, new ReadView())));
+  lock.run(() => assert.ok(lock.keyspace.read(0, asciiBytes('key'), 0, 3, new KeyReadResultView())));
   await world.pass(2 * TTL_MS);
   assert.equal(lock.end, undefined);
   await sendPipeline(world, leader, 'GET key');

@@ -5,7 +5,7 @@ import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { RangeScan } from '@torc/node/replication/replica-store/record-scan';
 import { keyRangeOfBucket } from '@torc/node/store/ranges';
-import { RecordOverwriter } from '@torc/node/store/record-overwriter';
+import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { encodeRecord } from '@torc/base/record/codec';
 import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
 import { sendPipeline } from '../../src/workloads/list-client.ts';
@@ -62,7 +62,7 @@ function tamper({ follower }: Ring, bucket: number): void {
     keys.push(Uint8Array.from(scan.cursor.keyBytes.subarray(scan.cursor.keyStart, scan.cursor.keyEnd)));
   }
   const [lost, stray] = [keys[40] as Uint8Array, Uint8Array.of(...(keys[100] as Uint8Array), 0)];
-  const putter = new RecordOverwriter(engine);
+  const putter = new LocalRecordOverwriter(engine);
   engine.withLoaded(() => putter.putAbsent(new EngineKey().pointAtEncoded(lost, 0, lost.length)));
   engine.withLoaded(() => putter.put(new EngineKey().pointAtEncoded(stray, 0, stray.length), STRAY, 0, STRAY.length));
   engine.commitNow();

@@ -5,7 +5,7 @@ import { checkCollections } from '@torc/node/collector/check-collections';
 import { AtomicFile } from '@torc/node/membership/atomic-file';
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
 import { keyRangeOfBucket } from '@torc/node/store/ranges';
-import { RecordOverwriter } from '@torc/node/store/record-overwriter';
+import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
 import { sendPipeline, generateListElements } from '../../src/workloads/list-client.ts';
 import type { ClusterWorld } from '../../src/cluster/cluster-world.ts';
@@ -110,7 +110,7 @@ function losePage({ running }: SimMember): void {
     keys.push(at.keyBytes.slice(at.keyStart, at.keyEnd)),
   );
   const key = keys[3] ?? assert.fail('the list has too few pages');
-  new RecordOverwriter(engine).putAbsent(new EngineKey().pointAtEncoded(key, 0, key.length));
+  new LocalRecordOverwriter(engine).putAbsent(new EngineKey().pointAtEncoded(key, 0, key.length));
 }
 
 test('a repair from a follower restores the part of a large list that the leader has lost', async () => {

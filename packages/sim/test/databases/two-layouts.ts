@@ -1,12 +1,12 @@
 /** A simulated ring whose database 0 is sharded and whose database 1 is unsharded. */
 import assert from 'node:assert/strict';
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
-import { withLayout } from '@torc/cluster/topology/database-layout';
+import { withDatabaseLayout } from '@torc/cluster/topology/database-layout';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ClusterWorld, buildInitialTopology } from '../../src/cluster/cluster-world.ts';
-import type { RawConnection } from '../../src/cluster/raw-connection.ts';
+import type { ReplyRecordingConnection } from '../../src/cluster/reply-recording-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { SimProbe, type SimProbeOptions } from '../../src/probe.ts';
+import { SimCoverageAndFaultProbe, type SimCoverageAndFaultProbeOptions } from '../../src/probe.ts';
 import { SimRandom } from '../../src/random.ts';
 
 export const [SHARDED, UNSHARDED] = [0, 1];
@@ -14,16 +14,18 @@ export const [SHARDED, UNSHARDED] = [0, 1];
 /** The words of a command. A string is split at its spaces. */
 export type CommandArgs = string | readonly string[];
 
-export async function startRingWithBothLayouts(always: SimProbeOptions['always'] = []): Promise<ClusterWorld> {
+export async function startRingWithBothLayouts(
+  always: SimCoverageAndFaultProbeOptions['always'] = [],
+): Promise<ClusterWorld> {
   const random = new SimRandom(1).fork('two layouts');
-  const probe = new SimProbe({ random: random.fork('probe'), cruelty: 0, always });
+  const probe = new SimCoverageAndFaultProbe({ random: random.fork('probe'), cruelty: 0, always });
   const sharded = buildInitialTopology({
     members: ['a1', 'a2', 'a3'].map((id) => ({ id, host: id, rack: 'r', dc: 'a', weight: 100 })),
     partitionBits: 2,
     classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
     buckets: ['sharded', 'unsharded'].map((name, db) => ({ name, db, conflict: 'latest', placementClass: 'main' })),
   });
-  const topology = withLayout(withUnshardedPlacementClass(sharded), [UNSHARDED], 'unsharded');
+  const topology = withDatabaseLayout(withUnshardedPlacementClass(sharded), [UNSHARDED], 'unsharded');
   const world = new ClusterWorld({
     random,
     probe,
@@ -38,7 +40,7 @@ export async function startRingWithBothLayouts(always: SimProbeOptions['always']
 }
 
 /** Sends a pipeline on a new connection, whose first reply is that of SELECT. */
-export function send(member: SimMember, db: number, commands: readonly CommandArgs[]): RawConnection {
+export function send(member: SimMember, db: number, commands: readonly CommandArgs[]): ReplyRecordingConnection {
   const connection = member.connectRaw();
   for (const command of [`SELECT ${db}`, ...commands]) {
     const words = typeof command === 'string' ? command.split(' ') : command;

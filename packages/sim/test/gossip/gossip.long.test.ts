@@ -5,7 +5,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runGossipSimulation } from '../../src/gossip/gossip-run.ts';
 import { GossipWorld } from '../../src/gossip/gossip-world.ts';
-import { measureCrashDetection, measureFalseAlarms, measureMassFailure } from '../../src/gossip/measurements.ts';
+import {
+  measureCrashDetection,
+  measureFalseFailureDetections,
+  measureMassFailure,
+} from '../../src/gossip/measurements.ts';
 
 function warmWorld(nodes: number): { readonly world: GossipWorld; readonly changes: string[] } {
   const world = new GossipWorld({ seed: 1, nodes });
@@ -32,8 +36,8 @@ test('all nodes detect a crash within 5 s, and gossip traffic per node is equal 
 
 test('no member is suspected at 5 % message loss, or marked down for stalling 2 s out of every 10', () => {
   for (const nodes of [3, 30]) {
-    assert.deepEqual(measureFalseAlarms(nodes, 1, 30_000, false), { suspected: 0, down: 0 });
-    assert.equal(measureFalseAlarms(nodes, 1, 30_000, true).down, 0);
+    assert.deepEqual(measureFalseFailureDetections(nodes, 1, 30_000, false), { suspected: 0, down: 0 });
+    assert.equal(measureFalseFailureDetections(nodes, 1, 30_000, true).down, 0);
   }
 });
 

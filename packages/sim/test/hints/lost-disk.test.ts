@@ -1,7 +1,7 @@
 /** Tests hinted handoff when a replica has lost its disk. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { isFullyRecovered, convergenceProblems } from '../../src/cluster/convergence.ts';
+import { isMemberFullyRecovered, convergenceProblems } from '../../src/cluster/convergence.ts';
 import { nodesInDc, TestCluster, valuesOf } from '../cluster/test-cluster.ts';
 
 test('a hinted write at local_quorum survives a lost disk, once the other node that stored it is back', async () => {
@@ -22,7 +22,7 @@ test('a hinted write at local_quorum survives a lost disk, once the other node t
   cluster.sim('b2').loseDisk();
   cut.heal();
   await world.settle(Promise.all([cluster.sim('b2').start(), cluster.sim('b3').start()]));
-  await cluster.until(() => isFullyRecovered(cluster.node('b2')));
+  await cluster.until(() => isMemberFullyRecovered(cluster.node('b2')));
   // A documented limitation: the leader restores a lost disk's records, but not its hints.
   assert.deepEqual(valuesOf(await cluster.read('b2', 'k', 'local_quorum')), []);
   await world.settle(cluster.sim('b1').start());

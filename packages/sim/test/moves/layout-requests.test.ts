@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { type ShardingLayout, databaseLayoutOf } from '@torc/cluster/topology/database-layout';
 import {
   pendingLayoutSwitchOf,
-  hasStagingPlacementClass,
+  hasPlacementClassForLayoutChange,
   layoutChangeRequestsOf,
 } from '@torc/cluster/topology/layout-changes';
 import { DatabaseApi } from '@torc/node/admin/database-api';
@@ -104,7 +104,8 @@ test('an unsharding whose initiator crashes stays pending, and completes when th
 test('a cancelled unsharding moves the data back, and a sharding that has taken effect cannot be cancelled', async () => {
   const world = await filledRing(5);
   const isStaged = (): boolean =>
-    hasStagingPlacementClass(world.topology) && world.topology.buckets[0]?.placementClass.includes('staging') === true;
+    hasPlacementClassForLayoutChange(world.topology) &&
+    world.topology.buckets[0]?.placementClass.includes('staging') === true;
   await ask(world, (api) => api.changeLayout([0], 'unsharded', 0));
   await until(world, 'replicas are copied', () => isStaged() && totalKeyCount(world) > 3 * KEYS.length);
   const writer = memberAt(world, 0).connectRaw();

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EngineRun, type EngineRunResult } from '../../src/runs/engine-run.ts';
+import { StorageEngineRun, type StorageEngineRunResult } from '../../src/runs/engine-run.ts';
 
 const RUNS = 25;
 
@@ -11,7 +11,7 @@ async function runs(flips: boolean): Promise<{ damaged: number; reached: Set<str
   let damaged = 0;
   const reached = new Set<string>();
   for (let seed = 0; seed < RUNS; seed += 1) {
-    const result: EngineRunResult = await new EngineRun({ seed, steps: 80, flips }).run();
+    const result: StorageEngineRunResult = await new StorageEngineRun({ seed, steps: 80, flips }).run();
     assert.deepEqual(result.violations, [], `seed ${seed}`);
     damaged += result.damaged;
     for (const branch of result.reached.keys()) reached.add(branch);
@@ -34,6 +34,6 @@ test('with corrupt tables, a read returns the right value or reports the corrupt
 });
 
 test('two storage engine simulations with the same seed have identical results', async () => {
-  const once = (): Promise<EngineRunResult> => new EngineRun({ seed: 3, steps: 60, flips: true }).run();
+  const once = (): Promise<StorageEngineRunResult> => new StorageEngineRun({ seed: 3, steps: 60, flips: true }).run();
   assert.deepEqual(await once(), await once());
 });

@@ -9,7 +9,7 @@ import { SimRandom } from '../../src/random.ts';
 import { enumerateCrashes } from '../../src/runs/crash-enumeration.ts';
 import { FileTruncationRun } from '../../src/runs/file-truncation-run.ts';
 import { BitFlipRun } from '../../src/runs/bit-flip-run.ts';
-import { NodeRun, type NodeRunResult } from '../../src/runs/node-run.ts';
+import { SingleNodeCrashRun, type SingleNodeCrashRunResult } from '../../src/runs/node-run.ts';
 import {
   FLUSH_STEP_WEIGHTS,
   COMPACTION_FAULT_STEP_WEIGHTS,
@@ -50,10 +50,10 @@ const SHAPES: readonly RandomWeightsByStepKind[] = [
   FLUSH_STEP_WEIGHTS,
 ];
 
-function harshRun(seed: number): Promise<NodeRunResult> {
+function harshRun(seed: number): Promise<SingleNodeCrashRunResult> {
   const random = new SimRandom(seed).fork('harsh run');
   const crash = { operation: 1 + random.below(150), moment: random.pick(CRASH_TIMINGS_IN_OPERATION) };
-  return new NodeRun({
+  return new SingleNodeCrashRun({
     seed,
     steps: 80,
     weights: SHAPES[seed % SHAPES.length] as RandomWeightsByStepKind,

@@ -2,31 +2,31 @@
 import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { PendingKeyCountChange } from '../compaction/key-count-changes.ts';
 import type { CompactionPlan } from '../compaction/planner.ts';
-import type { PurgeRule } from '../compaction/purge-rule.ts';
+import type { TombstonePurgeRule } from '../compaction/purge-rule.ts';
 import type { KeyRange } from '../key.ts';
 import type { Manifest } from '../manifest/manifest.ts';
 import type { MemtableSet } from '../memtable/memtable-set.ts';
 import type { EngineOptions } from '../options.ts';
 import type { TableSettings } from '../sstable/table-meta.ts';
 import type { VersionSet } from '../version/version-set.ts';
-import type { JobControl } from './job-control.ts';
+import type { BackgroundJobControl } from './job-control.ts';
 
 export interface BackgroundContext {
   readonly disk: Disk;
   readonly clock: Clock;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   readonly options: EngineOptions;
   readonly manifest: Manifest;
   readonly memtables: MemtableSet;
   readonly versionSet: VersionSet;
-  readonly control: JobControl;
+  readonly control: BackgroundJobControl;
   readonly isClosed: () => boolean;
   readonly isFull: () => boolean;
   /** Returns the rule for dropping tombstones and expired values. Called at the start of each compaction step. */
-  readonly purgeRule: () => PurgeRule | Promise<PurgeRule>;
+  readonly purgeRule: () => TombstonePurgeRule | Promise<TombstonePurgeRule>;
   readonly changed: () => void;
   /**
    * Called after a compaction has dropped the expired values of `keys`. Updates each database's count of live keys, and

@@ -9,11 +9,11 @@ import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/error
 import type { Timer } from '@torc/base/ports/clock';
 import type { PendingKeyCountChange } from '../compaction/key-count-changes.ts';
 import { LowGarbageTables } from '../compaction/table-shrink.ts';
-import type { PurgeRule } from '../compaction/purge-rule.ts';
+import type { TombstonePurgeRule } from '../compaction/purge-rule.ts';
 import { OverwrittenBytesEstimator } from '../compaction/overwritten-bytes.ts';
 import { estimateLiveBytes } from '../compaction/range-size.ts';
 import { planCompaction, type CompactionPlan } from '../compaction/planner.ts';
-import { toInputTable, type CompactJob, type CompactResult } from '../jobs/job-codec.ts';
+import { toJobInputTable, type CompactJob, type CompactResult } from '../jobs/job-codec.ts';
 import type { KeyRange } from '../key.ts';
 import type { ManifestTable, VersionEdit } from '../manifest/edit.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
@@ -251,7 +251,7 @@ export class Compactor {
     return [...this.#context.manifest.contents.counts.values()].reduce((sum, count) => sum + count, 0);
   }
 
-  async #run(plan: CompactionPlan, rule: PurgeRule, tableBytes: number): Promise<void> {
+  async #run(plan: CompactionPlan, rule: TombstonePurgeRule, tableBytes: number): Promise<void> {
     const { control, manifest, versionSet, probe } = this.#context;
     const dropEarly = probe.planted('table-removed-before-the-manifest');
     if (dropEarly) this.#removeInputs(plan);
@@ -307,13 +307,13 @@ export class Compactor {
     control.setRate('compaction', compactionRate(options.compactionBytesPerSecond, share, need));
   }
 
-  #jobOf(plan: CompactionPlan, rule: PurgeRule, tableBytes: number): CompactJob {
+  #jobOf(plan: CompactionPlan, rule: TombstonePurgeRule, tableBytes: number): CompactJob {
     const { control, probe } = this.#context;
     const atBottom = plan.atBottom || probe.planted('tombstone-dropped-above-older');
     const { horizon, wallMs } = atBottom ? rule : { horizon: 0, wallMs: 0 };
     return {
-      runs: plan.inputs.map(({ tables }) => ({ tables: tables.map(toInputTable) })),
-      newer: (plan.newer ?? []).map(({ tables }) => ({ tables: tables.filter(isUndamaged).map(toInputTable) })),
+      runs: plan.inputs.map(({ tables }) => ({ tables: tables.map(toJobInputTable) })),
+      newer: (plan.newer ?? []).map(({ tables }) => ({ tables: tables.filter(isUndamaged).map(toJobInputTable) })),
       range: plan.range,
       atBottom,
       horizon,

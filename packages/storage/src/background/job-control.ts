@@ -13,7 +13,7 @@ import {
   CONTROL_BUFFER_PAUSE_INDEX,
   decodeJob,
   encodeJob,
-  type OutputFile,
+  type JobOutputTableFile,
   type RemoveFilesJob,
 } from '../jobs/job-codec.ts';
 import { JobRateLimits, type RateLimitedJob } from './job-rate-limits.ts';
@@ -31,7 +31,7 @@ export interface JobControlPorts {
  */
 const BUSY_AFTER_JOB_MS = 1000;
 
-export class JobControl {
+export class BackgroundJobControl {
   readonly rates: JobRateLimits;
   readonly #executor: Executor;
   readonly #clock: Clock;
@@ -64,7 +64,7 @@ export class JobControl {
     return this.#running > 0 || this.#clock.monotonicMs() < this.#busyUntilMs;
   }
 
-  allocateOutputs(count: number): OutputFile[] {
+  allocateOutputs(count: number): JobOutputTableFile[] {
     return Array.from({ length: count }, () => {
       const number = this.#nextTable;
       this.#nextTable += 1;

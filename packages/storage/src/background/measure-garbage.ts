@@ -6,7 +6,7 @@
  * deleted value, so it does not know the value's size. Such counts would also be lost in a restart.
  */
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
-import { toInputTable, type GarbageSamplingJob, type GarbageSamplingResult } from '../jobs/job-codec.ts';
+import { toJobInputTable, type GarbageSamplingJob, type GarbageSamplingResult } from '../jobs/job-codec.ts';
 import { EngineKey } from '../key.ts';
 import type { MemtableSet } from '../memtable/memtable-set.ts';
 import type { SortedRun } from '../version/version.ts';
@@ -33,7 +33,7 @@ export interface GarbageEstimate {
  * Estimates the obsolete bytes in the tables by sampling them. Rejects with a `DamageError`, `DiskError` or
  * `ExecutorError` if a table cannot be read.
  */
-export async function measureGarbage({
+export async function estimateTableGarbage({
   versionSet,
   control,
   manifest,
@@ -66,7 +66,7 @@ function withOffsets(runs: readonly SortedRun[], stride: number): GarbageSamplin
       const offsets: number[] = [];
       for (; next < meta.fileBytes; next += stride) offsets.push(Math.floor(next));
       next -= meta.fileBytes;
-      return damaged.length > 0 ? [] : [{ ...toInputTable(live), offsets }];
+      return damaged.length > 0 ? [] : [{ ...toJobInputTable(live), offsets }];
     }),
   }));
 }

@@ -2,7 +2,7 @@
  * Tracks the pending request for a full compaction (which merges all sorted runs into the bottom one) and
  * the callers waiting for it. Overlapping requests are combined.
  */
-import type { PurgeRule } from '../compaction/purge-rule.ts';
+import type { TombstonePurgeRule } from '../compaction/purge-rule.ts';
 import type { CompactionPlan } from '../compaction/planner.ts';
 import {
   NO_COMPACTION_REQUEST,
@@ -40,7 +40,7 @@ export class PendingFullCompaction {
    * Updates the pending full-compaction request after the compactor has planned its next step. `plan` is undefined if
    * no step is possible. The request ends if all its data has been merged, or if there is no plan.
    */
-  onPlanned(plan: CompactionPlan | undefined, runs: readonly SortedRun[], rule: PurgeRule): void {
+  onPlanned(plan: CompactionPlan | undefined, runs: readonly SortedRun[], rule: TombstonePurgeRule): void {
     if (!this.isPending) return;
     const remaining = bytesLeftToCompact(runs, this.request, rule);
     if (remaining === undefined) return this.end('done');

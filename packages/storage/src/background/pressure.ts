@@ -88,7 +88,7 @@ export function isOverMemtableHardLimit(usedBytes: number, memtableBytes: number
 }
 
 /** Throws a `Refusal` if the disk is full or too much data is waiting to be flushed. */
-export function requireWriteCapacity(isDiskFull: boolean, usedBytes: number, memtableBytes: number): void {
+export function throwIfDiskOrMemtablesFull(isDiskFull: boolean, usedBytes: number, memtableBytes: number): void {
   if (isDiskFull) {
     throw new Refusal('disk-full', 'the disk is full: nothing was written; reads and deletes still work');
   }

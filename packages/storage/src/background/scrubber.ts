@@ -95,7 +95,7 @@ export class Scrubber {
     return this.#running;
   }
 
-  /** Prevents further checks. A running job is aborted separately, by `JobControl.abort`. */
+  /** Prevents further checks. A running job is aborted separately, by `BackgroundJobControl.abort`. */
   stop(): void {
     this.#isStopped = true;
     this.#timer?.cancel();

@@ -13,7 +13,7 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import { logSegmentFileName, logSegmentNumbers } from '../commit-log/names.ts';
 import type { Compactor } from './compactor.ts';
-import { type GarbageEstimate, measureGarbage } from './measure-garbage.ts';
+import { type GarbageEstimate, estimateTableGarbage } from './measure-garbage.ts';
 import { minGarbageBytesToReclaim } from './space-budget.ts';
 import { isStorageFailure, type BackgroundContext } from './background-context.ts';
 
@@ -40,7 +40,7 @@ const LOG_EXCESS = 1.5;
  */
 const BUSY_FACTOR = 2;
 
-export interface SpaceReclaimerLogPort {
+export interface SpaceReclaimerCommitLogPort {
   /** Bytes appended to the commit log since the engine opened. */
   writtenBytes(): number;
   /**
@@ -54,7 +54,7 @@ export interface SpaceReclaimerLogPort {
 export class SpaceReclaimer {
   readonly #context: BackgroundContext;
   readonly #compactor: Compactor;
-  readonly #log: SpaceReclaimerLogPort;
+  readonly #log: SpaceReclaimerCommitLogPort;
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
   /** The total bytes written to the commit log, as of the last check for reclaimable space. */
@@ -67,7 +67,7 @@ export class SpaceReclaimer {
   #wasSampledIdle = false;
   #nextSampleMs = 0;
 
-  constructor(context: BackgroundContext, compactor: Compactor, log: SpaceReclaimerLogPort) {
+  constructor(context: BackgroundContext, compactor: Compactor, log: SpaceReclaimerCommitLogPort) {
     this.#context = context;
     this.#compactor = compactor;
     this.#log = log;
@@ -160,7 +160,7 @@ export class SpaceReclaimer {
    */
   async #measure(): Promise<GarbageEstimate | undefined> {
     try {
-      return await measureGarbage(this.#context);
+      return await estimateTableGarbage(this.#context);
     } catch (error) {
       if (error instanceof DamageError && (await this.#compactor.markDamage(error))) return undefined;
       throw error;

@@ -186,7 +186,7 @@ export function entryBytes(keyBytes: number, recordBytes: number): number {
 }
 
 /** Returns the address (`ref`) that lies `bytes` after the given address, in the same chunk. */
-export function advanceArenaRef(ref: number, bytes: number): number {
+export function addBytesToArenaRef(ref: number, bytes: number): number {
   return ref + bytes / ALIGNMENT;
 }
 

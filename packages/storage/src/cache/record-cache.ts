@@ -13,7 +13,7 @@
  * 3. A ref and its bytes are valid until the next `put`, `clear` or `resize`. After `lend`, the bytes stay valid.
  */
 import { type EngineKey, KEY_PREFIX_BYTES } from '../key.ts';
-import { entryBytes, MAX_CHUNK_BYTES, RecordArena, advanceArenaRef } from './record-arena.ts';
+import { entryBytes, MAX_CHUNK_BYTES, RecordArena, addBytesToArenaRef } from './record-arena.ts';
 import { ShardedHashIndex } from './sharded-hash-index.ts';
 
 const MIN_CHUNK_BYTES = 4096;
@@ -184,14 +184,14 @@ export class RecordCache {
     const end = log.endRef(chunk);
     const first = log.firstRef(chunk);
     let kept = 0;
-    for (let ref = first, length = 0; ref < end; ref = advanceArenaRef(ref, length)) {
+    for (let ref = first, length = 0; ref < end; ref = addBytesToArenaRef(ref, length)) {
       length = log.entryBytesAt(ref);
       const hash = log.hashOf(ref);
       const at = this.#index.slotOf(hash, ref);
       if (at < 0) continue;
       const table = this.#index.tableOf(hash);
       if (log.isReferenced(ref) && kept + length <= keptLimit) {
-        const to = advanceArenaRef(first, kept);
+        const to = addBytesToArenaRef(first, kept);
         log.moveDown(ref, to);
         table.replace(at, to);
         kept += length;

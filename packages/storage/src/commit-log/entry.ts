@@ -36,7 +36,7 @@ export const KEY_COUNT_UNCHANGED = 0;
 const STATE_ENTRY_BYTES = ENTRY_HEADER_BYTES + 9;
 
 /** Returns the first 32-bit word of a log entry's header, which packs the key length, `kind` and `change`. */
-export function packEntryHeader(kind: number, change: number, keyBytes: number): number {
+export function packEntryHeaderFirstWord(kind: number, change: number, keyBytes: number): number {
   return keyBytes | (kind << 24) | (change << 28);
 }
 
@@ -48,7 +48,7 @@ export function writeEntryHeader(
   keyBytes: number,
   recordBytes: number,
 ): void {
-  writeU32(into, at, packEntryHeader(kind, change, keyBytes));
+  writeU32(into, at, packEntryHeaderFirstWord(kind, change, keyBytes));
   writeU32(into, at + 4, recordBytes);
 }
 
@@ -111,7 +111,13 @@ type KeyRoom = { readonly words: DataView; readonly roomBytes: number };
  * Copies the header and key, but not the record, of each log entry in `[start, end)` to `into`, starting at offset
  * `at`. Entries that do not fit are skipped. Returns the end offset that the copy would have if all entries fitted.
  */
-export function copyEntryKeys(entries: DataView, start: number, end: number, into: KeyRoom, at: number): number {
+export function copyEntryHeadersAndKeys(
+  entries: DataView,
+  start: number,
+  end: number,
+  into: KeyRoom,
+  at: number,
+): number {
   let to = at;
   for (let from = start; from < end; ) {
     const length = ENTRY_HEADER_BYTES + (entries.getUint32(from, true) & 0xffffff);

@@ -32,7 +32,7 @@ export const FILE_FORMAT_VERSION = 2;
  * The version of a directory that may hold typed records and patches. It has the layout of version 2, and exists so
  * that earlier releases refuse the directory.
  */
-export const COLLECTIONS_FORMAT_VERSION = 3;
+export const FORMAT_VERSION_WITH_COLLECTIONS = 3;
 
 /** 'TORCLOG1', 'TORCCKP1' and 'TORCMAN1', as two little-endian words each. */
 const MAGIC = {
@@ -108,7 +108,7 @@ export function decodeFileHeader(bytes: Uint8Array, kind: FileKind): DecodedFile
     return 'the magic bytes are wrong: the file is damaged or is not the expected kind of Torc file';
   if (crc32c(bytes, 0, FILE_HEADER_BYTES - 4) !== seed) return 'the checksum of the file header is wrong';
   const version = readU32(bytes, 8);
-  if (version < 1 || version > COLLECTIONS_FORMAT_VERSION)
+  if (version < 1 || version > FORMAT_VERSION_WITH_COLLECTIONS)
     return `format version ${version} is not supported by this release`;
   return {
     kind,
@@ -137,7 +137,7 @@ export function paddedFrameBytes(payloadBytes: number): number {
 }
 
 /** Offset within a frame at which checksum coverage starts, just after the checksum field. */
-export const CHECKSUM_START_OFFSET = 4;
+export const CHECKSUM_COVERAGE_START_OFFSET = 4;
 
 /**
  * Writes the header and padding of the frame at `start`, whose payload is already in place after `FRAME_HEADER_BYTES`.
@@ -148,7 +148,7 @@ export function sealFrame(
   start: number,
   fields: FrameHeader,
   seed: number,
-  checksumStart: number = CHECKSUM_START_OFFSET,
+  checksumStart: number = CHECKSUM_COVERAGE_START_OFFSET,
 ): number {
   const payloadEnd = start + FRAME_HEADER_BYTES + fields.payloadBytes;
   const end = start + paddedFrameBytes(fields.payloadBytes);
@@ -171,7 +171,7 @@ export function readFrame(
   start: number,
   end: number,
   seed: number,
-  checksumStart: number = CHECKSUM_START_OFFSET,
+  checksumStart: number = CHECKSUM_COVERAGE_START_OFFSET,
   version: number = FILE_FORMAT_VERSION,
 ): FrameHeader | undefined {
   const room = end - start - FRAME_HEADER_BYTES;
@@ -183,7 +183,8 @@ export function readFrame(
   if (type < FRAME_TYPE_ENTRIES || type > FRAME_TYPE_CHECKPOINT_END) return undefined;
   // Verify the header's own checksum before the checksum of the whole frame. When recovery searches for the next valid
   // frame, this avoids checksumming a payload whose length was read from garbage.
-  if (checksumStart === CHECKSUM_START_OFFSET && headerCheck(bytes, start, seed) !== word >>> 8) return undefined;
+  if (checksumStart === CHECKSUM_COVERAGE_START_OFFSET && headerCheck(bytes, start, seed) !== word >>> 8)
+    return undefined;
   const frameEnd = start + paddedFrameBytes(payloadBytes);
   const sum = version === 1 ? crc32c : xxh32;
   if (sum(bytes, start + checksumStart, frameEnd, seed) !== readU32(bytes, start)) return undefined;

@@ -4,14 +4,14 @@
  */
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import { RecentP99Latency } from '../recent-p99.ts';
-import { type LatencyLimits, InlineIoPolicy } from '../inline-io-policy.ts';
+import { type FastDiskLatencyLimits, InlineIoPolicy } from '../inline-io-policy.ts';
 
 export interface InlineSyncLimits {
   /**
    * Limits for the 90th and 99th percentile of the measured log sync latency. Syncs run on the main thread while both
    * percentiles are within their limits.
    */
-  readonly fastMs: LatencyLimits;
+  readonly fastMs: FastDiskLatencyLimits;
   /**
    * Maximum size of a batch that is synced on the main thread. Larger batches use the thread pool, because clients that
    * send this much usually have more requests that can be processed during the sync.

@@ -7,7 +7,7 @@
  */
 import { DiskError } from '@torc/base/errors';
 import type { AppendMode, Disk, DiskFile } from '@torc/base/ports/disk';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
 import {
   encodeFileHeader,
@@ -19,10 +19,10 @@ import {
 } from './frame.ts';
 import { TEMPORARY_SUFFIX } from './names.ts';
 
-export interface FilePorts {
+export interface LogFilePorts {
   readonly disk: Disk;
   readonly random: Random;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
 }
 
 /**
@@ -46,7 +46,7 @@ export class LogFile {
    * only one, a pool sync could consume the error, and an inline sync would then report lost data as durable.
    */
   readonly #pool: DiskFile;
-  readonly #ports: FilePorts;
+  readonly #ports: LogFilePorts;
   readonly #continueShortWrites: boolean;
   #endBytes = FILE_HEADER_BYTES;
   /** The allocated length of the file. Zeros or stale contents may follow the frames. */
@@ -55,7 +55,7 @@ export class LogFile {
   #isLowOnSpace = false;
   #isRenamed = false;
 
-  private constructor(ports: FilePorts, path: string, header: NewFileHeader, recycledPath: string | undefined) {
+  private constructor(ports: LogFilePorts, path: string, header: NewFileHeader, recycledPath: string | undefined) {
     this.#ports = ports;
     this.#continueShortWrites = !ports.probe.planted('short-write-not-continued');
     this.path = path;
@@ -82,7 +82,7 @@ export class LogFile {
    * the path of an obsolete segment file to reuse instead of creating a new file.
    */
   static create(
-    ports: FilePorts,
+    ports: LogFilePorts,
     path: string,
     header: Omit<NewFileHeader, 'nonceLow' | 'nonceHigh'>,
     recycledPath?: string,
@@ -207,7 +207,7 @@ export class LogFile {
  * new file is created instead if that file has been deleted, or if it has another hard link, such as a backup, that
  * reuse would overwrite.
  */
-function openSegmentFile({ disk, probe }: FilePorts, path: string, recycledPath: string | undefined): DiskFile {
+function openSegmentFile({ disk, probe }: LogFilePorts, path: string, recycledPath: string | undefined): DiskFile {
   if (recycledPath === undefined) return disk.create(path);
   try {
     disk.rename(recycledPath, path);

@@ -1,10 +1,10 @@
 /** The I/O interfaces (ports), options and listener of the commit log. */
 import { Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
-import type { FilePorts } from './log-file.ts';
+import type { LogFilePorts } from './log-file.ts';
 import type { SegmentRecycler } from './segment-recycler.ts';
 
-export interface LogPorts extends FilePorts {
+export interface LogPorts extends LogFilePorts {
   readonly clock: Clock;
   /** Obsolete segment files that can be recycled. */
   readonly olderSegments?: SegmentRecycler;

@@ -6,7 +6,7 @@
  */
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { readEntries, type EntrySink } from './entry.ts';
 import {
   decodeFileHeader,
@@ -14,7 +14,7 @@ import {
   FILE_HEADER_BYTES,
   FRAME_ALIGNMENT,
   FRAME_TYPE_CLEAN_SHUTDOWN,
-  CHECKSUM_START_OFFSET,
+  CHECKSUM_COVERAGE_START_OFFSET,
   FRAME_HEADER_BYTES,
   paddedFrameBytes,
   readFrame,
@@ -41,7 +41,12 @@ export class LogReader {
    * Reads a whole file into memory. Throws a `DamageError` if the header is invalid. A crash cannot explain an invalid
    * header, because a file gets its final name only after its header is durable.
    */
-  static open(disk: Disk, path: string, kind: FileKind, checksumStart: number = CHECKSUM_START_OFFSET): LogReader {
+  static open(
+    disk: Disk,
+    path: string,
+    kind: FileKind,
+    checksumStart: number = CHECKSUM_COVERAGE_START_OFFSET,
+  ): LogReader {
     const bytes = readWholeFile(disk, path);
     const header = decodeFileHeader(bytes, kind);
     if (typeof header === 'string') throw new DamageError(path, 0, header);
@@ -94,8 +99,8 @@ export class LogReader {
  * Returns the offset within a log frame of the first byte that the frame's checksum covers. To test the simulator, a
  * deliberate bug can be enabled that leaves the frame header out of the checksum.
  */
-export function checksumStartOffset(probe: Probe): number {
-  return probe.planted('checksum-over-body-only') ? FRAME_HEADER_BYTES : CHECKSUM_START_OFFSET;
+export function frameChecksumCoverageStart(probe: TestInstrumentationProbe): number {
+  return probe.planted('checksum-over-body-only') ? FRAME_HEADER_BYTES : CHECKSUM_COVERAGE_START_OFFSET;
 }
 
 /** Reads only a file's header. Throws a `DamageError` if it is invalid, as `LogReader.open` does. */

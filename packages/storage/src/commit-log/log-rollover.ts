@@ -7,11 +7,11 @@
  * can finish the rollover synchronously at any stage (`now`), since every step is safe to repeat.
  */
 import { DiskError } from '@torc/base/errors';
-import { LogFile, type FilePorts } from './log-file.ts';
+import { LogFile, type LogFilePorts } from './log-file.ts';
 import type { LogPorts } from './log-ports.ts';
 import { logSegmentFileName } from './names.ts';
 
-type RolloverPorts = FilePorts & Pick<LogPorts, 'olderSegments' | 'makeRoom'>;
+type RolloverPorts = LogFilePorts & Pick<LogPorts, 'olderSegments' | 'makeRoom'>;
 
 export interface RolloverHooks {
   /**

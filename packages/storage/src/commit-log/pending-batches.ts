@@ -5,7 +5,7 @@
  */
 
 /** Reports replication progress: the newest batch of this node's commit log that the replicas have committed. */
-export interface ReplicationProgress {
+export interface LogBatchReplicationProgress {
   /** Replication has committed all log batches up to and including this batch number. The number never decreases. */
   readonly agreedBatch: number;
 }
@@ -17,7 +17,7 @@ export class PendingBatches {
    */
   frozenBatch = 0;
   readonly #log: { pendingBatch(batchLow: number): number };
-  #replication: ReplicationProgress | undefined;
+  #replication: LogBatchReplicationProgress | undefined;
 
   constructor(log: { pendingBatch(batchLow: number): number }) {
     this.#log = log;
@@ -27,7 +27,7 @@ export class PendingBatches {
    * From now on, a reply must wait until replication has committed the log batch that it depends on. `agreed` reports
    * the commit progress.
    */
-  waitFor(agreed: ReplicationProgress): void {
+  waitFor(agreed: LogBatchReplicationProgress): void {
     this.#replication = agreed;
   }
 

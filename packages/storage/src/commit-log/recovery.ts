@@ -21,10 +21,16 @@ import {
   type FileHeader,
   type FrameHeader,
 } from './frame.ts';
-import { LogFile, type FilePorts } from './log-file.ts';
-import { checksumStartOffset, LogReader, readFileHeader, walkFrames, type FrameScanResult } from './log-reader.ts';
+import { LogFile, type LogFilePorts } from './log-file.ts';
+import {
+  frameChecksumCoverageStart,
+  LogReader,
+  readFileHeader,
+  walkFrames,
+  type FrameScanResult,
+} from './log-reader.ts';
 import { logSegmentFileName, logSegmentNumbers } from './names.ts';
-import type { DamagePolicy } from './salvage.ts';
+import type { StartupDamagePolicy } from './salvage.ts';
 
 export interface RecoveredLog {
   /**
@@ -69,8 +75,8 @@ export class RecordPatchMismatchError extends Error {
 }
 
 export class LogRecovery {
-  readonly #ports: FilePorts;
-  readonly #policy: DamagePolicy;
+  readonly #ports: LogFilePorts;
+  readonly #policy: StartupDamagePolicy;
   readonly #sink: EntrySink;
   /** Planted bug: silently skips the rest of a segment after an invalid frame. */
   readonly #stopsSilently: boolean;
@@ -83,13 +89,13 @@ export class LogRecovery {
   #version = FILE_FORMAT_VERSION;
   #cutAt: TruncationPoint | undefined;
 
-  constructor(ports: FilePorts, policy: DamagePolicy, sink: EntrySink) {
+  constructor(ports: LogFilePorts, policy: StartupDamagePolicy, sink: EntrySink) {
     this.#ports = ports;
     this.#policy = policy;
     this.#sink = sink;
     this.#stopsSilently = ports.probe.planted('replay-stops-at-bad-frame');
     this.#forgetsEnd = ports.probe.planted('clean-end-forgotten');
-    this.#checksumStart = checksumStartOffset(ports.probe);
+    this.#checksumStart = frameChecksumCoverageStart(ports.probe);
   }
 
   /**

@@ -15,7 +15,7 @@ export interface SkippedDamagedRegion {
   readonly detail: string;
 }
 
-export class DamagePolicy {
+export class StartupDamagePolicy {
   readonly salvage: boolean;
   readonly gaps: SkippedDamagedRegion[] = [];
 

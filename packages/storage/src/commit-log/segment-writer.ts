@@ -20,7 +20,7 @@ import {
   sealFrame,
 } from './frame.ts';
 import type { LogFile } from './log-file.ts';
-import { checksumStartOffset } from './log-reader.ts';
+import { frameChecksumCoverageStart } from './log-reader.ts';
 import type { LogPorts, CommitLogOptions } from './log-ports.ts';
 import { LogRollover, releaseDiskReserveIfFull } from './log-rollover.ts';
 
@@ -65,7 +65,7 @@ export class SegmentWriter {
     this.nextFrame = nextFrame;
     this.#syncedBytes = file.endBytes;
     this.#hooks = hooks;
-    this.#checksumStart = checksumStartOffset(ports.probe);
+    this.#checksumStart = frameChecksumCoverageStart(ports.probe);
   }
 
   /** The number of the active segment, or of the old one during a rollover. */

@@ -3,7 +3,7 @@
  * from the garbage check (`background/space-reclaimer.ts`).
  */
 import type { LiveTable, SortedRun } from '../version/version.ts';
-import type { PurgeRule } from './purge-rule.ts';
+import type { TombstonePurgeRule } from './purge-rule.ts';
 import { estimateLiveBytes } from './range-size.ts';
 
 export interface FullCompactionRequest {
@@ -21,7 +21,7 @@ export interface FullCompactionRequest {
 
 export const NO_COMPACTION_REQUEST: FullCompactionRequest = { maxRank: 0, rewritesBelow: 0 };
 
-export function upperSortedRunsToCompact(
+export function nonBottomSortedRunsToCompact(
   runs: readonly SortedRun[],
   { maxRank }: FullCompactionRequest,
 ): readonly SortedRun[] {
@@ -31,7 +31,7 @@ export function upperSortedRunsToCompact(
 export function bottomRunTablesToCompact(
   runs: readonly SortedRun[],
   { rewritesBelow }: FullCompactionRequest,
-  { horizon, wallMs }: PurgeRule,
+  { horizon, wallMs }: TombstonePurgeRule,
 ): readonly LiveTable[] {
   return (runs.find(({ rank }) => rank === 0)?.tables ?? []).filter(({ placed: { meta, holes } }) => {
     const hasDead = meta.tombstones > 0 || (meta.expiring > 0 && meta.lowExpiryMs <= wallMs);
@@ -46,10 +46,10 @@ export function bottomRunTablesToCompact(
 export function bytesLeftToCompact(
   runs: readonly SortedRun[],
   request: FullCompactionRequest,
-  rule: PurgeRule,
+  rule: TombstonePurgeRule,
 ): number | undefined {
   const tables = [
-    ...upperSortedRunsToCompact(runs, request).flatMap((run) => run.tables),
+    ...nonBottomSortedRunsToCompact(runs, request).flatMap((run) => run.tables),
     ...bottomRunTablesToCompact(runs, request, rule),
   ];
   return tables.length === 0 ? undefined : Math.ceil(tables.reduce((sum, live) => sum + estimateLiveBytes(live), 0));

@@ -15,7 +15,7 @@ import type { RecordCache } from '../cache/record-cache.ts';
 import type { KeyRemovalWriteBarrier } from './key-removal-write-barrier.ts';
 import type { CompactionPlan } from './planner.ts';
 
-export interface KeyCountDeps {
+export interface KeyCountChangeDeps {
   readonly memtables: MemtableSet;
   readonly versionSet: VersionSet;
   readonly blocks: BlockStore;
@@ -51,7 +51,7 @@ export interface PendingKeyCountChange {
 export function subtractDroppedKeys(
   keys: readonly Uint8Array[],
   plan: CompactionPlan,
-  deps: KeyCountDeps,
+  deps: KeyCountChangeDeps,
 ): PendingKeyCountChange {
   const changes = new Map<number, number>();
   const oldest = plan.inputs[0]?.rank ?? 0;
@@ -85,7 +85,7 @@ export function subtractDroppedKeys(
 export function adjustKeyCounts(
   changes: ReadonlyMap<number, number>,
   times: number,
-  { counts, memtables }: KeyCountDeps,
+  { counts, memtables }: KeyCountChangeDeps,
 ): void {
   for (const [bucket, by] of changes) {
     counts.add(bucket, times * by);
@@ -95,19 +95,19 @@ export function adjustKeyCounts(
   }
 }
 
-function keyOf(bytes: Uint8Array, { manifest }: KeyCountDeps): EngineKey {
+function keyOf(bytes: Uint8Array, { manifest }: KeyCountChangeDeps): EngineKey {
   const key = new EngineKey().pointAtEncoded(bytes, 0, bytes.length);
   key.hash = engineKeyHash(bytes, 0, bytes.length, manifest.contents);
   return key;
 }
 
 /** Whether the key is in a memtable, or in a sorted run newer than the run numbered `rank`. Higher ranks are newer. */
-export function hasNewerVersion(bytes: Uint8Array, deps: KeyCountDeps, rank: number): boolean {
+export function hasNewerVersion(bytes: Uint8Array, deps: KeyCountChangeDeps, rank: number): boolean {
   const newer = deps.versionSet.current.runs.filter((run) => run.rank > rank);
   return isInNewerData(keyOf(bytes, deps), newer, deps);
 }
 
-function isInNewerData(key: EngineKey, newer: readonly SortedRun[], deps: KeyCountDeps): boolean {
+function isInNewerData(key: EngineKey, newer: readonly SortedRun[], deps: KeyCountChangeDeps): boolean {
   const { memtables } = deps;
   if (memtables.active.memtable.find(key) !== 0) return true;
   if (memtables.frozen.some(({ memtable }) => memtable.find(key) !== 0)) return true;

@@ -2,15 +2,15 @@
  * The inner loop of a compaction, which copies entries from a merge cursor to an output. It runs in small steps, so
  * that the caller can pace it and load missing blocks.
  *
- * When the output is the bottom run, tombstones and expired values are dropped according to the `PurgeRule`. A record
- * that a newer table replaces may be omitted from any run. All other entries are copied unchanged.
+ * When the output is the bottom run, tombstones and expired values are dropped according to the `TombstonePurgeRule`. A
+ * record that a newer table replaces may be omitted from any run. All other entries are copied unchanged.
  */
 import { DamageError } from '@torc/base/errors';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { CURSOR_AT_END, type Cursor, type CursorResultCode, CURSOR_NEEDS_DISK_READ } from '../cursor.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
-import { type PurgeRule, isPurgeable } from './purge-rule.ts';
+import { type TombstonePurgeRule, isPurgeable } from './purge-rule.ts';
 
 export interface MergeOutput {
   /**
@@ -27,7 +27,7 @@ export interface MergeOutput {
   ): void;
 }
 
-export interface MergePurgeRule extends PurgeRule {
+export interface MergeTombstonePurgeRule extends TombstonePurgeRule {
   /**
    * Whether the merge's input tables contain the oldest data in their key range, so that no other table has older
    * records of those keys.
@@ -36,7 +36,7 @@ export interface MergePurgeRule extends PurgeRule {
 }
 
 /** Records in runs that are newer than the inputs and are not part of the compaction. */
-export interface NewerRecordLookup {
+export interface SupersedingRecordLookup {
   /** Whether a newer record supersedes this key's record. */
   covers(keyBytes: Uint8Array, keyStart: number, keyEnd: number): boolean;
 }
@@ -59,7 +59,7 @@ export class TableMerge {
    */
   bytesIn = 0;
   bytesOut = 0;
-  /** Number of tombstones and expired values that the merge dropped, as allowed by its `PurgeRule`. */
+  /** Number of tombstones and expired values that the merge dropped, as allowed by its `TombstonePurgeRule`. */
   purged = 0;
   /**
    * The keys of the expired values that the merge dropped. The per-database key counts include expired values, and must
@@ -68,12 +68,12 @@ export class TableMerge {
   readonly purgedKeys: Uint8Array[] = [];
   readonly #input: Cursor;
   readonly #output: MergeOutput;
-  readonly #rule: MergePurgeRule;
-  readonly #newer: NewerRecordLookup | undefined;
+  readonly #rule: MergeTombstonePurgeRule;
+  readonly #newer: SupersedingRecordLookup | undefined;
   #hasBegun = false;
   #isDone = false;
 
-  constructor(input: Cursor, output: MergeOutput, rule: MergePurgeRule, newer?: NewerRecordLookup) {
+  constructor(input: Cursor, output: MergeOutput, rule: MergeTombstonePurgeRule, newer?: SupersedingRecordLookup) {
     this.#input = input;
     this.#output = output;
     this.#rule = rule;

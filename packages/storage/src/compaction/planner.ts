@@ -28,11 +28,11 @@ import { nextCompactionKeyRange } from './slice.ts';
 import { estimateLiveBytes, estimateRangeBytes } from './range-size.ts';
 import {
   bottomRunTablesToCompact,
-  upperSortedRunsToCompact,
+  nonBottomSortedRunsToCompact,
   type FullCompactionRequest,
 } from './full-compaction-request.ts';
 
-export interface PlanOptions {
+export interface CompactionPlanOptions {
   readonly tierRuns: number;
   readonly upperShare: number;
   /**
@@ -123,7 +123,7 @@ const SPARE_SHARE = 1 / 8;
  */
 const MIN_DROPPED_SHARE = 1 / 6;
 
-export function planCompaction(runs: readonly SortedRun[], options: PlanOptions): CompactionPlan | undefined {
+export function planCompaction(runs: readonly SortedRun[], options: CompactionPlanOptions): CompactionPlan | undefined {
   const bottom = runs.find(({ rank }) => rank === 0);
   const upper = runs.filter(({ rank }) => rank !== 0);
   let fullRuns = fullCompactionRuns(upper, bottom, options);
@@ -153,7 +153,10 @@ export function planCompaction(runs: readonly SortedRun[], options: PlanOptions)
 }
 
 /** An operator's request rewrites each table that existed then, however little garbage it seems to have. */
-function lowGarbageUnlessRequested(runs: readonly SortedRun[], { lean, requested }: PlanOptions): ReadonlySet<number> {
+function lowGarbageUnlessRequested(
+  runs: readonly SortedRun[],
+  { lean, requested }: CompactionPlanOptions,
+): ReadonlySet<number> {
   if (requested.rewritesBelow === 0) return lean;
   const numbers = runs.flatMap(({ tables }) => tables.map(({ placed }) => placed.meta.number));
   return new Set(numbers.filter((number) => number >= requested.rewritesBelow));
@@ -163,14 +166,14 @@ function lowGarbageUnlessRequested(runs: readonly SortedRun[], { lean, requested
 function fullCompactionRuns(
   upper: readonly SortedRun[],
   bottom: SortedRun | undefined,
-  options: PlanOptions,
+  options: CompactionPlanOptions,
 ): readonly SortedRun[] {
   if (upper.length === 0) return [];
   const tombstones = sum(upper, (meta) => meta.tombstones);
   // On a full disk, start a full compaction only if there are tombstones or enough overwritten data for it to free
   // space.
   if (options.isDiskFull) return tombstones > 0 || options.liveShare < MOSTLY_LIVE ? upper : [];
-  const requested = upperSortedRunsToCompact(upper, options.requested);
+  const requested = nonBottomSortedRunsToCompact(upper, options.requested);
   // Detect a full compaction that has begun but not finished. Each step of a full compaction merges one key range, and
   // adds that range to the `holes` field of its input tables. So find the newest sorted run that has a table with
   // `holes`. That run and all older runs are being compacted.
@@ -192,7 +195,7 @@ function fullCompactionRuns(
 }
 
 /** Whether tombstones that are old enough to be dropped make up a large fraction of the sorted runs. */
-function hasDroppableTombstones(upper: readonly SortedRun[], options: PlanOptions): boolean {
+function hasDroppableTombstones(upper: readonly SortedRun[], options: CompactionPlanOptions): boolean {
   const share = (meta: TableMeta): number => (meta.highStamp <= options.horizon ? meta.tombstones / meta.entries : 0);
   // Estimate a tombstone's size as its key plus a minimal record. The table's average entry size would be too high an
   // estimate if the table also holds large values.
@@ -201,14 +204,14 @@ function hasDroppableTombstones(upper: readonly SortedRun[], options: PlanOption
   return bytes >= Math.max(options.minReclaimBytes, options.upperShare * sum(upper, uncompressedTableBytes));
 }
 
-function mayWait(runs: readonly SortedRun[], upper: readonly SortedRun[], options: PlanOptions): boolean {
+function mayWait(runs: readonly SortedRun[], upper: readonly SortedRun[], options: CompactionPlanOptions): boolean {
   if (runs.length >= FEW_TIERS * options.tierRuns || options.isDiskFull || sum(upper, (meta) => meta.tombstones) > 0)
     return false;
   return reclaimableBytes(upper, options) < options.upperShare * sum(upper, uncompressedTableBytes);
 }
 
 /** Estimates the uncompressed bytes that merging the runs into the bottom run would free. */
-function reclaimableBytes(upper: readonly SortedRun[], options: PlanOptions): number {
+function reclaimableBytes(upper: readonly SortedRun[], options: CompactionPlanOptions): number {
   return (
     Math.min(options.replacedBytes, sum(upper, uncompressedTableBytes)) +
     sum(upper, (meta) => expiredBytes(meta, options))
@@ -223,7 +226,7 @@ function reclaimableBytes(upper: readonly SortedRun[], options: PlanOptions): nu
 function planStep(
   fullRuns: readonly SortedRun[],
   bottom: SortedRun | undefined,
-  options: PlanOptions,
+  options: CompactionPlanOptions,
 ): CompactionPlan | undefined {
   const tables = bottom?.tables ?? [];
   const roomBytes = options.roomBytes / options.liveShare;
@@ -255,7 +258,7 @@ function planStep(
 /** Plans a merge of the newest group of at least `tierRuns` adjacent runs in the same size tier. */
 function planTier(
   upper: readonly SortedRun[],
-  options: PlanOptions,
+  options: CompactionPlanOptions,
   isUndamaged: (run: SortedRun) => boolean,
 ): CompactionPlan | undefined {
   for (let at = 0; at + options.tierRuns <= upper.length; at += 1) {
@@ -276,12 +279,12 @@ function planTier(
   return undefined;
 }
 
-function planSingleTable(bottom: SortedRun | undefined, options: PlanOptions): CompactionPlan | undefined {
+function planSingleTable(bottom: SortedRun | undefined, options: CompactionPlanOptions): CompactionPlan | undefined {
   const plan = planExpired(bottom, options) ?? planRequested(bottom, options);
   return plan ?? (options.expectsDrops ? undefined : planHoleRemoval(bottom, options));
 }
 
-function planRequested(bottom: SortedRun | undefined, options: PlanOptions): CompactionPlan | undefined {
+function planRequested(bottom: SortedRun | undefined, options: CompactionPlanOptions): CompactionPlan | undefined {
   for (const live of bottomRunTablesToCompact(bottom === undefined ? [] : [bottom], options.requested, options)) {
     const bytes = estimateLiveBytes(live);
     if (live.placed.damaged.length === 0 && bytes <= options.roomBytes) return rewriteOf(live, 'expired', bytes);
@@ -294,7 +297,10 @@ function rewriteOf(live: LiveTable, why: CompactionPlan['why'], bytes: number): 
   return { why, inputs: [run], range: { from: NO_KEY }, atBottom: true, outputRank: 0, bytes };
 }
 
-function planHoleRemoval(bottom: SortedRun | undefined, { roomBytes }: PlanOptions): CompactionPlan | undefined {
+function planHoleRemoval(
+  bottom: SortedRun | undefined,
+  { roomBytes }: CompactionPlanOptions,
+): CompactionPlan | undefined {
   for (const live of bottom?.tables ?? []) {
     const { meta, damaged, holes } = live.placed;
     if (holes.length === 0 || damaged.length > 0) continue;
@@ -310,7 +316,7 @@ function planHoleRemoval(bottom: SortedRun | undefined, { roomBytes }: PlanOptio
  * tombstones that are now old enough to drop. Otherwise these entries would stay until a full compaction rewrites the
  * table.
  */
-function planExpired(bottom: SortedRun | undefined, options: PlanOptions): CompactionPlan | undefined {
+function planExpired(bottom: SortedRun | undefined, options: CompactionPlanOptions): CompactionPlan | undefined {
   for (const live of bottom?.tables ?? []) {
     const { meta, damaged } = live.placed;
     const expired = meta.expiring > 0 && meta.expiring * 2 >= meta.entries && meta.highExpiryMs <= options.wallMs;
@@ -322,7 +328,7 @@ function planExpired(bottom: SortedRun | undefined, options: PlanOptions): Compa
   return undefined;
 }
 
-function tierOf(run: SortedRun, { memtableBytes, tierRuns }: PlanOptions): number {
+function tierOf(run: SortedRun, { memtableBytes, tierRuns }: CompactionPlanOptions): number {
   return Math.max(0, Math.floor(Math.log(Math.max(run.bytes, 1) / memtableBytes) / Math.log(tierRuns) + 0.5));
 }
 
@@ -344,7 +350,7 @@ function hasTables(run: SortedRun): boolean {
  * Estimates the size of the expired entries in a table. The estimate is 0 until the table's earliest expiry time has
  * passed. From then on, it assumes that every entry with an expiry time has expired.
  */
-function expiredBytes(meta: TableMeta, { wallMs }: PlanOptions): number {
+function expiredBytes(meta: TableMeta, { wallMs }: CompactionPlanOptions): number {
   const mayHave = meta.expiring > 0 && meta.lowExpiryMs <= wallMs;
   return mayHave ? (uncompressedTableBytes(meta) * meta.expiring) / meta.entries : 0;
 }

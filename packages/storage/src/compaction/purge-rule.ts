@@ -14,7 +14,7 @@ import { siblingCount, winningSiblingIsLive, winningSiblingStamp } from '@torc/b
  * - The version is a tombstone, or has expired by the time `wallMs`.
  * - The version's timestamp is at most `horizon`.
  */
-export interface PurgeRule {
+export interface TombstonePurgeRule {
   /** A tombstone or expired value may be dropped only if its hybrid logical clock timestamp is at most this. */
   readonly horizon: number;
   /** The time for expiry checks, in ms since 1970. */
@@ -25,7 +25,7 @@ export interface PurgeRule {
  * Whether the rule allows a record to be dropped. The record is fully decoded only if it has concurrent versions and
  * the winning version may be dropped. Throws a `DamageError` if the record is invalid.
  */
-export function isPurgeable(recordBytes: Uint8Array, start: number, end: number, rule: PurgeRule): boolean {
+export function isPurgeable(recordBytes: Uint8Array, start: number, end: number, rule: TombstonePurgeRule): boolean {
   if (end - start < RECORD_HEADER_BYTES) throw new DamageError('a stored record', start, 'it is too short');
   if (winningSiblingIsLive(recordBytes, start, rule.wallMs) || winningSiblingStamp(recordBytes, start) > rule.horizon)
     return false;

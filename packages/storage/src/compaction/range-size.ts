@@ -11,7 +11,7 @@ import {
   indexEntryAt,
   indexLowerBound,
   TOP_INDEX_ENTRY_BYTES,
-  INDEX_HANDLE_OFFSET,
+  TOP_INDEX_PARTITION_HANDLE_OFFSET,
 } from '../sstable/index-block.ts';
 import { indexSeparatorKeyAt } from '../sstable/separators.ts';
 import type { LiveTable, SortedRun } from '../version/version.ts';
@@ -70,6 +70,6 @@ export function* tableSplitPoints({ table: { topIndex } }: LiveTable, from: Uint
  * which follows its data blocks.
  */
 function endOf(topIndex: Uint8Array, count: number, partition: number): number {
-  const handle = indexEntryAt(topIndex, count, partition) + INDEX_HANDLE_OFFSET;
+  const handle = indexEntryAt(topIndex, count, partition) + TOP_INDEX_PARTITION_HANDLE_OFFSET;
   return readBlockHandleOffset(topIndex, handle) + readBlockHandleSize(topIndex, handle);
 }

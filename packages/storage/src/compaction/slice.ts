@@ -9,7 +9,7 @@ import { successorKey } from '../sstable/separators.ts';
 import { type LiveTable, type SortedRun, sumTableMeta } from '../version/version.ts';
 import { estimateRangeBytes, tableSplitPoints } from './range-size.ts';
 
-export interface CompactionSlice {
+export interface CompactionKeyRangeSlice {
   readonly range: KeyRange;
   /** The tables of the LSM tree's bottom level that lie in `range`. */
   readonly tables: readonly LiveTable[];
@@ -35,12 +35,12 @@ export function nextCompactionKeyRange(
   bottom: readonly LiveTable[],
   from: Uint8Array,
   maxBytes: number,
-): CompactionSlice | undefined {
+): CompactionKeyRangeSlice | undefined {
   const start = lowestLive(upper, from);
   if (start === undefined) return undefined;
   let first = bottom.findIndex(({ placed }) => compareKeys(placed.meta.lastKey, start) >= 0);
   if (first < 0) first = bottom.length;
-  const sliceOf = (at: number, end: number, to: Uint8Array | undefined): CompactionSlice => {
+  const sliceOf = (at: number, end: number, to: Uint8Array | undefined): CompactionKeyRangeSlice => {
     const range = keyRangeOf(at === 0 ? NO_KEY : successorKey((bottom[at - 1] as LiveTable).placed.meta.lastKey), to);
     const tables = bottom.slice(at, end);
     return { range, tables, bytes: estimateRangeBytes(upper, range) + sumTableMeta(tables, (meta) => meta.fileBytes) };

@@ -8,7 +8,7 @@
  * Reads are unaffected, because a read stops at a key's newest record, and that record stays in its run.
  */
 import type { SortedRun } from '../version/version.ts';
-import type { CompactionPlan, PlanOptions } from './planner.ts';
+import type { CompactionPlan, CompactionPlanOptions } from './planner.ts';
 import { estimateLiveBytes } from './range-size.ts';
 
 const NO_KEY = new Uint8Array(0);
@@ -25,7 +25,7 @@ const HOLES_SHARE = 0.5;
  */
 export function planSingleTableCompaction(
   runs: readonly SortedRun[],
-  options: PlanOptions,
+  options: CompactionPlanOptions,
 ): CompactionPlan | undefined {
   const roomBytes = options.roomBytes / options.liveShare;
   for (let at = runs.length - 1; at >= 0; at -= 1) {

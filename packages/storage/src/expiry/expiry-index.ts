@@ -15,7 +15,7 @@ import { FIRST_ENTRY_OFFSET } from '../memtable/arena.ts';
 import {
   ENTRY_HEADER_BYTES,
   entryBytes,
-  entryIsDead,
+  isEntryReplacedOrRolledBack,
   entryKeyBytes,
   entryRecordBytes,
 } from '../memtable/entry-layout.ts';
@@ -121,7 +121,7 @@ function* searchMemtable(held: RefCountedMemtable, search: ExpiredKeyQuery): Gen
       const bytes = arena.chunks[chunk] as Uint8Array;
       const found = new ExpiredKeyCollector(search);
       for (let at = FIRST_ENTRY_OFFSET, end = arena.filledBytes(chunk); at < end; at += entryBytes(bytes, at)) {
-        if (entryIsDead(bytes, at)) continue;
+        if (isEntryReplacedOrRolledBack(bytes, at)) continue;
         const recordAt = at + ENTRY_HEADER_BYTES + entryKeyBytes(bytes, at);
         found.visit(bytes, at + ENTRY_HEADER_BYTES, recordAt, bytes, recordAt, recordAt + entryRecordBytes(bytes, at));
       }

@@ -18,7 +18,7 @@ import {
   indexEntryAt,
   isValidIndex,
   TOP_INDEX_ENTRY_BYTES,
-  INDEX_HANDLE_OFFSET,
+  TOP_INDEX_PARTITION_HANDLE_OFFSET,
 } from '../sstable/index-block.ts';
 import { indexSeparatorKeyAt } from '../sstable/separators.ts';
 import { BLOCK_TYPE_DATA, BLOCK_TYPE_INDEX } from '../sstable/table-format.ts';
@@ -116,7 +116,7 @@ export class TableExpiryTracker {
     let index: Uint8Array | undefined;
     await this.#read(
       topIndex,
-      indexEntryAt(topIndex, partitions, partition) + INDEX_HANDLE_OFFSET,
+      indexEntryAt(topIndex, partitions, partition) + TOP_INDEX_PARTITION_HANDLE_OFFSET,
       BLOCK_TYPE_INDEX,
       (block) => {
         if (isValidIndex(block, INDEX_ENTRY_BYTES)) index = block.slice();

@@ -19,7 +19,7 @@ import {
   manifestNumbers,
 } from '../commit-log/names.ts';
 import { LogRecovery } from '../commit-log/recovery.ts';
-import { DamagePolicy, type SkippedDamagedRegion } from '../commit-log/salvage.ts';
+import { StartupDamagePolicy, type SkippedDamagedRegion } from '../commit-log/salvage.ts';
 import { readCheckpoint } from '../legacy/checkpoint-reader.ts';
 import type { ManifestContents } from '../manifest/edit.ts';
 import { recoverManifest } from '../manifest/manifest-recovery.ts';
@@ -116,7 +116,7 @@ class Fsck {
     }
     const path = manifestName(newest);
     this.#reportProgress(this.#bytesOf(path));
-    const policy = new DamagePolicy(true);
+    const policy = new StartupDamagePolicy(true);
     const contents = this.#guarded('manifestDamaged', path, policy, () => {
       const recovered = recoverManifest(this.#ports(), policy);
       const { cutBytes } = recovered;
@@ -149,7 +149,7 @@ class Fsck {
     }
     for (const number of numbers)
       if (number >= floor) this.#checkEntries(number, number === numbers.at(-1), contents?.cleanEnd);
-    const policy = new DamagePolicy(true);
+    const policy = new StartupDamagePolicy(true);
     const last = logSegmentFileName(numbers.at(-1) ?? floor);
     this.#guarded('logDamaged', last, policy, () => {
       const recovered = new LogRecovery(this.#ports(), policy, NO_SINK).run(floor, contents?.cleanEnd);
@@ -176,7 +176,7 @@ class Fsck {
       const isNew = this.#files.some(({ kind }) => kind === 'table' || kind === 'manifest');
       return isNew ? (numbers[0] ?? 0) : 0;
     }
-    const policy = new DamagePolicy(true);
+    const policy = new StartupDamagePolicy(true);
     const path = checkpointName(image);
     this.#guarded('logDamaged', path, policy, () => readCheckpoint(this.#disk, image, policy, NO_SINK));
     return image;
@@ -218,7 +218,7 @@ class Fsck {
    * Runs `work`, a manifest or log recovery in salvage mode. The damaged regions that it skips, and any error that it
    * throws, are reported as findings.
    */
-  #guarded<T>(kind: FindingKind, path: string, policy: DamagePolicy, work: () => T): T | undefined {
+  #guarded<T>(kind: FindingKind, path: string, policy: StartupDamagePolicy, work: () => T): T | undefined {
     try {
       return work();
     } catch (error) {

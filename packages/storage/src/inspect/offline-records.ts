@@ -15,7 +15,7 @@ const KEPT_BLOCK_BYTES: number = 32 * 1024 * 1024;
 export interface OfflineRecordReader {
   /** The format version of the commit log. */
   readonly logVersion: number;
-  /** Returns a cursor over all records. It blocks on the disk, and never returns `NEEDS_DISK`. */
+  /** Returns a cursor over all records. It blocks on the disk, and never returns `CURSOR_NEEDS_DISK_READ`. */
   open(): Cursor;
 }
 

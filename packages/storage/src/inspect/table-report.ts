@@ -14,7 +14,7 @@ import { BlockValidator } from './block-validator.ts';
 import { type DamagedBlock, describeDamage } from './table-check.ts';
 import type { KeyHashSeed } from '../key-hash.ts';
 
-export interface CodecTotals {
+export interface BlockTotalsPerCodec {
   readonly codec: number;
   blocks: number;
   storedBytes: number;
@@ -29,7 +29,7 @@ export interface DataBlockReport {
   blocks: number;
   entries: number;
   restarts: number;
-  readonly codecs: CodecTotals[];
+  readonly codecs: BlockTotalsPerCodec[];
 }
 
 export interface TableReport {

@@ -6,7 +6,7 @@ import type { Cursor } from '../cursor.ts';
 import { compareKeys } from '../key.ts';
 import { BoundedCursor } from '../read/bounded-cursor.ts';
 import { MergeCursor } from '../read/merge-cursor.ts';
-import { RunCursor } from '../read/run-cursor.ts';
+import { SortedRunCursor } from '../read/sorted-run-cursor.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import { tableName } from '../sstable/names.ts';
 import { TableCursor } from '../sstable/table-cursor.ts';
@@ -17,8 +17,8 @@ import {
   type CompactResult,
   decodeJob,
   encodeJob,
-  type InputTable,
-  type OutputFile,
+  type JobInputTable,
+  type JobOutputTableFile,
 } from './job-codec.ts';
 import { JobThrottle } from './job-throttle.ts';
 import { type TableJobResources, jobResourcesWithGlobalKeyFilter, type WorkerResources } from './job-resources.ts';
@@ -48,14 +48,14 @@ export async function compactJob(
 
 /** Reads one of the sorted runs that the compaction merges. It keeps only one table open at a time. */
 class InputRun {
-  readonly cursor: RunCursor;
+  readonly cursor: SortedRunCursor;
   readonly #ports: WorkerResources;
   #table: Table | undefined;
   #reader: ReadAhead | undefined;
 
-  constructor(ports: WorkerResources, tables: readonly InputTable[], from: Uint8Array) {
+  constructor(ports: WorkerResources, tables: readonly JobInputTable[], from: Uint8Array) {
     this.#ports = ports;
-    this.cursor = new RunCursor(tables.map((one) => ({ ...one, open: () => this.#open(one, from) })));
+    this.cursor = new SortedRunCursor(tables.map((one) => ({ ...one, open: () => this.#open(one, from) })));
   }
 
   close(): void {
@@ -65,7 +65,7 @@ class InputRun {
     this.#table = undefined;
   }
 
-  #open({ number, holes }: InputTable, from: Uint8Array): Cursor {
+  #open({ number, holes }: JobInputTable, from: Uint8Array): Cursor {
     const { disk, compressor, probe, bufferPool } = this.#ports;
     this.close();
     this.#table = Table.open(disk, tableName(number), number, compressor);
@@ -124,7 +124,7 @@ function requireRoom({ disk }: WorkerResources, { keepFreeBytes }: CompactJob): 
 function begin(ports: TableJobResources, job: CompactJob, used: number[]): TableWriter {
   // `job.outputs` always has an unused element, because the engine reserves as many output files as the compaction
   // could possibly need (`maxOutputs`).
-  const file = job.outputs[used.length] as OutputFile;
+  const file = job.outputs[used.length] as JobOutputTableFile;
   used.push(file.number);
   return new TableWriter(ports, { ...file, path: temporaryTableName(file.number) }, job.settings);
 }

@@ -8,7 +8,7 @@ import { MultiTableMergeOutput } from '../compaction/merge-tables.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
 import { jobResourcesWithGlobalKeyFilter, type TableJobResources, type WorkerResources } from './job-resources.ts';
-import { decodeJob, encodeJob, type FlushJob, type FlushResult, type OutputFile } from './job-codec.ts';
+import { decodeJob, encodeJob, type FlushJob, type FlushResult, type JobOutputTableFile } from './job-codec.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import { JobThrottle } from './job-throttle.ts';
 import { sortedEntryRefs } from './sorted-entries.ts';
@@ -44,7 +44,7 @@ async function write(
 ): Promise<readonly TableMeta[]> {
   const used: number[] = [];
   const output = new MultiTableMergeOutput(() => {
-    const file = job.outputs[used.length] as OutputFile;
+    const file = job.outputs[used.length] as JobOutputTableFile;
     used.push(file.number);
     return new TableWriter(ports, { ...file, path: temporaryTableName(file.number) }, job.settings);
   }, job.targetBytes ?? Number.POSITIVE_INFINITY);

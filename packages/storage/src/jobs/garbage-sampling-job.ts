@@ -12,7 +12,7 @@ import { isKeyInRanges } from '../version/version.ts';
 import {
   decodeJob,
   encodeJob,
-  type InputTable,
+  type JobInputTable,
   type GarbageSamplingJob,
   type GarbageSamplingResult,
 } from './job-codec.ts';
@@ -60,7 +60,7 @@ export async function garbageSamplingJob(
 /** Yields the entry at each of the ascending `offsets`, with the number of bytes read for it. */
 function* sampleTable(
   { disk, compressor }: JobPorts,
-  { number }: InputTable,
+  { number }: JobInputTable,
   offsets: readonly number[],
 ): Generator<{ readonly entry: Entry; readonly blockBytes: number }> {
   if (offsets.length === 0) return;

@@ -36,14 +36,14 @@ export const CONTROL_BUFFER_PAUSE_INDEX = 2;
  */
 export const CONTROL_BUFFER_SCRUB_RATE_INDEX = 3;
 
-export interface OutputFile {
+export interface JobOutputTableFile {
   readonly number: number;
   readonly nonceLow: number;
   readonly nonceHigh: number;
 }
 
 export interface FlushJob {
-  readonly outputs: readonly OutputFile[];
+  readonly outputs: readonly JobOutputTableFile[];
   /** Target size of each table. If absent, a single table is written. */
   readonly targetBytes?: number;
   readonly settings: TableSettings;
@@ -54,31 +54,31 @@ export interface FlushJob {
 
 export interface CompactJob {
   /** The sorted runs to merge, newest first. The tables of each run are in key order. */
-  readonly runs: readonly { readonly tables: readonly InputTable[] }[];
+  readonly runs: readonly { readonly tables: readonly JobInputTable[] }[];
   /**
    * Sorted runs that are newer than the inputs, newest first. The job does not rewrite them. It only looks up keys in
    * them, to omit overwritten records from its output.
    */
-  readonly newer: readonly { readonly tables: readonly InputTable[] }[];
+  readonly newer: readonly { readonly tables: readonly JobInputTable[] }[];
   readonly range: KeyRange;
   readonly atBottom: boolean;
   readonly horizon: number;
   readonly wallMs: number;
-  readonly outputs: readonly OutputFile[];
+  readonly outputs: readonly JobOutputTableFile[];
   readonly targetBytes: number;
   /** The job fails if free disk space drops below this. */
   readonly keepFreeBytes: number;
   readonly settings: TableSettings;
 }
 
-export interface InputTable {
+export interface JobInputTable {
   readonly number: number;
   readonly firstKey: Uint8Array;
   readonly lastKey: Uint8Array;
   readonly holes: readonly KeyRange[];
 }
 
-export function toInputTable({ placed: { meta, holes } }: LiveTable): InputTable {
+export function toJobInputTable({ placed: { meta, holes } }: LiveTable): JobInputTable {
   return { number: meta.number, firstKey: meta.firstKey, lastKey: meta.lastKey, holes };
 }
 
@@ -87,7 +87,7 @@ export interface GarbageSamplingJob {
    * The sorted runs to sample, newest first. Each table's `offsets` are the file offsets, in ascending order, at which
    * an entry is sampled.
    */
-  readonly runs: readonly { readonly tables: readonly (InputTable & { readonly offsets: readonly number[] })[] }[];
+  readonly runs: readonly { readonly tables: readonly (JobInputTable & { readonly offsets: readonly number[] })[] }[];
   readonly secret: KeyHashSeed;
 }
 

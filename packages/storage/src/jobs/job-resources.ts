@@ -2,7 +2,7 @@
 import type { Clock } from '@torc/base/ports/clock';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import type { IoBufferPool } from '../sstable/io-buffer-pool.ts';
 
@@ -10,7 +10,7 @@ export interface JobPorts {
   readonly disk: Disk;
   readonly compressor: Compressor;
   readonly clock: Clock;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
 }
 
 /** The resources of one worker: its ports, and a pool of large buffers that its jobs reuse. */

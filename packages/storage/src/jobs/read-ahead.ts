@@ -4,7 +4,7 @@
  */
 import { DamageError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { checkBlock, readBlockSync, type TypedBlockHandle } from '../sstable/block-io.ts';
 import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
 import { IO_BUFFER_BYTES, type IoBufferPool } from '../sstable/io-buffer-pool.ts';
@@ -26,7 +26,7 @@ export class ReadAhead implements BlockSource {
   #window: Uint8Array = NO_BYTES;
   #windowAt = 0;
 
-  constructor(table: Table, compressor: Compressor, probe: Probe, bufferPool: IoBufferPool) {
+  constructor(table: Table, compressor: Compressor, probe: TestInstrumentationProbe, bufferPool: IoBufferPool) {
     this.#table = table;
     this.#bufferPool = bufferPool;
     this.#compressor = compressor;

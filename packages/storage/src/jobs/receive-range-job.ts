@@ -14,10 +14,10 @@ import { MergeCursor } from '../read/merge-cursor.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
-import { RECEIVED_TABLE_PATH_PLACEHOLDER, TransferredSortedRunCursor } from './transferred-sorted-run-cursor.ts';
-import { areAllBlocksUncompressed, decodeTransferSlice, type TransferSlice } from './transfer-slice.ts';
+import { REMOTE_TABLE_PATH_FOR_ERRORS, TransferredSortedRunCursor } from './transferred-sorted-run-cursor.ts';
+import { areAllBlocksUncompressed, decodeTransferSlice, type TransferSliceMessage } from './transfer-slice.ts';
 import { isKeyInRanges } from '../version/version.ts';
-import { decodeJob, encodeJob, type OutputFile } from './job-codec.ts';
+import { decodeJob, encodeJob, type JobOutputTableFile } from './job-codec.ts';
 import { publishTables, temporaryTableName } from './publish-table.ts';
 import type { TableJobResources } from './job-resources.ts';
 
@@ -44,7 +44,7 @@ export interface ReceiveRangeJob {
   readonly sharedBytes: number;
   readonly range: KeyRange;
   /** The file to create if this job has to start a new table. */
-  readonly output: OutputFile;
+  readonly output: JobOutputTableFile;
   readonly targetBytes: number;
   /** The job fails if free disk space is below this. */
   readonly keepFreeBytes: number;
@@ -68,7 +68,7 @@ export function encodeReceiveRangeJob(job: ReceiveRangeJob, slice: Uint8Array): 
   return input;
 }
 
-export class IncomingTransfers {
+export class IncomingRangeTransfers {
   readonly #open = new Map<number, IncomingTransfer>();
 
   run(parts: TableJobResources, input: Uint8Array, room: SharedArrayBuffer | undefined): Uint8Array {
@@ -115,7 +115,7 @@ class IncomingTransfer {
     this.#merge = new TableMerge(new MergeCursor(this.#sources), this, KEEP_ALL_RECORDS);
   }
 
-  take(job: ReceiveRangeJob, { extents }: TransferSlice): ReceiveRangeResult {
+  take(job: ReceiveRangeJob, { extents }: TransferSliceMessage): ReceiveRangeResult {
     const { disk, probe } = this.#parts;
     this.#job = job;
     if (disk.freeBytes() < job.keepFreeBytes)
@@ -132,7 +132,7 @@ class IncomingTransfer {
     const isDone = this.#merge.step(Number.POSITIVE_INFINITY) === 'done';
     const isOutputUsed = this.#used.at(-1) === job.output.number;
     if (this.#sources.reduce((sum, { heldBytes }) => sum + heldBytes, 0) > MAX_HELD_BYTES) {
-      throw new DamageError(RECEIVED_TABLE_PATH_PLACEHOLDER, 0, 'the blocks of the table did not arrive in key order');
+      throw new DamageError(REMOTE_TABLE_PATH_FOR_ERRORS, 0, 'the blocks of the table did not arrive in key order');
     }
     for (const source of this.#sources) source.copyOutOfSlice();
     if (!isDone) return { isOutputUsed };
@@ -172,7 +172,7 @@ class IncomingTransfer {
     if (meta === undefined) return;
     const isInside = [meta.firstKey, meta.lastKey].every((key) => isKeyInRanges([this.#job.range], key, 0, key.length));
     if (!isInside)
-      throw new DamageError(RECEIVED_TABLE_PATH_PLACEHOLDER, 0, 'the table has keys outside the transferred range');
+      throw new DamageError(REMOTE_TABLE_PATH_FOR_ERRORS, 0, 'the table has keys outside the transferred range');
     this.#metas.push(meta);
   }
 }

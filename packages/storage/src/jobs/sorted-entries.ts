@@ -7,7 +7,12 @@
 import { assert } from '@torc/base/assert';
 import { compareBytes, readU32BigEndian } from '@torc/base/bytes';
 import { chunkOfArenaRef, FIRST_ENTRY_OFFSET, offsetOfArenaRef, arenaRefOf } from '../memtable/arena.ts';
-import { ENTRY_HEADER_BYTES, entryBytes, entryIsDead, entryKeyBytes } from '../memtable/entry-layout.ts';
+import {
+  ENTRY_HEADER_BYTES,
+  entryBytes,
+  isEntryReplacedOrRolledBack,
+  entryKeyBytes,
+} from '../memtable/entry-layout.ts';
 
 /**
  * For sorting, each memtable entry is represented by three 32-bit words. These constants are the indexes of those
@@ -41,7 +46,7 @@ export function sortedEntryRefs(chunks: readonly Uint8Array[], filled: readonly 
 function noteEntries(bytes: Uint8Array, chunk: number, end: number, rows: Int32Array, first: number): number {
   let row = first;
   for (let at = FIRST_ENTRY_OFFSET; at < end; at += entryBytes(bytes, at)) {
-    if (entryIsDead(bytes, at)) continue;
+    if (isEntryReplacedOrRolledBack(bytes, at)) continue;
     rows[row + POSITION] = readU32BigEndian(bytes, at + ENTRY_HEADER_BYTES + 2);
     rows[row + BUCKET] = readU32BigEndian(bytes, at + ENTRY_HEADER_BYTES) >>> 16;
     rows[row + REF] = arenaRefOf(chunk, at);

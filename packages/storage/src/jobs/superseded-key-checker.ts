@@ -13,7 +13,7 @@ import { BLOCK_TYPE_DATA } from '../sstable/table-format.ts';
 import { KEY_IN_TABLE, TableLookup } from '../sstable/table-lookup.ts';
 import { Table } from '../sstable/table.ts';
 import { isKeyInRanges } from '../version/version.ts';
-import type { InputTable } from './job-codec.ts';
+import type { JobInputTable } from './job-codec.ts';
 
 type Ports = { readonly disk: Disk; readonly compressor: Compressor };
 
@@ -23,7 +23,7 @@ export class SupersededKeyChecker {
   readonly #lookup = new TableLookup();
 
   /** `runs` must be ordered newest first. */
-  constructor(ports: Ports, runs: readonly { readonly tables: readonly InputTable[] }[], secret: KeyHashSeed) {
+  constructor(ports: Ports, runs: readonly { readonly tables: readonly JobInputTable[] }[], secret: KeyHashSeed) {
     this.#runs = runs.map(({ tables }) => new NewerRun(ports, tables));
     this.#secret = secret;
   }
@@ -42,11 +42,11 @@ export class SupersededKeyChecker {
 
 class NewerRun {
   readonly #ports: Ports;
-  readonly #tables: readonly InputTable[];
+  readonly #tables: readonly JobInputTable[];
   #at = 0;
   #open: { readonly table: Table; readonly blocks: LastBlocks } | undefined;
 
-  constructor(ports: Ports, tables: readonly InputTable[]) {
+  constructor(ports: Ports, tables: readonly JobInputTable[]) {
     this.#ports = ports;
     this.#tables = tables;
   }

@@ -39,7 +39,7 @@ export interface BlockExtentWithData extends BlockExtent {
   readonly bytes: Uint8Array;
 }
 
-export interface TransferSlice {
+export interface TransferSliceMessage {
   readonly sources: number;
   readonly extents: readonly BlockExtentWithData[];
 }
@@ -87,7 +87,7 @@ export function writeExtent(writer: ByteWriter, source: number, extent: BlockExt
  * Decodes one message of a table transfer. Throws a `CodecError` if it is malformed. The keys and blocks in the result
  * are views of `bytes`.
  */
-export function decodeTransferSlice(bytes: Uint8Array): TransferSlice {
+export function decodeTransferSlice(bytes: Uint8Array): TransferSliceMessage {
   const reader: ByteReader = new ByteReader('table transfer slice', bytes);
   const sources = reader.varint();
   reader.require(sources <= MAX_SOURCES, 'too many sources');

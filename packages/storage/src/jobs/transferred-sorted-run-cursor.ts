@@ -20,7 +20,7 @@ import { keyRangeOf } from '../version/key-ranges.ts';
 import type { BlockExtentWithData } from './transfer-slice.ts';
 
 /** Used in place of a path in errors, because the file is on another node. */
-export const RECEIVED_TABLE_PATH_PLACEHOLDER = 'a table received from another node';
+export const REMOTE_TABLE_PATH_FOR_ERRORS = 'a table received from another node';
 
 /** Blocks up to this size are decompressed into a reused buffer. */
 const ROOM_BYTES = 16 * 1024;
@@ -38,7 +38,7 @@ export class TransferredSortedRunCursor implements Cursor {
   /** Total size of the queued extents (groups of received data blocks). */
   heldBytes = 0;
   readonly #compressor: Compressor;
-  readonly #owner = { number: 0, path: RECEIVED_TABLE_PATH_PLACEHOLDER, seed: 0 };
+  readonly #owner = { number: 0, path: REMOTE_TABLE_PATH_FOR_ERRORS, seed: 0 };
   readonly #block = new BlockCursor(this.#owner);
   readonly #scratch = new Uint8Array(ROOM_BYTES);
   readonly #extents: BlockExtentWithData[] = [];

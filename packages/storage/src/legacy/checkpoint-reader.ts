@@ -13,20 +13,20 @@ import {
   FRAME_TYPE_CHECKPOINT_END,
   FRAME_HEADER_BYTES,
   paddedFrameBytes,
-  CHECKSUM_START_OFFSET,
+  CHECKSUM_COVERAGE_START_OFFSET,
   readFrame,
   type DecodedFileHeader,
   type FrameHeader,
 } from '../commit-log/frame.ts';
 import { LogReader } from '../commit-log/log-reader.ts';
 import { checkpointName } from '../commit-log/names.ts';
-import type { DamagePolicy } from '../commit-log/salvage.ts';
+import type { StartupDamagePolicy } from '../commit-log/salvage.ts';
 
 /**
  * Passes the entries of a legacy checkpoint file to `sink`. In salvage mode, invalid frames are skipped instead of
  * causing an error.
  */
-export function readCheckpoint(disk: Disk, number: number, policy: DamagePolicy, sink: EntrySink): void {
+export function readCheckpoint(disk: Disk, number: number, policy: StartupDamagePolicy, sink: EntrySink): void {
   const path = checkpointName(number);
   const file = disk.open(path);
   try {
@@ -71,7 +71,7 @@ class CheckpointReader {
     const length = paddedFrameBytes(readU32(this.#bytes, 4));
     if (length > this.#size - this.#offset) this.#damaged('invalid frame');
     this.#fill(FRAME_HEADER_BYTES, length);
-    const frame = readFrame(this.#bytes, 0, length, seed, CHECKSUM_START_OFFSET, version);
+    const frame = readFrame(this.#bytes, 0, length, seed, CHECKSUM_COVERAGE_START_OFFSET, version);
     if (frame === undefined || frame.batch !== this.#batch) this.#damaged('invalid frame');
     const payloadEnd = FRAME_HEADER_BYTES + frame.payloadBytes;
     if (!readEntries(this.#bytes, FRAME_HEADER_BYTES, payloadEnd, frame.entries, this.#sink)) {

@@ -11,15 +11,15 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import { RecordPatchView } from '@torc/base/record/patch';
 import type { EntrySink } from '../commit-log/entry.ts';
 import { FRAME_TYPE_CLEAN_SHUTDOWN } from '../commit-log/frame.ts';
-import type { FilePorts } from '../commit-log/log-file.ts';
+import type { LogFilePorts } from '../commit-log/log-file.ts';
 import type { LogWritePosition } from '../commit-log/log-ports.ts';
-import { checksumStartOffset, LogReader, walkFrames } from '../commit-log/log-reader.ts';
+import { frameChecksumCoverageStart, LogReader, walkFrames } from '../commit-log/log-reader.ts';
 import { logSegmentFileName } from '../commit-log/names.ts';
 import { EngineKey } from '../key.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 
 /** The active memtable, and the part of the commit log that contains its writes. */
-export interface MemtableLogRange {
+export interface MemtableWithCommitLogRange {
   readonly memtable: Memtable;
   /** Every entry of the memtable was written to this log segment or a later one. */
   readonly firstSegment: number;
@@ -30,12 +30,12 @@ export interface MemtableLogRange {
   readonly isWhole: boolean;
 }
 
-export class BatchRollback {
-  readonly #ports: FilePorts;
+export class RejectedBatchRollback {
+  readonly #ports: LogFilePorts;
   readonly #log: { readonly end: LogWritePosition };
-  #logged: MemtableLogRange;
+  #logged: MemtableWithCommitLogRange;
 
-  constructor(ports: FilePorts, log: { readonly end: LogWritePosition }, logged: MemtableLogRange) {
+  constructor(ports: LogFilePorts, log: { readonly end: LogWritePosition }, logged: MemtableWithCommitLogRange) {
     this.#ports = ports;
     this.#log = log;
     this.#logged = logged;
@@ -108,7 +108,7 @@ export class BatchRollback {
       this.#ports.disk,
       logSegmentFileName(number),
       'log',
-      checksumStartOffset(this.#ports.probe),
+      frameChecksumCoverageStart(this.#ports.probe),
     );
     const walk = walkFrames(reader, limit, (offset, frame) => {
       if (frame.type !== FRAME_TYPE_CLEAN_SHUTDOWN) reader.deliver(offset, frame, sink);

@@ -13,10 +13,10 @@ import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
 import { FILE_HEADER_BYTES, FRAME_TYPE_CLEAN_SHUTDOWN, FRAME_HEADER_BYTES, sealFrame } from '../commit-log/frame.ts';
-import type { FilePorts } from '../commit-log/log-file.ts';
+import type { LogFilePorts } from '../commit-log/log-file.ts';
 import { readFileHeader } from '../commit-log/log-reader.ts';
 import { logSegmentFileName, logSegmentNumbers, manifestName, manifestNumbers } from '../commit-log/names.ts';
-import { DamagePolicy } from '../commit-log/salvage.ts';
+import { StartupDamagePolicy } from '../commit-log/salvage.ts';
 import { withShutdownMarker } from '../manifest/contents.ts';
 import { type Manifest, writeSnapshotManifest } from '../manifest/manifest.ts';
 import { recoverManifest } from '../manifest/manifest-recovery.ts';
@@ -41,7 +41,7 @@ export interface CheckpointReport {
  * the data directory, and must never be modified in place.
  */
 export async function writeCheckpoint(
-  ports: FilePorts,
+  ports: LogFilePorts,
   name: string,
   { contents, version }: Pick<Manifest, 'contents' | 'version'>,
   segment: number,
@@ -75,10 +75,10 @@ export async function writeCheckpoint(
 }
 
 /** Whether the directory is a checkpoint, or a copy of one, that no engine has opened yet. Writes nothing. */
-export function isCheckpoint(ports: FilePorts): boolean {
+export function isCheckpoint(ports: LogFilePorts): boolean {
   if (manifestNumbers(ports.disk.list('')).at(-1) !== CHECKPOINT_MANIFEST) return false;
   try {
-    return recoverManifest(ports, new DamagePolicy(false)).contents.cleanEnd !== undefined;
+    return recoverManifest(ports, new StartupDamagePolicy(false)).contents.cleanEnd !== undefined;
   } catch (error) {
     // If the manifest is damaged, report that this is not a checkpoint. The damage itself is reported later, when the
     // engine opens the directory.

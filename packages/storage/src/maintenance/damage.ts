@@ -16,7 +16,7 @@ import { coversKeyInterval, coversRange, subtractRanges, unionWithRange } from '
  * Records in the manifest that the key range of a corrupt table block is damaged. Returns false if the range is unknown
  * or was already recorded.
  */
-export function markDamage(engine: Engine, error: DamageError): Promise<boolean> {
+export function markKeyRangeDamaged(engine: Engine, error: DamageError): Promise<boolean> {
   return engine.parts.compactor.markDamage(error);
 }
 

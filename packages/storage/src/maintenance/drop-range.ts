@@ -45,7 +45,7 @@ interface LiveKeys {
   readonly keys: ByteWriter;
 }
 
-export interface RangeDrop {
+export interface KeyRangeDropRequest {
   readonly range: KeyRange;
   /**
    * Whether the key range should still be dropped. This is checked twice: before the memtable is flushed, and again
@@ -61,7 +61,7 @@ export interface RangeDrop {
  */
 export async function dropKeyRanges(
   engine: Engine,
-  drops: readonly RangeDrop[],
+  drops: readonly KeyRangeDropRequest[],
   freeze: () => RefCountedMemtable | undefined,
 ): Promise<number> {
   const due = drops.filter((drop) => drop.isDue());

@@ -6,7 +6,7 @@
  * and still leave a margin.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { runInBackground } from '../background-errors.ts';
 import type { DiskReserve } from '../disk-reserve.ts';
 
@@ -32,7 +32,7 @@ export interface FullDiskHooks {
 
 export class FullDiskHandler {
   readonly #clock: Clock;
-  readonly #probe: Probe;
+  readonly #probe: TestInstrumentationProbe;
   readonly #reserve: DiskReserve;
   readonly #hooks: FullDiskHooks;
   #isFull = false;
@@ -40,7 +40,11 @@ export class FullDiskHandler {
   #closed = false;
   #refilled: Promise<unknown> = Promise.resolve();
 
-  constructor(ports: { readonly clock: Clock; readonly probe: Probe }, reserve: DiskReserve, hooks: FullDiskHooks) {
+  constructor(
+    ports: { readonly clock: Clock; readonly probe: TestInstrumentationProbe },
+    reserve: DiskReserve,
+    hooks: FullDiskHooks,
+  ) {
     this.#clock = ports.clock;
     this.#probe = ports.probe;
     this.#reserve = reserve;

@@ -9,9 +9,9 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { EntrySink } from '../commit-log/entry.ts';
 import { FRAME_TYPE_CLEAN_SHUTDOWN, type DecodedFileHeader } from '../commit-log/frame.ts';
-import type { FilePorts } from '../commit-log/log-file.ts';
+import type { LogFilePorts } from '../commit-log/log-file.ts';
 import type { LogWritePosition } from '../commit-log/log-ports.ts';
-import { checksumStartOffset, LogReader, readFileHeader, walkFrames } from '../commit-log/log-reader.ts';
+import { frameChecksumCoverageStart, LogReader, readFileHeader, walkFrames } from '../commit-log/log-reader.ts';
 import { logSegmentFileName } from '../commit-log/names.ts';
 import { STATE_FIRST_RETAINED_SEGMENT } from '../state-variable-ids.ts';
 
@@ -32,7 +32,7 @@ export interface RetainedSegment {
   read(batch: number, sink: EntrySink): boolean;
 }
 
-type Ports = FilePorts & { readonly clock: Clock };
+type Ports = LogFilePorts & { readonly clock: Clock };
 
 export class LogRetention {
   readonly #ports: Ports;
@@ -117,7 +117,7 @@ export class LogRetention {
         this.#ports.disk,
         logSegmentFileName(number),
         'log',
-        checksumStartOffset(this.#ports.probe),
+        frameChecksumCoverageStart(this.#ports.probe),
       );
       const walk = walkFrames(reader, endBytes, (offset, frame) => {
         if (frame.type === FRAME_TYPE_CLEAN_SHUTDOWN || frame.batch < batch) return;

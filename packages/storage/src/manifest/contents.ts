@@ -33,14 +33,14 @@ export function contentsToSnapshotEdit(contents: ManifestContents): VersionEdit 
 }
 
 /** Creates the error to throw for an inconsistent edit. */
-export type EditErrorFactory = (detail: string) => Error;
+export type InconsistentEditErrorFactory = (detail: string) => Error;
 
-const asBug: EditErrorFactory = (detail) => new InvariantError(`manifest: ${detail}`);
+const asBug: InconsistentEditErrorFactory = (detail) => new InvariantError(`manifest: ${detail}`);
 
 export function applyEdit(
   contents: ManifestContents,
   edit: VersionEdit,
-  fault: EditErrorFactory = asBug,
+  fault: InconsistentEditErrorFactory = asBug,
 ): ManifestContents {
   const problem = problemOf(contents, edit);
   if (problem !== undefined) throw fault(problem);

@@ -12,8 +12,8 @@ import { CodecError } from '@torc/base/errors';
 import type { KeyRange } from '../key.ts';
 import { NUMERIC_META_FIELDS, type NumericTableMeta } from '../sstable/table-meta.ts';
 import {
-  STATE_LOG_END_BATCH,
-  STATE_LOG_END_BYTES,
+  STATE_LOG_END_BATCH_NUMBER,
+  STATE_LOG_END_BYTE_OFFSET,
   STATE_LOG_END_CHECKSUM,
   STATE_LOG_END_SEGMENT,
 } from '../state-variable-ids.ts';
@@ -240,8 +240,8 @@ function stateWithEnd({ state, cleanEnd }: VersionEdit): ReadonlyMap<number, num
   return new Map([
     ...state,
     [STATE_LOG_END_SEGMENT, segment],
-    [STATE_LOG_END_BYTES, endBytes],
-    [STATE_LOG_END_BATCH, nextBatch],
+    [STATE_LOG_END_BYTE_OFFSET, endBytes],
+    [STATE_LOG_END_BATCH_NUMBER, nextBatch],
     [STATE_LOG_END_CHECKSUM, checksum],
   ]);
 }
@@ -250,14 +250,19 @@ function stateWithEnd({ state, cleanEnd }: VersionEdit): ReadonlyMap<number, num
 function splitState(pairs: ReadonlyMap<number, number> | undefined): Pick<VersionEdit, 'state' | 'cleanEnd'> {
   if (pairs === undefined) return {};
   const segment = pairs.get(STATE_LOG_END_SEGMENT);
-  const endBytes = pairs.get(STATE_LOG_END_BYTES);
-  const nextBatch = pairs.get(STATE_LOG_END_BATCH);
+  const endBytes = pairs.get(STATE_LOG_END_BYTE_OFFSET);
+  const nextBatch = pairs.get(STATE_LOG_END_BATCH_NUMBER);
   const checksum = pairs.get(STATE_LOG_END_CHECKSUM);
   if (segment === undefined || endBytes === undefined || nextBatch === undefined || checksum === undefined) {
     return { state: pairs };
   }
   const state = new Map(pairs);
-  for (const name of [STATE_LOG_END_SEGMENT, STATE_LOG_END_BYTES, STATE_LOG_END_BATCH, STATE_LOG_END_CHECKSUM])
+  for (const name of [
+    STATE_LOG_END_SEGMENT,
+    STATE_LOG_END_BYTE_OFFSET,
+    STATE_LOG_END_BATCH_NUMBER,
+    STATE_LOG_END_CHECKSUM,
+  ])
     state.delete(name);
   return { state, cleanEnd: { segment, endBytes, nextBatch, checksum } };
 }

@@ -23,7 +23,7 @@ import {
   FRAME_HEADER_BYTES,
   sealFrame,
 } from '../commit-log/frame.ts';
-import type { FilePorts } from '../commit-log/log-file.ts';
+import type { LogFilePorts } from '../commit-log/log-file.ts';
 import { manifestNumbers, TEMPORARY_SUFFIX } from '../commit-log/names.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import { contentsToSnapshotEdit } from './contents.ts';
@@ -43,7 +43,7 @@ export class ManifestFile {
   readonly snapshotBytes: number;
   readonly #seed: number;
   readonly #file: DiskFile;
-  readonly #ports: FilePorts;
+  readonly #ports: LogFilePorts;
   readonly #continueShortWrites: boolean;
   readonly #syncDirectory: boolean;
   #endBytes = 0;
@@ -54,7 +54,7 @@ export class ManifestFile {
    */
   #head: Uint8Array;
 
-  private constructor(ports: FilePorts, path: string, contents: ManifestContents, version: number) {
+  private constructor(ports: LogFilePorts, path: string, contents: ManifestContents, version: number) {
     const number = manifestNumbers([path.slice(path.lastIndexOf('/') + 1)])[0];
     assert(number !== undefined, `${path} is not a manifest file name`);
     this.path = path;
@@ -90,7 +90,7 @@ export class ManifestFile {
   }
 
   /** Creates a manifest that is durable under its final name on return. On a full disk, no file is left behind. */
-  static make(ports: FilePorts, path: string, contents: ManifestContents, version: number): ManifestFile {
+  static make(ports: LogFilePorts, path: string, contents: ManifestContents, version: number): ManifestFile {
     const file = new ManifestFile(ports, path, contents, version);
     try {
       file.#writeNow(file.#head);
@@ -109,7 +109,7 @@ export class ManifestFile {
    * name. If the disk is full, the partial file is deleted.
    */
   static async prepareLater(
-    ports: FilePorts,
+    ports: LogFilePorts,
     path: string,
     contents: ManifestContents,
     version: number,

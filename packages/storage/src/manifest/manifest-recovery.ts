@@ -8,9 +8,9 @@
  */
 import { DamageError } from '@torc/base/errors';
 import { FILE_FORMAT_VERSION, FILE_HEADER_BYTES } from '../commit-log/frame.ts';
-import type { FilePorts } from '../commit-log/log-file.ts';
+import type { LogFilePorts } from '../commit-log/log-file.ts';
 import { manifestName, manifestNumbers } from '../commit-log/names.ts';
-import type { DamagePolicy, SkippedDamagedRegion } from '../commit-log/salvage.ts';
+import type { StartupDamagePolicy, SkippedDamagedRegion } from '../commit-log/salvage.ts';
 import { applyEdit, emptyManifestContents, salvageablePartOfEdit } from './contents.ts';
 import type { KeyHashSeed } from '../key-hash.ts';
 import type { DecodedEdit } from './edit-codec.ts';
@@ -38,7 +38,7 @@ export interface RecoveredManifest {
   readonly salvaged: boolean;
 }
 
-export function recoverManifest(ports: FilePorts, policy: DamagePolicy): RecoveredManifest {
+export function recoverManifest(ports: LogFilePorts, policy: StartupDamagePolicy): RecoveredManifest {
   const numbers = manifestNumbers(ports.disk.list(''));
   if (numbers.length === 0) {
     const secrets = ports.random.fork('hash keys');
@@ -81,7 +81,7 @@ class ManifestReplay {
   edits = 0;
   cutBytes = 0;
   durableLogFloor = 0;
-  readonly #policy: DamagePolicy;
+  readonly #policy: StartupDamagePolicy;
   readonly #scan: ManifestScan;
   /**
    * True once salvage mode has skipped a manifest edit. Later edits may depend on the skipped one, so only those parts
@@ -89,7 +89,7 @@ class ManifestReplay {
    */
   #isLossy = false;
 
-  constructor(ports: FilePorts, policy: DamagePolicy, number: number) {
+  constructor(ports: LogFilePorts, policy: StartupDamagePolicy, number: number) {
     this.#policy = policy;
     const cutDamage = ports.probe.planted('damage-cut-as-tail');
     this.#scan = new ManifestScan(ports.disk, manifestName(number), cutDamage);

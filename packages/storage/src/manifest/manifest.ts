@@ -17,10 +17,10 @@
 import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { FILE_FORMAT_VERSION } from '../commit-log/frame.ts';
-import type { FilePorts } from '../commit-log/log-file.ts';
+import type { LogFilePorts } from '../commit-log/log-file.ts';
 import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
 import { manifestName } from '../commit-log/names.ts';
-import type { DamagePolicy } from '../commit-log/salvage.ts';
+import type { StartupDamagePolicy } from '../commit-log/salvage.ts';
 import { applyEdit, withShutdownMarker } from './contents.ts';
 import type { ManifestContents, VersionEdit } from './edit.ts';
 import { ManifestFile } from './manifest-file.ts';
@@ -33,7 +33,7 @@ const ROLL_ABOVE_SNAPSHOTS = 4;
 export class Manifest {
   /** The results of recovery on startup. */
   readonly recovered: Omit<RecoveredManifest, 'contents'>;
-  readonly #ports: FilePorts;
+  readonly #ports: LogFilePorts;
   readonly #rollAboveBytes: number;
   #contents: ManifestContents;
   #file: ManifestFile;
@@ -48,7 +48,7 @@ export class Manifest {
   #pending = 0;
   #isClosed = false;
 
-  private constructor(ports: FilePorts, recovered: RecoveredManifest, rollAboveBytes: number) {
+  private constructor(ports: LogFilePorts, recovered: RecoveredManifest, rollAboveBytes: number) {
     this.#ports = ports;
     const { contents, ...found } = recovered;
     this.recovered = found;
@@ -64,7 +64,7 @@ export class Manifest {
   }
 
   /** Recovers the current manifest and writes a new one. */
-  static open(ports: FilePorts, policy: DamagePolicy, rollAboveBytes: number = ROLL_ABOVE_BYTES): Manifest {
+  static open(ports: LogFilePorts, policy: StartupDamagePolicy, rollAboveBytes: number = ROLL_ABOVE_BYTES): Manifest {
     return Manifest.begin(ports, recoverManifest(ports, policy), rollAboveBytes);
   }
 
@@ -73,7 +73,7 @@ export class Manifest {
    * later startups no longer detect damage in the old file. Salvage mode must therefore report all damage before it
    * calls this.
    */
-  static begin(ports: FilePorts, recovered: RecoveredManifest, rollAboveBytes: number = ROLL_ABOVE_BYTES): Manifest {
+  static begin(ports: LogFilePorts, recovered: RecoveredManifest, rollAboveBytes: number = ROLL_ABOVE_BYTES): Manifest {
     return new Manifest(ports, recovered, rollAboveBytes);
   }
 
@@ -288,7 +288,7 @@ export class Manifest {
 
 /** Writes a manifest for a checkpoint in another directory. Resolves when it is durable. */
 export async function writeSnapshotManifest(
-  ports: FilePorts,
+  ports: LogFilePorts,
   path: string,
   contents: ManifestContents,
   version: number = FILE_FORMAT_VERSION,

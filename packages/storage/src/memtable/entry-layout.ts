@@ -7,7 +7,7 @@
  *     u32  length of the record
  *     engine key, record
  *
- * A nonzero `capacity` is the space reserved for the record, in units of `ENTRY_CAPACITY_UNIT_BYTES`. It lets patches
+ * A nonzero `capacity` is the space reserved for the record, in units of `RECORD_CAPACITY_UNIT_BYTES`. It lets patches
  * change the record's length in place.
  *
  * Both the memtable and the flush job depend on this layout. The flush job scans the memtable's memory directly, in a
@@ -19,11 +19,11 @@ import { roundUpToEntryAlignment } from './arena.ts';
 export const ENTRY_HEADER_BYTES = 16;
 export const KEY_LENGTH_MASK = 0x00ffffff;
 
-export const ENTRY_CAPACITY_UNIT_BYTES = 64;
+export const RECORD_CAPACITY_UNIT_BYTES = 64;
 const CAPACITY_MASK = 0x7f;
 
 /** Flag in the top byte of the key length: the entry was replaced or rolled back. */
-export const DEAD_ENTRY_FLAG = 0x80;
+export const REPLACED_OR_ROLLED_BACK_FLAG = 0x80;
 
 export function entryKeyBytes(bytes: Uint8Array, at: number): number {
   return readU32(bytes, at + 8) & KEY_LENGTH_MASK;
@@ -40,7 +40,7 @@ export function entryBytes(bytes: Uint8Array, at: number): number {
 
 /** Returns the space reserved for the record, or 0 if it has no spare capacity. */
 export function entryCapacityBytes(bytes: Uint8Array, at: number): number {
-  return ((bytes[at + 11] as number) & CAPACITY_MASK) * ENTRY_CAPACITY_UNIT_BYTES;
+  return ((bytes[at + 11] as number) & CAPACITY_MASK) * RECORD_CAPACITY_UNIT_BYTES;
 }
 
 /**
@@ -56,6 +56,6 @@ export function entryHasKey(words: DataView, at: number, key: DataView, keyStart
   return differs === 0;
 }
 
-export function entryIsDead(bytes: Uint8Array, at: number): boolean {
-  return ((bytes[at + 11] as number) & DEAD_ENTRY_FLAG) !== 0;
+export function isEntryReplacedOrRolledBack(bytes: Uint8Array, at: number): boolean {
+  return ((bytes[at + 11] as number) & REPLACED_OR_ROLLED_BACK_FLAG) !== 0;
 }

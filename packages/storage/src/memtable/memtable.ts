@@ -11,7 +11,7 @@
  * 1. An entry is overwritten in place only if all of the following hold:
  *    - The new record has the same padded size as the old one, or is made by a patch that fits the entry's capacity.
  *    - No snapshot can read the entry: it was written by a log batch newer than `protectedBatch`.
- *    - The write can be undone (`BatchUndo`): the old record has been copied, or is in the commit log.
+ *    - The write can be undone (`BatchUndoLog`): the old record has been copied, or is in the commit log.
  * 2. A replaced entry stays in the arena, and the entry that replaced it links to it. A snapshot follows these links to
  *    the newest entry that is not newer than the snapshot's log batch.
  * 3. A frozen memtable never changes. Its newest entries may belong to a log batch that is not yet durable.
@@ -26,18 +26,18 @@ import type { PendingBatches } from '../commit-log/pending-batches.ts';
 import { keyHash } from '../key-hash.ts';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
 import { Arena, chunkOfArenaRef, offsetOfArenaRef, roundUpToEntryAlignment, prefetchEntries } from './arena.ts';
-import { BatchUndo, type UndoableMemtable } from './batch-undo.ts';
+import { BatchUndoLog, type UndoableMemtable } from './batch-undo-log.ts';
 import { OrderedKeyIndex } from './ordered-key-index.ts';
 import type { ChunkPool } from './chunk-pool.ts';
 import {
-  DEAD_ENTRY_FLAG,
+  REPLACED_OR_ROLLED_BACK_FLAG,
   ENTRY_HEADER_BYTES,
   entryBytes,
   entryHasKey,
-  entryIsDead,
+  isEntryReplacedOrRolledBack,
   entryCapacityBytes,
   KEY_LENGTH_MASK,
-  ENTRY_CAPACITY_UNIT_BYTES,
+  RECORD_CAPACITY_UNIT_BYTES,
 } from './entry-layout.ts';
 import { MemtableHashTable } from './memtable-hash-table.ts';
 
@@ -73,7 +73,7 @@ export class Memtable implements UndoableMemtable {
   readonly expiries: ChunkExpiries = new ChunkExpiries();
   readonly #arena: Arena;
   readonly #tables: MemtableHashTable[] = [];
-  readonly #undo = new BatchUndo();
+  readonly #undo = new BatchUndoLog();
   readonly #key0: number;
   readonly #key1: number;
   readonly #scratch = new EngineKey();
@@ -127,7 +127,9 @@ export class Memtable implements UndoableMemtable {
 
   /** Returns the newest entry of the key that the entry at `ref` has, or 0 if all its writes were undone. */
   newestOf(ref: number): number {
-    return entryIsDead(this.bytesOf(ref), offsetOfArenaRef(ref)) ? this.find(this.keyOf(ref, this.#scratch)) : ref;
+    return isEntryReplacedOrRolledBack(this.bytesOf(ref), offsetOfArenaRef(ref))
+      ? this.find(this.keyOf(ref, this.#scratch))
+      : ref;
   }
 
   /** Returns the arena address (ref) of the key's newest entry, or 0 if there is none. */
@@ -141,7 +143,9 @@ export class Memtable implements UndoableMemtable {
   isNewestOf(ref: number, key: DataView): boolean {
     const words = this.#arena.wordsOf(ref);
     const at = offsetOfArenaRef(ref);
-    return (words.getUint8(at + 11) & DEAD_ENTRY_FLAG) === 0 && entryHasKey(words, at, key, 0, key.byteLength);
+    return (
+      (words.getUint8(at + 11) & REPLACED_OR_ROLLED_BACK_FLAG) === 0 && entryHasKey(words, at, key, 0, key.byteLength)
+    );
   }
 
   /**
@@ -296,7 +300,7 @@ export class Memtable implements UndoableMemtable {
     const key = this.keyOf(found, this.#scratch);
     const ref = this.stage(key, found, roomBytes, batch, false);
     const into = this.#arena.wordsOf(ref);
-    into.setUint8(offsetOfArenaRef(ref) + 11, roomBytes / ENTRY_CAPACITY_UNIT_BYTES);
+    into.setUint8(offsetOfArenaRef(ref) + 11, roomBytes / RECORD_CAPACITY_UNIT_BYTES);
     into.setUint32(offsetOfArenaRef(ref) + 12, sizeBytes, true);
     copyBetweenDataViews(words, recordAt, recordAt + oldBytes, into, this.recordAt(ref));
     patch.applyTo(this.#arena.bytesOf(ref), into, this.recordAt(ref));
@@ -430,7 +434,9 @@ export class Memtable implements UndoableMemtable {
   #markDead(ref: number, dead: boolean): void {
     const bytes = this.#arena.bytesOf(ref);
     const at = offsetOfArenaRef(ref) + 11;
-    bytes[at] = dead ? (bytes[at] as number) | DEAD_ENTRY_FLAG : (bytes[at] as number) & ~DEAD_ENTRY_FLAG;
+    bytes[at] = dead
+      ? (bytes[at] as number) | REPLACED_OR_ROLLED_BACK_FLAG
+      : (bytes[at] as number) & ~REPLACED_OR_ROLLED_BACK_FLAG;
     const sizeBytes = entryBytes(bytes, offsetOfArenaRef(ref));
     this.#deadBytes += dead ? sizeBytes : -sizeBytes;
   }
@@ -476,7 +482,7 @@ export class Memtable implements UndoableMemtable {
  */
 function capacityFor(peakBytes: number, isPage: boolean): number {
   const wantedBytes = isPage ? peakBytes : peakBytes + Math.min(peakBytes, HEAD_SPARE_BYTES);
-  const stepBytes = isPage ? PAGE_CAPACITY_BYTES : ENTRY_CAPACITY_UNIT_BYTES;
+  const stepBytes = isPage ? PAGE_CAPACITY_BYTES : RECORD_CAPACITY_UNIT_BYTES;
   return Math.min(Math.ceil(wantedBytes / stepBytes) * stepBytes, MAX_PATCHED_RECORD_BYTES);
 }
 

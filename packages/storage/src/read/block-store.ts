@@ -13,7 +13,7 @@
 import { DamageError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Compressor } from '@torc/base/ports/compressor';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { BlockCache } from '../cache/block-cache.ts';
 import {
   BlockBuffers,
@@ -31,7 +31,7 @@ import { type BlockRequest, CURSOR_NEEDS_DISK_READ } from '../cursor.ts';
 export interface BlockStorePorts {
   readonly clock: Clock;
   readonly compressor: Compressor;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
 }
 
 /**

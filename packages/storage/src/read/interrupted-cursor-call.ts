@@ -1,5 +1,6 @@
 /**
- * Tracks the interrupted call of a cursor that wraps other cursors, after one of them returned `NEEDS_DISK`.
+ * Tracks the interrupted call of a cursor that wraps other cursors, after one of them returned
+ * `CURSOR_NEEDS_DISK_READ`.
  *
  * The caller must either repeat the same call, which resumes it, or start a new seek, which abandons it. Calling `next`
  * during an interrupted seek is a bug, because the cursor is only partly positioned.
@@ -20,11 +21,14 @@ export class InterruptedCursorCall {
 
   /**
    * Called at the start of the cursor's `next`. Returns `true` for a new call, or `false` if it resumes a call that
-   * `NEEDS_DISK` interrupted.
+   * `CURSOR_NEEDS_DISK_READ` interrupted.
    */
   beginsStep(): boolean {
     if (this.call === IN_NEXT) return false;
-    assert(this.call === NO_PENDING_CURSOR_CALL, 'after NEEDS_DISK, the caller must repeat the call or seek');
+    assert(
+      this.call === NO_PENDING_CURSOR_CALL,
+      'after CURSOR_NEEDS_DISK_READ, the caller must repeat the call or seek',
+    );
     this.call = IN_NEXT;
     return true;
   }

@@ -8,7 +8,7 @@
  */
 import { copyBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { winningSiblingIsLive } from '@torc/base/record/encoded-record';
 import { RecordCache } from '../cache/record-cache.ts';
 import type { PendingBatches } from '../commit-log/pending-batches.ts';
@@ -38,21 +38,21 @@ export const LOOKUP_NEEDS_DISK_READ = 2;
 export type LookupResultCode = typeof LOOKUP_KEY_ABSENT | typeof LOOKUP_KEY_FOUND | typeof LOOKUP_NEEDS_DISK_READ;
 
 /** The components that a lookup searches. */
-export interface LookupDeps {
+export interface PointLookupDeps {
   readonly memtables: MemtableSet;
   readonly versionSet: VersionSet;
   readonly records: RecordCache;
   readonly blocks: BlockSource;
   readonly hashKey0: number;
   readonly hashKey1: number;
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   readonly pending: PendingBatches;
 }
 
 export class PointLookup {
   /** The block to load. Set after `LOOKUP_NEEDS_DISK_READ`. */
   wants: BlockRequest | undefined;
-  readonly #deps: LookupDeps;
+  readonly #deps: PointLookupDeps;
   readonly #frozenIsDurable: boolean;
   readonly #inTable = new TableLookup();
   readonly #tracing: TracingSource;
@@ -67,7 +67,7 @@ export class PointLookup {
   /** The address at which the last lookup found its record in the last flushed memtable or the record cache. */
   #cachedRef = 0;
 
-  constructor(deps: LookupDeps) {
+  constructor(deps: PointLookupDeps) {
     this.#deps = deps;
     this.#frozenIsDurable = deps.probe.planted('frozen-memtable-called-durable');
     this.#tracing = new TracingSource(deps.blocks);

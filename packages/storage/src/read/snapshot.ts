@@ -7,7 +7,7 @@ import type { KeyRange } from '../key.ts';
 import { BoundedCursor } from './bounded-cursor.ts';
 import type { Cursor } from '../cursor.ts';
 import { MergeCursor } from './merge-cursor.ts';
-import { RunCursor } from './run-cursor.ts';
+import { SortedRunCursor } from './sorted-run-cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import { MemtableCursor } from '../memtable/memtable-cursor.ts';
@@ -83,7 +83,7 @@ export class Snapshot {
     this.#version.pin();
   }
 
-  /** Returns a cursor over the range, in engine key order. After `NEEDS_DISK`, call `Engine.provide`. */
+  /** Returns a cursor over the range, in engine key order. After `CURSOR_NEEDS_DISK_READ`, call `Engine.provide`. */
   cursor(range: KeyRange = EVERYTHING, blocks: BlockSource = this.#parts.blocks): Cursor {
     assert(!this.#isClosed, 'a snapshot was read after it was closed');
     const runs = this.#version.runs.map((run) =>
@@ -144,5 +144,5 @@ export function cursorOverSortedRun(run: SortedRun, blocks: BlockSource, skipsMo
       return holes.length === 0 ? cursor : new BoundedCursor(cursor, EVERYTHING, holes);
     },
   }));
-  return new RunCursor(tables);
+  return new SortedRunCursor(tables);
 }

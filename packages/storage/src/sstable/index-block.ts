@@ -18,7 +18,7 @@ const HANDLE_BYTES = 12;
 export const INDEX_ENTRY_BYTES: number = HANDLE_BYTES;
 export const TOP_INDEX_ENTRY_BYTES: number = 2 * HANDLE_BYTES;
 /** Offset of the index handle in a top index entry. The filter handle is at offset 0. */
-export const INDEX_HANDLE_OFFSET: number = HANDLE_BYTES;
+export const TOP_INDEX_PARTITION_HANDLE_OFFSET: number = HANDLE_BYTES;
 
 const FIRST_BYTES = 16 * 1024;
 

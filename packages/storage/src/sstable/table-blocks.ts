@@ -19,7 +19,7 @@ import {
   indexEntryAt,
   isValidIndex,
   TOP_INDEX_ENTRY_BYTES,
-  INDEX_HANDLE_OFFSET,
+  TOP_INDEX_PARTITION_HANDLE_OFFSET,
 } from './index-block.ts';
 import { successorKey, indexSeparatorKeyAt } from './separators.ts';
 import {
@@ -135,7 +135,7 @@ function partitionAt(table: Table, i: number): Partition {
   return {
     number: i,
     filter: handleAt(topIndex, at, BLOCK_TYPE_FILTER),
-    index: handleAt(topIndex, at + INDEX_HANDLE_OFFSET, BLOCK_TYPE_INDEX),
+    index: handleAt(topIndex, at + TOP_INDEX_PARTITION_HANDLE_OFFSET, BLOCK_TYPE_INDEX),
     separator,
     range: { from, to: successorKey(separator) },
   };

@@ -30,7 +30,7 @@ import {
   indexEntryCount,
   indexEntryAt,
   indexLowerBound,
-  INDEX_HANDLE_OFFSET,
+  TOP_INDEX_PARTITION_HANDLE_OFFSET,
 } from './index-block.ts';
 import { BLOCK_TYPE_DATA, BLOCK_TYPE_INDEX } from './table-format.ts';
 import type { Table } from './table.ts';
@@ -215,7 +215,7 @@ export class TableCursor implements Cursor {
 
   #fetchIndex(partition: number): Uint8Array | undefined {
     const top = this.#table.topIndex;
-    const at = indexEntryAt(top, this.#table.partitions, partition) + INDEX_HANDLE_OFFSET;
+    const at = indexEntryAt(top, this.#table.partitions, partition) + TOP_INDEX_PARTITION_HANDLE_OFFSET;
     return this.#fetch(top, at, BLOCK_TYPE_INDEX);
   }
 
@@ -268,7 +268,7 @@ export class TableCursor implements Cursor {
     const top = this.#table.topIndex;
     const offset = readBlockHandleOffset(
       top,
-      indexEntryAt(top, this.#table.partitions, this.#partition) + INDEX_HANDLE_OFFSET,
+      indexEntryAt(top, this.#table.partitions, this.#partition) + TOP_INDEX_PARTITION_HANDLE_OFFSET,
     );
     const held = this.#heldOffsets.indexOf(offset);
     if (held >= 0) {

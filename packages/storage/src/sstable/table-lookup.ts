@@ -9,7 +9,7 @@ export { CURSOR_NEEDS_DISK_READ } from '../cursor.ts';
 export type TableFindResultCode = 0 | 1 | 2;
 
 /** The Bloom filter's result. `none` means that there is no filter, or that the key is outside the table's range. */
-export type FilterVerdict = 'none' | 'absent' | 'maybe';
+export type BloomFilterVerdict = 'none' | 'absent' | 'maybe';
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -31,7 +31,7 @@ export class TableLookup {
   /** The block to load. Set after `CURSOR_NEEDS_DISK_READ`. */
   wants: BlockRequest | undefined = undefined;
 
-  filterVerdict: FilterVerdict = 'none';
+  filterVerdict: BloomFilterVerdict = 'none';
   found = false;
 
   pointAt(keyBytes: Uint8Array, keyStart: number, keyEnd: number, hash: number): this {

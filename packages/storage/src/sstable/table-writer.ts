@@ -11,7 +11,7 @@ import { assert } from '@torc/base/assert';
 import { dataViewOf } from '@torc/base/bytes';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import { buildFilter } from '../filter/bloom.ts';
 import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
@@ -49,14 +49,14 @@ import type { TableMeta, TableSettings } from './table-meta.ts';
 export interface TableWriterPorts {
   readonly disk: Disk;
   readonly compressor: Compressor;
-  readonly probe?: Probe;
+  readonly probe?: TestInstrumentationProbe;
   /** The buffer pool from which the table writer takes its write buffer. */
   readonly bufferPool?: IoBufferPool;
   /** The engine-wide Bloom filter. The table's keys are added to it, unless filters are disabled. */
   readonly keyFilter?: GlobalKeyFilter;
 }
 
-export interface TableFileName extends TableFileId {
+export interface TableFileIdAndTempPath extends TableFileId {
   /** The temporary path at which to write the table. No file may exist there yet. */
   readonly path: string;
 }
@@ -67,7 +67,7 @@ export class TableWriter {
   /** Disables compression for subsequent data blocks. Set it if the data is known to be incompressible. */
   skipsCodec = false;
   readonly #ports: TableWriterPorts;
-  readonly #name: TableFileName;
+  readonly #name: TableFileIdAndTempPath;
   readonly #settings: TableSettings;
   readonly #limits: IndexPartitionLimits;
   readonly #file: TableFile;
@@ -99,7 +99,7 @@ export class TableWriter {
 
   constructor(
     ports: TableWriterPorts,
-    file: TableFileName,
+    file: TableFileIdAndTempPath,
     settings: TableSettings,
     limits: IndexPartitionLimits = INDEX_PARTITION_LIMITS,
   ) {

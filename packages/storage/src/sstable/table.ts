@@ -23,7 +23,7 @@ import {
   isValidIndex,
   indexLowerBound,
   TOP_INDEX_ENTRY_BYTES,
-  INDEX_HANDLE_OFFSET,
+  TOP_INDEX_PARTITION_HANDLE_OFFSET,
 } from './index-block.ts';
 import { decodeTableMeta } from './properties.ts';
 import {
@@ -157,7 +157,7 @@ export class Table implements TableIdentity {
       lookup.filterVerdict = maybe ? 'maybe' : 'absent';
       if (!maybe) return KEY_NOT_IN_TABLE;
     }
-    const index = this.#peek(source, this.topIndex, entryAt + INDEX_HANDLE_OFFSET, BLOCK_TYPE_INDEX);
+    const index = this.#peek(source, this.topIndex, entryAt + TOP_INDEX_PARTITION_HANDLE_OFFSET, BLOCK_TYPE_INDEX);
     if (index === undefined) return this.#requestBlock(lookup);
     const i = indexLowerBound(index, INDEX_ENTRY_BYTES, keyBytes, keyStart, keyEnd);
     const count = indexEntryCount(index);

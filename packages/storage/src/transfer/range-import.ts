@@ -16,7 +16,7 @@ import { adjustKeyCounts } from '../compaction/key-count-changes.ts';
 import { CURSOR_AT_ENTRY, type BlockRequest, CURSOR_NEEDS_DISK_READ } from '../cursor.ts';
 import type { Engine } from '../engine.ts';
 import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
-import type { OutputFile } from '../jobs/job-codec.ts';
+import type { JobOutputTableFile } from '../jobs/job-codec.ts';
 import { encodeReceiveRangeJob, type ReceiveRangeJob, type ReceiveRangeResult } from '../jobs/receive-range-job.ts';
 import { readBucketFromKeyPrefix, type KeyRange } from '../key.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
@@ -53,7 +53,7 @@ export class RangeImport {
   readonly #range: KeyRange;
   readonly #keyFilter: GlobalKeyFilter;
   readonly #id: number;
-  #output: OutputFile;
+  #output: JobOutputTableFile;
   #step: ReceiveRangeJob['step'] = 'first';
   /** The finished tables that have not been added to the manifest yet. */
   #metas: readonly TableMeta[] | undefined;
@@ -69,7 +69,7 @@ export class RangeImport {
 
   /**
    * Processes one slice (a chunk of the exported range) and returns whether it was the last. If the slice is in a
-   * pooled buffer (`SliceBufferPool`), the caller may release that buffer afterwards.
+   * pooled buffer (`TransferSliceBufferPool`), the caller may release that buffer afterwards.
    */
   async take(slice: Uint8Array): Promise<boolean> {
     const { isOutputUsed, metas, hasTypes } = await this.#run(this.#step, slice);
@@ -178,8 +178,8 @@ export class RangeImport {
     return control.runEncoded('receive', encodeReceiveRangeJob(job, NO_SLICE), [this.#keyFilter.buffer, room]);
   }
 
-  #nextOutput(): OutputFile {
-    return this.#engine.parts.control.allocateOutputs(1)[0] as OutputFile;
+  #nextOutput(): JobOutputTableFile {
+    return this.#engine.parts.control.allocateOutputs(1)[0] as JobOutputTableFile;
   }
 }
 

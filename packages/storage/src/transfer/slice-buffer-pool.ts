@@ -10,7 +10,7 @@
 const MAX_BUFFERS = 16;
 const BUFFER_BYTES = 512 * 1024;
 
-export class SliceBufferPool {
+export class TransferSliceBufferPool {
   readonly #spare: SharedArrayBuffer[] = [];
   #made = 0;
 

@@ -5,7 +5,7 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
-import type { DamagePolicy } from '../commit-log/salvage.ts';
+import type { StartupDamagePolicy } from '../commit-log/salvage.ts';
 import { applyEdit } from '../manifest/contents.ts';
 import type { ManifestContents } from '../manifest/edit.ts';
 import { tableName } from '../sstable/names.ts';
@@ -19,7 +19,7 @@ export function openTables(
   disk: Disk,
   contents: ManifestContents,
   versionSet: VersionSet,
-  policy: DamagePolicy,
+  policy: StartupDamagePolicy,
 ): ManifestContents {
   const lost: number[] = [];
   for (const { meta } of contents.tables.values()) {

@@ -1,9 +1,9 @@
 /** A fixture with the engine parts that the scrubber needs: SSTables, a manifest, a worker, and a disk to corrupt. */
 import { SimExecutor } from '@torc/sim/executor';
-import { SimProbe } from '@torc/sim/probe';
+import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import type { SimRandom } from '@torc/sim/random';
 import type { Executor } from '@torc/base/ports/executor';
-import { JobControl } from '../../src/background/job-control.ts';
+import { BackgroundJobControl } from '../../src/background/job-control.ts';
 import { Scrubber, type DamageRecorder } from '../../src/background/scrubber.ts';
 import type { BackgroundContext } from '../../src/background/background-context.ts';
 import { decodeJob, type ScrubJob } from '../../src/jobs/job-codec.ts';
@@ -43,7 +43,7 @@ class RecordingExecutor implements Executor {
 export class ScrubFixture implements DamageRecorder {
   readonly directory: TestDirectory = TestDirectory.make();
   readonly versionSet: VersionSet;
-  readonly control: JobControl;
+  readonly control: BackgroundJobControl;
   readonly scrubber: Scrubber;
   readonly scrubbedTables: readonly number[];
   /** The table numbers and key ranges that were marked as damaged, in order. */
@@ -53,7 +53,7 @@ export class ScrubFixture implements DamageRecorder {
   constructor(bytesPerSecond: number) {
     const { clock, disk } = this.directory;
     const random: SimRandom = this.directory.random.fork('jobs');
-    const probe = new SimProbe({ random, cruelty: 0 });
+    const probe = new SimCoverageAndFaultProbe({ random, cruelty: 0 });
     const jobs = createStorageJobs({ disk, compressor, clock, probe });
     const executor = new RecordingExecutor(new SimExecutor({ clock, random, jobs }));
     this.scrubbedTables = executor.scrubbedTables;
@@ -63,7 +63,7 @@ export class ScrubFixture implements DamageRecorder {
       () => {},
       (path) => disk.remove(path),
     );
-    this.control = new JobControl({ executor, random, clock }, 100, (work) => void work);
+    this.control = new BackgroundJobControl({ executor, random, clock }, 100, (work) => void work);
     const { manifest } = this.directory;
     const context: Partial<BackgroundContext> = {
       disk,

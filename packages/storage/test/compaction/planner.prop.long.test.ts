@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { manifestEditForCompaction } from '../../src/background/compactor.ts';
 import { LowGarbageTables } from '../../src/compaction/table-shrink.ts';
-import { planCompaction, type CompactionPlan, type PlanOptions } from '../../src/compaction/planner.ts';
+import { planCompaction, type CompactionPlan, type CompactionPlanOptions } from '../../src/compaction/planner.ts';
 import { NO_COMPACTION_REQUEST } from '../../src/compaction/full-compaction-request.ts';
 import type { ManifestTable } from '../../src/manifest/edit.ts';
 import type { TableMeta } from '../../src/sstable/table-meta.ts';
@@ -42,7 +42,7 @@ function topIndexOf(keys: readonly number[]): Uint8Array {
 
 class Paper {
   readonly random: SimRandom;
-  readonly options: PlanOptions;
+  readonly options: CompactionPlanOptions;
   readonly held: Held = new Map();
   readonly lean = new LowGarbageTables();
   readonly #topIndexes = new Map<number, Uint8Array>();

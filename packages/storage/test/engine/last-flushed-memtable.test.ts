@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
-import { discardDamagedRanges, markDamage } from '../../src/maintenance/damage.ts';
+import { discardDamagedRanges, markKeyRangeDamaged } from '../../src/maintenance/damage.ts';
 import type { Engine } from '../../src/engine.ts';
 import {
   RECORD_FROM_ACTIVE_MEMTABLE,
@@ -72,7 +72,7 @@ test('once a corrupt key range is discarded, its keys are not read from the last
     damage = error;
   }
   assert.ok(damage instanceof DamageError);
-  await world.scheduler.settle(markDamage(engine, damage));
+  await world.scheduler.settle(markKeyRangeDamaged(engine, damage));
   assert.equal(readValue(engine, 'lives'), 'old', 'the memory has it still');
   await world.scheduler.settle(discardDamagedRanges(engine, () => true));
   assert.equal(

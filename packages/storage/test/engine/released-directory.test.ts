@@ -6,7 +6,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Engine } from '../../src/engine.ts';
-import { STATE_ACTOR_ID, STATE_BOOT_COUNT } from '../../src/state-variable-ids.ts';
+import { STATE_VERSION_VECTOR_ACTOR_ID, STATE_BOOT_COUNT } from '../../src/state-variable-ids.ts';
 import { worldFromFixture } from '../support/directory.ts';
 import { keyOf, put, recordOf, readRecord, readValue } from '../support/world.ts';
 
@@ -34,7 +34,7 @@ function check(engine: Engine): void {
     assert.equal(readValue(engine, `big:${n}`), 'x'.repeat(BIG_BYTES), `big:${n}`);
   }
   assert.deepEqual([engine.valueCount(0), engine.valueCount(1)], [BIG_KEYS + 5, 1]);
-  assert.deepEqual([engine.state(STATE_ACTOR_ID), engine.state(STATE_BOOT_COUNT)], [1, 1]);
+  assert.deepEqual([engine.state(STATE_VERSION_VECTOR_ACTOR_ID), engine.state(STATE_BOOT_COUNT)], [1, 1]);
 }
 
 for (const how of ['stopped', 'killed']) {

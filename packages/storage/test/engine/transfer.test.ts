@@ -16,7 +16,7 @@ import { tableNumbers } from '../../src/sstable/names.ts';
 import { rangeHasAtLeastBytes, RangeExport } from '../../src/transfer/range-export.ts';
 import { rangeHasNoEntries, RangeImport } from '../../src/transfer/range-import.ts';
 import { decodeTransferSlice } from '../../src/jobs/transfer-slice.ts';
-import { SliceBufferPool } from '../../src/transfer/slice-buffer-pool.ts';
+import { TransferSliceBufferPool } from '../../src/transfer/slice-buffer-pool.ts';
 import { keyOf, put, recordOf, readRecord, readValue, World } from '../support/world.ts';
 
 const TINY = { memtableBytes: 8 * 1024, tableBytes: 2048, blockBytes: 256, tierRuns: 3 };
@@ -62,7 +62,7 @@ async function slicesOf({ engine, world }: { world: World; engine: Engine }, ran
 
 async function taken(engine: Engine, slices: readonly Uint8Array[], range = RANGE): Promise<RangeImport> {
   const intake = new RangeImport(engine, range);
-  const rooms = new SliceBufferPool();
+  const rooms = new TransferSliceBufferPool();
   for (const [at, slice] of slices.entries()) {
     const held = at % 3 === 2 ? slice : rooms.hold(slice);
     assert.equal(await intake.take(held), at === slices.length - 1);
@@ -169,7 +169,7 @@ test('a flipped bit, keys outside the range or a full disk fail the import, and 
   }
 });
 
-test('hasMinTableBytes reports whether the table blocks of a range reach a given size', async () => {
+test('rangeHasAtLeastBytes reports whether the table blocks of a range reach a given size', async () => {
   const snapshot = (await sender(5)).engine.snapshots.take();
   const has = (range: KeyRange): boolean => rangeHasAtLeastBytes(snapshot, range, new SimCompressor(), 3000);
   assert.deepEqual([has(RANGE), has(rangeOf(0x70, 0x71))], [true, false]);

@@ -22,9 +22,9 @@ import {
   paddedFrameBytes,
   sealFrame,
 } from '../../src/commit-log/frame.ts';
-import { type FilePorts, LogFile } from '../../src/commit-log/log-file.ts';
+import { type LogFilePorts, LogFile } from '../../src/commit-log/log-file.ts';
 import { logSegmentFileName } from '../../src/commit-log/names.ts';
-import { DamagePolicy } from '../../src/commit-log/salvage.ts';
+import { StartupDamagePolicy } from '../../src/commit-log/salvage.ts';
 import { fsckDirectory, type FsckReport } from '../../src/inspect/fsck.ts';
 import type { ManifestTable, VersionEdit } from '../../src/manifest/edit.ts';
 import { Manifest } from '../../src/manifest/manifest.ts';
@@ -53,7 +53,7 @@ export class TestDirectory {
     this.clock = new SimClock(this.scheduler, { wallStartMs: 1_800_000_000_000 });
     const ports = { clock: this.clock, random: this.random.fork('disk') };
     this.disk = new SimDisk(ports, image === undefined ? {} : { image });
-    this.#opened = withManifest ? Manifest.open(this.ports, new DamagePolicy(false)) : (undefined as never);
+    this.#opened = withManifest ? Manifest.open(this.ports, new StartupDamagePolicy(false)) : (undefined as never);
   }
 
   /** Creates a directory with an empty manifest. */
@@ -66,7 +66,7 @@ export class TestDirectory {
     return new TestDirectory(image, false);
   }
 
-  get ports(): FilePorts {
+  get ports(): LogFilePorts {
     return { disk: this.disk, random: this.random, probe: NO_OP_PROBE };
   }
 

@@ -3,8 +3,8 @@ import type { Disk } from '@torc/base/ports/disk';
 import { asciiBytes } from '@torc/base/bytes';
 import fc from 'fast-check';
 import { readWholeFile } from '../../src/commit-log/log-reader.ts';
-import type { FilePorts } from '../../src/commit-log/log-file.ts';
-import { DamagePolicy, type SkippedDamagedRegion } from '../../src/commit-log/salvage.ts';
+import type { LogFilePorts } from '../../src/commit-log/log-file.ts';
+import { StartupDamagePolicy, type SkippedDamagedRegion } from '../../src/commit-log/salvage.ts';
 import type { KeyRange } from '../../src/key.ts';
 import type { ManifestTable, VersionEdit } from '../../src/manifest/edit.ts';
 import { Manifest } from '../../src/manifest/manifest.ts';
@@ -57,12 +57,12 @@ export interface OpenedManifest {
 export interface OpenOptions {
   readonly salvage?: boolean;
   readonly rollAboveBytes?: number;
-  readonly ports?: FilePorts;
+  readonly ports?: LogFilePorts;
 }
 
 export function open(world: World, options: OpenOptions = {}): OpenedManifest {
   const { salvage = false, rollAboveBytes, ports = world.ports() } = options;
-  const policy = new DamagePolicy(salvage);
+  const policy = new StartupDamagePolicy(salvage);
   return { manifest: Manifest.open(ports, policy, rollAboveBytes), gaps: policy.gaps };
 }
 

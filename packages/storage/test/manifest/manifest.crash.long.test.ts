@@ -9,9 +9,9 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { SimulatedCrash } from '@torc/sim/crash';
 import { LOSS_MODES, type LossMode } from '@torc/sim/disk/loss';
 import { CRASH_TIMINGS_IN_OPERATION, type CrashPoint } from '@torc/sim/disk/operations';
-import { SimProbe } from '@torc/sim/probe';
+import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { manifestNumbers } from '../../src/commit-log/names.ts';
-import type { FilePorts } from '../../src/commit-log/log-file.ts';
+import type { LogFilePorts } from '../../src/commit-log/log-file.ts';
 import { applyEdit } from '../../src/manifest/contents.ts';
 import type { ManifestContents, VersionEdit } from '../../src/manifest/edit.ts';
 import { World } from '../support/world.ts';
@@ -44,9 +44,12 @@ class CrashRun {
     this.#planted = planted;
   }
 
-  ports(): FilePorts {
+  ports(): LogFilePorts {
     const random = this.world.random.fork('planted');
-    return { ...this.world.ports(), probe: new SimProbe({ random, cruelty: 0, planted: this.#planted }) };
+    return {
+      ...this.world.ports(),
+      probe: new SimCoverageAndFaultProbe({ random, cruelty: 0, planted: this.#planted }),
+    };
   }
 
   /** Runs the script until it ends or crashes. Returns the number of disk operations performed. */

@@ -7,7 +7,7 @@ import fc from 'fast-check';
 import type { ArrayEntry } from './array-cursor.ts';
 import { BoundedCursor } from '../../src/read/bounded-cursor.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
-import { RunCursor, type SortedRunTable } from '../../src/read/run-cursor.ts';
+import { SortedRunCursor, type SortedRunTable } from '../../src/read/sorted-run-cursor.ts';
 import { ALWAYS_NEEDS_DISK, cyclicDiskMisses, FlakyCursor, type DiskMissSchedule } from './flaky-cursor.ts';
 import {
   anyDiskMisses,
@@ -53,7 +53,7 @@ for (const [name, delaysFrom] of [
     fc.assert(
       fc.property(anySources, anyDiskMisses, anyCursorCalls, (sources, numbers, program) => {
         const runs = sources.map((entries) => runOf(entries, delaysFrom(numbers)));
-        const merged = new MergeCursor(runs.map(({ tables }) => new RunCursor(tables)));
+        const merged = new MergeCursor(runs.map(({ tables }) => new SortedRunCursor(tables)));
         const expected = mergeModel(runs.map(({ seen }) => seen)).filter(
           ({ key }) => compareKeys(key, FROM) >= 0 && compareKeys(key, TO) < 0,
         );

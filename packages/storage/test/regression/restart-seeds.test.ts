@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NodeRun } from '@torc/sim/runs/node-run';
+import { SingleNodeCrashRun } from '@torc/sim/runs/node-run';
 import { BASE_STEP_WEIGHTS } from '@torc/sim/runs/workload-script';
 
 const STEPS = 120;
@@ -17,7 +17,7 @@ for (const [seed, weights, name] of [
   [287, BASE_STEP_WEIGHTS, 'default weights'],
 ] as const) {
   test(`a crash between rename and directory sync does not block a later start (${name}, seed ${seed})`, async () => {
-    const { violations, incarnations: lives } = await new NodeRun({ seed, steps: STEPS, weights }).run();
+    const { violations, incarnations: lives } = await new SingleNodeCrashRun({ seed, steps: STEPS, weights }).run();
     assert.deepEqual(violations, []);
     assert.ok(lives > 1);
   });
@@ -25,7 +25,7 @@ for (const [seed, weights, name] of [
 
 test('simulations with frequent restarts and clock jumps violate no invariant (seeds 1 to 40)', async () => {
   for (let seed = 1; seed <= 40; seed += 1) {
-    const { violations } = await new NodeRun({ seed, steps: STEPS, weights: RESTLESS }).run();
+    const { violations } = await new SingleNodeCrashRun({ seed, steps: STEPS, weights: RESTLESS }).run();
     assert.deepEqual(violations, [], `seed ${seed}`);
   }
 });

@@ -9,7 +9,7 @@ import { isLive } from '@torc/base/record/visibility';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { BatchOutcomeListener } from '../../src/commit-log/commit-log.ts';
-import type { PurgeRule } from '../../src/compaction/purge-rule.ts';
+import type { TombstonePurgeRule } from '../../src/compaction/purge-rule.ts';
 import type { Engine } from '../../src/engine.ts';
 import { writeKeyPrefix } from '../../src/key.ts';
 import { keyOf, readRecord } from './world.ts';
@@ -34,7 +34,7 @@ export function modelKey(name: string, bucket: number): ModelKey {
 export class EngineModel implements BatchOutcomeListener {
   readonly keys: readonly ModelKey[];
   /** Returns the current rule for which records a compaction may purge. */
-  rule: () => PurgeRule = () => ({ horizon: 0, wallMs: 0 });
+  rule: () => TombstonePurgeRule = () => ({ horizon: 0, wallMs: 0 });
   records: Records = new Map();
   #durable: Records = new Map();
   /** Each batch that is not yet known to be durable, with the records as they were before it. Oldest first. */

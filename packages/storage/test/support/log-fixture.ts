@@ -13,7 +13,7 @@ import {
 import { FRAME_TYPE_ENTRIES, FRAME_HEADER_BYTES, paddedFrameBytes, sealFrame } from '../../src/commit-log/frame.ts';
 import { LogReader, readWholeFile, walkFrames } from '../../src/commit-log/log-reader.ts';
 import { LogRecovery, type RecoveredLog } from '../../src/commit-log/recovery.ts';
-import { DamagePolicy, type SkippedDamagedRegion } from '../../src/commit-log/salvage.ts';
+import { StartupDamagePolicy, type SkippedDamagedRegion } from '../../src/commit-log/salvage.ts';
 import { RecordingListener, World } from './world.ts';
 
 /** Collects the entries replayed by a recovery, as `key=record` lines. */
@@ -55,7 +55,7 @@ export function openLog(world: World, options: LogOptions = {}): OpenLog {
     ports = world.ports(),
   } = options;
   const sink = new CollectingSink();
-  const policy = new DamagePolicy(salvage);
+  const policy = new StartupDamagePolicy(salvage);
   const recovered = new LogRecovery(ports, policy, sink).run(0);
   const log = new CommitLog(ports, { segmentBytes, aheadBytes: 0 }, recovered.file, recovered.nextBatch, listener);
   return { log, recovered, lines: sink.lines, gaps: policy.gaps };

@@ -13,7 +13,7 @@ import { SimCompressor } from '@torc/sim/compressor';
 import { type DiskImage, SimDisk, type SimDiskOptions } from '@torc/sim/disk/disk';
 import type { LossMode } from '@torc/sim/disk/loss';
 import { SimExecutor } from '@torc/sim/executor';
-import { SimProbe } from '@torc/sim/probe';
+import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 import type { BatchOutcomeListener } from '../../src/commit-log/commit-log.ts';
@@ -77,7 +77,7 @@ export interface WorldOptions extends SimDiskOptions {
 export class World {
   readonly scheduler: Scheduler = new Scheduler();
   readonly random: SimRandom;
-  readonly probe: SimProbe;
+  readonly probe: SimCoverageAndFaultProbe;
   clock: SimClock;
   disk: SimDisk;
   jobMs: readonly [least: number, most: number];
@@ -87,7 +87,7 @@ export class World {
     const { seed = 1, cruelty = 0, planted = [], jobMs = [0.1, 2], ...disk } = options;
     this.jobMs = jobMs;
     this.random = new SimRandom(seed);
-    this.probe = new SimProbe({ random: this.random.fork('probe'), cruelty, planted });
+    this.probe = new SimCoverageAndFaultProbe({ random: this.random.fork('probe'), cruelty, planted });
     this.clock = new SimClock(this.scheduler, { wallStartMs: 1_800_000_000_000 });
     this.disk = new SimDisk({ clock: this.clock, random: this.random.fork('disk') }, disk);
   }

@@ -23,7 +23,7 @@ export interface StreamContents {
 
 export type HashContents = Map<string, readonly [value: string, expiresAtMs: number | undefined]>;
 
-export interface KeyContents {
+export interface KeyTypeValueAndExpiry {
   readonly type: string;
   readonly expiresAtMs: number | undefined;
   readonly value: string | string[] | Set<string> | Map<string, number> | HashContents | StreamContents;
@@ -44,7 +44,10 @@ const LONG = [63, 64, 125, 126, 253, 254, 4095, 4096, 16_377, 16_378, 16_379, 16
 const SCORES = ['0', '1', '-1', '0.1', '-2.5e-300', '1e300', '9007199254740992', '3.141592653589793', 'inf', '-inf'];
 
 /** Sends a command, and fails on an error reply. */
-export async function runCommand(client: RawRespClient, ...words: readonly (Word | Uint8Array)[]): Promise<Reply> {
+export async function sendCommandOrFail(
+  client: RawRespClient,
+  ...words: readonly (Word | Uint8Array)[]
+): Promise<Reply> {
   const reply = await attempt(client, words);
   assert.ok(!(reply instanceof ErrorReply), `${String(words[0])}: ${JSON.stringify(reply)}`);
   return reply;
@@ -80,7 +83,7 @@ export async function writeEveryType(client: RawRespClient): Promise<void> {
       FAR_FUTURE_MS + at * 1_000_000,
     ]),
   ];
-  await Promise.all(commands.map((words) => runCommand(client, ...words)));
+  await Promise.all(commands.map((words) => sendCommandOrFail(client, ...words)));
 }
 
 function streamCommands(): Word[][] {
@@ -108,24 +111,24 @@ function streamCommands(): Word[][] {
 }
 
 /** Adds hashes with field expiries. Call it after `writeEveryType`. */
-export async function writeFieldExpiries(client: RawRespClient): Promise<void> {
-  await runCommand(client, 'HSET', 'hash:expiring', 'a', 1, 'b', 2);
+export async function writeHashesWithFieldExpiries(client: RawRespClient): Promise<void> {
+  await sendCommandOrFail(client, 'HSET', 'hash:expiring', 'a', 1, 'b', 2);
   for (const [key, ...fields] of [
     ['hash:expiring', 'a', 'b'],
     ['hash:small', '12', '007'],
     ['hash:large', 'element 5', 'element 2999'],
   ] as const) {
     for (const [at, field] of fields.entries()) {
-      await runCommand(client, 'HPEXPIREAT', key, FAR_FUTURE_MS - 1 - at * 5_000_000_000, 'FIELDS', 1, field);
+      await sendCommandOrFail(client, 'HPEXPIREAT', key, FAR_FUTURE_MS - 1 - at * 5_000_000_000, 'FIELDS', 1, field);
     }
   }
 }
 
 /** Reads the selected database. The client must use RESP2. */
-export async function readDatabaseContents(client: RawRespClient): Promise<Map<string, KeyContents>> {
-  const contents = new Map<string, KeyContents>();
-  for (const key of plain(await runCommand(client, 'KEYS', '*')) as string[]) {
-    const type = (await runCommand(client, 'TYPE', key)) as string;
+export async function readDatabaseContents(client: RawRespClient): Promise<Map<string, KeyTypeValueAndExpiry>> {
+  const contents = new Map<string, KeyTypeValueAndExpiry>();
+  for (const key of plain(await sendCommandOrFail(client, 'KEYS', '*')) as string[]) {
+    const type = (await sendCommandOrFail(client, 'TYPE', key)) as string;
     contents.set(key, { type, expiresAtMs: await expiryOf(client, key), value: await valueOf(client, key, type) });
   }
   return contents;
@@ -135,13 +138,14 @@ async function expiryOf(client: RawRespClient, key: string): Promise<number | un
   const exact = await attempt(client, ['PEXPIRETIME', key]);
   if (typeof exact === 'number') return exact < 0 ? undefined : exact;
   // Redis 6.2 has only the remaining time. The expiries above are multiples of 100 s.
-  const leftMs = (await runCommand(client, 'PTTL', key)) as number;
+  const leftMs = (await sendCommandOrFail(client, 'PTTL', key)) as number;
   return leftMs < 0 ? undefined : Math.round((Date.now() + leftMs) / 100_000) * 100_000;
 }
 
-async function valueOf(client: RawRespClient, key: string, type: string): Promise<KeyContents['value']> {
-  const strings = async (...words: Word[]): Promise<string[]> => plain(await runCommand(client, ...words)) as string[];
-  if (type === 'string') return plain(await runCommand(client, 'GET', key)) as string;
+async function valueOf(client: RawRespClient, key: string, type: string): Promise<KeyTypeValueAndExpiry['value']> {
+  const strings = async (...words: Word[]): Promise<string[]> =>
+    plain(await sendCommandOrFail(client, ...words)) as string[];
+  if (type === 'string') return plain(await sendCommandOrFail(client, 'GET', key)) as string;
   if (type === 'list') return strings('LRANGE', key, 0, -1);
   if (type === 'set') return new Set(await strings('SMEMBERS', key));
   if (type === 'stream') return streamOf(await strings('XINFO', 'STREAM', key, 'FULL', 'COUNT', 0));

@@ -31,12 +31,12 @@ export class ReplyTreeReader {
     const end = this.#bytes.indexOf('\r\n', this.#at, 'latin1');
     if (end < 0) return undefined;
     const kind = String.fromCharCode(this.#bytes[this.#at] as number);
-    const replyLine = this.#bytes.toString('latin1', this.#at + 1, end);
+    const formatReplyAsOneLine = this.#bytes.toString('latin1', this.#at + 1, end);
     this.#at = end + 2;
-    if ('$=!'.includes(kind)) return this.#bulk(kind, Number(replyLine));
-    if ('*~>%'.includes(kind)) return this.#list(kind, Number(replyLine));
-    if ('+-:_,#('.includes(kind)) return { kind, text: replyLine, parts: [] };
-    throw new Error(`not RESP: ${JSON.stringify(kind + replyLine.slice(0, 100))}`);
+    if ('$=!'.includes(kind)) return this.#bulk(kind, Number(formatReplyAsOneLine));
+    if ('*~>%'.includes(kind)) return this.#list(kind, Number(formatReplyAsOneLine));
+    if ('+-:_,#('.includes(kind)) return { kind, text: formatReplyAsOneLine, parts: [] };
+    throw new Error(`not RESP: ${JSON.stringify(kind + formatReplyAsOneLine.slice(0, 100))}`);
   }
 
   #bulk(kind: string, size: number): ReplyTree | undefined {
@@ -63,14 +63,15 @@ export class ReplyTreeReader {
 }
 
 /** Formats a reply as one line. Two replies give the same line exactly when their bytes are equal. */
-export function replyLine({ kind, text, parts }: ReplyTree): string {
-  if ('*~>%'.includes(kind) && text !== undefined) return `${kind}[${parts.map((part) => replyLine(part)).join(' ')}]`;
+export function formatReplyAsOneLine({ kind, text, parts }: ReplyTree): string {
+  if ('*~>%'.includes(kind) && text !== undefined)
+    return `${kind}[${parts.map((part) => formatReplyAsOneLine(part)).join(' ')}]`;
   return text === undefined ? `${kind}null` : `${kind}${JSON.stringify(text)}`;
 }
 
 /** Formats only the types of a reply's elements, without their text. */
-export function formatReplyTypes({ kind, text, parts }: ReplyTree): string {
+export function formatReplyElementTypes({ kind, text, parts }: ReplyTree): string {
   if ('*~>%'.includes(kind) && text !== undefined)
-    return `${kind}[${parts.map((part) => formatReplyTypes(part)).join(' ')}]`;
+    return `${kind}[${parts.map((part) => formatReplyElementTypes(part)).join(' ')}]`;
   return text === undefined ? `${kind}null` : kind;
 }

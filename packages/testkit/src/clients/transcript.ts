@@ -8,10 +8,10 @@ export interface TranscriptCase {
   readonly title: string;
   /** The words in brackets after the title. */
   readonly tags: readonly string[];
-  readonly exchanges: readonly Exchange[];
+  readonly exchanges: readonly RequestReplyExchange[];
 }
 
-export interface Exchange {
+export interface RequestReplyExchange {
   /** The line of the request, counted from 1. */
   readonly lineNumber: number;
   /** The number before `>` or `<`. Default: 1. */
@@ -41,7 +41,7 @@ export function parseTranscript(text: string): TranscriptCase[] {
   });
 }
 
-function parseExchange({ lineNumber, lines: [first = '', ...rest] }: Section): Exchange {
+function parseExchange({ lineNumber, lines: [first = '', ...rest] }: Section): RequestReplyExchange {
   const [, connection, request = '', filter] = REQUEST.exec(first) ?? [];
   const replies = rest.filter((line) => !line.startsWith('// ')).join('\n');
   const [reply = '', redisReply] = replies.trimEnd().split(REDIS_DIFFERS);

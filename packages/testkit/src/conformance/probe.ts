@@ -1,16 +1,17 @@
 /**
- * The conformance suite of the `Probe` port.
+ * The conformance suite of the `TestInstrumentationProbe` port.
  */
-import { PLANTED_BUGS, type PlantedBug, type Probe } from '@torc/base/ports/probe';
+import { PLANTED_BUGS, type PlantedBug, type TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { type ConformanceCase, type Closable, expect, expectEqual, defineCase } from './suite.ts';
 
 export interface FaultProbeFixture extends Closable {
-  readonly probe: Probe;
+  readonly probe: TestInstrumentationProbe;
   /** The deliberately planted bugs that this probe enables. There are none in production. */
   readonly planted: readonly PlantedBug[];
   /**
-   * True if the `Probe` under test is the implementation used in production. That implementation must never inject a
-   * fault. The tests then check that `Probe.cruel`, which says whether to inject a fault, always returns false.
+   * True if the `TestInstrumentationProbe` under test is the implementation used in production. That implementation
+   * must never inject a fault. The tests then check that `TestInstrumentationProbe.cruel`, which says whether to inject
+   * a fault, always returns false.
    */
   readonly production: boolean;
 }

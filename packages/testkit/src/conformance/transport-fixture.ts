@@ -36,7 +36,7 @@ export interface NodeIdentityOverrides {
   readonly address?: string;
 }
 
-export interface TransportNode {
+export interface TransportWithAddress {
   readonly transport: Transport;
   readonly address: string;
 }
@@ -50,7 +50,7 @@ export interface TransportFixture extends Closable {
    * Opens a transport for a node. Its limits are small enough for a test to reach: the send queue holds a few hundred
    * KiB, and a silent connection times out within seconds. An address can be reused once its transport is closed.
    */
-  open(node: string, changes?: NodeIdentityOverrides): TransportNode;
+  open(node: string, changes?: NodeIdentityOverrides): TransportWithAddress;
   /** Runs the network until the condition holds. Resolves to false if it never does. */
   until(condition: () => boolean): Promise<boolean>;
   /** Lets in-flight events complete, without waiting for timeouts. */
@@ -150,7 +150,7 @@ export class TransportHarness {
   }
 
   /** Listens on the node's transport (`place`). Accepted connections are appended to the returned array. */
-  listen(place: TransportNode, prepare: (end: RecordingEndpoint) => void = () => {}): RecordingEndpoint[] {
+  listen(place: TransportWithAddress, prepare: (end: RecordingEndpoint) => void = () => {}): RecordingEndpoint[] {
     const taken: RecordingEndpoint[] = [];
     this.call(() =>
       place.transport.listen((connection) => {
@@ -165,7 +165,7 @@ export class TransportHarness {
   }
 
   dial(
-    from: TransportNode,
+    from: TransportWithAddress,
     address: string,
     kind: ConnectionKind = 'urgent',
     hooks: ConnectionHandlerHooks = {},
@@ -177,8 +177,8 @@ export class TransportHarness {
 
   /** Opens two nodes and a connection between them. `near` is the end that dialed. */
   async pair(kind: ConnectionKind = 'urgent'): Promise<{
-    a: TransportNode;
-    b: TransportNode;
+    a: TransportWithAddress;
+    b: TransportWithAddress;
     near: RecordingEndpoint;
     far: RecordingEndpoint;
     taken: RecordingEndpoint[];

@@ -5,10 +5,14 @@
 import assert from 'node:assert/strict';
 import { RawRespClient } from '../clients/raw-client.ts';
 import { replyToText } from '../clients/reply-reader.ts';
-import { describeViolation, type WriteLedger } from './write-ledger.ts';
+import { describeViolation, type AcknowledgedWriteLedger } from './write-ledger.ts';
 
 /** Fails with the first ten violations. `where` identifies the restart and the seed in the failure message. */
-export async function assertWritesSurvived(ledger: WriteLedger, port: number, where: string): Promise<void> {
+export async function assertWritesSurvived(
+  ledger: AcknowledgedWriteLedger,
+  port: number,
+  where: string,
+): Promise<void> {
   using client = await RawRespClient.connect(port);
   const found = await Promise.all(ledger.keys.map(async (key) => ({ key, reply: await client.command('GET', key) })));
   const violations = found.flatMap(({ key, reply }) => {

@@ -52,7 +52,7 @@ interface History {
   readonly past: Set<string>;
 }
 
-export class WriteLedger {
+export class AcknowledgedWriteLedger {
   readonly #histories = new Map<string, History>();
   #acknowledged = 0;
 

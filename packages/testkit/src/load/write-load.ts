@@ -9,7 +9,7 @@
 import type { Random } from '@torc/base/ports/random';
 import { encodeCommandAsResp, RawRespClient } from '../clients/raw-client.ts';
 import { replyToText } from '../clients/reply-reader.ts';
-import { describeViolation, type ValueOrNull, type WriteLedger } from './write-ledger.ts';
+import { describeViolation, type ValueOrNull, type AcknowledgedWriteLedger } from './write-ledger.ts';
 
 const writers = 4;
 const keysPerWriter = 24;
@@ -20,14 +20,14 @@ const readerDepth = 10;
 export class WriteLoad {
   /** Descriptions of the wrong replies received so far. Only replies that a server crash cannot explain are listed. */
   readonly complaints: string[] = [];
-  readonly #ledger: WriteLedger;
+  readonly #ledger: AcknowledgedWriteLedger;
   readonly #round: number;
   readonly #clients: RawRespClient[] = [];
   #acknowledged = 0;
   #trigger: { readonly count: number; readonly run: () => void } | undefined;
   #running = true;
 
-  private constructor(ledger: WriteLedger, round: number) {
+  private constructor(ledger: AcknowledgedWriteLedger, round: number) {
     this.#ledger = ledger;
     this.#round = round;
   }
@@ -36,7 +36,7 @@ export class WriteLoad {
    * Connects to the server and starts the load. `round` is a number that identifies this load. It makes the written
    * values differ from those of other loads.
    */
-  static async start(port: number, ledger: WriteLedger, random: Random, round: number): Promise<WriteLoad> {
+  static async start(port: number, ledger: AcknowledgedWriteLedger, random: Random, round: number): Promise<WriteLoad> {
     const load = new WriteLoad(ledger, round);
     for (let n = 0; n <= writers; n++) load.#clients.push(await RawRespClient.connect(port));
     for (const [n, client] of load.#clients.entries()) {

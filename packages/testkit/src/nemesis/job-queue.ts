@@ -70,7 +70,7 @@ export const JOB_QUEUE_COMMAND_SETS: readonly JobQueueCommandSet[] = [
 /** With this padding, a few dozen jobs need pages. */
 const PADDING = ` ${'.'.repeat(100)}`;
 
-export class JobQueue {
+export class CheckedJobQueue {
   readonly style: JobQueueCommandSet;
   /** The number of calls of `push` and `take`. */
   calls = 0;

@@ -18,7 +18,7 @@ import type { Random } from '@torc/base/ports/random';
 import { replyToText, type Reply } from '../clients/reply-reader.ts';
 import { NemesisClient, type CallResult } from './client.ts';
 import { CounterHistory } from './counter-history.ts';
-import { KeyHistory, type ValuesSeenBeforeWrite, type ConsistencyAnomaly, type RecordedWrite } from './key-history.ts';
+import { KeyHistory, type ValuesReadBeforeWrite, type ConsistencyAnomaly, type RecordedWrite } from './key-history.ts';
 
 const LIVE_KEYS = 48;
 const MAX_OPERATIONS = 400;
@@ -241,7 +241,7 @@ export class NemesisLoad {
     history: KeyHistory,
     args: readonly string[],
     value: string | null,
-    basis?: ValuesSeenBeforeWrite,
+    basis?: ValuesReadBeforeWrite,
   ): Promise<boolean> {
     let write: RecordedWrite | undefined;
     const answer = await client.ask(args, () => {

@@ -1,14 +1,14 @@
 /** The result of a nemesis run, as data and as human-readable lines. */
 import { formatRecordedWrites } from './write-log.ts';
 import { formatEventLoopPause } from './faults/election-monitor.ts';
-import type { CommandResult, NemesisRing } from './faults/ring.ts';
-import type { FaultCount, FaultScheduler } from './faults/fault-scheduler.ts';
+import type { TorcCliCommandResult, NemesisRing } from './faults/ring.ts';
+import type { FaultInjectionCounts, FaultScheduler } from './faults/fault-scheduler.ts';
 import type { FinalKeyCheckCounts } from './final-check.ts';
 import { type AnomalyKind, isForbiddenAnomaly, type ConsistencyAnomaly } from './key-history.ts';
 import type { LargeCollectionCallStats, LargeCollectionLoad } from './large-load.ts';
 import type { NemesisLoad } from './load.ts';
 import type { LinearizabilityLoad } from './linearizability-load.ts';
-import type { QueueLoad } from './queue-load.ts';
+import type { JobQueueLoad } from './queue-load.ts';
 import type { LinearizabilityViolation } from './slot-history.ts';
 
 const MAX_LISTED = 20;
@@ -27,7 +27,7 @@ export interface NemesisReport {
    * `quorum`) and `reordered` (a write accepted without a leader took effect out of real-time order).
    */
   readonly findings: Readonly<Record<AnomalyKind, number>>;
-  readonly faults: Readonly<Record<string, FaultCount>>;
+  readonly faults: Readonly<Record<string, FaultInjectionCounts>>;
   /** The faults that cannot be injected on this machine, with the reason. */
   readonly impossible: Readonly<Record<string, string>>;
   /**
@@ -41,8 +41,8 @@ export interface NemesisReport {
   readonly answers: Readonly<Record<string, number>>;
   readonly slowestMs: number;
   /** The result of `torc converge`. Absent if an earlier step failed. */
-  readonly converge: CommandResult | undefined;
-  readonly verify: CommandResult | undefined;
+  readonly converge: TorcCliCommandResult | undefined;
+  readonly verify: TorcCliCommandResult | undefined;
   readonly keys: number;
   readonly versions: number;
   /**
@@ -62,7 +62,7 @@ export interface NemesisReport {
     readonly disorders: readonly string[];
   };
   /** Results of the job queues. `violations` describes the jobs that were lost or delivered twice. */
-  readonly jobs: QueueLoad['totals'] & { readonly violations: readonly string[] };
+  readonly jobs: JobQueueLoad['totals'] & { readonly violations: readonly string[] };
   /** Results of the large transactions, scripts and commands. */
   readonly large: {
     readonly calls: Readonly<Record<string, LargeCollectionCallStats>>;
@@ -88,8 +88,8 @@ export interface NemesisReport {
 /** The results of the final checks that follow the load. Checks after the first failed one have no result. */
 export interface FinalCheckResults {
   readonly failures: string[];
-  converge?: CommandResult;
-  verify?: CommandResult;
+  converge?: TorcCliCommandResult;
+  verify?: TorcCliCommandResult;
   unswept?: number;
   verdict?: FinalKeyCheckCounts;
   disorders: readonly LinearizabilityViolation[];
@@ -103,7 +103,7 @@ export interface NemesisRunState extends FinalCheckResults {
   readonly ring: NemesisRing;
   readonly load: NemesisLoad;
   readonly ordered: LinearizabilityLoad;
-  readonly queues: QueueLoad;
+  readonly queues: JobQueueLoad;
   readonly large: LargeCollectionLoad;
   readonly trouble: FaultScheduler;
 }
@@ -242,7 +242,7 @@ function rowsOf(report: NemesisReport): Row[] {
   ];
 }
 
-function commandText(result: CommandResult | undefined): string {
+function commandText(result: TorcCliCommandResult | undefined): string {
   if (result === undefined) return 'not run';
   return `${result.isOk ? '' : 'FAILED '}after ${result.seconds} s: ${result.output}`;
 }

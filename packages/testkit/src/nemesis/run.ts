@@ -19,7 +19,7 @@ import { LargeCollectionLoad, type LargeCollectionLoadOptions } from './large-lo
 import { NemesisLoad, SIBLING_VALUES_DB_NUMBER } from './load.ts';
 import { leaderExecutedCommandMix, strictConsistencyCommandMix } from './command-mixes.ts';
 import { checkLinearizability, LinearizabilityLoad } from './linearizability-load.ts';
-import { QueueLoad } from './queue-load.ts';
+import { JobQueueLoad } from './queue-load.ts';
 import { type FinalCheckResults, nemesisReport, type NemesisReport } from './report.ts';
 
 /**
@@ -67,7 +67,7 @@ interface RunParts {
   readonly random: SimRandom;
   readonly load: NemesisLoad;
   readonly ordered: LinearizabilityLoad;
-  readonly queues: QueueLoad;
+  readonly queues: JobQueueLoad;
   readonly large: LargeCollectionLoad;
   readonly trouble: FaultScheduler;
 }
@@ -99,7 +99,7 @@ export async function runNemesis(options: NemesisOptions): Promise<NemesisReport
     const trouble = new FaultScheduler(ring, random.fork('trouble'), { faults, longestMs, calmMs });
     const large = new LargeCollectionLoad(ring.ports, random.fork('large'), options.large);
     await large.create();
-    const cast = { ring, random, load, large, trouble, ordered: new LinearizabilityLoad(), queues: new QueueLoad() };
+    const cast = { ring, random, load, large, trouble, ordered: new LinearizabilityLoad(), queues: new JobQueueLoad() };
     const loadMs = await runLoadWithFaults(cast, options);
     const ending = await runFinalChecks(cast, options);
     const report = nemesisReport({ seed, impossible, loadMs, ...cast, ...ending });

@@ -4,7 +4,7 @@
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { composeNodeParts } from '@torc/node/compose';
-import { RecordOverwriter } from '@torc/node/store/record-overwriter';
+import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { EngineKey } from '@torc/storage/key';
 import { NodeRuntime } from '@torc/server/runtime';
 
@@ -15,7 +15,7 @@ export async function eraseKeyFromDisk(dataDirectory: string, key: string): Prom
     isStandalone: false,
   });
   engine.logRetention.retainFrom(() => 0);
-  new RecordOverwriter(engine).putAbsent(new EngineKey().pointAt(0, asciiBytes(key), 0, key.length));
+  new LocalRecordOverwriter(engine).putAbsent(new EngineKey().pointAt(0, asciiBytes(key), 0, key.length));
   await engine.close();
   await runtime.close();
 }

@@ -14,7 +14,11 @@ export function metricsAddress(torc: TorcProcess): string {
   return address;
 }
 
-export async function askMetricsServer(torc: TorcProcess, path: string, method: string = 'GET'): Promise<HttpReply> {
+export async function requestFromMetricsServer(
+  torc: TorcProcess,
+  path: string,
+  method: string = 'GET',
+): Promise<HttpReply> {
   const response = await fetch(`http://${metricsAddress(torc)}${path}`, { method });
   return { status: response.status, text: await response.text() };
 }
@@ -22,7 +26,7 @@ export async function askMetricsServer(torc: TorcProcess, path: string, method: 
 export async function scrape(torc: TorcProcess): Promise<string> {
   // The metrics server caches its response for 100 ms. Wait for that cache to expire, to get current values.
   await sleep(110);
-  const { status, text } = await askMetricsServer(torc, '/metrics');
+  const { status, text } = await requestFromMetricsServer(torc, '/metrics');
   if (status !== 200) throw new Error(`the scrape returned status ${status}: ${text}`);
   return text;
 }

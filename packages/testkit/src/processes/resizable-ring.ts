@@ -9,7 +9,7 @@ import { defaultShardingFlags } from './layout-flags.ts';
 import { TorcProcess } from './torc-process.ts';
 import { waitUntilJoined, fetchTorcProcessStatus } from './torc-ring.ts';
 import { until } from '../until.ts';
-import { ShellSandbox, type ShellResult } from './running-torc.ts';
+import { TorcShellSandbox, type ShellResult } from './running-torc.ts';
 
 const LIMIT_MS = 120_000;
 
@@ -22,7 +22,7 @@ export interface RingNode {
 export class ResizableRing implements AsyncDisposable {
   /** The members and the nodes that are waiting to join, oldest first. */
   nodes: readonly RingNode[] = [];
-  readonly place: ShellSandbox = new ShellSandbox();
+  readonly place: TorcShellSandbox = new TorcShellSandbox();
   readonly #flags: readonly string[];
   readonly #started: TorcProcess[] = [];
 

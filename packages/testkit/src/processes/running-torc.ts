@@ -28,7 +28,7 @@ export interface ShellResult {
 }
 
 /** A temporary folder in which shells have `torc` on their PATH. */
-export class ShellSandbox {
+export class TorcShellSandbox {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-cli-'));
   readonly #running: TorcCliProcess[] = [];
 

@@ -7,12 +7,12 @@ import { type LaunchCommand, launchCommandFor } from './launch.ts';
 const limitMs = 120_000;
 
 /** Asserts that the node exits with code 1, and returns its standard error. */
-export async function expectStartFailure(folder: string, ...flags: readonly string[]): Promise<string> {
-  return expectLaunchFailure(await launchCommandFor(folder, flags));
+export async function expectNodeStartFailure(folder: string, ...flags: readonly string[]): Promise<string> {
+  return expectLaunchCommandToFail(await launchCommandFor(folder, flags));
 }
 
-/** Like `expectStartFailure`, for any release. */
-export async function expectLaunchFailure({ file, args, cwd }: LaunchCommand): Promise<string> {
+/** Like `expectNodeStartFailure`, for any release. */
+export async function expectLaunchCommandToFail({ file, args, cwd }: LaunchCommand): Promise<string> {
   const child = spawn(file, args, { cwd, stdio: ['ignore', 'ignore', 'pipe'], timeout: limitMs });
   let said = '';
   child.stderr.on('data', (chunk: Buffer) => (said += chunk.toString('utf8')));

@@ -1,17 +1,17 @@
 /** Tests that the write ledger detects each kind of data loss, and reports no false positives. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { describeViolation, WriteLedger, type ValueOrNull } from '../../src/load/write-ledger.ts';
+import { describeViolation, AcknowledgedWriteLedger, type ValueOrNull } from '../../src/load/write-ledger.ts';
 
 /** A key with these writes, of which the first `acknowledged` were acknowledged. */
-function ledgerOf(writes: readonly ValueOrNull[], acknowledged: number): WriteLedger {
-  const ledger = new WriteLedger();
+function ledgerOf(writes: readonly ValueOrNull[], acknowledged: number): AcknowledgedWriteLedger {
+  const ledger = new AcknowledgedWriteLedger();
   const attempts = writes.map((value) => ledger.attempt('k', value));
   for (const attempt of attempts.slice(0, acknowledged)) ledger.acknowledge('k', attempt);
   return ledger;
 }
 
-describe('the durability checker (WriteLedger) detects', () => {
+describe('the durability checker (AcknowledgedWriteLedger) detects', () => {
   test('an acknowledged write that is missing after a restart', () => {
     assert.equal(ledgerOf(['a'], 1).recover('k', null)?.fault, 'lost');
     assert.equal(ledgerOf(['a', 'b'], 1).recover('k', null)?.fault, 'lost');
@@ -76,7 +76,7 @@ describe('the durability checker (WriteLedger) detects', () => {
   });
 });
 
-describe('the durability checker (WriteLedger) accepts', () => {
+describe('the durability checker (AcknowledgedWriteLedger) accepts', () => {
   test('the last acknowledged value, or that of any later unacknowledged write, after a restart', () => {
     for (const found of ['b', 'c', 'd', null]) {
       assert.equal(ledgerOf(['a', 'b', 'c', null, 'd'], 2).recover('k', found), undefined);
@@ -107,7 +107,7 @@ describe('the durability checker (WriteLedger) accepts', () => {
   });
 });
 
-describe('the durability checker (WriteLedger)', () => {
+describe('the durability checker (AcknowledgedWriteLedger)', () => {
   test('tracks the latest value and sequence number of each key', () => {
     const ledger = ledgerOf(['a', null], 0);
     assert.equal(ledger.latest('k'), null);

@@ -5,13 +5,13 @@ import { connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { freePorts } from '../../src/processes/free-ports.ts';
 import { until } from '../../src/until.ts';
-import { Proxy, OneWayLink } from '../../src/nemesis/faults/proxy.ts';
+import { Proxy, OneWayProxyLink } from '../../src/nemesis/faults/proxy.ts';
 
 const LIMIT_MS = 30_000;
 
 test('the proxy holds back data and EOF in a blocked direction until it is unblocked; the other one flows', async (t) => {
   const [own = 0, target = 0] = await freePorts(2);
-  const [forth, back] = [new OneWayLink(), new OneWayLink()];
+  const [forth, back] = [new OneWayProxyLink(), new OneWayProxyLink()];
   const proxy = new Proxy({ own, target }, forth, back);
   const server = createServer().listen(target, '127.0.0.1');
   t.after(() => {

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { Disk } from '@torc/base/ports/disk';
-import type { CallClock } from '@torc/client/api/call';
+import type { CallTimeoutClock } from '@torc/client/api/call';
 import { TorcError } from '@torc/client/api/errors';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
@@ -13,15 +13,15 @@ import { composeNode } from '@torc/node/compose';
 import { isInSyncWithMembers } from '@torc/node/admin/readiness';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
-import { CommandDriver } from '@torc/client/driver/command-driver';
+import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
 import { bucketNamed } from '../embedded/buckets.ts';
-import { createEmbeddedChannel, EmbeddedNode } from '../embedded/embedded-node.ts';
+import { createEmbeddedCommandChannel, EmbeddedNode } from '../embedded/embedded-node.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from '../embedded/listening.ts';
 
 export type NodeState = 'up' | 'stopped' | 'killed';
 
 /** @internal */
-export interface ClusterNodeParts {
+export interface ClusterNodeDeps {
   readonly name: string;
   readonly network: MemoryNetwork;
   /** The ports of the cluster's nodes that listen, by name. */
@@ -32,7 +32,7 @@ export interface ClusterNodeParts {
   readonly takeDisk: () => Promise<{ readonly disk: Disk; readonly release: () => void }>;
   readonly expected: Omit<EnrolOptions, 'node'>;
   readonly buckets: readonly Bucket[];
-  readonly clock: CallClock;
+  readonly clock: CallTimeoutClock;
   readonly storeOptions: StoreOptions;
 }
 
@@ -47,13 +47,13 @@ export class ClusterNode {
   readonly name: string;
   /** The store for the bucket `default` on this node. Calls fail with `closed` while the node is down. */
   readonly store: Store;
-  readonly #parts: ClusterNodeParts;
+  readonly #parts: ClusterNodeDeps;
   #state: NodeState = 'stopped';
   #running: Running | undefined;
   #turn: Promise<void> = Promise.resolve();
 
   /** @internal */
-  constructor(parts: ClusterNodeParts) {
+  constructor(parts: ClusterNodeDeps) {
     this.name = parts.name;
     this.#parts = parts;
     this.store = this.bucket('default');
@@ -66,8 +66,8 @@ export class ClusterNode {
   /** Returns the store for the named bucket on this node. */
   bucket(name: string): Store {
     const { buckets, clock, storeOptions } = this.#parts;
-    const channel = createEmbeddedChannel(bucketNamed(buckets, name).db, () => this.#requireRunning().embedded);
-    return new Store(new CommandDriver(channel, { freshId: () => randomBytes(8) }), clock, storeOptions);
+    const channel = createEmbeddedCommandChannel(bucketNamed(buckets, name).db, () => this.#requireRunning().embedded);
+    return new Store(new RedisCommandStoreDriver(channel, { freshId: () => randomBytes(8) }), clock, storeOptions);
   }
 
   /**

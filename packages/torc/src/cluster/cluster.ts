@@ -10,7 +10,7 @@ import { TorcError } from '@torc/client/api/errors';
 import type { Store } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import type { EnrolOptions } from '@torc/node/membership/enrol';
-import { initialDatabaseLayouts, pinnedLayoutConflict } from '@torc/node/membership/initial-database-layouts';
+import { initialDatabaseLayouts, pinnedDatabaseLayoutConflict } from '@torc/node/membership/initial-database-layouts';
 import { firstTopology } from '@torc/node/membership/first-topology';
 import { readTopology } from '@torc/node/membership/topology-file';
 import { sleep } from '@torc/node/time/sleep';
@@ -21,7 +21,7 @@ import { MemoryDisk } from '@torc/server/ports/disk-memory';
 import { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { resolveBucketOptions, type BucketOptions } from '../embedded/buckets.ts';
 import type { Listening } from '../embedded/listening.ts';
-import { ClusterNode, type ClusterNodeParts } from './cluster-node.ts';
+import { ClusterNode, type ClusterNodeDeps } from './cluster-node.ts';
 
 export interface ClusterOptions {
   /** Number of nodes, from 1 to 32. */
@@ -216,7 +216,7 @@ function expectedOf(
     if (options[option]?.some((db) => !buckets.some((bucket) => bucket.db === db)) === true)
       throw new TorcError('invalid', `the option ${option} must list database numbers from 0 to 15`);
   }
-  const conflict = pinnedLayoutConflict(options);
+  const conflict = pinnedDatabaseLayoutConflict(options);
   if (conflict !== undefined) throw new TorcError('invalid', conflict);
   const members = names.map((id, at) => {
     const dc = dcs[at % dcs.length] as string;
@@ -245,7 +245,7 @@ function storedTopologyIn(directory: string, names: readonly string[]): EnrolOpt
   return undefined;
 }
 
-function diskOf(directory: string | undefined, name: string): ClusterNodeParts['takeDisk'] {
+function diskOf(directory: string | undefined, name: string): ClusterNodeDeps['takeDisk'] {
   if (directory === undefined) {
     const disk = new MemoryDisk();
     return () => Promise.resolve({ disk, release: () => {} });

@@ -11,7 +11,7 @@ import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
 import { subscribeEmbedded } from '@torc/commands/embedded/embedded-subscriptions';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
-import type { NodeListener } from '@torc/node/node-parts';
+import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import type { EmbeddedServerOptions } from '@torc/server/embedded-server';
 import type { RespServer } from '@torc/server/resp/resp-server';
 import { ScriptThreads } from '@torc/server/scripts/script-threads';
@@ -19,7 +19,7 @@ import { toTorcError } from './failures.ts';
 
 type Reply = Awaited<ReturnType<CommandChannel['ask']>>;
 
-export class EmbeddedNode implements NodeListener {
+export class EmbeddedNode implements CommitLogBatchListener {
   readonly node: TorcNode;
   readonly #host: EmbeddedHost;
   readonly #commands: EmbeddedCommands;
@@ -198,7 +198,7 @@ function refusalOf(reply: Reply, call: PendingCall): TorcError | undefined {
  * Creates the `CommandChannel` through which a `Store` sends its requests to database `db` of an in-process node. The
  * callback `now` returns the running node, or throws the error `closed` while the node is down.
  */
-export function createEmbeddedChannel(
+export function createEmbeddedCommandChannel(
   db: number,
   now: () => EmbeddedNode,
   close = (): Promise<void> => Promise.resolve(),

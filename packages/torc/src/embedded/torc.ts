@@ -3,13 +3,13 @@ import { resolve } from 'node:path';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import { TorcError } from '@torc/client/api/errors';
 import { Refusal } from '@torc/base/errors';
-import { CommandDriver } from '@torc/client/driver/command-driver';
+import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
 import { composeNode } from '@torc/node/compose';
 import type { Bucket } from '@torc/node/bucket';
 import { MembershipError } from '@torc/node/membership/enrol';
 import { requireStandalone } from '@torc/server/directory/directory-check';
 import { NodeRuntime } from '@torc/server/runtime';
-import { createEmbeddedChannel, EmbeddedNode } from './embedded-node.ts';
+import { createEmbeddedCommandChannel, EmbeddedNode } from './embedded-node.ts';
 import { toTorcError } from './failures.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from './listening.ts';
 import { bucketNamed, resolveBucketOptions, type BucketOptions } from './buckets.ts';
@@ -52,7 +52,7 @@ export class Torc extends Store {
   private constructor(opened: Opened, bucket: Bucket) {
     const close = (): Promise<void> => (opened.closing ??= closeAll(opened));
     super(
-      new CommandDriver(createEmbeddedChannel(bucket.db, () => nodeOf(opened), close)),
+      new RedisCommandStoreDriver(createEmbeddedCommandChannel(bucket.db, () => nodeOf(opened), close)),
       opened.runtime.ports.clock,
       opened.options,
     );
@@ -95,7 +95,9 @@ export class Torc extends Store {
    */
   bucket(name: string): Store {
     const { runtime, options, buckets } = this.#opened;
-    const driver = new CommandDriver(createEmbeddedChannel(bucketNamed(buckets, name).db, () => nodeOf(this.#opened)));
+    const driver = new RedisCommandStoreDriver(
+      createEmbeddedCommandChannel(bucketNamed(buckets, name).db, () => nodeOf(this.#opened)),
+    );
     return new Store(driver, runtime.ports.clock, options);
   }
 

@@ -5,12 +5,12 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../../../../tools/root.ts';
-import { installOnce } from '@torc/testkit/install-once';
+import { installDependencyOnce } from '@torc/testkit/install-once';
 
 const LIMIT_MS = 600_000;
 const folder = join(root, 'build', 'schemas');
 const requirements = join(import.meta.dirname, 'requirements.txt');
-const skip = installOnce(folder, readFileSync(requirements, 'utf8'), install);
+const skip = installDependencyOnce(folder, readFileSync(requirements, 'utf8'), install);
 
 /** Installs the validators. Returns `false` on success, or the reason to skip the tests. */
 function install(): string | false {

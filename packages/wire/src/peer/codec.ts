@@ -9,7 +9,7 @@ import { assert } from '@torc/base/assert';
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
-import type { Field } from './fields.ts';
+import type { FieldCodec } from './fields.ts';
 import { opaqueMessageBodyCodec, MESSAGE_LAYOUTS } from './layouts.ts';
 import { requireLengthWithinPeerLimit } from './limits.ts';
 import type { PeerMessage } from './messages.ts';
@@ -23,11 +23,11 @@ export const REPLICATION_BODY_OFFSET: number = HEAD_BYTES + 4;
 
 /** Maps the number of a message kind to its name and layout. */
 const KINDS = new Map(
-  Object.entries(MESSAGE_LAYOUTS).map(([kind, [number, body]]) => [number, { kind, body: body as Field<object> }]),
+  Object.entries(MESSAGE_LAYOUTS).map(([kind, [number, body]]) => [number, { kind, body: body as FieldCodec<object> }]),
 );
 
-function bodyOf(kind: PeerMessage['kind']): Field<object> {
-  return MESSAGE_LAYOUTS[kind][1] as Field<object>;
+function bodyOf(kind: PeerMessage['kind']): FieldCodec<object> {
+  return MESSAGE_LAYOUTS[kind][1] as FieldCodec<object>;
 }
 
 /** The exact size of the encoded message. Limits are not checked. */

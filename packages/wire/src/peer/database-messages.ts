@@ -31,24 +31,24 @@ export interface DatabaseStatsReply extends Reply {
 }
 
 /** Sends the sender's record of database uses for the receiver to merge. It needs the protocol feature `uses`. */
-export interface MergeMultiSlotUsageRequest extends Request {
+export interface MergeMultiSlotCommandUsageRequest extends Request {
   readonly kind: 'merge-uses';
   readonly document: Uint8Array;
 }
 
 /** Confirms that the record was merged and is durable. */
-export interface MergeMultiSlotUsageReply extends Reply {
+export interface MergeMultiSlotCommandUsageReply extends Reply {
   readonly kind: 'uses-merged';
   /** The record after the merge. Present only if it differs from the one in the request. */
   readonly document?: Uint8Array;
 }
 
-export const DATABASE_LAYOUT_SWITCH_STEPS = ['check', 'drain', 'freeze', 'confirm'] as const;
+export const DATABASE_SHARD_LAYOUT_SWITCH_STEPS = ['check', 'drain', 'freeze', 'confirm'] as const;
 
 /** Sent only to nodes that advertise the protocol feature `layout-changes`. */
-export interface DatabaseLayoutSwitchRequest extends Request {
+export interface DatabaseShardLayoutSwitchRequest extends Request {
   readonly kind: 'prepare-switch';
-  readonly step: (typeof DATABASE_LAYOUT_SWITCH_STEPS)[number];
+  readonly step: (typeof DATABASE_SHARD_LAYOUT_SWITCH_STEPS)[number];
   /** The epoch of the topology that the receiver must use: u53. For `check`, a later one will do. */
   readonly epoch: number;
   readonly db: number;
@@ -56,7 +56,7 @@ export interface DatabaseLayoutSwitchRequest extends Request {
   readonly to: string;
 }
 
-export interface DatabaseLayoutSwitchReply extends Reply {
+export interface DatabaseShardLayoutSwitchReply extends Reply {
   readonly kind: 'switch-prepared';
   /** The reason why the sender has not completed the step, or an empty text. */
   readonly obstacle: string;

@@ -8,16 +8,16 @@ import { assert } from '@torc/base/assert';
 import type { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText } from '@torc/base/bytes';
-import { PEER_LIMITS, type PeerLimit, requireLengthWithinPeerLimit } from './limits.ts';
+import { PEER_LIMITS, type PeerLimitName, requireLengthWithinPeerLimit } from './limits.ts';
 
-export interface Field<T> {
+export interface FieldCodec<T> {
   /** Returns the exact number of bytes that `write` produces. */
   readonly bytes: (value: T) => number;
   readonly write: (writer: ByteWriter, value: T) => void;
   readonly read: (reader: ByteReader) => T;
 }
 
-function unsigned(type: 'u8' | 'u16' | 'u32' | 'u53', bytes: number): Field<number> {
+function unsigned(type: 'u8' | 'u16' | 'u32' | 'u53', bytes: number): FieldCodec<number> {
   const limit = 2 ** (8 * bytes);
   return {
     bytes: () => bytes,
@@ -30,11 +30,11 @@ function unsigned(type: 'u8' | 'u16' | 'u32' | 'u53', bytes: number): Field<numb
 }
 
 const u8 = unsigned('u8', 1);
-export const u16: Field<number> = unsigned('u16', 2);
-export const u32: Field<number> = unsigned('u32', 4);
-export const u53: Field<number> = unsigned('u53', 8);
+export const u16: FieldCodec<number> = unsigned('u16', 2);
+export const u32: FieldCodec<number> = unsigned('u32', 4);
+export const u53: FieldCodec<number> = unsigned('u53', 8);
 
-export function boundedCountField(count: Field<number>, limit: PeerLimit): Field<number> {
+export function boundedCountField(count: FieldCodec<number>, limit: PeerLimitName): FieldCodec<number> {
   return {
     bytes: count.bytes,
     write: (writer, value) => count.write(writer, requireLengthWithinPeerLimit(limit, value)),
@@ -43,7 +43,7 @@ export function boundedCountField(count: Field<number>, limit: PeerLimit): Field
 }
 
 /** Wraps a field with a condition that is checked on both writing and reading. */
-export function validatedField<T>(field: Field<T>, holds: (value: T) => boolean, problem: string): Field<T> {
+export function validatedField<T>(field: FieldCodec<T>, holds: (value: T) => boolean, problem: string): FieldCodec<T> {
   return {
     bytes: field.bytes,
     write(writer, value) {
@@ -59,7 +59,7 @@ export function validatedField<T>(field: Field<T>, holds: (value: T) => boolean,
 }
 
 /** Returns the codec of a one-byte enumeration. A value is encoded as its index in `choices` plus `first`. */
-export function oneOf<T>(choices: readonly T[], what: string, first = 1): Field<T> {
+export function oneOf<T>(choices: readonly T[], what: string, first = 1): FieldCodec<T> {
   return {
     bytes: () => 1,
     write(writer, value) {
@@ -70,10 +70,10 @@ export function oneOf<T>(choices: readonly T[], what: string, first = 1): Field<
   };
 }
 
-export const booleanField: Field<boolean> = oneOf([false, true], 'flags', 0);
+export const booleanField: FieldCodec<boolean> = oneOf([false, true], 'flags', 0);
 
 /** A u32 length, then the bytes. Reading returns a view, not a copy. */
-export function blob(limit: PeerLimit): Field<Uint8Array> {
+export function blob(limit: PeerLimitName): FieldCodec<Uint8Array> {
   return {
     bytes: (value) => 4 + value.length,
     write(writer, value) {
@@ -87,7 +87,7 @@ export function blob(limit: PeerLimit): Field<Uint8Array> {
 /**
  * A length, then printable ASCII. The writer truncates the text at the limit and replaces other characters with `?`.
  */
-function printable(length: Field<number>, limit: PeerLimit): Field<string> {
+function printable(length: FieldCodec<number>, limit: PeerLimitName): FieldCodec<string> {
   return {
     bytes: (value) => length.bytes(0) + Math.min(value.length, PEER_LIMITS[limit]),
     write(writer, value) {
@@ -104,20 +104,20 @@ function printable(length: Field<number>, limit: PeerLimit): Field<string> {
   };
 }
 
-export const text: Field<string> = printable(u16, 'textBytes');
+export const text: FieldCodec<string> = printable(u16, 'textBytes');
 
 /**
  * The codec of a short ASCII identifier for programs to interpret. An invalid one is an error, whereas the `text` codec
  * would truncate or alter it.
  */
-export const asciiIdentifier: Field<string> = validatedField(
+export const asciiIdentifier: FieldCodec<string> = validatedField(
   printable(u8, 'codeBytes'),
   (value) => value.length <= PEER_LIMITS.codeBytes && /^[ -~]+$/.test(value),
   'in a peer message, a code is empty, too long or not printable ASCII',
 );
 
 /** Returns the codec of an optional field: a presence flag, followed by the value if it is present. */
-export function optional<T>(field: Field<T>): Field<T | undefined> {
+export function optional<T>(field: FieldCodec<T>): FieldCodec<T | undefined> {
   return {
     bytes: (value) => 1 + (value === undefined ? 0 : field.bytes(value)),
     write(writer, value) {
@@ -129,7 +129,7 @@ export function optional<T>(field: Field<T>): Field<T | undefined> {
 }
 
 /** A u16 count, then the items. */
-export function list<T>(item: Field<T>, limit: PeerLimit): Field<readonly T[]> {
+export function list<T>(item: FieldCodec<T>, limit: PeerLimitName): FieldCodec<readonly T[]> {
   return {
     bytes: (items) => items.reduce((sum, one) => sum + item.bytes(one), 2),
     write(writer, items) {
@@ -142,7 +142,7 @@ export function list<T>(item: Field<T>, limit: PeerLimit): Field<readonly T[]> {
 }
 
 /** A sequence of fields in the listed order. Absent optional fields are omitted from the decoded object. */
-export function struct<T>(fields: NoInfer<{ readonly [K in keyof Required<T>]: Field<T[K]> }>): Field<T> {
+export function struct<T>(fields: NoInfer<{ readonly [K in keyof Required<T>]: FieldCodec<T[K]> }>): FieldCodec<T> {
   const names = Object.keys(fields) as (keyof T)[];
   return {
     bytes: (value) => names.reduce((sum, name) => sum + fields[name].bytes(value[name]), 0),

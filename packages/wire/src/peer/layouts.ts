@@ -1,10 +1,10 @@
 /** The layout of each kind of message after the common header. See `docs/internals/protocols/peer-messages.md`. */
-import { type NodeDatabaseStats, DATABASE_LAYOUT_SWITCH_STEPS } from './database-messages.ts';
+import { type NodeDatabaseStats, DATABASE_SHARD_LAYOUT_SWITCH_STEPS } from './database-messages.ts';
 import {
   blob,
   validatedField,
   asciiIdentifier,
-  type Field,
+  type FieldCodec,
   booleanField,
   boundedCountField,
   list,
@@ -22,7 +22,7 @@ import {
   type PeerMessage,
   type RingPositionRange,
   type PartitionReplicaReference,
-  type BootCountAndId,
+  type NodeBootCountAndBootId,
 } from './messages.ts';
 import { type ReplicaPlacementVersion, DISK_SPACE_LEVELS, type PartitionReplicaStatus } from './move-messages.ts';
 import { TOPIC_KINDS } from './pubsub-messages.ts';
@@ -38,7 +38,7 @@ const reply = { id: u32 };
 const key = blob('keyBytes');
 const document = blob('documentBytes');
 const start = { boot: u53, bootId: u32 };
-const otherStart = optional(struct<BootCountAndId>(start));
+const otherStart = optional(struct<NodeBootCountAndBootId>(start));
 const change = oneOf(['rebuilding', 'filled'] as const, 'replica change');
 const replicas = list(
   struct<PartitionReplicaReference>({ placementClass: asciiIdentifier, partition: u16, placement: u32 }),
@@ -97,7 +97,7 @@ const reached = list(struct<ReplicaPlacementVersion>({ partition: u32, placement
  * topology and the flag that says whether the topology is present. The generic `struct` codec cannot express that
  * layout, because it always puts an optional field directly after its presence flag.
  */
-function refusal(): Field<Body<'refused'>> {
+function refusal(): FieldCodec<Body<'refused'>> {
   type Head = Omit<Body<'refused'>, 'topology'> & { readonly hasTopology: boolean };
   const head = struct<Head>({
     ...reply,
@@ -125,7 +125,7 @@ const payload = blob('messageBytes');
  * The codec for messages whose only field is an opaque byte array. These messages carry every replicated write and
  * every forwarded command, so the codec is written by hand, which is faster than the generic `struct` codec.
  */
-export const opaqueMessageBodyCodec: Field<Body<'lead'>> = {
+export const opaqueMessageBodyCodec: FieldCodec<Body<'lead'>> = {
   bytes: ({ body }) => payload.bytes(body),
   write: (writer, { body }) => payload.write(writer, body),
   read: (reader) => ({ body: payload.read(reader) }),
@@ -135,7 +135,7 @@ export const opaqueMessageBodyCodec: Field<Body<'lead'>> = {
  * Maps each message kind to its numeric code on the wire and its field layout. The codes 1 to 4, 6, 7 and 11 to 13 were
  * used by earlier releases and must not be reused.
  */
-export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: Field<Body<K>>] } = {
+export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, body: FieldCodec<Body<K>>] } = {
   refused: [5, refusal()],
   'want-topology': [8, struct({ epoch: u53 })],
   topology: [9, struct({ document })],
@@ -200,7 +200,13 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   databases: [75, struct({ ...reply, epoch: u53, hints: u53, hasStagedCopy: booleanField, storeId: u53, stored })],
   'prepare-switch': [
     76,
-    struct({ ...request, step: oneOf(DATABASE_LAYOUT_SWITCH_STEPS, 'step'), epoch: u53, db: u16, to: asciiIdentifier }),
+    struct({
+      ...request,
+      step: oneOf(DATABASE_SHARD_LAYOUT_SWITCH_STEPS, 'step'),
+      epoch: u53,
+      db: u16,
+      to: asciiIdentifier,
+    }),
   ],
   'switch-prepared': [77, struct({ ...reply, obstacle: text, led: list(u32, 'switchedPartitions') })],
 };

@@ -41,13 +41,13 @@ export const PEER_LIMITS: PeerLimits = {
   switchedPartitions: 32_768,
 };
 
-export type PeerLimit = keyof PeerLimits;
+export type PeerLimitName = keyof PeerLimits;
 
 /**
  * Checks `length` against the named limit. Returns `length` if it is within the limit, and otherwise throws a
  * `CodecError`.
  */
-export function requireLengthWithinPeerLimit(limit: PeerLimit, length: number): number {
+export function requireLengthWithinPeerLimit(limit: PeerLimitName, length: number): number {
   if (length <= PEER_LIMITS[limit]) return length;
   throw new CodecError(`a peer message exceeds the limit ${limit}: ${length}, maximum ${PEER_LIMITS[limit]}`);
 }

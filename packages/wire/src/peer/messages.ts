@@ -12,10 +12,10 @@
 import type {
   DatabaseStatsRequest,
   DatabaseStatsReply,
-  MergeMultiSlotUsageRequest,
-  DatabaseLayoutSwitchRequest,
-  DatabaseLayoutSwitchReply,
-  MergeMultiSlotUsageReply,
+  MergeMultiSlotCommandUsageRequest,
+  DatabaseShardLayoutSwitchRequest,
+  DatabaseShardLayoutSwitchReply,
+  MergeMultiSlotCommandUsageReply,
 } from './database-messages.ts';
 import type { Reply, Request, MessageHeader } from './envelope.ts';
 import type { LoadBalancingMessage } from './load-messages.ts';
@@ -159,7 +159,7 @@ export interface HeartbeatMessage extends MessageHeader {
  * A stall warning: the sender may be silent for a while because of a long event-loop turn. Sent only to nodes that
  * advertise the protocol feature `busy-notices`.
  */
-export interface EventLoopBusyNoticeMessage extends MessageHeader {
+export interface StallWarningMessage extends MessageHeader {
   readonly kind: 'busy';
   /** Counts the sender's warnings since its start, from 1: u53. A warning replaces those with lower numbers. */
   readonly sequence: number;
@@ -188,7 +188,7 @@ export interface GossipEnvelope extends MessageHeader {
   readonly body: Uint8Array;
 }
 
-export interface BootCountAndId {
+export interface NodeBootCountAndBootId {
   /** The node's boot count (u53): how many times it had been started from its data directory, as of this startup. */
   readonly boot: number;
   /**
@@ -202,14 +202,14 @@ export interface BootCountAndId {
  * Announces that the sender has started. The receiver records each startup, so that it can later detect whether the
  * sender's disk was wiped or restored from an old copy.
  */
-export interface AnnounceNodeBootRequest extends Request, BootCountAndId {
+export interface AnnounceNodeBootRequest extends Request, NodeBootCountAndBootId {
   readonly kind: 'greet';
   /**
    * The sender's previous startup, as the receiver has it on record. By setting this field, the sender confirms that
    * its own disk also has a record of that startup. The receiver then knows that the sender's disk was not wiped or
    * restored from an old copy.
    */
-  readonly after?: BootCountAndId;
+  readonly after?: NodeBootCountAndBootId;
 }
 
 /**
@@ -227,7 +227,7 @@ export interface AnnounceNodeBootReply extends Reply {
    * has this startup on record, but the request did not mention it. In that case, the replying node has not recorded
    * the new startup.
    */
-  readonly knows?: BootCountAndId;
+  readonly knows?: NodeBootCountAndBootId;
 }
 
 export interface PartitionReplicaReference {
@@ -310,7 +310,7 @@ export type PeerMessage =
   | TopologyRequest
   | TopologyMessage
   | HeartbeatMessage
-  | EventLoopBusyNoticeMessage
+  | StallWarningMessage
   | GossipEnvelope
   | ListKeysRequest
   | ListKeysByTypeRequest
@@ -336,12 +336,12 @@ export type PeerMessage =
   | WallTimeReply
   | DrainStatusRequest
   | DrainStatusReply
-  | MergeMultiSlotUsageRequest
-  | MergeMultiSlotUsageReply
+  | MergeMultiSlotCommandUsageRequest
+  | MergeMultiSlotCommandUsageReply
   | DatabaseStatsRequest
   | DatabaseStatsReply
-  | DatabaseLayoutSwitchRequest
-  | DatabaseLayoutSwitchReply
+  | DatabaseShardLayoutSwitchRequest
+  | DatabaseShardLayoutSwitchReply
   | DashboardReportRequest
   | DashboardReportReply
   | ReplicationEnvelope

@@ -31,7 +31,7 @@ const LOWER_CASE = 0x2020;
 /** The look-ahead parser stops when a RESP length field has this many digits or more. */
 const MAX_DIGITS = 7;
 
-export class LookAheadParser {
+export class PipelineLookAheadParser {
   /** Start and end offsets of each command's key. */
   readonly starts: Int32Array = new Int32Array(MAX_LOOK_AHEAD_COMMANDS);
   readonly ends: Int32Array = new Int32Array(MAX_LOOK_AHEAD_COMMANDS);

@@ -7,7 +7,7 @@
  */
 import type { ByteRange } from '@torc/base/byte-range';
 import { asciiBytes, copyBytes, copyBetweenDataViews, freeBufferNow, dataViewOf } from '@torc/base/bytes';
-import { allocateSlabRange } from '@torc/base/slab';
+import { allocateSlabByteRange } from '@torc/base/slab';
 
 /** Initial size. It is small because ten thousand mostly idle connections each have a buffer. */
 const FIRST_BYTES = 2 * 1024;
@@ -315,7 +315,7 @@ export class ReplyBuffer {
    * short-term use only.
    */
   copyFrom(start: number, extraBytes = 0): ByteRange {
-    const copy = allocateSlabRange(this.end - start + extraBytes);
+    const copy = allocateSlabByteRange(this.end - start + extraBytes);
     copyBetweenDataViews(this.#dataView(), start, this.end, copy.words, copy.start);
     return copy;
   }

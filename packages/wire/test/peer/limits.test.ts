@@ -9,7 +9,7 @@ import { InvariantError } from '@torc/base/assert';
 import { writeU16, writeU32 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { decodeMessage } from '@torc/wire/peer/codec';
-import { PEER_LIMITS, type PeerLimit } from '@torc/wire/peer/limits';
+import { PEER_LIMITS, type PeerLimitName } from '@torc/wire/peer/limits';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import { encodeMessage } from './encode.ts';
 import { EXAMPLES } from './examples.ts';
@@ -21,7 +21,7 @@ const REPLY = { stamp: 1, id: 2 };
 /**
  * Each byte field with a four-byte length: its name, its limit, and a builder of a message with no other long field.
  */
-const BLOBS: readonly (readonly [string, PeerLimit, (field: Uint8Array) => PeerMessage])[] = [
+const BLOBS: readonly (readonly [string, PeerLimitName, (field: Uint8Array) => PeerMessage])[] = [
   ['fetch.key', 'keyBytes', (key) => ({ kind: 'fetch', ...REQUEST, bucket: 5, key })],
   ['fetched.record', 'recordBytes', (record) => ({ kind: 'fetched', ...REPLY, record })],
   [

@@ -5,7 +5,7 @@
  */
 import assert from 'node:assert/strict';
 import { PROTOCOL_ERROR, COMMAND_READY, NEED_MORE, RespDecoder } from '@torc/wire/resp/decoder';
-import { LookAheadParser } from '@torc/wire/resp/look-ahead-parser';
+import { PipelineLookAheadParser } from '@torc/wire/resp/look-ahead-parser';
 import { DEFAULT_RESP_LIMITS, type RespLimits } from '@torc/wire/resp/limits';
 
 /** The byte that overwrites released chunks. A line feed is the most disruptive choice, because it ends lines. */
@@ -27,7 +27,7 @@ export interface FeedOptions {
   /** Whether to rewind this command and decode it again. With `later`, the decoder's `keep` is called in between. */
   readonly rewinds?: (command: number) => 'not' | 'at once' | 'later';
   /**
-   * Whether to look ahead before this command. With `elsewhere, too`, the `LookAheadParser` then scans another
+   * Whether to look ahead before this command. With `elsewhere, too`, the `PipelineLookAheadParser` then scans another
    * connection's input.
    */
   readonly scouts?: (command: number) => 'not' | 'here' | 'elsewhere, too';
@@ -36,7 +36,7 @@ export interface FeedOptions {
 const ELSEWHERE = bytesOf(respArrayOf('SET', 'other', 'x').repeat(3));
 
 /** Shared by all decoders, as in the server. */
-const scout = new LookAheadParser();
+const scout = new PipelineLookAheadParser();
 
 /** Feeds `input`, split at the ascending offsets `cuts`. Equal offsets give empty chunks. Stops at a protocol error. */
 export function feedAll(input: Uint8Array, cuts: readonly number[], feeding: FeedOptions = {}): FeedResult {

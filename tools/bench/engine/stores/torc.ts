@@ -10,9 +10,9 @@
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { composeNode } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
-import type { NodeListener } from '@torc/node/node-parts';
+import type { CommitLogBatchListener } from '@torc/node/node-parts';
 import type { ScanResumePoint } from '@torc/node/store/record-walk';
-import { ValueVersionToWrite, ReadView } from '@torc/node/store/views';
+import { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/views';
 import { SystemClock } from '@torc/server/ports/clock-system';
 import { NativeCompressor } from '@torc/server/ports/compressor-native';
 import { DirectoryLock } from '@torc/server/directory/directory-lock';
@@ -71,7 +71,7 @@ export async function openTorc(options: OpenOptions): Promise<BenchStore> {
 }
 
 /** Lets writes wait until their log batch is durable. All writes of one batch share one promise. */
-class Durability implements NodeListener {
+class Durability implements CommitLogBatchListener {
   #done = 0;
   #waiting: { readonly batch: number; readonly promise: Promise<void>; readonly resolve: () => void }[] = [];
 
@@ -120,7 +120,7 @@ class TorcStore implements BenchStore {
   readonly #key = new Uint8Array(keyBytes);
   readonly #value: Uint8Array;
   readonly #next = new ValueVersionToWrite();
-  readonly #view = new ReadView();
+  readonly #view = new KeyReadResultView();
   /**
    * The index of the key that the callbacks `#getOne` and `#writeOne` operate on. Passing it in a field avoids
    * allocating a closure per operation.

@@ -12,7 +12,7 @@ import { ImportError } from '../import-error.ts';
 import { onInterrupt } from '../on-interrupt.ts';
 import type { ReplicationLink } from '../source/replication-link.ts';
 import { infoField, type SourceServer, SourceConnectionError } from '../source/server-connection.ts';
-import { ChangeApplier, type ChangeApplierDependencies } from './change-applier.ts';
+import { SourceChangeApplier, type SourceChangeApplierDependencies } from './source-change-applier.ts';
 import { sweepExpired } from './expiry-sweep.ts';
 import { SourceControlConnection, retryUntilConnected } from './source-control-connection.ts';
 
@@ -26,7 +26,7 @@ export class SourceFollower {
   readonly line: LiveStatusLine = new LiveStatusLine(() => this.#statusText());
   readonly #link: ReplicationLink;
   readonly #map: DatabaseMap;
-  readonly #applier: ChangeApplier;
+  readonly #applier: SourceChangeApplier;
   readonly #dumpConnection: SourceControlConnection;
   readonly #pollConnection: SourceControlConnection;
   /** The target has all commands up to this offset. */
@@ -39,12 +39,12 @@ export class SourceFollower {
   #isOver = false;
 
   /** The link has delivered its snapshot. */
-  constructor(server: SourceServer, link: ReplicationLink, to: ChangeApplierDependencies) {
+  constructor(server: SourceServer, link: ReplicationLink, to: SourceChangeApplierDependencies) {
     this.#link = link;
     this.#map = to.map;
     this.#dumpConnection = new SourceControlConnection(server);
     this.#pollConnection = new SourceControlConnection(server);
-    this.#applier = new ChangeApplier(to, this.#dumpConnection, link.rdbHeader, link.db);
+    this.#applier = new SourceChangeApplier(to, this.#dumpConnection, link.rdbHeader, link.db);
     this.#appliedOffset = link.offset;
     this.#sourceOffset = link.offset;
   }

@@ -32,7 +32,12 @@
  *     last piece is acknowledged.
  */
 import { assert } from '@torc/base/assert';
-import { type Changes, type RecordPageForKeyList, type EncodedKeys, byteRangeOfChanges } from '../changes.ts';
+import {
+  type EncodedRecordChanges,
+  type RecordPageForKeyList,
+  type EncodedKeys,
+  byteRangeOfChanges,
+} from '../changes.ts';
 import { REPLICATION_LIMITS } from '../codec/limits.ts';
 import { isCommitted } from '../leader/commits.ts';
 import { ALL_RANGES_DIFFER, type ProtocolContext } from '../protocol-context.ts';
@@ -384,7 +389,7 @@ export class CatchUpSender implements CatchUpDriver {
     stream: OutgoingStream,
     { partition, replica, term }: LeaderState,
     since: LogPosition,
-    changes: Changes,
+    changes: EncodedRecordChanges,
     isOld: boolean,
   ): void {
     const { requests } = replica;

@@ -8,7 +8,7 @@
  *    keys after the SSTables.
  * 3. If too many keys change, the leader finds them by comparing the two replicas instead.
  */
-import type { EncodedKeys, TableTransfer } from '../changes.ts';
+import type { EncodedKeys, SstableTransfer } from '../changes.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { RecordsToSendAfterSnapshot } from '../leader/outgoing-stream.ts';
@@ -24,14 +24,14 @@ const MAX_KEYS_BYTES = 1024 * 1024;
 export class SnapshotTransferTracker {
   readonly #context: ProtocolContext;
   readonly #state: LeaderState;
-  readonly #transfer: TableTransfer;
+  readonly #transfer: SstableTransfer;
   /** The changed keys, or `undefined` if some of them could not be tracked. */
   #keys: EncodedKeys[] | undefined = [];
   #keysBytes = 0;
   /** The log position up to which changed keys have been recorded. */
   #noted: LogPosition;
 
-  constructor(context: ProtocolContext, state: LeaderState, transfer: TableTransfer) {
+  constructor(context: ProtocolContext, state: LeaderState, transfer: SstableTransfer) {
     this.#context = context;
     this.#state = state;
     this.#transfer = transfer;

@@ -4,19 +4,24 @@
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { readU32, writeU32 } from '@torc/base/bytes';
-import { type ChangesByteRange, type Changes, changesInByteRange, byteRangeOfChanges } from '../changes.ts';
+import {
+  type ChangesByteRange,
+  type EncodedRecordChanges,
+  changesInByteRange,
+  byteRangeOfChanges,
+} from '../changes.ts';
 
 export interface PackedLogEntries {
   /** Two u32 per entry: its partition, and the end offset of its changes. */
   readonly index: Uint8Array;
   /** The changes of all entries, concatenated. */
-  readonly changes: Changes;
+  readonly changes: EncodedRecordChanges;
 }
 
 /** The changes of one command. */
 export interface Entry {
   readonly partition: number;
-  readonly changes: Changes;
+  readonly changes: EncodedRecordChanges;
 }
 
 export const PACKED_INDEX_BYTES_PER_ENTRY = 8;

@@ -2,14 +2,14 @@
  * Estimates the size of the items in replication messages. Splits election messages, hints and acknowledgements that
  * would exceed the message size limit.
  */
-import type { Changes, EncodedKeys } from '../changes.ts';
+import type { EncodedRecordChanges, EncodedKeys } from '../changes.ts';
 import type { SavedReply, LoggedRequest } from '../messages.ts';
 
 /** Estimated size of a decoded item, without its payload. */
 export const MESSAGE_ITEM_OVERHEAD_BYTES = 100;
 
 interface Item {
-  readonly changes?: Changes;
+  readonly changes?: EncodedRecordChanges;
   readonly reply?: SavedReply;
   readonly requests?: readonly LoggedRequest[];
   readonly inventory?: { readonly tail: EncodedKeys } | undefined;

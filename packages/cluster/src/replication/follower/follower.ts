@@ -16,7 +16,7 @@
 import { assert } from '@torc/base/assert';
 import { readU32, dataViewOf } from '@torc/base/bytes';
 import { Backlog } from '../backlog.ts';
-import type { Changes } from '../changes.ts';
+import type { EncodedRecordChanges } from '../changes.ts';
 import type { ProtocolContext } from '../protocol-context.ts';
 import { type Entry, PACKED_INDEX_BYTES_PER_ENTRY, packEntries, unpackEntries } from '../codec/entries.ts';
 import { IncomingStream, NO_STORAGE_BATCH_NUMBER } from './incoming-stream.ts';
@@ -325,7 +325,12 @@ export class Follower {
     else this.#putOrStage(partition, changes, at, role.copying?.staged);
   }
 
-  #putOrStage(partition: number, changes: Changes, at: LogPosition, staged: Changes[] | undefined): void {
+  #putOrStage(
+    partition: number,
+    changes: EncodedRecordChanges,
+    at: LogPosition,
+    staged: EncodedRecordChanges[] | undefined,
+  ): void {
     if (changes.length === 0) return;
     if (staged === undefined) this.#context.store.put(partition, changes, at);
     else staged.push(changes.slice());

@@ -548,14 +548,9 @@ export class Leader {
     if (compareTerms(term, state.term) > 0) return this.stepDown(state.replica);
     // The follower's rejection is stale if it was sent before the follower received the catch-up message, or the latest
     // chunk of a full copy. Ignore it in that case.
-    if (
-      (progress.phase === 'replicating' ||
-        progress.phase === 'sending-pieces' ||
-        progress.phase === 'sending-tables') &&
-      progress.number > acked
-    )
-      return;
-    if (progress.phase === 'catching-up' || progress.phase === 'needs-probe') return;
+    const { phase } = progress;
+    const isSending = phase === 'replicating' || phase === 'sending-pieces' || phase === 'sending-tables';
+    if ((isSending && progress.number > acked) || phase === 'catching-up' || phase === 'needs-probe') return;
     // Wait before asking this follower for its state again. While the two nodes disagree on the replica set, it rejects
     // every such probe, and retrying at once would cause a busy loop.
     stream.setProgress(partition, {

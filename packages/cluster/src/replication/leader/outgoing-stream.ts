@@ -11,7 +11,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
-import type { ChangesByteRange, ReplicaComparison, ReplicaToMergeIntoLeader, EncodedKeys } from '../changes.ts';
+import type { ChangesByteRange, RunningReplicaComparison, ReplicaToMergeIntoLeader, EncodedKeys } from '../changes.ts';
 import { EntriesWriter } from '../codec/entries.ts';
 import type { ReplicationStreamId } from '../persisted-state.ts';
 import type {
@@ -29,7 +29,7 @@ import type { Term } from '../term.ts';
 /** The records that remain to be sent after the table files have been transferred. */
 export interface RecordsToSendAfterSnapshot {
   readonly tail: EncodedKeys[];
-  readonly comparison: ReplicaComparison | undefined;
+  readonly comparison: RunningReplicaComparison | undefined;
 }
 
 export type FollowerProgress =
@@ -90,7 +90,7 @@ export type FollowerProgress =
        * The comparison of the two replicas, which selects the key ranges to send. Undefined until the follower has
        * started to receive this partition's log entries.
        */
-      readonly comparison: ReplicaComparison | undefined;
+      readonly comparison: RunningReplicaComparison | undefined;
       /**
        * The follower's report of its replica's state, set only if that replica is complete. With the report, the leader
        * can send just the changed keys instead of comparing the two replicas.

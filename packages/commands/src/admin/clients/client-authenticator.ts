@@ -12,7 +12,7 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import { TOPIC_KINDS } from '@torc/wire/peer/pubsub-messages';
 import { AclLog, type DenialReason } from '../../acl/acl-log.ts';
 import { LoginDelays } from '../../acl/login-delays.ts';
-import type { AclAccount } from '../../acl/rights.ts';
+import type { AclUserWithRights } from '../../acl/rights.ts';
 import type { UserStore } from '../../acl/user-store.ts';
 import { DEFAULT_USER } from '../../acl/user.ts';
 import type { Session } from '../../session.ts';
@@ -142,12 +142,12 @@ export class ClientAuthenticator<Store extends UserStore = UserStore> {
     if (!this.#changing.has(session)) this.clients.kill(session.id);
   }
 
-  #passwordlessDefault(): AclAccount | undefined {
+  #passwordlessDefault(): AclUserWithRights | undefined {
     const { isOn, isNopass } = this.users.default.user;
     return isOn && isNopass ? this.users.default : undefined;
   }
 
-  #setAccount(session: Session, account: AclAccount | undefined): void {
+  #setAccount(session: Session, account: AclUserWithRights | undefined): void {
     session.account = account;
     session.needsAclCheck = account?.rights.isUnlimited !== true;
     if (account !== undefined) this.#cancelDeadline(session);
@@ -159,7 +159,7 @@ export class ClientAuthenticator<Store extends UserStore = UserStore> {
   }
 }
 
-function mayKeepSubscriptions({ subscriber }: Session, { rights }: AclAccount): boolean {
+function mayKeepSubscriptions({ subscriber }: Session, { rights }: AclUserWithRights): boolean {
   if (subscriber === undefined || rights.isUnlimited) return true;
   return TOPIC_KINDS.every((kind) =>
     [...subscriber.topics[kind]].every((name) => rights.hasChannel({ name, isPattern: kind === 'pattern' })),

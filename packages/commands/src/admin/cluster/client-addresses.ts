@@ -2,7 +2,7 @@
 import type { MemberAddress, Endpoint } from '@torc/base/address';
 import type { Session } from '../../session.ts';
 import type { AdminRingAccess } from '../admin-ring.ts';
-import type { AdminCall, AdminServer } from '../admin-server.ts';
+import type { AdminCall, AdminCommandServices } from '../admin-server.ts';
 
 type Client = Pick<AdminCall, 'server' | 'session'>;
 
@@ -11,13 +11,17 @@ export function withTlsPortsIfClientUsesTls(client: Client, host: AdminRingAcces
   if (!client.server.localEndpointOf(client.session.id).isTls) return host;
   const placeOf = (node: string): MemberAddress | undefined => {
     const place = host.placeOf(node);
-    return place && { ...place, respPort: memberEndpointFor(client, host, place).port };
+    return place && { ...place, respPort: memberEndpointForClient(client, host, place).port };
   };
   return { ...host, placeOf };
 }
 
 /** The address at which the client can reach a member. */
-export function memberEndpointFor({ server, session }: Client, host: AdminRingAccess, member: MemberAddress): Endpoint {
+export function memberEndpointForClient(
+  { server, session }: Client,
+  host: AdminRingAccess,
+  member: MemberAddress,
+): Endpoint {
   const own = host.placeOf(host.ring.nameOf(host.ring.actor));
   if (own?.tlsPort === undefined || !server.localEndpointOf(session.id).isTls) {
     return { host: member.host, port: member.respPort };
@@ -40,10 +44,10 @@ export function advertisedStandaloneAddress({ server, session }: Client): Endpoi
  * The TLS port that a standalone node reports. If TLS has replaced the plain port, this is the port given with
  * `--advertise`, if any.
  */
-export function standaloneTlsPort({ advertised, port, tlsPort }: AdminServer): number | undefined {
+export function standaloneTlsPort({ advertised, port, tlsPort }: AdminCommandServices): number | undefined {
   return tlsPort === port ? (advertised?.respPort ?? port) : tlsPort;
 }
 
-export function isNodeRedis({ libraryName }: Session): boolean {
+export function usesNodeRedisLibrary({ libraryName }: Session): boolean {
   return libraryName.startsWith('node-redis');
 }

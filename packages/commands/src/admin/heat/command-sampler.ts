@@ -28,7 +28,7 @@ const TUNING_INTERVAL = { samples: 64, ms: 1000 };
  * Completes the measurement of a sampled command once its reply is ready. `batch` is the write batch that must commit
  * before the reply can be sent.
  */
-export type SampledCommandDoneCallback = (tookUs: number, replyBytes: number, batch: number) => void;
+export type FinishCommandSampleCallback = (tookUs: number, replyBytes: number, batch: number) => void;
 
 export class CommandSampler {
   readonly meter: HeatMeter;
@@ -57,7 +57,7 @@ export class CommandSampler {
     this.meter = new HeatMeter(this.#sampledMs);
   }
 
-  sample(command: Command, call: Call): SampledCommandDoneCallback {
+  sample(command: Command, call: Call): FinishCommandSampleCallback {
     const tracking = this.tracking?.isActive === true ? this.tracking : undefined;
     const nowMs = this.clock.monotonicMs();
     const { keys, stride } = sampleCommandKeys(command, call, this.#random());

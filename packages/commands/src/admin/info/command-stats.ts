@@ -5,9 +5,9 @@
  */
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Clock } from '@torc/base/ports/clock';
-import type { Call, CallObserver } from '../../call.ts';
+import type { Call, CommandStatsObserver } from '../../call.ts';
 import type { CallArgsAndSession, Command } from '../../command.ts';
-import { CommandSampler, type SampledCommandDoneCallback } from '../heat/command-sampler.ts';
+import { CommandSampler, type FinishCommandSampleCallback } from '../heat/command-sampler.ts';
 import { LatencyEvents } from './latency-events.ts';
 import { SlowLog, withoutSecrets } from './slow-log.ts';
 
@@ -31,7 +31,7 @@ export class CommandCallStats extends DurationHistogram {
   rejected = 0;
 }
 
-export class CommandStats implements CallObserver {
+export class CommandStats implements CommandStatsObserver {
   readonly slowLog: SlowLog = new SlowLog();
   readonly latency: LatencyEvents = new LatencyEvents();
   readonly sampler: CommandSampler;
@@ -134,7 +134,7 @@ export class CommandStats implements CallObserver {
    * Counts a command that is routed to its partition leader instead of being executed directly. If the command is
    * chosen as a sample for hot key detection, returns a function that must be called when its reply is ready.
    */
-  countRouted(command: Command, call: Call): SampledCommandDoneCallback | undefined {
+  countRouted(command: Command, call: Call): FinishCommandSampleCallback | undefined {
     this.#untilSample -= 1;
     return this.#untilSample > 0 ? undefined : this.#sample(command, call);
   }
@@ -147,7 +147,7 @@ export class CommandStats implements CallObserver {
     this.#untilSample = 1;
   }
 
-  #sample(command: Command, call: Call): SampledCommandDoneCallback {
+  #sample(command: Command, call: Call): FinishCommandSampleCallback {
     const end = this.sampler.sample(command, call);
     this.#untilSample = this.sampler.gap;
     return end;

@@ -2,7 +2,7 @@
 import type { NodeStats, TorcNode } from '@torc/node/node';
 import { REDIS_VERSION } from '../../scripting/lua/redis-library.ts';
 import type { AdminRingAccess } from '../admin-ring.ts';
-import type { AdminCall, AdminServer } from '../admin-server.ts';
+import type { AdminCall, AdminCommandServices } from '../admin-server.ts';
 import { clusterInfoFields } from '../cluster/cluster-view.ts';
 import { sentinelInfo, sentinelView } from '../sentinel/sentinel-view.ts';
 import { type ServerMode, serverMode } from '../server-mode.ts';
@@ -84,7 +84,7 @@ export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: Nod
   return memtableUsedBytes + memory.recordCacheBytes + memory.blockCacheBytes;
 }
 
-function clientFields(info: AdminServer): InfoSection['fields'] {
+function clientFields(info: AdminCommandServices): InfoSection['fields'] {
   const paused = info.pauses.isOn ? info.clients().filter(({ session }) => session.isPaused).length : 0;
   return {
     connected_clients: info.connections(),
@@ -94,7 +94,7 @@ function clientFields(info: AdminServer): InfoSection['fields'] {
   };
 }
 
-function memoryFields(info: AdminServer, figures: NodeStats): InfoSection['fields'] {
+function memoryFields(info: AdminCommandServices, figures: NodeStats): InfoSection['fields'] {
   const usedBytes = info.usedBytes();
   const { cache, libraries } = info.scripts;
   return {
@@ -122,7 +122,7 @@ function humanSize(bytes: number): string {
 }
 
 /** The fields that count from the start of the node, and that INFO shows since the last CONFIG RESETSTAT. */
-export function countersResetByResetstat(info: AdminServer): Record<string, number> {
+export function resettableInfoCounters(info: AdminCommandServices): Record<string, number> {
   return {
     total_connections_received: info.totalConnections,
     total_commands_processed: info.totalCommands,
@@ -135,11 +135,11 @@ export function countersResetByResetstat(info: AdminServer): Record<string, numb
   };
 }
 
-function statsFields(info: AdminServer): InfoSection['fields'] {
+function statsFields(info: AdminCommandServices): InfoSection['fields'] {
   const { errorReplies, totalsAtReset } = info.stats;
   const denied = info.access.log.totals;
   const topics = info.node.broker.subscriptions.localTopics;
-  const totals = Object.entries(countersResetByResetstat(info)).map(
+  const totals = Object.entries(resettableInfoCounters(info)).map(
     ([name, total]) => [name, total - (totalsAtReset[name] ?? 0)] as const,
   );
   return {
@@ -159,7 +159,7 @@ function statsFields(info: AdminServer): InfoSection['fields'] {
   };
 }
 
-function commandStats({ stats }: AdminServer): Record<string, string> {
+function commandStats({ stats }: AdminCommandServices): Record<string, string> {
   const fields: Record<string, string> = {};
   for (const [{ name }, { calls, timeUs, failed, rejected }] of stats.counts) {
     const perCall = calls === 0 ? 0 : timeUs / calls;
@@ -170,7 +170,7 @@ function commandStats({ stats }: AdminServer): Record<string, string> {
 }
 
 /** The percentiles are upper bounds in microseconds, taken from the histogram buckets. */
-function latencyStats({ stats }: AdminServer): Record<string, string> {
+function latencyStats({ stats }: AdminCommandServices): Record<string, string> {
   const fields: Record<string, string> = {};
   for (const [{ name }, counts] of stats.counts) {
     if (counts.calls === 0) continue;
@@ -189,7 +189,7 @@ function percentileUs({ calls, histogram }: CommandCallStats, percent: number): 
   return 2 ** histogram.length;
 }
 
-function errorStats({ stats }: AdminServer): Record<string, string> {
+function errorStats({ stats }: AdminCommandServices): Record<string, string> {
   return Object.fromEntries([...stats.errors].map(([code, count]) => [`errorstat_${code}`, `count=${count}`]));
 }
 
@@ -197,7 +197,7 @@ function errorStats({ stats }: AdminServer): Record<string, string> {
 function torcSection(
   node: TorcNode,
   { engine }: NodeStats,
-  info: AdminServer,
+  info: AdminCommandServices,
   host: AdminRingAccess | undefined,
 ): InfoSection {
   return {
@@ -241,7 +241,7 @@ function torcSection(
   };
 }
 
-function pubsubFields({ inboxes, node: { broker } }: AdminServer): InfoSection['fields'] {
+function pubsubFields({ inboxes, node: { broker } }: AdminCommandServices): InfoSection['fields'] {
   return {
     torc_pubsub_published: broker.counts.published,
     torc_pubsub_delivered: broker.counts.delivered,
@@ -252,7 +252,7 @@ function pubsubFields({ inboxes, node: { broker } }: AdminServer): InfoSection['
   };
 }
 
-function tlsFields(info: AdminServer): InfoSection['fields'] {
+function tlsFields(info: AdminCommandServices): InfoSection['fields'] {
   const days = info.certificateDays();
   if (days === undefined) return {};
   return {

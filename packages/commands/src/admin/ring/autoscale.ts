@@ -3,7 +3,7 @@
  */
 import type { AutoscaleStatus } from '@torc/node/autoscale/autoscaler';
 import { SYNTAX_ERROR } from '../../args.ts';
-import { RING_ONLY_ERROR } from '../../errors.ts';
+import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import { renderError } from '../../render.ts';
 import type { AdminCommandRow } from '../admin-server.ts';
 
@@ -15,7 +15,7 @@ export const torcAutoscale: AdminCommandRow = {
     "Returns the autoscaler's status and recent decisions as JSON. With the LOOK argument, returns the current load measurements of the ring instead.",
   complexity: 'O(M) with M members',
   syntax: '[LOOK]',
-  run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+  run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
   async onRing(call, { scaled }, { autoscaler }) {
     const { count } = call.args;
     if (count > 2 || (count === 2 && !call.isWord(1, 'look'))) return renderError(SYNTAX_ERROR);

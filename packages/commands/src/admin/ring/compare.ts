@@ -2,7 +2,7 @@
  * TORC.VERIFY and TORC.REPAIR: the server side of `torc verify` and `torc repair`. They run on a partition's leader.
  */
 import type { RingApi } from '@torc/node/admin/ring-api';
-import { RING_ONLY_ERROR } from '../../errors.ts';
+import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
 import type { AdminCall, AdminCommandRow } from '../admin-server.ts';
 
@@ -20,7 +20,7 @@ export const torcVerify: AdminCommandRow = {
     "Compares this node's replica of a partition that it leads with the followers' replicas, and returns the differences as JSON.",
   complexity: 'O(N) with N keys in the partition',
   syntax: 'class partition',
-  run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+  run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
   onRing: (call, ring) => compare(call, ring, 'verify'),
 };
 
@@ -32,7 +32,7 @@ export const torcRepair: AdminCommandRow = {
     'Like TORC.VERIFY, but also repairs the differences. Without arguments, starts repairing all partitions that this node leads.',
   complexity: 'O(N) with N keys in the partition',
   syntax: '[class partition]',
-  run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+  run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
   onRing(call, ring) {
     if (call.args.count > 1) return compare(call, ring, 'repair');
     const due = ring.repairAll();

@@ -1,11 +1,11 @@
 /** TORC.DB: the server side of `torc db`. */
 import { DATABASE_LAYOUTS, standaloneDatabases } from '@torc/node/admin/database-api';
 import { SYNTAX_ERROR } from '../../args.ts';
-import { RING_ONLY_ERROR } from '../../errors.ts';
+import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
 import type { AdminCall, AdminContainerCommand } from '../admin-server.ts';
 import { parseDatabaseNumbers } from './database-list.ts';
-import { jsonOrRefusalReply } from './json-reply.ts';
+import { jsonOrErrorReply } from './json-reply.ts';
 
 /** Maximum length of a list of databases. */
 const MAX_CHARS = 100;
@@ -19,10 +19,10 @@ export const torcDb: AdminContainerCommand = {
   subcommands: {
     list: {
       summary: 'Returns the databases with their layouts, sizes, leaders and recorded uses, as JSON.',
-      run: ({ node, reply }) => jsonOrRefusalReply(standaloneDatabases(node))(reply),
+      run: ({ node, reply }) => jsonOrErrorReply(standaloneDatabases(node))(reply),
       async onRing({ node }, ring) {
         await node.member?.uses.readMajority();
-        return jsonOrRefusalReply(await ring.databases.list());
+        return jsonOrErrorReply(await ring.databases.list());
       },
     },
     clearuses: {
@@ -37,12 +37,12 @@ export const torcDb: AdminContainerCommand = {
     layout: {
       summary: 'Starts to change the layout of databases, such as 3 or 1-15, and returns all databases as JSON.',
       syntax: 'databases <SHARDED | UNSHARDED>',
-      run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+      run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
       async onRing(call, ring) {
         const layout = DATABASE_LAYOUTS.find((word) => call.isWord(3, word));
         if (layout === undefined) return renderError(SYNTAX_ERROR);
         return withDatabases(call, async (databases) =>
-          jsonOrRefusalReply(await ring.databases.setLayout(databases, layout)),
+          jsonOrErrorReply(await ring.databases.setLayout(databases, layout)),
         );
       },
     },
@@ -50,9 +50,9 @@ export const torcDb: AdminContainerCommand = {
       since: '0.3.0',
       summary: 'Cancels the layout changes of databases, such as 3 or 1-15, and returns all databases as JSON.',
       syntax: 'databases',
-      run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+      run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
       onRing: (call, ring) =>
-        withDatabases(call, async (databases) => jsonOrRefusalReply(await ring.databases.cancel(databases))),
+        withDatabases(call, async (databases) => jsonOrErrorReply(await ring.databases.cancel(databases))),
     },
   },
 };
@@ -72,7 +72,7 @@ async function clearUses({ node, ringHost }: AdminCall, databases: readonly numb
   await member?.uses.exchangeWithAll();
   await uses.clear(databases);
   const isStored = (await member?.uses.exchangeWithAll()) ?? true;
-  if (isStored) return jsonOrRefusalReply((await ringHost?.ring.databases.list()) ?? standaloneDatabases(node));
+  if (isStored) return jsonOrErrorReply((await ringHost?.ring.databases.list()) ?? standaloneDatabases(node));
   const message = 'the record was cleared on too few members: the others follow when they can be reached';
-  return jsonOrRefusalReply({ refused: 'unavailable', message });
+  return jsonOrErrorReply({ refused: 'unavailable', message });
 }

@@ -1,7 +1,7 @@
 /** Estimates how long the replica moves of a planned change will take. */
-import type { ChangePlan, MembershipChangeStatus } from '@torc/node/admin/change-results';
+import type { MemberChangePlan, MembershipChangeStatus } from '@torc/node/admin/change-results';
 
-export interface ChangePlanWithDuration extends ChangePlan {
+export interface ChangePlanWithDuration extends MemberChangePlan {
   /** Estimated duration of the replica moves. */
   readonly estimatedMs: number;
 }
@@ -22,7 +22,7 @@ const MIN_MEASURED_BYTES: number = 256 * 1024 * 1024;
 
 /** Adds a duration estimate, based on the transfer rate of the last large completed change. */
 export function withDurationEstimate(
-  plan: ChangePlan,
+  plan: MemberChangePlan,
   past: readonly MembershipChangeStatus[],
 ): ChangePlanWithDuration {
   const last = past.findLast(({ state, bytes }) => state === 'done' && bytes >= MIN_MEASURED_BYTES);

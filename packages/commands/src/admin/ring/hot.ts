@@ -2,7 +2,7 @@
 import type { AdminCommandRow } from '../admin-server.ts';
 import { hotSpotReport } from '../heat/hot-spot-report.ts';
 
-export const torcHot: AdminCommandRow = {
+export const torcHotSpotsCommand: AdminCommandRow = {
   name: 'torc.hot',
   flags: ['admin', 'stale'],
   since: '0.1.0',

@@ -2,7 +2,7 @@
 import type { RefusedTopologyChange } from '@torc/node/admin/change-results';
 import { renderError, type ReplyRenderer } from '../../render.ts';
 
-export function jsonOrRefusalReply(outcome: object): ReplyRenderer {
+export function jsonOrErrorReply(outcome: object): ReplyRenderer {
   if (!('refused' in outcome)) return (reply) => reply.verbatim(JSON.stringify(outcome));
   const { refused, message } = outcome as RefusedTopologyChange;
   return renderError(`REFUSED ${refused}: ${message}`);

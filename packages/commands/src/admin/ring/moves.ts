@@ -1,7 +1,7 @@
 /** TORC.MOVES: the server side of `torc moves`. */
 import type { AdminCommandRow } from '../admin-server.ts';
 
-export const torcMoves: AdminCommandRow = {
+export const torcReplicaMovesCommand: AdminCommandRow = {
   name: 'torc.moves',
   flags: ['stale'],
   since: '0.1.0',

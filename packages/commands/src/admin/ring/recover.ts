@@ -1,6 +1,6 @@
 /** TORC.RECOVER: the server side of `torc recover`. */
 import { parseRecoveryStep } from '@torc/node/replication/recovery/stuck-partitions';
-import { RING_ONLY_ERROR } from '../../errors.ts';
+import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import type { AdminCommandRow } from '../admin-server.ts';
 
 /**
@@ -20,7 +20,7 @@ export const torcRecover: AdminCommandRow = {
   run(call): void {
     const { args, ringHost: host, reply } = call;
     const recovery = host?.ring.recovery;
-    if (recovery === undefined) return call.reply.error(RING_ONLY_ERROR);
+    if (recovery === undefined) return call.reply.error(COMMAND_REQUIRES_RING_ERROR);
     if (args.count === 1) return reply.verbatim(JSON.stringify(recovery.reports()));
     const step = args.count === 4 ? parseRecoveryStep(call.text(1, MAX_CHARS)) : undefined;
     const list = step === undefined ? '' : call.text(3, MAX_CHARS);

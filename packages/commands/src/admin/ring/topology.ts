@@ -1,5 +1,5 @@
 /** TORC.TOPOLOGY and TORC.VOTERS: the server side of `torc topology`. */
-import { RING_ONLY_ERROR } from '../../errors.ts';
+import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import { renderError } from '../../render.ts';
 import type { AdminCommandRow } from '../admin-server.ts';
 
@@ -12,7 +12,7 @@ export const torcTopology: AdminCommandRow = {
   since: '0.1.0',
   summary: 'Returns the epoch of the topology, its voters and its recent changes, as JSON.',
   complexity: 'O(1)',
-  run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+  run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
   onRing: (_, ring) => Promise.resolve((reply) => reply.verbatim(JSON.stringify(ring.topology.history()))),
 };
 
@@ -24,7 +24,7 @@ export const torcVoters: AdminCommandRow = {
     'Used by torc topology recover. Without arguments, reports as JSON which of the members that vote on topology changes respond. Given the exact list of unreachable members, appoints new voters.',
   complexity: 'O(M) with M members',
   syntax: '[members]',
-  run: ({ reply }) => reply.error(RING_ONLY_ERROR),
+  run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
   async onRing(call, ring) {
     if (call.args.count > 2) return renderError('ERR syntax error');
     if (call.args.count === 2) {

@@ -11,21 +11,21 @@ import type { Timer } from '@torc/base/ports/clock';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
 import type { Session } from '../../session.ts';
 import type { AdminRingAccess } from '../admin-ring.ts';
-import type { AdminServer } from '../admin-server.ts';
-import { memberEndpointFor } from '../cluster/client-addresses.ts';
+import type { AdminCommandServices } from '../admin-server.ts';
+import { memberEndpointForClient } from '../cluster/client-addresses.ts';
 import { EVENT_CHANNELS, MasterTracker, type SentinelEvent } from './master-tracker.ts';
 import { chooseAdvertisedMaster, type RingSnapshot, ringSnapshot, type NodeSnapshot } from './ring-snapshot.ts';
 
 const POLL_MS = 100;
 
 export class SentinelEventPublisher {
-  readonly #server: () => AdminServer;
+  readonly #server: () => AdminCommandServices;
   /** The connections that have subscribed to an event. Those without any subscription are removed at each poll. */
   readonly #listeners = new Set<Session>();
   #tracker: MasterTracker | undefined;
   #timer: Timer | undefined;
 
-  constructor(server: () => AdminServer) {
+  constructor(server: () => AdminCommandServices) {
     this.#server = server;
   }
 
@@ -85,9 +85,14 @@ function receives(session: Session, kind: TopicKind, name: string, channel: stri
   return new Glob(latin1Bytes(name)).matches(latin1Bytes(channel), 0, channel.length);
 }
 
-function payloadOf(event: SentinelEvent, server: AdminServer, session: Session, host: AdminRingAccess): string {
-  const node = memberEndpointFor({ server, session }, host, event.node.address);
-  const master = memberEndpointFor({ server, session }, host, event.master.address);
+function payloadOf(
+  event: SentinelEvent,
+  server: AdminCommandServices,
+  session: Session,
+  host: AdminRingAccess,
+): string {
+  const node = memberEndpointForClient({ server, session }, host, event.node.address);
+  const master = memberEndpointForClient({ server, session }, host, event.master.address);
   const words =
     event.channel === '+switch-master'
       ? [server.sentinelName, node.host, node.port]

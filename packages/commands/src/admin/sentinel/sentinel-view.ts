@@ -2,7 +2,7 @@
 import { type Endpoint, endpointText } from '@torc/base/address';
 import { redisNodeId } from '../admin-ring.ts';
 import type { AdminCall } from '../admin-server.ts';
-import { advertisedStandaloneAddress, memberEndpointFor } from '../cluster/client-addresses.ts';
+import { advertisedStandaloneAddress, memberEndpointForClient } from '../cluster/client-addresses.ts';
 import { ringSnapshot, type NodeSnapshot } from './ring-snapshot.ts';
 
 interface Instance extends Endpoint {
@@ -36,7 +36,7 @@ export function sentinelView(call: AdminCall): SentinelView {
   }
   const { ring } = host;
   const instanceOf = (node: NodeSnapshot, isDown: boolean): Instance => ({
-    ...memberEndpointFor(call, host, node.address),
+    ...memberEndpointForClient(call, host, node.address),
     id: redisNodeId(ring, node.name),
     isDown,
   });

@@ -10,7 +10,7 @@ import type { ReplyRenderer } from '../../render.ts';
 import { isError } from '../../routing/reply-parsing.ts';
 import { clampToSafeInteger } from '../../values/int64.ts';
 import type { AdminCall, AdminContainerCommand } from '../admin-server.ts';
-import { countersResetByResetstat } from '../info/info-sections.ts';
+import { resettableInfoCounters } from '../info/info-sections.ts';
 import { changeUsers } from '../users/change-users.ts';
 import { type Setting, SETTINGS } from './settings.ts';
 
@@ -39,7 +39,7 @@ export const config: AdminContainerCommand = {
       summary: 'Resets the statistics of commands and errors, and the totals of INFO.',
       run(call): void {
         call.server.stats.reset();
-        call.server.stats.totalsAtReset = countersResetByResetstat(call.server);
+        call.server.stats.totalsAtReset = resettableInfoCounters(call.server);
         call.reply.ok();
       },
     },

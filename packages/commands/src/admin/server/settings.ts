@@ -3,19 +3,19 @@ import { eventClassesText } from '@torc/node/pubsub/keyspace-events';
 import { SUBSCRIBER_LIMITS } from '@torc/node/pubsub/subscriptions';
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { MAX_ACL_LOG_ENTRIES } from '../../acl/acl-log.ts';
-import type { AdminServer } from '../admin-server.ts';
+import type { AdminCommandServices } from '../admin-server.ts';
 import { MAX_SLOW_LOG_ENTRIES } from '../info/slow-log.ts';
 
 export interface Setting {
   readonly name: string;
-  value(info: AdminServer): string | number;
+  value(info: AdminCommandServices): string | number;
   /** Redis allows changing this setting, but Torc supports only one value. CONFIG SET accepts that value as a no-op. */
   readonly isFixed?: boolean;
   /** Present if the setting can be changed, to an integer within these bounds. */
   readonly change?: {
     readonly min: number;
     readonly max: number;
-    set(info: AdminServer, value: number): void;
+    set(info: AdminCommandServices, value: number): void;
   };
 }
 

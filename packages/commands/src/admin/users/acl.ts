@@ -19,7 +19,7 @@ import { subcommandSyntaxError, wrongArity } from '../../errors.ts';
 import { defineAsyncCommandHandlers } from '../../keys/walk.ts';
 import { renderError } from '../../render.ts';
 import { clampToSafeInteger } from '../../values/int64.ts';
-import type { AdminCall, AdminContainerCommand, AdminServer } from '../admin-server.ts';
+import type { AdminCall, AdminContainerCommand, AdminCommandServices } from '../admin-server.ts';
 import { changeUsers } from './change-users.ts';
 
 const FOR_ALL = ['noscript', 'loading', 'stale'] as const;
@@ -52,7 +52,7 @@ export const acl: AdminContainerCommand = {
     deluser: {
       summary: 'Deletes users and closes their connections, on every node.',
       syntax: 'username ...',
-      ...defineAsyncCommandHandlers<AdminServer>((call) => {
+      ...defineAsyncCommandHandlers<AdminCommandServices>((call) => {
         const names = wordsFrom(call.args, 2);
         return changeUsers(call, 'acl|deluser', (users) => users.deleteUsers(names));
       }),
@@ -101,7 +101,9 @@ export const acl: AdminContainerCommand = {
     load: {
       summary: "Replaces the users on all nodes with those in this node's ACL file.",
       complexity: 'O(N)',
-      ...defineAsyncCommandHandlers<AdminServer>((call) => changeUsers(call, 'acl|load', (users) => users.load())),
+      ...defineAsyncCommandHandlers<AdminCommandServices>((call) =>
+        changeUsers(call, 'acl|load', (users) => users.load()),
+      ),
     },
     log: {
       summary: 'Returns the failed logins and denied commands on this node, newest first.',
@@ -112,7 +114,7 @@ export const acl: AdminContainerCommand = {
     save: {
       summary: 'Writes the users into the ACL file of this node.',
       complexity: 'O(N)',
-      ...defineAsyncCommandHandlers<AdminServer>((call) =>
+      ...defineAsyncCommandHandlers<AdminCommandServices>((call) =>
         changeUsers(call, 'acl|save', (users) => users.save().then(() => [])),
       ),
     },
@@ -121,7 +123,7 @@ export const acl: AdminContainerCommand = {
       complexity: 'O(N)',
       syntax: 'username [rule ...]',
       isSecret: (_args, arg) => arg >= 2,
-      ...defineAsyncCommandHandlers<AdminServer>((call) => {
+      ...defineAsyncCommandHandlers<AdminCommandServices>((call) => {
         const [name = '', ...rules] = wordsFrom(call.args, 2);
         if (isUserName(name)) return changeUsers(call, 'acl|setuser', (users) => users.setUser(name, rules));
         const problem = name === '' ? 'be empty' : 'contain spaces or null characters';

@@ -10,7 +10,7 @@ export interface LuaProgramSource {
   readonly source: string;
 }
 
-export interface Invocation {
+export interface ScriptInvocation {
   readonly program: LuaProgramSource;
   /** The function to call, if the program is a library. */
   readonly functionName: string | undefined;
@@ -49,7 +49,7 @@ export type ScriptOutcome =
 
 /** The port for running long scripts off the main thread. */
 export interface ScriptWorkers {
-  start(invocation: Invocation): WorkerScriptExecution;
+  start(invocation: ScriptInvocation): WorkerScriptExecution;
   /** Releases idle workers. Running scripts must be stopped first. */
   close(): void;
 }

@@ -4,14 +4,14 @@
  * A run keeps no state for the next one, because a script may be abandoned and run again, or run on another node. For
  * that reason the body of a library runs again before each call of one of its functions.
  */
-import { Machine, type Script } from '@torc/lua/machine';
+import { LuaInterpreter, type Script } from '@torc/lua/machine';
 import { LimitError, LuaError } from '@torc/lua/runtime/errors';
 import type { ResourceBudget } from '@torc/lua/runtime/meter';
 import { toText } from '@torc/lua/runtime/operators';
 import { LuaTable } from '@torc/lua/runtime/table';
 import { firstResultOf, NO_VALUES, type CallResults, typeName, type Value } from '@torc/lua/runtime/values';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { Invocation, LuaProgramSource, ScriptOutcome, ScriptHost } from './bridge.ts';
+import type { ScriptInvocation, LuaProgramSource, ScriptOutcome, ScriptHost } from './bridge.ts';
 import { redisLuaError, redisLibrary, type RunningScriptState } from './redis-library.ts';
 import { type FunctionInfo, registerFunction, type RegisteredLuaFunction } from './registration.ts';
 import { LuaToRespWriter } from './lua-to-resp-writer.ts';
@@ -47,7 +47,7 @@ interface Compiled {
 export class Interpreter {
   /** The steps of all compilations and runs so far. */
   work = 0;
-  readonly #machine = new Machine();
+  readonly #machine = new LuaInterpreter();
   readonly #state: RunningScriptState = { host: undefined, protocol: 2 };
   readonly #compiled = new Map<string, Compiled>();
   #compiledBytes = 0;
@@ -89,7 +89,7 @@ export class Interpreter {
    * Runs a valid program, and replaces the contents of `reply` with its result or its error. Throws a `LimitError`, or
    * whatever the host throws. The host may use `reply` as its own buffer.
    */
-  run(invocation: Invocation, host: ScriptHost, reply: ReplyBuffer): void {
+  run(invocation: ScriptInvocation, host: ScriptHost, reply: ReplyBuffer): void {
     try {
       const result = this.#resultOf(invocation, host);
       reply.end = 0;
@@ -105,7 +105,7 @@ export class Interpreter {
   }
 
   /** Like `run`, for a worker: returns the reply, or the limit that was exceeded, as plain data. */
-  runToEnd(invocation: Invocation, host: ScriptHost): ScriptOutcome {
+  runToEnd(invocation: ScriptInvocation, host: ScriptHost): ScriptOutcome {
     const reply = new ReplyBuffer();
     try {
       this.run(invocation, host, reply);
@@ -123,7 +123,7 @@ export class Interpreter {
     return measureHeap();
   }
 
-  #resultOf(invocation: Invocation, host: ScriptHost): Value | LuaError {
+  #resultOf(invocation: ScriptInvocation, host: ScriptHost): Value | LuaError {
     try {
       return firstResultOf(this.#invoke(invocation, host));
     } catch (error) {
@@ -132,7 +132,7 @@ export class Interpreter {
     }
   }
 
-  #invoke(invocation: Invocation, host: ScriptHost): CallResults {
+  #invoke(invocation: ScriptInvocation, host: ScriptHost): CallResults {
     const { program, functionName, keys, args } = invocation;
     const { script } = this.#compile(program, functionName !== undefined);
     this.#machine.setRandomState(invocation.randomState);
@@ -148,7 +148,7 @@ export class Interpreter {
     return this.#machine.run(script, this.#budget);
   }
 
-  #setArguments(invocation: Invocation | undefined): void {
+  #setArguments(invocation: ScriptInvocation | undefined): void {
     this.#machine.setGlobal('KEYS', invocation && new LuaTable(invocation.keys));
     this.#machine.setGlobal('ARGV', invocation && new LuaTable(invocation.args));
   }
@@ -220,7 +220,7 @@ function errorText({ value }: LuaError): string {
   return `ERR ${toText(value) ?? (typeof value === 'boolean' ? String(value) : typeName(value))}`;
 }
 
-function placeOf({ position }: LuaError, { functionName, program }: Invocation): string {
+function placeOf({ position }: LuaError, { functionName, program }: ScriptInvocation): string {
   return position === undefined
     ? ''
     : ` script: ${functionName ?? program.sha}, on @${position.chunk}:${position.line}.`;

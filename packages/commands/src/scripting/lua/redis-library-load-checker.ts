@@ -2,7 +2,7 @@
  * Predicts whether Redis would load a library that Torc has accepted. Torc lets a library's body use all globals, while
  * Redis gives it only a small part of the table `redis`.
  */
-import { Machine } from '@torc/lua/machine';
+import { LuaInterpreter } from '@torc/lua/machine';
 import { LimitError, LuaError } from '@torc/lua/runtime/errors';
 import { createLibrary } from '@torc/lua/runtime/host-function';
 import { NO_VALUES } from '@torc/lua/runtime/values';
@@ -16,7 +16,7 @@ const UNKNOWN_TO_REDIS = 'allow-key-locking';
 
 /** Stands for one Redis server, which gets the libraries one after another. */
 export class RedisLibraryLoadChecker {
-  readonly #machine = new Machine();
+  readonly #machine = new LuaInterpreter();
   /** The functions of the accepted libraries, in lower case. */
   readonly #taken = new Set<string>();
   #registered = new Map<string, RegisteredLuaFunction>();

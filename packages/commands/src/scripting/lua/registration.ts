@@ -6,7 +6,7 @@ import type { Runtime } from '@torc/lua/runtime/runtime';
 import { LuaTable } from '@torc/lua/runtime/table';
 import { LuaFunction, type Value } from '@torc/lua/runtime/values';
 import { redisLuaError } from './redis-library.ts';
-import { INVALID_NAME, isValidFunctionOrLibraryName, SCRIPT_FLAGS } from './shebang.ts';
+import { INVALID_LIBRARY_NAME_ERROR, isValidFunctionOrLibraryName, SCRIPT_FLAGS } from './shebang.ts';
 
 export interface FunctionInfo {
   readonly name: string;
@@ -31,7 +31,7 @@ export function registerFunction(
   }
   const registration = values.length === 1 ? fromTable(values[0], runtime) : fromPair(values, runtime);
   runtime.allocateString(registration.name.length + (registration.description?.length ?? 0));
-  if (!isValidFunctionOrLibraryName(registration.name)) throw redisLuaError(runtime, INVALID_NAME);
+  if (!isValidFunctionOrLibraryName(registration.name)) throw redisLuaError(runtime, INVALID_LIBRARY_NAME_ERROR);
   const key = registration.name.toLowerCase();
   if (registered.has(key)) throw redisLuaError(runtime, 'Function already exists in the library');
   registered.set(key, registration);

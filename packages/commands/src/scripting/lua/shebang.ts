@@ -57,7 +57,7 @@ export function libraryName(source: string): string {
     name = option.slice('name='.length);
   }
   if (name === undefined) throw new ProgramError('ERR Library name was not given');
-  if (!isValidFunctionOrLibraryName(name)) throw new ProgramError(`ERR ${INVALID_NAME}`);
+  if (!isValidFunctionOrLibraryName(name)) throw new ProgramError(`ERR ${INVALID_LIBRARY_NAME_ERROR}`);
   if (name.length > MAX_NAME_CHARS)
     throw new ProgramError(`ERR a library's name may have at most ${MAX_NAME_CHARS} characters`);
   if (engine.toLowerCase() !== '#!lua') throw new ProgramError(`ERR Engine '${shown(engine.slice(2))}' not found`);
@@ -65,7 +65,7 @@ export function libraryName(source: string): string {
 }
 
 /** Redis gives this text for the names of both libraries and functions. */
-export const INVALID_NAME =
+export const INVALID_LIBRARY_NAME_ERROR =
   'Library names can only contain letters, numbers, or underscores(_) and must be at least one character long';
 
 export function isValidFunctionOrLibraryName(name: string): boolean {

@@ -4,7 +4,7 @@ import type { LuaError } from '../../runtime/errors.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { LuaTable } from '../../runtime/table.ts';
 import { isTruthy, typeName, type Value } from '../../runtime/values.ts';
-import { arrayCountAndMaxIndex, nextOccupiedTableSlot } from '../raw-access.ts';
+import { entryCountAndMaxIndexIfArray, nextOccupiedTableSlot } from '../raw-access.ts';
 import { StringBuilder } from '../string-builder.ts';
 import { ARRAY_MARKER_METAFIELD, JSON_NULL, type Settings } from './settings.ts';
 
@@ -55,7 +55,7 @@ class Encoder {
 
   /** Returns 0 if the table must be encoded as an object. */
   #arrayLength(table: LuaTable): number {
-    const shape = arrayCountAndMaxIndex(this.#runtime, table);
+    const shape = entryCountAndMaxIndexIfArray(this.#runtime, table);
     if (shape === undefined) return 0;
     const { sparseRatio, sparseSafeLength, convertsSparseArrays } = this.#settings;
     const { count, maxIndex } = shape;

@@ -12,7 +12,7 @@ import type { Runtime } from '../../runtime/runtime.ts';
 import type { Value } from '../../runtime/values.ts';
 import { decodeJson } from './decoder.ts';
 import { encodeJson } from './encoder.ts';
-import { JSON_NULL, Settings, type ToggleSettingValue } from './settings.ts';
+import { JSON_NULL, Settings, type OnOffOrNullSetting } from './settings.ts';
 
 type SettingOfType<T> = { [Name in keyof Settings]: Settings[Name] extends T ? Name : never }[keyof Settings];
 
@@ -77,13 +77,13 @@ function integer(name: SettingOfType<number>, min: number, max = MAX_INT32): Acc
 }
 
 function toggle(
-  name: SettingOfType<ToggleSettingValue>,
-  options: readonly ToggleSettingValue[] = ['off', 'on'],
+  name: SettingOfType<OnOffOrNullSetting>,
+  options: readonly OnOffOrNullSetting[] = ['off', 'on'],
 ): Accessor {
   return (settings, args, at) => {
     const value = args.values[at];
     if (typeof value === 'boolean') settings[name] = value ? 'on' : 'off';
-    else settings[name] = args.option(at, options, settings[name]) as ToggleSettingValue;
+    else settings[name] = args.option(at, options, settings[name]) as OnOffOrNullSetting;
     return settings[name] === 'null' ? 'null' : settings[name] === 'on';
   };
 }

@@ -13,11 +13,11 @@ ARRAY_METATABLE.set(ARRAY_MARKER_METAFIELD, true);
 ARRAY_METATABLE.isReadOnly = true;
 
 /** A setting that is switched with a boolean, or with one of these words. */
-export type ToggleSettingValue = 'off' | 'on' | 'null';
+export type OnOffOrNullSetting = 'off' | 'on' | 'null';
 
 export class Settings {
   /** Whether an excessively sparse array is encoded as an object, instead of raising an error. */
-  convertsSparseArrays: ToggleSettingValue = 'off';
+  convertsSparseArrays: OnOffOrNullSetting = 'off';
   /**
    * An array is too sparse if its largest index exceeds both `sparseSafeLength` and this ratio times its item count.
    */
@@ -27,8 +27,8 @@ export class Settings {
   decodeMaxDepth = 1000;
   numberPrecision = 14;
   /** Accepted for compatibility. It has no effect. */
-  keepsBuffer: ToggleSettingValue = 'on';
-  encodesInvalidNumbers: ToggleSettingValue = 'off';
-  decodesInvalidNumbers: ToggleSettingValue = 'on';
-  marksDecodedArrays: ToggleSettingValue = 'off';
+  keepsBuffer: OnOffOrNullSetting = 'on';
+  encodesInvalidNumbers: OnOffOrNullSetting = 'off';
+  decodesInvalidNumbers: OnOffOrNullSetting = 'on';
+  marksDecodedArrays: OnOffOrNullSetting = 'off';
 }

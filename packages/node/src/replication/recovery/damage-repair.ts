@@ -14,13 +14,13 @@ import { type DamageError, DiskError } from '@torc/base/errors';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { KeyRange } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
-import { damagedRanges, discardDamagedRanges, markDamage } from '@torc/storage/maintenance/damage';
+import { damagedRanges, discardDamagedRanges, markKeyRangeDamaged } from '@torc/storage/maintenance/damage';
 import type { NodeParts } from '../../node-parts.ts';
 import { keyRangeOfBucket, keyRangesOverlap } from '../../store/ranges.ts';
 import { REPLICATION_STATE_BUCKET } from '../replica-store/state-records.ts';
 import type { EngineReplicaStore } from '../engine-replica-store.ts';
 import type { Partitions } from '../partitions.ts';
-import type { PlacementApplier } from '../placement-applier.ts';
+import type { ReplicaPlacementApplier } from '../replica-placement-applier.ts';
 
 /** Interval for checking the manifest for damage that a compaction or the scrubber has recorded. */
 const CHECK_INTERVAL_MS = 250;
@@ -28,7 +28,7 @@ const CHECK_INTERVAL_MS = 250;
 export interface DamageRepairDeps {
   readonly node: NodeParts;
   readonly store: EngineReplicaStore;
-  readonly placing: Pick<PlacementApplier, 'switches'>;
+  readonly placing: Pick<ReplicaPlacementApplier, 'switches'>;
   partitions(): Partitions;
   leadership(): Leadership | undefined;
 }
@@ -110,7 +110,7 @@ export class DamageRepair {
       const range = engine.parts.compactor.rangeOfDamage(damage);
       if (range === undefined) return;
       this.#unmarked.set(block, range);
-      const marked = markDamage(engine, damage).finally(() => this.#unmarked.delete(block));
+      const marked = markKeyRangeDamaged(engine, damage).finally(() => this.#unmarked.delete(block));
       void runInBackground(ports.clock, marked);
       for (const partition of this.#partitionsIn(range) ?? []) {
         this.#damaged.add(partition);

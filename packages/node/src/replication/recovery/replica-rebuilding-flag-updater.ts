@@ -17,15 +17,15 @@ import type { Partitions } from '../partitions.ts';
  */
 const LOOK_MS = 500;
 
-export interface RebuildFlagsDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring'> {
+export interface ReplicaRebuildingFlagUpdaterDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring'> {
   readonly requests: ReplicaStateChangeRequester;
 }
 
 export class ReplicaRebuildingFlagUpdater {
-  readonly #deps: RebuildFlagsDeps;
+  readonly #deps: ReplicaRebuildingFlagUpdaterDeps;
   #dueMs = 0;
 
-  constructor(deps: RebuildFlagsDeps) {
+  constructor(deps: ReplicaRebuildingFlagUpdaterDeps) {
     this.#deps = deps;
   }
 

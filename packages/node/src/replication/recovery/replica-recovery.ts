@@ -15,17 +15,22 @@ import { sleep } from '../../time/sleep.ts';
 import { withLocalPartitionNumber } from '../replica-store/hint-records.ts';
 import type { EngineReplicaStore } from '../engine-replica-store.ts';
 import type { Partitions } from '../partitions.ts';
-import type { PlacementApplier } from '../placement-applier.ts';
+import type { ReplicaPlacementApplier } from '../replica-placement-applier.ts';
 import { DamageRepair } from './damage-repair.ts';
-import { ReplicaRebuildingFlagUpdater, type RebuildFlagsDeps } from './replica-rebuilding-flag-updater.ts';
+import {
+  ReplicaRebuildingFlagUpdater,
+  type ReplicaRebuildingFlagUpdaterDeps,
+} from './replica-rebuilding-flag-updater.ts';
 
 /** Maximum time that a shutdown waits for other replicas to take over leadership. */
 const HAND_OVER_MS = 1500;
 const LOOK_MS = 5;
 
-export interface RecoveryDeps extends RebuildFlagsDeps, PickNodeDependencies<'recoveryStatus' | 'node'> {
+export interface ReplicaRecoveryDeps
+  extends ReplicaRebuildingFlagUpdaterDeps,
+    PickNodeDependencies<'recoveryStatus' | 'node'> {
   readonly store: EngineReplicaStore;
-  readonly placing: PlacementApplier;
+  readonly placing: ReplicaPlacementApplier;
   partitions(): Partitions;
   /** The replication protocol. Undefined after a full disk has rolled a log batch back, until the protocol restarts. */
   leadership(): Leadership | undefined;
@@ -39,11 +44,11 @@ export interface PartitionReplicaReport extends ReplicaStateForRecovery {
 
 export class ReplicaRecovery {
   readonly damage: DamageRepair;
-  readonly #deps: RecoveryDeps;
+  readonly #deps: ReplicaRecoveryDeps;
   readonly #flags: ReplicaRebuildingFlagUpdater;
   #isStopping = false;
 
-  constructor(deps: RecoveryDeps) {
+  constructor(deps: ReplicaRecoveryDeps) {
     this.#deps = deps;
     this.#flags = new ReplicaRebuildingFlagUpdater(deps);
     this.damage = new DamageRepair(deps);

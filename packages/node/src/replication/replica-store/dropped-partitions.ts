@@ -22,7 +22,7 @@ interface Dropped {
   readonly ranges: readonly KeyRange[];
 }
 
-export interface DroppedPartitionHooks {
+export interface DroppedPartitionCleanupHooks {
   /**
    * Whether the partition's records may be deleted. False if it has moved back to this node, or if the replication
    * state on disk still says that this node has a replica.
@@ -35,13 +35,13 @@ export interface DroppedPartitionHooks {
 export class DroppedPartitions {
   readonly #engine: Engine;
   readonly #clock: Clock;
-  readonly #hooks: DroppedPartitionHooks;
+  readonly #hooks: DroppedPartitionCleanupHooks;
   readonly #dropped: Dropped[] = [];
   /** The number of entries at the front of the queue whose deletion has started. */
   #begun = 0;
   #isRunning = false;
 
-  constructor(engine: Engine, clock: Clock, hooks: DroppedPartitionHooks) {
+  constructor(engine: Engine, clock: Clock, hooks: DroppedPartitionCleanupHooks) {
     this.#engine = engine;
     this.#clock = clock;
     this.#hooks = hooks;

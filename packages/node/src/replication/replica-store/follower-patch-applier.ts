@@ -7,27 +7,27 @@
  */
 import { copyBytes, dataViewOf } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
-import type { Probe } from '@torc/base/ports/probe';
+import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { MAX_PATCHED_RECORD_BYTES, RecordPatchView } from '@torc/base/record/patch';
 import { KEY_COUNT_UNCHANGED } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
-import type { RecordOverwriter } from '../../store/record-overwriter.ts';
+import type { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
 
 export class FollowerPatchApplier {
   /** The offsets of the patches that did not apply, in their list of changes. The caller empties this list. */
   readonly failedOffsets: number[] = [];
   readonly #engine: Engine;
-  readonly #putter: RecordOverwriter;
-  readonly #probe: Probe;
+  readonly #putter: LocalRecordOverwriter;
+  readonly #probe: TestInstrumentationProbe;
   readonly #patch: RecordPatchView;
   readonly #view = new RecordView();
   readonly #record = new Uint8Array(MAX_PATCHED_RECORD_BYTES);
   readonly #words = dataViewOf(this.#record);
   readonly #logsFirstPatch: boolean;
 
-  constructor(engine: Engine, putter: RecordOverwriter, probe: Probe) {
+  constructor(engine: Engine, putter: LocalRecordOverwriter, probe: TestInstrumentationProbe) {
     this.#engine = engine;
     this.#putter = putter;
     this.#probe = probe;

@@ -4,7 +4,7 @@ import { DamageError, Refusal } from '@torc/base/errors';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { sameDot, type TorcRecord } from '@torc/base/record/record';
 import {
-  type Changes,
+  type EncodedRecordChanges,
   changesInByteRange,
   type RecordPageForKeyList,
   type EncodedKeys,
@@ -16,7 +16,7 @@ import { MAX_PREFETCH_KEYS } from '@torc/storage/memtable/memtable';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import { isAbsent } from '../../store/absent-record.ts';
-import type { RecordOverwriter } from '../../store/record-overwriter.ts';
+import type { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
 import type { RecordStore } from '../../store/record-store.ts';
 import {
   ChangeListReader,
@@ -38,13 +38,18 @@ const LOADED_KEYS = 16;
 export class PartitionRecordAccess {
   readonly #ahead = Array.from({ length: MAX_PREFETCH_KEYS }, () => new EngineKey());
   readonly #engine: Engine;
-  readonly #putter: RecordOverwriter;
+  readonly #putter: LocalRecordOverwriter;
   readonly #patches: FollowerPatchApplier;
   readonly #loads: BackgroundDiskReads;
   readonly #key = new EngineKey();
   readonly #view = new RecordView();
 
-  constructor(engine: Engine, putter: RecordOverwriter, patches: FollowerPatchApplier, loads: BackgroundDiskReads) {
+  constructor(
+    engine: Engine,
+    putter: LocalRecordOverwriter,
+    patches: FollowerPatchApplier,
+    loads: BackgroundDiskReads,
+  ) {
     this.#patches = patches;
     this.#engine = engine;
     this.#putter = putter;
@@ -58,7 +63,7 @@ export class PartitionRecordAccess {
    * Set `isCaughtUp` if the changes come from the log of an identical replica. Each change then states its effect on
    * the count of stored values, so the old record need not be read to update that count.
    */
-  put(changes: Changes, isCaughtUp = false): boolean {
+  put(changes: EncodedRecordChanges, isCaughtUp = false): boolean {
     try {
       this.#engine.withLoaded(() => this.#put(changes, isCaughtUp));
       return true;
@@ -68,7 +73,7 @@ export class PartitionRecordAccess {
     }
   }
 
-  #put(changes: Changes, isCaughtUp: boolean): void {
+  #put(changes: EncodedRecordChanges, isCaughtUp: boolean): void {
     if (!isCaughtUp) this.#clear(changes);
     const reader = new ChangeListReader(changes);
     const scout = new ChangeListReader(changes);
@@ -101,7 +106,7 @@ export class PartitionRecordAccess {
    * those ranges but are not listed. The deletes are applied after the scan, because a write invalidates the memtable's
    * sort order.
    */
-  #clear(changes: Changes): void {
+  #clear(changes: EncodedRecordChanges): void {
     const ranges = decodeKeyRanges(changes);
     if (ranges.length === 0) return;
     const surplus: Uint8Array[] = [];
@@ -119,7 +124,7 @@ export class PartitionRecordAccess {
     for (const key of surplus) this.#putter.putAbsent(this.#key.pointAtEncoded(key, 0, key.length));
   }
 
-  valuesOf(partition: number, keys: readonly Uint8Array[]): Changes | undefined {
+  valuesOf(partition: number, keys: readonly Uint8Array[]): EncodedRecordChanges | undefined {
     if (keys.length === 0) return encodeKeyList(keys);
     return this.#loads.answer(
       `values of ${partition}`,
@@ -136,7 +141,7 @@ export class PartitionRecordAccess {
    * Replaces the patches among a command's log entries with the records that they produced. Call it before the next
    * command runs. The records have just been written, so they are in memory.
    */
-  withoutPatches(changes: Changes): Changes {
+  withoutPatches(changes: EncodedRecordChanges): EncodedRecordChanges {
     const writer = new ChangeListWriter(changes.length);
     const reader = new ChangeListReader(changes);
     this.#engine.withLoaded(() => {
@@ -149,13 +154,13 @@ export class PartitionRecordAccess {
   }
 
   /** Like `valuesOf`, but blocks on the disk. */
-  valuesNow(keys: EncodedKeys): Changes {
+  valuesNow(keys: EncodedKeys): EncodedRecordChanges {
     // If a block is damaged, return the keys without values. That is safe because a damaged replica sends nothing to
     // followers, and a later catch-up reads the values again.
     return readUnlessDamaged(() => this.#engine.withLoaded(() => this.#valuesOf(decodeDistinctKeys([keys])))) ?? keys;
   }
 
-  #valuesOf(keys: readonly Uint8Array[]): Changes {
+  #valuesOf(keys: readonly Uint8Array[]): EncodedRecordChanges {
     const writer = new ChangeListWriter();
     for (const key of keys) this.#writeValue(key, writer);
     return writer.written;
@@ -209,7 +214,11 @@ export class PartitionRecordAccess {
   }
 
   /** Merges a hint (a write accepted while no leader was available) with the local record of its key. */
-  merge(changes: Changes, recordStore: RecordStore, horizon: number): Changes | 'had' | 'loading' {
+  merge(
+    changes: EncodedRecordChanges,
+    recordStore: RecordStore,
+    horizon: number,
+  ): EncodedRecordChanges | 'had' | 'loading' {
     const reader = new ChangeListReader(changes);
     if (!reader.next()) return 'had';
     const { bytes, keyStart, keyEnd, end } = reader;

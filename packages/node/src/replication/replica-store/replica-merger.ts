@@ -4,25 +4,25 @@ import { decodeRecord } from '@torc/base/record/codec';
 import { winningSiblingType } from '@torc/base/record/encoded-record';
 import { STRING } from '@torc/base/record/value-type';
 import {
-  type Changes,
+  type EncodedRecordChanges,
   changesInByteRange,
   type ReplicaToMergeIntoLeader,
   type RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
 import { EngineKey, isCollectionPageBucket } from '@torc/storage/key';
 import type { NodeParts } from '../../node-parts.ts';
-import type { RecordOverwriter } from '../../store/record-overwriter.ts';
+import type { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
 import { ChangeListReader } from './change-list.ts';
-import { CollectionMerge } from './collection-merge.ts';
+import { ReplicaCollectionMerger } from './replica-collection-merger.ts';
 import type { PartitionRecordAccess } from './partition-record-access.ts';
 
 export class ReplicaMerger {
   readonly #node: NodeParts;
-  readonly #putter: RecordOverwriter;
+  readonly #putter: LocalRecordOverwriter;
   readonly #records: PartitionRecordAccess;
-  readonly #merges = new Map<ReplicaToMergeIntoLeader, CollectionMerge>();
+  readonly #merges = new Map<ReplicaToMergeIntoLeader, ReplicaCollectionMerger>();
 
-  constructor(node: NodeParts, putter: RecordOverwriter, records: PartitionRecordAccess) {
+  constructor(node: NodeParts, putter: LocalRecordOverwriter, records: PartitionRecordAccess) {
     this.#node = node;
     this.#putter = putter;
     this.#records = records;
@@ -35,9 +35,9 @@ export class ReplicaMerger {
   gather(
     source: ReplicaToMergeIntoLeader,
     { changes, next }: RecordPageForKeyRange,
-    changed: (changes: Changes) => void,
+    changed: (changes: EncodedRecordChanges) => void,
   ): boolean {
-    const merge = this.#merges.get(source) ?? new CollectionMerge(this.#node, this.#putter, source.isAncestor);
+    const merge = this.#merges.get(source) ?? new ReplicaCollectionMerger(this.#node, this.#putter, source.isAncestor);
     this.#merges.set(source, merge);
     for (const reader = new ChangeListReader(changes); reader.next(); ) {
       if (reader.isRange || reader.isAbsent) continue;
@@ -56,7 +56,7 @@ export class ReplicaMerger {
     for (const [source, merge] of this.#merges) if (!source.isWanted()) this.#end(source, merge);
   }
 
-  #take(merge: CollectionMerge, { bytes, keyStart, keyEnd, end }: ChangeListReader): void {
+  #take(merge: ReplicaCollectionMerger, { bytes, keyStart, keyEnd, end }: ChangeListReader): void {
     const { recordStore } = this.#node;
     const key = new EngineKey().pointAtEncoded(bytes, keyStart, keyEnd);
     if (isCollectionPageBucket(key.bucket)) return merge.takePage(key, bytes, keyEnd, end);
@@ -67,7 +67,7 @@ export class ReplicaMerger {
   }
 
   /** Runs `work`, and reports what it wrote. Returns false if there was no room, or a block is damaged. */
-  #write(work: () => void, changed: (changes: Changes) => void): boolean {
+  #write(work: () => void, changed: (changes: EncodedRecordChanges) => void): boolean {
     const { engine, recordStore } = this.#node;
     recordStore.running.begin(0);
     try {
@@ -83,7 +83,7 @@ export class ReplicaMerger {
   }
 
   /** Hands the copied pages to the collector, which frees them unless their head has won. */
-  #end(source: ReplicaToMergeIntoLeader, { building }: CollectionMerge): void {
+  #end(source: ReplicaToMergeIntoLeader, { building }: ReplicaCollectionMerger): void {
     this.#merges.delete(source);
     const others = [...this.#merges.values()];
     for (const [stamp, { db, id }] of building) {

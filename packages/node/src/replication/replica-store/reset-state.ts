@@ -6,20 +6,20 @@ import { DiskError } from '@torc/base/errors';
 import { compareReplicationStreamIds } from '@torc/cluster/replication/persisted-state';
 import { stateAfterRestore } from '@torc/cluster/replication/restored-state';
 import type { Engine } from '@torc/storage/engine';
-import { RecordOverwriter } from '../../store/record-overwriter.ts';
+import { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
 import {
   readStoredPartitionState,
   readStoredReplicationStreamState,
   writeStoredPartitionState,
 } from './state-codec.ts';
-import { ReplicationStateRecords, syncPendingLogBatch, readUnlessDamaged } from './state-records.ts';
+import { ReplicationStateRecords, syncPendingCommitLogBatch, readUnlessDamaged } from './state-records.ts';
 
 /**
  * Resets the persisted replication state, but keeps hints. It is durable on return, and safe to repeat. Throws a
  * `DiskError` if the disk is full.
  */
 export function resetReplicationState(engine: Engine): void {
-  const records = new ReplicationStateRecords(engine, new RecordOverwriter(engine));
+  const records = new ReplicationStateRecords(engine, new LocalRecordOverwriter(engine));
   // Damaged replication state needs no reset: the node ignores all of it and is rebuilt
   // (`EngineReplicaStore.isStateLost`).
   const found = readUnlessDamaged(() => records.load()) ?? [];
@@ -37,6 +37,6 @@ export function resetReplicationState(engine: Engine): void {
   // Remove the saved state of all replication streams. The leaders were restored from backups too, so they may reuse
   // old stream ids for new streams.
   for (const { key } of streams) records.remove(key, 'stream');
-  if (!syncPendingLogBatch(engine))
+  if (!syncPendingCommitLogBatch(engine))
     throw new DiskError('full', '', 'cannot complete the restore because the disk is full: free some disk space');
 }

@@ -16,7 +16,7 @@ import { readBucketFromKeyPrefix, EngineKey, FIRST_RESERVED_BUCKET_NUMBER, KEY_P
 import { RecordView } from '@torc/storage/read/record-view';
 import { keyRangeOfBucket } from '../../store/ranges.ts';
 import { ABSENT_RECORD_VERSION_DOT } from '../../store/absent-record.ts';
-import { RecordOverwriter } from '../../store/record-overwriter.ts';
+import { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
 import type { PersistentPartitionId } from '../partitions.ts';
 import { keyBytesToString } from './change-list.ts';
 import { forEachRecordSync } from './record-scan.ts';
@@ -61,7 +61,7 @@ const VALUE_BYTES_AT = 8;
 
 export class ReplicationStateRecords {
   readonly #engine: Engine;
-  readonly #putter: RecordOverwriter;
+  readonly #putter: LocalRecordOverwriter;
   readonly #writer = new ByteWriter();
   readonly #keyNumbers: Readonly<Record<StreamHintOrTailRecordKind, KeyNumbers>> = {
     stream: new KeyNumbers(),
@@ -69,7 +69,7 @@ export class ReplicationStateRecords {
     tail: new KeyNumbers(),
   };
 
-  constructor(engine: Engine, putter: RecordOverwriter) {
+  constructor(engine: Engine, putter: LocalRecordOverwriter) {
     this.#engine = engine;
     this.#putter = putter;
   }
@@ -227,11 +227,11 @@ export function decodeReplicationStateLogEntry(
  * has ever belonged to one.
  */
 export function hasReplicationState(engine: Engine): boolean {
-  return new ReplicationStateRecords(engine, new RecordOverwriter(engine)).load().length > 0;
+  return new ReplicationStateRecords(engine, new LocalRecordOverwriter(engine)).load().length > 0;
 }
 
 /** Writes and syncs the open log batch before returning. Returns false if the disk refused it. */
-export function syncPendingLogBatch(engine: Engine): boolean {
+export function syncPendingCommitLogBatch(engine: Engine): boolean {
   const batch = engine.openBytes > 0 ? engine.openBatch : 0;
   engine.commitOrThrow();
   return engine.durableBatch >= batch;

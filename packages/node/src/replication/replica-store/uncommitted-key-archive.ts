@@ -15,7 +15,7 @@ import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { groupBy } from '@torc/base/group-by';
 import type { BacklogEntry } from '@torc/cluster/replication/backlog';
-import type { Changes, EncodedKeys } from '@torc/cluster/replication/changes';
+import type { EncodedRecordChanges, EncodedKeys } from '@torc/cluster/replication/changes';
 import type { LogPosition } from '@torc/cluster/replication/position';
 import type { RetainedSegment } from '@torc/storage/maintenance/log-retention';
 import type { Engine } from '@torc/storage/engine';
@@ -156,9 +156,13 @@ export class RecoveredUncommittedChanges {
   readonly #tails: UncommittedBatches;
   /** The keys that each partition changed after its last known commit, or `undefined` if some keys are lost. */
   readonly #keys: ReadonlyMap<number, readonly UncommittedKey[]> | undefined;
-  readonly #valuesOf: (keys: EncodedKeys) => Changes;
+  readonly #valuesOf: (keys: EncodedKeys) => EncodedRecordChanges;
 
-  constructor(archive: UncommittedKeyArchive, tails: UncommittedBatches, valuesOf: (keys: EncodedKeys) => Changes) {
+  constructor(
+    archive: UncommittedKeyArchive,
+    tails: UncommittedBatches,
+    valuesOf: (keys: EncodedKeys) => EncodedRecordChanges,
+  ) {
     this.#valuesOf = valuesOf;
     this.#tails = tails;
     const keys = Number.isFinite(tails.firstBatch) ? archive.read(tails)?.all() : [];

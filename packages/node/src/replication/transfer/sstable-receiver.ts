@@ -12,9 +12,9 @@ import type { Timer } from '@torc/base/ports/clock';
 import { readBucketFromKeyPrefix } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import { rangeHasNoEntries, RangeImport } from '@torc/storage/transfer/range-import';
-import { SliceBufferPool } from '@torc/storage/transfer/slice-buffer-pool';
+import { TransferSliceBufferPool } from '@torc/storage/transfer/slice-buffer-pool';
 import type { SstableSliceTransferRequest } from '@torc/wire/peer/transfer-messages';
-import type { ReplicaDeps } from '../../anti-entropy/replica-parts.ts';
+import type { ReplicaComparisonDeps } from '../../anti-entropy/replica-parts.ts';
 import type { NodeParts } from '../../node-parts.ts';
 import { type ReplyBody, refusalReply } from '../../peers/peer-request.ts';
 
@@ -30,7 +30,7 @@ const NOT_WAITING = refusalReply(
   'this replica rejected the table files: it is not waiting for this transfer',
 );
 
-export interface SstableReceiverDeps extends ReplicaDeps {
+export interface SstableReceiverDeps extends ReplicaComparisonDeps {
   readonly node: NodeParts;
 }
 
@@ -47,7 +47,7 @@ export class SstableReceiver {
   receivedBytes = 0;
   readonly #deps: SstableReceiverDeps;
   readonly #open = new Map<string, Receiving>();
-  readonly #rooms = new SliceBufferPool();
+  readonly #rooms = new TransferSliceBufferPool();
   #isClosed = false;
 
   constructor(deps: SstableReceiverDeps) {

@@ -4,7 +4,7 @@
  * throttled as background work of the kind `catch-up`.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
-import type { TableTransfer, TableTransferRequest } from '@torc/cluster/replication/changes';
+import type { SstableTransfer, SstableTransferRequest } from '@torc/cluster/replication/changes';
 import { readBucketFromKeyPrefix, type KeyRange } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { rangeHasAtLeastBytes, RangeExport } from '@torc/storage/transfer/range-export';
@@ -41,11 +41,11 @@ export interface SstableSenderDeps extends PickNodeDependencies<'node' | 'peers'
   wake(): void;
 }
 
-interface Sending extends TableTransfer {
-  readonly order: TableTransferRequest;
+interface Sending extends SstableTransfer {
+  readonly order: SstableTransferRequest;
   readonly ranges: readonly KeyRange[];
   hasBegun: boolean;
-  left: TableTransfer['left'];
+  left: SstableTransfer['left'];
 }
 
 export class SstableSender {
@@ -70,7 +70,7 @@ export class SstableSender {
    * Queues a transfer. The replication protocol calls this synchronously, so no disk read or log commit may start
    * before it returns.
    */
-  send(order: TableTransferRequest): TableTransfer {
+  send(order: SstableTransferRequest): SstableTransfer {
     const { follower, partition } = order;
     const ranges = this.#deps.partitions().rangesOf(partition);
     const sending: Sending = { order, ranges, hasBegun: false, left: undefined };
@@ -85,7 +85,7 @@ export class SstableSender {
     this.#isClosed = true;
   }
 
-  async #sendAll(sending: Sending): Promise<TableTransfer['left']> {
+  async #sendAll(sending: Sending): Promise<SstableTransfer['left']> {
     const { engine, pacer } = this.#deps.node;
     if (this.#isWanted(sending)) await pacer.slice('catch-up');
     if (!this.#isWanted(sending)) return 'failed';
@@ -146,7 +146,7 @@ export class SstableSender {
     return taken.every(Boolean) && this.#isWanted(sending);
   }
 
-  async #put(order: TableTransferRequest, { from }: KeyRange, index: number, slice: Uint8Array): Promise<boolean> {
+  async #put(order: SstableTransferRequest, { from }: KeyRange, index: number, slice: Uint8Array): Promise<boolean> {
     const { node, peers } = this.#deps;
     const { follower, append, partition, term } = order;
     const ask = {

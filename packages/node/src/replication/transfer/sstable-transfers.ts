@@ -2,7 +2,7 @@
  * Implements the replication protocol's `SstableTransferHost` interface, by combining the sender and the receiver of
  * SSTable transfers.
  */
-import type { SstableTransferHost, TableTransfer, TableTransferRequest } from '@torc/cluster/replication/changes';
+import type { SstableTransferHost, SstableTransfer, SstableTransferRequest } from '@torc/cluster/replication/changes';
 import { keyRangesOverlap } from '../../store/ranges.ts';
 import { SstableReceiver, type SstableReceiverDeps } from './sstable-receiver.ts';
 import { SstableSender, type SstableSenderDeps } from './sstable-sender.ts';
@@ -25,7 +25,7 @@ export class SstableTransfers implements SstableTransferHost {
     return this.sender.suit(follower);
   }
 
-  send(order: TableTransferRequest): TableTransfer {
+  send(order: SstableTransferRequest): SstableTransfer {
     return this.sender.send(order);
   }
 

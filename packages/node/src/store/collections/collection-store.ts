@@ -3,7 +3,7 @@ import { assert } from '@torc/base/assert';
 import type { ByteRange } from '@torc/base/byte-range';
 import { copyBytes } from '@torc/base/bytes';
 import type { ValueType } from '@torc/base/record/value-type';
-import type { PageDraft } from '@torc/collections/pages/draft';
+import type { UncommittedPageDraft } from '@torc/collections/pages/draft';
 import {
   type CollectionId,
   type CollectionIdAndHashSeed,
@@ -31,10 +31,10 @@ export interface PageReader {
 }
 
 export interface PageEditor {
-  editPage(db: number, id: CollectionId, number: number, content: ByteRange): PageDraft;
+  editPage(db: number, id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft;
   createPage(db: number, id: CollectionId, number: number, sizeBytes: number): ByteRange;
   freePage(db: number, id: CollectionId, number: number, sizeBytes: number): void;
-  editHead(head: OpenedCollectionRecord, content: ByteRange): PageDraft;
+  editHead(head: OpenedCollectionRecord, content: ByteRange): UncommittedPageDraft;
   newIdentity(db: number, position: number): CollectionIdAndHashSeed;
   detached(db: number, id: CollectionId): void;
 }
@@ -69,7 +69,7 @@ export class CollectionStore implements PageStore, OpenedCollectionRecord {
     return this.#reader.readPage(this.key.bucket, id, number);
   }
 
-  edit(id: CollectionId, number: number, content: ByteRange): PageDraft {
+  edit(id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft {
     return this.#writes().editPage(this.key.bucket, id, number, content);
   }
 
@@ -81,7 +81,7 @@ export class CollectionStore implements PageStore, OpenedCollectionRecord {
     this.#writes().freePage(this.key.bucket, id, number, sizeBytes);
   }
 
-  editHead(content: ByteRange): PageDraft {
+  editHead(content: ByteRange): UncommittedPageDraft {
     return this.#writes().editHead(this, content);
   }
 

@@ -4,7 +4,7 @@
  */
 import { winningSiblingType, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
 import { COLLECTION_PAGE_VALUE_TYPE, STRING, type ValueType } from '@torc/base/record/value-type';
-import { readCollectionId, readStampOfCollectionId } from '@torc/collections/pages/head';
+import { readCollectionId, readCollectionIdTimestamp } from '@torc/collections/pages/head';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { RecordView } from '@torc/storage/read/record-view';
 import type { ValueVersionToWrite } from '../views.ts';
@@ -51,7 +51,7 @@ export class GarbageQueue {
     const keepsId =
       next !== undefined &&
       isCollectionHead(next.type) &&
-      readStampOfCollectionId(next.bytes, next.valueStart) === readStampOfCollectionId(bytes, headAt);
+      readCollectionIdTimestamp(next.bytes, next.valueStart) === readCollectionIdTimestamp(bytes, headAt);
     if (!keepsId) this.addHead(db, bytes, headAt);
   }
 

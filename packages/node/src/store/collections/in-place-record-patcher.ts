@@ -12,7 +12,7 @@ import {
   writePatchHeader,
 } from '@torc/base/record/patch';
 import type { BlindWriteMetadata } from '@torc/base/record/encoded-record';
-import type { PageDraft } from '@torc/collections/pages/draft';
+import type { UncommittedPageDraft } from '@torc/collections/pages/draft';
 import type { Engine } from '@torc/storage/engine';
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
 import type { RunningCommand } from '../running-command.ts';
@@ -31,7 +31,7 @@ export class InPlaceRecordPatcher {
    * Makes `draft` the next version of the record at `ref` in the active memtable. It must keep the stored type and
    * expiry. Returns false, and changes nothing, if the record must be written whole.
    */
-  write(ref: number, draft: PageDraft, version: BlindWriteMetadata): boolean {
+  write(ref: number, draft: UncommittedPageDraft, version: BlindWriteMetadata): boolean {
     const { memtable } = this.#engine;
     const { base } = draft;
     const words = memtable.wordsOf(ref);

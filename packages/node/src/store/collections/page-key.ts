@@ -58,7 +58,7 @@ export function collectionIdOfPage({ position, bytes, start }: EngineKey): Colle
   return { position, actor: readU32BigEndian(bytes, start), stamp };
 }
 
-export function numberOfPage({ bytes, start }: EngineKey): number {
+export function pageNumberOfKey({ bytes, start }: EngineKey): number {
   const at = start + NUMBER_AT;
   return (readU32BigEndian(bytes, at) >>> 16) * TWO_32 + readU32BigEndian(bytes, at + 2);
 }

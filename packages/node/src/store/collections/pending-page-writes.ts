@@ -1,5 +1,5 @@
 /** The page changes that a write set has buffered. */
-import type { PageDraft } from '@torc/collections/pages/draft';
+import type { UncommittedPageDraft } from '@torc/collections/pages/draft';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { PageWrite } from './stored-pages.ts';
 
@@ -58,7 +58,7 @@ export class PendingPageWrites {
     db: number,
     id: CollectionId,
     number: number,
-    draft: PageDraft | undefined,
+    draft: UncommittedPageDraft | undefined,
     storedBytes: number,
     savepoint: number,
   ): void {
@@ -110,7 +110,7 @@ function hashOf({ stamp }: CollectionId, number: number): number {
   return (Math.imul(stamp | 0, 0x9e3779b1) + number) | 0;
 }
 
-function entryBytesOf(draft: PageDraft | undefined): number {
+function entryBytesOf(draft: UncommittedPageDraft | undefined): number {
   return PAGE_ENTRY_BYTES + (draft?.sizeBytes ?? 0);
 }
 

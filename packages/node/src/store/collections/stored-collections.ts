@@ -12,7 +12,7 @@ import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import type { EngineKey } from '@torc/storage/key';
 import type { Bucket } from '../../bucket.ts';
 import type { HybridTimestampSource } from '../../time/hybrid-timestamp-source.ts';
-import type { ReadView } from '../views.ts';
+import type { KeyReadResultView } from '../views.ts';
 import type { CollectionFeatureGate } from './collection-feature-gate.ts';
 import { CollectionStore, type PageReader } from './collection-store.ts';
 import type { StoredPages } from './stored-pages.ts';
@@ -45,7 +45,7 @@ export class StoredCollections implements PageReader {
   }
 
   /** Opens the collection whose head has just been read into `view`. It cannot be changed without a write set. */
-  open(key: EngineKey, { bytes, words, valueStart, valueEnd, type, expiresAtMs }: ReadView): Collection {
+  open(key: EngineKey, { bytes, words, valueStart, valueEnd, type, expiresAtMs }: KeyReadResultView): Collection {
     const head =
       words === undefined
         ? this.#pages.copy(bytes, valueStart, valueEnd)

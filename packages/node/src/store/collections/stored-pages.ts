@@ -3,14 +3,14 @@ import { ByteRange } from '@torc/base/byte-range';
 import { copyBytes, copyBetweenDataViews } from '@torc/base/bytes';
 import { writeRecordHeaderForNewKey } from '@torc/base/record/in-place';
 import {
-  recordBytesAfterBlindWrite,
+  recordSizeAfterBlindWrite,
   type BlindWriteMetadata,
   winningSiblingType,
   winningSiblingValueOffset,
   winningSiblingValueLength,
 } from '@torc/base/record/encoded-record';
 import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
-import type { PageDraft } from '@torc/collections/pages/draft';
+import type { UncommittedPageDraft } from '@torc/collections/pages/draft';
 import type { CollectionId, PageMemoryReleaseCounter } from '@torc/collections/pages/page-store';
 import { KEY_COUNT_INCREMENT, KEY_COUNT_DECREMENT, KEY_COUNT_UNCHANGED } from '@torc/storage/commit-log/entry';
 import type { Engine } from '@torc/storage/engine';
@@ -28,7 +28,7 @@ export interface PageWrite {
   readonly id: CollectionId;
   readonly number: number;
   /** Undefined if the page is freed. */
-  readonly draft: PageDraft | undefined;
+  readonly draft: UncommittedPageDraft | undefined;
   /** The size of the stored page, which may be an estimate, or -1 if the page is new. */
   readonly storedBytes: number;
 }
@@ -148,7 +148,7 @@ export class StoredPages {
     const content = draft.content();
     version.valueBytes = content.end - content.start;
     // A draft without splices still points at its base, which may be this very entry. It is then copied onto itself.
-    const ref = engine.stage(key, view, recordBytesAfterBlindWrite(1, version), true);
+    const ref = engine.stage(key, view, recordSizeAfterBlindWrite(1, version), true);
     const words = memtable.wordsOf(ref);
     const valueAt = writeRecordHeaderForNewKey(words, memtable.recordAt(ref), version);
     copyBetweenDataViews(content.words, content.start, content.end, words, valueAt);

@@ -3,7 +3,7 @@
  * nodes therefore agree on it, and the leader evaluates a write's condition atomically, as an option of SET or DELEX.
  */
 import type { IncomingHttpHeaders } from 'node:http';
-import { digestOf } from '@torc/commands/strings/comparison';
+import { valueDigestOf } from '@torc/commands/strings/comparison';
 import { HttpError } from '../http-error.ts';
 
 /** It has the length of a digest, but equals none. */
@@ -13,7 +13,7 @@ const TAG = /(W\/)?"([^"]*)"/g;
 const ONE_TAG = /^(W\/)?"([^"]*)"$/;
 
 export function entityTagOf(value: Uint8Array): string {
-  return `"${digestOf({ bytes: value, valueStart: 0, valueEnd: value.length })}"`;
+  return `"${valueDigestOf({ bytes: value, valueStart: 0, valueEnd: value.length })}"`;
 }
 
 export function preconditionFailed(): HttpError {

@@ -2,7 +2,7 @@
 import { estimateClockOffset } from '@torc/base/clock-offset';
 import type { NoReportReason } from '@torc/node/peers/peer-dashboard-reports';
 import type { ServerInfo } from '../../admin/server-info.ts';
-import type { MemberReport, MemberReporter } from '../../health/member-report.ts';
+import type { MemberReport, MemberHealthReporter } from '../../health/member-report.ts';
 
 const STANDALONE_NAME = 'this node';
 
@@ -16,7 +16,7 @@ export interface CollectedMemberReports {
 /** Resolves to `undefined` if the node began to stop meanwhile, because its engine may be closed by then. */
 export async function collectMemberReports(
   { node, ringHost }: ServerInfo,
-  reporter: MemberReporter,
+  reporter: MemberHealthReporter,
   isDetailed: boolean,
   closing: AbortSignal,
 ): Promise<CollectedMemberReports | undefined> {

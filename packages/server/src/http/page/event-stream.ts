@@ -8,7 +8,7 @@ import { HttpError } from '../http-error.ts';
 import { SECURITY_HEADERS } from '../responses.ts';
 import { activityVisibleToUser } from './activity.ts';
 import type { StatusFeed, FeedListener } from './status-feed.ts';
-import { shardingFindingsVisibleToUser } from './sharding-findings.ts';
+import { shardingIncompatibilitiesForUser } from './sharding-findings.ts';
 
 /** Published in `docs/reference/limits.md`. */
 export const MAX_STATUS_PAGE_VIEWERS = 64;
@@ -40,7 +40,7 @@ export function streamStatusFeed(
       ? {
           ...overview,
           ...activityVisibleToUser(rights, details, databases),
-          shardingFindings: shardingFindingsVisibleToUser(rights, info.node),
+          shardingFindings: shardingIncompatibilitiesForUser(rights, info.node),
         }
       : null;
     const samples = snapshot === null ? [] : feed.history.since(sentUntilMs);

@@ -1,6 +1,6 @@
 /** Lists keys and reads values one page at a time, with ordinary commands, so that the user's rights apply. */
 import type { CompiledAclRights } from '@torc/commands/acl/rights';
-import type { KeyMetadata, KeyPage, KeyQuery, ValuePage, ValueQuery } from '@torc/dashboard/model';
+import type { KeyMetadata, KeyListPage, KeyListQuery, KeyContentsPage, KeyContentsQuery } from '@torc/dashboard/model';
 import type { Reply } from '@torc/wire/resp/reply';
 import { parseOptionallyQuotedBytes, formatBytesQuotedIfNeeded, printableValue, decodeUtf8 } from '../../bytes-text.ts';
 import type { RequestCommandRunner } from '../request-command-runner.ts';
@@ -15,7 +15,7 @@ const ENTRY_FIELDS = 32;
 const SCAN_ROUNDS = 8;
 
 type Run = (...args: (string | Uint8Array)[]) => Promise<Reply>;
-type Rows = Pick<ValuePage, 'rows' | 'cursor'>;
+type Rows = Pick<KeyContentsPage, 'rows' | 'cursor'>;
 
 interface TypeReader {
   readonly lengthCommand: string;
@@ -36,8 +36,8 @@ const READERS: Readonly<Record<string, TypeReader>> = {
 export async function scanPageOfKeys(
   caller: RequestCommandRunner,
   rights: CompiledAclRights,
-  { db, pattern, type, cursor }: KeyQuery,
-): Promise<KeyPage> {
+  { db, pattern, type, cursor }: KeyListQuery,
+): Promise<KeyListPage> {
   // Unlike SCAN, TORC.SCAN covers the whole ring with any `--key-scope`.
   const command = rights.allows('torc.scan') ? 'TORC.SCAN' : 'SCAN';
   const filter = ['MATCH', parseOptionallyQuotedBytes(pattern), ...(type === null ? [] : ['TYPE', type])];
@@ -59,11 +59,11 @@ export async function scanPageOfKeys(
   return { keys: facts.filter((one) => one.type !== 'none'), cursor: next === '0' ? null : next };
 }
 
-export async function readValuePage(
+export async function readPageOfKeyValue(
   caller: RequestCommandRunner,
   rights: CompiledAclRights,
-  { db, key: name, cursor }: ValueQuery,
-): Promise<ValuePage> {
+  { db, key: name, cursor }: KeyContentsQuery,
+): Promise<KeyContentsPage> {
   const key = parseOptionallyQuotedBytes(name);
   const run: Run = (...args) => caller.run(args, { db });
   const type = (await run('TYPE', key)) as string;

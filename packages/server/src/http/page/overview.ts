@@ -29,7 +29,7 @@ const STATES: Readonly<Record<NoReportReason, NodeState>> = {
 
 type Member = ReportedRingStatus['members'][number];
 
-export class OverviewBuilder {
+export class ClusterOverviewBuilder {
   readonly #tasks = new TaskProgressEstimator();
   /** Since when some replica has been without a leader in every survey. */
   #leaderlessSinceMs: number | undefined;

@@ -13,7 +13,7 @@ import { HttpError } from '../http-error.ts';
 import { jsonResponse } from '../responses.ts';
 import { currentUserRightsOf, streamStatusFeed } from './event-stream.ts';
 import { StatusFeed } from './status-feed.ts';
-import { scanPageOfKeys, readValuePage } from './key-browser.ts';
+import { scanPageOfKeys, readPageOfKeyValue } from './key-browser.ts';
 import { parseKeyReplicas } from './key-replicas.ts';
 import { PAGE_FILES, PageFiles } from './page-files.ts';
 
@@ -26,7 +26,7 @@ const KEY_NAME = z.object({ db, key: z.string() });
 const VALUE_QUERY = z.object({ db, key: z.string(), cursor });
 const KEY_QUERY = z.object({ db, pattern: z.string(), type: z.enum(KEY_TYPES).nullable(), cursor });
 
-export function addLivePageRoutes(app: HttpApp, { info, closing }: HttpContext): void {
+export function addStatusPageRoutes(app: HttpApp, { info, closing }: HttpContext): void {
   const files = new PageFiles();
   const feed = new StatusFeed(info, closing);
   for (const file of PAGE_FILES) app.get(file.path, ({ env }) => files.response(file, env.incoming.headers));
@@ -59,7 +59,7 @@ export function addLivePageRoutes(app: HttpApp, { info, closing }: HttpContext):
     });
   };
   query('/page/keys', KEY_QUERY, scanPageOfKeys);
-  query('/page/value', VALUE_QUERY, readValuePage);
+  query('/page/value', VALUE_QUERY, readPageOfKeyValue);
   query('/page/replicas', KEY_NAME, async (caller, _, { db, key }) => {
     const lines = (await caller.run(['TORC.EXPLAIN', parseOptionallyQuotedBytes(key)], { db })) as Uint8Array[];
     return parseKeyReplicas(lines.map((line) => Buffer.from(line).toString()));

@@ -1,20 +1,20 @@
 /** Lists the recorded uses that sharding would affect, without the keys that a user may not see. */
 import type { CompiledAclRights } from '@torc/commands/acl/rights';
-import type { ShardingIncompatibilityFinding } from '@torc/dashboard/model';
+import type { ReasonNotToShardDatabase } from '@torc/dashboard/model';
 import { unshardedDatabaseUsage } from '@torc/node/admin/database-api';
 import type { MultiSlotCommandExample } from '@torc/node/databases/multi-slot-usage-record';
 import type { TorcNode } from '@torc/node/node';
 
-export function shardingFindingsVisibleToUser(
+export function shardingIncompatibilitiesForUser(
   rights: CompiledAclRights,
   node: TorcNode,
-): ShardingIncompatibilityFinding[] | null {
+): ReasonNotToShardDatabase[] | null {
   if (!rights.allows('torc.db|list')) return null;
   const finding = (
     db: number,
-    effect: ShardingIncompatibilityFinding['effect'],
+    effect: ReasonNotToShardDatabase['effect'],
     use: MultiSlotCommandExample | null,
-  ): ShardingIncompatibilityFinding[] => {
+  ): ReasonNotToShardDatabase[] => {
     if (use === null) return [];
     return [{ databases: [db], effect, timeMs: use.atMs, example: rights.readable(db) ? '' : use.example }];
   };

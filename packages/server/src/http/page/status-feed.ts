@@ -5,11 +5,11 @@
 import type { Timer } from '@torc/base/ports/clock';
 import type { ClusterOverview } from '@torc/dashboard/model';
 import type { ServerInfo } from '../../admin/server-info.ts';
-import { MemberReporter } from '../../health/member-report.ts';
+import { MemberHealthReporter } from '../../health/member-report.ts';
 import type { MemberReportDetailsByNode } from './activity.ts';
 import { LoadHistory, SAMPLE_INTERVAL_MS } from './load-history.ts';
 import { NodeLoadMeter } from './load-meter.ts';
-import { OverviewBuilder } from './overview.ts';
+import { ClusterOverviewBuilder } from './overview.ts';
 import { collectMemberReports } from './collect-reports.ts';
 
 const WATCHED_POLL_MS = 1000;
@@ -17,23 +17,23 @@ const WATCHED_POLL_MS = 1000;
 /** A ring of more than 20 members is polled less often, so that the cost per second stays the same. */
 const POLL_MS_PER_MEMBER = 50;
 
-export interface FeedEvent {
+export interface StatusFeedEvent {
   readonly overview: ClusterOverview;
   readonly details: MemberReportDetailsByNode;
 }
 
-export type FeedListener = (frame: FeedEvent) => void;
+export type FeedListener = (frame: StatusFeedEvent) => void;
 
 export class StatusFeed {
   readonly history: LoadHistory = new LoadHistory();
   readonly #info: ServerInfo;
   readonly #closing: AbortSignal;
-  readonly #reporter: MemberReporter;
+  readonly #reporter: MemberHealthReporter;
   readonly #meter = new NodeLoadMeter();
   readonly #viewers = new Set<FeedListener>();
-  #overviews = new OverviewBuilder();
+  #overviews = new ClusterOverviewBuilder();
   /** The result of the latest poll, if it had details. */
-  #frame: FeedEvent | undefined;
+  #frame: StatusFeedEvent | undefined;
   /** Undefined while a poll is in progress. */
   #timer: Timer | undefined;
 
@@ -41,7 +41,7 @@ export class StatusFeed {
   constructor(info: ServerInfo, closing: AbortSignal) {
     this.#info = info;
     this.#closing = closing;
-    this.#reporter = new MemberReporter(info);
+    this.#reporter = new MemberHealthReporter(info);
     closing.addEventListener('abort', () => this.#timer?.cancel());
     this.#pollIn(0);
   }
@@ -77,7 +77,7 @@ export class StatusFeed {
     const own = details.get(found.self)?.status;
     if (own === undefined) {
       this.#frame = undefined;
-      this.#overviews = new OverviewBuilder();
+      this.#overviews = new ClusterOverviewBuilder();
       // Aim at the middle of the next sample's interval, so that the timer's drift skips none.
       return this.#pollIn(this.#viewers.size > 0 ? 0 : 1.5 * SAMPLE_INTERVAL_MS - (nowMs % SAMPLE_INTERVAL_MS));
     }

@@ -73,7 +73,7 @@ export class BufferMemoryLimit<H extends EvictableClient> {
 }
 
 /** One connection's share of a `BufferMemoryLimit`. */
-export class BufferUsage<H extends EvictableClient> {
+export class ConnectionBufferUsage<H extends EvictableClient> {
   bytes = 0;
   readonly #memory: BufferMemoryLimit<H>;
   readonly #holder: H;

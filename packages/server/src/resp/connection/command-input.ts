@@ -10,7 +10,7 @@ import { copyBytes } from '@torc/base/bytes';
 import type { Session } from '@torc/commands/session';
 import { NEED_MORE, RespDecoder, type DecodeResult } from '@torc/wire/resp/decoder';
 import type { RespLimits } from '@torc/wire/resp/limits';
-import type { EvictableBufferOwner, BufferUsage } from './buffer-memory-limit.ts';
+import type { EvictableBufferOwner, ConnectionBufferUsage } from './buffer-memory-limit.ts';
 
 /**
  * Minimum size of a newly allocated input buffer. The more input is already buffered, the larger the next buffer is, up
@@ -27,7 +27,7 @@ interface Chunk {
 export class CommandInput {
   readonly decoder: RespDecoder;
   /** This connection's share of the node's input memory. */
-  readonly usage: BufferUsage<EvictableBufferOwner>;
+  readonly usage: ConnectionBufferUsage<EvictableBufferOwner>;
   /** The number of received bytes that are queued here and have not been passed to the decoder yet. */
   waitingBytes = 0;
   #chunks: Chunk[] = [];
@@ -43,7 +43,12 @@ export class CommandInput {
    * `onMove` is called just before the method `next` relocates the bytes in the decoder's input buffer. Saved offsets
    * into that buffer are invalid afterwards.
    */
-  constructor(limits: RespLimits, pool: BufferPool, usage: BufferUsage<EvictableBufferOwner>, onMove: () => void) {
+  constructor(
+    limits: RespLimits,
+    pool: BufferPool,
+    usage: ConnectionBufferUsage<EvictableBufferOwner>,
+    onMove: () => void,
+  ) {
     this.usage = usage;
     this.#pool = pool;
     this.#onMove = onMove;

@@ -2,8 +2,8 @@
 import type { ServerCommandCall } from '../../admin/server-info.ts';
 import type { ClientSocket } from '../../net/client-socket.ts';
 import type { Dispatcher } from '../dispatcher.ts';
-import type { RingPipeline } from '../ring/ring-pipeline.ts';
-import type { BlockingRunner } from './blocking-runner.ts';
+import type { CrossNodeCommandPipeline } from '../ring/cross-node-command-pipeline.ts';
+import type { BlockingCommandRunner } from './blocking-command-runner.ts';
 import type { CommandInput } from './command-input.ts';
 import type { ConnectionHost, HostedConnection } from './connection-host.ts';
 import type { LoadShedder } from './load-shedder.ts';
@@ -16,9 +16,9 @@ export interface ConnectionParts {
   readonly call: ServerCommandCall;
   readonly input: CommandInput;
   readonly output: ReplyOutput;
-  readonly ring: RingPipeline;
+  readonly ring: CrossNodeCommandPipeline;
   readonly dispatcher: Dispatcher;
-  readonly blocked: BlockingRunner;
+  readonly blocked: BlockingCommandRunner;
   /** Undefined if the node has no latency budget. */
   readonly loadShedder: LoadShedder | undefined;
 }

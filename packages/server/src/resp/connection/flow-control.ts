@@ -6,7 +6,7 @@ import type { HostedConnection } from './connection-host.ts';
 import type { ConnectionParts } from './connection-parts.ts';
 import { type ConnectionState, type PauseReason, checkedStateTransition } from './connection-state.ts';
 import { REPLY_FLUSH_THRESHOLD_BYTES } from './reply-output.ts';
-import { StallDetector } from './stall-detector.ts';
+import { ClientReadStallDetector } from './stall-detector.ts';
 
 /** A connection stops running commands while the storage engine has this many bytes of writes waiting for a sync. */
 const OPEN_BYTES = 8 * 1024 * 1024;
@@ -17,11 +17,11 @@ type Obstacle = Exclude<PauseReason, 'awaiting-turn'>;
 export class FlowControl {
   #state: ConnectionState = 'running';
   readonly #parts: ConnectionParts;
-  readonly #stall: StallDetector<HostedConnection>;
+  readonly #stall: ClientReadStallDetector<HostedConnection>;
 
   constructor(parts: ConnectionParts) {
     this.#parts = parts;
-    this.#stall = new StallDetector(parts.host, parts.connection);
+    this.#stall = new ClientReadStallDetector(parts.host, parts.connection);
   }
 
   get state(): ConnectionState {

@@ -30,7 +30,7 @@ const READ_AHEAD_BYTES = 1024 * 1024;
  * Why a command was delayed. `node`: it was queued on this node. `ring`: earlier commands of the same connection were
  * waiting for other nodes.
  */
-export type OverloadScope = 'node' | 'ring';
+export type NodeOrRingOverload = 'node' | 'ring';
 
 /**
  * Holds the value of `--latency-budget`, and the error replies for commands that exceed it. The replies are encoded in
@@ -39,7 +39,7 @@ export type OverloadScope = 'node' | 'ring';
 export class LatencyBudget {
   readonly ms: number;
   readonly refusals: LoadSheddingTimeLimit;
-  readonly #replies: Readonly<Record<OverloadScope, Uint8Array>>;
+  readonly #replies: Readonly<Record<NodeOrRingOverload, Uint8Array>>;
 
   constructor(ms: number) {
     this.ms = ms;
@@ -47,11 +47,11 @@ export class LatencyBudget {
     this.#replies = { node: asciiBytes(`-${this.text('node')}\r\n`), ring: asciiBytes(`-${this.text('ring')}\r\n`) };
   }
 
-  text(scope: OverloadScope): string {
+  text(scope: NodeOrRingOverload): string {
     return `OVERLOADED scope=${scope} retry-after-ms=${Math.ceil(this.ms)} the command waited too long and was not run`;
   }
 
-  reply(scope: OverloadScope): Uint8Array {
+  reply(scope: NodeOrRingOverload): Uint8Array {
     return this.#replies[scope];
   }
 }
@@ -61,7 +61,7 @@ export class LoadShedder {
    * The cause of this connection's most recent wait: `node` if its commands were queued on this node, `ring` if they
    * were waiting for other nodes.
    */
-  scope: OverloadScope = 'node';
+  scope: NodeOrRingOverload = 'node';
   readonly #budget: LatencyBudget;
   readonly #admission: AdmissionControl;
   readonly #call: ServerCommandCall;

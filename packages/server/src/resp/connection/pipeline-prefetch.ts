@@ -2,13 +2,13 @@
 import type { Call } from '@torc/commands/call';
 import { EngineKey } from '@torc/storage/key';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
-import { LookAheadParser } from '@torc/wire/resp/look-ahead-parser';
+import { PipelineLookAheadParser } from '@torc/wire/resp/look-ahead-parser';
 
 /**
  * Scratch space for scanning pipelined commands for their keys. All connections share it, so each scan overwrites the
  * previous result.
  */
-const SCOUT = new LookAheadParser();
+const SCOUT = new PipelineLookAheadParser();
 
 /**
  * Prefetches, in parallel, the memory that the next commands of a pipeline will need. Returns the number of commands

@@ -11,10 +11,10 @@ import type { ClientSocket } from '../../net/client-socket.ts';
 import { writeToSocketSync } from '../../net/write-to-socket-sync.ts';
 import { leadershipLostError } from '@torc/commands/errors';
 import type { SubscriberInbox, SubscriberConnectionOutput } from '../pubsub/inbox.ts';
-import type { RingPipeline } from '../ring/ring-pipeline.ts';
+import type { CrossNodeCommandPipeline } from '../ring/cross-node-command-pipeline.ts';
 import type { CommandInput } from './command-input.ts';
 import type { ConnectionHost, HostedConnection } from './connection-host.ts';
-import { type EvictableBufferOwner, BufferUsage } from './buffer-memory-limit.ts';
+import { type EvictableBufferOwner, ConnectionBufferUsage } from './buffer-memory-limit.ts';
 import { RepliesAwaitingCommit } from './replies-awaiting-commit.ts';
 
 /** Buffered replies are sent once they reach this size, even if more commands of the same read have yet to run. */
@@ -46,13 +46,19 @@ export class ReplyOutput implements SubscriberConnectionOutput {
   readonly #connection: HostedConnection;
   readonly #call: Call;
   readonly #input: CommandInput;
-  readonly #ring: RingPipeline;
-  readonly #unsent: BufferUsage<EvictableBufferOwner>;
+  readonly #ring: CrossNodeCommandPipeline;
+  readonly #unsent: ConnectionBufferUsage<EvictableBufferOwner>;
   #published: PublishAfterCommitQueue | undefined;
   /** The part of the socket's queue that the inbox accounts for. */
   #sharedBytes = 0;
 
-  constructor(host: ConnectionHost, connection: HostedConnection, call: Call, input: CommandInput, ring: RingPipeline) {
+  constructor(
+    host: ConnectionHost,
+    connection: HostedConnection,
+    call: Call,
+    input: CommandInput,
+    ring: CrossNodeCommandPipeline,
+  ) {
     this.reply = call.reply;
     this.#host = host;
     this.#socket = connection.socket;
@@ -60,7 +66,7 @@ export class ReplyOutput implements SubscriberConnectionOutput {
     this.#call = call;
     this.#input = input;
     this.#ring = ring;
-    this.#unsent = new BufferUsage(host.outputMemory, connection);
+    this.#unsent = new ConnectionBufferUsage(host.outputMemory, connection);
   }
 
   /** Whether any reply is waiting for a write batch to become durable. */

@@ -13,7 +13,7 @@ interface StallHost<C> {
   stalled(connection: C): void;
 }
 
-export class StallDetector<C extends { readonly output: { readonly unsentBytes: number } }> {
+export class ClientReadStallDetector<C extends { readonly output: { readonly unsentBytes: number } }> {
   readonly #host: StallHost<C>;
   readonly #connection: C;
   #timer: Timer | undefined;

@@ -20,7 +20,7 @@ import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { ReplyRenderer } from '@torc/commands/render';
 import { slotRangesOf } from '@torc/commands/routing/slot-map';
 import type { LocalKeyFilter } from '@torc/node/admin/ring-api';
-import { isNodeRedis, withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
+import { usesNodeRedisLibrary, withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { RingHost } from '../../admin/ring-host.ts';
 import type { ServerCommandCall } from '../../admin/server-info.ts';
 
@@ -37,7 +37,7 @@ const PUSH_OF_THREE = asciiBytes('>3\r\n');
  * Decides, for one client connection, whether and how to send the client to other nodes when this node is about to be
  * removed from the ring.
  */
-export class DrainRedirector {
+export class NodeDrainClientRedirector {
   /**
    * Tells whether this node had a replica of a given ring position at the time when the connection was opened.
    * Undefined if the node was standalone at that time, and therefore stored all keys.
@@ -77,7 +77,7 @@ export class DrainRedirector {
     const isUnderstood = call.reply.protocol === 3 && Number.parseInt(call.session.libraryVersion, 10) >= 6;
     // Send the `SMIGRATED` push message only to node-redis clients that support it, and only if the node does not
     // redirect with `MOVED`. A client that got both would close the connection while still handling the push message.
-    if (host === undefined || !isNodeRedis(call.session) || !isUnderstood || host.redirect === 'moved')
+    if (host === undefined || !usesNodeRedisLibrary(call.session) || !isUnderstood || host.redirect === 'moved')
       return undefined;
     const moves = slotMoves(withTlsPortsIfClientUsesTls(call, host), call.session.db);
     if (moves === undefined) return undefined;

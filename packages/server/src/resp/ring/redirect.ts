@@ -11,15 +11,19 @@
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import type { Command } from '@torc/commands/command';
 import { keyArguments } from '@torc/commands/table/keys';
-import { isNodeRedis, withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
+import { usesNodeRedisLibrary, withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { ServerCommandCall } from '../../admin/server-info.ts';
-import type { DrainRedirector } from './drain-redirector.ts';
+import type { NodeDrainClientRedirector } from './drain-redirector.ts';
 
 /** The `MOVED` error for a command whose keys are in one partition, or `undefined` if it should be forwarded. */
-export function movedReply(call: ServerCommandCall, command: Command, departure: DrainRedirector): string | undefined {
+export function movedReply(
+  call: ServerCommandCall,
+  command: Command,
+  departure: NodeDrainClientRedirector,
+): string | undefined {
   const { args, db, ringHost: host } = call;
   const isForAll = host?.redirect === 'moved';
-  if (host === undefined || call.session.isHttp || (!isForAll && !isNodeRedis(call.session))) return undefined;
+  if (host === undefined || call.session.isHttp || (!isForAll && !usesNodeRedisLibrary(call.session))) return undefined;
   if (!call.server.clusterEnabled) return undefined;
   const { ring, leaders } = host;
   const [keyAt = 0] = keyArguments(command, args);

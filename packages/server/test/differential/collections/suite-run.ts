@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import type { Coverage } from '../coverage.ts';
 import { type RespConnection, ConnectionPair, type PairOfReplies } from '../pair.ts';
 import { SeededRandom } from '../random.ts';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { RULES } from '../rules.ts';
 import { directStep, BatchGenerator, commandsOf, type BatchStep } from './batch.ts';
 import type { Suite, CommandWords } from './suite.ts';
@@ -106,8 +106,12 @@ class SuiteRun {
   #judge(call: CommandWords, torc: ReplyTree, redis: ReplyTree): void {
     const name = rowOf(call)?.name ?? '';
     this.#coverage.compared(name, redis.kind === '-');
-    if (replyLine(torc) === replyLine(redis) || RULES.get(name)?.allows(torc, redis, call) === true) return;
-    assert.fail(`${shown(call)}\n  torc  ${replyLine(torc)}\n  redis ${replyLine(redis)}`);
+    if (
+      formatReplyAsOneLine(torc) === formatReplyAsOneLine(redis) ||
+      RULES.get(name)?.allows(torc, redis, call) === true
+    )
+      return;
+    assert.fail(`${shown(call)}\n  torc  ${formatReplyAsOneLine(torc)}\n  redis ${formatReplyAsOneLine(redis)}`);
   }
 
   #send(commands: readonly CommandWords[]): Promise<PairOfReplies[]> {

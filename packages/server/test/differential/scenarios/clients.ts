@@ -1,6 +1,6 @@
 /** Compares the commands that affect other connections: CLIENT LIST, KILL and PAUSE. */
 import assert from 'node:assert/strict';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 
 export const CLIENTS_SCENARIO: Scenario = {
@@ -54,7 +54,7 @@ export const CLIENTS_SCENARIO: Scenario = {
     const ids = await victim.same('CLIENT', 'ID');
     for (const which of ['torc', 'redis'] as const) {
       const [killed] = await judge.pair[which].send([['CLIENT', 'KILL', 'ID', ids[which].text ?? '']]);
-      assert.equal(replyLine(killed as ReplyTree), ':"1"');
+      assert.equal(formatReplyAsOneLine(killed as ReplyTree), ':"1"');
       await victim.pair[which].ended();
     }
     judge.noted('client|kill');

@@ -1,6 +1,6 @@
 /** Compares the CLUSTER subcommands with a single-node Redis Cluster. */
 import assert from 'node:assert/strict';
-import { replyLine, formatReplyTypes } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, formatReplyElementTypes } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 
 /** Against a Redis of one node with `cluster-enabled yes`, which has all slots. */
@@ -16,8 +16,11 @@ export const CLUSTER_SCENARIO: Scenario = {
     await judge.same('CLUSTER', 'COUNTKEYSINSLOT', slot.text ?? '');
     for (const count of ['0', '100', '-1', 'x']) {
       const { torc, redis } = await judge.both('CLUSTER', 'GETKEYSINSLOT', slot.text ?? '', count);
-      assert.deepEqual(torc.parts.map(replyLine).sort(), redis.parts.map(replyLine).sort());
-      assert.equal(torc.kind === '-' ? replyLine(torc) : '', redis.kind === '-' ? replyLine(redis) : '');
+      assert.deepEqual(torc.parts.map(formatReplyAsOneLine).sort(), redis.parts.map(formatReplyAsOneLine).sort());
+      assert.equal(
+        torc.kind === '-' ? formatReplyAsOneLine(torc) : '',
+        redis.kind === '-' ? formatReplyAsOneLine(redis) : '',
+      );
     }
     for (const command of [
       ['CLUSTER', 'COUNTKEYSINSLOT', '16384'],
@@ -34,9 +37,9 @@ export const CLUSTER_SCENARIO: Scenario = {
     for (const name of ['SLOTS', 'SHARDS', 'NODES', 'MYID']) {
       const { torc, redis } = await judge.both('CLUSTER', name);
       assert.equal(
-        formatReplyTypes(torc),
-        formatReplyTypes(redis),
-        `CLUSTER ${name}: ${replyLine(torc)} ${replyLine(redis)}`,
+        formatReplyElementTypes(torc),
+        formatReplyElementTypes(redis),
+        `CLUSTER ${name}: ${formatReplyAsOneLine(torc)} ${formatReplyAsOneLine(redis)}`,
       );
     }
   },

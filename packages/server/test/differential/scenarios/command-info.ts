@@ -1,7 +1,7 @@
 /** Checks that COMMAND describes each command exactly as Redis does. */
 import assert from 'node:assert/strict';
 import { ARITY_CHANGED_SINCE_7_0, suiteOf } from '../collections/suites.ts';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 import { isTorcOnly } from '../rules.ts';
 
@@ -50,7 +50,7 @@ export const COMMAND_INFO_SCENARIO: Scenario = {
       const subs = byName(theirs.parts[9] as ReplyTree);
       for (const [sub, described] of byName(row.parts[9] as ReplyTree)) {
         const other = subs.get(sub);
-        if (other !== undefined) assert.equal(replyLine(described), replyLine(other));
+        if (other !== undefined) assert.equal(formatReplyAsOneLine(described), formatReplyAsOneLine(other));
         else assert.ok(SINCE_7_2.has(sub), `Redis has no ${sub}`);
       }
     }
@@ -95,7 +95,7 @@ function byName({ parts }: ReplyTree): Map<string, ReplyTree> {
 
 /** Omits the subcommands, and the notes of key specifications, which each server words in its own way. */
 function description(row: ReplyTree): string {
-  return replyLine({ ...row, parts: row.parts.slice(0, 9) }).replaceAll(/\$"notes" \$"[^"]*" /g, '');
+  return formatReplyAsOneLine({ ...row, parts: row.parts.slice(0, 9) }).replaceAll(/\$"notes" \$"[^"]*" /g, '');
 }
 
 function fieldsOf({ parts }: ReplyTree): Map<string, ReplyTree> {

@@ -1,6 +1,6 @@
 /** Compares the commands that change connection state: HELLO, AUTH, RESET, QUIT and CLIENT REPLY. */
 import assert from 'node:assert/strict';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 
 export const CONNECTION_SCENARIO: Scenario = {
@@ -55,7 +55,7 @@ export const CONNECTION_SCENARIO: Scenario = {
         ['SET', 'quiet', '1'],
         ['PING', 'a'],
       ];
-      assert.equal(replyLine((await judge.pair[which].send(quiet, 1))[0] as ReplyTree), '$"a"');
+      assert.equal(formatReplyAsOneLine((await judge.pair[which].send(quiet, 1))[0] as ReplyTree), '$"a"');
       const silent = [
         ['CLIENT', 'REPLY', 'OFF'],
         ['NOPE'],
@@ -64,7 +64,7 @@ export const CONNECTION_SCENARIO: Scenario = {
         ['GET', 'quiet'],
       ];
       const replies = await judge.pair[which].send([...silent, ['CLIENT', 'REPLY', 'ON'], ['GET', 'quiet']], 2);
-      assert.deepEqual(replies.map(replyLine), ['+"OK"', '$"1"']);
+      assert.deepEqual(replies.map(formatReplyAsOneLine), ['+"OK"', '$"1"']);
     }
     await judge.same('QUIT');
     await Promise.all([judge.pair.torc.ended(), judge.pair.redis.ended()]);

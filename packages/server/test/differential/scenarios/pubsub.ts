@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { KEYS, randomCommand } from '../arguments.ts';
 import type { RespConnection, CommandToSend } from '../pair.ts';
 import { SeededRandom } from '../random.ts';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario, type ScenarioContext } from '../scenario.ts';
 import { RANDOM_RUN_COMMANDS } from '../random-commands.ts';
 
@@ -19,8 +19,8 @@ function commandsOf(text: string): string[][] {
 async function untilPong(connection: RespConnection, commands: readonly CommandToSend[]): Promise<string[]> {
   const found: string[] = [];
   let [next] = await connection.send([...commands, ['PING', 'the end']], 1);
-  for (; !replyLine(next as ReplyTree).includes('"the end"'); [next] = await connection.send([], 1)) {
-    found.push(replyLine(next as ReplyTree));
+  for (; !formatReplyAsOneLine(next as ReplyTree).includes('"the end"'); [next] = await connection.send([], 1)) {
+    found.push(formatReplyAsOneLine(next as ReplyTree));
   }
   return found;
 }
@@ -123,7 +123,7 @@ export const KEYSPACE_EVENTS_SCENARIO: Scenario = {
       const hasOverflowed = torc.parts.some((part) => part.kind === '_' || part.text === undefined);
       // Redis may look a key up before it finds that an argument is invalid.
       const compared = (events: string[]): string[] => events.filter((e) => torc.kind !== '-' || !/keymiss/.test(e));
-      if (replyLine(torc) === replyLine(redis) && !hasOverflowed)
+      if (formatReplyAsOneLine(torc) === formatReplyAsOneLine(redis) && !hasOverflowed)
         assert.deepEqual(compared(ours), compared(theirs), JSON.stringify(command.map(String)));
       else await writer.same('FLUSHALL');
       for (const event of ours) seen.add(/__keyevent@\d+__:(\w+)/.exec(event)?.[1] ?? 'keyspace');
@@ -131,7 +131,7 @@ export const KEYSPACE_EVENTS_SCENARIO: Scenario = {
     assert.ok(seen.size >= 16, [...seen].join());
     await same(writer, `FLUSHALL; CONFIG SET ${setting} Ex; SET brief 1 PX 1`);
     const [ours, theirs] = await Promise.all([subscriber.pair.torc.send([], 1), subscriber.pair.redis.send([], 1)]);
-    assert.deepEqual(ours.map(replyLine), theirs.map(replyLine));
+    assert.deepEqual(ours.map(formatReplyAsOneLine), theirs.map(formatReplyAsOneLine));
     await same(writer, `CONFIG SET ${setting} ''`);
   },
 };

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { sha1Hex } from '@torc/base/sha1';
 import { COMMANDS } from '../../../src/admin/server-commands.ts';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 
 /** Calls the command in `args`, and returns its error or `ran`. */
@@ -37,7 +37,7 @@ function expectedVerdict(name: string, ofRedis: string): string {
 }
 
 function verdictOf(reply: ReplyTree): string {
-  return REFUSALS.exec(replyLine(reply))?.[0] ?? 'allowed';
+  return REFUSALS.exec(formatReplyAsOneLine(reply))?.[0] ?? 'allowed';
 }
 
 export const SCRIPT_FLAGS_SCENARIO: Scenario = {
@@ -51,7 +51,7 @@ export const SCRIPT_FLAGS_SCENARIO: Scenario = {
       while (words.length < Math.abs(arity)) words.push('0');
       const calls = FORMS.map((form) => [...form, '0', ...words]);
       const [torc, redis] = await Promise.all([judge.pair.torc.send(calls), judge.pair.redis.send(calls)]);
-      if (replyLine(redis[0] as ReplyTree).includes('Unknown Redis command')) continue;
+      if (formatReplyAsOneLine(redis[0] as ReplyTree).includes('Unknown Redis command')) continue;
       const verdicts = calls.map((_, at) => [torc, redis].map((replies) => verdictOf(replies[at] as ReplyTree)));
       const at = verdicts.findIndex(([ours, theirs = '']) => ours !== expectedVerdict(name, theirs));
       if (at >= 0) differences.push(`${name} in ${FORMS[at]?.join(' ').slice(0, 40)}: ${verdicts[at]?.join(' / ')}`);

@@ -1,7 +1,7 @@
 /** Compares the server commands for configuration, statistics, the slow log and snapshots. */
 import assert from 'node:assert/strict';
 import { COMMANDS } from '../../../src/admin/server-commands.ts';
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
 
 export const SERVER_SCENARIO: Scenario = {
@@ -76,7 +76,7 @@ export const SERVER_SCENARIO: Scenario = {
     for (const which of ['torc', 'redis'] as const) {
       const [entries] = (await judge.pair[which].send([['SLOWLOG', 'GET', '-1']])) as [ReplyTree];
       // The newest entry comes first, and both servers truncate the arguments in the same way.
-      const shown = entries.parts.slice(0, 2).map(({ parts }) => replyLine(parts[3] as ReplyTree));
+      const shown = entries.parts.slice(0, 2).map(({ parts }) => formatReplyAsOneLine(parts[3] as ReplyTree));
       assert.ok(shown[0]?.endsWith('$"... (10 more arguments)"]'), shown[0]);
       assert.equal(shown[1], `*[$"GET" $"${'x'.repeat(128)}... (172 more bytes)"]`);
       await judge.pair[which].send([['CONFIG', 'SET', 'slowlog-log-slower-than', '10000', 'slowlog-max-len', '128']]);

@@ -1,7 +1,7 @@
 /** The live page in Chromium, against real nodes. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { LiveWebPageFeedClient, liveWebPageUrlOf } from '@torc/testkit/clients/live-page-feed';
+import { DashboardFeedClient, dashboardUrlOf } from '@torc/testkit/clients/dashboard-feed';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { launchChromium, chromiumMissing } from '@torc/testkit/processes/chromium';
 import { freePorts } from '@torc/testkit/processes/free-ports';
@@ -33,7 +33,7 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
   before(async () => {
     ring = await TorcRing.start(3, undefined, '--http-port', '0');
     client = await RawRespClient.connect(ring.node(1).port);
-    url = liveWebPageUrlOf(ring.node(1));
+    url = dashboardUrlOf(ring.node(1));
     browser = await launchChromium();
   });
   after(() => Promise.all([browser?.close(), ring?.[Symbol.asyncDispose]()]));
@@ -95,7 +95,7 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
 
   test('shows a killed node, the loss of the majority, and the recovery', async (t) => {
     await using visit = await PageVisit.begin(browser, url);
-    using feed = await LiveWebPageFeedClient.open(url);
+    using feed = await DashboardFeedClient.open(url);
     await visit.says('All is well.');
     // Let the first scan finish, because the kill could make it fail.
     await visit.card('Keys').getByRole('table').waitFor();
@@ -133,7 +133,7 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
     await admin.command('MSET', 'ann:1', 'v', 'secret', 'v');
     await admin.command('ACL', 'SETUSER', 'ann', 'on', '>pä:ss', '~ann:*', '+@all');
     await admin.command('ACL', 'SETUSER', 'default', '>root');
-    await using visit = await PageVisit.begin(browser, liveWebPageUrlOf(node));
+    await using visit = await PageVisit.begin(browser, dashboardUrlOf(node));
     const signIn = async (password: string): Promise<void> => {
       await visit.page.getByLabel('User').fill('ann');
       await visit.page.getByLabel('Password').fill(password);

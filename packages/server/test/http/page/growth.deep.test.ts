@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { LiveWebPageFeedClient, liveWebPageUrlOf } from '@torc/testkit/clients/live-page-feed';
+import { DashboardFeedClient, dashboardUrlOf } from '@torc/testkit/clients/dashboard-feed';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 
 test('the dashboard feed continues as a standalone node grows into a ring, and shows each scaling step', {
@@ -13,7 +13,7 @@ test('the dashboard feed continues as a standalone node grows into a ring, and s
   const policy = join(ring.place.folder, 'policy.toml');
   await writeFile(policy, 'every = "1s"\n');
   const standalone = await ring.startStandalone('--http-port', '0', '--autoscale', policy);
-  using feed = await LiveWebPageFeedClient.open(liveWebPageUrlOf(standalone.process));
+  using feed = await DashboardFeedClient.open(dashboardUrlOf(standalone.process));
   assert.equal((await feed.next('a snapshot')).partitions, 0);
 
   await ring.join('n2');

@@ -1,8 +1,8 @@
 /** The routes of the live page on a standalone node, without a browser: files, paging, limits and users' rights. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import type { KeyPage, ValuePage } from '@torc/dashboard/model';
-import { LiveWebPageFeedClient, liveWebPageUrlOf } from '@torc/testkit/clients/live-page-feed';
+import type { KeyListPage, KeyContentsPage } from '@torc/dashboard/model';
+import { DashboardFeedClient, dashboardUrlOf } from '@torc/testkit/clients/dashboard-feed';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
@@ -18,7 +18,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   before(async () => {
     node = await TorcProcess.start('--http-port', '0');
     client = await RawRespClient.connect(node.port);
-    url = liveWebPageUrlOf(node);
+    url = dashboardUrlOf(node);
     await client.command('PING');
     readyMs = Date.now();
   });
@@ -33,7 +33,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     });
   }
 
-  async function allPages<Page extends KeyPage | ValuePage>(
+  async function allPages<Page extends KeyListPage | KeyContentsPage>(
     path: string,
     body: object,
     token?: string,
@@ -74,7 +74,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
       stream: ['220-0', 'e319: v'],
     };
     for (const [type, lastRow] of Object.entries(lastRows)) {
-      const pages = await allPages<ValuePage>('value', { key: `all:${type}` });
+      const pages = await allPages<KeyContentsPage>('value', { key: `all:${type}` });
       const rows = pages.flatMap((page) => page.rows);
       assert.ok(Math.max(...pages.map((page) => page.rows.length)) < 100, type);
       assert.deepEqual([pages[0]?.type, pages[0]?.length], [type, 520]);
@@ -89,7 +89,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   test('a hash of 512 fields, the most for the compact encoding, is returned in one page', async () => {
     const fields = Array.from({ length: 512 }, (_, at) => String(at).padEnd(64, 'x'));
     await client.command('HSET', 'compact:hash', ...fields.flatMap((field) => [field, field]));
-    const pages = await allPages<ValuePage>('value', { key: 'compact:hash' });
+    const pages = await allPages<KeyContentsPage>('value', { key: 'compact:hash' });
     assert.deepEqual(
       pages.map(({ rows }) => rows.length),
       [512],
@@ -99,8 +99,8 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   test('keys are listed by pattern, type and database, with their expiry and size', async () => {
     const names = Array.from({ length: 90 }, (_, at) => `many:${at + 10}`);
     await Promise.all(names.map((name) => client.command('SET', name, 'x'.repeat(1000), 'EX', '3600')));
-    const list = async (query: object): Promise<KeyPage['keys']> =>
-      (await allPages<KeyPage>('keys', { pattern: 'many:*', type: null, ...query })).flatMap(({ keys }) => keys);
+    const list = async (query: object): Promise<KeyListPage['keys']> =>
+      (await allPages<KeyListPage>('keys', { pattern: 'many:*', type: null, ...query })).flatMap(({ keys }) => keys);
     const keys = await list({});
     assert.deepEqual(keys.map(({ key }) => key).sort(), names);
     assert.ok(
@@ -111,9 +111,9 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
 
   test('a long string is truncated at a character boundary, and invalid queries are rejected', async () => {
     await client.command('SET', 'long', '€'.repeat(10_000));
-    const [page] = await allPages<ValuePage>('value', { key: 'long' });
+    const [page] = await allPages<KeyContentsPage>('value', { key: 'long' });
     assert.deepEqual(page?.rows, [[`${'€'.repeat(5461)}… (13,617 more bytes)`]]);
-    assert.equal((await allPages<ValuePage>('value', { key: 'absent' }))[0]?.type, 'none');
+    assert.equal((await allPages<KeyContentsPage>('value', { key: 'absent' }))[0]?.type, 'none');
     for (const body of [{}, { key: 1 }, { key: 'long', db: 99 }, { key: 'long', cursor: 'x' }]) {
       assert.equal((await post('value', body)).status, 400, JSON.stringify(body));
     }
@@ -121,7 +121,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
 
   test('history is recorded before the page is first opened', async () => {
     await until('the second sample is due', 60_000, () => Date.now() > readyMs + SAMPLE_INTERVAL_MS || undefined);
-    using feed = await LiveWebPageFeedClient.open(url);
+    using feed = await DashboardFeedClient.open(url);
     const { samples } = await until('an update', 60_000, () => feed.updates[0]);
     assert.ok(samples.length > 1 && samples.every(({ memoryBytes }) => memoryBytes > 0));
   });
@@ -129,8 +129,8 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   test('a restricted user sees only permitted keys, and its event stream ends when access is revoked', async () => {
     await client.command('ACL', 'SETUSER', 'ann', 'on', '>pw', '~ann:*', '+@all');
     await client.command('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
-    using all = await LiveWebPageFeedClient.open(url);
-    using ann = await LiveWebPageFeedClient.open(url, 'ann:pw');
+    using all = await DashboardFeedClient.open(url);
+    using ann = await DashboardFeedClient.open(url, 'ann:pw');
     await Promise.all(
       Array.from({ length: 600 }, (_, at) => client.command('INCR', at % 2 === 0 ? 'ann:n' : 'secret')),
     );
@@ -151,7 +151,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     );
     assert.doesNotMatch(JSON.stringify(ann.updates), /secret|many:/);
 
-    const listed = await allPages<KeyPage>('keys', { pattern: '*', type: null }, 'ann:pw');
+    const listed = await allPages<KeyListPage>('keys', { pattern: '*', type: null }, 'ann:pw');
     assert.deepEqual(
       listed.flatMap(({ keys }) => keys.map(({ key }) => key)),
       ['ann:n'],
@@ -174,12 +174,12 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
   for (const [change, rules] of Object.entries({ 'is disabled': ['off'], 'gets another password': ['<pw', '>new'] })) {
     test(`the feed ends when its user ${change}`, { timeout: 60_000 }, async () => {
       await client.command('ACL', 'SETUSER', 'bob', 'reset', 'on', '>pw', '+@all');
-      using feed = await LiveWebPageFeedClient.open(url, 'bob:pw');
+      using feed = await DashboardFeedClient.open(url, 'bob:pw');
       await client.command('ACL', 'SETUSER', 'bob', '>second');
       await feed.next('a snapshot while the password is still valid');
       await client.command('ACL', 'SETUSER', 'bob', ...rules);
       await feed.ended;
-      await assert.rejects(LiveWebPageFeedClient.open(url, 'bob:pw'), /^Error: 401 /);
+      await assert.rejects(DashboardFeedClient.open(url, 'bob:pw'), /^Error: 401 /);
     });
   }
 
@@ -187,18 +187,18 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     timeout: 60_000,
   }, async (context) => {
     context.after(() => client.command('ACL', 'SETUSER', 'default', 'nopass'));
-    using feed = await LiveWebPageFeedClient.open(url);
+    using feed = await DashboardFeedClient.open(url);
     await client.command('ACL', 'SETUSER', 'default', '>pw');
     await feed.ended;
-    await assert.rejects(LiveWebPageFeedClient.open(url), /^Error: 401 /);
+    await assert.rejects(DashboardFeedClient.open(url), /^Error: 401 /);
   });
 
   test('event streams share one status poll, are limited in number, and do not delay shutdown', async () => {
-    const open = (): Promise<LiveWebPageFeedClient> =>
-      until('a free place', 60_000, () => LiveWebPageFeedClient.open(url).catch(() => undefined));
+    const open = (): Promise<DashboardFeedClient> =>
+      until('a free place', 60_000, () => DashboardFeedClient.open(url).catch(() => undefined));
     const feeds = await Promise.all(Array.from({ length: MAX_STATUS_PAGE_VIEWERS }, open));
-    await assert.rejects(LiveWebPageFeedClient.open(url), /^Error: 503 .*pages are open/);
-    const [first, second] = feeds as [LiveWebPageFeedClient, LiveWebPageFeedClient];
+    await assert.rejects(DashboardFeedClient.open(url), /^Error: 503 .*pages are open/);
+    const [first, second] = feeds as [DashboardFeedClient, DashboardFeedClient];
     const { timeMs } = await first.next('a snapshot');
     await until('the same snapshot', 60_000, () => second.updates.find(({ snapshot }) => snapshot?.timeMs === timeMs));
     first[Symbol.dispose]();

@@ -25,7 +25,7 @@ export interface FaultScheduleOptions {
   readonly calmMs: number;
 }
 
-export interface FaultCount {
+export interface FaultInjectionCounts {
   tried: number;
   /**
    * The number of injections that were observed to take effect. Depending on the fault, that means that a signal was
@@ -35,7 +35,7 @@ export interface FaultCount {
 }
 
 export class FaultScheduler {
-  readonly counts: ReadonlyMap<FaultName, FaultCount>;
+  readonly counts: ReadonlyMap<FaultName, FaultInjectionCounts>;
   /** The log of the fault injector's actions, one timestamped line each. */
   readonly log: string[] = [];
   /** Errors that ended fault injection early, such as a node that does not start or a ring that does not converge. */
@@ -129,7 +129,7 @@ export class FaultScheduler {
     const note = (text: string): void => {
       this.log.push(`${new Date().toISOString()} ${name} ${victim.name}: ${text}`);
     };
-    const count = this.counts.get(name) as FaultCount;
+    const count = this.counts.get(name) as FaultInjectionCounts;
     const scene = { ring: this.#ring, victim, others, draw, longestMs: this.#options.longestMs, note };
     count.tried += 1;
     note('begins');

@@ -1,6 +1,6 @@
 /** The links between the nodes of a nemesis run, with one proxy for each ordered pair of nodes. */
 import { freePortRange } from '../../processes/free-ports.ts';
-import { Proxy, OneWayLink } from './proxy.ts';
+import { Proxy, OneWayProxyLink } from './proxy.ts';
 
 interface Route {
   readonly from: number;
@@ -11,7 +11,7 @@ interface Route {
 
 /** The proxied links between the nodes of a fault injection run. Its methods identify nodes by index, starting at 0. */
 export class Network implements Disposable {
-  readonly #wires = new Map<string, OneWayLink>();
+  readonly #wires = new Map<string, OneWayProxyLink>();
   readonly #routes: Route[] = [];
 
   /**
@@ -34,8 +34,8 @@ export class Network implements Disposable {
     return network;
   }
 
-  wire(from: number, to: number): OneWayLink {
-    const wire = this.#wires.get(`${from} ${to}`) ?? new OneWayLink();
+  wire(from: number, to: number): OneWayProxyLink {
+    const wire = this.#wires.get(`${from} ${to}`) ?? new OneWayProxyLink();
     this.#wires.set(`${from} ${to}`, wire);
     return wire;
   }

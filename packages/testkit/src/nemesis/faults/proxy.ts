@@ -1,6 +1,6 @@
 /**
  * A TCP proxy on the loopback interface that injects network faults into the connections from one node to another. It
- * can delay or block the traffic in each direction separately (`OneWayLink`). Blocking behaves like packet loss
+ * can delay or block the traffic in each direction separately (`OneWayProxyLink`). Blocking behaves like packet loss
  * under TCP: nothing arrives, not even the closing of a connection, and all withheld data arrives once the block is
  * lifted.
  */
@@ -14,7 +14,7 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
 const MAX_HELD_BYTES = 1024 * 1024;
 
 /** All traffic in one direction between two nodes, regardless of which one opened the connection. */
-export class OneWayLink {
+export class OneWayProxyLink {
   /**
    * The number of data chunks that were delayed in this direction. Used to check that an injected network fault took
    * effect.
@@ -39,7 +39,7 @@ export class Proxy {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
 
-  constructor(ports: { readonly own: number; readonly target: number }, forth: OneWayLink, back: OneWayLink) {
+  constructor(ports: { readonly own: number; readonly target: number }, forth: OneWayProxyLink, back: OneWayProxyLink) {
     this.port = ports.own;
     this.#server = createServer({ allowHalfOpen: true, noDelay: true }, (near) => {
       const far = connect({ host: '127.0.0.1', port: ports.target, allowHalfOpen: true, noDelay: true });
@@ -77,12 +77,12 @@ interface Parcel {
 class Stream {
   readonly #from: Socket;
   readonly #to: Socket;
-  readonly #wire: OneWayLink;
+  readonly #wire: OneWayProxyLink;
   readonly #held: Parcel[] = [];
   #heldBytes = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(from: Socket, to: Socket, wire: OneWayLink) {
+  constructor(from: Socket, to: Socket, wire: OneWayProxyLink) {
     this.#from = from;
     this.#to = to;
     this.#wire = wire;

@@ -22,7 +22,7 @@ export interface RingOptions {
   readonly flags: readonly string[];
 }
 
-export interface CommandResult {
+export interface TorcCliCommandResult {
   readonly isOk: boolean;
   readonly seconds: number;
   readonly output: string;
@@ -72,11 +72,11 @@ export class NemesisRing {
     return this.machines.map(({ port }) => port);
   }
 
-  converge(): Promise<CommandResult> {
+  converge(): Promise<TorcCliCommandResult> {
     return this.#torc('converge', '--wait', '--timeout', String(CONVERGE_SECONDS));
   }
 
-  verify(): Promise<CommandResult> {
+  verify(): Promise<TorcCliCommandResult> {
     return this.#torc('verify');
   }
 
@@ -93,7 +93,7 @@ export class NemesisRing {
     if (!keepsData) rmSync(this.folder, { recursive: true, force: true });
   }
 
-  #torc(...words: readonly string[]): Promise<CommandResult> {
+  #torc(...words: readonly string[]): Promise<TorcCliCommandResult> {
     const args = ['--conditions=torc-src', TORC, ...words, '--port', String(this.ports[0])];
     const beganMs = performance.now();
     return new Promise((resolve) => {

@@ -1,5 +1,5 @@
 /** Generates and compares the commands on sorted sets. */
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import { type DifferenceRule, sameShape, scanPageRule } from '../../rule.ts';
 import type { ArgumentGenerator } from '../argument-generator.ts';
 import type { Suite, CommandWords } from '../suite.ts';
@@ -11,7 +11,8 @@ export const LEX_KEY = '{t}names';
 
 const ZERO_SIGN: DifferenceRule = {
   why: 'a score of -0 is stored as 0, which Redis does only while a sorted set is small',
-  allows: (torc, redis) => replyLine(torc).replaceAll('"-0"', '"0"') === replyLine(redis).replaceAll('"-0"', '"0"'),
+  allows: (torc, redis) =>
+    formatReplyAsOneLine(torc).replaceAll('"-0"', '"0"') === formatReplyAsOneLine(redis).replaceAll('"-0"', '"0"'),
 };
 
 /** In a small sorted set, Redis's ZSCAN also prints large integers without an exponent. */

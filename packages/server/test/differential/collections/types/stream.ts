@@ -2,7 +2,7 @@
  * Generates and compares the commands on streams. IDs from the clock, and approximate trimming that removes entries,
  * are tested in `server/test/collections/streams.long.test.ts`.
  */
-import { replyLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
+import { formatReplyAsOneLine, type ReplyTree } from '@torc/testkit/clients/reply-tree';
 import type { DifferenceRule } from '../../rule.ts';
 import type { ArgumentGenerator } from '../argument-generator.ts';
 import type { Suite, CommandWords } from '../suite.ts';
@@ -49,7 +49,7 @@ const GROUP_COMMANDS = [
 const QUOTED_NAMES: DifferenceRule = {
   why: 'Torc escapes and shortens the names that it quotes in an error, and Redis cuts them at a NUL',
   allows(torc, redis, sent) {
-    const unquoted = (reply: ReplyTree): string => replyLine(reply).replaceAll(/'[^']*'/g, "''");
+    const unquoted = (reply: ReplyTree): string => formatReplyAsOneLine(reply).replaceAll(/'[^']*'/g, "''");
     const hasOddName = sent.some((word) => !/^[ -~]{0,128}$/.test(word));
     return torc.kind === '-' && hasOddName && unquoted(torc) === unquoted(redis);
   },
@@ -108,8 +108,8 @@ export const STREAM: Suite = {
       why: 'Redis reports an unrelated error for `ms-*` when the sequence numbers are exhausted',
       allows: (torc, redis, sent) =>
         sent.some((word) => word.endsWith('-*')) &&
-        replyLine(torc).includes('equal or smaller than the target stream top item') &&
-        replyLine(redis).includes('Elements are too large to be stored'),
+        formatReplyAsOneLine(torc).includes('equal or smaller than the target stream top item') &&
+        formatReplyAsOneLine(redis).includes('Elements are too large to be stored'),
     },
     xpending: timesAt((path) => path.length === 2 && path[1] === 2),
     'xinfo|consumers': timesAt((path) => path[1] === 5),
@@ -197,7 +197,7 @@ function timesAt(isIdle: (path: readonly number[]) => boolean): DifferenceRule {
     if (torc.kind === ':' && (isIdle(path) || Number(redis.text) > 1e12)) {
       return Math.abs(Number(torc.text) - Number(redis.text)) < TIME_TOLERANCE_MS;
     }
-    if (torc.parts.length === 0) return replyLine(torc) === replyLine(redis);
+    if (torc.parts.length === 0) return formatReplyAsOneLine(torc) === formatReplyAsOneLine(redis);
     return torc.parts.every(
       (part, at) =>
         torc.parts[at - 1]?.text?.startsWith('radix-tree-') === true ||

@@ -4,7 +4,7 @@ import type { Call } from '../call.ts';
 import { invalidExpiryError, expiryOption, type ExpiryOption, expiryTimeMsIfAmountPositive } from '../values/expiry.ts';
 import { type ValueComparisonOption, parseValueComparisonArg } from './comparison.ts';
 
-export class StringOptions {
+export class StringCommandOptions {
   condition: 'absent' | 'present' | undefined;
   comparison: ValueComparisonOption | undefined;
   /** Index of the argument with the value or digest that `comparison` compares with. */

@@ -18,7 +18,7 @@ interface Host {
   underWay(more: number): void;
 }
 
-export class BlockingRunner {
+export class BlockingCommandRunner {
   /** Whether a blocking command has no reply yet. The connection's later commands must wait. */
   isActive = false;
   /** Whether that command's first attempt found nothing. */

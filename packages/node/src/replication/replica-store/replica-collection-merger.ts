@@ -23,8 +23,8 @@ import { databaseOfBucket, EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../../node-parts.ts';
 import { isAbsent } from '../../store/absent-record.ts';
-import { collectionIdOfPage, numberOfPage, PageKey } from '../../store/collections/page-key.ts';
-import type { RecordOverwriter } from '../../store/record-overwriter.ts';
+import { collectionIdOfPage, pageNumberOfKey, PageKey } from '../../store/collections/page-key.ts';
+import type { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
 
 type MergeParts = Pick<NodeParts, 'engine' | 'keyLocks' | 'recordStore'>;
 
@@ -41,9 +41,9 @@ interface Plan {
   readonly record: TorcRecord | undefined;
 }
 
-export class CollectionMerge {
+export class ReplicaCollectionMerger {
   readonly #node: MergeParts;
-  readonly #putter: RecordOverwriter;
+  readonly #putter: LocalRecordOverwriter;
   readonly #isAncestor: boolean;
   /** The plans, by database and by the id that the collection has on the other replica. */
   readonly #plans = new Map<string, Plan>();
@@ -53,7 +53,7 @@ export class CollectionMerge {
   readonly building: Map<number, { readonly db: number; readonly id: CollectionId }> = new Map();
 
   /** See `ReplicaToMergeIntoLeader.isAncestor`. */
-  constructor(node: MergeParts, putter: RecordOverwriter, isAncestor: boolean) {
+  constructor(node: MergeParts, putter: LocalRecordOverwriter, isAncestor: boolean) {
     this.#node = node;
     this.#putter = putter;
     this.#isAncestor = isAncestor;
@@ -106,7 +106,7 @@ export class CollectionMerge {
     }
     const isCurrent = plan.record !== undefined || localStamp === plan.stamp;
     if (!isCurrent && !this.#isAncestor) return;
-    const key = this.#pageKey.aim(db, plan.id, numberOfPage(theirKey));
+    const key = this.#pageKey.aim(db, plan.id, pageNumberOfKey(theirKey));
     const view = this.#view;
     if (engine.read(key, view)) {
       // The absent record has the lowest timestamp, but a later version of the collection may have freed the page.

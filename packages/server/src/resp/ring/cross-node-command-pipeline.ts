@@ -14,24 +14,24 @@ import {
   type ReplyRenderer,
   renderException,
 } from '@torc/commands/render';
-import { mustRunOnKeyLeaders, isUnshardedDatabase } from '@torc/commands/routing/shared-hash-range';
+import { mustRunOnPartitionLeaders, isUnshardedDatabase } from '@torc/commands/routing/shared-hash-range';
 import { targetHashRangeIdOf, forward, type RedirectErrorCallback } from '@torc/commands/routing/forward';
 import { mayHaveSeveralKeys, keyHashes } from '@torc/commands/table/keys';
 import { includesAllKeyHashes, type KeyHashes } from '@torc/node/key-hashes';
 import type { RoutedRequest } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { SampledCommandDoneCallback } from '@torc/commands/admin/heat/command-sampler';
+import type { FinishCommandSampleCallback } from '@torc/commands/admin/heat/command-sampler';
 import type { RingHost } from '../../admin/ring-host.ts';
 import type { ServerCommandCall } from '../../admin/server-info.ts';
-import { DrainRedirector } from './drain-redirector.ts';
+import { NodeDrainClientRedirector } from './drain-redirector.ts';
 import { ReplyQueue, ReplySlot } from './reply-queue.ts';
 import { movedReply } from './redirect.ts';
 
 /** Maximum size of the arguments of a command that counts as small. */
 const SMALL_BYTES: number = 64 * 1024;
 
-export interface RingPipelineListener {
+export interface CrossNodePipelineListener {
   /** Adds `more` to the count of commands that are waiting for other nodes. `more` is negative when commands finish. */
   underWay(more: number): void;
   /**
@@ -49,14 +49,14 @@ export interface RingPipelineListener {
 class PendingSlot extends ReplySlot implements ReplySink {
   readonly command: Command;
   /** Set if the command was sampled for hot key statistics. */
-  endSample: SampledCommandDoneCallback | undefined = undefined;
+  endSample: FinishCommandSampleCallback | undefined = undefined;
   /** The request that the command must follow, until it has its own. */
   previous: RoutedRequest | undefined = undefined;
   /** The request that carries the whole command, if there is one. */
   request: RoutedRequest | undefined = undefined;
-  readonly #pipeline: RingPipeline;
+  readonly #pipeline: CrossNodeCommandPipeline;
 
-  constructor(line: RingPipeline, command: Command, keys: KeyHashes, isBarrier: boolean) {
+  constructor(line: CrossNodeCommandPipeline, command: Command, keys: KeyHashes, isBarrier: boolean) {
     super();
     this.#pipeline = line;
     this.command = command;
@@ -82,16 +82,16 @@ class PendingSlot extends ReplySlot implements ReplySink {
   }
 }
 
-export class RingPipeline {
+export class CrossNodeCommandPipeline {
   /** Whether the connection's next command cannot start until an earlier command has finished. */
   isWaiting = false;
   /** Whether any reply is outstanding. */
   any = false;
   /** Whether the next command is pipelined, meaning that the client sent it together with the previous command. */
   isPipelined = false;
-  readonly departure: DrainRedirector;
+  readonly departure: NodeDrainClientRedirector;
   readonly #call: ServerCommandCall;
-  readonly #listener: RingPipelineListener;
+  readonly #listener: CrossNodePipelineListener;
   readonly #replies: ReplyQueue;
   /** The pending request that the current command follows. */
   #previous: RoutedRequest | undefined = undefined;
@@ -99,8 +99,8 @@ export class RingPipeline {
   #awaited: ReplySlot | undefined = undefined;
   readonly redirect: RedirectErrorCallback = (command) => movedReply(this.#call, command, this.departure);
 
-  constructor(call: ServerCommandCall, listener: RingPipelineListener) {
-    this.departure = new DrainRedirector(call.ringHost);
+  constructor(call: ServerCommandCall, listener: CrossNodePipelineListener) {
+    this.departure = new NodeDrainClientRedirector(call.ringHost);
     this.#call = call;
     this.#listener = listener;
     this.#replies = new ReplyQueue(listener.written);
@@ -161,13 +161,16 @@ export class RingPipeline {
     if (request === undefined || call.ringHost?.leaders.mayFollow(request) !== true) return false;
     if (!earlier.isUnsharded && !includesAllKeyHashes(earlier.keys, keys)) return false;
     // The hash ranges also differ if the database's layout has changed since the earlier command.
-    return mustRunOnKeyLeaders(call, command) && targetHashRangeIdOf(call, call.ringHost, command) === request.rangeId;
+    return (
+      mustRunOnPartitionLeaders(call, command) && targetHashRangeIdOf(call, call.ringHost, command) === request.rangeId
+    );
   }
 
   /** Whether the command involves other nodes, so that its reply is asynchronous. */
   isRouted(command: Command): boolean {
     return (
-      this.#call.ringHost !== undefined && (command.onRing !== undefined || mustRunOnKeyLeaders(this.#call, command))
+      this.#call.ringHost !== undefined &&
+      (command.onRing !== undefined || mustRunOnPartitionLeaders(this.#call, command))
     );
   }
 
@@ -178,7 +181,7 @@ export class RingPipeline {
    */
   isSimple(command: Command): boolean {
     if (command.keys[0] === 0 || command.optionsAt !== undefined) return false;
-    return mustRunOnKeyLeaders(this.#call, command) && !mayHaveSeveralKeys(command, this.#call.args);
+    return mustRunOnPartitionLeaders(this.#call, command) && !mayHaveSeveralKeys(command, this.#call.args);
   }
 
   /** Starts a command that involves other nodes, and reserves its place in the reply order. */
@@ -201,7 +204,7 @@ export class RingPipeline {
     this.any = true;
     server.totalCommands += 1;
     this.#listener.underWay(1);
-    if (!mustRunOnKeyLeaders(call, command)) return this.#runOnRing(slot, host);
+    if (!mustRunOnPartitionLeaders(call, command)) return this.#runOnRing(slot, host);
     slot.isPipelined = this.isPipelined;
     slot.endSample = server.stats.countRouted(command, call);
     forward(call, host, command, slot, this.redirect);

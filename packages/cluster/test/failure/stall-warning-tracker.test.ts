@@ -2,33 +2,33 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  BusyNodes,
-  estimateBusyTimeMs,
-  MAX_ANNOUNCED_BUSY_TIME_MS,
-  MIN_WORK_BYTES_TO_ANNOUNCE_BUSY,
-} from '../../src/failure/busy-nodes.ts';
+  StallWarningTracker,
+  estimateEventLoopStallMs,
+  MAX_STALL_WARNING_DURATION_MS,
+  MIN_WORK_BYTES_FOR_STALL_WARNING,
+} from '../../src/failure/stall-warning-tracker.ts';
 import { SILENCE_TIMEOUT_MS, SilenceDetector } from '../../src/failure/detector.ts';
 
 test('the duration of a stall warning grows with the bytes to process, up to a maximum', () => {
   const sizes = [
-    MIN_WORK_BYTES_TO_ANNOUNCE_BUSY - 1,
-    MIN_WORK_BYTES_TO_ANNOUNCE_BUSY,
+    MIN_WORK_BYTES_FOR_STALL_WARNING - 1,
+    MIN_WORK_BYTES_FOR_STALL_WARNING,
     2 * 1024 * 1024,
     Number.POSITIVE_INFINITY,
   ];
-  assert.deepEqual(sizes.map(estimateBusyTimeMs), [0, 512, 2048, MAX_ANNOUNCED_BUSY_TIME_MS]);
+  assert.deepEqual(sizes.map(estimateEventLoopStallMs), [0, 512, 2048, MAX_STALL_WARNING_DURATION_MS]);
 });
 
 test('a stall warning from a peer expires after the maximum duration, even if it asks for longer', () => {
-  const busy = new BusyNodes();
+  const busy = new StallWarningTracker();
   busy.note(2, 1, 0xffffffff, 1000);
-  assert.equal(busy.isBusy(2, 1000 + MAX_ANNOUNCED_BUSY_TIME_MS - 1), true);
-  assert.equal(busy.isBusy(2, 1000 + MAX_ANNOUNCED_BUSY_TIME_MS), false);
+  assert.equal(busy.isBusy(2, 1000 + MAX_STALL_WARNING_DURATION_MS - 1), true);
+  assert.equal(busy.isBusy(2, 1000 + MAX_STALL_WARNING_DURATION_MS), false);
   assert.equal(busy.isBusy(3, 1000), false);
 });
 
 test("a late duplicate of a peer's warning that its event loop will stall is ignored once it was cancelled", () => {
-  const busy = new BusyNodes();
+  const busy = new StallWarningTracker();
   busy.note(2, 1, 3000, 1000);
   busy.note(2, 2, 0, 1200);
   busy.note(2, 1, 3000, 1300);
@@ -36,7 +36,7 @@ test("a late duplicate of a peer's warning that its event loop will stall is ign
 });
 
 test("a peer's warning that its event loop will stall is accepted after its restart resets the sequence number", () => {
-  const busy = new BusyNodes();
+  const busy = new StallWarningTracker();
   busy.note(2, 7, 3000, 1000);
   busy.forget(2);
   assert.equal(busy.isBusy(2, 1100), false);

@@ -13,7 +13,7 @@ import { RECORD_FROM_ACTIVE_MEMTABLE, RecordView } from '@torc/storage/read/reco
 import { ABSENT_RECORD, isAbsent } from './absent-record.ts';
 import { keyCountDeltaOfWrite } from './record-store.ts';
 
-export class RecordOverwriter {
+export class LocalRecordOverwriter {
   readonly #engine: Engine;
   readonly #view = new RecordView();
   /** The source buffer of the last record, cached because the records of an append share one buffer. */

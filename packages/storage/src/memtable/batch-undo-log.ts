@@ -32,7 +32,7 @@ export interface UndoableMemtable {
   restore(ref: number, batch: number, saved: Uint8Array, start: number, end: number): void;
 }
 
-export class BatchUndo {
+export class BatchUndoLog {
   #steps = new Uint32Array(FIRST_STEPS * STEP_WORDS);
   #end = 0;
   /** Copies of the records that the batch has overwritten, concatenated. An undo restores them from here. */

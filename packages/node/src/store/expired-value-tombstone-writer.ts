@@ -27,7 +27,7 @@ import type { RecordStore } from './record-store.ts';
 const NO_VALUE = new Uint8Array(0);
 const NO_LOCKS: readonly KeyLock[] = [];
 
-export class Expirer {
+export class ExpiredValueTombstoneWriter {
   /** Number of expired keys that this node has deleted since it started. */
   count = 0;
   readonly #engine: Engine;

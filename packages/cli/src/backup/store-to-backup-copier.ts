@@ -22,13 +22,13 @@ const SHARES_AT_ONCE = 4;
 /** A layout change has up to two switches. */
 const MAX_RESTARTS = 4;
 
-export interface StoreCopierDependencies extends PartitionCopierDependencies {
+export interface StoreToBackupCopierDependencies extends PartitionCopierDependencies {
   readonly verifies: boolean;
   note(line: string): void;
 }
 
-export class StoreCopier {
-  readonly #ports: StoreCopierDependencies;
+export class StoreToBackupCopier {
+  readonly #ports: StoreToBackupCopierDependencies;
   readonly #bases: ReadonlyMap<string, BackedUpPartition>;
   #plan: BackupPlan;
   /** The progress of the latest attempt for each share. */
@@ -39,7 +39,7 @@ export class StoreCopier {
   readonly #finished = new Map<string, BackedUpPartition[]>();
 
   /** `bases` has the shares of the previous backup, by name. */
-  constructor(ports: StoreCopierDependencies, plan: BackupPlan, bases: ReadonlyMap<string, BackedUpPartition>) {
+  constructor(ports: StoreToBackupCopierDependencies, plan: BackupPlan, bases: ReadonlyMap<string, BackedUpPartition>) {
     this.#ports = ports;
     this.#plan = plan;
     this.#bases = bases;

@@ -7,7 +7,7 @@ import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import type { SimClock } from '../clock.ts';
 import { type SimMemberRespServer, SimSocket, COMMAND_TIMEOUT_MS } from './member-resp-server.ts';
 
-export class RawConnection {
+export class ReplyRecordingConnection {
   /** All replies and messages so far. */
   readonly received: Reply[] = [];
   readonly #server: SimMemberRespServer | undefined;

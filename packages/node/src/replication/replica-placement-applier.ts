@@ -24,8 +24,8 @@ import type { PickNodeDependencies } from '../shared-parts.ts';
 import { type LegacyRecordHashes, hashLegacyRecords } from './replica-store/legacy-record-hashes.ts';
 import type { EngineReplicaStore } from './engine-replica-store.ts';
 import { Partitions } from './partitions.ts';
-import { nonEmptyDatabases, databasesWithStrayKeys } from './stray-keys.ts';
-import { LayoutSwitchRecord } from './layout-switch-record.ts';
+import { nonEmptyDatabases, databasesWithKeysFromOldLayout } from './stray-keys.ts';
+import { PersistedLayoutSwitchState } from './persisted-layout-switch-state.ts';
 
 export interface PlacementApplierDeps
   extends PickNodeDependencies<'clock' | 'probe' | 'ring' | 'recoveryStatus' | 'engine'> {
@@ -40,9 +40,9 @@ const UNMARKED: PartitionStateAtStartup = { mark: { promised: NO_TERM, copy: RES
 /** The longest time that a change of a partition's replicas, or a split, waits for running commands to finish. */
 const DRAIN_MS = 500;
 
-export class PlacementApplier {
+export class ReplicaPlacementApplier {
   partitions: Partitions;
-  readonly switches: LayoutSwitchRecord;
+  readonly switches: PersistedLayoutSwitchState;
   readonly #deps: PlacementApplierDeps;
   #current: Topology;
   #placed: Topology | undefined;
@@ -60,7 +60,7 @@ export class PlacementApplier {
 
   constructor(deps: PlacementApplierDeps) {
     this.#deps = deps;
-    this.switches = new LayoutSwitchRecord(deps.engine);
+    this.switches = new PersistedLayoutSwitchState(deps.engine);
     this.#current = deps.ring.topology;
     this.#laidOut = deps.engine.state(STATE_MAY_HAVE_OLD_LAYOUT_KEYS) === 0 ? this.#current : undefined;
     this.partitions = new Partitions(this.#current);
@@ -222,7 +222,9 @@ export class PlacementApplier {
     const last = lastLayoutSwitchOf(now);
     const isOutdated = last !== undefined && !this.switches.apply(last) && !probe.planted('switch-keeps-outdated-disk');
     const stray =
-      before === undefined || isOutdated ? nonEmptyDatabases(engine, now) : databasesWithStrayKeys(engine, before, now);
+      before === undefined || isOutdated
+        ? nonEmptyDatabases(engine, now)
+        : databasesWithKeysFromOldLayout(engine, before, now);
     this.#laidOut = now;
     if (before !== undefined && stray.length === 0 && !isOutdated) return;
     for (const { partition, placement } of this.partitions.all()) {

@@ -24,7 +24,7 @@ const IDLE_AFTER_MS = 1000;
 const ASLEEP_AFTER_IDLE_MS = 6000;
 const SLEEP_MS = 10_000;
 
-export class TimerSlack {
+export class IdleTimerCoalescer {
   readonly #scheduler: Scheduler;
   readonly #late: (() => void)[] = [];
   #idleFromMs = 0;

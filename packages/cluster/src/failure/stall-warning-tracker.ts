@@ -3,27 +3,27 @@
  * while, and its silence must not be taken for a failure (`docs/internals/failover.md`).
  *
  * 1. A warning only delays timeouts. It never extends a lease, so safety does not depend on it.
- * 2. A warning lasts at most `MAX_ANNOUNCED_BUSY_TIME_MS`, whatever it asks for, so a node that dies after its
+ * 2. A warning lasts at most `MAX_STALL_WARNING_DURATION_MS`, whatever it asks for, so a node that dies after its
  *    warning is replaced.
  */
 
 /** The longest time for which a stall warning is believed. It is below the transport's silence timeout. */
-export const MAX_ANNOUNCED_BUSY_TIME_MS = 5000;
+export const MAX_STALL_WARNING_DURATION_MS = 5000;
 
 /** Less work than this takes far less time than any timeout, and needs no stall warning. */
-export const MIN_WORK_BYTES_TO_ANNOUNCE_BUSY: number = 512 * 1024;
+export const MIN_WORK_BYTES_FOR_STALL_WARNING: number = 512 * 1024;
 
 /** The slowest work, on many short keys, handles about ten times as much on an idle machine. */
 const BYTES_PER_MS = 1024;
 
 /** The time to allow for handling `bytes` of commands, replies or writes in one turn. */
-export function estimateBusyTimeMs(bytes: number): number {
-  return bytes < MIN_WORK_BYTES_TO_ANNOUNCE_BUSY
+export function estimateEventLoopStallMs(bytes: number): number {
+  return bytes < MIN_WORK_BYTES_FOR_STALL_WARNING
     ? 0
-    : Math.min(Math.floor(bytes / BYTES_PER_MS), MAX_ANNOUNCED_BUSY_TIME_MS);
+    : Math.min(Math.floor(bytes / BYTES_PER_MS), MAX_STALL_WARNING_DURATION_MS);
 }
 
-export class BusyNodes {
+export class StallWarningTracker {
   readonly #latest = new Map<number, { readonly sequence: number; readonly untilMs: number }>();
 
   /**
@@ -32,7 +32,7 @@ export class BusyNodes {
    */
   note(node: number, sequence: number, durationMs: number, nowMs: number): void {
     if (sequence <= (this.#latest.get(node)?.sequence ?? 0)) return;
-    this.#latest.set(node, { sequence, untilMs: nowMs + Math.min(durationMs, MAX_ANNOUNCED_BUSY_TIME_MS) });
+    this.#latest.set(node, { sequence, untilMs: nowMs + Math.min(durationMs, MAX_STALL_WARNING_DURATION_MS) });
   }
 
   /** Call when a connection to the node opens or closes. A restarted node numbers its warnings from 1 again. */
@@ -51,12 +51,12 @@ export class BusyNodes {
 
   /**
    * How long a leader has waited for `replicas` since `sinceMs`, without their long turns. At most
-   * `MAX_ANNOUNCED_BUSY_TIME_MS` is deducted, so that a leader without a majority steps down even if some replica is
+   * `MAX_STALL_WARNING_DURATION_MS` is deducted, so that a leader without a majority steps down even if some replica is
    * always busy.
    */
   waitedMs(replicas: readonly { readonly node: number }[], sinceMs: number, nowMs: number): number {
     let busyUntilMs = sinceMs;
     for (const { node } of replicas) busyUntilMs = Math.max(busyUntilMs, this.untilMs(node));
-    return nowMs - Math.min(busyUntilMs, sinceMs + MAX_ANNOUNCED_BUSY_TIME_MS, nowMs);
+    return nowMs - Math.min(busyUntilMs, sinceMs + MAX_STALL_WARNING_DURATION_MS, nowMs);
   }
 }

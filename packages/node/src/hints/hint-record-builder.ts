@@ -5,8 +5,9 @@
  * A record's version vector says which writes the record includes. For each writer, it lists intervals of that writer's
  * timestamps. These rules keep the vectors correct:
  *
- * 1. A node uses a separate writer id for its hints (`hintedWriteActorId`). Suppose that it used one id for everything.
- *    An interval that it extends as a leader could then span the timestamp of a hint that it has not merged yet.
+ * 1. A node uses a separate writer id for its hints (`actorIdForHintedHandoffWrites`). Suppose that it used one id for
+ *    everything. An interval that it extends as a leader could then span the timestamp of a hint that it has not merged
+ *    yet.
  * 2. A new hint may extend an interval over earlier hints only if the new record includes those hints, or would win
  *    against them anyway.
  * 3. If the write was already sent to a leader, the leader may have run it. Such a hint supersedes no other version,
@@ -21,16 +22,16 @@ import { assert } from '@torc/base/assert';
 import { Refusal } from '@torc/base/errors';
 import { vectorCoversDot, type VersionVector } from '@torc/base/record/version-vector';
 import { encodedRecordBytes } from '@torc/base/record/codec';
-import { hintedWriteActorId } from '@torc/base/record/dot';
+import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { tombstoneLosingCollectionSiblings } from '@torc/base/record/losing-collections';
 import { VECTOR_PRUNE_THRESHOLD_ENTRIES } from '@torc/base/record/prune';
 import type { TorcRecord } from '@torc/base/record/record';
 import { STRING } from '@torc/base/record/value-type';
-import { highestStampInRecordOrContext, recordAfterWrite } from '@torc/base/record/write';
+import { highestStampInRecordOrCausalContext, recordAfterWrite } from '@torc/base/record/write';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '../node-parts.ts';
 import { engineKeyToString } from '../replication/replica-store/hint-records.ts';
-import { requireSiblingLimits } from '../store/sibling-limits.ts';
+import { requireWithinSiblingLimits } from '../store/sibling-limits.ts';
 import type { ValueVersionToWrite } from '../store/views.ts';
 
 /**
@@ -51,7 +52,7 @@ export interface HintedWrite {
   readonly sentStamp: number;
 }
 
-export class HintMaker {
+export class HintRecordBuilder {
   readonly #node: NodeParts;
   readonly #isFull: () => boolean;
   readonly #carriesHeads: boolean;
@@ -86,14 +87,14 @@ export class HintMaker {
     // The new timestamp must also exceed every timestamp that this node knows of, not only those in the record that was
     // read (`base`). An earlier write through this node may be missing from that record, and may have got its timestamp
     // from a peer's clock. The new write must still win against that earlier write.
-    const seen = { highest: Math.max(highestStampInRecordOrContext(base, context), sentStamp, stamps.highest) };
+    const seen = { highest: Math.max(highestStampInRecordOrCausalContext(base, context), sentStamp, stamps.highest) };
     stamps.prepare(seen);
-    const dot = { actor: hintedWriteActorId(identity.actor), stamp: stamps.next(seen) };
+    const dot = { actor: actorIdForHintedHandoffWrites(identity.actor), stamp: stamps.next(seen) };
     if (sentStamp > 0) return recordAfterWrite(undefined, next.version(sentStamp), dot, { lineageFloor: 0 });
     const options = { lineageFloor: this.#floorOf(write, dot.stamp), ...(context === undefined ? {} : { context }) };
     const written = recordAfterWrite(base, next.version(0), dot, options);
     const record = this.#carriesHeads ? written : tombstoneLosingCollectionSiblings(written);
-    requireSiblingLimits(record, encodedRecordBytes(record), limits.siblings);
+    requireWithinSiblingLimits(record, encodedRecordBytes(record), limits.siblings);
     if (context === undefined || base === undefined || !this.keepsSiblings(key) || !mayBeUndone(base, context))
       return record;
     const newest = base.vector.findLast(({ actor }) => actor === dot.actor)?.upto ?? 0;
@@ -134,6 +135,6 @@ export class HintMaker {
 function mayBeUndone({ vector, siblings }: TorcRecord, context: VersionVector): boolean {
   return (
     vector.length < VECTOR_PRUNE_THRESHOLD_ENTRIES &&
-    siblings.some(({ dot }) => dot.actor < hintedWriteActorId(0) && !vectorCoversDot(context, dot))
+    siblings.some(({ dot }) => dot.actor < actorIdForHintedHandoffWrites(0) && !vectorCoversDot(context, dot))
   );
 }

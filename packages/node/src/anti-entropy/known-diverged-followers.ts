@@ -4,7 +4,7 @@
  */
 import type { PartitionsToCompare } from './replica-parts.ts';
 
-export class KnownFollowerDifferences {
+export class KnownDivergedFollowers {
   readonly #self: number;
   readonly #partitions: () => PartitionsToCompare;
   readonly #followers = new Map<number, Set<number>>();

@@ -15,17 +15,17 @@ import type { KeyFilter } from '../key-filter.ts';
 import type { KeyWriter } from '../key-writer.ts';
 import type { ImportTally } from '../tally.ts';
 import { RequestPipeline } from '../target/request-pipeline.ts';
-import type { TargetDatabases } from '../target/target-databases.ts';
+import type { TargetDatabaseChecker } from '../target/target-database-checker.ts';
 import type { ImportTarget } from '../target/target.ts';
 import { type CommandReplayStep, planCommandReplay, type SourceDbAndKey, upperCaseArgument } from './change-plan.ts';
 import { KeyDumpReader } from './key-dumps.ts';
 import type { SourceControlConnection } from './source-control-connection.ts';
 
 /** The parts of the import that loaded the snapshot. */
-export interface ChangeApplierDependencies {
+export interface SourceChangeApplierDependencies {
   readonly target: ImportTarget;
   readonly map: DatabaseMap;
-  readonly databases: TargetDatabases;
+  readonly databases: TargetDatabaseChecker;
   readonly filter: KeyFilter;
   readonly writer: KeyWriter;
   readonly tally: ImportTally;
@@ -50,11 +50,11 @@ const KEYS_PER_DUMP = 128;
 const MAX_AHEAD_BYTES = 16 * 1024 * 1024;
 const AHEAD_ENTRY_BYTES = 64;
 
-export class ChangeApplier {
+export class SourceChangeApplier {
   /** The commands with data that have been received, and those among them that are not deletions. */
   changeCount = 0;
   writeCount = 0;
-  readonly #to: ChangeApplierDependencies;
+  readonly #to: SourceChangeApplierDependencies;
   readonly #source: SourceControlConnection;
   readonly #rdbHeader: string;
   readonly #pipeline: RequestPipeline<Outcome>;
@@ -69,7 +69,7 @@ export class ChangeApplier {
   /** Problems that would otherwise be reported for each command. */
   readonly #reported = new Set<string>();
 
-  constructor(to: ChangeApplierDependencies, source: SourceControlConnection, rdbHeader: string, db: number) {
+  constructor(to: SourceChangeApplierDependencies, source: SourceControlConnection, rdbHeader: string, db: number) {
     this.#to = to;
     this.#source = source;
     this.#rdbHeader = rdbHeader;

@@ -14,7 +14,7 @@ import { STATE_DB_LAYOUT_SWITCH_PROGRESS } from '@torc/storage/state-variable-id
 const PHASES = 4;
 const [FROZEN, SPOILED, APPLIED] = [0, 1, 2];
 
-export class LayoutSwitchRecord {
+export class PersistedLayoutSwitchState {
   readonly #engine: Engine;
   /** Unlike the engine's state, this is restored if a full disk rolls its log batch back. */
   #value: number;

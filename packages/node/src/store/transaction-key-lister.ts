@@ -16,7 +16,7 @@ import {
 } from './key-walk.ts';
 import type { Keyspace } from './keyspace.ts';
 import { type StoredKey, StoredKeyReader } from './stored-key-reader.ts';
-import { ReadView } from './views.ts';
+import { KeyReadResultView } from './views.ts';
 
 type Steps<Result = void> = Generator<void, Result, void>;
 
@@ -31,12 +31,12 @@ export interface ListKeysOptions extends Omit<KeyWalkOptions, 'to'> {
   readonly onExpired?: (key: EngineKey) => void;
 }
 
-export class TransactionKeys {
+export class TransactionKeyLister {
   readonly #engine: Engine;
   readonly #keyspace: Keyspace;
   readonly #db: number;
   readonly #wallMs: number;
-  readonly #view = new ReadView();
+  readonly #view = new KeyReadResultView();
 
   constructor(node: { readonly engine: Engine; wallMs(): number }, keyspace: Keyspace, db: number) {
     this.#engine = node.engine;

@@ -5,7 +5,7 @@ import { EngineKey } from '@torc/storage/key';
 /** A command that has found more fields than this counts as having found all. */
 const MAX_NAMES = 4096;
 
-export class ExpiredFields extends EngineKey {
+export class ExpiredHashFields extends EngineKey {
   /** The time at which the command read the hash. */
   readonly cutoffMs: number;
   /** Undefined if the command's result depends on all fields that have expired at `cutoffMs`. */

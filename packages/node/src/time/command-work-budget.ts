@@ -27,9 +27,9 @@ const SMALL_UNITS = 128;
 const WAKES_PER_TURN = 32;
 
 /** `long`: the run must continue over several turns. `postponed`: it must start again after `nextTurn`. */
-export type WorkBudgetVerdict = 'within' | 'long' | 'postponed';
+export type CommandWorkBudgetVerdict = 'within' | 'long' | 'postponed';
 
-export class WorkBudget {
+export class CommandWorkBudget {
   readonly #clock: Clock;
   readonly #queue: RateLimitedWakeQueue;
   readonly #onTurnEnd = (): void => {
@@ -63,7 +63,7 @@ export class WorkBudget {
   }
 
   /** Counts work of the current run. */
-  spend(units: number): WorkBudgetVerdict {
+  spend(units: number): CommandWorkBudgetVerdict {
     const clock = this.#clock;
     this.#runUnits += units;
     const elapsedMs = clock.monotonicMs() - this.#beganMs;

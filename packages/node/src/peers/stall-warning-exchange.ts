@@ -1,5 +1,5 @@
 /**
- * Sends the peers a stall warning before this node blocks its event loop, and records theirs in `BusyNodes`.
+ * Sends the peers a stall warning before this node blocks its event loop, and records theirs in `StallWarningTracker`.
  *
  * 1. A warning is written to the sockets before the work begins. It is sent on every connection to a peer, because one
  *    of them may be occupied by a large message.
@@ -9,10 +9,14 @@
  *    the usual speed.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { FEATURE_EVENT_LOOP_BUSY_NOTICES, type Connection } from '@torc/base/ports/transport';
-import { type BusyNodes, estimateBusyTimeMs, MAX_ANNOUNCED_BUSY_TIME_MS } from '@torc/cluster/failure/busy-nodes';
+import { FEATURE_STALL_WARNINGS, type Connection } from '@torc/base/ports/transport';
+import {
+  type StallWarningTracker,
+  estimateEventLoopStallMs,
+  MAX_STALL_WARNING_DURATION_MS,
+} from '@torc/cluster/failure/stall-warning-tracker';
 import { encodeMessageInto, encodedMessageBytes } from '@torc/wire/peer/codec';
-import type { EventLoopBusyNoticeMessage } from '@torc/wire/peer/messages';
+import type { StallWarningMessage } from '@torc/wire/peer/messages';
 import type { RingView } from '../membership/ring-view.ts';
 import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import type { Peers } from './peers.ts';
@@ -26,16 +30,16 @@ const REVIEW_MS = 200;
 /** A connection with more queued bytes is still sending a large message. */
 const MAX_IDLE_QUEUE_BYTES: number = 64 * 1024;
 
-export interface BusyNoticesDeps {
+export interface StallWarningExchangeDeps {
   readonly clock: Clock;
   readonly ring: Pick<RingView, 'actor' | 'others'>;
   readonly stamps: Pick<HybridTimestampSource, 'last'>;
   readonly peers: Pick<Peers, 'handlers' | 'connectionsTo' | 'connectBulk' | 'hasFeature'>;
-  readonly busy: BusyNodes;
+  readonly busy: StallWarningTracker;
 }
 
-export class EventLoopBusyNotices {
-  readonly #deps: BusyNoticesDeps;
+export class StallWarningExchange {
+  readonly #deps: StallWarningExchangeDeps;
   /** The connections that carry only warnings, by peer. */
   readonly #dedicated = new Map<number, Connection>();
   #sequence = 0;
@@ -44,7 +48,7 @@ export class EventLoopBusyNotices {
   #hasWorkedSinceReview = false;
   #isReviewScheduled = false;
 
-  constructor(deps: BusyNoticesDeps) {
+  constructor(deps: StallWarningExchangeDeps) {
     const { busy, clock, peers, ring } = deps;
     this.#deps = deps;
     peers.handlers.onMessage('busy', (from, { sequence, durationMs }) => {
@@ -69,13 +73,13 @@ export class EventLoopBusyNotices {
     const { busy, clock, ring } = this.#deps;
     if (this.#turnBytes === 0) clock.onTurnEnd(this.#onTurnEnd);
     this.#turnBytes += bytes;
-    const durationMs = estimateBusyTimeMs(this.#turnBytes);
+    const durationMs = estimateEventLoopStallMs(this.#turnBytes);
     if (durationMs === 0) return;
     this.#hasWorkedSinceReview = true;
     // A warning is renewed only when less than half of the needed time remains, which limits the number of warnings.
     if (busy.isBusy(ring.actor, clock.monotonicMs() + durationMs / 2)) return;
     // Over TLS, a second warning cannot be sent in this turn if the work grows, so the first allows for any size.
-    this.#send(this.#dedicated.size > 0 ? MAX_ANNOUNCED_BUSY_TIME_MS : durationMs);
+    this.#send(this.#dedicated.size > 0 ? MAX_STALL_WARNING_DURATION_MS : durationMs);
     this.#scheduleReview();
   }
 
@@ -103,21 +107,21 @@ export class EventLoopBusyNotices {
   #send(durationMs: number): void {
     const { busy, clock, peers, ring, stamps } = this.#deps;
     this.#sequence += 1;
-    const notice: EventLoopBusyNoticeMessage = {
+    const warning: StallWarningMessage = {
       kind: 'busy',
       stamp: stamps.last,
       sequence: this.#sequence,
       durationMs,
     };
     // The shared encoding buffer may hold the large message that is being announced.
-    const bytes = new Uint8Array(encodedMessageBytes(notice));
-    encodeMessageInto(notice, bytes, 0);
-    busy.note(ring.actor, notice.sequence, durationMs, clock.monotonicMs());
+    const bytes = new Uint8Array(encodedMessageBytes(warning));
+    encodeMessageInto(warning, bytes, 0);
+    busy.note(ring.actor, warning.sequence, durationMs, clock.monotonicMs());
     for (const peer of ring.others) {
       // A withdrawal is not urgent, and must not occupy the connection that the next warning needs.
       const dedicated = durationMs > 0 ? this.#dedicated.get(peer) : undefined;
       for (const connection of [dedicated, ...peers.connectionsTo(peer)]) {
-        if (connection?.peer?.features.includes(FEATURE_EVENT_LOOP_BUSY_NOTICES) !== true) continue;
+        if (connection?.peer?.features.includes(FEATURE_STALL_WARNINGS) !== true) continue;
         connection.send(bytes, 0, bytes.length, true);
         connection.push?.(true);
       }
@@ -127,7 +131,7 @@ export class EventLoopBusyNotices {
   /** Opens the dedicated connection to a peer, if one is needed and missing. */
   #connect(peer: number): void {
     const { peers } = this.#deps;
-    if (this.#dedicated.has(peer) || !peers.hasFeature(peer, FEATURE_EVENT_LOOP_BUSY_NOTICES)) return;
+    if (this.#dedicated.has(peer) || !peers.hasFeature(peer, FEATURE_STALL_WARNINGS)) return;
     if (!peers.connectionsTo(peer).some(({ writesOncePerTurn }) => writesOncePerTurn === true)) return;
     const connection = peers.connectBulk(peer, () => this.#dedicated.delete(peer));
     if (connection !== undefined) this.#dedicated.set(peer, connection);

@@ -19,7 +19,7 @@ const RETRY_INTERVAL_MS = 250;
 /** A reply to a join request that accepts this node as a member. */
 export type JoinSuccess = Exclude<JoinAnswer, { readonly state: 'waiting' }>;
 
-export interface JoinerDeps {
+export interface RingJoinRetryLoopDeps {
   readonly own: PeerListEntry;
   /** The address given with `--join`. Without it the node is in standby, and never requests to be added. */
   readonly asked: string | undefined;
@@ -31,14 +31,14 @@ export interface JoinerDeps {
   readonly signal: AbortSignal;
 }
 
-export class Joiner implements JoinRequestHandler {
-  readonly #deps: JoinerDeps;
+export class RingJoinRetryLoop implements JoinRequestHandler {
+  readonly #deps: RingJoinRetryLoopDeps;
   #joining: JoinStateMachine | undefined;
   #progress = 'no request sent yet';
   /** Progress messages that were already logged. Retries cycle through the servers, and would repeat them. */
   readonly #logged = new Set<string>();
 
-  constructor(deps: JoinerDeps) {
+  constructor(deps: RingJoinRetryLoopDeps) {
     this.#deps = deps;
     this.#joining = deps.asked === undefined ? undefined : new JoinStateMachine(deps.own, deps.asked, deps.others);
   }

@@ -2,7 +2,7 @@
 import type { DashboardSnapshot, DashboardFeedEvent } from '@torc/dashboard/model';
 import { until } from '../until.ts';
 
-export class LiveWebPageFeedClient implements Disposable {
+export class DashboardFeedClient implements Disposable {
   /** All updates so far. */
   readonly updates: DashboardFeedEvent[] = [];
   /** Resolves when the stream has ended, for whatever reason. */
@@ -15,12 +15,12 @@ export class LiveWebPageFeedClient implements Disposable {
   }
 
   /** `url` is the page's address, and `token` has the form `user:password`. */
-  static async open(url: string, token?: string): Promise<LiveWebPageFeedClient> {
+  static async open(url: string, token?: string): Promise<DashboardFeedClient> {
     const stop = new AbortController();
     const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
     const response = await fetch(`${url}page/feed`, { headers, signal: stop.signal });
     if (!response.ok || response.body === null) throw new Error(`${response.status} ${await response.text()}`);
-    return new LiveWebPageFeedClient(response.body, stop);
+    return new DashboardFeedClient(response.body, stop);
   }
 
   /** Waits for a new snapshot that satisfies `accept`. */
@@ -49,7 +49,7 @@ export class LiveWebPageFeedClient implements Disposable {
 }
 
 /** Returns the address of the page that a node has printed. */
-export function liveWebPageUrlOf({ output }: { readonly output: string }): string {
+export function dashboardUrlOf({ output }: { readonly output: string }): string {
   const url = /^torc http (\S+)/m.exec(output)?.[1];
   if (url === undefined) throw new Error(`the node printed no HTTP address:\n${output}`);
   return url;

@@ -24,7 +24,7 @@ export interface SortedRunTable {
 /** An empty cursor, used until the first table is opened. */
 const NO_TABLE: Cursor = new MergeCursor([]);
 
-export class RunCursor implements Cursor {
+export class SortedRunCursor implements Cursor {
   readonly #tables: readonly SortedRunTable[];
   #cursor: Cursor = NO_TABLE;
   /** Index of the table that `#cursor` reads, or -1 if no table has been opened yet. */

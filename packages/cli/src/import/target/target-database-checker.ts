@@ -2,7 +2,7 @@
 import { ImportError } from '../import-error.ts';
 import type { ImportTarget } from './target.ts';
 
-export class TargetDatabases {
+export class TargetDatabaseChecker {
   readonly claimed: Set<number> = new Set();
   readonly #target: ImportTarget;
   readonly #advice: string | undefined;

@@ -1,12 +1,12 @@
 /** Tests when stall warnings are sent and withdrawn, and on which connections. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_EVENT_LOOP_BUSY_NOTICES, type Connection, type SendResult } from '@torc/base/ports/transport';
-import { BusyNodes, MAX_ANNOUNCED_BUSY_TIME_MS } from '@torc/cluster/failure/busy-nodes';
+import { FEATURE_STALL_WARNINGS, type Connection, type SendResult } from '@torc/base/ports/transport';
+import { StallWarningTracker, MAX_STALL_WARNING_DURATION_MS } from '@torc/cluster/failure/stall-warning-tracker';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
 import { decodeMessage } from '@torc/wire/peer/codec';
-import { EventLoopBusyNotices } from '../../src/peers/event-loop-busy-notices.ts';
+import { StallWarningExchange } from '../../src/peers/stall-warning-exchange.ts';
 import { PeerHandlers } from '../../src/peers/peer-handlers.ts';
 
 const KIB = 1024;
@@ -40,22 +40,22 @@ class FakeConnection implements Connection {
 }
 
 interface World {
-  readonly notices: EventLoopBusyNotices;
+  readonly warnings: StallWarningExchange;
   readonly link: FakeConnection;
   readonly dedicated: readonly FakeConnection[];
   readonly pass: (ms: number) => Promise<unknown>;
 }
 
-function world({ features = [FEATURE_EVENT_LOOP_BUSY_NOTICES], isTls = false } = {}): World {
+function world({ features = [FEATURE_STALL_WARNINGS], isTls = false } = {}): World {
   const scheduler = new Scheduler();
   const handlers = new PeerHandlers();
   const link = new FakeConnection(features, isTls);
   const dedicated: FakeConnection[] = [];
-  const notices = new EventLoopBusyNotices({
+  const warnings = new StallWarningExchange({
     clock: new SimClock(scheduler),
     ring: { actor: 1, others: [2] },
     stamps: { last: 0 },
-    busy: new BusyNodes(),
+    busy: new StallWarningTracker(),
     peers: {
       handlers,
       connectionsTo: () => [link],
@@ -65,29 +65,29 @@ function world({ features = [FEATURE_EVENT_LOOP_BUSY_NOTICES], isTls = false } =
   });
   handlers.emit('reached', 2);
   handlers.round();
-  return { notices, link, dedicated, pass: (ms) => scheduler.runUntil(() => false, ms) };
+  return { warnings, link, dedicated, pass: (ms) => scheduler.runUntil(() => false, ms) };
 }
 
 test('a node sends a stall warning when the work of a single event-loop turn exceeds a threshold', async () => {
-  const { notices, link, dedicated, pass } = world();
-  notices.announce(300 * KIB);
+  const { warnings, link, dedicated, pass } = world();
+  warnings.announce(300 * KIB);
   await pass(1);
-  notices.announce(300 * KIB);
+  warnings.announce(300 * KIB);
   assert.deepEqual(link.durations, []);
-  notices.announce(300 * KIB);
+  warnings.announce(300 * KIB);
   assert.deepEqual(link.durations, [600]);
   assert.deepEqual(dedicated, []);
 });
 
 test('a node renews its stall warning only when its pending work has doubled', () => {
-  const { notices, link } = world();
-  for (let count = 0; count < 200; count += 1) notices.announce(100 * KIB);
+  const { warnings, link } = world();
+  for (let count = 0; count < 200; count += 1) warnings.announce(100 * KIB);
   assert.deepEqual(link.durations, [600, 1200, 2400, 4800]);
 });
 
 test('a node withdraws its stall warning once its large message has been sent', async () => {
-  const { notices, link, pass } = world();
-  notices.announce(4000 * KIB);
+  const { warnings, link, pass } = world();
+  warnings.announce(4000 * KIB);
   link.queuedBytes = 4000 * KIB;
   await pass(2000);
   assert.deepEqual(link.durations, [4000]);
@@ -97,19 +97,19 @@ test('a node withdraws its stall warning once its large message has been sent', 
 });
 
 test("a node does not warn a peer that its event loop will stall if the peer's release lacks that feature", () => {
-  const { notices, link, dedicated } = world({ features: [], isTls: true });
-  notices.announce(4000 * KIB);
+  const { warnings, link, dedicated } = world({ features: [], isTls: true });
+  warnings.announce(4000 * KIB);
   assert.deepEqual([link.durations, dedicated], [[], []]);
 });
 
 test('over TLS, a node sends one maximum-length stall warning on both the existing and a new connection', async () => {
-  const { notices, link, dedicated, pass } = world({ isTls: true });
-  notices.announce(600 * KIB);
-  notices.announce(20_000 * KIB);
+  const { warnings, link, dedicated, pass } = world({ isTls: true });
+  warnings.announce(600 * KIB);
+  warnings.announce(20_000 * KIB);
   await pass(1000);
-  assert.deepEqual(link.durations, [MAX_ANNOUNCED_BUSY_TIME_MS, 0]);
+  assert.deepEqual(link.durations, [MAX_STALL_WARNING_DURATION_MS, 0]);
   assert.deepEqual(
     dedicated.map(({ durations }) => durations),
-    [[MAX_ANNOUNCED_BUSY_TIME_MS]],
+    [[MAX_STALL_WARNING_DURATION_MS]],
   );
 });

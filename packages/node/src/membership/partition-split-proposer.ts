@@ -14,19 +14,19 @@ import type { Peers } from '../peers/peers.ts';
 const DUE_MS = 3000;
 const PROPOSE_MS = 5000;
 
-export interface SplitProposerDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring'> {
+export interface PartitionSplitProposerDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring'> {
   readonly peers: Pick<Peers, 'handlers' | 'isDown'>;
   readonly changes: TopologyChangeProposer;
   /** Overrides the default of 16 partitions per member, for simulations. */
   readonly perMember: number | undefined;
 }
 
-export class SplitProposer {
-  readonly #deps: SplitProposerDeps;
+export class PartitionSplitProposer {
+  readonly #deps: PartitionSplitProposerDeps;
   #wanted: { readonly bits: number; readonly sinceMs: number } | undefined;
   #isProposing = false;
 
-  constructor(deps: SplitProposerDeps) {
+  constructor(deps: PartitionSplitProposerDeps) {
     this.#deps = deps;
   }
 

@@ -19,7 +19,7 @@ import { MAX_REPLY_BYTES } from './limits.ts';
 /** The arguments of a command. Strings are sent as UTF-8. */
 export type CommandArguments = readonly (string | Uint8Array)[];
 
-export interface CommandLinkListener {
+export interface InMemoryClientSocketListener {
   /** Reports the size of the replies that wait for the rest of their batch. */
   onBufferedBytes(bytes: number): void;
   /** Called when the link takes no more commands. */
@@ -50,7 +50,7 @@ const KEPT_DECODER_BYTES = 8 * 1024;
 const MAX_HEAD_BYTES = 11;
 const CRLF = 0x0d0a;
 
-export class InMemoryCommandLink extends EventEmitter implements ClientSocket {
+export class InMemoryClientSocket extends EventEmitter implements ClientSocket {
   readonly remoteAddress: string | undefined;
   readonly remotePort: number | undefined;
   readonly localAddress: string | undefined;
@@ -60,11 +60,11 @@ export class InMemoryCommandLink extends EventEmitter implements ClientSocket {
   writableEnded = false;
   destroyed = false;
   readonly #socket: Socket;
-  readonly #listener: CommandLinkListener;
+  readonly #listener: InMemoryClientSocketListener;
   #decoder: ReplyDecoder | undefined;
   #batch: Batch | undefined;
 
-  constructor(socket: Socket, listener: CommandLinkListener) {
+  constructor(socket: Socket, listener: InMemoryClientSocketListener) {
     super();
     this.remoteAddress = socket.remoteAddress;
     this.remotePort = socket.remotePort;

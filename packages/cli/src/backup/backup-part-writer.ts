@@ -4,7 +4,7 @@ import { type CompressedBlock, packBlocks, totalUncompressedBytes } from '@torc/
 import type { BackupArchive } from './archive.ts';
 import type { BackupPart } from './manifest.ts';
 
-export class PartWriter {
+export class BackupPartWriter {
   /** The bytes that follow the blocks so far, and are not compressed yet. */
   readonly buffer: ByteWriter = new ByteWriter();
   readonly #archive: BackupArchive;

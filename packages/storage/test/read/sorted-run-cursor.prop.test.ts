@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import type { ArrayEntry } from './array-cursor.ts';
 import { CURSOR_AT_END, CURSOR_AT_ENTRY } from '../../src/cursor.ts';
-import { RunCursor, type SortedRunTable } from '../../src/read/run-cursor.ts';
+import { SortedRunCursor, type SortedRunTable } from '../../src/read/sorted-run-cursor.ts';
 import {
   ALWAYS_NEEDS_DISK,
   cyclicDiskMisses,
@@ -49,7 +49,7 @@ for (const [name, delaysFrom] of [
     fc.assert(
       fc.property(anyEntries, anyShape, anyDiskMisses, anyCursorCalls, (entries, shape, numbers, program) => {
         const expected = entries.filter((_, at) => !shape.hidden.includes(at));
-        checkCursorCalls(new RunCursor(tablesOf(entries, shape, delaysFrom(numbers))), expected, program);
+        checkCursorCalls(new SortedRunCursor(tablesOf(entries, shape, delaysFrom(numbers))), expected, program);
       }),
       { numRuns: 1000, seed: 7 },
     );
@@ -66,7 +66,7 @@ test('a run cursor opens each table once, when it reaches that table', () => {
       return new FlakyCursor([{ key, record: new Uint8Array(40) }], NEVER_NEEDS_DISK);
     },
   }));
-  const cursor = new RunCursor(tables);
+  const cursor = new SortedRunCursor(tables);
   assert.equal(opened, 0);
   const third = KEYS[2] as Uint8Array;
   assert.equal(cursor.seek(third, 0, third.length), CURSOR_AT_ENTRY);
@@ -78,6 +78,6 @@ test('a run cursor opens each table once, when it reaches that table', () => {
 });
 
 test('a cursor over a sorted run returns no entry before its first seek', () => {
-  const cursor = new RunCursor(tablesOf([], { lengths: [], hidden: [] }, NEVER_NEEDS_DISK));
+  const cursor = new SortedRunCursor(tablesOf([], { lengths: [], hidden: [] }, NEVER_NEEDS_DISK));
   assert.deepEqual([cursor.next(), cursor.keyEnd], [CURSOR_AT_END, 0]);
 });
