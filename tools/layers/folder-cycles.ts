@@ -30,7 +30,7 @@ export function checkFolderCycles(files: readonly SourceFile[], tolerated: reado
     .map((pair) => ({
       path: 'tools/layers/table.ts',
       line: 1,
-      message: `${pair.join(' and ')} no longer import each other: remove them from toleratedCircles`,
+      message: `${pair.join(' and ')} no longer import each other: remove them from toleratedCycles`,
     }));
   return [...unlisted, ...needless];
 }

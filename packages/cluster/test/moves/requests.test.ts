@@ -259,7 +259,7 @@ test('mutated version 3 bytes with a valid checksum are rejected, or re-encode i
   }
 });
 
-test('rebalancing a large ring groups replicas into copysets, and copies exactly the planned number', () => {
+test('rebalancing a large ring groups replicas into copysets, and copies only the planned replicas', () => {
   const places = Array.from({ length: 16 }, (_, n) => `d/r${n % 4}/h${n % 12}`);
   const topology = ringOf(places, 3, [], 6);
   const plan = planMemberChange(topology, { kind: 'rebalance' }, stocksOf(topology));

@@ -29,7 +29,7 @@ const GREET_WITHIN_MS = 2000;
 
 /** Another process has started as this member since this one did. */
 export class ProcessSupersededError extends Error {
-  override readonly name = 'SupersededError';
+  override readonly name = 'ProcessSupersededError';
 }
 
 export interface StaleDiskCheckDeps extends PickNodeDependencies<'clock' | 'ring' | 'peers' | 'recoveryStatus'> {

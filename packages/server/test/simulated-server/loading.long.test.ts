@@ -159,7 +159,7 @@ test('a client that half-closes during a key load is answered before the connect
   assert.ok(client.socket.ended);
 });
 
-test('a client that disconnects during a key load is cleaned up, and its commands do not run', async () => {
+test('a client that disconnects while its keys are read from disk is cleaned up, and its commands do not run', async () => {
   const world = await coldWorld();
   const [gone, other] = [new PlainClient(world), new PlainClient(world)];
   gone.send('SET k1 new', 'DEL k2 k3');

@@ -135,7 +135,7 @@ test('an open snapshot still sees a range that was dropped after it was taken', 
   snapshot.close();
 });
 
-test('several key ranges are deleted with a single flush, except one whose caller no longer wants it', async () => {
+test('several key ranges are deleted with a single flush, and a range whose deletion was cancelled is kept', async () => {
   const run = new Run(5);
   const engine = await run.world.open(TINY);
   await run.write(engine, 400);
