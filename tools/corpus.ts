@@ -12,7 +12,7 @@ import process from 'node:process';
 import { parsePlan } from '@torc/sim/cluster/plan';
 import { runSeed } from '@torc/sim/cluster/seed-run';
 import type { CrashPoint } from '@torc/sim/disk/operations';
-import { type CrashLossMode, SingleNodeCrashRun } from '@torc/sim/runs/node-run';
+import { type CrashDataLossMode, SingleNodeCrashRun } from '@torc/sim/runs/node-run';
 import {
   FLUSH_STEP_WEIGHTS,
   COMPACTION_FAULT_STEP_WEIGHTS,
@@ -44,7 +44,7 @@ interface CorpusRun {
    * `SingleNodeCrashRunOptions`.
    */
   readonly crash?: CrashPoint;
-  readonly loss?: CrashLossMode;
+  readonly loss?: CrashDataLossMode;
   readonly stepsAfter?: number;
   readonly found: string;
 }

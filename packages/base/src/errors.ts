@@ -90,6 +90,6 @@ export class WriteSetTooLargeError extends Refusal {
  * Removes the "nothing was written" clause from a message. Use it to embed the message in a report on a larger
  * operation, parts of which may have been written.
  */
-export function stripNothingWrittenFromMessage(message: string): string {
+export function stripNothingWasWrittenClause(message: string): string {
   return message.replaceAll(/[:;,] nothing was (?:written|done)\b/g, '');
 }

@@ -21,6 +21,6 @@ export function sizeText(bytes: number): string {
 }
 
 /** Formats a count with its noun: "1 table", "2 tables", "no tables". */
-export function countText(count: number, name: string): string {
+export function countWithNounText(count: number, name: string): string {
   return `${count === 0 ? 'no' : count.toLocaleString('en')} ${name}${count === 1 ? '' : 's'}`;
 }

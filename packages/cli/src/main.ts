@@ -4,7 +4,7 @@
  */
 import { argv, env, exitCode, stderr } from 'node:process';
 import { CommanderError } from 'commander';
-import { relaunch } from '@torc/server/process/relaunch';
+import { relaunchWithGcFlags } from '@torc/server/process/relaunch';
 import { setExitCode } from './exit.ts';
 import { torcProgram, moduleLoadErrorMessage, resolveCommandAliases } from './program.ts';
 import { handleOutputErrors } from './output-errors.ts';
@@ -15,7 +15,7 @@ const USAGE = 2;
 
 dropKubernetesServiceVars(env);
 const typed = resolveCommandAliases(argv.slice(2));
-if (typed[0] === 'start') relaunch();
+if (typed[0] === 'start') relaunchWithGcFlags();
 handleOutputErrors(typed[0]);
 try {
   const program = await torcProgram(argv[1] ?? '', typed[0]);

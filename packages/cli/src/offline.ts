@@ -18,7 +18,7 @@ export const EXIT_CANNOT_EXAMINE_DIRECTORY = 2;
  * Wraps `work` as the action of a command that examines a data directory. If a running process has locked the
  * directory, `work` receives that process as `user`. `work` returns the exit code.
  */
-export function dataDirectoryCommandAction<Flags>(
+export function wrapDataDirectoryCommand<Flags>(
   work: (directory: string, disk: ReadOnlyDisk, flags: Flags, user: LockHolder | undefined) => number,
 ): (directory: string, flags: Flags) => Promise<void> {
   return async (directory, flags) => {

@@ -1,7 +1,7 @@
 /** Renders text tables with columns sized to fit, right-aligned numbers, and no trailing spaces. */
-import { countText, sizeText } from '@torc/base/quantity-text';
+import { countWithNounText, sizeText } from '@torc/base/quantity-text';
 
-export { countText, sizeText };
+export { countWithNounText, sizeText };
 
 /** A number, or a text marked by `numericCell`, aligns its column to the right. `undefined` is shown as a dash. */
 export type Cell = string | number | { readonly numericCell: string } | undefined;

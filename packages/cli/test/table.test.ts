@@ -1,7 +1,7 @@
 /** Tests the formatting of text tables, sizes and counts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { countText, renderTable, sizeText } from '../src/table.ts';
+import { countWithNounText, renderTable, sizeText } from '../src/table.ts';
 
 test('columns fit their widest cell, numbers are right-aligned, and lines have no trailing spaces', () => {
   assert.equal(
@@ -23,7 +23,7 @@ test('sizes are formatted with a unit, and counts with a singular or plural noun
     '5.0 GiB',
   ]);
   assert.deepEqual(
-    [0, 1, 1234].map((count) => countText(count, 'table')),
+    [0, 1, 1234].map((count) => countWithNounText(count, 'table')),
     ['no tables', '1 table', '1,234 tables'],
   );
 });

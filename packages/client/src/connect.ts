@@ -1,7 +1,7 @@
 /** The options of the network client, and the code that validates them and connects to a ring. */
 import { TorcError } from './api/errors.ts';
 import type { Level } from '@torc/base/consistency-level';
-import { checkLevel } from './api/levels.ts';
+import { checkConsistencyLevel } from './api/levels.ts';
 import { Store } from './api/store.ts';
 import { DEFAULT_PIPELINE_LIMITS } from './connection/pipeline.ts';
 import type { ClientPlatform } from './connection/platform.ts';
@@ -73,7 +73,7 @@ export async function connectOnPlatform(
   if (!(Number.isInteger(bucket) && bucket >= 0 && bucket < 65_280)) {
     throw new TorcError('invalid', 'the option bucket must be an integer from 0 to 65279');
   }
-  for (const level of [readLevel, writeLevel]) if (level !== undefined) checkLevel(level);
+  for (const level of [readLevel, writeLevel]) if (level !== undefined) checkConsistencyLevel(level);
   const setup = connectionSetupOf({ user, password, tls: tls === true ? {} : tls || undefined }, bucket);
   const hasLogin = (user ?? password) !== undefined;
   const endpoints = new RingEndpoints(platform, { seeds: nodes, setup, hasLogin, limits: DEFAULT_PIPELINE_LIMITS });

@@ -45,8 +45,8 @@ import { assert } from '@torc/base/assert';
 import { HandOverScheduler } from './balancing/hand-over-scheduler.ts';
 import { BacklogRetention } from './replication/catch-up/backlog-retention.ts';
 import { CatchUpSender } from './replication/catch-up/catch-up-sender.ts';
-import type { ChangesByteRange } from './replication/changes.ts';
-import { ProtocolContext, type ProtocolDeps } from './replication/protocol-context.ts';
+import type { RecordChangesByteRange } from './replication/changes.ts';
+import { ReplicationProtocolContext, type ReplicationProtocolDeps } from './replication/protocol-context.ts';
 import { Backlog, type BacklogEntry, type ChangedKeyHistory } from './replication/backlog.ts';
 import { type RequestLookupResult, EMPTY_SAVED_REPLY } from './replication/request-log.ts';
 import { Elections } from './replication/election/elections.ts';
@@ -62,7 +62,11 @@ import {
   type LogRangeWithoutPartitionWrites,
 } from './replication/persisted-state.ts';
 import type { RequestId, Hint, ReplyWithRequestId, SavedReply, Message } from './replication/messages.ts';
-import { type ReplicationNotice, piggybackedAckToAckMessage, type OutgoingMessage } from './replication/outbox.ts';
+import {
+  type ReplicationNoticeToLocalNode,
+  piggybackedAckToAckMessage,
+  type OutgoingMessage,
+} from './replication/outbox.ts';
 import { type ReplicationOverview, replicationOverviewOf } from './replication/overview.ts';
 import { ZERO_POSITION } from './replication/position.ts';
 import { type ReplicaConfiguration, Replica } from './replication/replica.ts';
@@ -102,15 +106,15 @@ export class Leadership {
   readonly handOvers: HandOverScheduler;
   readonly split: PartitionSplit;
   readonly hints: HintedHandoff;
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   readonly #leader: Leader;
   readonly #follower: Follower;
   readonly #elections: Elections;
   readonly #backlogs: BacklogRetention;
 
   /** `hints` holds the hinted writes (writes awaiting delivery to a leader) that were read from disk at startup. */
-  constructor(deps: ProtocolDeps, hints: readonly Hint[]) {
-    const context = new ProtocolContext(deps);
+  constructor(deps: ReplicationProtocolDeps, hints: readonly Hint[]) {
+    const context = new ReplicationProtocolContext(deps);
     this.#context = context;
     this.#leader = new Leader(context, (leader) => new CatchUpSender(context, leader));
     this.#follower = new Follower(context, this.#leader, (replica, released) =>
@@ -354,7 +358,7 @@ export class Leadership {
    */
   wrote(
     partition: number,
-    changes: ChangesByteRange,
+    changes: RecordChangesByteRange,
     id?: RequestId,
     reply?: SavedReply,
     others?: readonly ReplyWithRequestId[],
@@ -468,7 +472,7 @@ export class Leadership {
     return this.#context.outbox.takeSent();
   }
 
-  takeNotices(): readonly ReplicationNotice[] {
+  takeNotices(): readonly ReplicationNoticeToLocalNode[] {
     return this.#context.outbox.takeNotices();
   }
 

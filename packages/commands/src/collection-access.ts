@@ -18,7 +18,7 @@ import type { TimeSlicedSteps } from './slicing/sliced.ts';
 const MAX_SOURCES = 16_384;
 
 /** Opens the collections in the arguments from `first` up to `end`, which then stay open together. */
-export function* openSourceCollections<Source>(
+export function* openCollectionsOfInputKeys<Source>(
   first: number,
   end: number,
   open: (arg: number) => Source,

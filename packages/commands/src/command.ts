@@ -93,7 +93,7 @@ export interface KeySpec {
 }
 
 /** Says that the arguments from index 1 to `last` are channels or patterns. -1 stands for the last argument. */
-export interface ChannelSpec {
+export interface PubSubChannelArgsSpec {
   readonly kind: TopicKind;
   readonly last: 1 | -1;
   /** Whether the command needs no ACL permission for these channels. */
@@ -267,7 +267,7 @@ export interface CommandHandlers<Server extends ServicesForCommands> {
  * How a cluster routes a command. By default, a command with keys runs on the leader of those keys. A command without
  * keys runs on the node that received it.
  */
-export interface RoutingTraits {
+export interface CommandRoutingTraits {
   /**
    * Whether the call is a blind write: one that replies OK regardless of the stored value. A blind write can be
    * accepted without a leader and delivered later as a hint. It can run separately from the other commands of a MULTI.
@@ -325,7 +325,7 @@ export interface RoutingTraits {
   readonly onLeaderReply?: ((call: Call, args: CommandArgs, reply: Uint8Array) => ReplyRenderer) | undefined;
 }
 
-export interface TransactionTraits {
+export interface CommandTransactionTraits {
   /** The command runs immediately inside MULTI instead of being queued. */
   readonly skipsQueue?: boolean | undefined;
   /** The command runs the queued commands (EXEC). If it fails, the transaction ends. */
@@ -351,8 +351,8 @@ export interface TransactionTraits {
   readonly opensCollections?: boolean | undefined;
 }
 
-export interface PubSubTraits {
-  readonly channels?: ChannelSpec | undefined;
+export interface CommandPubSubTraits {
+  readonly channels?: PubSubChannelArgsSpec | undefined;
   /**
    * Whether the command's purpose is to send a message. CLIENT PAUSE WRITE suspends it, and a transaction skips it if
    * any of the transaction's forwarded commands may not have run.
@@ -397,9 +397,9 @@ export interface CommandSecurityTraits {
 export interface Command
   extends CommandInfo,
     CommandHandlers<ServicesForCommands>,
-    RoutingTraits,
-    TransactionTraits,
-    PubSubTraits,
+    CommandRoutingTraits,
+    CommandTransactionTraits,
+    CommandPubSubTraits,
     CommandSecurityTraits {
   /** Whether the command changes the state of its connection, and so cannot be used over HTTP. */
   readonly needsConnection?: boolean | undefined;

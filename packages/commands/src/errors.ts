@@ -27,13 +27,13 @@ export class CommandAborted extends Error {
   override readonly name = 'CommandAborted';
 }
 
-export function errorReplyOfRefusal(refusal: Refusal): string {
+export function errorReplyOfRefusedOperation(refusal: Refusal): string {
   return `${ERROR_PREFIX_BY_REFUSAL_CODE[refusal.code]} ${refusal.message}`;
 }
 
 /** Returns the error reply for an exception, or `undefined` if it is a bug, which the caller must rethrow. */
 export function errorReplyOfException(error: unknown): string | undefined {
-  if (error instanceof Refusal) return errorReplyOfRefusal(error);
+  if (error instanceof Refusal) return errorReplyOfRefusedOperation(error);
   if (error instanceof CommandAborted) return error.message;
   if (error instanceof ReplyTooLong) return `ERR ${error.message}`;
   return error instanceof DamageError || error instanceof DiskError ? readFailureReply(error) : undefined;

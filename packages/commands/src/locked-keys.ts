@@ -12,11 +12,11 @@ export const SCRIPT_BUSY_ERROR =
 
 /** Returns a lock for which the command must wait. */
 export function conflictingKeyLock(call: Call, command: Command): KeyLock | undefined {
-  return conflictingScriptLock(call, command) ?? lockConflictingWithWrites(call, command);
+  return conflictingScriptLock(call, command) ?? keyLockBlockingCommandWrites(call, command);
 }
 
 /** Returns the lock of a long command or transaction that has accessed a key which this command may write. */
-export function lockConflictingWithWrites(call: Call, command: Command): KeyLock | undefined {
+export function keyLockBlockingCommandWrites(call: Call, command: Command): KeyLock | undefined {
   if (call.keyspace !== call.node.keyspace || !(command.writes || command.runsQueue === true)) return undefined;
   const keyLocks = sharedLocksOnCommandKeys(call, command);
   for (const lock of keyLocks) lock.isAwaited = true;

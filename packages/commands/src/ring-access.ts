@@ -6,7 +6,7 @@ import type { RouterApi } from '@torc/node/request';
  * The options for a MULTI whose keys span several slots. `each` runs its commands separately, if they allow that.
  * `refuse` rejects the transaction.
  */
-export const CROSS_SLOT_MULTI_MODES = ['each', 'refuse'] as const;
+export const CROSS_SLOT_TRANSACTION_MODES = ['each', 'refuse'] as const;
 
 /**
  * The keys that SCAN, KEYS and DBSIZE cover. With `node` they cover only the keys that this node leads, so a cluster
@@ -18,7 +18,7 @@ export const KEY_SCAN_SCOPES = ['ring', 'node'] as const;
 export type RingPositionFilter = (position: number) => boolean;
 
 export interface RoutingOptions {
-  readonly multiOverSlots?: (typeof CROSS_SLOT_MULTI_MODES)[number];
+  readonly multiOverSlots?: (typeof CROSS_SLOT_TRANSACTION_MODES)[number];
   readonly keyScope?: (typeof KEY_SCAN_SCOPES)[number];
 }
 

@@ -75,10 +75,10 @@ export interface NodeSummary {
   /** A lower bound on the writes that the node lacks. */
   readonly missedWrites: number;
   /** Null if the node sent no report. */
-  readonly load: LoadMetrics | null;
+  readonly load: NodeLoadMetrics | null;
 }
 
-export interface LoadMetrics {
+export interface NodeLoadMetrics {
   readonly commandsPerSecond: number;
   readonly errorsPerSecond: number;
   /** The processor time in cores: 0.5 is half of one core. */
@@ -90,7 +90,7 @@ export interface LoadMetrics {
 }
 
 /** One point of the charts. Rates are sums over the nodes, and the other figures are those of the highest node. */
-export interface ChartSample extends Omit<LoadMetrics, 'cores'> {
+export interface ChartSample extends Omit<NodeLoadMetrics, 'cores'> {
   readonly timeMs: number;
 }
 

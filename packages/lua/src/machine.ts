@@ -7,8 +7,8 @@
  *     machine.setGlobal('KEYS', new LuaTable(['a']));
  *     const reply = firstOf(machine.run(script, { onCheckpoint }));
  *
- * `compile`, `run` and `call` throw a `LuaError`, a `LimitError`, or whatever a host function or `onCheckpoint` threw.
- * The machine stays usable after each of them. All strings that go in or come out are byte strings (Latin-1).
+ * `compile`, `run` and `call` throw a `LuaError`, a `ResourceLimitError`, or whatever a host function or `onCheckpoint`
+ * threw. The machine stays usable after each of them. All strings that go in or come out are byte strings (Latin-1).
  */
 import { LuaClosure, type Prototype } from './compiler/closure.ts';
 import { compile } from './compiler/compile.ts';

@@ -21,7 +21,7 @@ import {
   STATE_BOOT_COUNT,
   STATE_MAX_PEER_HLC_STAMP,
   STATE_HLC_STAMP_CEILING,
-  STATE_LAST_BOOT_WITH_DB_USE_TRACKED,
+  STATE_LAST_BOOT_THAT_RECORDED_DB_USE,
   STATE_EXPIRY_CLOCK_MS,
 } from '@torc/storage/state-variable-ids';
 import { PageGarbageCollector } from './collector/collector.ts';
@@ -208,12 +208,12 @@ export async function composeNodeParts(
 }
 
 function recordStart(engine: Engine, { actor, boot }: NodeIdentity): void {
-  const hasAllUses = engine.state(STATE_LAST_BOOT_WITH_DB_USE_TRACKED) === engine.state(STATE_BOOT_COUNT);
+  const hasAllUses = engine.state(STATE_LAST_BOOT_THAT_RECORDED_DB_USE) === engine.state(STATE_BOOT_COUNT);
   engine.setState(STATE_VERSION_VECTOR_ACTOR_ID, actor);
   if (
     !engine.setStates([
       [STATE_BOOT_COUNT, boot],
-      ...(hasAllUses ? [[STATE_LAST_BOOT_WITH_DB_USE_TRACKED, boot] as const] : []),
+      ...(hasAllUses ? [[STATE_LAST_BOOT_THAT_RECORDED_DB_USE, boot] as const] : []),
     ])
   ) {
     throw new DiskError('full', '', 'cannot start because the disk is full: free some disk space');

@@ -9,19 +9,19 @@ import {
   type Transport,
   FEATURE_ACL_USERS,
 } from '@torc/base/ports/transport';
-import { SilenceDetector } from '@torc/cluster/failure/detector';
-import { MIN_FORMAT_FOR_LAYOUT_CHANGES, type Topology } from '@torc/cluster/topology/topology';
+import { PeerSilenceDetector } from '@torc/cluster/failure/detector';
+import { MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES, type Topology } from '@torc/cluster/topology/topology';
 import { isShardingRequested } from '@torc/cluster/topology/layout-changes';
-import { isLayoutChangeManualOnly } from '@torc/cluster/topology/shard-on-growth';
+import { isShardingLayoutChangeManualOnly } from '@torc/cluster/topology/shard-on-growth';
 import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import { HeatBalancer } from './balancing/heat-balancer.ts';
-import { LeaderAffinity } from './balancing/leader-affinity.ts';
+import { LeaderToClientAffinity } from './balancing/leader-to-client-affinity.ts';
 import { DatabaseSurvey } from './databases/database-survey.ts';
 import { CollectionPageRelocator } from './databases/collection-page-relocator.ts';
 import { MultiSlotUsageExchange } from './databases/multi-slot-usage-exchange.ts';
 import { shardingMayBreakClients } from './databases/multi-slot-usage-record.ts';
-import { LayoutChangeDriver } from './databases/layout-change-driver.ts';
-import { LayoutSwitchParticipant } from './databases/layout-switch-participant.ts';
+import { ShardingLayoutChangeDriver } from './databases/sharding-layout-change-driver.ts';
+import { ShardingLayoutSwitchParticipant } from './databases/sharding-layout-switch-participant.ts';
 import { leaderPageCollectorScope } from './collector/leader-page-collector-scope.ts';
 import { LeaderExpirySweepScope } from './expiry/leader-expiry-sweep-scope.ts';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from './hints/hint-policy.ts';
@@ -56,7 +56,7 @@ import { RingScan } from './scan/ring-scan.ts';
 import { ReplicaStateChangeRequester } from './membership/replica-state-change-requester.ts';
 import { StaleDiskCheck } from './membership/stale-disk-check.ts';
 import { TopologyEditor } from './membership/topology-editor.ts';
-import { markDatabasesWithKeysFromOldLayout } from './replication/stray-keys.ts';
+import { markIfOldShardingLayoutKeysRemain } from './replication/stray-keys.ts';
 import {
   SharedDocumentExchange,
   type SharedDocumentName,
@@ -66,7 +66,7 @@ import type { PeerBootIds } from './membership/peer-boot-ids.ts';
 import { RecoveryStatus } from './store/recovery-status.ts';
 
 /** The newest version of the cluster's topology format that this node supports. */
-const FORMAT_NUMBER = MIN_FORMAT_FOR_LAYOUT_CHANGES;
+const FORMAT_NUMBER = MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES;
 
 export interface JoinRingOptions {
   readonly actor: number;
@@ -121,7 +121,7 @@ export interface RingMember {
   readonly scans: RingScan;
   readonly mover: ReplicaMover;
   readonly databases: DatabaseSurvey;
-  readonly layouts: LayoutChangeDriver;
+  readonly layouts: ShardingLayoutChangeDriver;
   readonly relocation: CollectionPageRelocator;
   readonly heat: HeatBalancer;
   readonly reports: PeerDashboardReports;
@@ -150,7 +150,7 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   const { withoutMajority = 'serve', leaderPlacement = 'follow-clients' } = membership;
   const policy = membership.hintPolicy ?? DEFAULT_HINT_POLICY;
   const ring = ringView(parts, files);
-  const detector = new SilenceDetector();
+  const detector = new PeerSilenceDetector();
   const recoveryStatus = recoveryStatusOf(opened, ring, detector);
   const transport = membership.transport(peerIdentity(ring, start, membership));
   const peerPorts = { clock, random: random.fork('peers'), transport };
@@ -168,7 +168,7 @@ export function joinRing(opened: Opened, membership: JoinRingOptions): RingMembe
   const responses = { skipLostStamps, markReplicasEmpty, onSuperseded };
   const startCheck = new StaleDiskCheck({ ...shared, ...files, ...responses, requests, start });
   const leaders = new ReplicationHost({ ...shared, ...commitListener(opened), requests, random: random.fork('trees') });
-  const affinity = new LeaderAffinity(shared);
+  const affinity = new LeaderToClientAffinity(shared);
   const router = new Router({ ...shared, leaders, affinity, bootId: start.bootId, withoutMajority, policy });
   const core = { ring, peers, changes, recoveryStatus, leaders, router };
   const { gossip, horizon } = gossipOf(opened, core, policy, membership.release);
@@ -218,12 +218,12 @@ function layoutPartsOf(
   const relocation = new CollectionPageRelocator({ node, parts, leaders: core.leaders, isPending });
   // An operator's request pins the layout, so an unpinned one was requested automatically, perhaps long ago.
   const shardingObstacle = (db: number): string | undefined =>
-    !isLayoutChangeManualOnly(core.ring.topology, db) && shardingMayBreakClients(node.uses.of(db))
+    !isShardingLayoutChangeManualOnly(core.ring.topology, db) && shardingMayBreakClients(node.uses.of(db))
       ? `has recorded uses that sharding may break: run torc db cancel ${db}, or torc db shard ${db} --force`
       : relocation.advance(db);
-  const participant = new LayoutSwitchParticipant({ ...shared, shardingObstacle });
+  const participant = new ShardingLayoutSwitchParticipant({ ...shared, shardingObstacle });
   const databases = new DatabaseSurvey({ ...shared, collector: parts.collector, disk });
-  return { databases, layouts: new LayoutChangeDriver({ ...shared, participant }), relocation };
+  return { databases, layouts: new ShardingLayoutChangeDriver({ ...shared, participant }), relocation };
 }
 
 function exchangesOf(
@@ -310,7 +310,11 @@ function gossipOf(
   return { gossip, horizon };
 }
 
-function recoveryStatusOf({ parts, files, start }: Opened, ring: RingView, detector: SilenceDetector): RecoveryStatus {
+function recoveryStatusOf(
+  { parts, files, start }: Opened,
+  ring: RingView,
+  detector: PeerSilenceDetector,
+): RecoveryStatus {
   const { clock, probe } = parts.ports;
   const status = new RecoveryStatus({
     probe,
@@ -349,7 +353,7 @@ function clockAdvancerAfterLoss(stamps: HybridTimestampSource, recordStore: Reco
  */
 function ringView({ engine, identity, ports, recordStore, stamps }: NodeParts, files: ClusterFiles): RingView {
   const save = (bytes: Uint8Array, next: Topology): Promise<void> => {
-    markDatabasesWithKeysFromOldLayout(engine, ring.topology, next);
+    markIfOldShardingLayoutKeysRemain(engine, ring.topology, next);
     return files.topologyFile.save(bytes);
   };
   const ring: RingView = new RingView(identity.actor, files.topology, save, ports.probe);

@@ -51,9 +51,9 @@ function escapedByte(escape: string): number {
   return named === undefined ? Number.parseInt(escape.slice(2), 16) : Number(named[0]);
 }
 
-export type JsonBytes = string | { readonly hex: string };
+export type JsonTextOrHexBytes = string | { readonly hex: string };
 
-export function toJsonBytes(bytes: Uint8Array): JsonBytes {
+export function toJsonBytes(bytes: Uint8Array): JsonTextOrHexBytes {
   return decodeUtf8(bytes) ?? { hex: Buffer.from(bytes).toString('hex') };
 }
 

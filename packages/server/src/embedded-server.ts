@@ -5,7 +5,7 @@ import type { ScriptingState } from '@torc/commands/scripting/scripts';
 import { RingApi } from '@torc/node/admin/ring-api';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
-import type { RingHost } from './admin/ring-host.ts';
+import type { ServerRingAccess } from './admin/server-ring-access.ts';
 import { savedCheckpoints } from './directory/saved-checkpoints.ts';
 import { RespServer } from './resp/resp-server.ts';
 
@@ -30,7 +30,7 @@ export interface EmbeddedServerOptions {
 /** Returns a server that does not listen yet. */
 export function embeddedServer(node: TorcNode, clock: Clock, options: EmbeddedServerOptions): RespServer {
   const { member } = node;
-  const placeOf: RingHost['placeOf'] = (name) => {
+  const placeOf: ServerRingAccess['placeOf'] = (name) => {
     const respPort = options.portOf?.(name);
     return respPort === undefined ? undefined : { host: HOST, respPort, peerPort: 0 };
   };

@@ -12,7 +12,7 @@ import { createStorageJobs } from '@torc/storage/jobs';
 import { SystemClock } from './ports/clock-system.ts';
 import { NativeCompressor } from './ports/compressor-native.ts';
 import { FsDisk } from './ports/disk-fs.ts';
-import { LockGuard } from './directory/directory-lock-guard.ts';
+import { DirectoryLockGuard } from './directory/directory-lock-guard.ts';
 
 export interface EngineJobSettings {
   /** The root directory of the main thread's `FsDisk`. */
@@ -27,14 +27,17 @@ const LOCK_CHECK_INTERVAL_MS = 1000;
 /** @public The worker entry point looks up this export by name. */
 export function createJobs({ root, lockNonce }: EngineJobSettings): Readonly<Record<string, Job>> {
   return createStorageJobs({
-    disk: new FsDisk(root, lockNonce === undefined ? undefined : throttledLockCheck(new LockGuard(root, lockNonce))),
+    disk: new FsDisk(
+      root,
+      lockNonce === undefined ? undefined : throttledLockCheck(new DirectoryLockGuard(root, lockNonce)),
+    ),
     compressor: new NativeCompressor(),
     clock: new SystemClock(),
     probe: NO_OP_PROBE,
   });
 }
 
-function throttledLockCheck(lockGuard: LockGuard): () => void {
+function throttledLockCheck(lockGuard: DirectoryLockGuard): () => void {
   let checkedMs = Number.NEGATIVE_INFINITY;
   return () => {
     const nowMs = performance.now();

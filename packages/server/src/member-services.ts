@@ -17,7 +17,7 @@ import type { PeerSettings, PeerNetwork } from './join/peer-network.ts';
 import type { NodeCredentials } from './node-credentials.ts';
 import { requireSecureBind, UnsafeBindError } from './secure-bind.ts';
 import { SlotsScannedByThisNode } from '@torc/commands/routing/slots-scanned-by-this-node';
-import type { RingHost } from './admin/ring-host.ts';
+import type { ServerRingAccess } from './admin/server-ring-access.ts';
 import type { NodeRuntime } from './runtime.ts';
 import type { ServeOptions } from './server.ts';
 import { nodeNameOf } from './tls/certificates.ts';
@@ -25,7 +25,7 @@ import { nodeNameOf } from './tls/certificates.ts';
 export class RingMemberServices {
   /** Resolves to the id of the ring that the other members run, if this node has enrolled in another. */
   readonly wrongRingFound: Promise<string>;
-  readonly host: RingHost;
+  readonly host: ServerRingAccess;
   readonly changes: MembershipChangeHandler;
   readonly clocks: ClockSkewMonitor;
   readonly #peers: PeerNetwork;
@@ -120,7 +120,7 @@ export function applyServeOptionsToMembership(
 }
 
 /** Returns the peer settings for converting a standalone node, listening on `port`, into a one-member ring. */
-export function peerSettingsForStandaloneToRing(
+export function peerSettingsForOneMemberRing(
   options: ServeOptions,
   port: number,
   { peers: { certificates } }: NodeCredentials,

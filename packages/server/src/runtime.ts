@@ -23,7 +23,7 @@ import { type LockHolder, describeHolder } from './directory/lock-holder.ts';
 import { NodeLog } from './log/node-log.ts';
 import type { NodeStateLogger } from './log/node-state-logger.ts';
 import { SystemRandom } from './ports/random-system.ts';
-import { LostDirectoryError } from './directory/directory-lock-guard.ts';
+import { DirectoryLockLostError } from './directory/directory-lock-guard.ts';
 
 export interface NodeRuntimeOptions {
   readonly dataDirectory: string;
@@ -114,7 +114,7 @@ export class NodeRuntime {
       abandoned: (above) => this.server?.abandoned?.(above),
       stopped: (error) => {
         // The loss of the directory lock has already been reported by the `onLoss` handler below.
-        if (error instanceof LostDirectoryError) return;
+        if (error instanceof DirectoryLockLostError) return;
         if (error instanceof ProcessSupersededError) log.emit('superseded', { error: error.message });
         else log.emit('disk-failed', { error: error.message });
         this.server?.stopped(error);

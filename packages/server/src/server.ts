@@ -8,7 +8,7 @@ import { DiskError } from '@torc/base/errors';
 import type { RefusedTopologyChange } from '@torc/node/admin/change-results';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import { composeNode } from '@torc/node/compose';
-import type { InitialDatabaseLayouts } from '@torc/node/membership/initial-database-layouts';
+import type { InitialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
 import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import type { Logger } from 'pino';
@@ -34,7 +34,7 @@ import { ScriptThreads } from './scripts/script-threads.ts';
 import { RespServer } from './resp/resp-server.ts';
 import type { RedisEmulationOptions, RespServerOptions } from './resp/resp-server-options.ts';
 import { savedCheckpoints, requireNoCheckpointInSubdirectory } from './directory/saved-checkpoints.ts';
-import { requireStandalone } from './directory/directory-check.ts';
+import { requireNonMemberDirectory } from './directory/directory-check.ts';
 import { StandaloneMembershipHandler } from './join/standalone-membership-handler.ts';
 import type { MembershipChangeHandler } from './join/membership-change-handler.ts';
 import { writeMembers } from './directory/members-file.ts';
@@ -44,13 +44,9 @@ import { resolveOwnAddress, type PeerSettings, PeerNetwork } from './join/peer-n
 import { NodeStateLogger } from './log/node-state-logger.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
 import type { MetricSources } from './metrics/metrics-snapshot.ts';
-import type { RingOptions } from './admin/ring-host.ts';
+import type { RingOptions } from './admin/server-ring-access.ts';
 import { SentinelPortError } from './resp/sentinel-port-error.ts';
-import {
-  peerSettingsForStandaloneToRing,
-  applyServeOptionsToMembership,
-  RingMemberServices,
-} from './member-services.ts';
+import { peerSettingsForOneMemberRing, applyServeOptionsToMembership, RingMemberServices } from './member-services.ts';
 import type { Certificates } from './tls/certificates.ts';
 import { clientTlsSettings } from './tls/node-tls.ts';
 
@@ -191,7 +187,7 @@ export class TorcServer {
       const { ports } = runtime;
       requireNoCheckpointInSubdirectory(ports);
       const enrolled = await peers?.enrol(ports);
-      if (enrolled === undefined) requireStandalone(ports.disk);
+      if (enrolled === undefined) requireNonMemberDirectory(ports.disk);
       else runtime.peers = enrolled.topology.members.length - 1;
       const access = await loadAclAuthenticator(options, runtime);
       // `toRespServerOptions` checks the open file limit. Call it before opening the node, so that startup fails early
@@ -287,7 +283,7 @@ export class TorcServer {
       admitsAny: this.#options.admit !== 'added',
       freeBytes: () => this.#runtime.ports.disk.freeBytes(),
       asMember: () => {
-        const peering = peerSettingsForStandaloneToRing(this.#options, this.port, this.#credentials);
+        const peering = peerSettingsForOneMemberRing(this.#options, this.port, this.#credentials);
         return 'refused' in peering ? peering : (peering.members[0] as PeerListEntry);
       },
       becomeRing: (layouts) => (this.#conversion = this.#becomeRing(layouts)),
@@ -298,10 +294,10 @@ export class TorcServer {
    * Converts this standalone node into a one-member ring. If the process crashes after the member list is durable, the
    * conversion is completed at the next start.
    */
-  async #becomeRing(layouts: InitialDatabaseLayouts): Promise<MembershipChangeHandler | RefusedTopologyChange> {
+  async #becomeRing(layouts: InitialShardingLayouts): Promise<MembershipChangeHandler | RefusedTopologyChange> {
     const [options, runtime, resp] = [this.#options, this.#runtime, this.#resp];
     if (this.#closing !== undefined) return { refused: 'unavailable', message: 'the node is stopping' };
-    const peering = peerSettingsForStandaloneToRing(options, this.port, this.#credentials);
+    const peering = peerSettingsForOneMemberRing(options, this.port, this.#credentials);
     if ('refused' in peering) return peering;
     const documents = { users: resp.info.access.users, functions: resp.info.scripts.libraries };
     const peers = new PeerNetwork({ ...peering, ...layouts }, peering.address, this.#credentials.peers, runtime.log);

@@ -17,7 +17,7 @@ export {
   UNSHARDED_PLACEMENT_CLASS,
 } from '@torc/node/admin/database-api';
 export { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
-export type { DcAction, DatacenterChangePlan, DcStatus } from '@torc/node/admin/dc-api';
+export type { DcEvacuateFenceOrFailbackAction, DatacenterChangePlan, DcStatus } from '@torc/node/admin/dc-api';
 export type { QuiesceStatus } from '@torc/node/admin/quiesce-api';
 export type { TopologyHistory, VoterRecoveryReport } from '@torc/node/admin/topology-api';
 

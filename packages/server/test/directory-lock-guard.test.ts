@@ -8,11 +8,11 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { FsDisk } from '../src/ports/disk-fs.ts';
 import { lockFileText, thisProcessAsHolder } from '../src/directory/lock-holder.ts';
-import { LostDirectoryError, LockGuard } from '../src/directory/directory-lock-guard.ts';
+import { DirectoryLockLostError, DirectoryLockGuard } from '../src/directory/directory-lock-guard.ts';
 
 interface World {
   readonly directory: string;
-  readonly lockGuard: LockGuard;
+  readonly lockGuard: DirectoryLockGuard;
   readonly disk: FsDisk;
   readonly losses: Error[];
   /** Advances either the monotonic clock or the wall clock. */
@@ -27,7 +27,7 @@ function world(context: TestContext): World {
   const heldBy = (nonce: string): void =>
     writeFileSync(join(directory, 'LOCK'), lockFileText(thisProcessAsHolder(nonce)));
   heldBy('ours');
-  const lockGuard = new LockGuard(directory, 'ours', () => ({ ...now }));
+  const lockGuard = new DirectoryLockGuard(directory, 'ours', () => ({ ...now }));
   const losses: Error[] = [];
   lockGuard.onLoss((error) => losses.push(error));
   const pass = (clock: keyof typeof now, ms: number): void => void (now[clock] += ms);
@@ -45,7 +45,7 @@ for (const clock of ['monotonicMs', 'wallMs'] as const) {
     assert.ok(lockGuard.isHeld(), 'it was silent, and nobody came');
     const underWay = file.syncLater();
     heldBy('another');
-    await assert.rejects(underWay, LostDirectoryError);
+    await assert.rejects(underWay, DirectoryLockLostError);
     heldBy('ours');
     assert.equal(lockGuard.isHeld(), false, 'another process may have written meanwhile');
     for (const change of [
@@ -57,9 +57,9 @@ for (const clock of ['monotonicMs', 'wallMs'] as const) {
       () => disk.link('log', 'more'),
       () => disk.remove('log'),
     ]) {
-      assert.throws(change, LostDirectoryError);
+      assert.throws(change, DirectoryLockLostError);
     }
-    await assert.rejects(file.writeLater(byte, 0, 1, 1), LostDirectoryError);
+    await assert.rejects(file.writeLater(byte, 0, 1, 1), DirectoryLockLostError);
     assert.deepEqual(disk.list(''), ['LOCK', 'log']);
     assert.equal(losses.length, 1);
     file.close();
@@ -72,7 +72,7 @@ test('a missing lock file counts as a lost lock, unless the lock was released', 
   lockGuard.require();
   lockGuard.end();
   lockGuard.confirm();
-  const other = new LockGuard(directory, 'ours');
+  const other = new DirectoryLockGuard(directory, 'ours');
   assert.throws(() => other.confirm(), /the lock file is missing/);
   assert.deepEqual(losses, []);
 });

@@ -6,7 +6,7 @@ import process from 'node:process';
 import { test } from 'node:test';
 import { replaceSmallFile } from '@torc/node/membership/small-file';
 import { writeAclFile } from '../src/acl/acl-file.ts';
-import { NO_USERS } from '../src/acl/settings-import.ts';
+import { EMPTY_STORED_USERS } from '../src/acl/settings-import.ts';
 import { writeUsersFile } from '../src/acl/users-file.ts';
 import { FsDisk } from '../src/ports/disk-fs.ts';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
@@ -17,7 +17,7 @@ const OTHER = { uid: 12_345, gid: 23_456 };
 const modeOf = (path: string): string => (statSync(path).mode & 0o777).toString(8);
 
 const WRITERS: Readonly<Record<string, (folder: string) => Promise<void>>> = {
-  users: (folder) => writeUsersFile(new FsDisk(folder), NO_USERS),
+  users: (folder) => writeUsersFile(new FsDisk(folder), EMPTY_STORED_USERS),
   members: (folder) => replaceSmallFile(new FsDisk(folder), 'members', Buffer.from('text')),
   'users.acl': (folder) => writeAclFile(join(folder, 'users.acl'), ['user default off']),
 };

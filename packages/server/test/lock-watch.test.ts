@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type HolderState, lockFileText, thisProcessAsHolder } from '../src/directory/lock-holder.ts';
+import { type LockHolderState, lockFileText, thisProcessAsHolder } from '../src/directory/lock-holder.ts';
 import {
   POLLS_BEFORE_HOLDER_REPORTED_DEAD,
   POLLS_BEFORE_LOCK_TAKEOVER,
@@ -20,7 +20,7 @@ const HOLDER = thisProcessAsHolder('n');
  */
 async function sight(
   texts: (look: number) => string | undefined,
-  { state = 'elsewhere', mayHarm = true }: { state?: HolderState; mayHarm?: boolean } = {},
+  { state = 'elsewhere', mayHarm = true }: { state?: LockHolderState; mayHarm?: boolean } = {},
 ): Promise<LockHolderLiveness & { looks: number }> {
   let looks = 0;
   const pause = (): Promise<void> => {

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
 import { test } from 'node:test';
-import { GC_FLAGS, shouldRelaunch } from '../src/process/relaunch.ts';
+import { GC_FLAGS, shouldRelaunchWithGcFlags } from '../src/process/relaunch.ts';
 
 test('re-executing Node with GC flags keeps the pid, stdin and environment, and prints nothing', () => {
   const script = `
@@ -20,9 +20,9 @@ test('re-executing Node with GC flags keeps the pid, stdin and environment, and 
 
 test('Node is not re-executed with GC flags if it has IPC, a /dev/fd argument, a profiler or its own GC flags', () => {
   const plain = { flags: [], words: ['start', undefined], hasChannel: false };
-  assert.equal(shouldRelaunch(plain), true);
-  assert.equal(shouldRelaunch({ ...plain, flags: ['--cpu-prof'] }), false);
-  assert.equal(shouldRelaunch({ ...plain, hasChannel: true }), false);
-  assert.equal(shouldRelaunch({ ...plain, words: ['--config=/dev/fd/63'] }), false);
-  assert.equal(shouldRelaunch({ ...plain, flags: ['--max-semi-space-size=16'] }), false);
+  assert.equal(shouldRelaunchWithGcFlags(plain), true);
+  assert.equal(shouldRelaunchWithGcFlags({ ...plain, flags: ['--cpu-prof'] }), false);
+  assert.equal(shouldRelaunchWithGcFlags({ ...plain, hasChannel: true }), false);
+  assert.equal(shouldRelaunchWithGcFlags({ ...plain, words: ['--config=/dev/fd/63'] }), false);
+  assert.equal(shouldRelaunchWithGcFlags({ ...plain, flags: ['--max-semi-space-size=16'] }), false);
 });

@@ -6,7 +6,7 @@ import { DISK_CASES } from '@torc/testkit/conformance/disk';
 import type { DiskFixture } from '@torc/testkit/conformance/disk-fixture';
 import { EXECUTOR_CASES } from '@torc/testkit/conformance/executor';
 import { createJobs } from '@torc/testkit/conformance/executor-jobs';
-import { FAULT_PROBE_CASES } from '@torc/testkit/conformance/probe';
+import { INSTRUMENTATION_PROBE_CASES } from '@torc/testkit/conformance/probe';
 import { RANDOM_CASES } from '@torc/testkit/conformance/random';
 import type { ConformanceCase } from '@torc/testkit/conformance/suite';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
@@ -28,8 +28,13 @@ suite('random', RANDOM_CASES, async () => ({ random: new SimRandom(7), close }))
 suite('compressor', COMPRESSOR_CASES, async () => ({ compressor: new SimCompressor(), close }));
 suite('clock', CLOCK_CASES, async () => clockBench());
 
-suite('silent probe', FAULT_PROBE_CASES, async () => ({ probe: NO_OP_PROBE, planted: [], production: true, close }));
-suite('probe', FAULT_PROBE_CASES, async () => {
+suite('silent probe', INSTRUMENTATION_PROBE_CASES, async () => ({
+  probe: NO_OP_PROBE,
+  planted: [],
+  production: true,
+  close,
+}));
+suite('probe', INSTRUMENTATION_PROBE_CASES, async () => {
   const planted = ['ack-before-sync', 'tail-not-rewritten'] as const;
   const probe = new SimCoverageAndFaultProbe({ random: new SimRandom(1), cruelty: 0.5, planted });
   return { probe, planted, production: false, close };

@@ -15,8 +15,8 @@ import { RecordCache } from './cache/record-cache.ts';
 import type { LogPorts } from './commit-log/commit-log.ts';
 import type { PendingBatches } from './commit-log/pending-batches.ts';
 import type { TombstonePurgeRule } from './compaction/purge-rule.ts';
-import { KeyRemovalWriteBarrier } from './compaction/key-removal-write-barrier.ts';
-import { subtractDroppedKeys } from './compaction/key-count-changes.ts';
+import { WriteBarrierDuringKeyRemoval } from './compaction/write-barrier-during-key-removal.ts';
+import { subtractExpiredKeysFromCounts } from './compaction/key-count-changes.ts';
 import { ExpiryIndex } from './expiry/expiry-index.ts';
 import type { Manifest } from './manifest/manifest.ts';
 import { ChunkPool } from './memtable/chunk-pool.ts';
@@ -61,7 +61,7 @@ export interface EngineParts {
   readonly reserve: DiskReserve;
   readonly state: Map<number, number>;
   readonly counts: LiveKeyCounts;
-  readonly dropping: KeyRemovalWriteBarrier;
+  readonly dropping: WriteBarrierDuringKeyRemoval;
   readonly expiries: ExpiryIndex;
   /**
    * The dependencies shared by flushes, compactions and scrubs. They are exposed here for background components that
@@ -144,7 +144,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     reserve: new DiskReserve(ports.disk, options.reserveBytes),
     state,
     counts,
-    dropping: new KeyRemovalWriteBarrier(),
+    dropping: new WriteBarrierDuringKeyRemoval(),
     expiries: new ExpiryIndex(memtables, versionSet, blocks),
     tables: context,
     purgeRule: () => ({ horizon: 0, wallMs: 0 }),
@@ -174,7 +174,7 @@ function contextOf(
     purgeRule: () => parts().purgeRule(),
     dropped: (keys, plan) => {
       if (keys.length > 0) hooks.commitNow();
-      return subtractDroppedKeys(keys, plan, parts());
+      return subtractExpiredKeysFromCounts(keys, plan, parts());
     },
     damagedRange: (number, offset) => {
       const table = tables.versionSet.table(number);

@@ -32,7 +32,7 @@ export const STATE_LOG_END_CHECKSUM = 9;
  */
 export const STATE_FIRST_RETAINED_SEGMENT = 10;
 /** 1 while the directory may hold keys from before a change of their database's layout, and otherwise 0. */
-export const STATE_MAY_HAVE_OLD_LAYOUT_KEYS = 11;
+export const STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS = 11;
 /** The time at which `torc backup create` last reported a complete backup to this node, in ms since 1970. */
 export const STATE_LAST_BACKUP_MS = 12;
 /** The number by which backups recognize the store that this node belongs to, or 0 before its first backup. */
@@ -41,6 +41,6 @@ export const STATE_STORE_ID = 13;
  * The last boot that the record of database uses accounts for. Earlier releases do not advance it, which reveals that
  * one of them has run.
  */
-export const STATE_LAST_BOOT_WITH_DB_USE_TRACKED = 14;
+export const STATE_LAST_BOOT_THAT_RECORDED_DB_USE = 14;
 /** The last switch of a database's layout in which this directory took part, and how far it got. */
-export const STATE_DB_LAYOUT_SWITCH_PROGRESS = 15;
+export const STATE_SHARDING_LAYOUT_SWITCH_PROGRESS = 15;

@@ -5,7 +5,7 @@ import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import { COLLECTION_PAGE_VALUE_TYPE, type ValueType } from '@torc/base/record/value-type';
 import type { SimRandom } from '@torc/sim/random';
 
-export interface PatchAndPatchedRecord {
+export interface RecordPatchWithExpectedResult {
   readonly patch: Uint8Array;
   readonly result: TorcRecord;
 }
@@ -29,7 +29,7 @@ export function makeCollectionRecord(type: Exclude<ValueType, 0>, stamp: number,
 }
 
 /** Draws up to four splices for a record of `makeCollectionRecord`. `stamp` must be above the record's. */
-export function randomRecordPatch(random: SimRandom, base: TorcRecord, stamp: number): PatchAndPatchedRecord {
+export function randomRecordPatch(random: SimRandom, base: TorcRecord, stamp: number): RecordPatchWithExpectedResult {
   const old = base.siblings[0] as Sibling;
   const isPage = old.type === COLLECTION_PAGE_VALUE_TYPE;
   const writer = new ByteWriter(256, 28);

@@ -10,7 +10,7 @@ import { SimRandom } from '@torc/sim/random';
 import { cluster, TorcError, type Cluster, type ClusterNode, type Level } from 'torc';
 import { getSetDelCommandMix } from '@torc/testkit/nemesis/command-mixes';
 import { checkLinearizability, LinearizabilityLoad } from '@torc/testkit/nemesis/linearizability-load';
-import { SameSlotKeysCallHistory, type TransactionClient } from '@torc/testkit/nemesis/slot-history';
+import { KeyPairLinearizabilityHistory, type TransactionClient } from '@torc/testkit/nemesis/slot-history';
 import type { ModelReplyValue, ModelCommandArgs } from '@torc/testkit/nemesis/string-model';
 import { until } from '@torc/testkit/until';
 
@@ -98,7 +98,7 @@ for (const nodes of [3, 5]) {
 test('the linearizability checker detects a stale read at consistency level ONE on a partitioned node', async (t) => {
   const ring = await cluster({ nodes: 3 });
   t.after(() => ring.close());
-  const history = new SameSlotKeysCallHistory('stale');
+  const history = new KeyPairLinearizabilityHistory('stale');
   const answered = (number: number, level: Level, ...words: ModelCommandArgs): Promise<true> =>
     until(words.join(' '), LIMIT_MS, async () => {
       const { kind } = await history.call(callerAt(ring.node(number), level), [words]);

@@ -141,7 +141,7 @@ export const FEATURE_COLLECTIONS = 'collections';
 export const FEATURE_REDIS_8_COMMANDS = 'redis-8-commands';
 
 /** Feature: the node accepts `busy`, a peer's stall warning before a long event-loop turn. */
-export const FEATURE_STALL_WARNINGS = 'busy-notices';
+export const FEATURE_EVENT_LOOP_STALL_WARNINGS = 'busy-notices';
 
 /** Feature: the node records the uses that sharding would affect, and answers `merge-uses`. */
 export const FEATURE_MULTI_SLOT_USAGE_TRACKING = 'uses';
@@ -150,7 +150,7 @@ export const FEATURE_MULTI_SLOT_USAGE_TRACKING = 'uses';
 export const FEATURE_DATABASE_WIDE_COMMANDS = 'whole-database';
 
 /** Feature: the node answers `prepare-switch`, so databases with data can change their layout. */
-export const FEATURE_DATABASE_SHARD_LAYOUT_CHANGES = 'layout-changes';
+export const FEATURE_SHARDING_LAYOUT_CHANGES = 'layout-changes';
 
 /** Feature: the node keeps the order of forwarded commands that follow one another in a message. */
 export const FEATURE_PIPELINED_FORWARDING = 'pipelines';
@@ -184,10 +184,10 @@ export const DEFAULT_PEER_PROTOCOL_FEATURES: readonly string[] = [
   FEATURE_SCRIPTS,
   FEATURE_COLLECTIONS,
   FEATURE_REDIS_8_COMMANDS,
-  FEATURE_STALL_WARNINGS,
+  FEATURE_EVENT_LOOP_STALL_WARNINGS,
   FEATURE_MULTI_SLOT_USAGE_TRACKING,
   FEATURE_DATABASE_WIDE_COMMANDS,
-  FEATURE_DATABASE_SHARD_LAYOUT_CHANGES,
+  FEATURE_SHARDING_LAYOUT_CHANGES,
   FEATURE_PIPELINED_FORWARDING,
 ];
 

@@ -9,7 +9,7 @@
 import { assert } from '../assert.ts';
 import { copyBytes, readU16, readU32, readU53, writeU16, writeU32, writeU53 } from '../bytes.ts';
 import { CodecError } from '../errors.ts';
-import { checkVector, vectorCoversDot, type VersionVector } from './version-vector.ts';
+import { findVectorInvariantViolation, vectorCoversDot, type VersionVector } from './version-vector.ts';
 import {
   VERSION_VECTOR_INTERVAL_BYTES,
   MAX_VERSION_VECTOR_INTERVALS,
@@ -21,9 +21,9 @@ import { compareSiblings, type Sibling, type TorcRecord } from './record.ts';
 import { COLLECTION_PAGE_VALUE_TYPE, STRING, type ValueType } from './value-type.ts';
 import { allocateSlabBytes, copyToSlab } from '../slab.ts';
 
-export const RECORD_VERSION = 1;
+export const STRING_RECORD_FORMAT_VERSION = 1;
 /** The format version of a record in which at least one sibling is not a string. */
-export const COLLECTION_RECORD_VERSION = 2;
+export const COLLECTION_RECORD_FORMAT_VERSION = 2;
 export const RECORD_HEADER_BYTES = 32;
 export const SIBLING_HEADER_BYTES = 28;
 export { VERSION_VECTOR_INTERVAL_BYTES } from './vector-codec.ts';
@@ -87,7 +87,9 @@ export function encodeRecordInto(record: TorcRecord, into: Uint8Array, start: nu
 }
 
 function versionOf(siblings: readonly Sibling[]): number {
-  return siblings.some(({ type = STRING }) => type !== STRING) ? COLLECTION_RECORD_VERSION : RECORD_VERSION;
+  return siblings.some(({ type = STRING }) => type !== STRING)
+    ? COLLECTION_RECORD_FORMAT_VERSION
+    : STRING_RECORD_FORMAT_VERSION;
 }
 
 function flagsOf(sibling: Sibling): number {
@@ -146,7 +148,7 @@ class RecordReader {
     const head = this.#take(RECORD_HEADER_BYTES);
     const bytes = this.#bytes;
     this.#require(
-      bytes[head] === RECORD_VERSION || bytes[head] === COLLECTION_RECORD_VERSION,
+      bytes[head] === STRING_RECORD_FORMAT_VERSION || bytes[head] === COLLECTION_RECORD_FORMAT_VERSION,
       'unknown record version',
     );
     this.#require(readU16(bytes, head + 6) === 0, 'reserved bytes are not zero in the record header');
@@ -166,7 +168,7 @@ class RecordReader {
 
   #vector(count: number): VersionVector {
     const vector = readVersionVectorIntervals(this.#bytes, this.#take(count * VERSION_VECTOR_INTERVAL_BYTES), count);
-    const wrong = checkVector(vector);
+    const wrong = findVectorInvariantViolation(vector);
     this.#require(wrong === undefined, wrong ?? '');
     return vector;
   }

@@ -12,10 +12,10 @@ import {
   VERSION_VECTOR_INTERVAL_BYTES,
   KNOWN_RECORD_FLAGS_MASK,
   MAX_OPERATION_ID_BYTES,
-  RECORD_VERSION,
+  STRING_RECORD_FORMAT_VERSION,
   VALUE_TYPE_MASK,
   VALUE_TYPE_SHIFT,
-  COLLECTION_RECORD_VERSION,
+  COLLECTION_RECORD_FORMAT_VERSION,
   RECORD_HEADER_BYTES,
 } from './codec.ts';
 import { MAX_STAMP } from './dot.ts';
@@ -41,7 +41,7 @@ export function winningSiblingType(bytes: Uint8Array, at: number): ValueType {
 
 /** The format version of a record whose only sibling has this type. */
 export function recordVersionOf(type: number): number {
-  return type === STRING ? RECORD_VERSION : COLLECTION_RECORD_VERSION;
+  return type === STRING ? STRING_RECORD_FORMAT_VERSION : COLLECTION_RECORD_FORMAT_VERSION;
 }
 
 export function siblingCount(bytes: Uint8Array, at: number): number {
@@ -72,7 +72,7 @@ export function winningSiblingValueOffset(bytes: Uint8Array, at: number): number
 /** Copies a single-sibling record without its value, turning it into a tombstone. */
 export function writeExpiredRecordAsTombstone(into: Uint8Array, at: number, old: Uint8Array, oldAt: number): void {
   copyBytes(old, oldAt, winningSiblingValueOffset(old, oldAt), into, at);
-  into[at] = RECORD_VERSION;
+  into[at] = STRING_RECORD_FORMAT_VERSION;
   into[at + 1] = ((old[oldAt + 1] as number) & ~VALUE_TYPE_MASK) | FLAG_TOMBSTONE;
   writeU32(into, at + 8, 0);
   writeU53(into, at + 24, 0);
@@ -91,7 +91,7 @@ export function winningSiblingLastWriteWinsStamp(bytes: Uint8Array, at: number):
  * Returns the highest timestamp in the record's version vector, or 0 if there is no record. A new write's timestamp
  * must be higher.
  */
-export function readHighestStamp(bytes: Uint8Array, at: number): number {
+export function readHighestVersionVectorStamp(bytes: Uint8Array, at: number): number {
   if (at < 0) return 0;
   let highest = 0;
   let entry = at + RECORD_HEADER_BYTES;
@@ -149,7 +149,10 @@ export function isSingleSiblingRecord(bytes: Uint8Array, start: number, end: num
   return at + valueBytes === end;
 }
 
-/** Whether the record's version vector is valid (see `checkVector`) and covers the record's winning version. */
+/**
+ * Whether the record's version vector is valid (see `findVectorInvariantViolation`) and covers the record's winning
+ * version.
+ */
 function isVectorOf(bytes: Uint8Array, start: number): boolean {
   const winnerActor = readU32(bytes, start + 12);
   const stamp = winningSiblingStamp(bytes, start);

@@ -17,7 +17,7 @@ import {
   FLAG_OPERATION_ID,
   VERSION_VECTOR_INTERVAL_BYTES,
   VALUE_TYPE_SHIFT,
-  COLLECTION_RECORD_VERSION,
+  COLLECTION_RECORD_FORMAT_VERSION,
   RECORD_HEADER_BYTES,
 } from './codec.ts';
 import { readSiblingCount, versionVectorEndOffset } from './in-place.ts';
@@ -93,7 +93,7 @@ export class RecordPatchView {
 
   /** Whether the valid record `[at, end)` is this patch's base, and the patch yields a valid record from it. */
   fits(record: DataView, at: number, end: number): boolean {
-    if (!this.isWellFormed || record.getUint8(at) !== COLLECTION_RECORD_VERSION) return false;
+    if (!this.isWellFormed || record.getUint8(at) !== COLLECTION_RECORD_FORMAT_VERSION) return false;
     const flags = record.getUint8(at + 1);
     if (readSiblingCount(record, at) !== 1 || (flags & FLAG_OPERATION_ID) !== 0) return false;
     const { words, start } = this;

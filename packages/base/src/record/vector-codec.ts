@@ -6,7 +6,7 @@
 import { assert } from '../assert.ts';
 import { readU32, readU53, writeU32, writeU53 } from '../bytes.ts';
 import { CodecError } from '../errors.ts';
-import { checkVector, type VersionVector, type StampInterval } from './version-vector.ts';
+import { findVectorInvariantViolation, type VersionVector, type StampInterval } from './version-vector.ts';
 
 export const VERSION_VECTOR_INTERVAL_BYTES = 20;
 export const MAX_VERSION_VECTOR_INTERVALS = 0xffff;
@@ -27,7 +27,7 @@ export function writeVersionVectorIntervals(vector: VersionVector, into: Uint8Ar
 
 /**
  * Decodes `count` version vector entries without checking bounds or validity. The caller must check the length first,
- * and call `checkVector` afterwards.
+ * and call `findVectorInvariantViolation` afterwards.
  */
 export function readVersionVectorIntervals(bytes: Uint8Array, start: number, count: number): VersionVector {
   const vector: StampInterval[] = [];
@@ -57,7 +57,7 @@ export function decodeVector(bytes: Uint8Array, start = 0, end: number = bytes.l
   if (count > MAX_VERSION_VECTOR_INTERVALS)
     throw new CodecError('not a version vector: it has too many intervals of write counters');
   const vector = readVersionVectorIntervals(bytes, start + 1, count);
-  const wrong = checkVector(vector);
+  const wrong = findVectorInvariantViolation(vector);
   if (wrong !== undefined) throw new CodecError(`not a version vector: ${wrong}`);
   return vector;
 }

@@ -2,7 +2,7 @@
  * Version vectors that store timestamp intervals instead of counters. An interval means that every write to this key by
  * one actor (a writing node) with a timestamp in [since, upto] has been seen.
  *
- * Invariants, checked by `checkVector`:
+ * Invariants, checked by `findVectorInvariantViolation`:
  * 1. Intervals are sorted by (actor, since).
  * 2. Intervals of one actor do not overlap: the earlier one's `upto` is below the later one's `since`.
  * 3. 1 <= since <= upto <= MAX_STAMP, and the actor is a u32.
@@ -84,7 +84,7 @@ export function compareStampIntervals(a: StampInterval, b: StampInterval): numbe
 }
 
 /** Validates a decoded vector. Returns a description of the problem, or `undefined` if it is valid. */
-export function checkVector(vector: VersionVector): string | undefined {
+export function findVectorInvariantViolation(vector: VersionVector): string | undefined {
   let before: StampInterval | undefined;
   for (const entry of vector) {
     if (!(entry.since >= 1 && entry.since <= entry.upto && entry.upto <= MAX_STAMP))

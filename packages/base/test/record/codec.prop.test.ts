@@ -7,7 +7,7 @@ import type { TorcRecord } from '@torc/base/record/record';
 import {
   vectorLengthAfterBlindWrite,
   recordSizeAfterBlindWrite,
-  readHighestStamp,
+  readHighestVersionVectorStamp,
   siblingCount,
   winningSiblingExpiresAtMs,
   winningSiblingIsLive,
@@ -87,7 +87,7 @@ test("the winning version's fields read from the encoded bytes match the decoded
         assert.equal(siblingCount(bytes, shift), record.siblings.length);
         const at = winningSiblingValueOffset(bytes, shift);
         assert.deepEqual(bytes.slice(at, at + winningSiblingValueLength(bytes, shift)), winner.value);
-        assert.equal(readHighestStamp(bytes, shift), Math.max(...record.vector.map(({ upto }) => upto)));
+        assert.equal(readHighestVersionVectorStamp(bytes, shift), Math.max(...record.vector.map(({ upto }) => upto)));
       },
     ),
     RUNS,

@@ -12,7 +12,7 @@ import {
   writeRecordHeaderForNewKey,
 } from '@torc/base/record/in-place';
 import {
-  readHighestStamp,
+  readHighestVersionVectorStamp,
   optionalRecordFieldsBytes,
   writeOptionalRecordFields,
 } from '@torc/base/record/encoded-record';
@@ -39,7 +39,7 @@ test('overwriting a record in place gives the same bytes as recordAfterWrite and
         const seen = new VersionVectorScanResult();
         seen.scan(words, 3, { actor, lineageFloor });
         const { highest, own } = seen;
-        assert.equal(highest, readHighestStamp(before, 0));
+        assert.equal(highest, readHighestVersionVectorStamp(before, 0));
         if (own < 0) return;
         rewritten += 1;
         const stamp = 50;

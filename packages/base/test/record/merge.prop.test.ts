@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkVector, vectorCoversDot, unionVectors } from '@torc/base/record/version-vector';
+import { findVectorInvariantViolation, vectorCoversDot, unionVectors } from '@torc/base/record/version-vector';
 import { mergeRecords } from '@torc/base/record/merge';
 import fc from 'fast-check';
 import { anyVector, anyRecord } from './arbitrary.ts';
@@ -53,7 +53,7 @@ test('the union of two version vectors is valid, and covers exactly the writes t
   fc.assert(
     fc.property(anyVector, anyVector, (a, b) => {
       const union = unionVectors(a, b);
-      assert.equal(checkVector(union), undefined);
+      assert.equal(findVectorInvariantViolation(union), undefined);
       for (let actor = 1; actor <= 3; actor += 1) {
         for (let stamp = 1; stamp <= 20; stamp += 1) {
           const dot = { actor, stamp };

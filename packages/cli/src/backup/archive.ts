@@ -13,7 +13,7 @@ import { groupBy } from '@torc/base/group-by';
 import { type CompressedBlock, totalUncompressedBytes, unpackBlocks } from '@torc/server/backup/block';
 import { BackupError, DamagedBackup } from './backup-error.ts';
 import { type Manifest, type BackupPart, parseManifest, sha256Of, sumBy } from './manifest.ts';
-import type { StoredFile, BackupTarget } from './target.ts';
+import type { BackupTargetFileInfo, BackupTarget } from './target.ts';
 
 export const MANIFEST_FILE = 'manifest';
 export const BACKUP_RUNNING_MARKER_FILE = 'running';
@@ -27,7 +27,7 @@ const FILE = /\/(manifest|running|\d+\.(data|index))(\.tmp)?$/;
 export interface BackupFolderListing {
   readonly id: string;
   readonly state: 'complete' | 'unfinished' | 'no-manifest';
-  readonly files: readonly StoredFile[];
+  readonly files: readonly BackupTargetFileInfo[];
 }
 
 export type BackupPartReader = Pick<BackupArchive, 'read' | 'pathOf'>;

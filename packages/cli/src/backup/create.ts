@@ -9,13 +9,13 @@ import { type BackupArchive, newBackupId, createPartExistsPredicate } from './ar
 import { BackupError } from './backup-error.ts';
 import { BackupFolder } from './backup-folder.ts';
 import { type Manifest, backupPartsOf, type BackedUpPartition, sumBy } from './manifest.ts';
-import { type NodeConnections, withRetries } from './node-connections.ts';
+import { type NodeConnections, retryOnTransientBackupError } from './node-connections.ts';
 import { StoreToBackupCopier } from './store-to-backup-copier.ts';
 import {
-  type BackupOwnerStoreIds,
-  ownerStoreIdsForNextBackup,
+  type BackupLocationOwnerIds,
+  locationOwnerIdsForNextBackup,
   wrongStoreMessage,
-  soleBackupOwnerStoreIds,
+  soleBackupLocationOwnerIds,
 } from './store-id.ts';
 
 /** A share with this many layers is copied whole again, which limits the memory and time of a restore. */
@@ -67,7 +67,7 @@ export class BackupCreator {
     let plan = await this.#link.firstPlan();
     for (let pauses = 0; pauses < HINT_PAUSES && Object.keys(plan.hints).length > 0; pauses += 1) {
       await sleep(HINT_PAUSE_MS);
-      plan = await withRetries(() => this.#link.plan());
+      plan = await retryOnTransientBackupError(() => this.#link.plan());
     }
     return plan;
   }
@@ -78,9 +78,11 @@ export class BackupCreator {
     const newest = await archive.newestIntact(note);
     const proposed = this.#ownerOf(plan, newest);
     await link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(proposed.storeId)]);
-    const { storeIds: idsBefore } = await withRetries(() => link.plan());
+    const { storeIds: idsBefore } = await retryOnTransientBackupError(() => link.plan());
     const owner = plan.storeIds.length === 0 ? this.#firstOwner(proposed, idsBefore) : proposed;
-    const [users, libraries] = await withRetries(() => Promise.all([readUsers(link), readFunctionLibraries(link)]));
+    const [users, libraries] = await retryOnTransientBackupError(() =>
+      Promise.all([readUsers(link), readFunctionLibraries(link)]),
+    );
     const base = isFull ? undefined : newest;
     this.#copy = new StoreToBackupCopier(
       { link, archive, folder, verifies, note },
@@ -88,7 +90,7 @@ export class BackupCreator {
       await this.#extensibleShares(base),
     );
     const shares = await this.#copy.run();
-    requireSameStore(plan.clusterId, idsBefore, await withRetries(() => link.plan()));
+    requireSameStore(plan.clusterId, idsBefore, await retryOnTransientBackupError(() => link.plan()));
     const keysIn = (db: number): number => sumBy(shares, ({ keys }) => keys[db] ?? 0);
     const databases = this.#copy.plan.databases.map((database) => ({ ...database, keys: keysIn(database.db) }));
     const { clusterId, hints, unreachable } = plan;
@@ -102,10 +104,10 @@ export class BackupCreator {
     return { ...head, clusterId, ...owner, databases, users, libraries, hints, unreachable, shares };
   }
 
-  #ownerOf(plan: BackupPlan, newest: Manifest | undefined): BackupOwnerStoreIds {
-    if (newest === undefined) return soleBackupOwnerStoreIds(plan.storeIds[0]);
-    const owner = ownerStoreIdsForNextBackup(newest, plan.storeIds);
-    if (this.#options.takesOver === true) return soleBackupOwnerStoreIds(owner?.storeId ?? plan.storeIds[0]);
+  #ownerOf(plan: BackupPlan, newest: Manifest | undefined): BackupLocationOwnerIds {
+    if (newest === undefined) return soleBackupLocationOwnerIds(plan.storeIds[0]);
+    const owner = locationOwnerIdsForNextBackup(newest, plan.storeIds);
+    if (this.#options.takesOver === true) return soleBackupLocationOwnerIds(owner?.storeId ?? plan.storeIds[0]);
     if (owner !== undefined) return owner;
     throw new BackupError(
       `${wrongStoreMessage(this.#archive.target.location, newest, plan)}\nIf this store has lost its data, restore it first. If it replaces the other store, use --take-over once. Otherwise use another location`,
@@ -113,10 +115,10 @@ export class BackupCreator {
   }
 
   /** A node keeps the first id that it is given, which may come from a concurrent backup to another location. */
-  #firstOwner(proposed: BackupOwnerStoreIds, storedIds: readonly number[]): BackupOwnerStoreIds {
+  #firstOwner(proposed: BackupLocationOwnerIds, storedIds: readonly number[]): BackupLocationOwnerIds {
     const [storedId] = storedIds;
     if (storedId !== undefined)
-      return storedIds.includes(proposed.storeId) ? proposed : soleBackupOwnerStoreIds(storedId);
+      return storedIds.includes(proposed.storeId) ? proposed : soleBackupLocationOwnerIds(storedId);
     this.#options.note("no node could record the store's id, so the next backup to this location needs --take-over");
     return proposed;
   }

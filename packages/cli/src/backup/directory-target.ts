@@ -5,7 +5,7 @@ import { errorCodeOf } from '@torc/server/process/error-code';
 import { syncDirectoryAsync } from '@torc/server/process/sync-directory';
 import { BackupError } from './backup-error.ts';
 import { sumBy } from './manifest.ts';
-import type { StoredFile, BackupTarget } from './target.ts';
+import type { BackupTargetFileInfo, BackupTarget } from './target.ts';
 
 export class DirectoryTarget implements BackupTarget {
   readonly location: string;
@@ -16,9 +16,9 @@ export class DirectoryTarget implements BackupTarget {
     this.#root = resolve(location);
   }
 
-  list(folders: RegExp): Promise<StoredFile[]> {
+  list(folders: RegExp): Promise<BackupTargetFileInfo[]> {
     return this.#attempt('list', '', async () => {
-      const files: StoredFile[] = [];
+      const files: BackupTargetFileInfo[] = [];
       for (const folder of (await unlessMissing(readdir(this.#root))) ?? []) {
         if (!folders.test(folder)) continue;
         for (const file of (await unlessMissing(readdir(join(this.#root, folder)))) ?? []) {

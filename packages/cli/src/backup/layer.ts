@@ -16,7 +16,7 @@ export const INCREMENTAL_OP_KEEP_ENTRIES = 1;
 export const INCREMENTAL_OP_SKIP_ENTRIES = 2;
 const OPERATIONS = 3;
 
-export const MAX_ENTRIES_PER_READ = 1024;
+export const MAX_LAYER_ENTRIES_PER_READ = 1024;
 
 export interface EncodedBackupEntry extends BackupEntry {
   /** The encoded entry. */
@@ -46,11 +46,11 @@ export class IncrementalLayerReader {
   }
 
   /** Returns up to `maxCount` further entries, and none only at the end. */
-  async take(maxCount: number = MAX_ENTRIES_PER_READ): Promise<EncodedBackupEntry[]> {
+  async take(maxCount: number = MAX_LAYER_ENTRIES_PER_READ): Promise<EncodedBackupEntry[]> {
     while (this.#left > 0 || (await this.#readEdit())) {
       const count = Math.min(
         this.#left,
-        this.#operation === INCREMENTAL_OP_SKIP_ENTRIES ? MAX_ENTRIES_PER_READ : maxCount,
+        this.#operation === INCREMENTAL_OP_SKIP_ENTRIES ? MAX_LAYER_ENTRIES_PER_READ : maxCount,
       );
       const entries =
         this.#operation === INCREMENTAL_OP_ADD_ENTRIES

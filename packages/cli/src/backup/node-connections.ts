@@ -150,7 +150,10 @@ export class NodeConnections {
 }
 
 /** Repeats `work` after each `TransientBackupError`, for half a minute. A change of `progress` restarts that time. */
-export function withRetries<T>(work: (isRetry: boolean) => Promise<T>, progress?: () => number): Promise<T> {
+export function retryOnTransientBackupError<T>(
+  work: (isRetry: boolean) => Promise<T>,
+  progress?: () => number,
+): Promise<T> {
   return retry(RETRY_POLICIES.backupNode, (error) => error instanceof TransientBackupError, work, progress);
 }
 

@@ -10,7 +10,7 @@ import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import type { BackupArchive } from './archive.ts';
 import { IncrementalLayerReader, type EncodedBackupEntry } from './layer.ts';
 import type { BackedUpPartition } from './manifest.ts';
-import { type NodeConnections, withRetries } from './node-connections.ts';
+import { type NodeConnections, retryOnTransientBackupError } from './node-connections.ts';
 
 /** A node runs a batch without serving other clients, so batches are small. */
 const BATCH_BYTES: number = 256 * 1024;
@@ -52,7 +52,7 @@ export class PartitionRestorer {
   run(plan: BackupPlan): Promise<void> {
     // The interruption may have been a split of the target's partitions.
     const attempt = async (isRetry: boolean): Promise<void> => this.#send(isRetry ? await this.#job.link.plan() : plan);
-    return withRetries(attempt, () => this.#safeCount);
+    return retryOnTransientBackupError(attempt, () => this.#safeCount);
   }
 
   async #send({ shares }: BackupPlan): Promise<void> {

@@ -19,7 +19,7 @@ import {
 import { BackupError, DamagedBackup } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
 import { type Manifest, backupPartsOf, sumBy } from './manifest.ts';
-import { ownerStoreIdsForNextBackup, wrongStoreMessage } from './store-id.ts';
+import { locationOwnerIdsForNextBackup, wrongStoreMessage } from './store-id.ts';
 
 /** An unfinished backup that has written nothing for this long has broken off. */
 const ABANDONED_MS: number = 15 * BACKUP_HEARTBEAT_INTERVAL_MS;
@@ -108,7 +108,7 @@ async function foreignBackups(
       foreign.set(id, [`${id}/${MANIFEST_FILE}`, ...backupPartsOf(shares).map(({ name }) => name)]);
   }
   if (newest === undefined || plan === undefined) return foreign;
-  if (ownerStoreIdsForNextBackup(newest, plan.storeIds)?.storeId === newest.storeId) return foreign;
+  if (locationOwnerIdsForNextBackup(newest, plan.storeIds)?.storeId === newest.storeId) return foreign;
   throw new BackupError(
     `${wrongStoreMessage(archive.target.location, newest, plan)}, so nothing was deleted: name a node of that store, or use --all-stores`,
   );

@@ -2,13 +2,13 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import type { DatabaseStatus } from '@torc/server/status';
-import { fetchJsonOrChangeRefusal } from '../membership-changes/ask-changes.ts';
+import { sendAdminCommandForJson } from '../membership-changes/ask-changes.ts';
 import { restoreFunctionLibraries, restoreUsers } from './users-and-libraries.ts';
 import type { BackupArchive } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
 import { type Manifest, type BackedUpPartition, sumBy } from './manifest.ts';
-import { type NodeConnections, withRetries } from './node-connections.ts';
+import { type NodeConnections, retryOnTransientBackupError } from './node-connections.ts';
 import { PartitionRestorer } from './partition-restorer.ts';
 import { storeIdFromLegacyManifest } from './store-id.ts';
 
@@ -76,7 +76,7 @@ export class BackupRestorer {
     const [link, { id, libraries, users }] = [this.#link, this.#manifest];
     const { databases: chosen, existing } = this.#options;
     const layouts = await this.#setLayouts(await this.check());
-    const plan = await withRetries(() => link.plan());
+    const plan = await retryOnTransientBackupError(() => link.plan());
     const databases = this.#databases.map(({ db }) => db);
     // The target's key counts are estimates, so even a target that seems empty keeps any key that it has.
     const job = { link, archive: this.#archive, databases, keepsExisting: existing !== 'replace', onDone };
@@ -85,8 +85,10 @@ export class BackupRestorer {
       await inParallel(this.shares, SHARES_AT_ONCE, (share) => new PartitionRestorer(job, share).run(plan));
       await this.#markAsSuccessor(plan);
       if (chosen === undefined) {
-        kept.libraries = await withRetries(() => restoreFunctionLibraries(link, libraries, existing === 'replace'));
-        kept.users = await withRetries(() => restoreUsers(link, users));
+        kept.libraries = await retryOnTransientBackupError(() =>
+          restoreFunctionLibraries(link, libraries, existing === 'replace'),
+        );
+        kept.users = await retryOnTransientBackupError(() => restoreUsers(link, users));
       }
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
@@ -121,7 +123,7 @@ export class BackupRestorer {
     for (const layout of ['sharded', 'unsharded']) {
       const list = changing.flatMap((one) => (one.layout === layout ? [one.db] : [])).join();
       if (list === '') continue;
-      const result = await fetchJsonOrChangeRefusal<readonly DatabaseStatus[]>(
+      const result = await sendAdminCommandForJson<readonly DatabaseStatus[]>(
         this.#link.endpoint,
         'TORC.DB',
         'LAYOUT',

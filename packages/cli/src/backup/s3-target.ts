@@ -7,7 +7,7 @@ import { type ListObject, S3mini } from 's3mini';
 import { retry, RETRY_POLICIES, type RetryPolicy } from '../retry.ts';
 import { BackupError } from './backup-error.ts';
 import { fetchAndValidateS3Reply } from './s3-replies.ts';
-import type { StoredFile, BackupTarget } from './target.ts';
+import type { BackupTargetFileInfo, BackupTarget } from './target.ts';
 
 const REQUEST_TIMEOUT_MS = 120_000;
 const PAGE_KEYS = 1000;
@@ -55,7 +55,7 @@ export class S3Target implements BackupTarget {
     });
   }
 
-  async list(folders: RegExp): Promise<StoredFile[]> {
+  async list(folders: RegExp): Promise<BackupTargetFileInfo[]> {
     const objects = await this.#attempt('list', '', (prefix) => this.#listObjects(prefix));
     if (objects === undefined) throw new BackupError(`the bucket of ${this.location} does not exist: create it first`);
     // The client leaves some XML escapes in a key, so the length of the prefix in it is unknown.

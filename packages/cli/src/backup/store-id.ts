@@ -16,7 +16,7 @@ import type { Manifest } from './manifest.ts';
 const ID_BYTES = 6;
 
 /** The fields by which a new manifest names the stores that may add to its location. */
-export type BackupOwnerStoreIds = Required<Pick<Manifest, 'storeId' | 'originalStoreId'>>;
+export type BackupLocationOwnerIds = Required<Pick<Manifest, 'storeId' | 'originalStoreId'>>;
 
 /** Returns the id for a store that is restored from a backup of release 0.2, and `undefined` for a later backup. */
 export function storeIdFromLegacyManifest({ id, originalStoreId }: Manifest): number | undefined {
@@ -25,19 +25,22 @@ export function storeIdFromLegacyManifest({ id, originalStoreId }: Manifest): nu
 }
 
 /** Returns `undefined` unless one of a store's ids entitles it to add a backup after `newest`. */
-export function ownerStoreIdsForNextBackup(
+export function locationOwnerIdsForNextBackup(
   newest: Manifest,
   storeIds: readonly number[],
-): BackupOwnerStoreIds | undefined {
+): BackupLocationOwnerIds | undefined {
   const { storeId, originalStoreId = null } = newest;
   if (storeIds.includes(storeId)) return { storeId, originalStoreId };
-  if (originalStoreId !== null && storeIds.includes(originalStoreId)) return soleBackupOwnerStoreIds(originalStoreId);
+  if (originalStoreId !== null && storeIds.includes(originalStoreId))
+    return soleBackupLocationOwnerIds(originalStoreId);
   const successor = storeIds.find((id) => id === storeIdFromLegacyManifest(newest));
   return successor === undefined ? undefined : { storeId: successor, originalStoreId: storeId };
 }
 
 /** Claims a location for one store alone. A store without an id gets a new one. */
-export function soleBackupOwnerStoreIds(storeId: number = randomInt(1, 2 ** (8 * ID_BYTES))): BackupOwnerStoreIds {
+export function soleBackupLocationOwnerIds(
+  storeId: number = randomInt(1, 2 ** (8 * ID_BYTES)),
+): BackupLocationOwnerIds {
   return { storeId, originalStoreId: null };
 }
 

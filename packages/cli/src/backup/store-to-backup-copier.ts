@@ -14,7 +14,7 @@ import { BackupError, DamagedBackup, LayoutChanged, PartitionChangedError } from
 import { coversKeyRangeExactly, backupPartitionsOverlap } from './coverage.ts';
 import { inParallel } from './in-parallel.ts';
 import { type BackedUpPartition, sumBy } from './manifest.ts';
-import { withRetries } from './node-connections.ts';
+import { retryOnTransientBackupError } from './node-connections.ts';
 import { type PartitionCopierDependencies, PartitionCopier } from './partition-copier.ts';
 import { findDamage } from './verify.ts';
 
@@ -86,7 +86,7 @@ export class StoreToBackupCopier {
 
   async #copy(share: BackupPlanPartition): Promise<BackedUpPartition[]> {
     const stored: BackedUpPartition[] = [];
-    const pieces = await withRetries(async () => {
+    const pieces = await retryOnTransientBackupError(async () => {
       try {
         const name = backupPartitionName(share);
         const copy = this.#finished.get(name) ?? (await this.#copyOnto(this.#bases.get(name), share));

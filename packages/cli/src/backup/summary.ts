@@ -1,5 +1,5 @@
 /** The description of a backup that `torc backup` prints. The field names are public. */
-import { countText, renderTable, sizeCell } from '../table.ts';
+import { countWithNounText, renderTable, sizeCell } from '../table.ts';
 import type { BackupArchive } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
 import { type Manifest, backupPartsOf, sumBy } from './manifest.ts';
@@ -84,7 +84,7 @@ export function undeliveredHintWarnings({ hints, unreachable }: Pick<Manifest, '
   return [
     ...Object.entries(hints).map(
       ([node, count]) =>
-        `${node} held ${countText(count, 'undelivered hint')}, which the backup may lack: see torc hints`,
+        `${node} held ${countWithNounText(count, 'undelivered hint')}, which the backup may lack: see torc hints`,
     ),
     ...unreachable.map((node) => `${node} did not answer: if it held undelivered hints, the backup lacks them`),
   ];

@@ -1,6 +1,6 @@
 /** The interface of a place that stores backups. Failures reject with a `BackupError`. */
 
-export interface StoredFile {
+export interface BackupTargetFileInfo {
   /** `folder/file`, relative to the target. */
   readonly name: string;
   readonly sizeBytes: number;
@@ -11,7 +11,7 @@ export interface BackupTarget {
   /** The target as the user named it. */
   readonly location: string;
   /** Lists the files in the folders whose names match. A directory that does not exist has none. */
-  list(folders: RegExp): Promise<StoredFile[]>;
+  list(folders: RegExp): Promise<BackupTargetFileInfo[]>;
   /** Resolves to `undefined` if there is no such file. */
   get(name: string): Promise<Uint8Array | undefined>;
   /** Creates or replaces a file atomically, and resolves when it is durable. After a failure it may exist. */

@@ -9,7 +9,7 @@ import { contentHash, type EntryDigest, keyHash, decodeEntryDigests } from '@tor
 import type { BackupArchive, BackupPartReader } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
-import { IncrementalLayerReader, MAX_ENTRIES_PER_READ } from './layer.ts';
+import { IncrementalLayerReader, MAX_LAYER_ENTRIES_PER_READ } from './layer.ts';
 import { type BackupPart, backupPartsOf, type BackedUpPartition } from './manifest.ts';
 
 const SHARES_AT_ONCE = 4;
@@ -49,7 +49,7 @@ async function compareWithIndex(
   for (const part of share.index) {
     const digests = decodeEntryDigests(await parts.read(part));
     for (let at = 0; at < digests.length; ) {
-      const entries = await reader.take(Math.min(digests.length - at, MAX_ENTRIES_PER_READ));
+      const entries = await reader.take(Math.min(digests.length - at, MAX_LAYER_ENTRIES_PER_READ));
       if (entries.length === 0) throw mismatch();
       for (const { kind, key, bytes } of entries) {
         if (kind !== COLLECTION_PAGE_VALUE_TYPE) ownerHash = keyHash(key, 0, key.length);

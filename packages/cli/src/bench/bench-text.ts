@@ -1,5 +1,5 @@
 /** Formats the results of `torc bench` as text or JSON. */
-import { countText, numericCell, renderTable, type TableRow } from '../table.ts';
+import { countWithNounText, numericCell, renderTable, type TableRow } from '../table.ts';
 import { colourText } from '../terminal.ts';
 import { PERCENTILES, type BenchStatistics, type LatencyHistogram } from './bench-statistics.ts';
 
@@ -35,13 +35,15 @@ export function benchText({ figures, seconds, neverBegun, rate, busy, isStopped,
     ...(missed === 0 ? [] : [`${share.toFixed(1)} % of the reads found no value: use --fill to write every key first`]),
     ...(neverBegun === 0
       ? []
-      : [`${countText(neverBegun, 'request')} were scheduled but never sent: the node cannot keep up with --rate`]),
+      : [
+          `${countWithNounText(neverBegun, 'request')} were scheduled but never sent: the node cannot keep up with --rate`,
+        ]),
     ...(rate !== undefined || busy < MAX_BUSY
       ? []
       : [
           `torc bench itself was busy ${(busy * 100).toFixed(0)} % of the time: the node may be faster than measured; run several instances of torc bench in parallel`,
         ]),
-    ...(figures.retries === 0 ? [] : [`retried ${countText(figures.retries, 'failed attempt')}`]),
+    ...(figures.retries === 0 ? [] : [`retried ${countWithNounText(figures.retries, 'failed attempt')}`]),
     ...[...figures.failed].map(([code, { count, first }]) => `${count.toLocaleString('en')} failed, ${code}: ${first}`),
     ...(figures.wrong === 0
       ? []
@@ -58,10 +60,10 @@ export function benchText({ figures, seconds, neverBegun, rate, busy, isStopped,
 }
 
 function verdictText({ checked, wrong, failures }: BenchStatistics): string {
-  const reads = countText(checked, 'read');
-  const failed = failures === 0 ? '' : `; ${countText(failures, 'request')} failed`;
+  const reads = countWithNounText(checked, 'read');
+  const failed = failures === 0 ? '' : `; ${countWithNounText(failures, 'request')} failed`;
   if (wrong > 0)
-    return `${colourText('red', 'verification failed:')} ${countText(wrong, 'incorrect value')} in ${reads}${failed}`;
+    return `${colourText('red', 'verification failed:')} ${countWithNounText(wrong, 'incorrect value')} in ${reads}${failed}`;
   if (checked === 0) return `${colourText('yellow', 'not verified:')} no read found a value to check${failed}`;
   return `${colourText(failures === 0 ? 'green' : 'yellow', 'verified:')} ${reads} checked, all correct${failed}`;
 }

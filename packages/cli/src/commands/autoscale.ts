@@ -15,7 +15,7 @@ import { runDemo } from '../autoscale/demo.ts';
 import { readPolicyFile } from '../settings/policy/policy-file.ts';
 import { integerParser } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { SettingsError } from '../settings/settings-error.ts';
 import { addExamples } from '../command-help.ts';
@@ -58,9 +58,9 @@ export function autoscaleCommand(main: string): Command {
     if (action === 'demo' && flags.advise) command.error('error: --advise cannot be used with demo');
     if (action === 'demo') {
       const port = command.getOptionValueSource('port') === 'cli' ? flags.port : DEMO_PORT;
-      return reportErrors(() => runDemo({ main, port, json: flags.json }));
+      return runAndPrintExpectedErrors(() => runDemo({ main, port, json: flags.json }));
     }
-    return reportErrors(() => (flags.advise ? advise(policyOf(command, flags), flags) : status(flags)));
+    return runAndPrintExpectedErrors(() => (flags.advise ? advise(policyOf(command, flags), flags) : status(flags)));
   });
 }
 

@@ -18,9 +18,9 @@ import { findDamage } from '../backup/verify.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { integerParser } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
-import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
+import { EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { countText, sizeText } from '../table.ts';
+import { countWithNounText, sizeText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 import { showProgress } from '../work-progress.ts';
 
@@ -99,7 +99,7 @@ export function backupCommand(): Command {
       if (command.getOptionValueSource(option.attributeName()) !== 'cli' || actions.includes(action)) continue;
       command.error(`error: ${option.long} applies only to torc backup ${actions.join(' and ')}`);
     }
-    return reportErrors(() => run(ACTIONS[action], location, flags));
+    return runAndPrintExpectedErrors(() => run(ACTIONS[action], location, flags));
   });
 }
 
@@ -130,7 +130,7 @@ async function create(archive: BackupArchive, flags: BackupFlags, link: NodeConn
   cancelOnSignal(link);
   const summary = backupSummaryOf(await creation.run().finally(() => line.end()));
   const { id, keys, dataBytes, addedBytes, hints } = summary;
-  const text = `created the backup ${id}: ${countText(keys, 'key')}, ${sizeText(dataBytes)} of data, ${sizeText(addedBytes)} added`;
+  const text = `created the backup ${id}: ${countWithNounText(keys, 'key')}, ${sizeText(dataBytes)} of data, ${sizeText(addedBytes)} added`;
   print(flags, { ...summary, transferredBytes: link.transferredBytes }, text);
   for (const warning of undeliveredHintWarnings(summary)) warn(warning);
   return Object.keys(hints).length > 0 ? EXIT_FAILED : 0;
@@ -150,7 +150,7 @@ async function verify(archive: BackupArchive, flags: BackupFlags): Promise<numbe
   const manifest = await archive.choose(flags.id);
   const summary = backupSummaryOf(manifest);
   const problems = await withProgress('verifying', manifest.shares, (add) => findDamage(archive, manifest.shares, add));
-  const verdict = problems.length === 0 ? `intact: ${countText(summary.keys, 'key')}` : 'damaged';
+  const verdict = problems.length === 0 ? `intact: ${countWithNounText(summary.keys, 'key')}` : 'damaged';
   print(flags, { ...summary, problems }, [...problems, `the backup ${manifest.id} is ${verdict}`].join('\n'));
   return problems.length === 0 ? 0 : EXIT_FAILED;
 }
@@ -173,7 +173,11 @@ async function restore(archive: BackupArchive, flags: BackupFlags, link: NodeCon
   const report = await withProgress('restoring', shares, (add) => restoration.write(add));
   const kept = Object.entries(report.kept).filter(([, names]) => names.length > 0);
   const notes = kept.map(([what, names]) => `kept the target's own ${what}: ${names.join(', ')}`);
-  print(flags, report, [`restored the backup ${report.id}: ${countText(report.keys, 'key')}`, ...notes].join('\n'));
+  print(
+    flags,
+    report,
+    [`restored the backup ${report.id}: ${countWithNounText(report.keys, 'key')}`, ...notes].join('\n'),
+  );
   for (const warning of undeliveredHintWarnings(manifest)) warn(warning);
   return 0;
 }
@@ -184,10 +188,11 @@ async function pruneOld(archive: BackupArchive, flags: BackupFlags, link: NodeCo
   const plan = isForAllStores ? undefined : await planIfAnswered(link);
   const report = await prune(archive, { keep, isDryRun, isForAllStores, plan, nowMs: Date.now() });
   const verb = isDryRun ? 'would delete' : 'deleted';
-  const total = `${verb} ${sizeText(report.freedBytes)}, keeping ${countText(report.kept.length, 'backup')}`;
+  const total = `${verb} ${sizeText(report.freedBytes)}, keeping ${countWithNounText(report.kept.length, 'backup')}`;
   print(flags, report, [...report.deleted.map((id) => `${verb} ${id}`), total].join('\n'));
   const otherCount = report.ofOtherStores.length;
-  if (otherCount > 0) warn(`kept ${countText(otherCount, 'backup')} of other stores: --all-stores includes them`);
+  if (otherCount > 0)
+    warn(`kept ${countWithNounText(otherCount, 'backup')} of other stores: --all-stores includes them`);
   return 0;
 }
 

@@ -9,7 +9,7 @@ import { BenchStatistics } from '../bench/bench-statistics.ts';
 import { LoadGenerator, type LoadGeneratorOptions } from '../bench/load-generator.ts';
 import { RequestPacer } from '../bench/request-pacer.ts';
 import { addDataCommandOptions, consistencyLevelOption, type DataCommandFlags } from '../flags/data-flags.ts';
-import { connectToStore, EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
+import { connectToStore, EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
 import { createStatusLine, type StatusLine } from '../terminal.ts';
@@ -56,7 +56,7 @@ export function benchCommand(): Command {
       'Without --rate, each client sends its next request when the previous one completes. This measures maximum throughput, but says little about the latency that users would see. With --rate, requests are scheduled at a fixed rate and latency is measured from the scheduled time, so a stall counts against every request that it delays. Ctrl-C stops the run and prints the results so far.',
     ],
   });
-  return command.action((flags: BenchFlags) => reportErrors(() => bench(flags)));
+  return command.action((flags: BenchFlags) => runAndPrintExpectedErrors(() => bench(flags)));
 }
 
 function loadOptions(): readonly Option[] {

@@ -6,7 +6,7 @@ import { Argument, Command } from 'commander';
 import { MEMBER_NAME_PATTERN } from '@torc/server/settings/peer-list';
 import { CredentialError, readCredentialFile } from '@torc/server/process/credential-files';
 import { errorCodeOf } from '@torc/server/process/error-code';
-import { PRIVATE_MODE } from '@torc/server/process/file-access';
+import { OWNER_ONLY_FILE_MODE } from '@torc/server/process/file-access';
 import { replaceFile } from '@torc/server/process/replace-file';
 import type { KeyPair } from '@torc/server/tls/authority';
 import { parsePemCertificates, parsePemPrivateKey } from '@torc/server/tls/certificates';
@@ -113,7 +113,7 @@ async function make(kind: Kind, name: string, { dir, host = [], days, force, jso
   const role = kind === 'node' ? 'node' : 'client';
   const { cert, key } = await (authority ? issue(authority, { role, name, hosts, endsMs }) : makeAuthority(endsMs));
   mkdirSync(dir, { recursive: true });
-  await replaceFile(keyFile, key, PRIVATE_MODE);
+  await replaceFile(keyFile, key, OWNER_ONLY_FILE_MODE);
   await replaceFile(certFile, cert, 0o644);
   const validUntil = new Date(endsMs).toISOString().slice(0, 10);
   if (json) return printJson({ certFile, keyFile, validUntil, hosts });

@@ -10,7 +10,7 @@ import { type MembershipChangeFlags, runMembershipChange } from '../membership-c
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { integerParser } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions } from '../flags/node-flags.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { type CommandHelp, addExamples } from '../command-help.ts';
 
 const ADDRESS = 'host:port of a node that was started with --standby; append @peer-port if it uses a custom peer port';
@@ -136,7 +136,7 @@ function changing(
   addMembershipChangeOptions(command);
   addExamples(command, help);
   return command.action(() =>
-    reportErrors(async () => {
+    runAndPrintExpectedErrors(async () => {
       const flags = command.opts<MembershipChangeFlags>();
       const args = command.processedArgs.map(String);
       if (command.registeredArguments[0]?.name() === 'node') args[0] = await resolveMemberName(flags, args[0] ?? '');

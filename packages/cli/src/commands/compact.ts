@@ -9,9 +9,9 @@ import { ErrorReply } from '@torc/wire/resp/reply';
 import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
 import { createProgressLine } from '../convergence/progress.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { countText, renderTable, sizeCell, sizeText } from '../table.ts';
+import { countWithNounText, renderTable, sizeCell, sizeText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 
 const POLL_MS = 200;
@@ -64,7 +64,7 @@ export function compactCommand(): Command {
       'Ctrl-C stops waiting, but the compaction continues. Files that belong to a checkpoint made by SAVE take up space until the checkpoint is deleted.',
     ],
   });
-  return command.action((flags: CompactFlags) => reportErrors(() => compact(flags)));
+  return command.action((flags: CompactFlags) => runAndPrintExpectedErrors(() => compact(flags)));
 }
 
 async function compact(flags: CompactFlags): Promise<number> {
@@ -137,7 +137,7 @@ async function askCompaction(endpoint: NodeEndpoint, words: readonly string[]): 
 
 function progressText(remainingBytes: readonly number[]): string {
   const total = remainingBytes.reduce((sum, bytes) => sum + bytes, 0);
-  return `compacting on ${countText(remainingBytes.length, 'node')}: ${sizeText(total)} left to merge`;
+  return `compacting on ${countWithNounText(remainingBytes.length, 'node')}: ${sizeText(total)} left to merge`;
 }
 
 function resultText(results: readonly NodeResult[]): string {

@@ -8,10 +8,10 @@ import { compareReplicas } from '../convergence/compare-replicas.ts';
 import { replicaComparisonJson, replicaComparisonText } from '../convergence/comparison-text.ts';
 import { partitionProgressText, createProgressLine } from '../convergence/progress.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
-import { countText } from '../table.ts';
+import { countWithNounText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 
 export function verifyCommand(): Command {
@@ -29,7 +29,7 @@ export function verifyCommand(): Command {
     ],
   });
   return command.action((flags: NodeConnectionFlags) =>
-    reportErrors(async () => compare(flags, await ringOf(flags), 'verify')),
+    runAndPrintExpectedErrors(async () => compare(flags, await ringOf(flags), 'verify')),
   );
 }
 
@@ -49,7 +49,7 @@ export function repairCommand(): Command {
     ],
   });
   return command.action((flags: NodeConnectionFlags & { readonly wait: boolean }) =>
-    reportErrors(async () => {
+    runAndPrintExpectedErrors(async () => {
       const view = await ringOf(flags);
       return flags.wait ? compare(flags, view, 'repair') : beginRepair(flags, view);
     }),
@@ -94,7 +94,7 @@ async function beginRepair(
   if (json) printJson({ partitions, skipped });
   else
     process.stdout.write(
-      `The repair of ${countText(partitions, 'partition')} has started; any differences are logged by the leaders.${left}\n`,
+      `The repair of ${countWithNounText(partitions, 'partition')} has started; any differences are logged by the leaders.${left}\n`,
     );
   return skipped.length === 0 ? 0 : 1;
 }

@@ -4,7 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, Option } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import {
-  backlogTotal,
+  replicationBacklogTotal,
   haveReplicasConverged,
   type ReplicationBacklog,
   replicationBacklogOf,
@@ -15,7 +15,7 @@ import { fetchNodeStatus } from '../ask-node.ts';
 import { createProgressLine } from '../convergence/progress.ts';
 import { parseDuration } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
 import { addExamples } from '../command-help.ts';
@@ -53,14 +53,14 @@ export function convergeReplicasCommand(): Command {
       ['torc converge --timeout 5m --json', ''],
     ],
   });
-  return command.action((flags: ConvergeFlags) => reportErrors(() => converge(flags)));
+  return command.action((flags: ConvergeFlags) => runAndPrintExpectedErrors(() => converge(flags)));
 }
 
 async function converge(flags: ConvergeFlags): Promise<number> {
   const first = await fetchClusterView(await fetchNodeStatus(flags), flags.credentials);
   const { converged, pending } =
     first === undefined ? { converged: true, pending: NOTHING } : await watch(first, flags);
-  if (flags.json) printJson({ converged, pending: backlogTotal(pending), ...pending });
+  if (flags.json) printJson({ converged, pending: replicationBacklogTotal(pending), ...pending });
   else if (converged) process.stdout.write('converged: every replica has every write, and all hints are delivered\n');
   else
     process.stdout.write(`not converged: ${backlogText(pending) || 'the latest writes are still being replicated'}\n`);
@@ -77,7 +77,7 @@ async function watch(
   try {
     for (let view = first; ; ) {
       const pending = replicationBacklogOf(view);
-      const count = backlogTotal(pending);
+      const count = replicationBacklogTotal(pending);
       if (performance.now() >= untilMs || (!wait && count > 0)) return { converged: false, pending };
       if (count > 0) line.show(() => `${count} pending: ${backlogText(pending)}`);
       await sleep(POLL_MS);

@@ -2,15 +2,22 @@
 import process from 'node:process';
 import { Argument, Command } from 'commander';
 import type { DatabaseStatus, ShardingLayout } from '@torc/server/status';
-import { closedForLayoutChangeProblems } from '@torc/server/health/database-text';
+import { shardingLayoutChangeProblems } from '@torc/server/health/database-text';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
-import { fetchJsonOrChangeRefusal, MembershipChangePoller } from '../membership-changes/ask-changes.ts';
-import { checkSafeToShard, shardingWarnings, shardingSafetyText } from '../membership-changes/sharding-warnings.ts';
-import { waitForDatabaseLayoutChanges, pendingLayoutChangeLines } from '../membership-changes/wait-for-layouts.ts';
+import { sendAdminCommandForJson, MembershipChangePoller } from '../membership-changes/ask-changes.ts';
+import {
+  checkDatabasesSafeToShard,
+  shardingWarnings,
+  shardingSafetyText,
+} from '../membership-changes/sharding-warnings.ts';
+import {
+  waitForShardingLayoutChanges,
+  pendingShardingLayoutChangeLines,
+} from '../membership-changes/wait-for-layouts.ts';
 import { printMembershipChangeRefusal } from '../membership-changes/run-membership-change.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { numericCell, renderTable, sizeCell } from '../table.ts';
 import { addExamples } from '../command-help.ts';
@@ -47,12 +54,12 @@ export function dbCommand(): Command {
   });
   return command.action((action: Action, list: string | undefined, flags: DbFlags) => {
     if (action === 'list' && list !== undefined) command.error('error: torc db list takes no databases');
-    if (action === 'list') return reportErrors(() => show(flags, ['LIST']));
+    if (action === 'list') return runAndPrintExpectedErrors(() => show(flags, ['LIST']));
     if (list === undefined) return command.error(`error: missing databases: use torc db ${action} 1-15, for example`);
-    if (action === 'cancel') return reportErrors(() => show(flags, ['CANCEL', list]));
-    if (action === 'clear-uses') return reportErrors(() => show(flags, ['CLEARUSES', list]));
-    return reportErrors(async () => {
-      const refusal = action === 'shard' ? await checkSafeToShard(flags, list) : undefined;
+    if (action === 'cancel') return runAndPrintExpectedErrors(() => show(flags, ['CANCEL', list]));
+    if (action === 'clear-uses') return runAndPrintExpectedErrors(() => show(flags, ['CLEARUSES', list]));
+    return runAndPrintExpectedErrors(async () => {
+      const refusal = action === 'shard' ? await checkDatabasesSafeToShard(flags, list) : undefined;
       return refusal === undefined
         ? change(flags, list, LAYOUTS[action])
         : printMembershipChangeRefusal(refusal, flags.json);
@@ -61,7 +68,7 @@ export function dbCommand(): Command {
 }
 
 async function show(flags: NodeConnectionFlags, words: readonly string[]): Promise<number> {
-  const all = await fetchJsonOrChangeRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', ...words);
+  const all = await sendAdminCommandForJson<readonly DatabaseStatus[]>(flags, 'TORC.DB', ...words);
   if ('refused' in all) return printMembershipChangeRefusal(all, flags.json);
   print(all, flags);
   return 0;
@@ -69,9 +76,9 @@ async function show(flags: NodeConnectionFlags, words: readonly string[]): Promi
 
 async function change(flags: DbFlags, list: string, layout: ShardingLayout): Promise<number> {
   const wanted = parseDatabaseList(list);
-  const begun = await fetchJsonOrChangeRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LAYOUT', list, layout);
+  const begun = await sendAdminCommandForJson<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LAYOUT', list, layout);
   if ('refused' in begun) return printMembershipChangeRefusal(begun, flags.json);
-  const all = flags.wait ? await waitForDatabaseLayoutChanges(new MembershipChangePoller(flags), begun, wanted) : begun;
+  const all = flags.wait ? await waitForShardingLayoutChanges(new MembershipChangePoller(flags), begun, wanted) : begun;
   print(all, flags);
   const lacking = all.filter((one) => wanted.includes(one.db) && (one.change ?? one).layout !== layout);
   if (lacking.length === 0) return 0;
@@ -96,9 +103,9 @@ function listText(all: readonly DatabaseStatus[]): string {
   }));
   const notes = [
     'KEYS and SIZE are estimates for one copy. SIZE omits recent writes that are not yet flushed to tables.',
-    ...pendingLayoutChangeLines(all),
+    ...pendingShardingLayoutChangeLines(all),
     ...shardingWarnings(all),
-    ...closedForLayoutChangeProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
+    ...shardingLayoutChangeProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
   ];
   return `${renderTable(rows)}\n${notes.join('\n')}\n`;
 }

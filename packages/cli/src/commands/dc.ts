@@ -1,16 +1,21 @@
 /** `torc dc`: lists the data centres, takes one out of service, and brings it back. */
 import process from 'node:process';
 import { Argument, Command } from 'commander';
-import type { DcAction, DatacenterChangePlan, DcStatus, ChangePlanWithDuration } from '@torc/server/status';
-import { fetchJsonOrChangeRefusal } from '../membership-changes/ask-changes.ts';
+import type {
+  DcEvacuateFenceOrFailbackAction,
+  DatacenterChangePlan,
+  DcStatus,
+  ChangePlanWithDuration,
+} from '@torc/server/status';
+import { sendAdminCommandForJson } from '../membership-changes/ask-changes.ts';
 import {
   type MembershipChangeFlags,
   printMembershipChangeRefusal,
   runMembershipChange,
 } from '../membership-changes/run-membership-change.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { countText, renderTable } from '../table.ts';
+import { countWithNounText, renderTable } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 import { colourText } from '../terminal.ts';
 import { addMembershipChangeOptions } from './change.ts';
@@ -43,18 +48,20 @@ export function dcCommand(): Command {
       'Before running "torc dc fence --accept-loss", make sure that the nodes of the data centre are stopped, not just unreachable.',
     ],
   });
-  return command.action((action: DcAction | 'list', dc: string | undefined, flags: DcFlags) => {
+  return command.action((action: DcEvacuateFenceOrFailbackAction | 'list', dc: string | undefined, flags: DcFlags) => {
     if (flags.acceptLoss && action !== 'fence') command.error('error: --accept-loss is only valid with torc dc fence');
     if (action === 'list' && dc !== undefined) command.error('error: torc dc list takes no name');
-    if (action === 'list') return reportErrors(() => list(flags));
+    if (action === 'list') return runAndPrintExpectedErrors(() => list(flags));
     if (dc === undefined) return command.error(`error: missing data centre name: use torc dc ${action} NAME`);
     const order = [action, dc, ...(flags.acceptLoss ? ['ACCEPTLOSS'] : [])];
-    return reportErrors(() => runMembershipChange(order, flags, { command: 'TORC.DC', moreText: dcPlanText }));
+    return runAndPrintExpectedErrors(() =>
+      runMembershipChange(order, flags, { command: 'TORC.DC', moreText: dcPlanText }),
+    );
   });
 }
 
 async function list(flags: DcFlags): Promise<number> {
-  const dcs = await fetchJsonOrChangeRefusal<readonly DcStatus[]>(flags, 'TORC.DC', 'LIST');
+  const dcs = await sendAdminCommandForJson<readonly DcStatus[]>(flags, 'TORC.DC', 'LIST');
   if ('refused' in dcs) return printMembershipChangeRefusal(dcs, flags.json);
   const rows = dcs.map(({ dc, state, members, down, voters, replicas }) => ({
     DC: dc,
@@ -76,7 +83,7 @@ function dcPlanText({
   stranded,
   replacesVoters,
 }: DatacenterChangePlan & ChangePlanWithDuration): string {
-  const lost = `${colourText('red', 'loss:')} ${countText(atRisk, 'partition')} may lose acknowledged writes; add --accept-loss to proceed.`;
+  const lost = `${colourText('red', 'loss:')} ${countWithNounText(atRisk, 'partition')} may lose acknowledged writes; add --accept-loss to proceed.`;
   const lines = [
     ...copies.flatMap(({ placementClass, before, after }) =>
       before === after
@@ -87,7 +94,7 @@ function dcPlanText({
       ? ['Most members that vote on topology changes are unreachable: reachable members will replace them as voters.']
       : []),
     ...(fenced > 0
-      ? [`The data centre is immediately excluded from the quorums of ${countText(fenced, 'partition')}.`]
+      ? [`The data centre is immediately excluded from the quorums of ${countWithNounText(fenced, 'partition')}.`]
       : []),
     ...(atRisk > 0
       ? [lost]
@@ -95,7 +102,7 @@ function dcPlanText({
         ? ['Every acknowledged write is on at least one reachable replica, so no write is lost.']
         : []),
     ...(stranded > 0
-      ? [`${colourText('yellow', 'note:')} no replica of ${countText(stranded, 'partition')} is reachable.`]
+      ? [`${colourText('yellow', 'note:')} no replica of ${countWithNounText(stranded, 'partition')} is reachable.`]
       : []),
   ];
   return lines.map((line) => `${line}\n`).join('');

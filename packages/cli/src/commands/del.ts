@@ -6,7 +6,7 @@ import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { addKeyOptions, parseKeyArgument, type KeyCommandFlags } from '../flags/data-flags.ts';
 import { formatErrorLine, EXIT_FAILED, withStoreConnection } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { countText } from '../table.ts';
+import { countWithNounText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 
 /** Keys per batch. */
@@ -57,7 +57,7 @@ function outcomeOf(result: BatchResult): Outcome {
 
 function print(keys: readonly Uint8Array[], outcomes: readonly Outcome[]): void {
   const deleted = outcomes.filter(({ outcome }) => outcome === 'deleted').length;
-  process.stdout.write(`deleted ${countText(deleted, 'key')}\n`);
+  process.stdout.write(`deleted ${countWithNounText(deleted, 'key')}\n`);
   for (const [at, { outcome, error }] of outcomes.entries()) {
     if (outcome === 'deleted') continue;
     const name = quoteBytes(keys[at] as Uint8Array);

@@ -7,7 +7,7 @@ import { toJsonBytes } from '@torc/server/bytes-text';
 import { sendCommandToNode } from '../ask-node.ts';
 import { addKeyOptions, parseKeyArgument, type KeyCommandFlags } from '../flags/data-flags.ts';
 import { explainText } from '../keys/explain-text.ts';
-import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
+import { EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
 
@@ -23,7 +23,7 @@ export function explainCommand(): Command {
       ['torc explain greeting --json | jq -r .lines[]', ''],
     ],
   });
-  return command.action((key: string, flags: KeyCommandFlags) => reportErrors(() => explain(key, flags)));
+  return command.action((key: string, flags: KeyCommandFlags) => runAndPrintExpectedErrors(() => explain(key, flags)));
 }
 
 async function explain(name: string, flags: KeyCommandFlags): Promise<number> {

@@ -3,17 +3,17 @@ import process from 'node:process';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { AskError } from '@torc/server/net/ask-server';
 import { Command, InvalidArgumentError, Option } from 'commander';
-import { type JsonBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
+import { type JsonTextOrHexBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { sendCommandToNode } from '../ask-node.ts';
 import { ExportFile } from '../export/export-file.ts';
 import { type ExportFormat, jsonLinesFormat, rdbFormat } from '../export/export-format.ts';
 import { ExportSource } from '../export/export-source.ts';
-import { Exporter, type ExportDataLoss, type ExportDataLossKind } from '../export/exporter.ts';
+import { Exporter, type DataOmittedFromExport, type OmittedDataKind } from '../export/exporter.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
-import { connectToStore, EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
+import { connectToStore, EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { countText, sizeText } from '../table.ts';
+import { countWithNounText, sizeText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 import { showProgress } from '../work-progress.ts';
 
@@ -29,11 +29,11 @@ interface Report {
   keys: number;
   libraries: number;
   bytes: number;
-  readonly lossCounts: Partial<Record<ExportDataLossKind, number>>;
+  readonly lossCounts: Partial<Record<OmittedDataKind, number>>;
   /** The first `MAX_REPORTED_LOSSES`. Standard error has all of them. */
-  readonly losses: { kind: ExportDataLossKind; db: number | null; key: JsonBytes | null; detail: string }[];
+  readonly losses: { kind: OmittedDataKind; db: number | null; key: JsonTextOrHexBytes | null; detail: string }[];
   /** The first keys that are in the file, but that not every server can read. */
-  readonly warnings: { db: number; key: JsonBytes; detail: string }[];
+  readonly warnings: { db: number; key: JsonTextOrHexBytes; detail: string }[];
 }
 
 const MAX_REPORTED_LOSSES = 1000;
@@ -65,7 +65,7 @@ export function exportCommand(): Command {
       'Data that is left out is named on standard error: siblings, field expiries in an RDB file, and large keys that keep changing.',
     ],
   });
-  return command.action((path: string, flags: ExportFlags) => reportErrors(() => run(path, flags)));
+  return command.action((path: string, flags: ExportFlags) => runAndPrintExpectedErrors(() => run(path, flags)));
 }
 
 async function run(path: string, flags: ExportFlags): Promise<number> {
@@ -105,7 +105,7 @@ async function write(file: ExportFile, format: ExportFormat, flags: ExportFlags)
   const progress = showProgress('exporting', () => {
     const { keyCount } = exporter;
     const totalBytes = keyCount > 0 && expectedKeys > keyCount ? (file.sizeBytes * expectedKeys) / keyCount : undefined;
-    return { doneBytes: file.sizeBytes, totalBytes, detail: countText(keyCount, 'key') };
+    return { doneBytes: file.sizeBytes, totalBytes, detail: countWithNounText(keyCount, 'key') };
   });
   try {
     await file.append(format.start());
@@ -146,7 +146,7 @@ async function estimateKeys(flags: NodeConnectionFlags, dbs: readonly number[]):
 }
 
 /** Returns the line for standard error. */
-function addLoss({ lossCounts, losses }: Report, { kind, key, detail }: ExportDataLoss): string {
+function addLoss({ lossCounts, losses }: Report, { kind, key, detail }: DataOmittedFromExport): string {
   lossCounts[kind] = (lossCounts[kind] ?? 0) + 1;
   if (losses.length < MAX_REPORTED_LOSSES) {
     losses.push({ kind, db: key?.db ?? null, key: key === undefined ? null : toJsonBytes(key.name), detail });
@@ -154,7 +154,7 @@ function addLoss({ lossCounts, losses }: Report, { kind, key, detail }: ExportDa
   return key === undefined ? detail : `key ${quoteBytes(key.name)} in database ${key.db}: ${detail}`;
 }
 
-const LOSS_TEXTS: Readonly<Record<ExportDataLossKind, (keys: string, count: number) => string>> = {
+const LOSS_TEXTS: Readonly<Record<OmittedDataKind, (keys: string, count: number) => string>> = {
   'field-expiries': (keys) => `the field expiries of ${keys}`,
   siblings: (keys) => `the older siblings of ${keys}`,
   libraries: () => 'the function libraries',
@@ -166,8 +166,8 @@ const LOSS_TEXTS: Readonly<Record<ExportDataLossKind, (keys: string, count: numb
 function summaryText(path: string, { keys, libraries, bytes, lossCounts }: Report): string {
   const code = libraries === 0 ? '' : ` and ${libraries} function ${libraries === 1 ? 'library' : 'libraries'}`;
   const lost = Object.entries(lossCounts).map(([kind, count]) =>
-    LOSS_TEXTS[kind as ExportDataLossKind](countText(count, 'key'), count),
+    LOSS_TEXTS[kind as OmittedDataKind](countWithNounText(count, 'key'), count),
   );
   const rest = lost.length === 0 ? '' : `Left out: ${lost.join('; ')}.\n`;
-  return `Exported ${countText(keys, 'key')}${code} to ${path} (${sizeText(bytes)}).\n${rest}`;
+  return `Exported ${countWithNounText(keys, 'key')}${code} to ${path} (${sizeText(bytes)}).\n${rest}`;
 }

@@ -7,11 +7,11 @@ import { damagedMemberFiles, remedyForDamagedMemberFile } from '@torc/server/dir
 import type { Finding } from '@torc/storage/inspect/findings';
 import { fsckDirectory, type FsckCounts, type FsckReport } from '@torc/storage/inspect/fsck';
 import { Command } from 'commander';
-import { checkCollectionsOnDisk, NO_COLLECTION_FINDINGS } from '../inspect-text/collection-findings.ts';
-import { EXIT_DAMAGED, EXIT_CANNOT_EXAMINE_DIRECTORY, dataDirectoryCommandAction, EXIT_NO_DAMAGE } from '../offline.ts';
+import { checkCollectionsOnDisk, NO_COLLECTION_FSCK_FINDINGS } from '../inspect-text/collection-findings.ts';
+import { EXIT_DAMAGED, EXIT_CANNOT_EXAMINE_DIRECTORY, wrapDataDirectoryCommand, EXIT_NO_DAMAGE } from '../offline.ts';
 import { printJson } from '../print-json.ts';
 import type { ReadOnlyDisk } from '../read-only-disk.ts';
-import { countText, sizeText } from '../table.ts';
+import { countWithNounText, sizeText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 import { colourText, byteProgressText, createStatusLine, type Colour } from '../terminal.ts';
 
@@ -48,7 +48,7 @@ export function fsckCommand(): Command {
       'Each finding includes an explanation and a suggested action. The check also works on a read-only directory.',
     ],
   });
-  return command.action(dataDirectoryCommandAction(fsck));
+  return command.action(wrapDataDirectoryCommand(fsck));
 }
 
 function fsck(directory: string, disk: ReadOnlyDisk, flags: FsckFlags, user: LockHolder | undefined): number {
@@ -63,7 +63,7 @@ function fsck(directory: string, disk: ReadOnlyDisk, flags: FsckFlags, user: Loc
     line.show(() => byteProgressText(done, total)),
   );
   // Damaged files would only be reported a second time, as missing pages.
-  const { findings, ...counts } = data.errors.length === 0 ? checkCollectionsOnDisk(disk) : NO_COLLECTION_FINDINGS;
+  const { findings, ...counts } = data.errors.length === 0 ? checkCollectionsOnDisk(disk) : NO_COLLECTION_FSCK_FINDINGS;
   const found = (severity: Finding['severity']): Finding[] => findings.filter((one) => one.severity === severity);
   const report: Report = {
     errors: [...data.errors, ...found('error'), ...damagedMemberFiles(disk).map(memberFinding)],
@@ -91,17 +91,17 @@ function memberFinding({ path, offset, message }: DamageError): Finding {
 function fsckText(directory: string, { errors, warnings, notes, checked }: Report): string {
   const all = [...errors, ...warnings, ...notes];
   const counts = [
-    countText(checked.tables, 'table'),
-    countText(checked.blocks, 'block'),
-    countText(checked.entries, 'entry').replace(/entrys$/, 'entries'),
-    countText(checked.segments, 'log segment'),
-    countText(checked.batches, 'batch').replace(/batchs$/, 'batches'),
+    countWithNounText(checked.tables, 'table'),
+    countWithNounText(checked.blocks, 'block'),
+    countWithNounText(checked.entries, 'entry').replace(/entrys$/, 'entries'),
+    countWithNounText(checked.segments, 'log segment'),
+    countWithNounText(checked.batches, 'batch').replace(/batchs$/, 'batches'),
     ...(checked.collections + checked.pages > 0
-      ? [countText(checked.collections, 'collection'), countText(checked.pages, 'page')]
+      ? [countWithNounText(checked.collections, 'collection'), countWithNounText(checked.pages, 'page')]
       : []),
     sizeText(checked.bytes),
   ];
-  const verdict = `${countText(errors.length, 'error')}, ${countText(warnings.length, 'warning')}, ${countText(notes.length, 'note')}`;
+  const verdict = `${countWithNounText(errors.length, 'error')}, ${countWithNounText(warnings.length, 'warning')}, ${countWithNounText(notes.length, 'note')}`;
   const found = all.map((finding) => `${findingText(finding)}\n`).join('');
   const isSound = errors.length === 0;
   return `${directory}: ${counts.join(', ')}\n\n${found}${colourText(isSound ? 'green' : 'red', verdict)}\n`;

@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { fetchNodeStatus } from '../ask-node.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
 import { hintListOf, hintsText } from '../ring-text/hints-text.ts';
@@ -24,7 +24,7 @@ export function hintsCommand(): Command {
       ['torc hints --json | jq .hints', ''],
     ],
   });
-  return command.action((flags: NodeConnectionFlags) => reportErrors(() => hints(flags)));
+  return command.action((flags: NodeConnectionFlags) => runAndPrintExpectedErrors(() => hints(flags)));
 }
 
 async function hints({ host, port, credentials, json }: NodeConnectionFlags): Promise<number> {

@@ -9,7 +9,7 @@ import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-no
 import { integerParser } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { accessStatsText, type PartitionLeaders, aggregateAccessStats } from '../hot-keys/access-stats.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
 import { addExamples } from '../command-help.ts';
@@ -38,7 +38,7 @@ export function hotSpotsCommand(): Command {
       'Requires permission to run TORC.HOT, which is in the ACL category @admin. Only keys that the user may read are shown.',
     ],
   });
-  return command.action((flags: HotFlags) => reportErrors(() => hot(flags)));
+  return command.action((flags: HotFlags) => runAndPrintExpectedErrors(() => hot(flags)));
 }
 
 async function hot({ host, port, credentials, count, json }: HotFlags): Promise<number> {

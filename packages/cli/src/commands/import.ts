@@ -17,7 +17,7 @@ import { addSourceOptions, parseSourceServer, type SourceFlags } from '../import
 import type { ImportSource } from '../import/source/source.ts';
 import type { ImportSummary } from '../import/tally.ts';
 import { ImportTarget } from '../import/target/target.ts';
-import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
+import { EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
 
@@ -64,7 +64,9 @@ export function importCommand(): Command {
     ],
     notes: ['To move a running server with little downtime: torc import redis://host:6379 --follow.'],
   });
-  return command.action((source: string, flags: ImportFlags) => reportErrors(() => runImport(source, flags)));
+  return command.action((source: string, flags: ImportFlags) =>
+    runAndPrintExpectedErrors(() => runImport(source, flags)),
+  );
 }
 
 async function runImport(text: string, flags: ImportFlags): Promise<number> {

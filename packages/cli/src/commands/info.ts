@@ -5,7 +5,7 @@ import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { sendCommandToNode } from '../ask-node.ts';
 import { addDataCommandOptions, type DataCommandFlags } from '../flags/data-flags.ts';
-import { EXIT_FAILED, reportErrors } from '../keys/with-store.ts';
+import { EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
 
@@ -28,7 +28,7 @@ export function infoCommand(): Command {
     ],
   });
   return command.action((section: string | undefined, flags: DataCommandFlags) =>
-    reportErrors(() => info(section, flags)),
+    runAndPrintExpectedErrors(() => info(section, flags)),
   );
 }
 

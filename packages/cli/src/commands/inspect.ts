@@ -18,7 +18,7 @@ import { dataDirectoryReportText } from '../inspect-text/directory-text.ts';
 import { commitLogReportText } from '../inspect-text/log-text.ts';
 import { manifestText } from '../inspect-text/manifest-text.ts';
 import { sstableReportText } from '../inspect-text/table-text.ts';
-import { EXIT_DAMAGED, EXIT_CANNOT_EXAMINE_DIRECTORY, dataDirectoryCommandAction, EXIT_NO_DAMAGE } from '../offline.ts';
+import { EXIT_DAMAGED, EXIT_CANNOT_EXAMINE_DIRECTORY, wrapDataDirectoryCommand, EXIT_NO_DAMAGE } from '../offline.ts';
 import { printJson } from '../print-json.ts';
 import type { ReadOnlyDisk } from '../read-only-disk.ts';
 import { addExamples } from '../command-help.ts';
@@ -63,7 +63,7 @@ export function inspectCommand(): Command {
     ],
     notes: ['For a complete check, use torc fsck.'],
   });
-  return command.action(dataDirectoryCommandAction(inspect));
+  return command.action(wrapDataDirectoryCommand(inspect));
 }
 
 function inspect(directory: string, disk: ReadOnlyDisk, flags: InspectFlags, user: LockHolder | undefined): number {

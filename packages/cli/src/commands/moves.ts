@@ -2,7 +2,7 @@
 import process from 'node:process';
 import { Command } from 'commander';
 import type { MembershipChangeStatus } from '@torc/server/status';
-import { fetchJsonOrChangeRefusal, MembershipChangePoller } from '../membership-changes/ask-changes.ts';
+import { sendAdminCommandForJson, MembershipChangePoller } from '../membership-changes/ask-changes.ts';
 import {
   changesTable,
   changeResultText,
@@ -13,7 +13,7 @@ import {
 import { waitForChanges } from '../membership-changes/wait-for-changes.ts';
 import { printMembershipChangeRefusal } from '../membership-changes/run-membership-change.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
 
@@ -46,7 +46,9 @@ export function replicaMovesCommand(): Command {
     const [isRead, action, id] = WORDS.exec(words.join(' ')) ?? [];
     if (isRead === undefined)
       command.error('error: expected the id of a change, optionally after pause, resume or cancel');
-    return reportErrors(() => (action === undefined ? show(id, flags) : steer(action, id as string, flags)));
+    return runAndPrintExpectedErrors(() =>
+      action === undefined ? show(id, flags) : steer(action, id as string, flags),
+    );
   });
 }
 
@@ -69,7 +71,7 @@ async function show(id: string | undefined, flags: MovesFlags): Promise<number> 
 }
 
 async function steer(action: string, id: string, flags: MovesFlags): Promise<number> {
-  const steered = await fetchJsonOrChangeRefusal<MembershipChangeStatus>(flags, 'TORC.CHANGE', action, id);
+  const steered = await sendAdminCommandForJson<MembershipChangeStatus>(flags, 'TORC.CHANGE', action, id);
   if ('refused' in steered) return printMembershipChangeRefusal(steered, flags.json);
   const [change = steered] = await awaited(new MembershipChangePoller(flags), [steered], flags);
   if (flags.json) printJson({ changes: [change] });

@@ -3,16 +3,16 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import type { QuiesceStatus } from '@torc/server/status';
-import { fetchJsonOrChangeRefusal } from '../membership-changes/ask-changes.ts';
+import { sendAdminCommandForJson } from '../membership-changes/ask-changes.ts';
 import { utcTimeText } from '../membership-changes/change-text.ts';
 import { MEMBER_ARGUMENT_HELP, resolveMemberName } from '../membership-changes/member-name.ts';
 import { printMembershipChangeRefusal } from '../membership-changes/run-membership-change.ts';
 import { createProgressLine } from '../convergence/progress.ts';
 import { parseDuration } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
-import { countText } from '../table.ts';
+import { countWithNounText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 
 const POLL_MS = 200;
@@ -57,7 +57,7 @@ export function quiesceCommand(): Command {
       'A quiesced member keeps serving its clients by forwarding their commands to other members. Client connections close when the member stops.',
     ],
   });
-  return command.action((node: string, flags: QuiesceFlags) => reportErrors(() => quiesce(node, flags)));
+  return command.action((node: string, flags: QuiesceFlags) => runAndPrintExpectedErrors(() => quiesce(node, flags)));
 }
 
 function time(text: string): number {
@@ -71,7 +71,7 @@ async function quiesce(typed: string, flags: QuiesceFlags): Promise<number> {
   const node = await resolveMemberName(flags, typed);
   const untilMs = performance.now() + flags.timeout;
   const line = createProgressLine();
-  let status = await fetchJsonOrChangeRefusal<QuiesceStatus>(
+  let status = await sendAdminCommandForJson<QuiesceStatus>(
     flags,
     'TORC.QUIESCE',
     node,
@@ -82,7 +82,7 @@ async function quiesce(typed: string, flags: QuiesceFlags): Promise<number> {
       const text = waitText(status);
       line.show(() => text);
       await sleep(POLL_MS);
-      status = await fetchJsonOrChangeRefusal<QuiesceStatus>(flags, 'TORC.QUIESCE', node);
+      status = await sendAdminCommandForJson<QuiesceStatus>(flags, 'TORC.QUIESCE', node);
     }
   } finally {
     line.end();
@@ -98,7 +98,7 @@ function canStop({ untilMs, leads, needed }: QuiesceStatus): boolean {
 }
 
 function waitText({ node, leads, needed }: QuiesceStatus): string {
-  return `${node} leads ${countText(leads, 'partition')}, and is needed for a majority in ${countText(needed, 'partition')}`;
+  return `${node} leads ${countWithNounText(leads, 'partition')}, and is needed for a majority in ${countWithNounText(needed, 'partition')}`;
 }
 
 function endText(status: QuiesceStatus): string {

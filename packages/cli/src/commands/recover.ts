@@ -10,11 +10,11 @@ import { AskError, replyText } from '@torc/server/net/ask-server';
 import {
   recoverWithDataLoss,
   findPartitionsUnableToElectLeader,
-  type SendCommand,
+  type RespCommandSender,
   type StuckPartition,
 } from '@torc/server/recovery/recover';
 import { sendCommandToNode, fetchNodeStatus } from '../ask-node.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
@@ -44,7 +44,7 @@ export function recoverCommand(): Command {
       ['torc recover --accept-loss', 'recover the partitions, accepting that some writes are lost'],
     ],
   });
-  return command.action((flags: RecoverFlags) => reportErrors(() => recover(flags)));
+  return command.action((flags: RecoverFlags) => runAndPrintExpectedErrors(() => recover(flags)));
 }
 
 async function recover({ host, port, credentials, json, acceptLoss: isAccepted }: RecoverFlags): Promise<number> {
@@ -55,7 +55,7 @@ async function recover({ host, port, credentials, json, acceptLoss: isAccepted }
       'use torc fsck to check its data directory',
     );
   const width = SLOT_COUNT / status.ring.partitions;
-  const askMember: SendCommand = async (at, words, waitMs) =>
+  const askMember: RespCommandSender = async (at, words, waitMs) =>
     replyText(await sendCommandToNode({ ...at, credentials }, words, waitMs));
   const found = await findPartitionsUnableToElectLeader(status, askMember);
   const partitions = found.map(({ placementClass, partition, left, lost }): Shown => {

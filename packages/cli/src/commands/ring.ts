@@ -4,7 +4,7 @@ import { Command } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { mergePartitionLeaderReports } from '@torc/server/health/cluster-view';
 import { fetchNodeStatus } from '../ask-node.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
 import { replicaBalanceOf, ringText } from '../ring-text/ring-text.ts';
@@ -32,7 +32,7 @@ export function ringCommand(): Command {
       'Keys are divided into partitions, and a replica is one copy of a partition. The JSON output calls replicas "seats". The first replica of a partition is its preferred leader.',
     ],
   });
-  return command.action((flags: NodeConnectionFlags) => reportErrors(() => ring(flags)));
+  return command.action((flags: NodeConnectionFlags) => runAndPrintExpectedErrors(() => ring(flags)));
 }
 
 async function ring({ host, port, credentials, json }: NodeConnectionFlags): Promise<number> {

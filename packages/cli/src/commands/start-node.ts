@@ -1,13 +1,13 @@
 /** Runs the node for `torc start` until it is stopped, and reports any failure in one line. */
 import process from 'node:process';
 import { endpointText } from '@torc/base/address';
-import { raiseInliningLimits } from '@torc/server/process/inlining-limits';
+import { raiseV8InliningLimits } from '@torc/server/process/inlining-limits';
 import { NodeLog } from '@torc/server/log/node-log';
 import { formCluster } from '@torc/server/join/form-cluster';
 import { PEER_PORT_OFFSET, type PeerListEntry } from '@torc/server/settings/peer-list';
 import { TorcServer, type ServeOptions } from '@torc/server/server';
 import { limitV8HeapGrowth } from '@torc/server/process/small-heap';
-import { LostDirectoryError } from '@torc/server/directory/directory-lock-guard';
+import { DirectoryLockLostError } from '@torc/server/directory/directory-lock-guard';
 import { resolveOwnAddress, REJOIN_ADVICE, ProcessSupersededError } from '@torc/server/join/peer-network';
 import { UnsafeBindError } from '@torc/server/secure-bind';
 import { setExitCode } from '../exit.ts';
@@ -83,7 +83,7 @@ async function run(
 ): Promise<void> {
   // Install the signal handlers first, so that a signal during a slow start is not missed.
   const stopped = stopSignal();
-  raiseInliningLimits();
+  raiseV8InliningLimits();
   // A closed standard output must not stop the node.
   process.stdout.on('error', () => {});
   let found: FoundRing | undefined;
@@ -130,7 +130,7 @@ async function runUntilClosed(
 function failureText(error: Error): string {
   if (error instanceof ProcessSupersededError)
     return `another process is running as this member: ${error.message}. Do not restart this node while that process is running`;
-  return `${error instanceof LostDirectoryError ? 'another process has taken over the data directory' : 'the disk failed'}: ${error.message}`;
+  return `${error instanceof DirectoryLockLostError ? 'another process has taken over the data directory' : 'the disk failed'}: ${error.message}`;
 }
 
 /** Closes the IPC channel to the parent, which would otherwise keep this process alive. */

@@ -6,7 +6,7 @@ import { standaloneProblems, ringProblems } from '@torc/server/health/problems';
 import { unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { replicationBacklogOf } from '@torc/server/health/replication-backlog';
 import { fetchNodeStatus } from '../ask-node.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { fetchClusterView } from '../ring-text/cluster-view.ts';
 import { standaloneStatusText, statusText } from '../ring-text/status-text.ts';
@@ -29,7 +29,7 @@ export function statusCommand(): Command {
       ['until torc status; do sleep 1; done', 'wait until the ring is healthy'],
     ],
   });
-  return command.action((flags: NodeConnectionFlags) => reportErrors(() => status(flags)));
+  return command.action((flags: NodeConnectionFlags) => runAndPrintExpectedErrors(() => status(flags)));
 }
 
 async function status({ host, port, credentials, json }: NodeConnectionFlags): Promise<number> {

@@ -6,7 +6,7 @@ import { AskError, replyText } from '@torc/server/net/ask-server';
 import type { TopologyHistory, VoterRecoveryReport } from '@torc/server/status';
 import { sendCommandToNode } from '../ask-node.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
-import { reportErrors } from '../keys/with-store.ts';
+import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { renderTable } from '../table.ts';
 import { addExamples } from '../command-help.ts';
@@ -45,7 +45,7 @@ export function topologyCommand(): Command {
   return command.action((action: 'history' | 'recover', flags: TopologyFlags) => {
     if (action === 'history' && flags.acceptLoss)
       command.error('error: --accept-loss is only valid with torc topology recover');
-    return reportErrors(() => (action === 'history' ? history(flags) : recover(flags)));
+    return runAndPrintExpectedErrors(() => (action === 'history' ? history(flags) : recover(flags)));
   });
 }
 

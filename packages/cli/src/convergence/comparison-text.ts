@@ -1,6 +1,6 @@
 /** Formats the results of `torc verify` and `torc repair --wait` as text or JSON. */
 import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
-import { countText } from '../table.ts';
+import { countWithNounText } from '../table.ts';
 import type { PartitionComparison } from './compare-replicas.ts';
 
 /**
@@ -31,7 +31,7 @@ export function replicaComparisonText(results: readonly PartitionComparison[]): 
   const why = skipped.length > 0 ? `${skipped.join(', ')} did not participate` : 'they have no leader';
   const lines = [
     ...results.flatMap((result) => result.differences.flatMap((difference) => differenceLines(result, difference))),
-    `${equal} of ${countText(results.length, 'partition')} are identical on all replicas${repaired > 0 ? `, ${repaired} after a repair` : ''}.`,
+    `${equal} of ${countWithNounText(results.length, 'partition')} are identical on all replicas${repaired > 0 ? `, ${repaired} after a repair` : ''}.`,
     ...(differ > 0 ? [`Partitions that differ: ${differ}. To repair them: torc repair --wait`] : []),
     ...(unknown > 0
       ? [`Partitions not fully compared: ${unknown}, because ${why}. Check torc status, and try again.`]
@@ -57,7 +57,7 @@ function differenceLines({ placementClass, partition }: PartitionComparison, dif
   const { leader, node, leaves, keys, pages = [] } = difference;
   const how = { leader: `missing on ${leader}`, follower: `missing on ${node}`, neither: 'different records' };
   return [
-    `Partition ${partition}${placementClass === 'default' ? '' : ` (${placementClass})`}: ${node} differs from its leader ${leader} in ${countText(leaves, 'key range')}`,
+    `Partition ${partition}${placementClass === 'default' ? '' : ` (${placementClass})`}: ${node} differs from its leader ${leader} in ${countWithNounText(leaves, 'key range')}`,
     ...keys
       .slice(0, SHOWN_KEYS)
       .map(({ db, key, lacking }) => `  db ${db} ${quoteBytes(Buffer.from(key, 'hex'))}: ${how[lacking]}`),

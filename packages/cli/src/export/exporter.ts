@@ -12,7 +12,7 @@ import type { ExportFormat } from './export-format.ts';
 import type { ExportSource, DumpedValueChunk } from './export-source.ts';
 
 /** The data that an export can leave out. The last two affect a whole key. */
-export type ExportDataLossKind =
+export type OmittedDataKind =
   | 'field-expiries'
   | 'siblings'
   | 'libraries'
@@ -20,14 +20,14 @@ export type ExportDataLossKind =
   | 'changing'
   | 'unreadable';
 
-export interface ExportDataLoss {
-  readonly kind: ExportDataLossKind;
+export interface DataOmittedFromExport {
+  readonly kind: OmittedDataKind;
   readonly key?: { readonly db: number; readonly name: Uint8Array };
   readonly detail: string;
 }
 
 export interface ExportListener {
-  onLoss(loss: ExportDataLoss): void;
+  onLoss(loss: DataOmittedFromExport): void;
   /** The key is in the file, but not every server can read it. */
   onWarning(key: { readonly db: number; readonly name: Uint8Array }, detail: string): void;
 }
@@ -97,7 +97,7 @@ export class Exporter {
     const startBytes = this.#file.sizeBytes;
     const restoreFormat = this.#format.savepoint();
     let options = this.#options;
-    let loss: ExportDataLoss | undefined;
+    let loss: DataOmittedFromExport | undefined;
     for (let attempt = 1; attempt <= MAX_ATTEMPTS && loss?.kind !== 'unreadable'; attempt += 1) {
       try {
         const first = await ((attempt === 1 ? readAhead : undefined) ?? source.part(name, options));

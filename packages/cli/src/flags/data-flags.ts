@@ -1,6 +1,6 @@
 /** Flags shared by the commands that work on keys: node, database, consistency level and key encoding. */
 import { NAMED_LEVELS, type Level } from '@torc/base/consistency-level';
-import { checkLevel } from '@torc/client/api/levels';
+import { checkConsistencyLevel } from '@torc/client/api/levels';
 import { TorcError } from '@torc/client/api/errors';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { integerParser } from './flag-values.ts';
@@ -54,7 +54,7 @@ export function parseKeyArgument(text: string, { hex }: Pick<KeyCommandFlags, 'h
 
 function parseLevel(text: string): Level {
   try {
-    return checkLevel(/^\d+$/.test(text) ? Number(text) : (text as Level));
+    return checkConsistencyLevel(/^\d+$/.test(text) ? Number(text) : (text as Level));
   } catch (error) {
     if (!(error instanceof TorcError)) throw error;
     throw new InvalidArgumentError(`${error.message}.`);

@@ -3,7 +3,7 @@
  */
 import { groupBy } from '@torc/base/group-by';
 import { placementClassIndexOf, indexInPlacementClass, type HotSpotReport } from '@torc/server/status';
-import { toJsonBytes, type JsonBytes, quoteBytes } from '@torc/server/bytes-text';
+import { toJsonBytes, type JsonTextOrHexBytes, quoteBytes } from '@torc/server/bytes-text';
 import { type Cell, numericCell, renderTable } from '../table.ts';
 
 export interface PartitionLeaders {
@@ -26,7 +26,11 @@ export interface RingAccessStats {
    */
   readonly nodes: readonly { readonly node: string; readonly asked: number; readonly led: number }[];
   readonly partitions: readonly (Place & Omit<HotSpotReport['partitions'][number], 'partition'> & { share: number })[];
-  readonly keys: readonly (Place & { readonly db: number; readonly key: JsonBytes; readonly accesses: number })[];
+  readonly keys: readonly (Place & {
+    readonly db: number;
+    readonly key: JsonTextOrHexBytes;
+    readonly accesses: number;
+  })[];
   /** Members that sent no statistics, with the reason. The totals exclude their clients' traffic. */
   readonly unknown: Readonly<Record<string, string>>;
 }

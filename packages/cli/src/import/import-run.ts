@@ -1,6 +1,6 @@
 /** The passes of `torc import` over its source: the import or its dry run, following, and verification. */
 import process from 'node:process';
-import { countText } from '../table.ts';
+import { countWithNounText } from '../table.ts';
 import { type LiveStatusLine, showProgress, type ProgressState } from '../work-progress.ts';
 import type { DatabaseMap } from './database-map.ts';
 import { SourceFollower } from './follow/follower.ts';
@@ -105,7 +105,8 @@ export class ImportRun {
     await this.#pass('verifying', source, new KeyFilter(verifier, tally, map, maxValueBytes), tally);
     for (const [db, sourceCount] of replace ? [] : verifier.keyCounts) {
       const surplus = (await target.countKeys(db)) - sourceCount;
-      if (surplus > 0) tally.report(undefined, `database ${db} has ${countText(surplus, 'key')} more than the source`);
+      if (surplus > 0)
+        tally.report(undefined, `database ${db} has ${countWithNounText(surplus, 'key')} more than the source`);
     }
     return tally.summary();
   }
@@ -141,6 +142,6 @@ function workOf(
   return {
     doneBytes,
     totalBytes: canEstimate ? (doneBytes * expectedCount) / readCount : totalBytes,
-    detail: countText(tally.keys, 'key'),
+    detail: countWithNounText(tally.keys, 'key'),
   };
 }

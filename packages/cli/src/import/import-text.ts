@@ -1,5 +1,5 @@
 /** Formats the result of `torc import`. */
-import { countText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
+import { countWithNounText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
 import type { ImportSummary } from './tally.ts';
 
 export function summaryText(summary: ImportSummary & { readonly changes?: number }, isDryRun: boolean): string {
@@ -11,12 +11,13 @@ export function summaryText(summary: ImportSummary & { readonly changes?: number
     SIZE: sizeCell(row.bytes),
   }));
   const parts = [
-    `${isDryRun ? 'would import' : 'imported'} ${countText(keys, 'key')} (${sizeText(bytes)})`,
+    `${isDryRun ? 'would import' : 'imported'} ${countWithNounText(keys, 'key')} (${sizeText(bytes)})`,
     libraries > 0 && `${libraries} function ${libraries === 1 ? 'library' : 'libraries'}`,
-    changes !== undefined && `then ${countText(changes, 'change')}`,
-    expired > 0 && `${countText(expired, 'key')} had expired`,
+    changes !== undefined && `then ${countWithNounText(changes, 'change')}`,
+    expired > 0 && `${countWithNounText(expired, 'key')} had expired`,
   ];
-  const problems = problemCount === 0 ? '' : `incomplete: ${countText(problemCount, 'problem')}, listed above\n`;
+  const problems =
+    problemCount === 0 ? '' : `incomplete: ${countWithNounText(problemCount, 'problem')}, listed above\n`;
   return `${renderTable(rows)}${parts.filter((part) => part !== false).join(', ')}\n${problems}`;
 }
 
@@ -26,6 +27,6 @@ export function functionLibraryLabel(code: Uint8Array): string {
 }
 
 export function verificationSummaryText({ keys, problemCount }: ImportSummary): string {
-  if (problemCount === 0) return `verified ${countText(keys, 'key')}: no differences\n`;
-  return `verified ${countText(keys, 'key')}, and found ${countText(problemCount, 'difference')}, listed above\n`;
+  if (problemCount === 0) return `verified ${countWithNounText(keys, 'key')}: no differences\n`;
+  return `verified ${countWithNounText(keys, 'key')}, and found ${countWithNounText(problemCount, 'difference')}, listed above\n`;
 }

@@ -1,5 +1,5 @@
 /** Counts the keys of one pass over the source, and names each problem. The fields of the summary are public. */
-import { type JsonBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
+import { type JsonTextOrHexBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { stripControlCharacters } from './import-error.ts';
 import type { KeyToImport, KeyType } from './key-sink.ts';
 
@@ -13,7 +13,7 @@ export interface KeyTypeCount {
 export interface ImportProblem {
   /** The database in the source, and the key. Both are absent if the problem does not concern one key. */
   readonly db?: number;
-  readonly key?: JsonBytes;
+  readonly key?: JsonTextOrHexBytes;
   readonly problem: string;
 }
 

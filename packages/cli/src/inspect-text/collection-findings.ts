@@ -35,22 +35,22 @@ const UNCHECKED: Advice = {
   next: 'Stop the node if it is running, repair the other findings, and run the check again.',
 };
 
-export interface CollectionCheckFindings {
+export interface CollectionFsckFindings {
   readonly collections: number;
   readonly pages: number;
   readonly findings: readonly Finding[];
 }
 
-export const NO_COLLECTION_FINDINGS: CollectionCheckFindings = { collections: 0, pages: 0, findings: [] };
+export const NO_COLLECTION_FSCK_FINDINGS: CollectionFsckFindings = { collections: 0, pages: 0, findings: [] };
 
-export function checkCollectionsOnDisk(disk: Disk): CollectionCheckFindings {
+export function checkCollectionsOnDisk(disk: Disk): CollectionFsckFindings {
   try {
     const { collections, pages, broken, unreachable, isMember } = checkStoredCollections(disk);
     const findings = [...listed(isMember ? BROKEN_ON_MEMBER : BROKEN, broken), ...listed(UNREACHABLE, unreachable)];
     return { collections, pages, findings };
   } catch (error) {
     if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
-    return { ...NO_COLLECTION_FINDINGS, findings: [{ ...UNCHECKED, path: '', detail: error.message }] };
+    return { ...NO_COLLECTION_FSCK_FINDINGS, findings: [{ ...UNCHECKED, path: '', detail: error.message }] };
   }
 }
 

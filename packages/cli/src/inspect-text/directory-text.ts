@@ -3,7 +3,7 @@ import { keyText } from '@torc/storage/inspect/key-text';
 import type { ManifestTable } from '@torc/storage/manifest/edit';
 import type { DirectoryReport } from '@torc/storage/inspect/directory-report';
 import type { TableReport } from '@torc/storage/inspect/table-report';
-import { countText, numericCell, renderTable, sizeCell, sizeText, type TableRow } from '../table.ts';
+import { countWithNounText, numericCell, renderTable, sizeCell, sizeText, type TableRow } from '../table.ts';
 import { colourText } from '../terminal.ts';
 import { logSegmentTableRow } from './log-text.ts';
 import { manifestSummaryText } from './manifest-text.ts';
@@ -12,7 +12,7 @@ import { compressionStatsText, falsePositiveRateText } from './table-text.ts';
 export function dataDirectoryReportText(directory: string, report: DirectoryReport): string {
   const { manifest, logs, others, totals } = report;
   const parts = [
-    `${colourText('bold', directory)}  ${countText(totals.files, 'file')}, ${sizeText(totals.bytes)}\n`,
+    `${colourText('bold', directory)}  ${countWithNounText(totals.files, 'file')}, ${sizeText(totals.bytes)}\n`,
     manifest === undefined ? '' : manifestSummaryText(manifest),
     renderTable(tableRows(report)),
     renderTable(logs.map(logSegmentTableRow)),
@@ -61,8 +61,8 @@ function stateOf({ problem, damaged }: TableReport, placed: ManifestTable | unde
   if (problem !== undefined) return problem;
   const words: string[] = [];
   if (placed === undefined) words.push('not in the manifest');
-  if (damaged.length > 0) words.push(countText(damaged.length, 'damaged block'));
-  if (placed !== undefined && placed.holes.length > 0) words.push(countText(placed.holes.length, 'hole'));
+  if (damaged.length > 0) words.push(countWithNounText(damaged.length, 'damaged block'));
+  if (placed !== undefined && placed.holes.length > 0) words.push(countWithNounText(placed.holes.length, 'hole'));
   if (placed !== undefined && placed.damaged.length > 0) words.push('marked as damaged');
   return words.length === 0 ? 'ok' : words.join(', ');
 }

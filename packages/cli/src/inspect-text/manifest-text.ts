@@ -7,14 +7,14 @@ import {
   STATE_MAX_PEER_HLC_STAMP,
   STATE_FIRST_RETAINED_SEGMENT,
   STATE_LAST_BACKUP_MS,
-  STATE_DB_LAYOUT_SWITCH_PROGRESS,
+  STATE_SHARDING_LAYOUT_SWITCH_PROGRESS,
   STATE_HLC_STAMP_CEILING,
   STATE_STORE_ID,
-  STATE_MAY_HAVE_OLD_LAYOUT_KEYS,
-  STATE_LAST_BOOT_WITH_DB_USE_TRACKED,
+  STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS,
+  STATE_LAST_BOOT_THAT_RECORDED_DB_USE,
   STATE_EXPIRY_CLOCK_MS,
 } from '@torc/storage/state-variable-ids';
-import { countText, renderTable, sizeCell, sizeText } from '../table.ts';
+import { countWithNounText, renderTable, sizeCell, sizeText } from '../table.ts';
 import { colourText } from '../terminal.ts';
 
 const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
@@ -24,11 +24,11 @@ const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_EXPIRY_CLOCK_MS, 'wall clock'],
   [STATE_MAX_PEER_HLC_STAMP, 'highest peer stamp'],
   [STATE_FIRST_RETAINED_SEGMENT, 'log kept from segment'],
-  [STATE_MAY_HAVE_OLD_LAYOUT_KEYS, 'may have keys of an earlier layout'],
+  [STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS, 'may have keys of an earlier layout'],
   [STATE_LAST_BACKUP_MS, 'last backup (ms)'],
   [STATE_STORE_ID, 'store id for backups'],
-  [STATE_LAST_BOOT_WITH_DB_USE_TRACKED, 'uses recorded up to boot'],
-  [STATE_DB_LAYOUT_SWITCH_PROGRESS, 'last switch of a layout'],
+  [STATE_LAST_BOOT_THAT_RECORDED_DB_USE, 'uses recorded up to boot'],
+  [STATE_SHARDING_LAYOUT_SWITCH_PROGRESS, 'last switch of a layout'],
 ]);
 
 export function manifestText(report: ManifestReport): string {
@@ -42,7 +42,7 @@ export function manifestText(report: ManifestReport): string {
 
 export function manifestSummaryText({ path, problem, reading, contents, misfit }: ManifestReport): string {
   if (reading === undefined) return `${path}  ${colourText('red', problem ?? 'it cannot be read')}\n`;
-  const edits = countText(Math.max(0, reading.entries.length - 1), 'edit');
+  const edits = countWithNounText(Math.max(0, reading.entries.length - 1), 'edit');
   const ends = {
     closed: 'closed cleanly',
     whole: 'not closed',
@@ -61,7 +61,7 @@ function contentsLines({ tables, logFloor, nextTable, state, cleanEnd, counts }:
   );
   const values = [...counts].map(([bucket, count]) => `${count} in database ${bucket}`);
   return [
-    `${countText(tables.size, 'table')}, next table number ${nextTable}; log replay starts at segment ${logFloor}`,
+    `${countWithNounText(tables.size, 'table')}, next table number ${nextTable}; log replay starts at segment ${logFloor}`,
     `node state before log replay: ${numbers.length === 0 ? 'none' : numbers.join(', ')}`,
     `number of keys before log replay: ${values.length === 0 ? 'none' : values.join(', ')}`,
     ...(cleanEnd === undefined
@@ -79,14 +79,14 @@ function editText(edit: VersionEdit): string {
   const parts: string[] = [];
   for (const { meta, rank, holes, damaged } of put) {
     const facts = [`run ${rank}`];
-    if (holes.length > 0) facts.push(countText(holes.length, 'hole'));
+    if (holes.length > 0) facts.push(countWithNounText(holes.length, 'hole'));
     if (damaged.length > 0) facts.push(`${damaged.length} damaged`);
     parts.push(`+${meta.number} (${facts.join(', ')})`);
   }
   for (const number of removed) parts.push(`-${number}`);
   if (logFloor !== undefined) parts.push(`log from ${logFloor}`);
   if (nextTable !== undefined) parts.push(`next ${nextTable}`);
-  if (state !== undefined) parts.push(countText(state.size, 'state value'));
+  if (state !== undefined) parts.push(countWithNounText(state.size, 'state value'));
   if (counts !== undefined) parts.push('key counts');
   if (countChanges !== undefined) parts.push('key count changes');
   return parts.join(' ');

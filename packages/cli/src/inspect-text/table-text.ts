@@ -2,7 +2,7 @@
 import { keyText } from '@torc/storage/inspect/key-text';
 import type { ManifestTable } from '@torc/storage/manifest/edit';
 import type { DataBlockReport, TableReport } from '@torc/storage/inspect/table-report';
-import { countText, renderTable, sizeText } from '../table.ts';
+import { countWithNounText, renderTable, sizeText } from '../table.ts';
 import { colourText } from '../terminal.ts';
 import { storageEntriesText, keyRangesText } from './entries-text.ts';
 
@@ -22,7 +22,7 @@ export function sstableReportText(report: TableReport, placed: ManifestTable | u
     ['content', `keys ${sizeText(meta.keyBytes)}, records ${sizeText(meta.recordBytes)}`],
     [
       'blocks',
-      `${meta.blocks} data blocks in ${countText(report.partitions ?? 0, 'index partition')}; ${data.blocks} read`,
+      `${meta.blocks} data blocks in ${countWithNounText(report.partitions ?? 0, 'index partition')}; ${data.blocks} read`,
     ],
     ['restarts', `${data.restarts}, one per ${perText(data.entries, data.restarts)} entries`],
     ['codecs', compressionStatsText(data)],

@@ -4,7 +4,7 @@
  */
 import { entryIdText } from '@torc/rdb/entry-id';
 import type { CollectionItemsEvent, HashField, RdbEvent, RdbKey, StreamEntry } from '@torc/rdb/events';
-import { type JsonBytes, toJsonBytes } from '@torc/server/bytes-text';
+import { type JsonTextOrHexBytes, toJsonBytes } from '@torc/server/bytes-text';
 
 const LONG_VALUE_BYTES = 1024 * 1024;
 
@@ -102,12 +102,12 @@ function fieldOf({ field, value, expiresAtMs }: HashField): object {
   return { field: valueOf(field), value: valueOf(value), expiresAtMs };
 }
 
-function valueOf(bytes: Uint8Array): JsonBytes {
+function valueOf(bytes: Uint8Array): JsonTextOrHexBytes {
   return bytes.length > LONG_VALUE_BYTES ? compactValueOf(bytes) : toJsonBytes(bytes);
 }
 
 /** Takes at most two characters for each byte. As text, a large bitmap would exceed the reader's limit on a line. */
-function compactValueOf(bytes: Uint8Array): JsonBytes {
+function compactValueOf(bytes: Uint8Array): JsonTextOrHexBytes {
   return bytes.some(hasLongEscape) ? { hex: Buffer.from(bytes).toString('hex') } : toJsonBytes(bytes);
 }
 

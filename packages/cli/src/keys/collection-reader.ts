@@ -1,6 +1,6 @@
 /** Reads a collection of any size for `torc get`, a page at a time. The pages are not one snapshot. */
 import { TorcError } from '@torc/client/api/errors';
-import { type JsonBytes, toJsonBytes } from '@torc/server/bytes-text';
+import { type JsonTextOrHexBytes, toJsonBytes } from '@torc/server/bytes-text';
 
 type Words = readonly (Uint8Array | string | number)[];
 
@@ -63,7 +63,7 @@ export const COLLECTION_READERS: Readonly<Record<string, CollectionReader>> = {
   },
 };
 
-function pairJson(pair: CollectionElement): Record<'field' | 'value', JsonBytes | undefined> {
+function pairJson(pair: CollectionElement): Record<'field' | 'value', JsonTextOrHexBytes | undefined> {
   const [field, value] = pair.map(toJsonBytes);
   return { field, value };
 }

@@ -51,7 +51,7 @@ export async function withStoreConnection(
   endpoint: NodeEndpoint,
   work: (store: Store) => Promise<number>,
 ): Promise<void> {
-  await reportErrors(async () => {
+  await runAndPrintExpectedErrors(async () => {
     const store = await connectToStore(endpoint);
     try {
       return await work(store);
@@ -64,7 +64,7 @@ export async function withStoreConnection(
 /**
  * Runs `work` and sets the exit code. Expected errors are printed as one line on standard error; others are rethrown.
  */
-export async function reportErrors(work: () => Promise<number>): Promise<void> {
+export async function runAndPrintExpectedErrors(work: () => Promise<number>): Promise<void> {
   try {
     setExitCode(await work());
   } catch (error) {

@@ -13,7 +13,7 @@ const WAIT_MS = 30_000;
 const REFUSAL = /^-REFUSED (\w+): (.*)$/s;
 
 /** Sends a command and returns its JSON reply, or the refusal. Other failures reject with an `AskError`. */
-export async function fetchJsonOrChangeRefusal<Answer>(
+export async function sendAdminCommandForJson<Answer>(
   endpoint: NodeEndpoint,
   ...words: readonly string[]
 ): Promise<Answer | RefusedTopologyChange> {

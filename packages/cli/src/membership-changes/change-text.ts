@@ -3,7 +3,7 @@ import { membershipChangeText } from '@torc/server/health/change-text';
 import type { MembershipChangeStatus } from '@torc/server/status';
 import { durationText } from '@torc/base/quantity-text';
 import { progressBar } from '../convergence/progress.ts';
-import { countText, numericCell, renderTable, sizeText } from '../table.ts';
+import { countWithNounText, numericCell, renderTable, sizeText } from '../table.ts';
 
 export function isChangeInProgress({ state }: MembershipChangeStatus): boolean {
   return state !== 'done' && state !== 'cancelled';
@@ -25,7 +25,7 @@ export function changeResultText(change: MembershipChangeStatus): string {
   const { id, state, replicas, bytes } = change;
   const head = `Change ${id} (${membershipChangeText(change)})`;
   if (state === 'cancelled') return `${head} was cancelled.`;
-  return `${head} is done: ${countText(replicas, 'replica')}, ${sizeText(bytes)}, in ${elapsedText(change)}.`;
+  return `${head} is done: ${countWithNounText(replicas, 'replica')}, ${sizeText(bytes)}, in ${elapsedText(change)}.`;
 }
 
 export function changesTable(changes: readonly MembershipChangeStatus[]): string {

@@ -3,7 +3,7 @@
  */
 import type { ChangePlanWithDuration } from '@torc/server/status';
 import { durationText } from '@torc/base/quantity-text';
-import { countText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
+import { countWithNounText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
 import { colourText } from '../terminal.ts';
 import { utcTimeText } from './change-text.ts';
 
@@ -25,7 +25,7 @@ export function changePlanText(plan: ChangePlanWithDuration, nowMs: number): str
   const lines = [
     replicas === 0
       ? 'No replicas need to move.'
-      : `To move: ${countText(replicas, 'replica')}, ${sizeText(bytes)}; ${end}.`,
+      : `To move: ${countWithNounText(replicas, 'replica')}, ${sizeText(bytes)}; ${end}.`,
     `The fullest member is ${percent(plan.imbalanceBefore)} above its fair share now, and ${percent(plan.imbalanceAfter)} afterwards.`,
     ...violations.map((text) => `${colourText('red', 'placement rule violated:')} ${text}`),
     ...warnings.map((text) => `${colourText('yellow', 'note:')} ${text}`),

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline/promises';
 import type { MembershipChangeStatus, RefusedTopologyChange, ChangePlanWithDuration } from '@torc/server/status';
 import type { NodeConnectionFlags } from '../flags/node-flags.ts';
 import { printJson } from '../print-json.ts';
-import { fetchJsonOrChangeRefusal, MembershipChangePoller } from './ask-changes.ts';
+import { sendAdminCommandForJson, MembershipChangePoller } from './ask-changes.ts';
 import { changeResultText, isChangeInProgress } from './change-text.ts';
 import { waitForChanges } from './wait-for-changes.ts';
 import { changePlanText } from './plan-text.ts';
@@ -39,7 +39,7 @@ export async function runMembershipChange<Plan extends ChangePlanWithDuration>(
 ): Promise<number> {
   const { json, dryRun, yes, wait } = flags;
   const say = (text: string): void => void (json || process.stdout.write(text));
-  const plan = await fetchJsonOrChangeRefusal<Plan>(flags, kind.command, 'PLAN', ...order);
+  const plan = await sendAdminCommandForJson<Plan>(flags, kind.command, 'PLAN', ...order);
   if ('refused' in plan) return printMembershipChangeRefusal(plan, json);
   say(changePlanText(plan, Date.now()) + kind.moreText(plan));
   if (dryRun || !(yes || (!json && (await isConfirmed())))) {
@@ -51,7 +51,7 @@ export async function runMembershipChange<Plan extends ChangePlanWithDuration>(
   }
   const list = new MembershipChangePoller(flags);
   if (wait) await list.discoverMembers();
-  const begun = await fetchJsonOrChangeRefusal<MembershipChangeStatus>(flags, kind.command, 'APPLY', ...order);
+  const begun = await sendAdminCommandForJson<MembershipChangeStatus>(flags, kind.command, 'APPLY', ...order);
   if ('refused' in begun) return printMembershipChangeRefusal(begun, json);
   if (isChangeInProgress(begun))
     say(

@@ -3,7 +3,7 @@ import process from 'node:process';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { type DatabaseStatus, type RefusedTopologyChange, multiSlotUsageWarnings } from '@torc/server/status';
 import type { NodeEndpoint } from '../ask-node.ts';
-import { fetchJsonOrChangeRefusal } from './ask-changes.ts';
+import { sendAdminCommandForJson } from './ask-changes.ts';
 
 const VERDICTS = {
   safe: 'safe',
@@ -21,11 +21,11 @@ export function shardingWarnings(databases: readonly DatabaseStatus[]): string[]
 }
 
 /** Prints the warnings about sharding the listed databases. Refuses if commands would fail, unless `force` is set. */
-export async function checkSafeToShard(
+export async function checkDatabasesSafeToShard(
   flags: NodeEndpoint & { readonly force: boolean },
   list: string,
 ): Promise<RefusedTopologyChange | undefined> {
-  const all = await fetchJsonOrChangeRefusal<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LIST');
+  const all = await sendAdminCommandForJson<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LIST');
   if ('refused' in all) return all;
   const wanted = parseDatabaseList(list);
   const chosen = all.filter(({ db }) => wanted.includes(db));

@@ -8,7 +8,7 @@ import type { MembershipChangePoller } from './ask-changes.ts';
 import { EXIT_INTERRUPTED, CHANGE_POLL_INTERVAL_MS, NO_RESPONSE_TIMEOUT_MS } from './wait-for-changes.ts';
 
 /** Returns one line for each unfinished change. */
-export function pendingLayoutChangeLines(all: readonly DatabaseStatus[]): string[] {
+export function pendingShardingLayoutChangeLines(all: readonly DatabaseStatus[]): string[] {
   return all.flatMap(({ db, change }) => {
     if (change === undefined) return [];
     const { layout, obstacle, partitions, placed } = change;
@@ -21,13 +21,13 @@ export function pendingLayoutChangeLines(all: readonly DatabaseStatus[]): string
  * Returns the list of databases once none of the `followed` ones is changing. Rejects with an `AskError` if no member
  * responds for `NO_RESPONSE_TIMEOUT_MS`.
  */
-export async function waitForDatabaseLayoutChanges(
+export async function waitForShardingLayoutChanges(
   list: MembershipChangePoller,
   first: readonly DatabaseStatus[],
   followed: readonly number[],
 ): Promise<readonly DatabaseStatus[]> {
   const progressIn = (all: readonly DatabaseStatus[]): string | undefined =>
-    pendingLayoutChangeLines(all.filter(({ db }) => followed.includes(db)))[0];
+    pendingShardingLayoutChangeLines(all.filter(({ db }) => followed.includes(db)))[0];
   if (progressIn(first) === undefined) return first;
   await list.discoverMembers();
   const line = createProgressLine();

@@ -5,7 +5,7 @@
 import { AskError } from '@torc/server/net/ask-server';
 import type { ClusterView, ReportedRingStatus } from '@torc/server/health/cluster-view';
 import { durationText } from '@torc/base/quantity-text';
-import { countText, numericCell, renderTable, sizeCell } from '../table.ts';
+import { countWithNounText, numericCell, renderTable, sizeCell } from '../table.ts';
 
 type Waiting = NonNullable<ReportedRingStatus['hints']>[number];
 
@@ -37,7 +37,7 @@ export function hintsText({ hints, unknown }: HintList): string {
   }));
   const none = unknown.length === 0 ? 'No member holds a hint.\n' : 'No hints are listed.\n';
   const notes = unknown.map(({ holder, why, lastCount }) => {
-    const last = lastCount === null ? '' : `; it last reported ${countText(lastCount, 'hint')}`;
+    const last = lastCount === null ? '' : `; it last reported ${countWithNounText(lastCount, 'hint')}`;
     return `The hints of ${holder} are not known (${why})${last}.\n`;
   });
   return (rows.length === 0 ? none : renderTable(rows)) + notes.join('');

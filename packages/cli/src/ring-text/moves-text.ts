@@ -1,6 +1,6 @@
 /** Notes for `torc status` and `torc ring` on replicas that are being moved or are temporarily held by other nodes. */
 import type { ReportedRingStatus } from '@torc/server/health/cluster-view';
-import { countText } from '../table.ts';
+import { countWithNounText } from '../table.ts';
 import { colourText } from '../terminal.ts';
 
 /**
@@ -14,8 +14,8 @@ export function replicaMovesText({ members, moves }: Pick<ReportedRingStatus, 'm
     const until = isUp
       ? 'the replicas move back once that node has been up for a while and has free space'
       : 'they move back when that node returns';
-    return `other nodes temporarily hold ${countText(count, 'replica')} of ${name}: ${until}`;
+    return `other nodes temporarily hold ${countWithNounText(count, 'replica')} of ${name}: ${until}`;
   });
-  const underWay = moves.underWay > 0 ? [`${countText(moves.underWay, 'replica')} being moved`] : [];
+  const underWay = moves.underWay > 0 ? [`${countWithNounText(moves.underWay, 'replica')} being moved`] : [];
   return [...displaced, ...underWay].map((text) => `${colourText('yellow', 'note:')} ${text}\n`).join('');
 }

@@ -6,7 +6,7 @@ import { certificateExpiryText } from '@torc/server/health/certificate-text';
 import { unshardedDatabaseWarnings } from '@torc/server/health/database-text';
 import { durationText } from '@torc/base/quantity-text';
 import {
-  backlogTotal,
+  replicationBacklogTotal,
   replicationLagOf,
   replicationBacklogOf,
   backlogText,
@@ -14,7 +14,7 @@ import {
 import { standaloneProblems, ringProblems } from '@torc/server/health/problems';
 import type { ClusterView, ReportedRingStatus } from '@torc/server/health/cluster-view';
 import { changeStateText, utcTimeText } from '../membership-changes/change-text.ts';
-import { countText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
+import { countWithNounText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
 import { colourText } from '../terminal.ts';
 import { replicaMovesText } from './moves-text.ts';
 
@@ -53,7 +53,7 @@ export function standaloneStatusText(status: NodeStatus): string {
   const { version, engine, uptimeSeconds, connections, diskBytes = engine.tableBytes } = status;
   const facts = [
     `standalone node, Torc ${version}, up ${durationText(uptimeSeconds)}`,
-    `${countText(engine.keys, 'key')}, ${sizeText(diskBytes)} on disk, ${countText(engine.tables, 'table')}, ${countText(connections, 'connection')}`,
+    `${countWithNounText(engine.keys, 'key')}, ${sizeText(diskBytes)} on disk, ${countWithNounText(engine.tables, 'table')}, ${countWithNounText(connections, 'connection')}`,
     ...(status.tls === undefined ? [] : [`certificate validity: ${certificateExpiryText(status)}`]),
   ];
   return `${facts.join('\n')}\n${verdict(standaloneProblems(status))}`;
@@ -61,7 +61,7 @@ export function standaloneStatusText(status: NodeStatus): string {
 
 function lagText(node: string, view: ClusterView): string | undefined {
   const { replicas, writes } = replicationLagOf(node, view);
-  return replicas === 0 ? undefined : `${countText(replicas, 'replica')}, ${writes}+ writes`;
+  return replicas === 0 ? undefined : `${countWithNounText(replicas, 'replica')}, ${writes}+ writes`;
 }
 
 function changeNotes(view: ClusterView): string {
@@ -89,7 +89,7 @@ function pendingLine(view: ClusterView): string {
   const pending = replicationBacklogOf(view);
   // Print no "not converged" line if unavailable members are the only cause, because they are already listed as
   // problems.
-  return backlogTotal(pending) === pending.absent.length ? '' : `not converged: ${backlogText(pending)}\n`;
+  return replicationBacklogTotal(pending) === pending.absent.length ? '' : `not converged: ${backlogText(pending)}\n`;
 }
 
 function stateOf(

@@ -38,7 +38,7 @@ export const REDIS_MODE_SETTINGS: readonly Setting[] = [
   ),
 ];
 
-export function redisModeConflicts({ clusterEnabled, keyScope, redirect }: StartOptions): string[] {
+export function clusterDisabledFlagConflicts({ clusterEnabled, keyScope, redirect }: StartOptions): string[] {
   if (clusterEnabled !== false) return [];
   return [
     ...(redirect === 'moved' ? ['--redirect moved'] : []),

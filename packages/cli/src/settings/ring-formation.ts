@@ -1,7 +1,7 @@
 /** Validates the settings with which one node creates a ring and other nodes join it. */
 import type { FormClusterOptions } from '@torc/server/join/form-cluster';
 import { addressText } from '@torc/server/settings/node-address';
-import type { OperatorPinnedDatabaseLayouts } from '@torc/server/settings/database-list';
+import type { OperatorPinnedShardingLayouts } from '@torc/server/settings/database-list';
 import type { PeerListEntry } from '@torc/server/settings/peer-list';
 import { SettingsError } from './settings-error.ts';
 
@@ -17,7 +17,7 @@ export interface RingFormationSettings {
   readonly weight?: number;
 }
 
-interface RelatedSettings extends RingFormationSettings, OperatorPinnedDatabaseLayouts {
+interface RelatedSettings extends RingFormationSettings, OperatorPinnedShardingLayouts {
   readonly node?: string;
   readonly members?: readonly PeerListEntry[];
   readonly mayFound?: boolean;

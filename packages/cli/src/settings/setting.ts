@@ -5,7 +5,7 @@
  */
 import type { LogFormat, LOG_LEVELS } from '@torc/server/log/logger';
 import type { ServeOptions } from '@torc/server/server';
-import type { OperatorPinnedDatabaseLayouts } from '@torc/server/settings/database-list';
+import type { OperatorPinnedShardingLayouts } from '@torc/server/settings/database-list';
 import type { PeerSettings } from '@torc/server/join/peer-network';
 import type { EngineOptions } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
@@ -34,7 +34,7 @@ export type StartOptions = Partial<
   readonly logFormat?: LogFormat;
   readonly policyFile?: string;
 } & RingFormationSettings &
-  OperatorPinnedDatabaseLayouts;
+  OperatorPinnedShardingLayouts;
 
 /**
  * A setting's default: a string as it would be given on the command line, `undefined` for none, or an object that
@@ -81,7 +81,9 @@ export function mapSettingToServerOption<Name extends keyof StartOptions>(
 }
 
 /** Stores the value unchanged in the engine option `name`. */
-export function mapSettingToEngineOption<Name extends keyof EngineOptions>(name: Name): Into<EngineOptions[Name]> {
+export function mapSettingToStorageEngineOption<Name extends keyof EngineOptions>(
+  name: Name,
+): Into<EngineOptions[Name]> {
   return (value) => ({ engine: { [name]: value } });
 }
 

@@ -1,6 +1,6 @@
 /** Checks that the settings of `torc start` are consistent, and converts them to server options. */
 import { DamageError } from '@torc/base/errors';
-import { initialDatabaseLayouts, pinnedDatabaseLayoutConflict } from '@torc/server/settings/database-list';
+import { initialShardingLayouts, pinnedShardingLayoutConflict } from '@torc/server/settings/database-list';
 import { readNodeNameIfSoleRingFounder } from '@torc/server/directory/members-file';
 import { hostToAdvertise, ownAddress } from '@torc/server/settings/own-address';
 import { PeerListError } from '@torc/server/settings/peer-list';
@@ -16,7 +16,7 @@ import { ringCreateOrJoinOptionsOf, type RingCreateOrJoinOptions } from './ring-
 import { SettingsError } from './settings-error.ts';
 import type { StartOptions } from './setting.ts';
 import type { ResolvedSetting } from './resolve-settings.ts';
-import { redisModeConflicts } from './mode-settings.ts';
+import { clusterDisabledFlagConflicts } from './mode-settings.ts';
 import { tlsProblems } from './tls-settings.ts';
 import { validateAclFile } from './user-settings.ts';
 
@@ -35,10 +35,10 @@ export interface StartPlan {
 /** Throws a `SettingsError` if the settings conflict. */
 export function planStart(resolved: readonly ResolvedSetting[], options: StartOptions, version: string): StartPlan {
   requireMemory(options);
-  const conflict = pinnedDatabaseLayoutConflict(options);
+  const conflict = pinnedShardingLayoutConflict(options);
   const problems = [
     ...tlsProblems(options),
-    ...redisModeConflicts(options),
+    ...clusterDisabledFlagConflicts(options),
     ...(conflict === undefined ? [] : [conflict]),
   ];
   if (problems.length > 0) throw new SettingsError(problems);
@@ -95,7 +95,7 @@ function planOf(resolved: readonly ResolvedSetting[], options: StartOptions, ver
       `${sourceOf('peer-port')?.where}: --peers sets the peer port to ${own.peerPort}, which conflicts with this setting; remove the setting`,
     ]);
   }
-  const layouts = initialDatabaseLayouts(options, members.length, buckets);
+  const layouts = initialShardingLayouts(options, members.length, buckets);
   const founded = { ...(buckets && { buckets }), ...(partitions && { partitions }), ...layouts };
   const listed = new Map([['port', String(own.respPort)]]);
   if (common.bind === undefined) listed.set('bind', own.host);

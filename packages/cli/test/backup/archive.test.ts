@@ -9,7 +9,7 @@ import { DirectoryTarget } from '../../src/backup/directory-target.ts';
 import { encodeManifest, parseManifest, backupPartsOf, sha256Of } from '../../src/backup/manifest.ts';
 import { prune } from '../../src/backup/prune.ts';
 import { listBackups } from '../../src/backup/summary.ts';
-import type { StoredFile } from '../../src/backup/target.ts';
+import type { BackupTargetFileInfo } from '../../src/backup/target.ts';
 import { findDamage } from '../../src/backup/verify.ts';
 import { MemoryTarget } from './memory-target.ts';
 
@@ -163,7 +163,7 @@ describe('pruning backups', () => {
   test('fails and deletes nothing if another backup finishes while the files are being listed', async () => {
     let listings = 0;
     const target = new (class extends MemoryTarget {
-      override async list(folders: RegExp): Promise<StoredFile[]> {
+      override async list(folders: RegExp): Promise<BackupTargetFileInfo[]> {
         listings += 1;
         return (await super.list(folders)).filter(({ name }) => listings > 1 || name !== `${full}/manifest`);
       }

@@ -1,5 +1,5 @@
 /** A target whose files are in memory, and were all modified at time 0. */
-import type { StoredFile, BackupTarget } from '../../src/backup/target.ts';
+import type { BackupTargetFileInfo, BackupTarget } from '../../src/backup/target.ts';
 
 export class MemoryTarget implements BackupTarget {
   readonly location = 'memory';
@@ -9,7 +9,7 @@ export class MemoryTarget implements BackupTarget {
     this.files = new Map(files);
   }
 
-  async list(folders: RegExp): Promise<StoredFile[]> {
+  async list(folders: RegExp): Promise<BackupTargetFileInfo[]> {
     const listed = [...this.files].filter(([name]) => folders.test(name.split('/')[0] ?? ''));
     return listed.map(([name, { length }]) => ({ name, sizeBytes: length, modifiedMs: 0 }));
   }

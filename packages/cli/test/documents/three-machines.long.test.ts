@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../../../../tools/root.ts';
-import { Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
+import { NetNamespaceNetwork, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 
 const HOSTS = ['db1', 'db2', 'db3'];
@@ -29,7 +29,7 @@ test("the manual's steps deploy a ring with TLS and a user limited to app:*, and
   skip: netNamespacesUnavailable || redisCliMissing,
 }, async () => {
   const [prepare, start, use] = stepsOf('deploy.md', 'Three machines');
-  await using network = await Network.of([...HOSTS, 'db4', 'laptop']);
+  await using network = await NetNamespaceNetwork.of([...HOSTS, 'db4', 'laptop']);
   // The hosts run no SSH server, so `scp` is replaced by a copy between their adjacent home directories.
   network.addCommand('scp', `to=\${!#}; cp -p "\${@:1:$#-1}" "../\${to%:}"`);
   const laptop = network.host('laptop');

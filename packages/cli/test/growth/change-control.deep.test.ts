@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
-import { waitUntilJoined, waitUntilCaughtUp, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilReplicasCaughtUp, fetchTorcProcessStatus } from '@torc/testkit/processes/torc-ring';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 
 const LONG = { timeout: 480_000 };
@@ -58,7 +58,7 @@ test('a node with a peer secret grows to three nodes, survives a lost disk, and 
   assert.match(await expectNodeStartFailure(n3.process.folder, ...asAnother), /address of the member n3.*--node n3/);
   await n3.process.restart();
   await waitUntilJoined(n3.process);
-  await waitUntilCaughtUp(ring.nodes.map(({ process }) => process));
+  await waitUntilReplicasCaughtUp(ring.nodes.map(({ process }) => process));
 
   const name = (await fetchTorcProcessStatus(standalone.process)).ring?.node;
   await ring.run(`torc remove ${name} --fewer-copies --yes`);

@@ -9,7 +9,7 @@ import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { ResizableRing } from '@torc/testkit/processes/resizable-ring';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined, waitUntilCaughtUp } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 
 const LIMIT = { timeout: 300_000 };
 
@@ -52,7 +52,7 @@ test('cross-slot transactions work after a failover, but fail once the database 
     '--port',
     `${leader.port}`,
   );
-  await waitUntilCaughtUp([n1, n2, n3]);
+  await waitUntilReplicasCaughtUp([n1, n2, n3]);
   await ring.waitForKeyCount(2);
 
   assert.match((await ring.run('torc db')).text, /^ *1 +db1 .* commands fail$[^]*MULTI of INCR with keys 'a' and 'b'/m);
@@ -87,7 +87,7 @@ test('restarting a member with --unsharded changes no database layout, but torc 
     '--unsharded',
     '1-15',
   );
-  await waitUntilCaughtUp(ring.nodes.map(({ process }) => process));
+  await waitUntilReplicasCaughtUp(ring.nodes.map(({ process }) => process));
   assert.match(String(await incrementBoth(n3.port, 2)), /^CROSSSLOT/);
 
   await ring.run('torc db unshard 2');

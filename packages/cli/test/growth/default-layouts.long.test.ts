@@ -8,7 +8,7 @@ import type { DatabaseStatus } from '@torc/server/status';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { ResizableRing, type RingNode } from '@torc/testkit/processes/resizable-ring';
-import { waitUntilJoined, waitUntilCaughtUp } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT = { timeout: 300_000 };
@@ -44,7 +44,7 @@ for (const unsharded of ['none', '1-15']) {
     assert.equal(await ask(n3, 'INCR', 'visits'), '1');
     await n3.process.kill();
     await restartEmpty(ring, n3);
-    await waitUntilCaughtUp(ring.nodes.map(({ process }) => process));
+    await waitUntilReplicasCaughtUp(ring.nodes.map(({ process }) => process));
     assert.equal(await ask(n3, 'INCR', 'visits'), '2');
     assert.equal(await unshardedOf(ring), unsharded);
   });
@@ -55,12 +55,12 @@ test('a member restarted on an empty disk while all others are down rejoins when
   await ring.bootstrap(3, '--unsharded', 'none', '--partitions', '16');
   const [n1, n2, n3] = ['n1', 'n2', 'n3'].map((name) => ring.node(name)) as [RingNode, RingNode, RingNode];
   assert.equal(await ask(n3, 'INCR', 'visits'), '1');
-  await waitUntilCaughtUp(ring.nodes.map(({ process }) => process));
+  await waitUntilReplicasCaughtUp(ring.nodes.map(({ process }) => process));
   for (const { process } of ring.nodes) await process.kill();
   await restartEmpty(ring, n3);
   await Promise.all([n1.process.restart(), n2.process.restart()]);
   await waitUntilJoined(n3.process);
-  await waitUntilCaughtUp(ring.nodes.map(({ process }) => process));
+  await waitUntilReplicasCaughtUp(ring.nodes.map(({ process }) => process));
   assert.equal(await ask(n3, 'INCR', 'visits'), '2');
   await ring.run('torc verify');
 });

@@ -12,7 +12,7 @@ import {
   type ClusterView,
   type ReportedRingStatus,
 } from '@torc/server/health/cluster-view';
-import { backlogTotal, replicationBacklogOf } from '@torc/server/health/replication-backlog';
+import { replicationBacklogTotal, replicationBacklogOf } from '@torc/server/health/replication-backlog';
 import { drawRing } from '../../src/ring-text/ring-picture.ts';
 import { replicaBalanceOf, ringText } from '../../src/ring-text/ring-text.ts';
 import { statusText } from '../../src/ring-text/status-text.ts';
@@ -194,7 +194,7 @@ test("a replica whose records differ from its leader's is reported, with torc re
   const differs = statusOf(ringOf({ leaders: { ...leaders, differing: { n3: 2 } } }));
   const view = viewOf(ringOf({ leaders }), [['n1', differs]]);
   assert.deepEqual(ringProblems(view), ['n3 has different records than n1 in 2 partitions: run torc repair --wait']);
-  assert.equal(backlogTotal(replicationBacklogOf(view)), 2);
+  assert.equal(replicationBacklogTotal(replicationBacklogOf(view)), 2);
 });
 
 test('clock skew of a second or more is reported as a problem, and so is a clock that was set back', () => {

@@ -5,7 +5,7 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { TorcError, UnknownOutcome } from './errors.ts';
 import type { Level } from '@torc/base/consistency-level';
-import { checkLevel } from './levels.ts';
+import { checkConsistencyLevel } from './levels.ts';
 
 export interface CallOptions {
   /** Consistency level. Default: the client's `readLevel` or `writeLevel`, otherwise `quorum`. */
@@ -37,7 +37,7 @@ export class PendingCall {
     const limitMs = options.timeoutMs ?? timeoutMs;
     if (!(limitMs > 0 && limitMs <= 2 ** 31))
       throw new TorcError('invalid', 'timeoutMs must be above 0 and at most 2^31');
-    this.level = options.level === undefined ? undefined : checkLevel(options.level);
+    this.level = options.level === undefined ? undefined : checkConsistencyLevel(options.level);
     this.deadlineMs = clock.monotonicMs() + limitMs;
     this.isWrite = isWrite;
     this.#clock = clock;

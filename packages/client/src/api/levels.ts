@@ -3,7 +3,7 @@ import { isLevel, MAX_REPLICAS, NAMED_LEVELS, type Level } from '@torc/base/cons
 import { TorcError } from './errors.ts';
 
 /** Throws a `TorcError` with code `invalid` for an unknown level. */
-export function checkLevel(level: Level): Level {
+export function checkConsistencyLevel(level: Level): Level {
   if (isLevel(level)) return level;
   throw new TorcError(
     'invalid',

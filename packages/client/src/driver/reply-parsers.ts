@@ -1,5 +1,5 @@
 /** Converts RESP replies into the library's results and errors. */
-import { CodecError, stripNothingWrittenFromMessage } from '@torc/base/errors';
+import { CodecError, stripNothingWasWrittenClause } from '@torc/base/errors';
 import { ErrorReply, MapReply, type Reply } from '@torc/wire/resp/reply';
 import { bufferOf } from '../api/bytes.ts';
 import type { PendingCall } from '../api/call.ts';
@@ -49,7 +49,7 @@ export function toUnknownOutcomeError(error: TorcError, { id }: PendingCall): To
   if (error instanceof UnknownOutcome) return error;
   return new UnknownOutcome(
     id,
-    `the write may or may not have been applied: ${stripNothingWrittenFromMessage(error.message)}`,
+    `the write may or may not have been applied: ${stripNothingWasWrittenClause(error.message)}`,
     {
       cause: error,
     },

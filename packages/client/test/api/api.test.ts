@@ -9,7 +9,7 @@ import { bytesOf } from '../../src/api/bytes.ts';
 import { Context } from '../../src/api/context.ts';
 import type { Applied, Reading } from '../../src/api/driver.ts';
 import { TorcError } from '../../src/api/errors.ts';
-import { checkLevel } from '../../src/api/levels.ts';
+import { checkConsistencyLevel } from '../../src/api/levels.ts';
 import { latest, unionOfSets } from '../../src/api/resolvers.ts';
 import { Session } from '../../src/api/session.ts';
 import { runSequentiallyPerKey } from '../../src/api/store.ts';
@@ -52,8 +52,9 @@ it('the conflict resolver `latest` picks the first sibling, and `unionOfSets` is
 });
 
 it('checkLevel rejects invalid consistency levels, and operationIdText prints binary ids as hex', () => {
-  for (const level of ['one', 'each_quorum', 1, 16] as const) assert.equal(checkLevel(level), level);
-  for (const level of [0, 17, 1.5, 'session', 'ONE']) assert.throws(() => checkLevel(level as 'one'), invalid);
+  for (const level of ['one', 'each_quorum', 1, 16] as const) assert.equal(checkConsistencyLevel(level), level);
+  for (const level of [0, 17, 1.5, 'session', 'ONE'])
+    assert.throws(() => checkConsistencyLevel(level as 'one'), invalid);
   assert.equal(operationIdText(Buffer.from('order-7')), 'order-7');
   assert.equal(operationIdText(Uint8Array.from([0, 255])), '0x00ff');
   assert.equal(operationIdText(Buffer.from('0xab')), '0x30786162', 'a server would read 0xab as one byte');

@@ -42,7 +42,7 @@ const BACKOFF_MS = 50;
  * The number of topology epochs to skip when recovering from the loss of most voters. The lost voters may have
  * committed epochs that no survivor has seen; the assumption is that there are fewer than this many.
  */
-export const EPOCHS_SKIPPED_ON_RECOVERY = 1000;
+export const EPOCHS_SKIPPED_AFTER_MAJORITY_LOSS = 1000;
 
 /**
  * Returns the next topology, or `undefined` for no change. It may run several times, so it must have no side effects.
@@ -84,7 +84,7 @@ export class Proposer {
     this.#countsLostDisks = host.probe.planted('topology-lost-disk-votes');
     this.#ignoresProposals = host.probe.planted('topology-open-proposal-ignored');
     this.#commitsEarly = host.probe.planted('topology-used-before-majority');
-    this.#epochSkip = host.probe.planted('topology-lost-epochs-reused') ? 0 : EPOCHS_SKIPPED_ON_RECOVERY;
+    this.#epochSkip = host.probe.planted('topology-lost-epochs-reused') ? 0 : EPOCHS_SKIPPED_AFTER_MAJORITY_LOSS;
   }
 
   /**

@@ -8,7 +8,7 @@ import { prefixMessageWithPlacementClass, type Topology } from '../topology/topo
  * over racks or data centres, and describes the first such violation. Constraints on spare hosts and node weights are
  * ignored.
  */
-export function spreadViolationOnRemoval(topology: Topology, leaver: string): string | undefined {
+export function replicaSpreadViolationOnRemoval(topology: Topology, leaver: string): string | undefined {
   const ofSpread = ({ kind }: Violation): boolean => kind !== 'spare-host' && kind !== 'weight';
   const textsOf = (ring: Topology): string[] =>
     planReplicas(ring)

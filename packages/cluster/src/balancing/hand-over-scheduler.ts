@@ -12,7 +12,7 @@
  * 5. Before a hand-over, the successor must acknowledge a new replication message, because an idle leader cannot
  *    otherwise tell whether that follower is alive.
  */
-import type { ProtocolContext } from '../replication/protocol-context.ts';
+import type { ReplicationProtocolContext } from '../replication/protocol-context.ts';
 import type { Leader } from '../replication/leader/leader.ts';
 import type { LeaderState } from '../replication/leader/leader-state.ts';
 import { DISK_FULL_FLAG, NODE_STOPPING_FLAG } from '../replication/messages.ts';
@@ -54,7 +54,7 @@ export class HandOverScheduler {
   #colocationNode: number | undefined;
   #leaderOverrides: ReadonlyMap<number, number> = new Map();
   #near: ReadonlySet<number> | undefined;
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   readonly #leader: Leader;
   readonly #attempts = new Map<LeaderState, Attempt>();
   readonly #triedMs = new WeakMap<LeaderState, number>();
@@ -71,7 +71,7 @@ export class HandOverScheduler {
   readonly #transferred = new Map<Replica, number>();
   #dueMs = 0;
 
-  constructor(context: ProtocolContext, leader: Leader) {
+  constructor(context: ReplicationProtocolContext, leader: Leader) {
     this.#context = context;
     this.#leader = leader;
   }

@@ -26,7 +26,7 @@ interface Contact {
   isRefused: boolean;
 }
 
-export class SilenceDetector {
+export class PeerSilenceDetector {
   /** The silence of a peer that has sent a stall warning is counted from the end of that warning. */
   readonly busy: StallWarningTracker = new StallWarningTracker();
   readonly #contacts = new Map<number, Contact>();

@@ -17,10 +17,10 @@
  *    them, because commands wait for earlier hints to be delivered.
  */
 import { HYBRID_CLOCK_STAMPS_PER_MS } from '@torc/base/record/dot';
-import { byteRangeOfChanges } from '../replication/changes.ts';
+import { byteRangeOfRecordChanges } from '../replication/changes.ts';
 import { requestsToReplicateWithEntry } from '../replication/leader/entry-requests.ts';
 import { requestIdText } from '../replication/request-log.ts';
-import type { ProtocolContext } from '../replication/protocol-context.ts';
+import type { ReplicationProtocolContext } from '../replication/protocol-context.ts';
 import type { Leader } from '../replication/leader/leader.ts';
 import { tombstonePurgeHorizonOf, logPositionOf } from '../replication/persisted-state.ts';
 import type { RequestId, Hint, HintMessage, HintCommitAck } from '../replication/messages.ts';
@@ -88,7 +88,7 @@ export class HintedHandoff {
    * The number of hints that this node has merged as leader, by sending node. The code that reads this map clears it.
    */
   readonly merged: Map<number, number> = new Map();
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   readonly #leader: Leader;
   readonly #held = new Map<string, HeldHint>();
   readonly #queues = new Map<number, HintQueue>();
@@ -110,7 +110,7 @@ export class HintedHandoff {
   #newestMs: number = Number.NEGATIVE_INFINITY;
 
   /** `hints` holds the hinted writes that were read from disk at startup. */
-  constructor(context: ProtocolContext, leader: Leader, hints: readonly Hint[]) {
+  constructor(context: ReplicationProtocolContext, leader: Leader, hints: readonly Hint[]) {
     this.#context = context;
     this.#leader = leader;
     this.#startStamp = context.stamp();
@@ -357,7 +357,11 @@ export class HintedHandoff {
     const number =
       changes === 'had'
         ? state.touched
-        : this.#leader.append(state, byteRangeOfChanges(changes), requestsToReplicateWithEntry(state.partition, id));
+        : this.#leader.append(
+            state,
+            byteRangeOfRecordChanges(changes),
+            requestsToReplicateWithEntry(state.partition, id),
+          );
     const say = (): void => {
       const taken: HintCommitAck = { id, at: { term: state.term, number } };
       if (from === this.#context.node) this.#onCommitted(taken);

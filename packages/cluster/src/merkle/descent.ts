@@ -13,7 +13,7 @@ import { isLeaf, type MerkleTree, parentOf, ROOT, type TreeNode } from './tree.t
  */
 export const MAX_TREE_NODES_PER_REQUEST = 256;
 
-export class MerkleDescent {
+export class MerkleTreeDiffDescent {
   /**
    * The Merkle leaves found so far to differ between the two replicas. The list is complete once no tree nodes remain
    * to be fetched.

@@ -23,7 +23,7 @@ export interface MemberAvailability {
   readonly steady: ReadonlySet<number>;
 }
 
-export class AvailabilityTracker {
+export class MemberAvailabilityTracker {
   readonly #spareAfterMs: number;
   readonly #seen = new Map<number, { readonly isDown: boolean; forMs: number }>();
   #observedMs: number | undefined;

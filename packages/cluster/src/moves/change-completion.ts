@@ -12,7 +12,7 @@ import { holdsReplicas, type Topology } from '../topology/topology.ts';
 import {
   mergeMemberChanges,
   leavingMemberOf,
-  appendToChangeLog,
+  appendToMemberChangeLog,
   unfinishedMemberChanges,
   remainingMovesOf,
 } from './unfinished-member-changes.ts';
@@ -32,7 +32,7 @@ export interface MemberStatesForChangeCompletion {
 
 /**
  * Whether a membership change may be ready for a step that moves no replicas, such as removing a member that holds
- * none. If so, the caller should poll the members and call `nextChangeCompletionStep` to compute the step.
+ * none. If so, the caller should poll the members and call `nextMemberChangeCompletionStep` to compute the step.
  */
 export function mayHaveMemberChangeToComplete(topology: Topology, down: ReadonlySet<number>): boolean {
   return unfinishedMemberChanges(topology).some((change) => {
@@ -47,7 +47,7 @@ export function mayHaveMemberChangeToComplete(topology: Topology, down: Readonly
  * Returns the topology after the next administrative step of a membership change, or `undefined` if none is due. These
  * steps move no replicas: they replace a voter, remove a member, or end the change.
  */
-export function nextChangeCompletionStep(
+export function nextMemberChangeCompletionStep(
   topology: Topology,
   facts: MemberStatesForChangeCompletion,
 ): Topology | undefined {
@@ -64,7 +64,10 @@ function completionStepOf(
   { down, drained, up, wallMs }: MemberStatesForChangeCompletion,
 ): Topology | undefined {
   const noted = (next: Topology, text: string, state = change.state): Topology => {
-    return { ...next, changes: mergeMemberChanges(next, [appendToChangeLog({ ...change, state }, wallMs, text)]) };
+    return {
+      ...next,
+      changes: mergeMemberChanges(next, [appendToMemberChangeLog({ ...change, state }, wallMs, text)]),
+    };
   };
   const voters = chooseVoters(topology, up);
   const leaver = leavingMemberOf(topology, change);

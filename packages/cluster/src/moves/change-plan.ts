@@ -72,7 +72,7 @@ export interface MemberChangePlan {
 }
 
 /** Returns the free space that a member needs in order to receive more replicas. */
-export function requiredFreeBytes(storedBytes: number): number {
+export function freeBytesNeededToReceiveReplicas(storedBytes: number): number {
   return Math.max(FREE.bytes, FREE.share * storedBytes);
 }
 
@@ -205,7 +205,7 @@ function requireFreeSpace(
 ): void {
   const arriving = transfers.filter(({ to }) => to === node);
   const bytes = arriving.reduce((sum, one) => sum + one.bytes, 0);
-  const neededBytes = bytes + requiredFreeBytes(bytesBefore + bytes);
+  const neededBytes = bytes + freeBytesNeededToReceiveReplicas(bytesBefore + bytes);
   if (arriving.length === 0 || freeBytes === null || freeBytes >= neededBytes) return;
   const mib = (count: number): string => `${Math.ceil(count / 2 ** 20)} MiB`;
   throw new MemberChangeRefusal(

@@ -4,11 +4,11 @@
  * which moves replicas in the usual way.
  */
 import type { MemberChange } from '../topology/member-change.ts';
-import { outOfServiceDcs, membersInService, withDcState } from '../topology/out-of-service.ts';
+import { outOfServiceDcs, membersInService, withDcOutOfServiceState } from '../topology/out-of-service.ts';
 import { prefixMessageWithPlacementClass, type Topology } from '../topology/topology.ts';
 import { type DataCentreFenceResult, fenceDataCentre } from './fence.ts';
 import { planTargetReplicas, withTargetPlacement } from './target-placement.ts';
-import { mergeMemberChanges, appendToChangeLog } from './unfinished-member-changes.ts';
+import { mergeMemberChanges, appendToMemberChangeLog } from './unfinished-member-changes.ts';
 import {
   type MemberChangeRequestOrigin,
   MemberChangeRefusal,
@@ -17,8 +17,8 @@ import {
 } from './requests.ts';
 import { chooseVoters } from './voters.ts';
 
-export const DC_ACTIONS = ['evacuate', 'fence', 'failback'] as const;
-export type DcAction = (typeof DC_ACTIONS)[number];
+export const DC_EVACUATE_FENCE_FAILBACK_ACTIONS = ['evacuate', 'fence', 'failback'] as const;
+export type DcEvacuateFenceOrFailbackAction = (typeof DC_EVACUATE_FENCE_FAILBACK_ACTIONS)[number];
 
 /**
  * The rebalance that runs after a data centre is taken out of service or brought back. It restores the replica count
@@ -27,14 +27,18 @@ export type DcAction = (typeof DC_ACTIONS)[number];
  */
 export const DC_REBALANCE_REQUEST: MemberChangeRequest = { kind: 'rebalance', goal: 'few-moves' };
 
-const NOUNS: Readonly<Record<DcAction, string>> = { evacuate: 'evacuation', fence: 'fence', failback: 'failback' };
+const NOUNS: Readonly<Record<DcEvacuateFenceOrFailbackAction, string>> = {
+  evacuate: 'evacuation',
+  fence: 'fence',
+  failback: 'failback',
+};
 
-export interface DcRequest {
-  readonly action: DcAction;
+export interface DcEvacuationFenceOrFailbackRequest {
+  readonly action: DcEvacuateFenceOrFailbackAction;
   readonly dc: string;
 }
 
-export interface DcChange extends Omit<DataCentreFenceResult, 'classes'> {
+export interface DcEvacuationFenceOrFailbackPlan extends Omit<DataCentreFenceResult, 'classes'> {
   /** The topology with the request applied but the rebalance not yet started. Its epoch is unchanged. */
   readonly topology: Topology;
 }
@@ -43,11 +47,15 @@ export interface DcChange extends Omit<DataCentreFenceResult, 'classes'> {
  * Applies a request to evacuate, fence or fail back a data centre to the topology. `sound` holds the members that are
  * reachable and have intact, up-to-date disks. Throws a `MemberChangeRefusal` if the request is not allowed.
  */
-export function planDcChange(last: Topology, request: DcRequest, sound: ReadonlySet<number>): DcChange {
+export function planDcEvacuationFenceOrFailback(
+  last: Topology,
+  request: DcEvacuationFenceOrFailbackRequest,
+  sound: ReadonlySet<number>,
+): DcEvacuationFenceOrFailbackPlan {
   const { action, dc } = request;
   const stored = withTargetPlacement(last);
   validateRequest(stored, request, sound);
-  const marked = withDcState(
+  const marked = withDcOutOfServiceState(
     stored,
     dc,
     action === 'failback' ? undefined : action === 'fence' ? 'fenced' : 'evacuated',
@@ -70,15 +78,15 @@ export function planDcChange(last: Topology, request: DcRequest, sound: Readonly
 }
 
 /** Returns the next topology, in which the rebalance has started. */
-export function startDcChange(
-  change: DcChange,
-  { action, dc }: DcRequest,
+export function startDcEvacuationFenceOrFailback(
+  change: DcEvacuationFenceOrFailbackPlan,
+  { action, dc }: DcEvacuationFenceOrFailbackRequest,
   asker: MemberChangeRequestOrigin,
   replicaBytes: number,
 ): Topology {
   const next = startMemberChange(change.topology, DC_REBALANCE_REQUEST, asker, replicaBytes);
   const risk = change.atRisk > 0 ? `: ${change.atRisk} partitions may have lost writes` : '';
-  const begun = appendToChangeLog(
+  const begun = appendToMemberChangeLog(
     next.changes?.at(-1) as MemberChange,
     asker.wallMs,
     `for the ${NOUNS[action]} of ${dc}${risk}`,
@@ -86,7 +94,11 @@ export function startDcChange(
   return { ...next, changes: mergeMemberChanges(next, [begun]) };
 }
 
-function validateRequest(topology: Topology, { action, dc }: DcRequest, sound: ReadonlySet<number>): void {
+function validateRequest(
+  topology: Topology,
+  { action, dc }: DcEvacuationFenceOrFailbackRequest,
+  sound: ReadonlySet<number>,
+): void {
   const members = topology.members.filter((member) => member.dc === dc);
   const state = outOfServiceDcs(topology).get(dc);
   if (members.length === 0 && (action !== 'failback' || state === undefined)) {

@@ -14,22 +14,22 @@
  *    append that was built under the old assignment of keys is accepted under the new one.
  */
 import { assert } from '@torc/base/assert';
-import { databasesClosedForLayoutChange, databaseLayoutOf } from '../topology/database-layout.ts';
+import { databasesClosedForShardingChange, shardingLayoutOf } from '../topology/database-layout.ts';
 import { withNextEpoch } from '../topology/edits.ts';
 import {
-  pendingLayoutSwitchOf,
+  pendingShardingLayoutSwitchOf,
   placementClassOfDatabase,
-  hasPlacementClassForLayoutChange,
+  hasShardingLayoutStagingClass,
   partitionIndexesOfDatabase,
-  labelsWithLayoutState,
-  type LayoutChangeRequest,
-  layoutChangeRequestsOf,
-  LAYOUT_CHANGE_PLACEMENT_CLASS,
-  type LayoutSwitch,
+  labelsWithShardingLayoutChangeState,
+  type ShardingLayoutChangeRequest,
+  shardingLayoutChangeRequestsOf,
+  SHARDING_LAYOUT_STAGING_CLASS,
+  type ShardingLayoutSwitch,
 } from '../topology/layout-changes.ts';
 import {
   placementClassNamed,
-  MIN_FORMAT_FOR_LAYOUT_CHANGES,
+  MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES,
   type PlacementClassWithReplicas,
   type PartitionPlacement,
   type Topology,
@@ -44,11 +44,11 @@ import { withUnshardedPlacementClass } from './unsharded-class.ts';
  *   mistakes the class for an earlier one of the same name.
  * - `edit`: propose this topology.
  */
-export type LayoutChangeStep =
-  | ({ readonly kind: 'switch' | 'stage' } & LayoutSwitch)
+export type ShardingLayoutChangeStep =
+  | ({ readonly kind: 'switch' | 'stage' } & ShardingLayoutSwitch)
   | { readonly kind: 'edit'; readonly next: Topology };
 
-export interface LayoutChangeProgress {
+export interface ShardingLayoutChangeProgress {
   /** The number of hash ranges whose replicas are already those of the requested layout. */
   readonly placed: number;
   readonly partitions: number;
@@ -58,11 +58,11 @@ export interface LayoutChangeProgress {
  * Returns the next topology, in which these requests replace any earlier ones for their databases, or `undefined` if
  * nothing would change. A request for the layout that a database already has cancels its change.
  */
-export function withLayoutChangeRequests(
+export function withShardingLayoutChangeRequests(
   topology: Topology,
-  wanted: readonly LayoutChangeRequest[],
+  wanted: readonly ShardingLayoutChangeRequest[],
 ): Topology | undefined {
-  const earlier = layoutChangeRequestsOf(topology);
+  const earlier = shardingLayoutChangeRequestsOf(topology);
   const all = [...new Map([...earlier, ...wanted].map((request) => [request.db, request])).values()];
   const requests = all.filter(
     (request) => finalClassOf(topology, request) !== placementClassOfDatabase(topology, request.db),
@@ -73,38 +73,38 @@ export function withLayoutChangeRequests(
     ({ db }) => placementClassNamed(base, UNSHARDED_PLACEMENT_CLASS).placements[db] === undefined,
   );
   if (missing !== undefined) throw new TopologyError(`database ${missing.db} cannot be unsharded`);
-  const formatNumber = Math.max(base.formatNumber, MIN_FORMAT_FOR_LAYOUT_CHANGES);
+  const formatNumber = Math.max(base.formatNumber, MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES);
   return withNextEpoch(base, {
     formatNumber,
     allowsCollections: true,
-    labels: labelsWithLayoutState(base, { requests }),
+    labels: labelsWithShardingLayoutChangeState(base, { requests }),
   });
 }
 
 /** Returns the request that is being carried out. The others wait for it. */
-export function activeLayoutChangeRequest(topology: Topology): LayoutChangeRequest | undefined {
-  const requests = layoutChangeRequestsOf(topology);
+export function activeShardingLayoutChangeRequest(topology: Topology): ShardingLayoutChangeRequest | undefined {
+  const requests = shardingLayoutChangeRequestsOf(topology);
   return (
-    requests.find(({ db }) => placementClassOfDatabase(topology, db) === LAYOUT_CHANGE_PLACEMENT_CLASS) ?? requests[0]
+    requests.find(({ db }) => placementClassOfDatabase(topology, db) === SHARDING_LAYOUT_STAGING_CLASS) ?? requests[0]
   );
 }
 
 /** Returns `undefined` if there is nothing to do, or if the change waits for replicas to move or to be rebuilt. */
-export function nextLayoutChangeStep(topology: Topology): LayoutChangeStep | undefined {
-  if (databasesClosedForLayoutChange(topology) !== undefined || pendingLayoutSwitchOf(topology) !== undefined)
+export function nextShardingLayoutChangeStep(topology: Topology): ShardingLayoutChangeStep | undefined {
+  if (databasesClosedForShardingChange(topology) !== undefined || pendingShardingLayoutSwitchOf(topology) !== undefined)
     return undefined;
-  const request = activeLayoutChangeRequest(topology);
+  const request = activeShardingLayoutChangeRequest(topology);
   if (request === undefined) {
-    if (!hasPlacementClassForLayoutChange(topology)) return undefined;
+    if (!hasShardingLayoutStagingClass(topology)) return undefined;
     return { kind: 'edit', next: withNextEpoch(topology, { classes: renumbered(topology).slice(0, -1) }) };
   }
   const { db } = request;
   const [from, to] = [placementClassOfDatabase(topology, db), finalClassOf(topology, request)];
-  if (from === to) return { kind: 'edit', next: withLayoutChangeRequests(topology, []) as Topology };
+  if (from === to) return { kind: 'edit', next: withShardingLayoutChangeRequests(topology, []) as Topology };
   if (maySwitch(topology, { db, to })) return { kind: 'switch', db, to };
-  if (from === LAYOUT_CHANGE_PLACEMENT_CLASS) return aimStaging(topology, db, to);
-  if (hasPlacementClassForLayoutChange(topology)) {
-    const staging = { db, to: LAYOUT_CHANGE_PLACEMENT_CLASS };
+  if (from === SHARDING_LAYOUT_STAGING_CLASS) return aimStaging(topology, db, to);
+  if (hasShardingLayoutStagingClass(topology)) {
+    const staging = { db, to: SHARDING_LAYOUT_STAGING_CLASS };
     return maySwitch(topology, staging) ? { kind: 'switch', ...staging } : aimStaging(topology, db, from);
   }
   const targets = homesOf(topology, to, db);
@@ -113,13 +113,13 @@ export function nextLayoutChangeStep(topology: Topology): LayoutChangeStep | und
 }
 
 /** Returns the next topology, with an empty staging class on the database's current replicas. */
-export function withPlacementClassForLayoutChange(topology: Topology, db: number): Topology {
+export function withShardingLayoutStagingClass(topology: Topology, db: number): Topology {
   const from = placementClassOfDatabase(topology, db);
   const { replicaCount, replicaCountByDc } = placementClassNamed(topology, from);
   const number = nextPlacementNumber(topology);
   const placements = placementsOf(topology, from, db).map(({ replicas }) => ({ number, replicas }));
   const staging = {
-    name: LAYOUT_CHANGE_PLACEMENT_CLASS,
+    name: SHARDING_LAYOUT_STAGING_CLASS,
     replicaCount,
     replicaCountByDc,
     placements,
@@ -129,54 +129,60 @@ export function withPlacementClassForLayoutChange(topology: Topology, db: number
 }
 
 /** Returns the next topology, which pauses the database. */
-export function beginLayoutSwitch(topology: Topology, { db, to }: LayoutSwitch): Topology {
+export function beginShardingLayoutSwitch(topology: Topology, { db, to }: ShardingLayoutSwitch): Topology {
   return withNextEpoch(topology, {
-    labels: labelsWithLayoutState(topology, { attempt: { epoch: topology.epoch + 1, db, to } }),
+    labels: labelsWithShardingLayoutChangeState(topology, { attempt: { epoch: topology.epoch + 1, db, to } }),
   });
 }
 
 /** Returns the next topology, in which the database continues under its old layout. */
-export function abortLayoutSwitch(topology: Topology): Topology {
-  return withNextEpoch(topology, { labels: labelsWithLayoutState(topology, { attempt: undefined }) });
+export function abortShardingLayoutSwitch(topology: Topology): Topology {
+  return withNextEpoch(topology, { labels: labelsWithShardingLayoutChangeState(topology, { attempt: undefined }) });
 }
 
 /** Returns the next topology, which completes the running attempt. */
-export function completeLayoutSwitch(topology: Topology): Topology {
-  const attempt = pendingLayoutSwitchOf(topology);
+export function completeShardingLayoutSwitch(topology: Topology): Topology {
+  const attempt = pendingShardingLayoutSwitchOf(topology);
   assert(attempt?.epoch === topology.epoch, 'a switch directly follows the start of its attempt');
   assert(maySwitch(topology, attempt), 'a switch moves no record');
   const { db, to } = attempt;
-  const isLast = to !== LAYOUT_CHANGE_PLACEMENT_CLASS;
-  const requests = layoutChangeRequestsOf(topology).filter((request) => request.db !== db || !isLast);
+  const isLast = to !== SHARDING_LAYOUT_STAGING_CLASS;
+  const requests = shardingLayoutChangeRequestsOf(topology).filter((request) => request.db !== db || !isLast);
   return withNextEpoch(topology, {
     buckets: topology.buckets.map((bucket) => (bucket.db === db ? { ...bucket, placementClass: to } : bucket)),
-    classes: renumbered(topology).filter(({ name }) => name !== LAYOUT_CHANGE_PLACEMENT_CLASS || !isLast),
-    labels: labelsWithLayoutState(topology, { requests, attempt: undefined, lastSwitch: attempt }),
+    classes: renumbered(topology).filter(({ name }) => name !== SHARDING_LAYOUT_STAGING_CLASS || !isLast),
+    labels: labelsWithShardingLayoutChangeState(topology, { requests, attempt: undefined, lastSwitch: attempt }),
   });
 }
 
-export function layoutChangeProgressOf(topology: Topology, request: LayoutChangeRequest): LayoutChangeProgress {
+export function shardingLayoutChangeProgressOf(
+  topology: Topology,
+  request: ShardingLayoutChangeRequest,
+): ShardingLayoutChangeProgress {
   const matches = matchesOf(topology, { db: request.db, to: finalClassOf(topology, request) });
   return { placed: matches.filter(Boolean).length, partitions: matches.length };
 }
 
 /** Whether the database can change its layout without copying anything. */
-export function canChangeLayoutWithoutCopying(topology: Topology, request: LayoutChangeRequest): boolean {
+export function canChangeShardingLayoutWithoutCopying(
+  topology: Topology,
+  request: ShardingLayoutChangeRequest,
+): boolean {
   return maySwitch(topology, { db: request.db, to: finalClassOf(topology, request) });
 }
 
-function finalClassOf(topology: Topology, { db, layout }: LayoutChangeRequest): string {
+function finalClassOf(topology: Topology, { db, layout }: ShardingLayoutChangeRequest): string {
   const now = placementClassOfDatabase(topology, db);
-  if (now !== LAYOUT_CHANGE_PLACEMENT_CLASS && databaseLayoutOf(topology, db) === layout) return now;
+  if (now !== SHARDING_LAYOUT_STAGING_CLASS && shardingLayoutOf(topology, db) === layout) return now;
   return layout === 'unsharded' ? UNSHARDED_PLACEMENT_CLASS : (topology.classes[0]?.name ?? '');
 }
 
-function maySwitch(topology: Topology, change: LayoutSwitch): boolean {
+function maySwitch(topology: Topology, change: ShardingLayoutSwitch): boolean {
   return matchesOf(topology, change).every(Boolean);
 }
 
 /** For each hash range, whether the old and the new partition have the same complete replicas. */
-function matchesOf(topology: Topology, { db, to }: LayoutSwitch): boolean[] {
+function matchesOf(topology: Topology, { db, to }: ShardingLayoutSwitch): boolean[] {
   const targets = placementsOf(topology, to, db);
   const actorsOf = ({ replicas }: PartitionPlacement): number[] => replicas.map(({ actor }) => actor);
   return placementsOf(topology, placementClassOfDatabase(topology, db), db).map((source, index) => {
@@ -186,12 +192,12 @@ function matchesOf(topology: Topology, { db, to }: LayoutSwitch): boolean[] {
 }
 
 /** Makes the staging partitions move to the homes of another class, unless they do already. */
-function aimStaging(topology: Topology, db: number, placementClass: string): LayoutChangeStep | undefined {
+function aimStaging(topology: Topology, db: number, placementClass: string): ShardingLayoutChangeStep | undefined {
   const homes = homesOf(topology, placementClass, db);
-  if (JSON.stringify(homes) === JSON.stringify(placementClassNamed(topology, LAYOUT_CHANGE_PLACEMENT_CLASS).homes))
+  if (JSON.stringify(homes) === JSON.stringify(placementClassNamed(topology, SHARDING_LAYOUT_STAGING_CLASS).homes))
     return undefined;
   const classes = topology.classes.map((placed) =>
-    placed.name === LAYOUT_CHANGE_PLACEMENT_CLASS ? { ...placed, homes } : placed,
+    placed.name === SHARDING_LAYOUT_STAGING_CLASS ? { ...placed, homes } : placed,
   );
   return { kind: 'edit', next: withNextEpoch(topology, { classes }) };
 }
@@ -207,7 +213,7 @@ function homesOf(topology: Topology, placementClass: string, db: number): (reado
 /** Converts a list with one item for each partition of a class into one with an item for each hash range. */
 function byRange<T>(topology: Topology, placementClass: string, db: number, items: readonly T[]): T[] {
   const isWhole = placementClass === UNSHARDED_PLACEMENT_CLASS;
-  return partitionIndexesOfDatabase(topology, LAYOUT_CHANGE_PLACEMENT_CLASS, db).map(
+  return partitionIndexesOfDatabase(topology, SHARDING_LAYOUT_STAGING_CLASS, db).map(
     (index) => items[isWhole ? db : index] as T,
   );
 }

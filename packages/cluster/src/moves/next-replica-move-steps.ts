@@ -23,7 +23,7 @@
  *    leader is active (`fence.ts`).
  */
 import { assert } from '@torc/base/assert';
-import { pendingLayoutSwitchOf, hasPlacementClassForLayoutChange } from '../topology/layout-changes.ts';
+import { pendingShardingLayoutSwitchOf, hasShardingLayoutStagingClass } from '../topology/layout-changes.ts';
 import type { ReplicaEdit } from '../topology/replica-edits.ts';
 import { needsUnanimousVote, type Member, type PartitionPlacement, type Topology } from '../topology/topology.ts';
 import {
@@ -72,7 +72,7 @@ export interface MemberDiskAndReplicaReports {
 }
 
 /** Planted bugs: the simulator can disable these rules to verify that its checkers detect the consequences. */
-export interface PlantedMoveBugs {
+export interface SimulatorPlantedReplicaMoveBugs {
   readonly countsUnfilled?: boolean;
   readonly stepsUnserved?: boolean;
   readonly stepsTwice?: boolean;
@@ -81,7 +81,7 @@ export interface PlantedMoveBugs {
 export interface ReplicaMovePlanningInputs extends MemberAvailability {
   readonly topology: Topology;
   readonly targetPlacement: TargetPlacement;
-  readonly flaws?: PlantedMoveBugs;
+  readonly flaws?: SimulatorPlantedReplicaMoveBugs;
 }
 
 export interface PartitionRef {
@@ -130,7 +130,7 @@ export function nextReplicaMoveSteps(
   reports: MemberDiskAndReplicaReports,
 ): ReplicaEdit[] {
   // Any edit would make the attempt to switch a database's layout fail.
-  if (pendingLayoutSwitchOf(situation.topology) !== undefined) return [];
+  if (pendingShardingLayoutSwitchOf(situation.topology) !== undefined) return [];
   const outlook = moveContextOf(situation);
   const edits: ReplicaEdit[] = [];
   const reported: Reported[] = [];
@@ -178,7 +178,7 @@ function moveContextOf(situation: ReplicaMovePlanningInputs): MoveContext {
     members: new Map(topology.members.map((member) => [member.actor, member])),
     dead,
     away: new Set([...away, ...dead]),
-    steady: open.length > paused.length || hasPlacementClassForLayoutChange(topology) ? new Set(up) : steady,
+    steady: open.length > paused.length || hasShardingLayoutStagingClass(topology) ? new Set(up) : steady,
     isPaused: (actor) => isAllPaused || subjects.has(actor),
   };
 }

@@ -20,7 +20,7 @@ import { planTargetReplicas, withTargetPlacement } from './target-placement.ts';
 import {
   mergeMemberChanges,
   leavingMemberOf,
-  appendToChangeLog,
+  appendToMemberChangeLog,
   unfinishedMemberChanges,
   remainingMovesOf,
 } from './unfinished-member-changes.ts';
@@ -78,14 +78,14 @@ export function startMemberChange(
     .filter((old) => old.node === change.node || (old.state === 'cancelling' && old.replacement === change.node))
     .filter((old) => (leavingMemberOf(topology, old)?.id ?? change.node) === change.node)
     .map((old) =>
-      appendToChangeLog({ ...old, state: 'cancelled' }, origin.wallMs, `superseded by change ${change.id}`),
+      appendToMemberChangeLog({ ...old, state: 'cancelled' }, origin.wallMs, `superseded by change ${change.id}`),
     );
   const listed = { ...next, changes: mergeMemberChanges(next, [...superseded, change]) };
   const { replicas } = remainingMovesOf(listed, change, new Set());
   const sized = { ...change, replicas, bytes: Math.round(replicas * replicaBytes) };
   const line = `${requestText(change)}, asked at ${origin.by}: ${replicas} replicas to copy`;
   return withNextEpoch(listed, {
-    changes: mergeMemberChanges(listed, [appendToChangeLog(sized, origin.wallMs, line)]),
+    changes: mergeMemberChanges(listed, [appendToMemberChangeLog(sized, origin.wallMs, line)]),
   });
 }
 
@@ -110,7 +110,7 @@ export function setMemberChangePaused(
   if (change.state === state) return undefined;
   const line = `${isPaused ? 'paused' : 'resumed'} via ${origin.by}`;
   return withNextEpoch(topology, {
-    changes: mergeMemberChanges(topology, [appendToChangeLog({ ...change, state }, origin.wallMs, line)]),
+    changes: mergeMemberChanges(topology, [appendToMemberChangeLog({ ...change, state }, origin.wallMs, line)]),
   });
 }
 
@@ -147,7 +147,9 @@ export function cancelMemberChange(
   const bytes = Math.round((replicas * change.bytes) / Math.max(change.replicas, 1));
   const line = `cancelled via ${origin.by}: ${replicas} replicas to copy back`;
   return withNextEpoch(next, {
-    changes: mergeMemberChanges(next, [appendToChangeLog({ ...cancelling, replicas, bytes }, origin.wallMs, line)]),
+    changes: mergeMemberChanges(next, [
+      appendToMemberChangeLog({ ...cancelling, replicas, bytes }, origin.wallMs, line),
+    ]),
   });
 }
 

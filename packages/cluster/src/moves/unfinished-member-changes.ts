@@ -86,7 +86,7 @@ export function remainingMovesOf(topology: Topology, change: MemberChange, down:
  * Appends a line to the membership change's log. If the log is full, its second line is dropped; the first line, which
  * records the request, is always kept.
  */
-export function appendToChangeLog(change: MemberChange, wallMs: number, text: string): MemberChange {
+export function appendToMemberChangeLog(change: MemberChange, wallMs: number, text: string): MemberChange {
   const log = [
     ...change.log,
     { wallMs: Math.max(Math.floor(wallMs), 0), text: text.slice(0, TOPOLOGY_LIMITS.changeBytes) },

@@ -27,8 +27,8 @@ export class ReplicaExchangeChainSearch {
   readonly #given: Int32Array;
   /**
    * Caches, for each rack, whether the replica being examined may move into that rack (the result of `mayEnter`).
-   * `#generation` is the cache's generation number, and incrementing it invalidates all entries. `#generationOf[rack]` is
-   * the generation in which that rack's entry was computed.
+   * `#generation` is the cache's generation number, and incrementing it invalidates all entries. `#generationOf[rack]`
+   * is the generation in which that rack's entry was computed.
    */
   readonly #mayEnterCache: Uint8Array;
   readonly #generationOf: Int32Array;

@@ -4,7 +4,7 @@
  */
 import { dataViewOf } from '@torc/base/bytes';
 import type { PackedLogEntries } from './codec/entries.ts';
-import type { PersistedPartitionState, PersistedStreamState } from './persisted-state.ts';
+import type { PersistedPartitionState, PersistedReplicationStreamState } from './persisted-state.ts';
 import type { RequestId, Hint } from './messages.ts';
 import type { LogPosition } from './position.ts';
 import type { Term } from './term.ts';
@@ -20,17 +20,17 @@ export type EncodedRecordChanges = Uint8Array;
  * Encoded writes, given as a byte range of a larger buffer. This avoids allocating an array per log entry on the hot
  * path.
  */
-export interface ChangesByteRange {
+export interface RecordChangesByteRange {
   readonly words: DataView;
   readonly start: number;
   readonly end: number;
 }
 
-export function byteRangeOfChanges(changes: EncodedRecordChanges): ChangesByteRange {
+export function byteRangeOfRecordChanges(changes: EncodedRecordChanges): RecordChangesByteRange {
   return { words: dataViewOf(changes), start: 0, end: changes.length };
 }
 
-export function changesInByteRange({ words, start, end }: ChangesByteRange): EncodedRecordChanges {
+export function recordChangesInByteRange({ words, start, end }: RecordChangesByteRange): EncodedRecordChanges {
   return new Uint8Array(words.buffer, words.byteOffset + start, end - start);
 }
 
@@ -155,7 +155,7 @@ export interface ReplicaStore {
   /** Applies a batch of entries, as `put` does for one. All of their partitions' local replicas must be caught up. */
   putAll(entries: PackedLogEntries, positionIn: (partition: number) => LogPosition): void;
   /** Returns the changes that a command has just made, with complete records in place of any patches. */
-  withoutPatches(changes: ChangesByteRange): ChangesByteRange;
+  withoutPatches(changes: RecordChangesByteRange): RecordChangesByteRange;
   /**
    * Copies the keys of the encoded writes in `changes[start, end)` to `into`, starting at offset `at`. Returns the
    * offset at which the last key would end. If that is beyond the end of `into`, only the keys that fit were copied.
@@ -201,7 +201,7 @@ export interface ReplicaStore {
   /** Deletes the local copy. */
   drop(partition: number): void;
   markPartition(partition: number, mark: PersistedPartitionState): void;
-  markStream(mark: PersistedStreamState): void;
+  markStream(mark: PersistedReplicationStreamState): void;
   keepHint(hint: Hint): void;
   forgetHint(id: RequestId): void;
   /**

@@ -25,7 +25,7 @@ export interface OutgoingMessage {
   readonly isDeferred?: boolean;
 }
 
-export type ReplicationNotice =
+export type ReplicationNoticeToLocalNode =
   /** The append that a command was waiting for is committed. `token` identifies the command. */
   | { readonly type: 'committed'; readonly token: number }
   /** The leader stepped down before the append was committed, so the command's outcome is unknown. */
@@ -59,7 +59,7 @@ const NONE: readonly never[] = [];
 
 export class Outbox {
   #sent: OutgoingMessage[] = [];
-  #notices: ReplicationNotice[] = [];
+  #notices: ReplicationNoticeToLocalNode[] = [];
   readonly #held: Held[] = [];
   readonly #immediateBallots = new Map<number, MutableBallot>();
   readonly #ballotsAfterSync = new Map<number, MutableBallot>();
@@ -137,7 +137,7 @@ export class Outbox {
     }
   }
 
-  notify(notice: ReplicationNotice): void {
+  notify(notice: ReplicationNoticeToLocalNode): void {
     this.#notices.push(notice);
   }
 
@@ -208,7 +208,7 @@ export class Outbox {
     return sent;
   }
 
-  takeNotices(): readonly ReplicationNotice[] {
+  takeNotices(): readonly ReplicationNoticeToLocalNode[] {
     if (this.#notices.length === 0) return NONE;
     const notices = this.#notices;
     this.#notices = [];

@@ -1,5 +1,5 @@
 /** Replication figures for status output and metrics. */
-import type { ProtocolContext } from './protocol-context.ts';
+import type { ReplicationProtocolContext } from './protocol-context.ts';
 
 export interface ReplicationOverview {
   /** Partitions that this node leads and serves. */
@@ -33,7 +33,7 @@ export const EMPTY_REPLICATION_OVERVIEW: ReplicationOverview = {
 export function replicationOverviewOf({
   replicas,
   ownStream,
-}: Pick<ProtocolContext, 'replicas' | 'ownStream'>): ReplicationOverview {
+}: Pick<ReplicationProtocolContext, 'replicas' | 'ownStream'>): ReplicationOverview {
   let [leads, follows, leaderless, replicated] = [0, 0, 0, ownStream.number];
   const [behind, missed] = [new Map<number, number>(), new Map<number, number>()];
   for (const { role } of replicas.values()) {

@@ -15,7 +15,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { childPartitionsOf } from '../ring/doubling.ts';
-import type { ProtocolContext } from './protocol-context.ts';
+import type { ReplicationProtocolContext } from './protocol-context.ts';
 import type { Leader } from './leader/leader.ts';
 import { type ReplicaConfiguration, Replica } from './replica.ts';
 import type { ReplicaMaintenance } from './replica-maintenance.ts';
@@ -23,12 +23,12 @@ import type { ReplicaMaintenance } from './replica-maintenance.ts';
 const NOT_PLACED: ReplicaConfiguration = { number: 0, replicas: [] };
 
 export class PartitionSplit {
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   readonly #leader: Leader;
   readonly #maintenance: ReplicaMaintenance;
   readonly #resigned = new WeakSet<Replica>();
 
-  constructor(context: ProtocolContext, leader: Leader, maintenance: ReplicaMaintenance) {
+  constructor(context: ReplicationProtocolContext, leader: Leader, maintenance: ReplicaMaintenance) {
     this.#context = context;
     this.#leader = leader;
     this.#maintenance = maintenance;

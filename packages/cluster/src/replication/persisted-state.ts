@@ -24,7 +24,7 @@ export function compareReplicationStreamIds(a: ReplicationStreamId, b: Replicati
   return a.boot - b.boot || a.count - b.count;
 }
 
-export interface PersistedStreamState {
+export interface PersistedReplicationStreamState {
   /** The sending node. A node also persists this state for the appends that it sends itself. */
   readonly from: number;
   readonly name: ReplicationStreamId;
@@ -66,7 +66,7 @@ export interface ReplicaDataState {
    * The position in the replication stream that this replica is applying, if any. On a leader, it is the position in
    * the stream that the node itself sends.
    */
-  readonly stream: PersistedStreamState | undefined;
+  readonly stream: PersistedReplicationStreamState | undefined;
 }
 
 export interface PersistedPartitionState {

@@ -10,7 +10,7 @@ import { type PlantedReplicationBugs, plantedReplicationBugsOf } from './planted
 import { TombstonePurgeHorizon } from './tombstone-purge-horizon.ts';
 import { IncomingStream } from './follower/incoming-stream.ts';
 import { REPLICATION_LIMITS } from './codec/limits.ts';
-import { type PersistedStreamState, stateAfterLeavingReplicationStream } from './persisted-state.ts';
+import { type PersistedReplicationStreamState, stateAfterLeavingReplicationStream } from './persisted-state.ts';
 import { Outbox } from './outbox.ts';
 import { AdaptiveTimeout } from './adaptive-timeout.ts';
 import type { ReplicaConfiguration, Replica } from './replica.ts';
@@ -55,7 +55,7 @@ export const LEADER_OPTIONS: LeaderOptions = {
 
 export type RateLimitedWorkKind = 'catch-up' | 'hints';
 
-export interface ProtocolDeps {
+export interface ReplicationProtocolDeps {
   readonly node: number;
   readonly boot: number;
   readonly store: ReplicaStore;
@@ -106,7 +106,7 @@ export interface ProtocolDeps {
  */
 const STREAMS_PER_RESTART = 2 ** 24;
 
-export const ALL_RANGES_DIFFER: RunningReplicaComparison = { differing: 'all' };
+export const COMPARISON_WITH_ALL_RANGES_DIFFERING: RunningReplicaComparison = { differing: 'all' };
 
 const NO_TABLES: SstableTransferHost = {
   suit: () => false,
@@ -121,7 +121,7 @@ function atOnce(_kind: RateLimitedWorkKind, work: () => void): boolean {
   return true;
 }
 
-export class ProtocolContext {
+export class ReplicationProtocolContext {
   readonly node: number;
   /** The node's boot number. It is greater than in any earlier start of the node, even one on another disk. */
   readonly boot: number;
@@ -129,8 +129,8 @@ export class ProtocolContext {
   readonly options: LeaderOptions;
   readonly probe: TestInstrumentationProbe;
   readonly stamp: () => number;
-  readonly onCatchUp: ProtocolDeps['onCatchUp'];
-  readonly onElection: ProtocolDeps['onElection'];
+  readonly onCatchUp: ReplicationProtocolDeps['onCatchUp'];
+  readonly onElection: ReplicationProtocolDeps['onElection'];
   readonly isDamaged: (partition: number) => boolean;
   readonly compare: (partition: number, follower: number) => RunningReplicaComparison;
   readonly pace: (kind: RateLimitedWorkKind, work: () => void) => boolean;
@@ -164,7 +164,7 @@ export class ProtocolContext {
    * committed append. There is a single sequence for all the partitions that this node leads, and for all their
    * followers.
    */
-  readonly ownStream: PersistedStreamState;
+  readonly ownStream: PersistedReplicationStreamState;
   /** The monotonic time at which the host node's current call into the protocol began. */
   nowMs = 0;
   /** Whether any local replica may be without a leader. While this is false, timer ticks skip the election timeouts. */
@@ -186,11 +186,11 @@ export class ProtocolContext {
    */
   readonly streamsBefore: number;
 
-  constructor(deps: ProtocolDeps) {
+  constructor(deps: ReplicationProtocolDeps) {
     const { node, boot, store, options, probe, stamp, nowMs, onCatchUp, isDamaged, compare, restartCount = 0 } = deps;
     const requestLogs = (): RequestLog[] => [...this.replicas.values()].map(({ requests }) => requests);
     this.replyBudget = new SavedReplyMemoryBudget(options.allReplyBytes, options.maxRequestIds, requestLogs);
-    this.compare = compare ?? (() => ALL_RANGES_DIFFER);
+    this.compare = compare ?? (() => COMPARISON_WITH_ALL_RANGES_DIFFERING);
     this.tables = deps.tables ?? NO_TABLES;
     this.pace = deps.pace ?? atOnce;
     this.holdsCommands = deps.holdsCommands ?? (() => false);

@@ -12,20 +12,20 @@
 import type { ReplicaDataStatus } from './persisted-state.ts';
 import { comparePositions, type LogPosition } from './position.ts';
 
-export const RECOVERY_STEPS = ['vote', 'merge', 'discard'] as const;
-export type RecoveryStep = (typeof RECOVERY_STEPS)[number];
+export const PARTITION_RECOVERY_STEPS = ['vote', 'merge', 'discard'] as const;
+export type PartitionRecoveryStep = (typeof PARTITION_RECOVERY_STEPS)[number];
 
-export interface ReplicaStateForRecovery {
+export interface ReplicaStateForPartitionRecovery {
   readonly state: ReplicaDataStatus;
   readonly position: LogPosition;
   /** The copy has a damaged block that has not been discarded yet. */
   readonly hasDamage: boolean;
 }
 
-export interface RecoveryPlan<T> {
+export interface PartitionRecoveryPlan<T> {
   /** The replicas with a complete, undamaged copy. */
   readonly left: readonly T[];
-  readonly step: RecoveryStep;
+  readonly step: PartitionRecoveryStep;
   /** The replicas that must perform `step`. If the step is `discard`, recovery must be planned again afterwards. */
   readonly at: readonly T[];
 }
@@ -33,7 +33,9 @@ export interface RecoveryPlan<T> {
 /**
  * Plans the next step from the reports of all voting replicas. Returns undefined if they can elect a leader unaided.
  */
-export function planRecovery<T extends ReplicaStateForRecovery>(replicas: readonly T[]): RecoveryPlan<T> | undefined {
+export function planPartitionRecovery<T extends ReplicaStateForPartitionRecovery>(
+  replicas: readonly T[],
+): PartitionRecoveryPlan<T> | undefined {
   const majority = (replicas.length >> 1) + 1;
   const electable = replicas.filter(({ state }) => state === 'whole' || state === 'old');
   if (electable.length >= majority) return undefined;

@@ -4,13 +4,13 @@
 import { assert } from '@torc/base/assert';
 import { Backlog } from './backlog.ts';
 import { isCommitted } from './leader/commits.ts';
-import type { ProtocolContext } from './protocol-context.ts';
+import type { ReplicationProtocolContext } from './protocol-context.ts';
 import type { Follower } from './follower/follower.ts';
 import type { Leader } from './leader/leader.ts';
 import { type ReplicaDataStatus, logPositionOf, type LogRangeWithoutPartitionWrites } from './persisted-state.ts';
 import type { DivergedFollowerRepairMode } from './leader/outgoing-stream.ts';
 import { ZERO_POSITION, type LogPosition } from './position.ts';
-import type { RecoveryStep, ReplicaStateForRecovery } from './recovery-plan.ts';
+import type { PartitionRecoveryStep, ReplicaStateForPartitionRecovery } from './recovery-plan.ts';
 import { compareTerms, type Term } from './term.ts';
 
 /**
@@ -20,12 +20,12 @@ import { compareTerms, type Term } from './term.ts';
 const MERGE_AFTER_MS = 2000;
 
 export class ReplicaMaintenance {
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   readonly #leader: Leader;
   readonly #follower: Follower;
   readonly #onCondition: () => void;
 
-  constructor(context: ProtocolContext, leader: Leader, follower: Follower, onCondition: () => void) {
+  constructor(context: ReplicationProtocolContext, leader: Leader, follower: Follower, onCondition: () => void) {
     this.#onCondition = onCondition;
     this.#context = context;
     this.#leader = leader;
@@ -181,7 +181,7 @@ export class ReplicaMaintenance {
     this.#leader.diverged(partition, follower, how);
   }
 
-  reportOf(partition: number): ReplicaStateForRecovery | undefined {
+  reportOf(partition: number): ReplicaStateForPartitionRecovery | undefined {
     const { isDamaged, replicas } = this.#context;
     const replica = replicas.get(partition);
     if (replica === undefined) return undefined;
@@ -192,7 +192,7 @@ export class ReplicaMaintenance {
    * Applies a recovery step (see `recovery-plan.ts`) that an operator has confirmed. Returns false if the step is not
    * valid for the replica's current state.
    */
-  recover(partition: number, step: RecoveryStep): boolean {
+  recover(partition: number, step: PartitionRecoveryStep): boolean {
     const { store, isDamaged, nowMs, replicas } = this.#context;
     const replica = replicas.get(partition);
     if (replica === undefined || isDamaged(partition) !== (step === 'discard')) return false;

@@ -30,7 +30,7 @@ const RESTORED_STATE: Readonly<Record<ReplicaDataStatus, ReplicaDataStatus>> = {
   empty: 'empty',
 };
 
-export function stateAfterRestore({ promised, copy }: PersistedPartitionState): PersistedPartitionState {
+export function partitionStateAfterBackupRestore({ promised, copy }: PersistedPartitionState): PersistedPartitionState {
   // Advance the term's election count to a multiple of `SKIPPED_TERMS`, so that all restored replicas get the same
   // term. Otherwise a replica that starts late could have a higher term and depose the leader.
   const count = (Math.floor(promised.count / SKIPPED_TERMS) + 2) * SKIPPED_TERMS;

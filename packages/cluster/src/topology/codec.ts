@@ -16,7 +16,7 @@ import { TOPOLOGY_LIMITS } from './limits.ts';
 import {
   allowsMembershipChanges,
   usesTopologyVoting,
-  MIN_FORMAT_FOR_LAYOUT_CHANGES,
+  MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES,
   partitionCountOf,
   MIN_FORMAT_FOR_UNSHARDED_DBS,
   type Bucket,
@@ -104,7 +104,7 @@ export function decodeTopology(bytes: Uint8Array): Topology {
 
 function versionOf(topology: Topology): number {
   if (topology.allowsCollections === true)
-    return topology.formatNumber >= MIN_FORMAT_FOR_LAYOUT_CHANGES ? VERSION : COLLECTIONS_VERSION;
+    return topology.formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES ? VERSION : COLLECTIONS_VERSION;
   if (topology.formatNumber >= MIN_FORMAT_FOR_UNSHARDED_DBS) return 4;
   return allowsMembershipChanges(topology) ? 3 : usesTopologyVoting(topology) ? 2 : 1;
 }

@@ -8,13 +8,13 @@ import { withNextEpoch } from './edits.ts';
 import { labelOf, withLabel } from './labels.ts';
 import { type Topology, UNSHARDED_PLACEMENT_CLASS } from './topology.ts';
 
-export const DATABASE_LAYOUTS = ['sharded', 'unsharded'] as const;
-export type ShardingLayout = (typeof DATABASE_LAYOUTS)[number];
+export const SHARDING_LAYOUTS = ['sharded', 'unsharded'] as const;
+export type ShardingLayout = (typeof SHARDING_LAYOUTS)[number];
 
 /** The label that lists the closed databases. Its value is their numbers, `@` and the owner, as in `3 4@1.5123`. */
 const CLOSED = 'databases-closed';
 
-export interface DatabasesClosedForLayoutChange {
+export interface DatabasesClosedForShardingChange {
   readonly databases: readonly number[];
   /** Identifies the layout change that may reopen the databases. */
   readonly owner: string;
@@ -29,7 +29,7 @@ export function unshardedDatabases({ buckets }: Topology): number[] {
   return buckets.filter(({ placementClass }) => placementClass === UNSHARDED_PLACEMENT_CLASS).map(({ db }) => db);
 }
 
-export function databaseLayoutOf(topology: Topology, db: number): ShardingLayout {
+export function shardingLayoutOf(topology: Topology, db: number): ShardingLayout {
   return unshardedDatabases(topology).includes(db) ? 'unsharded' : 'sharded';
 }
 
@@ -37,22 +37,22 @@ export function databaseLayoutOf(topology: Topology, db: number): ShardingLayout
  * Returns the next topology, in which the databases have this layout. No data moves. For `unsharded`, the topology must
  * already have the partitions of unsharded databases (`withUnshardedPlacementClass`).
  */
-export function withDatabaseLayout(topology: Topology, databases: readonly number[], layout: ShardingLayout): Topology {
+export function withShardingLayout(topology: Topology, databases: readonly number[], layout: ShardingLayout): Topology {
   const placementClass = layout === 'unsharded' ? UNSHARDED_PLACEMENT_CLASS : (topology.classes[0]?.name ?? '');
-  const changes = (db: number): boolean => databases.includes(db) && databaseLayoutOf(topology, db) !== layout;
+  const changes = (db: number): boolean => databases.includes(db) && shardingLayoutOf(topology, db) !== layout;
   const buckets = topology.buckets.map((bucket) => (changes(bucket.db) ? { ...bucket, placementClass } : bucket));
   return withNextEpoch(topology, { buckets });
 }
 
-export function databasesClosedForLayoutChange(topology: Topology): DatabasesClosedForLayoutChange | undefined {
+export function databasesClosedForShardingChange(topology: Topology): DatabasesClosedForShardingChange | undefined {
   const [databases, owner = ''] = labelOf(topology, CLOSED)?.split('@') ?? [];
   return databases === undefined ? undefined : { databases: databases.split(' ').map(Number), owner };
 }
 
 /** Returns the next topology, in which exactly the databases of `closure` are closed. */
-export function withDatabasesClosedForLayoutChange(
+export function withDatabasesClosedForShardingChange(
   topology: Topology,
-  closure: DatabasesClosedForLayoutChange | undefined,
+  closure: DatabasesClosedForShardingChange | undefined,
 ): Topology {
   return withLabel(topology, CLOSED, closure && `${closure.databases.join(' ')}@${closure.owner}`);
 }

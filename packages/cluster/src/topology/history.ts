@@ -4,7 +4,7 @@ import { requireValidTopology } from './validation.ts';
 import { labelOf } from './labels.ts';
 import { TOPOLOGY_LIMITS } from './limits.ts';
 import {
-  MIN_FORMAT_FOR_VOTING,
+  MIN_FORMAT_FOR_TOPOLOGY_VOTING,
   usesTopologyVoting,
   memberOf,
   type TopologyHistoryEntry,
@@ -12,16 +12,20 @@ import {
   type Topology,
 } from './topology.ts';
 
-export interface ChangeAuthor extends Pick<TopologyHistoryEntry, 'by' | 'wallMs'> {
+export interface TopologyChangeAuthor extends Pick<TopologyHistoryEntry, 'by' | 'wallMs'> {
   /** Text to put at the start of the history entry, before the description of what changed. */
   readonly reason?: string | undefined;
 }
 
 /**
- * Returns `next` with a history entry on how it differs from `last`. The format is raised to `MIN_FORMAT_FOR_VOTING` if
- * necessary, because older formats have no history.
+ * Returns `next` with a history entry on how it differs from `last`. The format is raised to
+ * `MIN_FORMAT_FOR_TOPOLOGY_VOTING` if necessary, because older formats have no history.
  */
-export function withHistoryEntry(last: Topology, next: Topology, { by, wallMs, reason }: ChangeAuthor): Topology {
+export function withHistoryEntry(
+  last: Topology,
+  next: Topology,
+  { by, wallMs, reason }: TopologyChangeAuthor,
+): Topology {
   const told = [
     ...(reason === undefined ? [] : [reason]),
     ...formatChanges(last, next),
@@ -35,7 +39,11 @@ export function withHistoryEntry(last: Topology, next: Topology, { by, wallMs, r
     told.length > TOPOLOGY_LIMITS.changeBytes ? `${told.slice(0, TOPOLOGY_LIMITS.changeBytes - 3)}...` : told;
   const entry = { epoch: next.epoch, wallMs: Math.max(Math.floor(wallMs), 0), by, text: text || 'no changes' };
   const history = [...(last.history ?? []), entry].slice(-TOPOLOGY_LIMITS.history);
-  return requireValidTopology({ ...next, formatNumber: Math.max(next.formatNumber, MIN_FORMAT_FOR_VOTING), history });
+  return requireValidTopology({
+    ...next,
+    formatNumber: Math.max(next.formatNumber, MIN_FORMAT_FOR_TOPOLOGY_VOTING),
+    history,
+  });
 }
 
 function formatChanges(last: Topology, next: Topology): string[] {

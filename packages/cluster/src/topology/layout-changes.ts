@@ -3,7 +3,7 @@
  * (`docs/internals/databases.md`). A change consists of one or two *switches*. A switch assigns a database to another
  * placement class whose partitions have the same replicas, so it moves no record.
  */
-import { type ShardingLayout, DATABASE_LAYOUTS, databaseLayoutOf } from './database-layout.ts';
+import { type ShardingLayout, SHARDING_LAYOUTS, shardingLayoutOf } from './database-layout.ts';
 import { labelOf } from './labels.ts';
 import { type Label, partitionCountOf, type Topology, TopologyError, UNSHARDED_PLACEMENT_CLASS } from './topology.ts';
 
@@ -11,68 +11,71 @@ import { type Label, partitionCountOf, type Topology, TopologyError, UNSHARDED_P
  * The placement class that holds one database while its replicas move between the two layouts. It exists only
  * meanwhile. Its name sorts last, so that no other partition's number changes when it is added or removed.
  */
-export const LAYOUT_CHANGE_PLACEMENT_CLASS = 'unsharded.staging';
+export const SHARDING_LAYOUT_STAGING_CLASS = 'unsharded.staging';
 
 const REQUESTS = 'layout-requests';
 const ATTEMPT = 'layout-attempt';
 const LAST_SWITCH = 'layout-switched';
 
-export interface LayoutChangeRequest {
+export interface ShardingLayoutChangeRequest {
   readonly db: number;
   readonly layout: ShardingLayout;
 }
 
-export interface LayoutSwitch {
+export interface ShardingLayoutSwitch {
   readonly db: number;
   /** The placement class to which the database is assigned. */
   readonly to: string;
 }
 
-export interface LayoutSwitchAttempt extends LayoutSwitch {
+export interface ShardingLayoutSwitchAttempt extends ShardingLayoutSwitch {
   /** The epoch at which the attempt began, which identifies it. Only the very next epoch may complete it. */
   readonly epoch: number;
 }
 
-export interface LayoutChangeState {
+export interface ShardingLayoutChangeState {
   /** The unfinished changes, in the order in which they are carried out. */
-  readonly requests: readonly LayoutChangeRequest[];
+  readonly requests: readonly ShardingLayoutChangeRequest[];
   /** The running attempt, during which the database is paused. */
-  readonly attempt: LayoutSwitchAttempt | undefined;
+  readonly attempt: ShardingLayoutSwitchAttempt | undefined;
   /** The last attempt that succeeded. */
-  readonly lastSwitch: LayoutSwitchAttempt | undefined;
+  readonly lastSwitch: ShardingLayoutSwitchAttempt | undefined;
 }
 
-export function layoutChangeRequestsOf(topology: Topology): LayoutChangeRequest[] {
+export function shardingLayoutChangeRequestsOf(topology: Topology): ShardingLayoutChangeRequest[] {
   return (labelOf(topology, REQUESTS)?.split(' ') ?? []).map((text) => {
     const [db, layout] = text.split('=');
-    return { db: Number(db), layout: DATABASE_LAYOUTS.find((one) => one === layout) ?? 'sharded' };
+    return { db: Number(db), layout: SHARDING_LAYOUTS.find((one) => one === layout) ?? 'sharded' };
   });
 }
 
-export function pendingLayoutSwitchOf(topology: Topology): LayoutSwitchAttempt | undefined {
+export function pendingShardingLayoutSwitchOf(topology: Topology): ShardingLayoutSwitchAttempt | undefined {
   return parseAttempt(labelOf(topology, ATTEMPT));
 }
 
-export function lastLayoutSwitchOf(topology: Topology): LayoutSwitchAttempt | undefined {
+export function lastShardingLayoutSwitchOf(topology: Topology): ShardingLayoutSwitchAttempt | undefined {
   return parseAttempt(labelOf(topology, LAST_SWITCH));
 }
 
 /** Whether the database is unsharded, and a change to sharded has been requested. */
 export function isShardingRequested(topology: Topology, db: number): boolean {
-  const isWanted = layoutChangeRequestsOf(topology).some((one) => one.db === db && one.layout === 'sharded');
-  return isWanted && databaseLayoutOf(topology, db) === 'unsharded';
+  const isWanted = shardingLayoutChangeRequestsOf(topology).some((one) => one.db === db && one.layout === 'sharded');
+  return isWanted && shardingLayoutOf(topology, db) === 'unsharded';
 }
 
-export function hasPlacementClassForLayoutChange({ classes }: Topology): boolean {
-  return classes.at(-1)?.name === LAYOUT_CHANGE_PLACEMENT_CLASS;
+export function hasShardingLayoutStagingClass({ classes }: Topology): boolean {
+  return classes.at(-1)?.name === SHARDING_LAYOUT_STAGING_CLASS;
 }
 
 /** Returns the topology's labels with these parts of the state replaced. */
-export function labelsWithLayoutState(topology: Topology, change: Partial<LayoutChangeState>): Label[] {
-  const { requests, attempt, lastSwitch }: LayoutChangeState = {
-    requests: layoutChangeRequestsOf(topology),
-    attempt: pendingLayoutSwitchOf(topology),
-    lastSwitch: lastLayoutSwitchOf(topology),
+export function labelsWithShardingLayoutChangeState(
+  topology: Topology,
+  change: Partial<ShardingLayoutChangeState>,
+): Label[] {
+  const { requests, attempt, lastSwitch }: ShardingLayoutChangeState = {
+    requests: shardingLayoutChangeRequestsOf(topology),
+    attempt: pendingShardingLayoutSwitchOf(topology),
+    lastSwitch: lastShardingLayoutSwitchOf(topology),
     ...change,
   };
   const own = [
@@ -96,12 +99,12 @@ export function partitionIndexesOfDatabase(topology: Topology, placementClass: s
   return Array.from({ length: partitionCountOf(topology, placementClass) }, (_, index) => index);
 }
 
-function parseAttempt(text: string | undefined): LayoutSwitchAttempt | undefined {
+function parseAttempt(text: string | undefined): ShardingLayoutSwitchAttempt | undefined {
   if (text === undefined) return undefined;
   const [epoch, db, to = ''] = text.split(' ');
   return { epoch: Number(epoch), db: Number(db), to };
 }
 
-function attemptText(attempt: LayoutSwitchAttempt | undefined): string {
+function attemptText(attempt: ShardingLayoutSwitchAttempt | undefined): string {
   return attempt === undefined ? '' : `${attempt.epoch} ${attempt.db} ${attempt.to}`;
 }

@@ -6,7 +6,7 @@
 export const MEMBER_CHANGE_KINDS = ['add', 'remove', 'replace', 'weight', 'rebalance'] as const;
 export const MEMBER_CHANGE_STATES = ['running', 'paused', 'cancelling', 'done', 'cancelled'] as const;
 
-export interface ChangeLogLine {
+export interface MemberChangeLogLine {
   readonly wallMs: number;
   /**
    * The message of this entry in a membership change's progress log. It may contain only printable ASCII characters.
@@ -43,7 +43,7 @@ export interface MemberChange {
    * The progress log of this membership change. The first line records the request. Once the change has finished, the
    * last line records its end.
    */
-  readonly log: readonly ChangeLogLine[];
+  readonly log: readonly MemberChangeLogLine[];
 }
 
 export function isMemberChangeUnfinished({ state }: MemberChange): boolean {

@@ -40,7 +40,11 @@ export function outOfServiceDcs(topology: Topology): Map<string, DcOutOfServiceS
 }
 
 /** Sets a data centre's status without changing the epoch. `undefined` returns it to service. */
-export function withDcState(topology: Topology, dc: string, state: DcOutOfServiceState | undefined): Topology {
+export function withDcOutOfServiceState(
+  topology: Topology,
+  dc: string,
+  state: DcOutOfServiceState | undefined,
+): Topology {
   const dcs = outOfServiceDcs(topology);
   if (state === undefined) dcs.delete(dc);
   else dcs.set(dc, state);

@@ -14,7 +14,7 @@ export function isShardOnGrowthEnabled(topology: Topology): boolean {
 }
 
 /** Whether only an operator may change the database's layout. */
-export function isLayoutChangeManualOnly(topology: Topology, db: number): boolean {
+export function isShardingLayoutChangeManualOnly(topology: Topology, db: number): boolean {
   return db !== AUTO_SHARDED_DATABASE || !isShardOnGrowthEnabled(topology);
 }
 

@@ -165,7 +165,7 @@ export interface Topology {
   readonly buckets: readonly Bucket[];
   /**
    * Recent topology changes, oldest first. Absent if there are none, or if `formatNumber` is below
-   * `MIN_FORMAT_FOR_VOTING`.
+   * `MIN_FORMAT_FOR_TOPOLOGY_VOTING`.
    */
   readonly history?: readonly TopologyHistoryEntry[];
   /**
@@ -183,10 +183,10 @@ export interface Topology {
  * The first value of `Topology.formatNumber` in which each topology change is agreed by a vote. With lower values, the
  * first voting member decides alone.
  */
-export const MIN_FORMAT_FOR_VOTING = 2;
+export const MIN_FORMAT_FOR_TOPOLOGY_VOTING = 2;
 
 export function usesTopologyVoting({ formatNumber }: Pick<Topology, 'formatNumber'>): boolean {
-  return formatNumber >= MIN_FORMAT_FOR_VOTING;
+  return formatNumber >= MIN_FORMAT_FOR_TOPOLOGY_VOTING;
 }
 
 /**
@@ -203,7 +203,7 @@ export function allowsMembershipChanges({ formatNumber }: Pick<Topology, 'format
 export const MIN_FORMAT_FOR_UNSHARDED_DBS = 5;
 
 /** The first value of `Topology.formatNumber` in which a database with data may change its layout. */
-export const MIN_FORMAT_FOR_LAYOUT_CHANGES = 6;
+export const MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES = 6;
 
 /** Thrown for an invalid topology or edit. Nothing was changed. */
 export class TopologyError extends Error {

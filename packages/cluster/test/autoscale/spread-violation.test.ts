@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { spreadViolationOnRemoval } from '../../src/autoscale/spread-violation.ts';
+import { replicaSpreadViolationOnRemoval } from '../../src/autoscale/spread-violation.ts';
 import { addMember, bootstrap, changeMember, type NewMember } from '../../src/topology/edits.ts';
 import type { Topology } from '../../src/topology/topology.ts';
 
@@ -30,9 +30,9 @@ function ringOf(racks: string): Topology {
 
 test('removing a node is reported as a violation if it would newly put two replicas of a partition in one rack', () => {
   assert.equal(
-    spreadViolationOnRemoval(ringOf('aabc'), 'n3'),
+    replicaSpreadViolationOnRemoval(ringOf('aabc'), 'n3'),
     'class main: 3 replicas of a partition are in only 2 racks',
   );
   for (const racks of ['abcc', 'aaaa', 'aabb'])
-    assert.equal(spreadViolationOnRemoval(ringOf(racks), 'n3'), undefined, racks);
+    assert.equal(replicaSpreadViolationOnRemoval(ringOf(racks), 'n3'), undefined, racks);
 });

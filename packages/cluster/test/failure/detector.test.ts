@@ -4,12 +4,12 @@ import { test } from 'node:test';
 import {
   REPLY_TIMEOUT_MS,
   SILENCE_TIMEOUT_MS,
-  SilenceDetector,
+  PeerSilenceDetector,
   PROCESS_PAUSE_THRESHOLD_MS,
 } from '../../src/failure/detector.ts';
 
 test('a peer that has never sent a message counts as up for the first second', () => {
-  const detector = new SilenceDetector();
+  const detector = new PeerSilenceDetector();
   assert.equal(detector.isDown(2, 5000), false);
   assert.equal(detector.isDown(2, 5000 + SILENCE_TIMEOUT_MS - 1), false);
   assert.equal(detector.isDown(2, 5000 + SILENCE_TIMEOUT_MS), true);
@@ -17,7 +17,7 @@ test('a peer that has never sent a message counts as up for the first second', (
 });
 
 test('any message from a down peer marks it up until it is silent for another second', () => {
-  const detector = new SilenceDetector();
+  const detector = new PeerSilenceDetector();
   assert.equal(detector.isDown(2, 0), false);
   assert.equal(detector.isDown(2, 2000), true);
   detector.recordMessage(2, 2500);
@@ -27,7 +27,7 @@ test('any message from a down peer marks it up until it is silent for another se
 });
 
 test('a refused connection marks a peer down at once, until its next message', () => {
-  const detector = new SilenceDetector();
+  const detector = new PeerSilenceDetector();
   detector.recordMessage(2, 100);
   detector.recordRefusal(2, 110);
   assert.equal(detector.isDown(2, 110), true);
@@ -36,7 +36,7 @@ test('a refused connection marks a peer down at once, until its next message', (
 });
 
 test('a pause of the local process does not count as silence of its peers', () => {
-  const detector = new SilenceDetector();
+  const detector = new PeerSilenceDetector();
   detector.tick(1000);
   detector.recordMessage(2, 1000);
   detector.recordRequest(2, 1000);
@@ -56,7 +56,7 @@ test('a pause of the local process does not count as silence of its peers', () =
 });
 
 test('a silent peer is not marked down until a request to it has timed out', () => {
-  const detector = new SilenceDetector();
+  const detector = new PeerSilenceDetector();
   detector.recordMessage(2, 0);
   assert.equal(detector.isDown(2, 60_000), false);
   detector.recordRequest(2, 60_000);

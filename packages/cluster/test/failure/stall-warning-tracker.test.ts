@@ -7,7 +7,7 @@ import {
   MAX_STALL_WARNING_DURATION_MS,
   MIN_WORK_BYTES_FOR_STALL_WARNING,
 } from '../../src/failure/stall-warning-tracker.ts';
-import { SILENCE_TIMEOUT_MS, SilenceDetector } from '../../src/failure/detector.ts';
+import { SILENCE_TIMEOUT_MS, PeerSilenceDetector } from '../../src/failure/detector.ts';
 
 test('the duration of a stall warning grows with the bytes to process, up to a maximum', () => {
   const sizes = [
@@ -45,7 +45,7 @@ test("a peer's warning that its event loop will stall is accepted after its rest
 });
 
 test('a peer that sent a stall warning gets extra time to reply, but is down at once if it refuses to connect', () => {
-  const detector = new SilenceDetector();
+  const detector = new PeerSilenceDetector();
   for (const peer of [2, 3]) {
     detector.recordMessage(peer, 0);
     detector.recordRequest(peer, 0);

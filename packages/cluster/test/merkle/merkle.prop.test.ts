@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { MerkleDescent, MAX_TREE_NODES_PER_REQUEST } from '../../src/merkle/descent.ts';
+import { MerkleTreeDiffDescent, MAX_TREE_NODES_PER_REQUEST } from '../../src/merkle/descent.ts';
 import { type KeyDigests, keyDifferences } from '../../src/merkle/key-differences.ts';
 import { hashRangesOf, type Digest, digestOf, MerkleTree, ROOT } from '../../src/merkle/tree.ts';
 
@@ -35,7 +35,7 @@ function digest(key: string, value: number): Digest {
 }
 
 function descend(own: MerkleTree, other: MerkleTree): { leaves: number[]; questions: number } {
-  const descent = new MerkleDescent(own);
+  const descent = new MerkleTreeDiffDescent(own);
   let questions = 0;
   for (let nodes = descent.nodesToExpand; nodes.length > 0; nodes = descent.nodesToExpand) {
     assert.ok(nodes.length <= MAX_TREE_NODES_PER_REQUEST);
@@ -90,7 +90,7 @@ test('swapping the records of two keys in the same leaf is detected', () => {
 });
 
 test('a tree comparison terminates even if the other replica keeps sending the same nodes', () => {
-  const descent = new MerkleDescent(new MerkleTree(0));
+  const descent = new MerkleTreeDiffDescent(new MerkleTree(0));
   const always = [ROOT, 8192, 8193].map((node) => ({ node, low: 1, high: 1 }));
   for (let n = 0; n < 3; n += 1) descent.receiveChildren(always);
   assert.deepEqual(descent.nodesToExpand, []);

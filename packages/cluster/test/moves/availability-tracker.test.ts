@@ -1,17 +1,17 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { type MemberAvailability, AvailabilityTracker } from '../../src/moves/availability-tracker.ts';
+import { type MemberAvailability, MemberAvailabilityTracker } from '../../src/moves/availability-tracker.ts';
 
 const MEMBERS = [1, 2, 3, 4, 5];
 
 /**
- * Returns a function that runs a `AvailabilityTracker` for `seconds` with the given members down, by default sampling
- * once per second.
+ * Returns a function that runs a `MemberAvailabilityTracker` for `seconds` with the given members down, by default
+ * sampling once per second.
  */
 function watching(
   spareAfterMs: number,
 ): (seconds: number, down: readonly number[], stepMs?: number) => MemberAvailability {
-  const watch = new AvailabilityTracker(spareAfterMs);
+  const watch = new MemberAvailabilityTracker(spareAfterMs);
   let nowMs = 0;
   return (seconds, down, stepMs = 1000) => {
     const look = (): MemberAvailability => watch.observe(MEMBERS, (actor) => down.includes(actor), (nowMs += stepMs));

@@ -4,14 +4,14 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { planDcChange } from '../../src/moves/dc-requests.ts';
+import { planDcEvacuationFenceOrFailback } from '../../src/moves/dc-requests.ts';
 import { replicaEditsOf } from '../../src/placement/moves.ts';
 import { planReplicas } from '../../src/placement/plan.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import { addMember, bootstrap, changeMember, type NewMember } from '../../src/topology/edits.ts';
 import { changeReplicas } from '../../src/topology/replica-edits.ts';
 import {
-  MIN_FORMAT_FOR_VOTING,
+  MIN_FORMAT_FOR_TOPOLOGY_VOTING,
   needsUnanimousVote,
   type PartitionPlacement,
   type Topology,
@@ -27,7 +27,7 @@ function ringOf(lost: number, left: number): Topology {
   };
   let topology = bootstrap({
     clusterId: 'fence',
-    formatNumber: MIN_FORMAT_FOR_VOTING,
+    formatNumber: MIN_FORMAT_FOR_TOPOLOGY_VOTING,
     partitionBits: 0,
     member: memberAt(1),
     classes: [{ name: 'main', replicaCount: lost + left, replicaCountByDc: [] }],
@@ -48,7 +48,11 @@ test('fencing reports possible data loss exactly when the unreachable replicas f
     for (const left of [1, 2, 3, 4]) {
       for (let answering = 0; answering <= left; answering += 1) {
         const sound = Array.from({ length: answering }, (_, n) => lost + 1 + n);
-        const { topology, atRisk, stranded } = planDcChange(ringOf(lost, left), FENCE, new Set(sound));
+        const { topology, atRisk, stranded } = planDcEvacuationFenceOrFailback(
+          ringOf(lost, left),
+          FENCE,
+          new Set(sound),
+        );
         const hasSilentMajority = 2 * (lost + left - answering) > lost + left;
         assert.deepEqual([atRisk, stranded], answering === 0 ? [0, 1] : [Number(hasSilentMajority), 0]);
         if (answering === 0) continue;
@@ -61,20 +65,20 @@ test('fencing reports possible data loss exactly when the unreachable replicas f
 
 test('fencing off a data centre reports possible data loss if a surviving replica is still rebuilding', () => {
   const ring = changeReplicas(ringOf(2, 2), [{ ...AT, kind: 'rebuilding', actor: 4 }]);
-  const { topology, atRisk } = planDcChange(ring, FENCE, new Set([3, 4]));
+  const { topology, atRisk } = planDcEvacuationFenceOrFailback(ring, FENCE, new Set([3, 4]));
   assert.deepEqual([atRisk, placementOf(topology).replicas.length], [1, 1]);
 });
 
 test('fencing a data centre during a replica move warns of data loss if only half of the replicas survive', () => {
   const ring = changeReplicas(ringOf(2, 3), [{ ...AT, kind: 'drop', from: 5 }]);
-  assert.equal(planDcChange(ring, FENCE, new Set([3, 4, 5])).atRisk, 1);
+  assert.equal(planDcEvacuationFenceOrFailback(ring, FENCE, new Set([3, 4, 5])).atRisk, 1);
 });
 
 test('fencing a data centre again warns of data loss if another replica failed before a leader was elected', () => {
-  const { topology } = planDcChange(ringOf(3, 3), FENCE, new Set([4, 5, 6]));
-  assert.equal(planDcChange(topology, FENCE, new Set([4, 5, 6])).changed, 0);
-  assert.equal(planDcChange(topology, FENCE, new Set([4, 5])).atRisk, 1);
+  const { topology } = planDcEvacuationFenceOrFailback(ringOf(3, 3), FENCE, new Set([4, 5, 6]));
+  assert.equal(planDcEvacuationFenceOrFailback(topology, FENCE, new Set([4, 5, 6])).changed, 0);
+  assert.equal(planDcEvacuationFenceOrFailback(topology, FENCE, new Set([4, 5])).atRisk, 1);
   const elected = changeReplicas(topology, [{ ...AT, kind: 'elected' }]);
   assert.equal(needsUnanimousVote(placementOf(elected)), false);
-  assert.equal(planDcChange(elected, FENCE, new Set([4, 5])).changed, 0);
+  assert.equal(planDcEvacuationFenceOrFailback(elected, FENCE, new Set([4, 5])).changed, 0);
 });

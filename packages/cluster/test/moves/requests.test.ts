@@ -7,9 +7,9 @@ import { crc32c } from '@torc/base/crc32c';
 import { CodecError } from '@torc/base/errors';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { SimRandom } from '@torc/sim/random';
-import { nextChangeCompletionStep } from '../../src/moves/change-completion.ts';
+import { nextMemberChangeCompletionStep } from '../../src/moves/change-completion.ts';
 import { planMemberChange, type DiskUsage } from '../../src/moves/change-plan.ts';
-import { planDcChange, startDcChange } from '../../src/moves/dc-requests.ts';
+import { planDcEvacuationFenceOrFailback, startDcEvacuationFenceOrFailback } from '../../src/moves/dc-requests.ts';
 import { targetPlacementOf } from '../../src/moves/target-placement.ts';
 import { nextReplicaMoveSteps } from '../../src/moves/next-replica-move-steps.ts';
 import { leavingMemberOf, unfinishedMemberChanges } from '../../src/moves/unfinished-member-changes.ts';
@@ -72,7 +72,7 @@ function stepped(topology: Topology): { next: Topology | undefined; adds: number
   const next =
     edits.length > 0
       ? changeReplicas(topology, edits)
-      : nextChangeCompletionStep(topology, { down, up, drained, wallMs: 1 });
+      : nextMemberChangeCompletionStep(topology, { down, up, drained, wallMs: 1 });
   return { next, adds: edits.filter(({ kind }) => kind === 'add').length };
 }
 
@@ -220,8 +220,8 @@ test('a leaving member is removed only once it reports its hints delivered, and 
   const first = startMemberChange(ringOf(4), { kind: 'weight', node: 'n4', weight: 0 }, ASKER);
   const leaving = startMemberChange(settled(first).topology, { kind: 'remove', node: 'n4' }, ASKER);
   const facts = { down: new Set<number>(), up: new Set([1, 2, 3, 4]), wallMs: 0 };
-  assert.equal(nextChangeCompletionStep(leaving, { ...facts, drained: new Map([[4, 1]]) }), undefined);
-  assert.equal(nextChangeCompletionStep(leaving, { ...facts, drained: new Map([[4, 2]]) })?.members.length, 3);
+  assert.equal(nextMemberChangeCompletionStep(leaving, { ...facts, drained: new Map([[4, 1]]) }), undefined);
+  assert.equal(nextMemberChangeCompletionStep(leaving, { ...facts, drained: new Map([[4, 2]]) })?.members.length, 3);
 });
 
 test('voters are spread over data centres, and a member that is down gets no vote', () => {
@@ -285,6 +285,10 @@ test('removing a node or data centre moves only the replicas on it, and a node r
     /up to 10 others: after your last membership change, torc rebalance reduces that to [4-8],/,
   );
   const request = { action: 'evacuate', dc: 'd3' } as const;
-  const change = planDcChange(topology, request, new Set(topology.members.map(({ actor }) => actor)));
-  assert.equal(startDcChange(change, request, ASKER, 0).changes?.at(-1)?.replicas, share);
+  const change = planDcEvacuationFenceOrFailback(
+    topology,
+    request,
+    new Set(topology.members.map(({ actor }) => actor)),
+  );
+  assert.equal(startDcEvacuationFenceOrFailback(change, request, ASKER, 0).changes?.at(-1)?.replicas, share);
 });

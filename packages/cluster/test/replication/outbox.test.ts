@@ -1,7 +1,7 @@
 /** Tests how a stream assembles appends, and the acknowledgements that are piggybacked on them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { byteRangeOfChanges } from '../../src/replication/changes.ts';
+import { byteRangeOfRecordChanges } from '../../src/replication/changes.ts';
 import { unpackEntries } from '../../src/replication/codec/entries.ts';
 import { type Ack, type Append, NODE_STOPPING_FLAG } from '../../src/replication/messages.ts';
 import { Outbox, piggybackedAckToAckMessage as receiptAck } from '../../src/replication/outbox.ts';
@@ -55,7 +55,7 @@ test("a leader that steps down drops its partition's unsent entries, and leaves 
   const stream = new OutgoingStreams().open(2, STREAM);
   const entries = [1, 2, 1, 3].map((partition, n) => ({ partition, changes: new Uint8Array(90 * n + 1).fill(n) }));
   const appends = [9, 1].map((left) => {
-    for (const { partition, changes } of entries) stream.addEntry(partition, byteRangeOfChanges(changes));
+    for (const { partition, changes } of entries) stream.addEntry(partition, byteRangeOfRecordChanges(changes));
     stream.leave(left);
     return stream.append(HEAD) as Append;
   });

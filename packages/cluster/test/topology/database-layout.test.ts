@@ -7,26 +7,26 @@ import { test } from 'node:test';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { planMemberChange } from '../../src/moves/change-plan.ts';
 import {
-  beginLayoutSwitch,
-  withLayoutChangeRequests,
-  withPlacementClassForLayoutChange,
-  completeLayoutSwitch,
+  beginShardingLayoutSwitch,
+  withShardingLayoutChangeRequests,
+  withShardingLayoutStagingClass,
+  completeShardingLayoutSwitch,
 } from '../../src/moves/layout-steps.ts';
 import { withUnshardedPlacementClass } from '../../src/moves/unsharded-class.ts';
 import { hashRangeIdOf, partitionOfHashRange, childPartitionsOf } from '../../src/ring/doubling.ts';
 import { firstPartitionOfPlacementClass } from '../../src/ring/partition-number.ts';
 import { decodeTopology, encodeTopology } from '../../src/topology/codec.ts';
 import {
-  databasesClosedForLayoutChange,
+  databasesClosedForShardingChange,
   unshardedDatabases,
-  withDatabasesClosedForLayoutChange,
-  withDatabaseLayout,
+  withDatabasesClosedForShardingChange,
+  withShardingLayout,
 } from '../../src/topology/database-layout.ts';
 import { doublePartitions, withNextEpoch } from '../../src/topology/edits.ts';
 import {
-  lastLayoutSwitchOf,
-  layoutChangeRequestsOf,
-  LAYOUT_CHANGE_PLACEMENT_CLASS,
+  lastShardingLayoutSwitchOf,
+  shardingLayoutChangeRequestsOf,
+  SHARDING_LAYOUT_STAGING_CLASS,
 } from '../../src/topology/layout-changes.ts';
 import { placementClassNamed, type Topology, UNSHARDED_PLACEMENT_CLASS } from '../../src/topology/topology.ts';
 
@@ -49,7 +49,7 @@ function shardedRing(members: number): Topology {
 }
 
 function ringOf(members: number): Topology {
-  return withDatabaseLayout(withUnshardedPlacementClass(shardedRing(members)), [1, 2], 'unsharded');
+  return withShardingLayout(withUnshardedPlacementClass(shardedRing(members)), [1, 2], 'unsharded');
 }
 
 test('unsharded databases are spread evenly over the members, and do not affect where sharded ones are placed', () => {
@@ -70,11 +70,11 @@ test('a version 4 topology is decoded from and encoded to the bytes of its fixtu
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-4', import.meta.url)));
   const read = decodeTopology(bytes);
   assert.deepEqual(
-    [bytes[8], unshardedDatabases(read), databasesClosedForLayoutChange(read)],
+    [bytes[8], unshardedDatabases(read), databasesClosedForShardingChange(read)],
     [4, [1, 2], { databases: [0, 2], owner: 'a' }],
   );
   assert.deepEqual(
-    encodeTopology(withDatabasesClosedForLayoutChange(ringOf(4), { databases: [0, 2], owner: 'a' })),
+    encodeTopology(withDatabasesClosedForShardingChange(ringOf(4), { databases: [0, 2], owner: 'a' })),
     bytes,
   );
 });
@@ -93,15 +93,23 @@ for (const [fixture, formatNumber, before] of [
 }
 
 test('a version 6 topology in the middle of sharding a database decodes from and encodes to its fixture', () => {
-  const requested = withLayoutChangeRequests(ringOf(4), [{ db: 1, layout: 'sharded' }]) as Topology;
-  const staged = completeLayoutSwitch(
-    beginLayoutSwitch(withPlacementClassForLayoutChange(requested, 1), { db: 1, to: LAYOUT_CHANGE_PLACEMENT_CLASS }),
+  const requested = withShardingLayoutChangeRequests(ringOf(4), [{ db: 1, layout: 'sharded' }]) as Topology;
+  const staged = completeShardingLayoutSwitch(
+    beginShardingLayoutSwitch(withShardingLayoutStagingClass(requested, 1), {
+      db: 1,
+      to: SHARDING_LAYOUT_STAGING_CLASS,
+    }),
   );
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-6', import.meta.url)));
   const read = decodeTopology(bytes);
   assert.deepEqual(
-    [bytes[8], read.buckets[1]?.placementClass, layoutChangeRequestsOf(read), lastLayoutSwitchOf(read)?.db],
-    [6, LAYOUT_CHANGE_PLACEMENT_CLASS, [{ db: 1, layout: 'sharded' }], 1],
+    [
+      bytes[8],
+      read.buckets[1]?.placementClass,
+      shardingLayoutChangeRequestsOf(read),
+      lastShardingLayoutSwitchOf(read)?.db,
+    ],
+    [6, SHARDING_LAYOUT_STAGING_CLASS, [{ db: 1, layout: 'sharded' }], 1],
   );
   assert.deepEqual(encodeTopology(staged), bytes);
 });

@@ -16,14 +16,14 @@ const KEY_EXPIRY_AT = 8;
 export const HASH_EXPIRY_METADATA_BYTES = 16;
 
 /** Returns the key's own expiry. The hash's head starts at `start`, and its record expires at `recordMs`. */
-export function hashKeyExpiry(head: Uint8Array, start: number, recordMs: number): number {
+export function wholeHashExpiresAtMs(head: Uint8Array, start: number, recordMs: number): number {
   return readU53(head, start + TYPE_METADATA_OFFSET) === 0
     ? recordMs
     : readU53(head, start + TYPE_METADATA_OFFSET + KEY_EXPIRY_AT);
 }
 
 /** Sets the key's own expiry in a copy of a head. Returns the expiry of the record that is to hold this head. */
-export function setHashKeyExpiry(head: Uint8Array, keyMs: number): number {
+export function setWholeHashExpiry(head: Uint8Array, keyMs: number): number {
   const lastFieldMs = readU53(head, TYPE_METADATA_OFFSET);
   if (lastFieldMs !== 0) writeU53(head, TYPE_METADATA_OFFSET + KEY_EXPIRY_AT, keyMs);
   return earlier(keyMs, lastFieldMs);
@@ -33,7 +33,7 @@ export function setHashKeyExpiry(head: Uint8Array, keyMs: number): number {
 export function setLatestFieldExpiry(collection: Collection, lastFieldMs: number, recordMs: number): number {
   const { bytes, start } = collection.head.content();
   if (readU53(bytes, start + TYPE_METADATA_OFFSET) === lastFieldMs) return recordMs;
-  const keyMs = hashKeyExpiry(bytes, start, recordMs);
+  const keyMs = wholeHashExpiresAtMs(bytes, start, recordMs);
   const fields = new Uint8Array(HASH_EXPIRY_METADATA_BYTES);
   writeU53(fields, 0, lastFieldMs);
   if (lastFieldMs !== 0) writeU53(fields, KEY_EXPIRY_AT, keyMs);

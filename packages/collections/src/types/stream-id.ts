@@ -10,14 +10,14 @@ export const ID_BYTES = 16;
 const TWO_32 = 4294967296;
 const MAX_SAFE_HIGH = 0x1fffff;
 
-export function integer64Of(value: bigint): NumberOrBigInt64 {
+export function narrowBigIntToNumberIfSafe(value: bigint): NumberOrBigInt64 {
   const near = Number(value);
   return Number.isSafeInteger(near) ? near : value;
 }
 
 export function addInteger64(a: NumberOrBigInt64, b: NumberOrBigInt64): NumberOrBigInt64 {
   if (typeof a === 'number' && typeof b === 'number' && Number.isSafeInteger(a + b)) return a + b;
-  return integer64Of(BigInt(a) + BigInt(b));
+  return narrowBigIntToNumberIfSafe(BigInt(a) + BigInt(b));
 }
 
 export function readU64(bytes: Uint8Array, at: number): NumberOrBigInt64 {

@@ -6,7 +6,7 @@ import { SimRandom } from '@torc/sim/random';
 import { ByteSpan } from '../../src/pages/span.ts';
 import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '../../src/pages/tree-size-limits.ts';
 import { earliestFieldExpiry, expireFields, Hash, EMPTY_HASH_TEMPLATE } from '../../src/types/hash.ts';
-import { hashKeyExpiry } from '../../src/types/hash-lifetime.ts';
+import { wholeHashExpiresAtMs } from '../../src/types/hash-lifetime.ts';
 import { MemoryStore } from '../memory-store.ts';
 
 const span = (text: string): ByteSpan => ByteSpan.of(latin1Bytes(text));
@@ -60,7 +60,7 @@ for (const [name, sizes, fieldCount] of [
       const lastMs = Math.max(...Array.from(model.values(), ({ expiresAtMs }) => expiresAtMs || KEY_EXPIRY_MS));
       if (model.size > 0) assert.equal(recordMs, lastMs);
       if (recordMs < KEY_EXPIRY_MS) boundedCount += 1;
-      assert.equal(hashKeyExpiry(store.head.bytes, store.head.start, recordMs), KEY_EXPIRY_MS);
+      assert.equal(wholeHashExpiresAtMs(store.head.bytes, store.head.start, recordMs), KEY_EXPIRY_MS);
     }
     assert.ok(boundedCount > 0 && boundedCount < 600);
     store.check();

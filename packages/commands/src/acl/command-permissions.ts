@@ -2,7 +2,7 @@
  * The permissions that one call requires: its databases, its channels, and its keys with the kind of access to each.
  */
 import { argText, type CommandArgs } from '../args.ts';
-import type { ChannelSpec, Command, KeySpec } from '../command.ts';
+import type { PubSubChannelArgsSpec, Command, KeySpec } from '../command.ts';
 import { keyIndexesOfSpec } from '../table/keys.ts';
 import { asciiLowerCase } from './command-catalog.ts';
 import type { RequiredChannelAccess, RequiredKeyAccess, RequiredPermissions } from './rights.ts';
@@ -40,7 +40,7 @@ export class CommandPermissions implements RequiredPermissions {
   }
 }
 
-function channelsOf(spec: ChannelSpec | undefined, args: CommandArgs): readonly RequiredChannelAccess[] {
+function channelsOf(spec: PubSubChannelArgsSpec | undefined, args: CommandArgs): readonly RequiredChannelAccess[] {
   if (spec === undefined || spec.isExempt === true) return NO_CHANNELS;
   const length = spec.last < 0 ? args.count - 1 : Math.min(spec.last, args.count - 1);
   return Array.from({ length }, (_, at) => ({ name: argText(args, at + 1), isPattern: spec.kind === 'pattern' }));

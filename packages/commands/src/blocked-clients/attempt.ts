@@ -5,9 +5,9 @@ import type { Call } from '../call.ts';
 import type { Command, CommandPreparationResult } from '../command.ts';
 import { execute } from '../execute.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { encodeBlockingAttempt, leaderExecutionTimeUsOf } from '../routing/wire-format.ts';
+import { encodeBlockingCommandAttempt, leaderExecutionTimeUsOf } from '../routing/wire-format.ts';
 import { appendBlockingRetryArgs } from '../routing/empty-attempt.ts';
-import { replyFromLeaderOrRebuildIfLost } from '../routing/reply-from-leader-result.ts';
+import { leaderReplyOrRebuiltAfterFailover } from '../routing/reply-from-leader-result.ts';
 import { recordWriteForWaitCommand } from '../routing/send.ts';
 import type { Session } from '../session.ts';
 
@@ -75,11 +75,11 @@ export function tryBlockingCommandAtLeader(
   const { writes } = command;
   // Read at the leader, because a follower may not yet have the entry that woke the client.
   const readLevel = session.readLevel === 'strict' ? 'strict' : 'quorum';
-  const body = encodeBlockingAttempt(args, db, reply.protocol, origin.isWoken);
+  const body = encodeBlockingCommandAttempt(args, db, reply.protocol, origin.isWoken);
   const onEnd = (outcome: RequestOutcome): void => {
     if (writes) recordWriteForWaitCommand(session, rangeId, outcome);
     const tookUs = outcome.outcome === 'answered' ? leaderExecutionTimeUsOf(outcome.reply) : 0;
-    onResult({ reply: replyFromLeaderOrRebuildIfLost(command, { args }, outcome), waitBatch: 0, tookUs });
+    onResult({ reply: leaderReplyOrRebuiltAfterFailover(command, { args }, outcome), waitBatch: 0, tookUs });
   };
   const head = { rangeId, body, writes, level: writes ? session.writeLevel : readLevel } as const;
   leaders.run(new RoutedRequestWithCallback(head, ring.monotonicMs() + ring.options.deadlineMs, onEnd));

@@ -15,7 +15,7 @@ import { argsFromValues, type CommandArgs, copyArgs } from '../args.ts';
 import { awaitedKeys, type BlockingCommand, waitConditionOf } from '../blocking-specs/wait-condition.ts';
 import type { Call } from '../call.ts';
 import { encodeForwardedCommand } from '../routing/wire-format.ts';
-import { isStillBlockedReply, decodeBlockingRetryArgs } from '../routing/empty-attempt.ts';
+import { isCommandStillBlockedReply, decodeBlockingRetryArgs } from '../routing/empty-attempt.ts';
 import { encodeErrorReply } from '../routing/reply-from-leader-result.ts';
 import { isError } from '../routing/reply-parsing.ts';
 import { CROSS_SLOT, routingErrorReply, HashRangeOfKeysFinder } from '../routing/shared-hash-range.ts';
@@ -178,7 +178,7 @@ export class BlockedCall {
     this.#isAttempting = false;
     if (this.#isSettled) return;
     if (result === undefined) part.isDue = true;
-    else if (isStillBlockedReply(result.reply)) {
+    else if (isCommandStillBlockedReply(result.reply)) {
       part.args = decodeBlockingRetryArgs(result.reply) ?? part.args;
       if (this.hasWaited) this.#arm(part);
     } else if (isError(result.reply) || this.#parts.length === 1 || this.command.blocking.readsAllKeys !== true) {

@@ -12,7 +12,7 @@ import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/so
 import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
 import { encodeEntry, encodedEntryBytes } from '@torc/collections/types/stream-entry';
 import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
-import { integer64Of, StreamId } from '@torc/collections/types/stream-id';
+import { narrowBigIntToNumberIfSafe, StreamId } from '@torc/collections/types/stream-id';
 import type { CollectionType, CollectionItemsEvent, EntryId } from '@torc/rdb/events';
 import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -20,7 +20,7 @@ import { newCollection } from '../collection-access.ts';
 import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import { CommandAborted } from '../errors.ts';
 import { MAX_EXPIRY_MS } from '../hashes/field-options.ts';
-import { updateKeyExpiryFromFields } from '../hashes/hash-access.ts';
+import { updateKeyExpiryFromFieldTtls } from '../hashes/hash-access.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
 export const BAD_FORMAT_ERROR = 'ERR Bad data format';
@@ -86,7 +86,7 @@ function hashBuilder(call: Call, hash: Hash): CollectionBuilder {
     finish() {
       requireValid(hasFields);
       if (hash.map.count === 0) return false;
-      updateKeyExpiryFromFields(call, hash);
+      updateKeyExpiryFromFieldTtls(call, hash);
       return true;
     },
   };
@@ -115,14 +115,15 @@ class StreamBuilder implements CollectionBuilder {
         stream.append(idOf(id), encodeEntry(joined, 0, encodedEntryBytes(joined, 0)));
       });
     } else if (event.kind === 'stream-state') {
-      stream.setLast(idOf(event.lastId), integer64Of(BigInt.asUintN(63, event.entriesAdded)));
+      stream.setLast(idOf(event.lastId), narrowBigIntToNumberIfSafe(BigInt.asUintN(63, event.entriesAdded)));
       stream.setMaxDeleted(idOf(event.maxDeletedId));
     } else if (event.kind === 'group') {
       const name = checked(call, event.name);
       requireValid(StreamGroup.find(stream, name) === undefined);
       this.#group = StreamGroup.create(stream, name);
       this.#group.lastDeliveredId = idOf(event.lastDeliveredId);
-      if (event.entriesRead !== undefined) this.#group.entriesRead = integer64Of(BigInt.asUintN(63, event.entriesRead));
+      if (event.entriesRead !== undefined)
+        this.#group.entriesRead = narrowBigIntToNumberIfSafe(BigInt.asUintN(63, event.entriesRead));
       this.#group.save();
     } else if (event.kind === 'consumer') {
       const name = checked(call, event.name);
@@ -134,7 +135,7 @@ class StreamBuilder implements CollectionBuilder {
           id: idOf(id),
           owner,
           deliveredAtMs,
-          deliveries: integer64Of(BigInt.asUintN(63, deliveries)),
+          deliveries: narrowBigIntToNumberIfSafe(BigInt.asUintN(63, deliveries)),
         });
       });
     }
@@ -165,5 +166,5 @@ function requireValid(condition: boolean): true {
 }
 
 function idOf({ ms, sequence }: EntryId): StreamId {
-  return new StreamId(integer64Of(ms), integer64Of(sequence));
+  return new StreamId(narrowBigIntToNumberIfSafe(ms), narrowBigIntToNumberIfSafe(sequence));
 }

@@ -73,11 +73,11 @@ export function notifyHashEditAndDeleteIfEmpty(call: Call, hash: Hash, event: Ke
     if (removeKey(call, 1)) notifyKeyspaceEvent(call, 'del', 1);
     return;
   }
-  updateKeyExpiryFromFields(call, hash);
+  updateKeyExpiryFromFieldTtls(call, hash);
 }
 
 /** Gives the record of an edited hash the expiry that its fields require. The hash must have a live field. */
-export function updateKeyExpiryFromFields(call: Call, hash: Hash): void {
+export function updateKeyExpiryFromFieldTtls(call: Call, hash: Hash): void {
   const expiresAtMs = hash.updateLifetime();
   if (expiresAtMs === hash.recordExpiresAtMs) return;
   const { bytes, start, end } = hash.collection.head.content();

@@ -2,7 +2,7 @@
  * FLUSHDB and FLUSHALL. A standalone node, or the leader of an unsharded database, deletes the keys while other
  * commands wait. In a sharded database they are deleted page by page while other commands run.
  */
-import { stripNothingWrittenFromMessage, Refusal } from '@torc/base/errors';
+import { stripNothingWasWrittenClause, Refusal } from '@torc/base/errors';
 import { MAX_BYTES_WRITTEN_PER_COMMAND } from '@torc/node/store/running-command';
 import type { EngineKey } from '@torc/storage/key';
 import { KEY_WRITE_PERMISSION } from '../acl/user.ts';
@@ -20,7 +20,7 @@ import {
   runAtDatabaseLeader,
   routingKeyForWholeDatabase,
   requireUnshardedDatabase,
-  keysSeenByTransaction,
+  keyListerForCurrentTransaction,
   defineWholeDatabaseHandlers,
 } from './whole-database.ts';
 
@@ -82,7 +82,7 @@ function* flushInTransaction(call: Call): TimeSlicedSteps {
     if (keyspace.pendingBytes - earlierBytes > MAX_BYTES_WRITTEN_PER_COMMAND) throw new CommandAborted(TOO_LARGE);
     return false;
   };
-  yield* keysSeenByTransaction(call).list({ from: 0, maxKeys: Infinity, onExpired: remove }, remove);
+  yield* keyListerForCurrentTransaction(call).list({ from: 0, maxKeys: Infinity, onExpired: remove }, remove);
   reply.ok();
 }
 
@@ -110,7 +110,7 @@ async function flushOnRing(call: Call, ringHost: RingAccess, dbs: readonly numbe
       dbs.slice(at, at + BUCKETS_AT_ONCE).map((db) => flushBucket(call, ringHost, db)),
     );
     const problem = problems.find((one) => one !== undefined);
-    if (problem !== undefined) return renderError(`${stripNothingWrittenFromMessage(problem)}; ${INCOMPLETE}`);
+    if (problem !== undefined) return renderError(`${stripNothingWasWrittenClause(problem)}; ${INCOMPLETE}`);
   }
   return (reply) => reply.ok();
 }

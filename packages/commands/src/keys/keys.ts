@@ -5,13 +5,13 @@ import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call } from '../call.ts';
 import type { ReplyRenderer } from '../render.ts';
-import { ownSlotsKeyFilter } from '../routing/slots-scanned-by-this-node.ts';
+import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { defineAsyncCommandHandlers, forEachAclReadableKey, MAX_RING_POSITION } from './walk.ts';
 import {
   runAtDatabaseLeader,
-  keysSeenByTransaction,
+  keyListerForCurrentTransaction,
   aclReadableKeyFilter,
   defineWholeDatabaseHandlers,
 } from './whole-database.ts';
@@ -35,7 +35,7 @@ const keys: CommandTableRow = {
   }),
   ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
     const matches = new Matches(call.copy(1));
-    yield* keysSeenByTransaction(call).list({ from: 0, maxKeys: Infinity }, ifVisible(call, matches.add));
+    yield* keyListerForCurrentTransaction(call).list({ from: 0, maxKeys: Infinity }, ifVisible(call, matches.add));
     matches.render(call.reply);
   }),
 };
@@ -90,14 +90,14 @@ const dbsize: CommandTableRow = {
   comesAfterAll: true,
   async onRing(call, _ring, ringHost) {
     const { db } = call;
-    const isInScope = ownSlotsKeyFilter(ringHost, db)?.(0) ?? true;
+    const isInScope = keyFilterForSlotsLedByThisNode(ringHost, db)?.(0) ?? true;
     const reply = isInScope ? await runAtDatabaseLeader(call, ringHost, db, 'DBSIZE') : undefined;
     return reply === undefined ? countByScan(call) : (into) => into.raw(reply);
   },
 };
 
 function* countKeys(call: Call): TimeSlicedSteps {
-  call.reply.integer(yield* keysSeenByTransaction(call).count());
+  call.reply.integer(yield* keyListerForCurrentTransaction(call).count());
 }
 
 /** A node's own count would include the partitions that it follows. A scan can also do without a leader. */
@@ -134,8 +134,8 @@ const randomkey: CommandTableRow = {
   ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
     const pick = new RandomPick(call);
     const visit = ifVisible(call, pick.visit);
-    yield* keysSeenByTransaction(call).list({ from: pick.from, maxKeys: Infinity }, visit);
-    if (pick.key === undefined) yield* keysSeenByTransaction(call).list({ from: 0, maxKeys: Infinity }, visit);
+    yield* keyListerForCurrentTransaction(call).list({ from: pick.from, maxKeys: Infinity }, visit);
+    if (pick.key === undefined) yield* keyListerForCurrentTransaction(call).list({ from: 0, maxKeys: Infinity }, visit);
     call.reply.value(pick.key ?? null);
   }),
 };

@@ -10,7 +10,7 @@ import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
 import { defineAsyncCommandHandlers, MAX_RING_POSITION } from './walk.ts';
-import { keysSeenByTransaction, aclReadableKeyFilter, defineWholeDatabaseHandlers } from './whole-database.ts';
+import { keyListerForCurrentTransaction, aclReadableKeyFilter, defineWholeDatabaseHandlers } from './whole-database.ts';
 
 interface ScanOptions {
   readonly cursor: number;
@@ -95,7 +95,7 @@ function* scanInTransaction(call: Call): TimeSlicedSteps {
   if (start === undefined) return page(0, [])(reply);
   const keys: Uint8Array[] = [];
   const range = { from: start.position, afterKey: start.behind, maxKeys: asked.count };
-  const end = yield* keysSeenByTransaction(call).list(range, collector(asked, keys));
+  const end = yield* keyListerForCurrentTransaction(call).list(range, collector(asked, keys));
   page(cursorAfter(server, db, end), keys)(reply);
 }
 

@@ -5,7 +5,7 @@ import type { KeyFilter } from '../acl/rights.ts';
 import type { Call, ServicesForCommands } from '../call.ts';
 import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';
 import type { RingPositionFilter } from '../ring-access.ts';
-import { ownSlotsKeyFilter } from '../routing/slots-scanned-by-this-node.ts';
+import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
 import type { CommandTableRow } from '../table/row.ts';
 
 export const MAX_RING_POSITION = 0xffff_ffff;
@@ -46,7 +46,7 @@ export async function forEachAclReadableKey(
   }
   const take = (keys: readonly Uint8Array[]): boolean =>
     keys.some((key) => (to !== undefined && ringPositionOf(key, 0, key.length) > to) || visit(key, 0, key.length));
-  const isWanted = to === undefined ? ownSlotsKeyFilter(ringHost, db) : undefined;
+  const isWanted = to === undefined ? keyFilterForSlotsLedByThisNode(ringHost, db) : undefined;
   const failed = await scanRingKeys(call, ringHost.ring, { db, from, isWanted, take });
   return failed && renderRejectedRequest(failed);
 }

@@ -52,7 +52,7 @@ export function defineWholeDatabaseHandlers(
 }
 
 /** The keys as the call's transaction or script sees them. The reply will wait until the stored ones are committed. */
-export function keysSeenByTransaction(call: Call): TransactionKeyLister {
+export function keyListerForCurrentTransaction(call: Call): TransactionKeyLister {
   call.waitForAll();
   return new TransactionKeyLister(call.node, call.keyspace, call.db);
 }

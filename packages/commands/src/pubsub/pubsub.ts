@@ -1,7 +1,7 @@
 /** PUBSUB: reports the subscriptions of all reachable nodes, or with `--key-scope node` those of this node. */
 import { latin1Bytes } from '@torc/base/bytes';
 import type { SubscriberCount } from '@torc/node/pubsub/codec';
-import type { TopicQuery } from '@torc/node/pubsub/subscriptions';
+import type { SubscribedTopicFilter } from '@torc/node/pubsub/subscriptions';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -51,7 +51,7 @@ export const pubsub: ContainerCommandRow = {
 
 type Code = Pick<Subcommand, 'run' | 'onRing'>;
 
-function listing(kind: TopicQuery['kind']): Code {
+function listing(kind: SubscribedTopicFilter['kind']): Code {
   return reporting(
     (call) => {
       if (call.args.count > 3) return subcommandSyntaxError(call.args, 'PUBSUB');
@@ -61,7 +61,7 @@ function listing(kind: TopicQuery['kind']): Code {
   );
 }
 
-function counting(kind: TopicQuery['kind']): Code {
+function counting(kind: SubscribedTopicFilter['kind']): Code {
   return reporting(
     ({ args }) => ({ kind, names: Array.from({ length: args.count - 2 }, (_, at) => argText(args, at + 2)) }),
     (totals, { names = [] }) => names.flatMap((name) => [latin1Bytes(name), totals.get(name) ?? 0]),
@@ -70,10 +70,10 @@ function counting(kind: TopicQuery['kind']): Code {
 
 /** Builds a subcommand from its parser, which returns a query or an error reply, and the formatter of its reply. */
 function reporting(
-  parse: (call: Call) => TopicQuery | string,
-  format: (totals: Totals, query: TopicQuery) => ReplyValue,
+  parse: (call: Call) => SubscribedTopicFilter | string,
+  format: (totals: Totals, query: SubscribedTopicFilter) => ReplyValue,
 ): Code {
-  const render = (query: TopicQuery, counts: readonly SubscriberCount[]): ReplyRenderer => {
+  const render = (query: SubscribedTopicFilter, counts: readonly SubscriberCount[]): ReplyRenderer => {
     const totals = new Map<string, number>();
     for (const { name, count } of counts) totals.set(name, (totals.get(name) ?? 0) + count);
     const nameBytes = [...(query.names ?? totals.keys())].reduce((sum, { length }) => sum + length, 0);

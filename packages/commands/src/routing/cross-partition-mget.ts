@@ -13,7 +13,7 @@ import type { Session } from '../session.ts';
 import { encodeForwardedCommand } from './wire-format.ts';
 import { encodeErrorReply, replyFromLeaderResult } from './reply-from-leader-result.ts';
 import { elementByteRanges, isErrorReplyBytes } from './reply-parsing.ts';
-import { sendRequests, type ForwardedRequestSettings } from './send.ts';
+import { sendRequestsToLeaders, type ForwardedRequestSettings } from './send.ts';
 import { encodeRespArray, type PerLeaderCommandPart } from './split.ts';
 
 /**
@@ -69,7 +69,7 @@ export async function readAcrossPartitions(
         body: encodeForwardedCommand(args, db, protocol, picks),
       }));
       const outcomes = await new Promise<readonly RequestOutcome[]>((resolve) =>
-        sendRequests(ringHost.leaders, terms, requests, resolve),
+        sendRequestsToLeaders(ringHost.leaders, terms, requests, resolve),
       );
       for (const [i, outcome] of outcomes.entries()) {
         if (outcome.outcome !== 'answered' || isErrorReplyBytes(outcome.reply))

@@ -15,14 +15,14 @@ function nullBytes(reply: Uint8Array): number {
   return (reply[0] === STAR || reply[0] === DOLLAR) && reply[1] === DASH ? 5 : 0;
 }
 
-export function isStillBlockedReply(reply: Uint8Array): boolean {
+export function isCommandStillBlockedReply(reply: Uint8Array): boolean {
   return nullBytes(reply) > 0;
 }
 
 /** Call in the turn in which an attempt has written its reply, at the start of the reply buffer. */
 export function appendBlockingRetryArgs(call: Call, { blocking }: Command): void {
   const { reply } = call;
-  if (blocking?.resolve === undefined || call.origin.isWoken || !isStillBlockedReply(reply.bytes)) return;
+  if (blocking?.resolve === undefined || call.origin.isWoken || !isCommandStillBlockedReply(reply.bytes)) return;
   const words = call.node.withLoaded(() => blocking.resolve?.(call));
   if (words !== undefined) reply.raw(encodeForwardedCommand(argsFromValues(words), call.db, reply.protocol));
 }

@@ -27,7 +27,7 @@ import {
 } from './wire-format.ts';
 import { consistencyLevelOf } from './levels.ts';
 import { CROSS_SLOT, routingErrorReply, HashRangeOfKeysFinder, unroutableError } from './shared-hash-range.ts';
-import { replyFromLeaderOrRebuildIfLost, messagesPublishedOnLeader } from './reply-from-leader-result.ts';
+import { leaderReplyOrRebuiltAfterFailover, messagesPublishedOnLeader } from './reply-from-leader-result.ts';
 import { readAcrossPartitions } from './cross-partition-mget.ts';
 import { fetchKeysAndRunLocally } from './fetched-values.ts';
 import { isError } from './reply-parsing.ts';
@@ -35,7 +35,7 @@ import { recordWriteForWaitCommand, sendCallToLeaders } from './send.ts';
 import { joinReplies, type PerLeaderCommandPart, splitByPartition } from './split.ts';
 
 /** Returns the error reply that redirects the client to another node, or `undefined` to forward the command. */
-export type RedirectErrorCallback = (command: Command) => string | undefined;
+export type ClientRedirectReplyCallback = (command: Command) => string | undefined;
 
 /** A command that runs on a single leader. Its arguments are kept encoded, and decoded only on demand. */
 class ForwardedCall extends RoutedRequest implements CallArgsAndSession {
@@ -65,7 +65,7 @@ class ForwardedCall extends RoutedRequest implements CallArgsAndSession {
     if (outcome.outcome === 'answered' && command.onLeaderReply === undefined && !hasPubSubMessages(outcome.reply)) {
       this.#sink.settle(replyBytesOfLeaderResult(outcome.reply), leaderExecutionTimeUsOf(outcome.reply), this);
     } else
-      settleWith(this.#call, command, this, this.#sink, replyFromLeaderOrRebuildIfLost(command, this, outcome), [
+      settleWith(this.#call, command, this, this.#sink, leaderReplyOrRebuiltAfterFailover(command, this, outcome), [
         outcome,
       ]);
   }
@@ -76,7 +76,7 @@ export function forward(
   ringHost: RingAccess,
   command: Command,
   sink: ReplySink,
-  redirect?: RedirectErrorCallback,
+  redirect?: ClientRedirectReplyCallback,
 ): void {
   const rangeId = command.forward === undefined ? rangeIdOfOnlyKey(call, ringHost, command) : undefined;
   if (rangeId === undefined) forwardSeveral(call, ringHost, command, sink, redirect);
@@ -122,7 +122,7 @@ function forwardWhole(
   command: Command,
   rangeId: number,
   sink: ReplySink,
-  redirect: RedirectErrorCallback | undefined,
+  redirect: ClientRedirectReplyCallback | undefined,
 ): void {
   const moved = redirect?.(command);
   if (moved !== undefined) return sink.settle(renderError(moved), 0, copyCallArgsWithSession(call));
@@ -137,7 +137,7 @@ function forwardSeveral(
   ringHost: RingAccess,
   command: Command,
   sink: ReplySink,
-  redirect: RedirectErrorCallback | undefined,
+  redirect: ClientRedirectReplyCallback | undefined,
 ): void {
   try {
     if (command.forward !== undefined) return command.forward(call, ringHost, { command, sink, redirect });
@@ -185,7 +185,7 @@ function forwardParts(
     const replies = outcomes.map((outcome, i) =>
       outcome.outcome === 'answered'
         ? replyBytesOfLeaderResult(outcome.reply).view()
-        : replyFromLeaderOrRebuildIfLost(command, { args: decodeArgs(requests[i]?.body as Uint8Array) }, outcome),
+        : leaderReplyOrRebuiltAfterFailover(command, { args: decodeArgs(requests[i]?.body as Uint8Array) }, outcome),
     );
     settleWith(call, command, caller, sink, joinReplies(command, caller.args, parts, replies), outcomes);
   });

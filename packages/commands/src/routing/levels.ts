@@ -38,7 +38,7 @@ export function readConsistencyLevelFor(call: Call, position: number): Level {
 export function parseConsistencyOption(call: Call, arg: number, count: number = call.args.count): LevelOrError {
   if (count === arg) return call.session.readLevel;
   return count === arg + 2 && call.isWord(arg, 'level')
-    ? parseSatisfiableConsistencyArg(call, arg + 1)
+    ? parseAchievableConsistencyLevelArg(call, arg + 1)
     : { problem: SYNTAX_ERROR };
 }
 
@@ -53,7 +53,7 @@ export function achievedConsistency(call: Call, arg: number): 'linearizable' | '
 }
 
 /** Like `parseConsistencyLevelArg`, but a standalone node also rejects a level that needs more than one replica. */
-export function parseSatisfiableConsistencyArg(call: Call, arg: number): LevelOrError {
+export function parseAchievableConsistencyLevelArg(call: Call, arg: number): LevelOrError {
   const level = parseConsistencyLevelArg(call, arg);
   const reason = typeof level === 'object' ? undefined : call.node.impossible(level);
   return reason === undefined ? level : { problem: `LEVEL ${reason}` };

@@ -11,7 +11,7 @@ import { pubSubMessagesOf, replyBytesOfLeaderResult } from './wire-format.ts';
 const LOST = 'UNKNOWN the command was applied exactly once, but its reply was lost in a failover';
 
 /** Like `replyFromLeaderResult`, but reconstructs a reply that was lost in a failover, if the command allows it. */
-export function replyFromLeaderOrRebuildIfLost(
+export function leaderReplyOrRebuiltAfterFailover(
   command: Command,
   call: { readonly args: CommandArgs },
   outcome: RequestOutcome,

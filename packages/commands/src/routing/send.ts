@@ -27,7 +27,7 @@ export function sendCallToLeaders(
 ): void {
   const deadlineMs = call.origin.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
   const terms = { session: call.session, writes: asked.writes, level: consistencyLevelOf(call, asked), deadlineMs };
-  sendRequests(leaders, terms, requests, ended);
+  sendRequestsToLeaders(leaders, terms, requests, ended);
 }
 
 /** The settings of a forwarded command. If the command is split among several leaders, every request uses them. */
@@ -40,7 +40,7 @@ export interface ForwardedRequestSettings extends Pick<RoutedRequestInit, 'write
  * Sends requests to their leaders, and calls `ended` with the outcomes. Unlike `sendCallToLeaders` it does not need the
  * `Call`, which the connection may already have reused for a later command.
  */
-export function sendRequests(
+export function sendRequestsToLeaders(
   leaders: RouterApi,
   { session, writes, level, deadlineMs }: ForwardedRequestSettings,
   requests: readonly HashRangeRequest[],

@@ -13,13 +13,13 @@ export const CROSS_DATABASE_ERROR =
   'CROSSSLOT an unsharded database is stored apart from all others, so one command or transaction cannot use both: keep its keys in one database';
 
 /** Adds the second remedy to an error about keys in different slots. */
-export function appendUnshardHintToError(error: string, db: number): string {
+export function appendUnshardDatabaseAdviceToError(error: string, db: number): string {
   return `${error}, or make this an unsharded database with torc db unshard ${db}`;
 }
 
 /** The error reply for a `HashRangeOfKeysFinder.problem` of a command in this database. */
 export function routingErrorReply(problem: string, db: number): string {
-  return problem === CROSS_SLOT ? appendUnshardHintToError(problem, db) : problem;
+  return problem === CROSS_SLOT ? appendUnshardDatabaseAdviceToError(problem, db) : problem;
 }
 
 /** The error reply for a database that does not exist, or whose layout is changing. */

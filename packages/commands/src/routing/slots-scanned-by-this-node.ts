@@ -99,7 +99,7 @@ export class SlotsScannedByThisNode {
  * Returns a filter for the keys that KEYS, DBSIZE and RANDOMKEY cover, or `undefined` if they cover all keys. With
  * `--key-scope node`, the filter selects the slots for which this node is the master.
  */
-export function ownSlotsKeyFilter(ringHost: RingAccess, db: number): RingPositionFilter | undefined {
+export function keyFilterForSlotsLedByThisNode(ringHost: RingAccess, db: number): RingPositionFilter | undefined {
   if (ringHost.keyScope !== 'node') return undefined;
   const own = slotRangesOf(ringHost, db).filter(({ replicas }) => replicas[0] === ringHost.ring.actor);
   return (position) => own.some(({ from, to }) => slotOf(position) >= from && slotOf(position) <= to);

@@ -6,7 +6,7 @@ import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText } from '@torc/base/bytes';
-import { stripNothingWrittenFromMessage } from '@torc/base/errors';
+import { stripNothingWasWrittenClause } from '@torc/base/errors';
 import { ringPositionOf } from '@torc/base/position';
 import type { RouterApi } from '@torc/node/request';
 import type { CommandArgs } from '../args.ts';
@@ -111,7 +111,7 @@ function failure(
   const [first] = failures;
   assert(first !== undefined, 'one of the parts failed');
   const text = command.writes
-    ? partialFailureText(keyArguments(command, args).length, failures)
+    ? multiKeyPartialFailureError(keyArguments(command, args).length, failures)
     : `${first.code} ${first.text}`;
   return asciiBytes(`-${text.replaceAll(/[\r\n]/g, ' ')}\r\n`);
 }
@@ -122,12 +122,12 @@ interface FailedKey {
   readonly key: Uint8Array;
 }
 
-export function partialFailureText(keys: number, failed: readonly FailedKey[]): string {
+export function multiKeyPartialFailureError(keys: number, failed: readonly FailedKey[]): string {
   // UNKNOWN outranks other errors: a client must not conclude that nothing was written.
   const worst = failed.find(({ code }) => code.startsWith('UNKNOWN')) ?? failed[0];
   const shown = (key: Uint8Array): string => printableText(key, 0, Math.min(key.length, SHOWN_BYTES));
   const named = failed.slice(0, NAMED_KEYS).map(({ key, code }) => `'${shown(key)}' (${code})`);
   const more = failed.length > NAMED_KEYS ? ` and ${failed.length - NAMED_KEYS} more` : '';
   const counts = `${keys - failed.length} of ${keys} keys succeeded; failed or unknown: ${named.join(', ')}${more}`;
-  return `${worst?.code} ${stripNothingWrittenFromMessage(worst?.text ?? '')}; ${counts}`;
+  return `${worst?.code} ${stripNothingWasWrittenClause(worst?.text ?? '')}; ${counts}`;
 }

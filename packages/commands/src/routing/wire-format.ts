@@ -107,7 +107,12 @@ export function encodeForwardedCommand(
 /**
  * Like `encodeForwardedCommand`, for an attempt of a blocking command. See `CallOrigin.isWoken` and `empty-attempt.ts`.
  */
-export function encodeBlockingAttempt(args: CommandArgs, db: number, protocol: 2 | 3, isWoken: boolean): Uint8Array {
+export function encodeBlockingCommandAttempt(
+  args: CommandArgs,
+  db: number,
+  protocol: 2 | 3,
+  isWoken: boolean,
+): Uint8Array {
   const body = encodeForwardedCommand(args, db, protocol);
   body[1] = kindByte(isWoken ? REQUEST_KIND_BLOCKING_RETRY : REQUEST_KIND_BLOCKING_FIRST_TRY, protocol);
   return body;

@@ -5,7 +5,7 @@ import type { CommandTableRow } from '../table/row.ts';
 import { forwardScript } from './forward-script.ts';
 import { runScriptOnMainThread } from './inline-run.ts';
 import type { ScriptCommand } from './invocation.ts';
-import { keysLockedByScript } from './script-key-scope.ts';
+import { keysLockedByScript } from './script-allowed-key-scope.ts';
 import { runInWorker } from './worker-run.ts';
 
 const SYNTAX = { source: 'script', sha: 'sha1', function: 'function' } as const;

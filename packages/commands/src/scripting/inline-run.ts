@@ -2,11 +2,11 @@
  * Runs a script on the main thread, within one event-loop turn. Nearly all scripts end this way. `execute` buffers the
  * script's writes, and drops them if this code throws: for a limit, for a cold block, or to continue in a worker.
  */
-import { LimitError } from '@torc/lua/runtime/errors';
+import { ResourceLimitError } from '@torc/lua/runtime/errors';
 import type { Call } from '../call.ts';
 import { RESTART_AS_LONG_RUNNING_SIGNAL } from '../restart.ts';
 import { runCommand } from '../run-command.ts';
-import { spendEventLoopTurnBudget, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';
+import { spendWorkBudgetOrRestartCommand, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';
 import { scriptInvocationOf, type ResolvedScript, resolveScript, type ScriptCommand } from './invocation.ts';
 import type { ScriptCommandRequest, ScriptHost } from './lua/bridge.ts';
 import { scriptLimitExceededError, ScriptCommandRunner } from './script-command-runner.ts';
@@ -28,7 +28,7 @@ export function runScriptOnMainThread(call: Call, command: ScriptCommand): void 
     allowance.checkSteps(0);
     runResolved(call, resolveScript(call, command), allowance);
   } catch (error) {
-    if (!(error instanceof LimitError)) throw error;
+    if (!(error instanceof ResourceLimitError)) throw error;
     // A worker has a far larger stack, and can tell live memory from garbage.
     throw (error.limit === 'depth' || error.limit === 'memory') && allowance.mayMove
       ? RESTART_AS_LONG_RUNNING_SIGNAL
@@ -73,7 +73,7 @@ class Allowance {
   }
 
   spend(units: number): void {
-    if (this.mayMove) spendEventLoopTurnBudget(this.#call, units);
+    if (this.mayMove) spendWorkBudgetOrRestartCommand(this.#call, units);
   }
 }
 

@@ -15,7 +15,7 @@ import { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { arityFits, subcommandOf } from '../dispatch.ts';
 import { CommandAborted, errorReplyOfException, isNodeRejectingWrites, memberNeedsUpgradeError } from '../errors.ts';
-import { lockConflictingWithWrites, conflictingFlushLock } from '../locked-keys.ts';
+import { keyLockBlockingCommandWrites, conflictingFlushLock } from '../locked-keys.ts';
 import { RESTART_ON_LOCKED_KEY_SIGNAL } from '../restart.ts';
 import { ScriptCrossSlotTracker } from '../routing/multi-slot-use.ts';
 import { isUnshardedDatabase } from '../routing/shared-hash-range.ts';
@@ -23,7 +23,7 @@ import { Session } from '../session.ts';
 import type { ResolvedScript } from './invocation.ts';
 import type { ScriptCommandRequest } from './lua/bridge.ts';
 import { ScriptArgs } from './script-args.ts';
-import { type ScriptKeyScope, scriptKeyScopeOf } from './script-key-scope.ts';
+import { type ScriptAllowedKeyScope, scriptAllowedKeyScopeOf } from './script-allowed-key-scope.ts';
 
 const DENIALS: Readonly<Record<PermissionDenial['reason'], string>> = {
   command: "can't run this command or subcommand",
@@ -53,7 +53,7 @@ export class ScriptCommandRunner {
   /** Holds the reply of the last command. */
   readonly reply: ReplyBuffer;
   readonly #outer: Call;
-  readonly #scope: ScriptKeyScope | undefined;
+  readonly #scope: ScriptAllowedKeyScope | undefined;
   readonly #use: ScriptCrossSlotTracker | undefined;
   readonly #isReadOnly: boolean;
   /** The size of the writes that earlier commands of the script's transaction have buffered. */
@@ -69,7 +69,7 @@ export class ScriptCommandRunner {
     this.reply = call.reply;
     this.#outer = outer;
     this.call = call;
-    this.#scope = scriptKeyScopeOf(outer);
+    this.#scope = scriptAllowedKeyScopeOf(outer);
     this.#use = ScriptCrossSlotTracker.of(outer, script);
     this.#isReadOnly = script.isReadOnly;
     this.#earlierBytes = outer.keyspace.pendingBytes;
@@ -159,7 +159,7 @@ export class ScriptCommandRunner {
     this.#scope?.require(call, command);
     this.#use?.add(call, command);
     const mayWait = call.node.keyLocks.any && this.#outer.transaction?.isRepeatable !== false;
-    if (mayWait && (conflictingFlushLock(call) ?? lockConflictingWithWrites(call, command)) !== undefined)
+    if (mayWait && (conflictingFlushLock(call) ?? keyLockBlockingCommandWrites(call, command)) !== undefined)
       throw RESTART_ON_LOCKED_KEY_SIGNAL;
   }
 }

@@ -3,7 +3,7 @@ import type { ByteSpan } from '@torc/collections/pages/span';
 import type { SetCollection } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { openSourceCollections, replyWithBulkString } from '../collection-access.ts';
+import { openCollectionsOfInputKeys, replyWithBulkString } from '../collection-access.ts';
 import { prependReplyHeader } from '../collection-reads/prepend-reply-header.ts';
 import { readKey, removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
@@ -71,7 +71,7 @@ function* filter(
 }
 
 function lookUpSources(call: Call, first: number, end: number = call.args.count): TimeSlicedSteps<Sources> {
-  return openSourceCollections(first, end, (arg) => lookUpSet(call, arg));
+  return openCollectionsOfInputKeys(first, end, (arg) => lookUpSet(call, arg));
 }
 
 function replyRow({ name, result, complexity, repeats, walk }: Operation): CommandTableRow {

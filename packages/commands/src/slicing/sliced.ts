@@ -42,7 +42,7 @@ export function runTimeSlicedSteps(call: Call, steps: TimeSlicedSteps): void {
 }
 
 /** Counts work of the current run. Throws a `CommandRestartSignal` if the run must not go on in this turn. */
-export function spendEventLoopTurnBudget({ node }: Call, units: number): void {
+export function spendWorkBudgetOrRestartCommand({ node }: Call, units: number): void {
   const verdict = node.workBudget.spend(units);
   if (verdict !== 'within')
     throw verdict === 'long' ? RESTART_AS_LONG_RUNNING_SIGNAL : RESTART_NEXT_EVENT_LOOP_TURN_SIGNAL;
@@ -61,7 +61,7 @@ function runWithinBudget(call: Call, steps: TimeSlicedSteps): void {
     let yields = 0;
     do {
       const { pageLookups } = node;
-      spendEventLoopTurnBudget(call, WORK_UNITS_PER_YIELD + pageLookups - countedPages);
+      spendWorkBudgetOrRestartCommand(call, WORK_UNITS_PER_YIELD + pageLookups - countedPages);
       countedPages = pageLookups;
       yields += 1;
       const isLong =

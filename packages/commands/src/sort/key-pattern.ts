@@ -13,7 +13,7 @@ import { CommandAborted } from '../errors.ts';
 import { hashFromCollection } from '../hashes/hash-access.ts';
 import { countHitOrMiss } from '../key-access.ts';
 import { recordCrossSlotSortPattern } from '../routing/multi-slot-use.ts';
-import { isUnshardedDatabase, appendUnshardHintToError } from '../routing/shared-hash-range.ts';
+import { isUnshardedDatabase, appendUnshardDatabaseAdviceToError } from '../routing/shared-hash-range.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT a BY or GET pattern may name keys of other slots: put the hash tag of the sorted key before its *';
@@ -39,7 +39,8 @@ export class KeyPattern {
     this.#suffix = pattern.slice(star + 1, hasField ? arrow : undefined);
     this.#field = hasField ? ByteSpan.of(latin1Bytes(pattern.slice(arrow + 2))) : undefined;
     if (!staysInSlot(call, this.#prefix)) {
-      if (!isUnshardedDatabase(call, call.db)) throw new CommandAborted(appendUnshardHintToError(OTHER_SLOT, call.db));
+      if (!isUnshardedDatabase(call, call.db))
+        throw new CommandAborted(appendUnshardDatabaseAdviceToError(OTHER_SLOT, call.db));
       recordCrossSlotSortPattern(call, pattern);
     }
     this.#lookup = call.nested(call.args, call.db);

@@ -5,7 +5,7 @@ import type { ByteSpan } from '@torc/collections/pages/span';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { openCollectionOfAnyType, openSourceCollections } from '../collection-access.ts';
+import { openCollectionOfAnyType, openCollectionsOfInputKeys } from '../collection-access.ts';
 import { CommandAborted, WRONG_TYPE } from '../errors.ts';
 import { countHitOrMiss } from '../key-access.ts';
 import { parseCountArg } from '../lists/list-args.ts';
@@ -77,7 +77,7 @@ function lookUpSources(call: Call, firstKey: number, name: string): TimeSlicedSt
   if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
   if (count < 1) throw new CommandAborted(`ERR at least 1 input key is needed for '${name}' command`);
   if (count > call.args.count - firstKey) throw new CommandAborted(SYNTAX_ERROR);
-  return openSourceCollections(firstKey, firstKey + Number(count), (arg) => {
+  return openCollectionsOfInputKeys(firstKey, firstKey + Number(count), (arg) => {
     const collection = openCollectionOfAnyType(call, arg);
     const { live, type } = call.view;
     countHitOrMiss(call, arg, live);

@@ -1,7 +1,7 @@
 /** Parses the IDs and integers of stream commands. An invalid argument aborts the command. */
 import {
   type NumberOrBigInt64,
-  integer64Of,
+  narrowBigIntToNumberIfSafe,
   MAX_ID,
   MAX_U64,
   StreamId,
@@ -31,7 +31,7 @@ export function argEqualsChar({ bytes, starts, ends }: CommandArgs, arg: number,
 
 export function parseLongArg(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): NumberOrBigInt64 {
   const value = parseInt64Arg(args, arg) ?? abortCommand(error);
-  return typeof value === 'number' ? value : integer64Of(value);
+  return typeof value === 'number' ? value : narrowBigIntToNumberIfSafe(value);
 }
 
 /** Like `parseLongArg`, for a count or a time, where the nearest safe integer has the same effect. */
@@ -62,7 +62,7 @@ export function parseIdArg(args: CommandArgs, arg: number): StreamId {
 }
 
 /** Returns the milliseconds of an argument of the form `ms-*`, or `undefined` for any other. */
-export function parseWildcardId(args: CommandArgs, arg: number): NumberOrBigInt64 | undefined {
+export function parseIdWithWildcardSequence(args: CommandArgs, arg: number): NumberOrBigInt64 | undefined {
   const start = args.starts[arg] as number;
   const dash = (args.ends[arg] as number) - 2;
   const isOpen = dash > start && dash + 2 - start <= MAX_ID_CHARS && args.bytes[dash + 1] === 0x2a;
@@ -113,5 +113,5 @@ function parsePart(args: CommandArgs, arg: number, start: number, end: number): 
 /** Accepts long numbers, and like Redis also leading white space and a plus. */
 function parseUnusualPart(text: string): NumberOrBigInt64 | undefined {
   const digits = /^[ \t-\r]*(?:\+|-(?=0+$))?(\d+)$/.exec(text)?.[1];
-  return digits === undefined || BigInt(digits) > MAX_U64 ? undefined : integer64Of(BigInt(digits));
+  return digits === undefined || BigInt(digits) > MAX_U64 ? undefined : narrowBigIntToNumberIfSafe(BigInt(digits));
 }

@@ -13,7 +13,7 @@ import { runTimeSlicedSteps, timeSlicedCommandHandler, type TimeSlicedSteps } fr
 import type { CommandTableRow } from '../table/row.ts';
 import { ENTRY_DELETION_POLICY_SYNTAX } from './references.ts';
 import { NO_SUCH_KEY, openStream } from './stream-access.ts';
-import { abortCommand, parseIdArg, argEqualsChar, parseLongArg, parseWildcardId } from './stream-args.ts';
+import { abortCommand, parseIdArg, argEqualsChar, parseLongArg, parseIdWithWildcardSequence } from './stream-args.ts';
 import { replyId } from './stream-reply.ts';
 import { hasEntryDeletionPolicy, TrimOptions } from './trimming.ts';
 
@@ -42,7 +42,7 @@ const xadd: CommandTableRow = {
       const next = isNoCreate ? arg + 1 : trimming.parse(args, arg);
       if (isNoCreate) mayCreate = false;
       if (next > arg) arg = next;
-      else wanted = parseWildcardId(args, arg) ?? parseIdArg(args, arg);
+      else wanted = parseIdWithWildcardSequence(args, arg) ?? parseIdArg(args, arg);
     }
     trimming.validate(false);
     const first = arg + 1;

@@ -13,7 +13,7 @@ import {
 } from '../key-access.ts';
 import { notifySetAndExpireEvents } from '../pubsub/notify.ts';
 import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
-import { invalidExpiryError, type ExpiryOption, expiryTimeMsIfAmountPositive } from '../values/expiry.ts';
+import { invalidExpiryError, type ExpiryOption, expiryTimeMsIfArgIsPositive } from '../values/expiry.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
 import { BAD_DIGEST, hasWrongDigestLength, hasValueComparisonOption, passesValueComparison } from './comparison.ts';
 import { StringCommandOptions } from './string-command-options.ts';
@@ -123,7 +123,7 @@ const psetex: CommandTableRow = {
 function setExpiring(call: Call, unit: ExpiryOption, name: string): void {
   const amount = call.int64(2);
   if (amount === undefined) return call.reply.error(NOT_AN_INTEGER);
-  const expiresAtMs = expiryTimeMsIfAmountPositive(unit, amount, call.node.wallMs());
+  const expiresAtMs = expiryTimeMsIfArgIsPositive(unit, amount, call.node.wallMs());
   if (expiresAtMs === undefined) return call.reply.error(invalidExpiryError(name));
   setKeyToArgValue(call, 1, 3, expiresAtMs);
   notifySetAndExpireEvents(call, 1, expiresAtMs);

@@ -13,10 +13,10 @@ import type {
   CommandGroup,
   CommandInfo,
   KeySpec,
-  PubSubTraits,
-  RoutingTraits,
+  CommandPubSubTraits,
+  CommandRoutingTraits,
   ArgsPredicate,
-  TransactionTraits,
+  CommandTransactionTraits,
 } from '../command.ts';
 import { wrongArity } from '../errors.ts';
 import { arityOf, helpLines } from './syntax.ts';
@@ -27,10 +27,10 @@ type CallTraits = 'isBlind' | 'isHintable' | 'isSeparable' | 'hasShortReply' | '
 interface Declaration<Server extends ServicesForCommands>
   extends Partial<Omit<CommandInfo, 'name' | 'keySpecs'>>,
     Partial<CommandHandlers<Server>>,
-    Omit<RoutingTraits, CallTraits | 'replyIfChanged' | 'needsFeature'>,
+    Omit<CommandRoutingTraits, CallTraits | 'replyIfChanged' | 'needsFeature'>,
     Partial<Record<CallTraits, boolean | ArgsPredicate>>,
-    TransactionTraits,
-    PubSubTraits,
+    CommandTransactionTraits,
+    CommandPubSubTraits,
     CommandSecurityTraits {
   readonly summary: string;
   /** The command's key specifications. One that gives no positions covers only argument 1. */

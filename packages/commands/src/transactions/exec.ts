@@ -8,12 +8,12 @@ import { Refusal } from '@torc/base/errors';
 import type { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
-import { EXEC_ABORT, errorReplyOfRefusal } from '../errors.ts';
+import { EXEC_ABORT, errorReplyOfRefusedOperation } from '../errors.ts';
 import { holdReplyUntilWriteCommits } from '../key-access.ts';
 import { CommandRestartSignal, RESTART_AS_LONG_RUNNING_SIGNAL } from '../restart.ts';
 import { runCommand, runQueuedCommand } from '../run-command.ts';
 import { isCommandSafeToRerun } from '../scripting/script-command-runner.ts';
-import { MAX_ARGS_BEFORE_TIME_SLICING, spendEventLoopTurnBudget } from '../slicing/sliced.ts';
+import { MAX_ARGS_BEFORE_TIME_SLICING, spendWorkBudgetOrRestartCommand } from '../slicing/sliced.ts';
 import { commandKeys, queuedTransactionCalls } from '../table/keys.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { Transaction } from '../transaction.ts';
@@ -118,7 +118,7 @@ function runAtomically(call: Call, transaction: Transaction<Command>): void {
     if (!(error instanceof Refusal)) throw error;
     outbox.truncate(savepoint);
     call.reply.truncate(call.replyBegin);
-    call.reply.error(EXEC_ABORT + errorReplyOfRefusal(error));
+    call.reply.error(EXEC_ABORT + errorReplyOfRefusedOperation(error));
   } finally {
     outbox.step = 0;
     call.node.workBudget.end();
@@ -137,7 +137,7 @@ function runQueue(outer: Call, transaction: Transaction<Command>): void {
     const { command } = queued;
     if (!beginQueuedCommand(call, queued, step, full)) continue;
     if (command.readsEngine === true && keyspace.applyPending()) outer.waitBatch = node.engine.openBatch;
-    if (call.slicing.mayRunLong) spendEventLoopTurnBudget(call, 1);
+    if (call.slicing.mayRunLong) spendWorkBudgetOrRestartCommand(call, 1);
     if (step < transaction.countedCommands) runCommand(call, command);
     else {
       runQueuedCommand(call, command);

@@ -34,7 +34,7 @@ import {
   CROSS_SLOT,
   canForwardWholeDatabaseCommand,
   mustRunOnPartitionLeaders,
-  appendUnshardHintToError,
+  appendUnshardDatabaseAdviceToError,
 } from '../routing/shared-hash-range.ts';
 import {
   encodeErrorReply,
@@ -132,7 +132,9 @@ class ForwardedExec {
     const { leaders, multiOverSlots } = this.#ringHost;
     const { db } = this.#steps[0]?.call ?? this.#call;
     const refused = renderError(
-      problem === CROSS_SLOT ? `${appendUnshardHintToError(problem, db)}; the transaction was not run` : problem,
+      problem === CROSS_SLOT
+        ? `${appendUnshardDatabaseAdviceToError(problem, db)}; the transaction was not run`
+        : problem,
     );
     const isAllowed = multiOverSlots !== 'refuse' && this.#watched.length === 0;
     const isSeparable = this.#steps.every(({ call, command }) => command.isSeparable(call.args));

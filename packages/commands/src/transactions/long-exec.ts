@@ -3,7 +3,7 @@ import type { Call } from '../call.ts';
 import type { Command, LongRunningCommandContext, LongRunningCommandWork } from '../command.ts';
 import { errorReplyOfException, isNodeRejectingWrites } from '../errors.ts';
 import { replyWithFailure } from '../run-command.ts';
-import { keysLockedByScript } from '../scripting/script-key-scope.ts';
+import { keysLockedByScript } from '../scripting/script-allowed-key-scope.ts';
 import { runInWorker } from '../scripting/worker-run.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { Transaction } from '../transaction.ts';

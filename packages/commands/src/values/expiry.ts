@@ -30,7 +30,7 @@ export function expiryTimeMsOf(option: ExpiryOption, amount: Int64, wallMs: numb
 }
 
 /** Like `expiryTimeMsOf`, but returns `undefined` unless the amount is positive. */
-export function expiryTimeMsIfAmountPositive(option: ExpiryOption, amount: Int64, wallMs: number): number | undefined {
+export function expiryTimeMsIfArgIsPositive(option: ExpiryOption, amount: Int64, wallMs: number): number | undefined {
   return amount <= 0 ? undefined : expiryTimeMsOf(option, amount, wallMs);
 }
 

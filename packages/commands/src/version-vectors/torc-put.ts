@@ -12,9 +12,9 @@ import { argText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { readKey, holdReplyUntilWriteCommits } from '../key-access.ts';
 import { notifyIfNewKey, notifySetAndExpireEvents, isNewKeyEventEnabled } from '../pubsub/notify.ts';
-import { achievedConsistency, parseSatisfiableConsistencyArg } from '../routing/levels.ts';
+import { achievedConsistency, parseAchievableConsistencyLevelArg } from '../routing/levels.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { expiryOption, expiryTimeMsIfAmountPositive } from '../values/expiry.ts';
+import { expiryOption, expiryTimeMsIfArgIsPositive } from '../values/expiry.ts';
 import { versionDotText, nodeIdsToMemberNames, localVersionsOfKey } from './records.ts';
 
 const CONTEXT_AHEAD = `ERR the context is ahead of this node's clock by more than ${MAX_CLOCK_SKEW_MS / 1000} s: pass the context that TORC.GET returned, and check the clocks`;
@@ -96,14 +96,14 @@ function readOption(call: Call, arg: number): Option {
     return { id };
   }
   if (call.isWord(arg, 'level')) {
-    const level = parseSatisfiableConsistencyArg(call, arg + 1);
+    const level = parseAchievableConsistencyLevelArg(call, arg + 1);
     return typeof level === 'object' ? level : { level };
   }
   const expiry = expiryOption(call, arg);
   if (expiry === undefined) return { problem: SYNTAX_ERROR };
   const amount = call.int64(arg + 1);
   if (amount === undefined) return { problem: NOT_AN_INTEGER };
-  const expiresAtMs = expiryTimeMsIfAmountPositive(expiry, amount, call.node.wallMs());
+  const expiresAtMs = expiryTimeMsIfArgIsPositive(expiry, amount, call.node.wallMs());
   return expiresAtMs === undefined ? { problem: "ERR invalid expire time in 'torc.put' command" } : { expiresAtMs };
 }
 

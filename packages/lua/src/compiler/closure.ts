@@ -1,5 +1,5 @@
 /** A function that is written in Lua: compiled code together with its upvalues. */
-import { LimitError } from '../runtime/errors.ts';
+import { ResourceLimitError } from '../runtime/errors.ts';
 import { Frame, type UpvalueBox } from '../runtime/frame.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from '../runtime/table.ts';
@@ -69,7 +69,10 @@ export class LuaClosure extends LuaFunction {
 
 function bindVarargs(frame: Frame, { parameters, argTable }: Prototype, args: readonly Value[]): void {
   if (args.length > MAX_VARARGS) {
-    throw new LimitError('depth', `stack overflow: the script passed more than ${MAX_VARARGS} arguments to a function`);
+    throw new ResourceLimitError(
+      'depth',
+      `stack overflow: the script passed more than ${MAX_VARARGS} arguments to a function`,
+    );
   }
   frame.runtime.spend(args.length >>> 2);
   frame.varargs = args.length > parameters.length ? args.slice(parameters.length) : NO_VALUES;

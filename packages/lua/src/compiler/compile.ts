@@ -2,7 +2,7 @@
  * Compiles Lua source to a tree of JavaScript closures, one for each node. No JavaScript text is generated, so nothing
  * in a script can become code of the host.
  */
-import { LimitError } from '../runtime/errors.ts';
+import { ResourceLimitError } from '../runtime/errors.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import type { Value } from '../runtime/values.ts';
 import { parseAndResolveNames } from '../syntax/resolver.ts';
@@ -48,7 +48,7 @@ export function compile(runtime: Runtime, text: string, chunk: string): Prototyp
 
 export function checkSourceSize(sizeBytes: number): void {
   if (sizeBytes <= MAX_SOURCE_BYTES) return;
-  throw new LimitError('source', `the script's source is longer than ${MAX_SOURCE_BYTES} bytes`);
+  throw new ResourceLimitError('source', `the script's source is longer than ${MAX_SOURCE_BYTES} bytes`);
 }
 
 class TreeCompiler implements Compiler {

@@ -24,7 +24,7 @@ export class LuaError extends Error {
 export type ResourceLimitName = 'steps' | 'memory' | 'depth' | 'source' | 'result';
 
 /** A script exceeded one of its limits. It cannot catch this error. */
-export class LimitError extends Error {
+export class ResourceLimitError extends Error {
   readonly limit: ResourceLimitName;
 
   constructor(limit: ResourceLimitName, message: string) {

@@ -10,7 +10,7 @@
  *    and a substring by a link to its parent, which a measurement would count although the script has dropped it.
  */
 import { printsAsInteger } from '../numbers/format.ts';
-import { LimitError } from './errors.ts';
+import { ResourceLimitError } from './errors.ts';
 
 /** The limits of one run. */
 export interface ResourceBudget {
@@ -123,7 +123,7 @@ export class ResourceMeter {
     if (bytes <= maxBytes) this.#allocatedBytes = this.#budget.measureHeap?.() ?? this.#allocatedBytes;
     const neededBytes = this.#allocatedBytes + bytes;
     if (neededBytes > maxBytes) {
-      throw new LimitError('memory', `the script needs more than ${maxBytes} bytes of memory`);
+      throw new ResourceLimitError('memory', `the script needs more than ${maxBytes} bytes of memory`);
     }
     this.#thresholdBytes = Math.max(maxBytes, neededBytes + maxBytes * MEASUREMENT_SHARE);
   }
@@ -131,7 +131,7 @@ export class ResourceMeter {
   #checkpoint(): void {
     const { maxSteps, onCheckpoint } = this.#budget;
     if (maxSteps !== undefined && this.steps > maxSteps) {
-      throw new LimitError('steps', `the script ran for more than ${maxSteps} steps`);
+      throw new ResourceLimitError('steps', `the script ran for more than ${maxSteps} steps`);
     }
     this.#scheduleCheckpoint(this.steps);
     onCheckpoint?.();

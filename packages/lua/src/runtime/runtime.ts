@@ -2,7 +2,7 @@
  * The state that compiled code and library functions share: the meter, the call stack and the globals. Host functions
  * use it to raise errors, call Lua functions and count what they allocate.
  */
-import { LimitError, LuaError } from './errors.ts';
+import { ResourceLimitError, LuaError } from './errors.ts';
 import { Frame, type UpvalueBox, type OperationSourceLocation } from './frame.ts';
 import { ResourceMeter, type ResourceBudget } from './meter.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from './table.ts';
@@ -136,8 +136,8 @@ export class Runtime extends ResourceMeter {
   }
 }
 
-export function stackOverflowError(): LimitError {
-  return new LimitError('depth', 'stack overflow: the script nests its calls too deeply');
+export function stackOverflowError(): ResourceLimitError {
+  return new ResourceLimitError('depth', 'stack overflow: the script nests its calls too deeply');
 }
 
 export function errorLocationPrefix(site: OperationSourceLocation | undefined): string {

@@ -1,15 +1,18 @@
 /** Implements `torc db`: lists the databases, and changes their layout. The field names are public. */
 import type { Clock } from '@torc/base/ports/clock';
-import { canChangeLayoutWithoutCopying, withLayoutChangeRequests } from '@torc/cluster/moves/layout-steps';
+import {
+  canChangeShardingLayoutWithoutCopying,
+  withShardingLayoutChangeRequests,
+} from '@torc/cluster/moves/layout-steps';
 import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
 import {
-  databasesClosedForLayoutChange,
+  databasesClosedForShardingChange,
   hasUnshardedPlacementClass,
   type ShardingLayout,
-  databaseLayoutOf,
+  shardingLayoutOf,
   unshardedDatabases,
 } from '@torc/cluster/topology/database-layout';
-import { layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { shardingLayoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import {
   AUTO_SHARDED_DATABASE,
   isShardOnGrowthEnabled,
@@ -25,12 +28,17 @@ import type { TorcNode } from '../node.ts';
 import { sleep } from '../time/sleep.ts';
 import { type RefusedTopologyChange, catchTopologyError } from './change-results.ts';
 import type { MembershipApi } from './membership-api.ts';
-import { EmptyDatabaseLayoutChange, DatabaseNotEmpty } from './empty-database-layout-change.ts';
-import { type LayoutChangeStatus, layoutChangesOf, type MemberDiskSpace, requireDiskSpace } from './layout-requests.ts';
+import { EmptyDatabaseShardingLayoutChange, DatabaseNotEmpty } from './empty-database-sharding-layout-change.ts';
+import {
+  type ShardingLayoutChangeStatus,
+  unfinishedShardingLayoutChanges,
+  type MemberDiskSpace,
+  requireDiskSpace,
+} from './layout-requests.ts';
 
-export { DATABASE_LAYOUTS, type ShardingLayout } from '@torc/cluster/topology/database-layout';
+export { SHARDING_LAYOUTS, type ShardingLayout } from '@torc/cluster/topology/database-layout';
 export { placementClassIndexOf, indexInPlacementClass } from '@torc/cluster/ring/partition-number';
-export { MIN_FORMAT_FOR_LAYOUT_CHANGES, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
+export { MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
 
 export interface DatabaseStatus {
   readonly db: number;
@@ -49,11 +57,11 @@ export interface DatabaseStatus {
   /** How sharding would affect the programs that use the database. Null if it is sharded; absent before release 0.3. */
   readonly use?: DatabaseMultiSlotUsage | null;
   /** Present while a change of the layout is unfinished. */
-  readonly change?: LayoutChangeStatus;
+  readonly change?: ShardingLayoutChangeStatus;
 }
 
 /** The part of a member's status that concerns the layout of databases. */
-export interface LayoutStatus {
+export interface ShardingLayoutStatus {
   readonly closed: readonly number[];
   /** The unsharded databases, with their size on this member. */
   readonly unsharded: readonly { readonly db: number; readonly bytes: number }[];
@@ -86,7 +94,7 @@ export class DatabaseApi {
   }
 
   async list(): Promise<DatabaseStatus[]> {
-    const [reports, changes] = await Promise.all([this.#reports(), layoutChangesOf(this.#member)]);
+    const [reports, changes] = await Promise.all([this.#reports(), unfinishedShardingLayoutChanges(this.#member)]);
     const { topology } = this.#member.ring;
     return topology.buckets.map((bucket) => {
       const change = this.#isPending([bucket.db]) ? changes.get(bucket.db) : undefined;
@@ -106,7 +114,10 @@ export class DatabaseApi {
       if (!wasEmpty) await this.#request(databases, layout);
       await this.#pin(databases);
       const { topology } = this.#member.ring;
-      if (!wasEmpty && layoutChangeRequestsOf(topology).every((one) => canChangeLayoutWithoutCopying(topology, one)))
+      if (
+        !wasEmpty &&
+        shardingLayoutChangeRequestsOf(topology).every((one) => canChangeShardingLayoutWithoutCopying(topology, one))
+      )
         await this.#waitForChanges(databases, IN_PLACE_MS);
       return this.list();
     }).finally(() => {
@@ -126,7 +137,7 @@ export class DatabaseApi {
     return catchTopologyError(async () => {
       await this.#request(databases, layout);
       if (!(await this.#waitForChanges(databases, timeoutMs))) return 'pending';
-      if (databases.every((db) => databaseLayoutOf(this.#member.ring.topology, db) === layout)) return 'done';
+      if (databases.every((db) => shardingLayoutOf(this.#member.ring.topology, db) === layout)) return 'done';
       throw new MemberChangeRefusal('unavailable', 'the layout change was cancelled by another request');
     });
   }
@@ -134,13 +145,15 @@ export class DatabaseApi {
   /** Cancels the changes of databases that still have their old layout, and resolves to the new list. */
   cancel(databases: readonly number[]): Promise<DatabaseStatus[] | RefusedTopologyChange> {
     return catchTopologyError(async () => {
-      const requests = layoutChangeRequestsOf(this.#member.ring.topology).filter(({ db }) => databases.includes(db));
+      const requests = shardingLayoutChangeRequestsOf(this.#member.ring.topology).filter(({ db }) =>
+        databases.includes(db),
+      );
       if (requests.length === 0)
         throw new MemberChangeRefusal('unknown', 'none of these databases is changing its layout');
-      const former = requests.map(({ db }) => ({ db, layout: databaseLayoutOf(this.#member.ring.topology, db) }));
+      const former = requests.map(({ db }) => ({ db, layout: shardingLayoutOf(this.#member.ring.topology, db) }));
       await this.#edit((now) => {
-        const switched = requests.find(({ db, layout }) => databaseLayoutOf(now, db) === layout);
-        if (switched === undefined) return withLayoutChangeRequests(now, former);
+        const switched = requests.find(({ db, layout }) => shardingLayoutOf(now, db) === layout);
+        if (switched === undefined) return withShardingLayoutChangeRequests(now, former);
         const undo = `torc db ${switched.layout === 'sharded' ? 'unshard' : 'shard'} ${switched.db}`;
         throw new MemberChangeRefusal(
           'invalid',
@@ -154,7 +167,7 @@ export class DatabaseApi {
   /** Resolves to false, with the layouts unchanged, if a database has keys or an unfinished change. */
   async #changeIfEmpty(databases: readonly number[], layout: ShardingLayout): Promise<boolean> {
     const change = (some: readonly number[]): Promise<void> =>
-      new EmptyDatabaseLayoutChange(this.#member, this.#membership, this.#clock, some, layout).run();
+      new EmptyDatabaseShardingLayoutChange(this.#member, this.#membership, this.#clock, some, layout).run();
     const changing = this.#withOtherLayout(databases, layout);
     const stored = [...(await this.#reports()).values()].flatMap((report) => report.stored);
     if (this.#isPending(databases) || stored.some(({ db, keys }) => keys > 0 && changing.includes(db))) {
@@ -185,7 +198,7 @@ export class DatabaseApi {
       throw new MemberChangeRefusal('unavailable', layouts.unavailableReason);
     if (layout === 'unsharded') requireDiskSpace(ring.topology, changing, await this.#spaces());
     const requests = databases.map((db) => ({ db, layout }));
-    await this.#edit((now) => withLayoutChangeRequests(now, requests));
+    await this.#edit((now) => withShardingLayoutChangeRequests(now, requests));
   }
 
   /** Resolves to whether the changes of these databases have ended in time. */
@@ -199,11 +212,11 @@ export class DatabaseApi {
   }
 
   #withOtherLayout(databases: readonly number[], layout: ShardingLayout): number[] {
-    return databases.filter((db) => databaseLayoutOf(this.#member.ring.topology, db) !== layout);
+    return databases.filter((db) => shardingLayoutOf(this.#member.ring.topology, db) !== layout);
   }
 
   #isPending(databases: readonly number[]): boolean {
-    return layoutChangeRequestsOf(this.#member.ring.topology).some(({ db }) => databases.includes(db));
+    return shardingLayoutChangeRequestsOf(this.#member.ring.topology).some(({ db }) => databases.includes(db));
   }
 
   async #edit(change: TopologyChange): Promise<void> {
@@ -229,7 +242,7 @@ export class DatabaseApi {
   ): DatabaseStatus {
     const { ring, router } = this.#member;
     const { topology } = ring;
-    const layout = databaseLayoutOf(topology, db);
+    const layout = shardingLayoutOf(topology, db);
     const ofClass = placementClassNamed(topology, placementClass).placements;
     const placements = layout === 'unsharded' ? ofClass.slice(db, db + 1) : ofClass;
     const holders = placements.flatMap(({ replicas }) => replicas.filter(({ actor }) => reports.has(actor)));
@@ -243,7 +256,7 @@ export class DatabaseApi {
       db,
       name,
       layout,
-      isClosed: databasesClosedForLayoutChange(topology)?.databases.includes(db) === true,
+      isClosed: databasesClosedForShardingChange(topology)?.databases.includes(db) === true,
       keys: perReplica('keys'),
       bytes: perReplica('bytes'),
       leader: leader === undefined ? null : ring.nameOf(leader),
@@ -252,9 +265,9 @@ export class DatabaseApi {
   }
 }
 
-export function layoutStatus({ databases, heat, node, ring: { topology } }: RingMember): LayoutStatus {
+export function shardingLayoutStatus({ databases, heat, node, ring: { topology } }: RingMember): ShardingLayoutStatus {
   return {
-    closed: databasesClosedForLayoutChange(topology)?.databases ?? [],
+    closed: databasesClosedForShardingChange(topology)?.databases ?? [],
     unsharded: unshardedDatabases(topology).map((db) => ({ db, bytes: storedDatabaseSize(node.engine, db).bytes })),
     freeBytes: databases.freeBytes ?? null,
     accesses: heat.survey.databaseAccesses(),

@@ -3,10 +3,10 @@ import type { Clock } from '@torc/base/ports/clock';
 import { planMemberChange, replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import {
   DC_REBALANCE_REQUEST,
-  type DcChange,
-  planDcChange,
-  type DcRequest,
-  startDcChange,
+  type DcEvacuationFenceOrFailbackPlan,
+  planDcEvacuationFenceOrFailback,
+  type DcEvacuationFenceOrFailbackRequest,
+  startDcEvacuationFenceOrFailback,
 } from '@torc/cluster/moves/dc-requests';
 import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
 import { type DcOutOfServiceState, outOfServiceDcs } from '@torc/cluster/topology/out-of-service';
@@ -21,7 +21,10 @@ import {
   catchTopologyError,
 } from './change-results.ts';
 
-export { DC_ACTIONS, type DcAction } from '@torc/cluster/moves/dc-requests';
+export {
+  DC_EVACUATE_FENCE_FAILBACK_ACTIONS,
+  type DcEvacuateFenceOrFailbackAction,
+} from '@torc/cluster/moves/dc-requests';
 
 export interface DcStatus {
   readonly dc: string;
@@ -91,7 +94,7 @@ export class DcApi {
   }
 
   /** Computes the effect of a request without applying it. */
-  plan(request: DcRequest): Promise<DatacenterChangePlan | RefusedTopologyChange> {
+  plan(request: DcEvacuationFenceOrFailbackRequest): Promise<DatacenterChangePlan | RefusedTopologyChange> {
     return catchTopologyError(async () => this.#planOf(request, await this.#survey(request)));
   }
 
@@ -99,12 +102,15 @@ export class DcApi {
    * Applies a change to a data centre's status, and resolves once the new topology is agreed. If fencing the data
    * centre may lose writes, the request is rejected unless `acceptsLoss` is set.
    */
-  apply(request: DcRequest, acceptsLoss = false): Promise<MembershipChangeStatus | RefusedTopologyChange> {
+  apply(
+    request: DcEvacuationFenceOrFailbackRequest,
+    acceptsLoss = false,
+  ): Promise<MembershipChangeStatus | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const { changes, ring } = this.#member;
       const survey = await this.#survey(request);
-      const allowed = (topology: Topology): DcChange =>
-        requireLossAccepted(planDcChange(topology, request, survey.sound), acceptsLoss);
+      const allowed = (topology: Topology): DcEvacuationFenceOrFailbackPlan =>
+        requireLossAccepted(planDcEvacuationFenceOrFailback(topology, request, survey.sound), acceptsLoss);
       this.#planOf(request, survey);
       allowed(ring.topology);
       if (survey.gone !== undefined && !(await changes.recover(survey.gone))) {
@@ -117,7 +123,7 @@ export class DcApi {
       const replicaBytes = replicaBytesOf(ring.topology, survey.diskUsages);
       const asked = new ProposedMembershipChange(ring.topology, origin, { kind: 'rebalance', node: '' });
       const refusal = await this.#membership.edit(
-        asked.idempotent((now) => startDcChange(allowed(now), request, origin, replicaBytes)),
+        asked.idempotent((now) => startDcEvacuationFenceOrFailback(allowed(now), request, origin, replicaBytes)),
         request.action === 'fence' ? origin.silent : [],
       );
       return (
@@ -127,9 +133,9 @@ export class DcApi {
     });
   }
 
-  #planOf(request: DcRequest, { gone, sound, diskUsages }: RingSurvey): DatacenterChangePlan {
+  #planOf(request: DcEvacuationFenceOrFailbackRequest, { gone, sound, diskUsages }: RingSurvey): DatacenterChangePlan {
     const last = this.#member.ring.topology;
-    const { topology, changed, atRisk, stranded } = planDcChange(last, request, sound);
+    const { topology, changed, atRisk, stranded } = planDcEvacuationFenceOrFailback(last, request, sound);
     const plan = planMemberChange(topology, DC_REBALANCE_REQUEST, diskUsages);
     const copies = topology.classes.map(({ name, homes }, at) => ({
       placementClass: name,
@@ -139,7 +145,7 @@ export class DcApi {
     return { ...plan, copies, fenced: changed, atRisk, stranded, replacesVoters: gone !== undefined };
   }
 
-  async #survey({ action }: DcRequest): Promise<RingSurvey> {
+  async #survey({ action }: DcEvacuationFenceOrFailbackRequest): Promise<RingSurvey> {
     const { changes, mover, ring } = this.#member;
     const [voters, diskUsages] = await Promise.all([changes.plan(), mover.queries.queryDiskUsage([])]);
     if (voters === undefined)
@@ -153,7 +159,10 @@ export class DcApi {
   }
 }
 
-function requireLossAccepted(change: DcChange, acceptsLoss: boolean): DcChange {
+function requireLossAccepted(
+  change: DcEvacuationFenceOrFailbackPlan,
+  acceptsLoss: boolean,
+): DcEvacuationFenceOrFailbackPlan {
   if (change.atRisk === 0 || acceptsLoss) return change;
   throw new MemberChangeRefusal(
     'invalid',

@@ -1,21 +1,21 @@
 /** Checks requests to change the layout of databases with data, and reports the progress of such changes. */
-import { requiredFreeBytes } from '@torc/cluster/moves/change-plan';
+import { freeBytesNeededToReceiveReplicas } from '@torc/cluster/moves/change-plan';
 import {
-  activeLayoutChangeRequest,
-  nextLayoutChangeStep,
-  layoutChangeProgressOf,
+  activeShardingLayoutChangeRequest,
+  nextShardingLayoutChangeStep,
+  shardingLayoutChangeProgressOf,
 } from '@torc/cluster/moves/layout-steps';
 import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
-import { databasesClosedForLayoutChange, type ShardingLayout } from '@torc/cluster/topology/database-layout';
-import { placementClassOfDatabase, layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { databasesClosedForShardingChange, type ShardingLayout } from '@torc/cluster/topology/database-layout';
+import { placementClassOfDatabase, shardingLayoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { placementClassNamed, type Topology, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
 import type { RingMember } from '../member.ts';
 
 const MIB = 1024 * 1024;
 
 /** The field names are public. */
-export interface LayoutChangeStatus {
+export interface ShardingLayoutChangeStatus {
   /** The requested layout. */
   readonly layout: ShardingLayout;
   /** Of the database's `partitions` hash ranges, `placed` are on the members that the requested layout needs. */
@@ -26,22 +26,25 @@ export interface LayoutChangeStatus {
 }
 
 /** Returns the unfinished changes, by database. */
-export async function layoutChangesOf({ layouts, ring }: RingMember): Promise<Map<number, LayoutChangeStatus>> {
+export async function unfinishedShardingLayoutChanges({
+  layouts,
+  ring,
+}: RingMember): Promise<Map<number, ShardingLayoutChangeStatus>> {
   const { topology } = ring;
-  const current = activeLayoutChangeRequest(topology);
+  const current = activeShardingLayoutChangeRequest(topology);
   if (current === undefined) return new Map();
-  const step = nextLayoutChangeStep(topology);
+  const step = nextShardingLayoutChangeStep(topology);
   const obstacle =
-    databasesClosedForLayoutChange(topology) !== undefined
+    databasesClosedForShardingChange(topology) !== undefined
       ? 'an interrupted change has left databases closed: repeat that command'
       : (layouts.unavailableReason ??
         (step === undefined || step.kind === 'edit' ? undefined : await layouts.check(step)));
   return new Map(
-    layoutChangeRequestsOf(topology).map((request) => [
+    shardingLayoutChangeRequestsOf(topology).map((request) => [
       request.db,
       {
         layout: request.layout,
-        ...layoutChangeProgressOf(topology, request),
+        ...shardingLayoutChangeProgressOf(topology, request),
         obstacle: request.db === current.db ? (obstacle ?? null) : `database ${current.db} changes first`,
       },
     ]),
@@ -79,7 +82,7 @@ export function requireDiskSpace(
       const allBytes = [...spaces.values()].reduce((sum, other) => sum + bytesIn(other, db), 0);
       neededBytes += Math.max(0, allBytes / replicaCount - bytesIn(space, db));
     }
-    const requiredBytes = neededBytes + requiredFreeBytes(space.storedBytes + neededBytes);
+    const requiredBytes = neededBytes + freeBytesNeededToReceiveReplicas(space.storedBytes + neededBytes);
     if (neededBytes === 0 || space.freeBytes >= requiredBytes) continue;
     const [required, free] = [Math.ceil(requiredBytes / MIB), Math.floor(space.freeBytes / MIB)];
     throw new MemberChangeRefusal(

@@ -6,7 +6,7 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import { withTargetPlacement } from '@torc/cluster/moves/target-placement';
-import { withLayoutChangeRequests } from '@torc/cluster/moves/layout-steps';
+import { withShardingLayoutChangeRequests } from '@torc/cluster/moves/layout-steps';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import {
   type MemberChangeRequestOrigin,
@@ -15,7 +15,7 @@ import {
   setMemberChangePaused,
   startMemberChange,
 } from '@torc/cluster/moves/requests';
-import { databaseLayoutOf, unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { shardingLayoutOf, unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { labelOf, withLabel } from '@torc/cluster/topology/labels';
 import { AUTO_SHARDED_DATABASE, isShardOnGrowthEnabled } from '@torc/cluster/topology/shard-on-growth';
@@ -247,14 +247,14 @@ export class MembershipApi {
   #requestSharding(): Promise<void> {
     const requests = [{ db: AUTO_SHARDED_DATABASE, layout: 'sharded' }] as const;
     return this.#proposeWithRetries((now) =>
-      isShardOnGrowthEnabled(now) ? withLayoutChangeRequests(now, requests) : undefined,
+      isShardOnGrowthEnabled(now) ? withShardingLayoutChangeRequests(now, requests) : undefined,
     );
   }
 
   async #shardFirst(): Promise<void> {
     await this.#requestSharding();
     const deadlineMs = this.#clock.monotonicMs() + SHARDING_MS;
-    const isSharded = (): boolean => databaseLayoutOf(this.#member.ring.topology, AUTO_SHARDED_DATABASE) === 'sharded';
+    const isSharded = (): boolean => shardingLayoutOf(this.#member.ring.topology, AUTO_SHARDED_DATABASE) === 'sharded';
     while (
       !isSharded() &&
       this.#member.layouts.unavailableReason === undefined &&

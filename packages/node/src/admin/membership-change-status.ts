@@ -1,5 +1,5 @@
 /** Computes the progress of a membership change from one member's topology and failure detector. */
-import { requiredFreeBytes } from '@torc/cluster/moves/change-plan';
+import { freeBytesNeededToReceiveReplicas } from '@torc/cluster/moves/change-plan';
 import { leavingMemberOf, type RemainingMoves, remainingMovesOf } from '@torc/cluster/moves/unfinished-member-changes';
 import { isMemberChangeUnfinished, type MemberChange } from '@torc/cluster/topology/member-change';
 import { holdsReplicas } from '@torc/cluster/topology/topology';
@@ -49,7 +49,7 @@ function obstacleOf(
   const silent = [...receivers].filter((actor) => down.has(actor));
   if (silent.length > 0) return `${namesOf(silent)} to answer and receive replicas`;
   const isFull = (actor: number): boolean =>
-    (gossip.statusOf(actor).facts?.freeMiB ?? Number.POSITIVE_INFINITY) * 2 ** 20 < requiredFreeBytes(0);
+    (gossip.statusOf(actor).facts?.freeMiB ?? Number.POSITIVE_INFINITY) * 2 ** 20 < freeBytesNeededToReceiveReplicas(0);
   const full = [...receivers].filter(isFull);
   if (full.length > 0) return `free disk space on ${namesOf(full)}`;
   const leaver = leavingMemberOf(topology, change);

@@ -19,7 +19,7 @@ export function canServeCommands(member: RingMember): boolean {
 }
 
 /** Whether this member routes each partition's commands to the partition's preferred leader, its first replica. */
-export function usesPreferredLeaders(member: RingMember): boolean {
+export function routesToPreferredLeaders(member: RingMember): boolean {
   return everyPartition(member, (partition, [first]) => member.router.routes.to(partition) === first?.actor);
 }
 

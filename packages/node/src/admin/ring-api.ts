@@ -18,7 +18,7 @@ import type { MembershipChangeStatus } from './change-results.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
 import { QuiesceApi } from './quiesce-api.ts';
-import { canServeCommands, isInSyncWithMembers, usesPreferredLeaders } from './readiness.ts';
+import { canServeCommands, isInSyncWithMembers, routesToPreferredLeaders } from './readiness.ts';
 import type { RequestCounts } from '../routing/request-counts.ts';
 import { firstCursorAtRingPosition } from '../scan/cursor.ts';
 import type { ScannedKeys } from '../scan/ring-scan.ts';
@@ -35,7 +35,7 @@ import {
   type RingStatus,
 } from './ring-status.ts';
 import { surveyReplicasOf } from './replica-survey.ts';
-import { type RolloutStatus, rolloutStatus } from './rollout.ts';
+import { type RollingRestartStatus, rollingRestartStatus } from './rollout.ts';
 import { ScalableRingAdapter } from './scalable-ring-adapter.ts';
 import { slotRanges, type SlotRange, type LocalKeyFilter, localKeyFilter } from './slot-ranges.ts';
 import { TopologyApi } from './topology-api.ts';
@@ -244,16 +244,16 @@ export class RingApi {
     // In a new ring, also wait until each partition is led by its preferred leader, for at most `BALANCE_MS`. Otherwise
     // the first clients would cache a slot map that is about to change.
     const isNew = this.#member.node.identity.boot === 1 && this.monotonicMs() - this.#syncedMs < BALANCE_MS;
-    return !isNew || usesPreferredLeaders(this.#member);
+    return !isNew || routesToPreferredLeaders(this.#member);
   }
 
   /**
    * Reports, for a rolling restart, whether this member may stop and whether it has caught up. It queries the leaders
    * of the member's partitions.
    */
-  async rolloutStatus(): Promise<RolloutStatus> {
+  async rolloutStatus(): Promise<RollingRestartStatus> {
     const held = await surveyReplicasOf(this.#member, this.actor);
-    return rolloutStatus(held, this.actor, quiescedMembersOf(this.#member.ring.topology, this.#clock.wallMs()));
+    return rollingRestartStatus(held, this.actor, quiescedMembersOf(this.#member.ring.topology, this.#clock.wallMs()));
   }
 
   /**

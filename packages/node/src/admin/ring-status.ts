@@ -8,7 +8,7 @@ import type { Member as TopologyMember } from '@torc/cluster/topology/topology';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { RingMember } from '../member.ts';
 import type { GossipStatus } from '../membership/gossip-host.ts';
-import { type LayoutStatus, layoutStatus } from './database-api.ts';
+import { type ShardingLayoutStatus, shardingLayoutStatus } from './database-api.ts';
 import { type WaitingHints, waitingHints } from './hint-status.ts';
 import { type MoveStatus, moveStatus } from './move-status.ts';
 
@@ -105,7 +105,7 @@ export interface RingStatus {
   readonly horizonMs?: number;
   readonly moves?: MoveStatus;
   /** Absent in replies from releases without unsharded databases. */
-  readonly databases?: LayoutStatus;
+  readonly databases?: ShardingLayoutStatus;
 }
 
 export function ringStatus(member: RingMember): RingStatus {
@@ -134,7 +134,7 @@ export function ringStatus(member: RingMember): RingStatus {
     hints: waitingHints(member),
     horizonMs: member.horizon.purgesBeforeMs,
     moves: moveStatus(member),
-    databases: layoutStatus(member),
+    databases: shardingLayoutStatus(member),
   };
 }
 

@@ -13,7 +13,7 @@ import { isMajorityOfReplicas, keepsMajorityWithoutLeavingReplicas, type Surveye
  */
 const MIN_REPLICAS_TO_SPARE_ONE = 3;
 
-export interface RolloutStatus {
+export interface RollingRestartStatus {
   /** The number of partitions that would lose their majority if this member stopped now. */
   readonly needed: number;
   /** The number of partitions in which this member's replica is not known to have all writes. */
@@ -25,11 +25,11 @@ export interface RolloutStatus {
  * partitions in which it has a replica. Members in `quiesced` may stop at any moment, so they do not count towards a
  * majority.
  */
-export function rolloutStatus(
+export function rollingRestartStatus(
   held: readonly SurveyedPartition[],
   actor: number,
   quiesced: Pick<ReadonlySet<number>, 'has'>,
-): RolloutStatus {
+): RollingRestartStatus {
   const available = held.filter((partition) => isMajorityOfReplicas(partition.up, partition));
   const needed = available.filter(
     (partition) =>

@@ -1,17 +1,17 @@
 /** Implements the autoscaler's `ScalableRing` interface on a member. */
 import type { ClusterLoadMetrics, UnshardedDatabaseLoad } from '@torc/cluster/autoscale/decide';
-import { spreadViolationOnRemoval } from '@torc/cluster/autoscale/spread-violation';
+import { replicaSpreadViolationOnRemoval } from '@torc/cluster/autoscale/spread-violation';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
-import { isLayoutChangeManualOnly } from '@torc/cluster/topology/shard-on-growth';
-import { layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
-import type { MemberDatabaseStatsReport, NoReportReason } from '../databases/database-survey.ts';
+import { isShardingLayoutChangeManualOnly } from '@torc/cluster/topology/shard-on-growth';
+import { shardingLayoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
+import type { MemberDatabaseStatsReport, MissingMemberReportReason } from '../databases/database-survey.ts';
 import { assessShardingSafety } from '../databases/sharding-safety.ts';
 import type { RingMember } from '../member.ts';
 import type { DatabaseApi } from './database-api.ts';
 import type { MembershipApi } from './membership-api.ts';
 import { type LoadSurvey, type MemberLoad, ringHeat } from '../balancing/load-survey.ts';
 import type { RingView } from '../membership/ring-view.ts';
-import type { ScalableRing, RingSnapshot } from '../autoscale/scalable-ring.ts';
+import type { ScalableRing, RingLoadSnapshot } from '../autoscale/scalable-ring.ts';
 
 /** The topology label that holds the name of the member that runs the autoscaler. */
 const LABEL = 'autoscaler';
@@ -52,7 +52,7 @@ export class ScalableRingAdapter implements ScalableRing {
     return (await this.#membership.setLabel(LABEL, this.self, { value: before }))?.message;
   }
 
-  async observe(): Promise<RingSnapshot> {
+  async observe(): Promise<RingLoadSnapshot> {
     const { epoch: asked, members } = this.#ring.topology;
     const [byActor, reports] = await Promise.all([this.#survey.all(), this.#member.databases.collect()]);
     const loads = [...byActor.values()];
@@ -60,7 +60,7 @@ export class ScalableRingAdapter implements ScalableRing {
     const { classes, epoch } = this.#ring.topology;
     const isChanging =
       this.#membership.list().some(({ endedMs }) => endedMs === null) ||
-      layoutChangeRequestsOf(this.#ring.topology).length > 0;
+      shardingLayoutChangeRequestsOf(this.#ring.topology).length > 0;
     const areWhole = classes.every(({ placements }) =>
       placements.every(({ replicas }) => replicas.every(({ rebuilding }) => !rebuilding)),
     );
@@ -81,7 +81,7 @@ export class ScalableRingAdapter implements ScalableRing {
     const plan = await this.#membership.plan({ kind: 'remove', node: member });
     if ('refused' in plan) return plan.message;
     if (!plan.isFullyReplicated || plan.isDead) return 'some partitions are not fully replicated: see torc status';
-    const lost = spreadViolationOnRemoval(this.#ring.topology, member);
+    const lost = replicaSpreadViolationOnRemoval(this.#ring.topology, member);
     if (lost !== undefined) return `the removal would make replica placement less fault-tolerant: ${lost}`;
     const unknown = plan.members.find(({ node, freeBytes }) => node !== member && freeBytes === null);
     return unknown && `the free disk space of ${unknown.node} is unknown`;
@@ -105,7 +105,7 @@ export class ScalableRingAdapter implements ScalableRing {
 function unshardedLoads(
   { node, ring: { topology }, router }: RingMember,
   loads: ReadonlyMap<number, MemberLoad>,
-  reports: ReadonlyMap<number, MemberDatabaseStatsReport | NoReportReason>,
+  reports: ReadonlyMap<number, MemberDatabaseStatsReport | MissingMemberReportReason>,
 ): UnshardedDatabaseLoad[] {
   const heat = ringHeat(loads.values());
   const allHeat = totalHeat([...loads.values()]);
@@ -122,7 +122,7 @@ function unshardedLoads(
       copies: topology.classes[0]?.replicaCount ?? 0,
       accesses: thousandths((heat.get(router.partitionAt(db, 0) ?? -1) ?? 0) / allHeat),
       disk: thousandths(Math.max(0, ...disks)),
-      obstacle: isLayoutChangeManualOnly(topology, db) ? 'pinned' : isUnsafe ? verdict : null,
+      obstacle: isShardingLayoutChangeManualOnly(topology, db) ? 'pinned' : isUnsafe ? verdict : null,
     };
   });
   return all.filter(({ accesses, disk }) => accesses > 0 || disk > 0);

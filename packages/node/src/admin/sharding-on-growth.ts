@@ -1,8 +1,8 @@
 /** Decides whether the addition of a node shards database 0 first, and shows that in the addition's plan. */
-import { FEATURE_DATABASE_SHARD_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { type MemberChangePlan, planMemberChange, type DiskUsage } from '@torc/cluster/moves/change-plan';
-import { databaseLayoutOf, withDatabaseLayout } from '@torc/cluster/topology/database-layout';
-import { layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { shardingLayoutOf, withShardingLayout } from '@torc/cluster/topology/database-layout';
+import { shardingLayoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { AUTO_SHARDED_DATABASE as DB, isShardOnGrowthEnabled } from '@torc/cluster/topology/shard-on-growth';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { assessShardingSafety } from '../databases/sharding-safety.ts';
@@ -39,7 +39,7 @@ export function mayShardDatabaseOnNextJoin(topology: Topology): boolean {
 function obstacleOf({ node, peers, ring }: RingMember): string | undefined {
   if (!isShardOnGrowthEnabled(ring.topology)) return 'its layout is pinned';
   const old = ring.others.find(
-    (actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_DATABASE_SHARD_LAYOUT_CHANGES),
+    (actor) => peers.isConnected(actor) && !peers.hasFeature(actor, FEATURE_SHARDING_LAYOUT_CHANGES),
   );
   if (old !== undefined) return `${ring.nameOf(old)} runs an older release`;
   return shardingMayBreakClients(node.uses.of(DB)) ? 'sharding it may break its programs' : undefined;
@@ -53,7 +53,7 @@ export function planMemberChangeWithSharding(
   diskUsages: ReadonlyMap<string, DiskUsage>,
 ): MemberChangePlan {
   const plan = shards
-    ? planMemberChange(withDatabaseLayout(topology, [DB], 'sharded'), request, countedAsSharded(diskUsages))
+    ? planMemberChange(withShardingLayout(topology, [DB], 'sharded'), request, countedAsSharded(diskUsages))
     : planMemberChange(topology, request, diskUsages);
   return { ...plan, epoch: topology.epoch, shards: shards ? [DB] : [], warnings: [...notes, ...plan.warnings] };
 }
@@ -61,9 +61,9 @@ export function planMemberChangeWithSharding(
 /** Whether database 0 is unsharded and not changing, and the ring would have more members than replicas. */
 function exceedsReplicaCount(topology: Topology, added: number): boolean {
   const members = topology.members.filter(({ state }) => state !== 'leaving').length + added;
-  const isChanging = layoutChangeRequestsOf(topology).some(({ db }) => db === DB);
+  const isChanging = shardingLayoutChangeRequestsOf(topology).some(({ db }) => db === DB);
   return (
-    databaseLayoutOf(topology, DB) === 'unsharded' && !isChanging && members > (topology.classes[0]?.replicaCount ?? 0)
+    shardingLayoutOf(topology, DB) === 'unsharded' && !isChanging && members > (topology.classes[0]?.replicaCount ?? 0)
   );
 }
 

@@ -4,7 +4,7 @@
  * follower, and a few run at a time.
  */
 import type { RunningReplicaComparison } from '@torc/cluster/replication/changes';
-import { ALL_RANGES_DIFFER } from '@torc/cluster/replication/protocol-context';
+import { COMPARISON_WITH_ALL_RANGES_DIFFERING } from '@torc/cluster/replication/protocol-context';
 import { PerFollowerJobQueues } from '../pacing/per-follower-job-queues.ts';
 import type { LeaderMerkleTrees, LeaderMerkleTreesDeps } from './leader-merkle-trees.ts';
 
@@ -36,7 +36,8 @@ export class CatchUpMerkleComparer {
    * a log batch before it returns.
    */
   compare(partition: number, follower: number): RunningReplicaComparison {
-    if (!this.#deps.peers.isConnected(follower) || this.#isSmall(partition)) return ALL_RANGES_DIFFER;
+    if (!this.#deps.peers.isConnected(follower) || this.#isSmall(partition))
+      return COMPARISON_WITH_ALL_RANGES_DIFFERING;
     const comparison: { differing: RunningReplicaComparison['differing'] } = { differing: undefined };
     this.#queues.add(follower, partition, async () => {
       const ranges = await this.#trees.rangesToCopy(partition, follower);

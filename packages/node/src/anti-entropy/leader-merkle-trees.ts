@@ -8,7 +8,7 @@
  */
 import { FEATURE_COLLECTIONS } from '@torc/base/ports/transport';
 import { compareTerms } from '@torc/cluster/replication/term';
-import { MerkleDescent } from '@torc/cluster/merkle/descent';
+import { MerkleTreeDiffDescent } from '@torc/cluster/merkle/descent';
 import { type KeyDifference, keyDifferences } from '@torc/cluster/merkle/key-differences';
 import type { MerkleTree } from '@torc/cluster/merkle/tree';
 import { compareKeys, type KeyRange } from '@torc/storage/key';
@@ -163,7 +163,7 @@ export class LeaderMerkleTrees {
     tree: MerkleTree,
     root: PeerReply | NoReplyReason,
   ): Promise<number[] | undefined> {
-    const descent = new MerkleDescent(tree);
+    const descent = new MerkleTreeDiffDescent(tree);
     for (let reply = root; typeof reply !== 'string' && reply.kind === 'tree-nodes'; ) {
       descent.receiveChildren(reply.nodes);
       const nodes = descent.nodesToExpand;

@@ -24,7 +24,7 @@ import {
   type NodeProvider,
   ProviderError,
 } from './provider.ts';
-import type { ScalableRing, RingSnapshot } from './scalable-ring.ts';
+import type { ScalableRing, RingLoadSnapshot } from './scalable-ring.ts';
 
 export { formatLoadSignal } from '@torc/cluster/autoscale/decide';
 export { DEFAULT_POLICY, type ScalingRule, type LoadSignal, LOAD_SIGNALS } from '@torc/cluster/autoscale/policy';
@@ -212,7 +212,7 @@ export class Autoscaler {
     this.#nonMembers.set(node.name, { node, state, stopAtMs, attempts: 0 });
   }
 
-  async #stopNonMembers({ isUnanimous }: RingSnapshot): Promise<void> {
+  async #stopNonMembers({ isUnanimous }: RingLoadSnapshot): Promise<void> {
     const { clock, joinTimeoutMs, provider, ring } = this.#deps;
     if (provider === undefined) return;
     const { members } = ring;

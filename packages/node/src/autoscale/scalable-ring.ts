@@ -1,7 +1,7 @@
 /** The interface through which the autoscaler observes and changes a ring. */
 import type { ClusterLoadMetrics } from '@torc/cluster/autoscale/decide';
 
-export interface RingSnapshot {
+export interface RingLoadSnapshot {
   readonly observation: ClusterLoadMetrics;
   /** Whether every member replied and has the same topology as this one, so that all agree on the membership. */
   readonly isUnanimous: boolean;
@@ -19,7 +19,7 @@ export interface ScalableRing {
    * Resolves to an error message on failure.
    */
   claim(before: string | undefined): Promise<string | undefined>;
-  observe(): Promise<RingSnapshot>;
+  observe(): Promise<RingLoadSnapshot>;
   /**
    * Checks that the remaining members have enough space, and that every partition is fully replicated before and after
    * the removal. Resolves to an error message if not.

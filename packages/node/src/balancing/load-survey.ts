@@ -8,7 +8,7 @@ import type { LeaderPlacementPolicy } from '../request.ts';
 import { refusalReply } from '../peers/peer-request.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { type HeatMeter, partitionHeat } from './heat-meter.ts';
-import type { LeaderAffinity } from './leader-affinity.ts';
+import type { LeaderToClientAffinity } from './leader-to-client-affinity.ts';
 
 const ANSWER_MS = 2000;
 
@@ -29,7 +29,7 @@ export interface LocalLoadMetricsSource {
 export interface LoadSurveyDeps extends PickNodeDependencies<'clock' | 'engine' | 'ring' | 'peers'> {
   readonly disk: Pick<Disk, 'freeBytes'>;
   readonly leaders: ReplicationHost;
-  readonly affinity: LeaderAffinity;
+  readonly affinity: LeaderToClientAffinity;
   readonly leaderPlacement: LeaderPlacementPolicy;
 }
 

@@ -15,7 +15,7 @@ import { type WaitCondition, Waiter, type Waiters } from './waiters.ts';
 export const WAIT_RENEWAL_INTERVAL_MS = 1000;
 
 /** The interval at which a ring member looks for new leaders. */
-export const LEADER_CHECK_INTERVAL_MS = 100;
+export const LEADER_CHANGE_POLL_INTERVAL_MS = 100;
 
 /** The memory of all waits of a node. Published in `docs/reference/limits.md`. */
 export const MAX_BLOCKING_WAITS_MEMORY_BYTES: number = 64 * 1024 * 1024;
@@ -159,7 +159,7 @@ export class ClientWaits {
   #checkLater(): void {
     if (this.#waits.size === 0 || this.#skipsRenewal) return;
     this.#timer ??= this.#deps.clock.setTimer(
-      this.link === undefined ? WAIT_RENEWAL_INTERVAL_MS : LEADER_CHECK_INTERVAL_MS,
+      this.link === undefined ? WAIT_RENEWAL_INTERVAL_MS : LEADER_CHANGE_POLL_INTERVAL_MS,
       () => this.#check(),
     );
   }

@@ -28,7 +28,7 @@ import type { Engine } from '@torc/storage/engine';
 import { databaseOfBucket, EngineKey, FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
 import { cursorOverCurrentData } from '@torc/storage/read/snapshot';
 import { CollectionStore, type PageReader } from '../store/collections/collection-store.ts';
-import { isCollectionHead } from '../store/collections/garbage-queue.ts';
+import { isCollectionValueType } from '../store/collections/garbage-queue.ts';
 import { encodedPageKey, collectionIdOfPage, PageKey } from '../store/collections/page-key.ts';
 import { keyRangeOfBucket, isCursorKeyBelowUpperBound } from '../store/ranges.ts';
 
@@ -83,7 +83,7 @@ class Check implements PageReader {
     for (; more && isCursorKeyBelowUpperBound(cursor, end); more = this.#move(cursor, () => cursor.next())) {
       const type = winningSiblingType(cursor.recordBytes, cursor.recordStart);
       key.pointAtEncoded(cursor.keyBytes, cursor.keyStart, cursor.keyEnd);
-      if (isCollectionHead(type)) this.#checkHead(key, cursor);
+      if (isCollectionValueType(type)) this.#checkHead(key, cursor);
       if (type !== COLLECTION_PAGE_VALUE_TYPE) continue;
       const name = nameOf(databaseOfBucket(key.bucket), collectionIdOfPage(key));
       this.#surplus.set(name, (this.#surplus.get(name) ?? 0) + 1);

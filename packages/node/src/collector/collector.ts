@@ -21,7 +21,7 @@ import { sleep } from '../time/sleep.ts';
 import { type PageCollectorScope, standalonePageCollectorScope } from './page-collector-scope.ts';
 import { PageCollectorStep, type PageCollectorStepResult, type PageCollectorStepDeps } from './page-collector-step.ts';
 import { discardDamagedPages } from './damaged-pages.ts';
-import { OwnerPageSweep } from './owner-page-sweep.ts';
+import { CollectionGarbageSweep } from './collection-garbage-sweep.ts';
 
 /** The delay before a round, which lets the frees of many deletes share a sync. */
 const DELAY_MS = 100;
@@ -54,7 +54,7 @@ export class PageGarbageCollector {
   readonly garbage: GarbageQueue;
   readonly #deps: CollectorDeps;
   readonly #step: PageCollectorStep;
-  readonly #sweep: OwnerPageSweep;
+  readonly #sweep: CollectionGarbageSweep;
   readonly #skipsSweeps: boolean;
   #scope: PageCollectorScope;
   #state: 'new' | 'idle' | 'busy' | 'closed' = 'new';
@@ -74,7 +74,7 @@ export class PageGarbageCollector {
     this.garbage.onNewId = () => this.#scheduleSweep();
     deps.keyLocks.onAbandoned = (db, id) => this.garbage.add(db, id);
     this.#step = new PageCollectorStep(deps, () => (this.#isClosed() ? undefined : this.#scope));
-    this.#sweep = new OwnerPageSweep(deps.engine, this.garbage);
+    this.#sweep = new CollectionGarbageSweep(deps.engine, this.garbage);
     this.#skipsSweeps = deps.ports.probe.planted('collector-does-not-sweep');
   }
 

@@ -1,7 +1,7 @@
 /**
  * Lets the collector of a standalone node get past a damaged block. The part of the block that belongs to a deleted
  * collection is discarded from its table, so that the other pages can be listed and freed. A ring instead rebuilds the
- * replica (`replication/recovery/damage-repair.ts`).
+ * replica (`replication/recovery/damaged-block-repair.ts`).
  *
  * Discarding cannot be undone, and may uncover older versions of the pages. It therefore needs a durable state in which
  * no head has the collection's id. A head can get an id only from another head, so that state is final.
@@ -14,7 +14,7 @@ import { discardDamagedRangesWithin, markKeyRangeDamaged } from '@torc/storage/m
 import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
-import { type GarbageEntry, isCollectionHead } from '../store/collections/garbage-queue.ts';
+import { type GarbageEntry, isCollectionValueType } from '../store/collections/garbage-queue.ts';
 import { keyRangeOfCollectionPages } from '../store/collections/page-key.ts';
 import { keyRangeOfBucket } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
@@ -83,7 +83,7 @@ async function anyHeadHas({ engine }: Deps, { db, id }: GarbageEntry, isClosed: 
 }
 
 function hasId(record: Uint8Array, start: number, { actor, stamp }: CollectionId): boolean {
-  const found = isCollectionHead(winningSiblingType(record, start))
+  const found = isCollectionValueType(winningSiblingType(record, start))
     ? readCollectionId(record, winningSiblingValueOffset(record, start))
     : undefined;
   return found?.stamp === stamp && found.actor === actor;

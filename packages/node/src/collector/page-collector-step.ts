@@ -24,7 +24,7 @@ import type { Engine } from '@torc/storage/engine';
 import { EngineKey } from '@torc/storage/key';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
-import { type GarbageEntry, isCollectionHead } from '../store/collections/garbage-queue.ts';
+import { type GarbageEntry, isCollectionValueType } from '../store/collections/garbage-queue.ts';
 import type { ExpiredValueTombstoneWriter } from '../store/expired-value-tombstone-writer.ts';
 import type { KeyLocks } from '../store/key-locks.ts';
 import type { RecordStore } from '../store/record-store.ts';
@@ -127,7 +127,7 @@ export class PageCollectorStep {
     this.#headKey = key;
     const isFound = engine.read(key, this.#record);
     const { bytes, start } = this.#record;
-    if (!isFound || !isCollectionHead(winningSiblingType(bytes, start))) return dead;
+    if (!isFound || !isCollectionValueType(winningSiblingType(bytes, start))) return dead;
     const headId = readCollectionId(bytes, winningSiblingValueOffset(bytes, start));
     if (headId?.stamp !== id.stamp || headId.actor !== id.actor) return dead;
     const expiresAtMs = winningSiblingExpiresAtMs(bytes, start);

@@ -23,7 +23,7 @@ import { RecordView } from '@torc/storage/read/record-view';
 import { handleBackgroundError } from '@torc/storage/background-errors';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import { isUnsharded } from '../request.ts';
-import { isCollectionHead } from '../store/collections/garbage-queue.ts';
+import { isCollectionValueType } from '../store/collections/garbage-queue.ts';
 import { collectionIdOfPage, keyAfterCollectionPages, pageNumberOfKey } from '../store/collections/page-key.ts';
 import { keyRangeOfBucket } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
@@ -182,7 +182,7 @@ export class CollectionPageRelocator {
     const { engine } = this.#host.node;
     if (!engine.withLoaded(() => engine.read(key, this.#record))) return false;
     const { bytes, start } = this.#record;
-    const headId = isCollectionHead(winningSiblingType(bytes, start))
+    const headId = isCollectionValueType(winningSiblingType(bytes, start))
       ? readCollectionId(bytes, winningSiblingValueOffset(bytes, start))
       : undefined;
     return headId?.stamp === id.stamp && headId.actor === id.actor;

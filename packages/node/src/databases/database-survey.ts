@@ -26,7 +26,7 @@ export type MemberDatabaseStatsReport = Pick<
 >;
 
 /** With `too-old`, the member runs a release without unsharded databases. */
-export type NoReportReason = 'unreachable' | 'not-ready' | 'too-old';
+export type MissingMemberReportReason = 'unreachable' | 'not-ready' | 'too-old';
 
 export class DatabaseSurvey {
   readonly #deps: DatabaseSurveyDeps;
@@ -42,12 +42,12 @@ export class DatabaseSurvey {
   }
 
   /** Asks every member, including this one. The result is keyed by numeric node id. */
-  async collect(): Promise<ReadonlyMap<number, MemberDatabaseStatsReport | NoReportReason>> {
+  async collect(): Promise<ReadonlyMap<number, MemberDatabaseStatsReport | MissingMemberReportReason>> {
     const { members } = this.#deps.ring.topology;
     return new Map(await Promise.all(members.map(async ({ actor }) => [actor, await this.#ask(actor)] as const)));
   }
 
-  async #ask(actor: number): Promise<MemberDatabaseStatsReport | NoReportReason> {
+  async #ask(actor: number): Promise<MemberDatabaseStatsReport | MissingMemberReportReason> {
     const { clock, peers, ring } = this.#deps;
     const isPeer = actor !== ring.actor;
     if (isPeer && (!peers.isConnected(actor) || peers.isDown(actor))) return 'unreachable';

@@ -2,7 +2,7 @@
 import { DiskError } from '@torc/base/errors';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { STATE_LAST_BOOT_WITH_DB_USE_TRACKED } from '@torc/storage/state-variable-ids';
+import { STATE_LAST_BOOT_THAT_RECORDED_DB_USE } from '@torc/storage/state-variable-ids';
 import type { NodeParts } from '../node-parts.ts';
 
 /**
@@ -14,10 +14,10 @@ export async function markUnrecordedMultiSlotUsageUnknown(
   topology: Topology | undefined,
 ): Promise<void> {
   const { buckets, engine, identity, uses } = parts;
-  if (engine.state(STATE_LAST_BOOT_WITH_DB_USE_TRACKED) === identity.boot && !uses.wasDamaged) return;
+  if (engine.state(STATE_LAST_BOOT_THAT_RECORDED_DB_USE) === identity.boot && !uses.wasDamaged) return;
   try {
     await uses.markUnrecorded(topology === undefined ? buckets.map(({ db }) => db) : unshardedDatabases(topology));
-    engine.setState(STATE_LAST_BOOT_WITH_DB_USE_TRACKED, identity.boot);
+    engine.setState(STATE_LAST_BOOT_THAT_RECORDED_DB_USE, identity.boot);
   } catch (error) {
     // The marks are in memory, and the next start finds the gap again.
     if (!(error instanceof DiskError)) throw error;

@@ -7,7 +7,7 @@ import type { Timer } from '@torc/base/ports/clock';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '../node-parts.ts';
-import { keyExpiryMsOfRecord } from '../store/expired-access-reporter.ts';
+import { keyExpiryMsOfRecord } from '../store/expired-key-access-reporter.ts';
 import { keyRangeOfBucket } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 

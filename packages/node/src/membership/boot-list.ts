@@ -12,7 +12,7 @@ export interface NodeBoot extends NodeBootCountAndBootId {
   readonly actor: number;
 }
 
-export interface BootList {
+export interface NodeBootList {
   /** Whether a peer has ever accepted the node's startup handshake while the node was using this disk. */
   readonly wasAccepted: boolean;
   readonly starts: readonly NodeBoot[];
@@ -28,7 +28,7 @@ export function isSameBoot(a: NodeBootCountAndBootId | undefined, b: NodeBootCou
   return a !== undefined && b !== undefined && a.boot === b.boot && a.bootId === b.bootId;
 }
 
-export function encodeBootList({ wasAccepted, starts }: BootList): Uint8Array {
+export function encodeNodeBootList({ wasAccepted, starts }: NodeBootList): Uint8Array {
   const bytes = new Uint8Array(HEAD_BYTES + starts.length * ITEM_BYTES + CRC_BYTES);
   bytes.set(MAGIC);
   bytes[7] = VERSION;
@@ -46,7 +46,7 @@ export function encodeBootList({ wasAccepted, starts }: BootList): Uint8Array {
 }
 
 /** Throws a `DamageError` for malformed bytes. `path` is used only in error messages. */
-export function decodeBootList(bytes: Uint8Array, path: string): BootList {
+export function decodeNodeBootList(bytes: Uint8Array, path: string): NodeBootList {
   const end = bytes.length - CRC_BYTES;
   const isIntact =
     bytes.length >= HEAD_BYTES + CRC_BYTES &&

@@ -34,7 +34,7 @@ export const PEER_BOOT_IDS_FILE = 'cluster/heard';
  */
 const RESTORED_FILE = 'cluster/restored';
 /** The single byte written to a marker file, which is a file that signals a condition just by existing. */
-export const MARKER_FILE_CONTENT: Uint8Array = Uint8Array.of(1);
+export const MARKER_FILE_PLACEHOLDER_CONTENT: Uint8Array = Uint8Array.of(1);
 
 export const VOTE_FILE = 'cluster/vote';
 
@@ -86,7 +86,7 @@ export async function openClusterFiles(
   const ownBootsFile = new AtomicFile(disk, OWN_BOOT_HISTORY_FILE);
   const marker = new AtomicFile(disk, 'cluster/lacking');
   const restored = new AtomicFile(disk, RESTORED_FILE);
-  if (isCheckpoint) await restored.save(MARKER_FILE_CONTENT);
+  if (isCheckpoint) await restored.save(MARKER_FILE_PLACEHOLDER_CONTENT);
   const isRestored = restored.read() !== undefined;
   if (isRestored) peerBootsFile.remove();
   const stored = readable(salvage, () => decodeTopologyFile(topologyFile.read()));
@@ -95,7 +95,7 @@ export async function openClusterFiles(
   const ownBoots = readable(salvage, () => new OwnBootHistory(ownBootsFile, actor));
   const wasMarked = marker.read() !== undefined;
   const isMarked = wasMarked || [stored, vote, peerBoots, ownBoots].includes(undefined);
-  if (!wasMarked && (isMarked || salvage)) await marker.save(MARKER_FILE_CONTENT);
+  if (!wasMarked && (isMarked || salvage)) await marker.save(MARKER_FILE_PLACEHOLDER_CONTENT);
   if (vote === undefined) voteFile.remove();
   if (peerBoots === undefined) peerBootsFile.remove();
   if (ownBoots === undefined) ownBootsFile.remove();

@@ -15,7 +15,7 @@ import { allowsMembershipChanges, memberOf, TopologyError, type Topology } from 
 import { logSegmentNumbers, manifestNumbers } from '@torc/storage/commit-log/names';
 import type { Bucket } from '../bucket.ts';
 import { OWN_BOOT_HISTORY_FILE } from './cluster-files.ts';
-import type { InitialDatabaseLayouts } from './initial-database-layouts.ts';
+import type { InitialShardingLayouts } from './initial-sharding-layouts.ts';
 import { firstTopology } from './first-topology.ts';
 import { IDENTITY_FILE, readIdentity, writeIdentity, type DirectoryIdentity } from './identity-file.ts';
 import { readSmallFile, replaceSmallFile } from './small-file.ts';
@@ -34,7 +34,7 @@ export const REJOIN_ADVICE =
   'its data is no longer needed. To add it again, start it on an empty directory with --join HOST:PORT of a member, instead of --bootstrap, --expect and --peers';
 
 /** The layouts apply only if a new cluster is formed. Without them, all databases are sharded. */
-export interface EnrolOptions extends Partial<InitialDatabaseLayouts> {
+export interface EnrolOptions extends Partial<InitialShardingLayouts> {
   /** The name of the starting node. */
   readonly node: string;
   /** All members, this one included. */

@@ -6,7 +6,7 @@
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
 import { replicaEditsOf } from '@torc/cluster/placement/moves';
 import { planReplicas } from '@torc/cluster/placement/plan';
-import { withDatabaseLayout } from '@torc/cluster/topology/database-layout';
+import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import {
   addMember,
   bootstrap,
@@ -83,7 +83,7 @@ export function firstTopology(
   if (unsharded.length === 0) return topology;
   const addressed = topology.members.map((member) => ({ ...member, ...members.find(({ id }) => id === member.id) }));
   const labelled = shardsOnGrowth && { labels: [SHARD_ON_GROWTH_LABEL] };
-  return withDatabaseLayout(
+  return withShardingLayout(
     { ...withUnshardedPlacementClass(topology), members: addressed, ...labelled },
     unsharded,
     'unsharded',

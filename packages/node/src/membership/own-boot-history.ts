@@ -4,7 +4,7 @@
  */
 import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { AtomicFile } from './atomic-file.ts';
-import { decodeBootList, encodeBootList, isSameBoot, type NodeBoot } from './boot-list.ts';
+import { decodeNodeBootList, encodeNodeBootList, isSameBoot, type NodeBoot } from './boot-list.ts';
 
 /**
  * Maximum number of this node's boots that are recorded on disk. Older ones are dropped. A peer that reports a boot
@@ -25,7 +25,7 @@ export class OwnBootHistory {
     this.#actor = actor;
     const bytes = file.read();
     if (bytes === undefined) return;
-    const { starts, wasAccepted } = decodeBootList(bytes, file.path);
+    const { starts, wasAccepted } = decodeNodeBootList(bytes, file.path);
     this.#boots = starts;
     this.#wasAccepted = wasAccepted;
   }
@@ -67,7 +67,7 @@ export class OwnBootHistory {
   }
 
   async #save(starts: readonly NodeBoot[], wasAccepted: boolean): Promise<void> {
-    await this.#file.save(encodeBootList({ wasAccepted, starts }));
+    await this.#file.save(encodeNodeBootList({ wasAccepted, starts }));
     this.#boots = starts;
     this.#wasAccepted = wasAccepted;
   }

@@ -7,7 +7,7 @@
  */
 import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { AtomicFile } from './atomic-file.ts';
-import { decodeBootList, encodeBootList, isSameBoot } from './boot-list.ts';
+import { decodeNodeBootList, encodeNodeBootList, isSameBoot } from './boot-list.ts';
 
 export class PeerBootIds {
   readonly #file: AtomicFile;
@@ -24,7 +24,7 @@ export class PeerBootIds {
     this.#file = file;
     const bytes = file.read();
     if (bytes === undefined) return;
-    for (const { actor, boot, bootId } of decodeBootList(bytes, file.path).starts)
+    for (const { actor, boot, bootId } of decodeNodeBootList(bytes, file.path).starts)
       this.#boots.set(actor, { boot, bootId });
   }
 
@@ -61,6 +61,6 @@ export class PeerBootIds {
 
   #bytes(): Uint8Array {
     const starts = [...this.#boots].map(([actor, start]) => ({ actor, ...start }));
-    return encodeBootList({ wasAccepted: false, starts: starts.sort((a, b) => a.actor - b.actor) });
+    return encodeNodeBootList({ wasAccepted: false, starts: starts.sort((a, b) => a.actor - b.actor) });
   }
 }

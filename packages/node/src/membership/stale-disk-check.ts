@@ -16,7 +16,7 @@ import { runInBackground } from '@torc/storage/background-errors';
 import type { AnnounceNodeBootRequest, NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { AtomicFile } from './atomic-file.ts';
-import { MARKER_FILE_CONTENT } from './cluster-files.ts';
+import { MARKER_FILE_PLACEHOLDER_CONTENT } from './cluster-files.ts';
 import type { ReplyBody } from '../peers/peer-request.ts';
 import type { ReplicaStateChangeRequester } from './replica-state-change-requester.ts';
 import type { PeerBootIds } from './peer-boot-ids.ts';
@@ -164,7 +164,7 @@ export class StaleDiskCheck {
         recoveryStatus.suspect('forgot');
         // Record the data loss in a marker file. After a restart, this node may be unable to reach the peers that
         // detected the loss.
-        if (marker.read() === undefined) await marker.save(MARKER_FILE_CONTENT);
+        if (marker.read() === undefined) await marker.save(MARKER_FILE_PLACEHOLDER_CONTENT);
         return;
       }
       after = knows;

@@ -11,22 +11,22 @@ import type { EnrolOptions } from './enrol.ts';
 import { firstTopology } from './first-topology.ts';
 import { type DirectoryIdentity, readIdentity, writeIdentity } from './identity-file.ts';
 import { replaceSmallFile } from './small-file.ts';
-import { decodeBootList } from './boot-list.ts';
+import { decodeNodeBootList } from './boot-list.ts';
 import { TOPOLOGY_FILE } from './topology-file.ts';
 
 /** Returns the directory's identity if it is unconfirmed. Throws a `DamageError` if the identity is damaged. */
-export function readIdentityIfNoPeerConfirmed(disk: Disk): DirectoryIdentity | undefined {
+export function readIdentityIfNeverGreetedPeer(disk: Disk): DirectoryIdentity | undefined {
   const identity = readIdentity(disk);
   if (identity === undefined || new AtomicFile(disk, PEER_BOOT_IDS_FILE).read() !== undefined) return undefined;
   const starts = new AtomicFile(disk, OWN_BOOT_HISTORY_FILE).read();
-  return starts !== undefined && decodeBootList(starts, OWN_BOOT_HISTORY_FILE).wasAccepted ? undefined : identity;
+  return starts !== undefined && decodeNodeBootList(starts, OWN_BOOT_HISTORY_FILE).wasAccepted ? undefined : identity;
 }
 
 /**
  * Enrols an unconfirmed directory in the expected ring. It keeps its actor number, which depends only on the members'
  * names, and its hints. After a crash between the two writes, the topology names the ring, and this must be repeated.
  */
-export async function reenrolUnconfirmedDirectory(
+export async function reenrolDirectoryInExpectedRing(
   disk: Disk,
   identity: DirectoryIdentity,
   expected: EnrolOptions,

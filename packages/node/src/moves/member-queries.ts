@@ -3,7 +3,7 @@
  * down or time out are omitted.
  */
 import type { Disk } from '@torc/base/ports/disk';
-import { requiredFreeBytes } from '@torc/cluster/moves/change-plan';
+import { freeBytesNeededToReceiveReplicas } from '@torc/cluster/moves/change-plan';
 import type { FreeSpaceLevel } from '@torc/cluster/moves/next-replica-move-steps';
 import { leavingMemberOf, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import type {
@@ -151,5 +151,7 @@ function answerSurvey(deps: MemberQueriesDeps, partitions: readonly number[]): R
 
 function roomOf({ disk, engine }: MemberQueriesDeps): FreeSpaceLevel {
   if (engine.isFull) return 'none';
-  return (freeDiskBytesOf(disk) ?? 0) >= requiredFreeBytes(engine.parts.versionSet.liveBytes) ? 'enough' : 'little';
+  return (freeDiskBytesOf(disk) ?? 0) >= freeBytesNeededToReceiveReplicas(engine.parts.versionSet.liveBytes)
+    ? 'enough'
+    : 'little';
 }

@@ -6,7 +6,7 @@
  * others and proposes the next steps. It sends no messages while there is nothing to do.
  */
 import type { Timer } from '@torc/base/ports/clock';
-import { mayHaveMemberChangeToComplete, nextChangeCompletionStep } from '@torc/cluster/moves/change-completion';
+import { mayHaveMemberChangeToComplete, nextMemberChangeCompletionStep } from '@torc/cluster/moves/change-completion';
 import {
   hasSpareNodes,
   type TargetPlacement,
@@ -14,14 +14,14 @@ import {
   targetPlacementOf,
 } from '@torc/cluster/moves/target-placement';
 import {
-  type PlantedMoveBugs,
+  type SimulatorPlantedReplicaMoveBugs,
   nextReplicaMoveSteps,
   type MemberDiskAndReplicaReports,
   type ReplicaMovePlanningInputs,
   partitionsThatMayNeedMoves,
 } from '@torc/cluster/moves/next-replica-move-steps';
 import { deadLeavingMembers, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
-import { type MemberAvailability, AvailabilityTracker } from '@torc/cluster/moves/availability-tracker';
+import { type MemberAvailability, MemberAvailabilityTracker } from '@torc/cluster/moves/availability-tracker';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
@@ -70,8 +70,8 @@ type NumberOf = (placementClass: string, partition: number) => number;
 export class ReplicaMover {
   readonly queries: MemberQueries;
   readonly #deps: ReplicaMoverDeps;
-  readonly #watch: AvailabilityTracker;
-  readonly #plantedBugs: PlantedMoveBugs;
+  readonly #watch: MemberAvailabilityTracker;
+  readonly #plantedBugs: SimulatorPlantedReplicaMoveBugs;
   #known:
     | { readonly topology: Topology; readonly key: string | undefined; readonly targetPlacement: TargetPlacement }
     | undefined;
@@ -83,7 +83,7 @@ export class ReplicaMover {
   constructor(deps: ReplicaMoverDeps) {
     this.#deps = deps;
     this.queries = new MemberQueries(deps);
-    this.#watch = new AvailabilityTracker(deps.spareAfterMs);
+    this.#watch = new MemberAvailabilityTracker(deps.spareAfterMs);
     this.#plantedBugs = {
       countsUnfilled: deps.probe.planted('move-counted-unfilled'),
       stepsUnserved: deps.probe.planted('move-before-last-in-force'),
@@ -197,8 +197,8 @@ export class ReplicaMover {
     const diskUsages = await this.queries.queryDiskUsage([]);
     const drained = new Map([...diskUsages].map(([actor, { drainedFor }]) => [actor, drainedFor]));
     const facts = { down, up: new Set(diskUsages.keys()), drained, wallMs: clock.wallMs() };
-    if (this.#isClosed || nextChangeCompletionStep(ring.topology, facts) === undefined) return;
-    await changes.propose((now) => nextChangeCompletionStep(now, facts), clock.monotonicMs() + PROPOSE_MS);
+    if (this.#isClosed || nextMemberChangeCompletionStep(ring.topology, facts) === undefined) return;
+    await changes.propose((now) => nextMemberChangeCompletionStep(now, facts), clock.monotonicMs() + PROPOSE_MS);
   }
 
   #homePlanOf(topology: Topology): TargetPlacement {

@@ -47,7 +47,7 @@ export const BACKGROUND_WORK_SHARE_BOUNDS: Readonly<Record<BackgroundWorkKind, B
  * baseline is very low.
  */
 const SLOWER = { ratio: 1.2, slackMs: 0.5 };
-export const MAX_LOOP_LAG_MS = 20;
+export const MAX_EVENT_LOOP_LAG_MS = 20;
 const ALLOWANCE_STEP = 0.125;
 
 /**
@@ -58,7 +58,7 @@ const ALLOWANCE_STEP = 0.125;
 const WEIGHT = { withoutWork: 1 / 8, withWork: 1 / 256 };
 
 /** Measurements of client (foreground) load over a quarter of a second. */
-export interface LatencyWindow {
+export interface ClientLatencyWindow {
   readonly p99Ms: number;
   /** The longest event-loop delay during the measurement window. */
   readonly lagMs: number;
@@ -76,10 +76,10 @@ export const INITIAL_PACING_STATE: PacingState = { allowance: 1, usualMs: undefi
 
 export function nextPacingState(
   { allowance, usualMs }: PacingState,
-  { hadBackgroundWork, lagMs, p99Ms }: LatencyWindow,
+  { hadBackgroundWork, lagMs, p99Ms }: ClientLatencyWindow,
 ): PacingState {
   const beforeMs = usualMs ?? p99Ms;
-  const isStrained = p99Ms > beforeMs * SLOWER.ratio + SLOWER.slackMs || lagMs > MAX_LOOP_LAG_MS;
+  const isStrained = p99Ms > beforeMs * SLOWER.ratio + SLOWER.slackMs || lagMs > MAX_EVENT_LOOP_LAG_MS;
   // Cap this window's p99 latency before it enters the baseline average, so that a single stall does not distort the
   // baseline.
   const countedMs = Math.min(p99Ms, 2 * beforeMs + SLOWER.slackMs);

@@ -7,7 +7,7 @@ import type { Peers } from './peers.ts';
 const TIMEOUT_MS = 2000;
 
 /** With `unsupported`, the member runs an older release or is an embedded node. */
-export type NoReportReason = 'unreachable' | 'timed-out' | 'starting' | 'unsupported';
+export type MissingDashboardReportReason = 'unreachable' | 'timed-out' | 'starting' | 'unsupported';
 
 export class PeerDashboardReports {
   /** Supplies this node's report. Until it is set, peers' requests are declined. */
@@ -25,7 +25,7 @@ export class PeerDashboardReports {
   }
 
   /** Fetches the report of another member. */
-  ask(actor: number, isDetailed: boolean): Promise<Uint8Array | NoReportReason> {
+  ask(actor: number, isDetailed: boolean): Promise<Uint8Array | MissingDashboardReportReason> {
     const peers = this.#peers;
     return new Promise((resolve) => {
       if (!peers.isConnected(actor) || peers.isDown(actor)) return resolve('unreachable');

@@ -15,14 +15,14 @@ import {
 } from '@torc/base/ports/transport';
 import { CodecError } from '@torc/base/errors';
 import type { StallWarningTracker } from '@torc/cluster/failure/stall-warning-tracker';
-import type { SilenceDetector } from '@torc/cluster/failure/detector';
+import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
 import { ROUND_MS } from '@torc/cluster/gossip/gossip';
 import { runInBackground } from '@torc/storage/background-errors';
 import { encodeMessageInto, REPLICATION_BODY_OFFSET, encodedMessageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import type { Deadlines } from '../time/deadlines.ts';
-import { StallWarningExchange } from './stall-warning-exchange.ts';
+import { EventLoopStallWarningExchange } from './event-loop-stall-warning-exchange.ts';
 import { KnownPeerFeatures } from './known-peer-features.ts';
 import { PeerHandlers } from './peer-handlers.ts';
 import { receiveMessage } from './receive-message.ts';
@@ -67,7 +67,7 @@ export interface PeersPorts {
 export interface PeersDeps {
   readonly ring: RingView;
   readonly stamps: HybridTimestampSource;
-  readonly detector: SilenceDetector;
+  readonly detector: PeerSilenceDetector;
   readonly deadlines: Deadlines;
   readonly boot: number;
 }
@@ -79,7 +79,7 @@ export class Peers {
   readonly #links = new Map<number, Link>();
   readonly inbound: InboundConnections;
   readonly busy: StallWarningTracker;
-  readonly stallWarnings: StallWarningExchange;
+  readonly stallWarnings: EventLoopStallWarningExchange;
   readonly knownFeatures: KnownPeerFeatures = new KnownPeerFeatures();
   /** The incoming connections that carry published messages. */
   readonly #publishing = new InboundConnections((actor) => this.handlers.emit('publisher-left', actor));
@@ -103,7 +103,12 @@ export class Peers {
     this.#deps = deps;
     this.inbound = new InboundConnections((actor) => this.handlers.emit('left', actor));
     this.busy = deps.detector.busy;
-    this.stallWarnings = new StallWarningExchange({ ...deps, clock: ports.clock, peers: this, busy: this.busy });
+    this.stallWarnings = new EventLoopStallWarningExchange({
+      ...deps,
+      clock: ports.clock,
+      peers: this,
+      busy: this.busy,
+    });
     deps.ring.onChange(() => this.#syncLinks());
   }
 

@@ -10,7 +10,7 @@ import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { SubscriberCount } from './codec.ts';
 import { PublishAfterCommitQueue } from './publish-after-commit-queue.ts';
 import type { Message } from './message.ts';
-import { Subscriptions, type TopicQuery } from './subscriptions.ts';
+import { Subscriptions, type SubscribedTopicFilter } from './subscriptions.ts';
 
 /**
  * Limit on the keyspace events that wait for a commit, and on those of one command. Published in
@@ -24,7 +24,7 @@ export interface CrossNodePubSubBroker {
   readonly outdatedMember: string | undefined;
   send(message: Message): void;
   /** Collects the subscriber counts of the other reachable members. */
-  ask(query: TopicQuery): Promise<SubscriberCount[]>;
+  ask(query: SubscribedTopicFilter): Promise<SubscriberCount[]>;
   /** Sends `Broker.eventClasses` to the reachable members, and resolves when they have it. */
   spreadEventClasses(): Promise<void>;
 }

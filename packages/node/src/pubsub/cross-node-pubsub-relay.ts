@@ -22,7 +22,7 @@ import { readMessagesAndSubscriberCounts, type SubscriberCount, writeSubscriberC
 import { IncomingPeerMessageQueue } from './incoming-peer-message-queue.ts';
 import type { Message } from './message.ts';
 import { type PubSubRelayDeps, RelaySender } from './relay-sender.ts';
-import type { TopicQuery } from './subscriptions.ts';
+import type { SubscribedTopicFilter } from './subscriptions.ts';
 
 /** How long PUBSUB and CONFIG SET wait for a peer. Published in `docs/reference/limits.md`. */
 const REPLY_MS = 1000;
@@ -68,7 +68,7 @@ export class CrossNodePubSubRelay implements CrossNodePubSubBroker {
     this.#sender.send(message);
   }
 
-  async ask({ kind, pattern, names }: TopicQuery): Promise<SubscriberCount[]> {
+  async ask({ kind, pattern, names }: SubscribedTopicFilter): Promise<SubscriberCount[]> {
     const listed = names && encodeCounts(names.map((name) => ({ kind, name, count: 0 })));
     const filter = {
       ...(pattern !== undefined && { pattern }),

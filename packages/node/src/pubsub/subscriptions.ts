@@ -50,7 +50,7 @@ export class Subscriber {
 }
 
 /** Selects topics of one kind: those that match a pattern, those in a list, or all. */
-export interface TopicQuery {
+export interface SubscribedTopicFilter {
   readonly kind: TopicKind;
   readonly pattern?: Uint8Array | undefined;
   readonly names?: readonly string[] | undefined;
@@ -133,7 +133,7 @@ export class Subscriptions {
   }
 
   /** Lists the selected topics that have local subscribers, each once. */
-  list({ kind, pattern, names }: TopicQuery): SubscriberCount[] {
+  list({ kind, pattern, names }: SubscribedTopicFilter): SubscriberCount[] {
     const glob = pattern && new Glob(pattern);
     return [...(names === undefined ? this.#topics[kind].keys() : new Set(names))]
       .map((name) => ({ kind, name, count: this.countOf(kind, name) }))

@@ -12,9 +12,9 @@
 import { DiskError, Refusal } from '@torc/base/errors';
 import type { ChangedKeyHistory } from '@torc/cluster/replication/backlog';
 import {
-  type ChangesByteRange,
+  type RecordChangesByteRange,
   type EncodedRecordChanges,
-  changesInByteRange,
+  recordChangesInByteRange,
   type ReplicaStore,
   type ReplicaToMergeIntoLeader,
   type RecordPageForKeyList,
@@ -22,14 +22,14 @@ import {
   type KeySet,
   type RecordPageForKeyRange,
   type PartitionKeyRange,
-  byteRangeOfChanges,
+  byteRangeOfRecordChanges,
 } from '@torc/cluster/replication/changes';
 import { type PackedLogEntries, partitionOfEntryAt, unpackEntries } from '@torc/cluster/replication/codec/entries';
 import type { PartitionStateAtStartup } from '@torc/cluster/leadership';
 import type {
   PersistedPartitionState,
   LogRangeWithoutPartitionWrites,
-  PersistedStreamState,
+  PersistedReplicationStreamState,
 } from '@torc/cluster/replication/persisted-state';
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { LogPosition } from '@torc/cluster/replication/position';
@@ -45,7 +45,7 @@ import { ReplicaMerger } from './replica-store/replica-merger.ts';
 import { HintRecords } from './replica-store/hint-records.ts';
 import { EngineKeySet } from './replica-store/key-set.ts';
 import { BackgroundDiskReads } from './replica-store/background-disk-reads.ts';
-import { readChangeHistoriesFromLog } from './replica-store/log-history.ts';
+import { readChangedKeyHistoriesFromLog } from './replica-store/log-history.ts';
 import {
   readLogRangeWithoutPartitionWrites,
   writeLogRangeWithoutPartitionWrites,
@@ -153,7 +153,7 @@ export class EngineReplicaStore implements ReplicaStore {
   /**
    * Returns the client records written since `begin` was called, if any. Records of internal databases are excluded.
    */
-  written(): ChangesByteRange | undefined {
+  written(): RecordChangesByteRange | undefined {
     const changes = this.#parts.recordStore.running.end();
     if (changes === undefined) this.#state.wroteNothing();
     return changes;
@@ -174,7 +174,7 @@ export class EngineReplicaStore implements ReplicaStore {
     this.#tail ??= this.#readTail();
     const backlog = this.#tail.of(partition, mark.copy.at);
     if (backlog === undefined) return { mark: { ...mark, copy: EMPTY_REPLICA_STATE }, backlog: [] };
-    this.#histories ??= readChangeHistoriesFromLog(this.#parts, this.#partitions());
+    this.#histories ??= readChangedKeyHistoriesFromLog(this.#parts, this.#partitions());
     return { mark, backlog, quiet: this.#unchangedRangeOf(partition), history: this.#histories.get(partition) };
   }
 
@@ -264,8 +264,8 @@ export class EngineReplicaStore implements ReplicaStore {
       );
   }
 
-  withoutPatches(changes: ChangesByteRange): ChangesByteRange {
-    return byteRangeOfChanges(this.#records.withoutPatches(changesInByteRange(changes)));
+  withoutPatches(changes: RecordChangesByteRange): RecordChangesByteRange {
+    return byteRangeOfRecordChanges(this.#records.withoutPatches(recordChangesInByteRange(changes)));
   }
 
   eachKey(lists: readonly EncodedKeys[]): EncodedKeys[] {
@@ -323,7 +323,7 @@ export class EngineReplicaStore implements ReplicaStore {
     this.#bookmarks.onMark(partition, mark.copy.state, mark.copy.stream);
   }
 
-  markStream(mark: PersistedStreamState): void {
+  markStream(mark: PersistedReplicationStreamState): void {
     this.#state.markStream(mark);
   }
 

@@ -13,12 +13,12 @@ import {
   indexInPlacementClass,
   isUnsharded,
 } from '@torc/cluster/ring/partition-number';
-import { databasesClosedForLayoutChange } from '@torc/cluster/topology/database-layout';
+import { databasesClosedForShardingChange } from '@torc/cluster/topology/database-layout';
 import {
-  pendingLayoutSwitchOf,
+  pendingShardingLayoutSwitchOf,
   partitionIndexesOfDatabase,
-  type LayoutSwitch,
-  type LayoutSwitchAttempt,
+  type ShardingLayoutSwitch,
+  type ShardingLayoutSwitchAttempt,
 } from '@torc/cluster/topology/layout-changes';
 import { hintStandInMembersOf } from '@torc/cluster/topology/stand-ins';
 import { type PartitionPlacement, type Topology, UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
@@ -49,7 +49,7 @@ export class Partitions {
   /** The buckets of all databases' keys and pages, in ascending order. */
   readonly buckets: readonly number[];
   /** The running attempt to switch a database's layout, if there is one. */
-  readonly attempt: LayoutSwitchAttempt | undefined;
+  readonly attempt: ShardingLayoutSwitchAttempt | undefined;
   readonly #rangeBits: number;
   /**
    * For each bucket (database), the number of its first partition. Sharded buckets with the same replication settings
@@ -65,10 +65,10 @@ export class Partitions {
     this.bits = topology.partitionBits;
     this.databases = topology.buckets.map(({ db }) => db);
     this.buckets = [...this.databases, ...this.databases.map(collectionPageBucketOf)];
-    this.attempt = pendingLayoutSwitchOf(topology);
+    this.attempt = pendingShardingLayoutSwitchOf(topology);
     this.#rangeBits = targetPartitionBits(topology);
     this.#topology = topology;
-    const closed = databasesClosedForLayoutChange(topology)?.databases ?? [];
+    const closed = databasesClosedForShardingChange(topology)?.databases ?? [];
     for (const { db, placementClass } of topology.buckets) {
       const first = this.numberAt(placementClass, placementClass === UNSHARDED_PLACEMENT_CLASS ? db : 0) ?? 0;
       this.#firsts[db] = first;
@@ -112,7 +112,7 @@ export class Partitions {
   }
 
   /** The partitions that hold the database before and after a switch. */
-  involvedIn({ db, to }: LayoutSwitch): number[] {
+  involvedIn({ db, to }: ShardingLayoutSwitch): number[] {
     const from = this.#topology.buckets.find((bucket) => bucket.db === db)?.placementClass ?? to;
     return [...new Set([from, to])].flatMap((name) =>
       partitionIndexesOfDatabase(this.#topology, name, db).flatMap((index) => this.numberAt(name, index) ?? []),

@@ -16,16 +16,16 @@ import {
 import { NO_TERM } from '@torc/cluster/replication/term';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
-import { lastLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
+import { lastShardingLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
 import { needsUnanimousVote, type Topology } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
-import { STATE_MAY_HAVE_OLD_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
+import { STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { type LegacyRecordHashes, hashLegacyRecords } from './replica-store/legacy-record-hashes.ts';
 import type { EngineReplicaStore } from './engine-replica-store.ts';
 import { Partitions } from './partitions.ts';
-import { nonEmptyDatabases, databasesWithKeysFromOldLayout } from './stray-keys.ts';
-import { PersistedLayoutSwitchState } from './persisted-layout-switch-state.ts';
+import { nonEmptyDatabases, databasesWithOldShardingLayoutKeys } from './stray-keys.ts';
+import { PersistedShardingLayoutSwitchState } from './persisted-sharding-layout-switch-state.ts';
 
 export interface PlacementApplierDeps
   extends PickNodeDependencies<'clock' | 'probe' | 'ring' | 'recoveryStatus' | 'engine'> {
@@ -42,7 +42,7 @@ const DRAIN_MS = 500;
 
 export class ReplicaPlacementApplier {
   partitions: Partitions;
-  readonly switches: PersistedLayoutSwitchState;
+  readonly switches: PersistedShardingLayoutSwitchState;
   readonly #deps: PlacementApplierDeps;
   #current: Topology;
   #placed: Topology | undefined;
@@ -60,9 +60,9 @@ export class ReplicaPlacementApplier {
 
   constructor(deps: PlacementApplierDeps) {
     this.#deps = deps;
-    this.switches = new PersistedLayoutSwitchState(deps.engine);
+    this.switches = new PersistedShardingLayoutSwitchState(deps.engine);
     this.#current = deps.ring.topology;
-    this.#laidOut = deps.engine.state(STATE_MAY_HAVE_OLD_LAYOUT_KEYS) === 0 ? this.#current : undefined;
+    this.#laidOut = deps.engine.state(STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS) === 0 ? this.#current : undefined;
     this.partitions = new Partitions(this.#current);
   }
 
@@ -145,7 +145,7 @@ export class ReplicaPlacementApplier {
   #mustRenumber(): boolean {
     const [before, now] = [this.#current, this.#deps.ring.topology];
     if (now.partitionBits !== before.partitionBits || now.classes.length < before.classes.length) return true;
-    return lastLayoutSwitchOf(now)?.epoch !== lastLayoutSwitchOf(before)?.epoch;
+    return lastShardingLayoutSwitchOf(now)?.epoch !== lastShardingLayoutSwitchOf(before)?.epoch;
   }
 
   #refreshPartitions(): void {
@@ -219,12 +219,12 @@ export class ReplicaPlacementApplier {
   #removeStrayKeys(leadership: Leadership, store: EngineReplicaStore): void {
     const { engine, probe, ring } = this.#deps;
     const [before, now] = [this.#laidOut, this.#current];
-    const last = lastLayoutSwitchOf(now);
+    const last = lastShardingLayoutSwitchOf(now);
     const isOutdated = last !== undefined && !this.switches.apply(last) && !probe.planted('switch-keeps-outdated-disk');
     const stray =
       before === undefined || isOutdated
         ? nonEmptyDatabases(engine, now)
-        : databasesWithKeysFromOldLayout(engine, before, now);
+        : databasesWithOldShardingLayoutKeys(engine, before, now);
     this.#laidOut = now;
     if (before !== undefined && stray.length === 0 && !isOutdated) return;
     for (const { partition, placement } of this.partitions.all()) {
@@ -234,7 +234,7 @@ export class ReplicaPlacementApplier {
       if (!isOwn && mayHaveStray) store.drop(partition);
       else if (isOwn && hasOther && (mayHaveStray || isOutdated)) leadership.maintenance.discard(partition);
     }
-    engine.setStatesLater([[STATE_MAY_HAVE_OLD_LAYOUT_KEYS, 0]], (isDurable) => {
+    engine.setStatesLater([[STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS, 0]], (isDurable) => {
       if (!isDurable) this.#laidOut = before;
     });
   }

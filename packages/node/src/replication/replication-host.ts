@@ -11,7 +11,7 @@
  *    node whose disk was replaced by an empty one could vote.
  */
 import { assert } from '@torc/base/assert';
-import type { ProtocolDeps } from '@torc/cluster/replication/protocol-context';
+import type { ReplicationProtocolDeps } from '@torc/cluster/replication/protocol-context';
 import type { RunningReplicaComparison } from '@torc/cluster/replication/changes';
 import { decodeReplicationMessage, encodeReplicationMessage } from '@torc/cluster/replication/codec/codec';
 import {
@@ -19,7 +19,7 @@ import {
   type LeaderOptions,
   type RateLimitedWorkKind,
 } from '@torc/cluster/replication/protocol-context';
-import type { ReplicationNotice, OutgoingMessage } from '@torc/cluster/replication/outbox';
+import type { ReplicationNoticeToLocalNode, OutgoingMessage } from '@torc/cluster/replication/outbox';
 import { Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
 import { AntiEntropy, type AntiEntropyDeps } from '../anti-entropy/anti-entropy.ts';
@@ -28,7 +28,7 @@ import type { ReplicaStateChangeRequester } from '../membership/replica-state-ch
 import { tryDecode } from '../peers/receive-message.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { Ticker } from '../time/ticker.ts';
-import { withLocalPartitionNumber } from './replica-store/hint-records.ts';
+import { hintWithRecomputedPartition } from './replica-store/hint-records.ts';
 import { EngineReplicaStore } from './engine-replica-store.ts';
 import { LogBatchToReplicationAppendMap } from './log-batch-to-replication-append-map.ts';
 import { ReplicationLifecycle } from './replication-lifecycle.ts';
@@ -70,7 +70,7 @@ export interface ReplicationObserver {
   readonly open: number;
   /** A replication message has arrived from the peer. */
   onActivity(peer: number): void;
-  onNotice(notice: ReplicationNotice, nowMs: number): void;
+  onNotice(notice: ReplicationNoticeToLocalNode, nowMs: number): void;
   onTick(nowMs: number): void;
   onTurnEnd(nowMs: number): void;
   /**
@@ -312,7 +312,7 @@ export class ReplicationHost {
   #createProtocol(): Leadership {
     const { clock, node, peers, probe, ring } = this.#deps;
     const { catchUps, elections } = this.counts;
-    const deps: ProtocolDeps = {
+    const deps: ReplicationProtocolDeps = {
       node: node.identity.actor,
       boot: ring.epoch * BOOTS_PER_EPOCH + node.identity.boot,
       isDamaged: (partition: number): boolean => this.recovery.damage.has(partition),
@@ -382,7 +382,7 @@ export class ReplicationHost {
   }
 
   #regroupHints(): void {
-    this.#protocol.hints.regroup((hint) => withLocalPartitionNumber(hint, this.partitions));
+    this.#protocol.hints.regroup((hint) => hintWithRecomputedPartition(hint, this.partitions));
   }
 
   #onReached(peer: number): void {

@@ -7,22 +7,22 @@
  * stored topology, in case it crashes before it has discarded the affected replicas.
  */
 import { DiskError } from '@torc/base/errors';
-import { databaseLayoutOf } from '@torc/cluster/topology/database-layout';
-import { lastLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
+import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
+import { lastShardingLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Engine } from '@torc/storage/engine';
 import { collectionPageBucketOf } from '@torc/storage/key';
-import { STATE_MAY_HAVE_OLD_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
+import { STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
 
 /** Returns the databases that have local keys or pages, and whose layout differs between the topologies. */
-export function databasesWithKeysFromOldLayout(engine: Engine, before: Topology, now: Topology): number[] {
+export function databasesWithOldShardingLayoutKeys(engine: Engine, before: Topology, now: Topology): number[] {
   // A ring of one member keeps its keys when the layout changes.
   if (before.members.length === 1 || now.members.length === 1) return [];
-  // So does a switch, after which `PersistedLayoutSwitchState` tells whether the disk is outdated.
-  const last = lastLayoutSwitchOf(now);
-  const switched = last?.epoch === lastLayoutSwitchOf(before)?.epoch ? undefined : last?.db;
+  // So does a switch, after which `PersistedShardingLayoutSwitchState` tells whether the disk is outdated.
+  const last = lastShardingLayoutSwitchOf(now);
+  const switched = last?.epoch === lastShardingLayoutSwitchOf(before)?.epoch ? undefined : last?.db;
   return nonEmptyDatabases(engine, now).filter(
-    (db) => db !== switched && databaseLayoutOf(before, db) !== databaseLayoutOf(now, db),
+    (db) => db !== switched && shardingLayoutOf(before, db) !== shardingLayoutOf(now, db),
   );
 }
 
@@ -33,10 +33,10 @@ export function nonEmptyDatabases(engine: Engine, { buckets }: Topology): number
 }
 
 /** Call before `next` is stored. Throws a `DiskError` if the note cannot be written. */
-export function markDatabasesWithKeysFromOldLayout(engine: Engine, current: Topology, next: Topology): void {
+export function markIfOldShardingLayoutKeysRemain(engine: Engine, current: Topology, next: Topology): void {
   if (
-    databasesWithKeysFromOldLayout(engine, current, next).length === 0 ||
-    engine.setState(STATE_MAY_HAVE_OLD_LAYOUT_KEYS, 1)
+    databasesWithOldShardingLayoutKeys(engine, current, next).length === 0 ||
+    engine.setState(STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS, 1)
   )
     return;
   throw new DiskError('full', '', 'cannot store a new topology because the disk is full');

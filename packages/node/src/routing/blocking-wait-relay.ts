@@ -15,7 +15,11 @@ import type {
   WakeWaitersMessage,
 } from '@torc/wire/peer/wait-messages';
 import { Waiter } from '../blocking/waiters.ts';
-import { LEADER_CHECK_INTERVAL_MS, WAIT_RENEWAL_INTERVAL_MS, type BlockingWaitTransport } from '../blocking/waits.ts';
+import {
+  LEADER_CHANGE_POLL_INTERVAL_MS,
+  WAIT_RENEWAL_INTERVAL_MS,
+  type BlockingWaitTransport,
+} from '../blocking/waits.ts';
 import { tryDecode } from '../peers/receive-message.ts';
 import type { CommandRunner } from '../request.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
@@ -144,7 +148,7 @@ export class BlockingWaitRelay implements BlockingWaitTransport {
 
   #checkLater(): void {
     if (this.#remoteWaiters.size === 0) return;
-    this.#timer ??= this.#deps.clock.setTimer(LEADER_CHECK_INTERVAL_MS, () => {
+    this.#timer ??= this.#deps.clock.setTimer(LEADER_CHANGE_POLL_INTERVAL_MS, () => {
       const nowMs = this.#deps.clock.monotonicMs();
       for (const [name, remote] of this.#remoteWaiters) {
         if (nowMs - remote.renewedMs > LAPSE_MS) this.#removeWaiter(name);

@@ -39,7 +39,7 @@ import type { ForwardedResult } from './command-codec.ts';
 import {
   RequestBatch,
   canRunLeaderlessWithoutReordering,
-  stampOfNextSentWriteInChain,
+  sendTimestampOfNextWriteInChain,
   insertIntoRequestChain,
   removeFromRequestChain,
 } from './request-chain.ts';
@@ -364,7 +364,7 @@ export class CommandCoordinator {
   #sendToLeader(request: RoutedRequest): boolean {
     const to = this.#destinationOf(request);
     if (to === undefined) return false;
-    if (request.isRetry && !this.#deps.keepsOrder(to) && stampOfNextSentWriteInChain(request) > 0) {
+    if (request.isRetry && !this.#deps.keepsOrder(to) && sendTimestampOfNextWriteInChain(request) > 0) {
       // A leader of an earlier release could run the command again, after the later write.
       this.#end(request, lostInFailover(request));
       return true;
@@ -400,7 +400,7 @@ export class CommandCoordinator {
     if (request.attempt === 0 && body.length > 0)
       counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
     if (writes && !request.isRetry) request.firstSentStamp = this.#deps.stamp();
-    else if (!writes && request.isRetry) request.firstSentStamp = stampOfNextSentWriteInChain(request);
+    else if (!writes && request.isRetry) request.firstSentStamp = sendTimestampOfNextWriteInChain(request);
     request.at = to;
     request.gap = gap;
     request.attempt += 1;

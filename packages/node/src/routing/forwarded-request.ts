@@ -10,7 +10,7 @@ import type { ResultKind, ForwardedCommand, ForwardedResult } from './command-co
 import type { ReadRepliesAwaitingReplication } from './read-replies-awaiting-replication.ts';
 
 /** The node that forwarded a message of commands. All commands in the message share one instance. */
-export interface ForwardingNodeInfo {
+export interface ForwardedRequestSender {
   readonly node: number;
   /** A random id of the sender's current boot. */
   readonly bootId: number;
@@ -68,9 +68,9 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
    * been idle it can be far too early.
    */
   untilMs: number | undefined = undefined;
-  readonly #sender: ForwardingNodeInfo;
+  readonly #sender: ForwardedRequestSender;
 
-  constructor(sender: ForwardingNodeInfo, command: ForwardedCommand, partition: number) {
+  constructor(sender: ForwardedRequestSender, command: ForwardedCommand, partition: number) {
     this.#sender = sender;
     this.node = sender.node;
     this.boot = sender.bootId;

@@ -62,7 +62,7 @@ export function removeFromRequestChain(request: RoutedRequest): void {
 }
 
 /** The timestamp at which the first of the later writes that may have run was sent, or 0 if there is none. */
-export function stampOfNextSentWriteInChain(request: RoutedRequest): number {
+export function sendTimestampOfNextWriteInChain(request: RoutedRequest): number {
   for (let later = request.next; later !== undefined; later = later.next) {
     if (later.mayHaveWritten) return later.firstSentStamp;
   }

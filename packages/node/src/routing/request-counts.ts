@@ -4,10 +4,10 @@
  */
 import type { RejectionCode } from '../outcome.ts';
 
-export type RequestKind = 'read' | 'write';
+export type ReadOrWrite = 'read' | 'write';
 
 /** `here`: run for a local client. `forwarded`: sent to the leader. `for-peer`: run for another node's client. */
-export type RouteKind = 'here' | 'forwarded' | 'for-peer';
+export type RequestRouteMetricLabel = 'here' | 'forwarded' | 'for-peer';
 
 /**
  * The outcome of a request, as a metric label. Once `MAX_ENDS` distinct outcomes have been counted, new rejection codes
@@ -49,30 +49,30 @@ export class RequestCounts {
   #answered = 0;
   #applied = 0;
 
-  get ends(): Readonly<Record<RequestKind, ReadonlyMap<RequestOutcomeMetricLabel, number>>> {
+  get ends(): Readonly<Record<ReadOrWrite, ReadonlyMap<RequestOutcomeMetricLabel, number>>> {
     this.#addUp();
     return this.#ends;
   }
 
-  get routes(): Readonly<Record<RequestKind, Readonly<Record<RouteKind, number>>>> {
+  get routes(): Readonly<Record<ReadOrWrite, Readonly<Record<RequestRouteMetricLabel, number>>>> {
     this.#addUp();
     return this.#routes;
   }
 
-  routed(kind: RequestKind, where: RouteKind): void {
+  routed(kind: ReadOrWrite, where: RequestRouteMetricLabel): void {
     const routes = kind === 'read' ? this.#routes.read : this.#routes.write;
     if (where === 'forwarded') routes.forwarded += 1;
     else if (where === 'here') routes.here += 1;
     else routes['for-peer'] += 1;
   }
 
-  countOutcome(kind: RequestKind, code: RequestOutcomeMetricLabel): void {
+  countOutcome(kind: ReadOrWrite, code: RequestOutcomeMetricLabel): void {
     if (kind === 'read' && code === 'answered') this.#answered += 1;
     else if (kind === 'write' && code === 'applied') this.#applied += 1;
     else this.#add(kind, code, 1);
   }
 
-  #add(kind: RequestKind, code: RequestOutcomeMetricLabel, times: number): void {
+  #add(kind: ReadOrWrite, code: RequestOutcomeMetricLabel, times: number): void {
     const ends = this.#ends[kind];
     const how = ends.has(code) || ends.size < MAX_ENDS ? code : 'other';
     ends.set(how, (ends.get(how) ?? 0) + times);

@@ -13,7 +13,7 @@ import { FEATURE_PIPELINED_FORWARDING, FEATURE_SCRIPTS } from '@torc/base/ports/
 import type { Leadership } from '@torc/cluster/leadership';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
-import type { ReplicationNotice } from '@torc/cluster/replication/outbox';
+import type { ReplicationNoticeToLocalNode } from '@torc/cluster/replication/outbox';
 import { isHashRangeId } from '@torc/cluster/ring/doubling';
 import type { EngineKey } from '@torc/storage/key';
 import { MergedReplicaAndHintRecords, encodeChangeList } from '../hints/merged-replica-and-hint-records.ts';
@@ -28,19 +28,19 @@ import { rejectedOutcome } from '../outcome.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { MAX_CLOCK_SKEW_MS, tryDecode } from '../peers/receive-message.ts';
 import { RequestCounts } from './request-counts.ts';
-import { ForwardedRequest, type ForwardingNodeInfo } from './forwarded-request.ts';
+import { ForwardedRequest, type ForwardedRequestSender } from './forwarded-request.ts';
 import { LeaderExecutor, type KeyExpiryOutcome } from './leader-executor.ts';
 import { type CommandsMessage, decodeCommandMessage, type ForwardedResult } from './command-codec.ts';
 import { CommandCoordinator, PARTITIONS_SPLIT_ERROR_MESSAGE } from './command-coordinator.ts';
 import { ForwardingQueues } from './forwarding-queues.ts';
-import type { LeaderAffinity } from '../balancing/leader-affinity.ts';
-import { LayoutSwitchCommandGate } from './layout-switch-command-gate.ts';
+import type { LeaderToClientAffinity } from '../balancing/leader-to-client-affinity.ts';
+import { ShardingLayoutSwitchCommandGate } from './sharding-layout-switch-command-gate.ts';
 import { LocalCommandFastPath } from './local-command-fast-path.ts';
 import { PartitionRoutingTable } from './partition-routing-table.ts';
 
 export interface RouterDeps extends PickNodeDependencies<'node' | 'ring' | 'peers' | 'deadlines' | 'recoveryStatus'> {
   readonly leaders: ReplicationHost;
-  readonly affinity: LeaderAffinity;
+  readonly affinity: LeaderToClientAffinity;
   /**
    * A random id that identifies this run of the node's process. The node's boot counter cannot serve as that id,
    * because it restarts from 1 on a new disk.
@@ -60,7 +60,7 @@ interface Shared extends RouterDeps, Pick<ReplicationHost, 'store' | 'appends' |
 /** The connection on which a peer's commands arrive. */
 interface Caller {
   readonly sinceMs: number;
-  readonly onEnd: ForwardingNodeInfo['onEnd'];
+  readonly onEnd: ForwardedRequestSender['onEnd'];
 }
 
 /**
@@ -98,7 +98,7 @@ export class Router implements RouterApi, ReplicationObserver {
   readonly #executor: LeaderExecutor;
   readonly #forwarding: ForwardingQueues;
   readonly #leaderlessHost: LeaderlessCommandHost;
-  readonly #pause: LayoutSwitchCommandGate;
+  readonly #pause: ShardingLayoutSwitchCommandGate;
   readonly #callers = new Map<number, Caller>();
   /** The commands that this node has sent to itself in this event-loop turn, which count as one message. */
   #ownRequests: ForwardedRequest[] = [];
@@ -118,7 +118,7 @@ export class Router implements RouterApi, ReplicationObserver {
     const onEnd = (end: ForwardedResult): void => this.#coordinator.onResult(node, end);
     this.#deps = deps;
     this.routes = routes;
-    this.#pause = new LayoutSwitchCommandGate(clock);
+    this.#pause = new ShardingLayoutSwitchCommandGate(clock);
     this.#executor = new LeaderExecutor({
       ...deps,
       routes,
@@ -259,7 +259,7 @@ export class Router implements RouterApi, ReplicationObserver {
     this.#coordinator.onMessage(peer);
   }
 
-  onNotice(notice: ReplicationNotice, nowMs: number): void {
+  onNotice(notice: ReplicationNoticeToLocalNode, nowMs: number): void {
     if (notice.type === 'committed') this.#executor.committed(notice.token);
     else if (notice.type === 'unknown') this.#executor.returnToSender(notice.token);
     else if (notice.type === 'left') this.#executor.steppedDown(notice.partition);
@@ -318,7 +318,7 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   /** Runs a command of this node's own client. Its result may be reported before this returns. */
-  #runOwn(sender: ForwardingNodeInfo, request: RoutedRequest): void {
+  #runOwn(sender: ForwardedRequestSender, request: RoutedRequest): void {
     const own = this.#ownRequests;
     const previous = request.gap === 0 ? undefined : own[own.length - request.gap];
     const forwarded = new ForwardedRequest(sender, request, request.partition);
@@ -365,7 +365,7 @@ export class Router implements RouterApi, ReplicationObserver {
 
   #serve(from: number, { commands, bootId, sentMs }: CommandsMessage, receivedMs: number): void {
     const { onEnd, sinceMs } = this.#callerOf(from, receivedMs);
-    const sender: ForwardingNodeInfo = { node: from, bootId, sentMs, onEnd };
+    const sender: ForwardedRequestSender = { node: from, bootId, sentMs, onEnd };
     let nowMs = receivedMs;
     let writes = 0;
     const requests: ForwardedRequest[] = [];

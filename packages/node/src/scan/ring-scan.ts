@@ -47,7 +47,7 @@ const RETRY_MS = 10;
 /** Placeholder node id for when no known node can serve the request. */
 const NO_NODE = 0;
 
-export interface ScanOperation {
+export interface ScanPageRequest {
   readonly bucket: number;
   /** The cursor returned with the previous page, or 0 to start a scan. */
   readonly cursor: number;
@@ -98,7 +98,7 @@ export class RingScan {
     );
   }
 
-  async page(operation: ScanOperation): Promise<ScannedKeys | RejectedOutcome> {
+  async page(operation: ScanPageRequest): Promise<ScannedKeys | RejectedOutcome> {
     let { cursor } = operation;
     if (!Number.isSafeInteger(cursor) || cursor < 0) return rejectedOutcome('bad-cursor', 'invalid scan cursor');
     const { leaders, router } = this.#deps;
@@ -130,7 +130,7 @@ export class RingScan {
   }
 
   /** Queries the next partitions for keys, and retries until the scan has advanced past its cursor or has failed. */
-  async #advance(operation: ScanOperation, partitions: number): Promise<Page | RejectedOutcome> {
+  async #advance(operation: ScanPageRequest, partitions: number): Promise<Page | RejectedOutcome> {
     const { clock, peers } = this.#deps;
     if (clock.monotonicMs() >= operation.deadlineMs) return rejectedOutcome('timed-out', 'the deadline has passed');
     for (let attempt = 0; clock.monotonicMs() < operation.deadlineMs; attempt += 1) {
@@ -145,7 +145,7 @@ export class RingScan {
     return rejectedOutcome('unavailable', 'a partition could not be scanned: no leader answered before the deadline');
   }
 
-  async #round(operation: ScanOperation, partitions: number, attempt: number): Promise<Page> {
+  async #round(operation: ScanPageRequest, partitions: number, attempt: number): Promise<Page> {
     const { bucket, count, cursor, isWanted } = operation;
     const { cursors, leaders } = this.#deps;
     const shares = new Map<string, Source & { readonly ranges: RingPositionRange[] }>();
@@ -186,7 +186,7 @@ export class RingScan {
    * Chooses the node to query for a partition's keys. This is normally the leader. If the consistency level allows any
    * replica, it is this node first, provided that it has a replica, and a different replica on each retry.
    */
-  #sourceOf({ bucket, level }: ScanOperation, position: number, attempt: number): Source {
+  #sourceOf({ bucket, level }: ScanPageRequest, position: number, attempt: number): Source {
     const { leaders, ring, router } = this.#deps;
     const partition = leaders.partitions.at(bucket, position) ?? 0;
     const replicas = ring.locateAt(bucket, position)?.placement.replicas ?? [];
@@ -204,7 +204,7 @@ export class RingScan {
     return { actor: candidates[attempt % candidates.length] ?? NO_NODE, fromAnyReplica };
   }
 
-  #listOfType(actor: number, ask: ListKeysRequest, operation: ScanOperation): Promise<Page> {
+  #listOfType(actor: number, ask: ListKeysRequest, operation: ScanPageRequest): Promise<Page> {
     const { type, deadlineMs } = operation;
     const { peers, ring } = this.#deps;
     if (type === undefined) return this.#list(actor, ask, deadlineMs);

@@ -19,7 +19,7 @@ import type { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { Broker } from '../pubsub/broker.ts';
 import { messagesForKeyspaceEvent, type KeyEvent } from '../pubsub/keyspace-events.ts';
-import { type ExpiryCause, expiryCauseOf } from './expired-access-reporter.ts';
+import { type KeyOrHashFieldsTtlKind, whichTtlExpiresRecord } from './expired-key-access-reporter.ts';
 import type { KeyLock } from './key-lock.ts';
 import type { KeyLocks } from './key-locks.ts';
 import type { RecordStore } from './record-store.ts';
@@ -90,7 +90,7 @@ export class ExpiredValueTombstoneWriter {
   #expireOnlyValue(key: EngineKey): void {
     const engine = this.#engine;
     const view = this.#view;
-    const cause = expiryCauseOf(view.bytes, view.start);
+    const cause = whichTtlExpiresRecord(view.bytes, view.start);
     this.#recordStore.garbage.replaces(key.bucket, view);
     const ref = engine.stage(key, view, winningSiblingValueOffset(view.bytes, view.start) - view.start, false);
     writeExpiredRecordAsTombstone(engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref), view.bytes, view.start);
@@ -98,7 +98,7 @@ export class ExpiredValueTombstoneWriter {
     this.#report(key, cause);
   }
 
-  #report(key: EngineKey, cause: ExpiryCause): void {
+  #report(key: EngineKey, cause: KeyOrHashFieldsTtlKind): void {
     this.count += 1;
     if (cause === 'key') return this.notify(key, 'expired');
     this.notify(key, 'hexpired');

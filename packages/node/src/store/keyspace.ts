@@ -13,7 +13,7 @@ import { STRING } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import { EngineKey } from '@torc/storage/key';
-import { MAX_PREFETCH_KEYS } from '@torc/storage/memtable/memtable';
+import { MAX_KEYS_PER_PREFETCH } from '@torc/storage/memtable/memtable';
 import type { BufferedKeyExistenceChanges } from './buffered-key-existence-changes.ts';
 import type { RecordStore } from './record-store.ts';
 import { ValueVersionToWrite, KeyReadResultView } from './views.ts';
@@ -91,7 +91,7 @@ export class Keyspace {
    */
   prefetch(db: number, { bytes, starts, ends }: Ranges, first: number, last: number, step: number): void {
     let count = 0;
-    for (let at = first; at <= last && count < MAX_PREFETCH_KEYS; at += step, count += 1) {
+    for (let at = first; at <= last && count < MAX_KEYS_PER_PREFETCH; at += step, count += 1) {
       (this.#prefetched[count] ??= new EngineKey()).pointAt(db, bytes, starts[at] as number, ends[at] as number);
     }
     this.#prefetchedCount = count;

@@ -24,7 +24,7 @@ import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import {
   vectorLengthAfterBlindWrite,
   recordSizeAfterBlindWrite,
-  readHighestStamp,
+  readHighestVersionVectorStamp,
   isSingleSiblingRecord,
   optionalRecordFieldsBytes,
   siblingCount,
@@ -66,7 +66,7 @@ import { GarbageQueue } from './collections/garbage-queue.ts';
 import { WatchStampAliases } from './collections/watch-stamp-aliases.ts';
 import { InPlaceRecordPatcher } from './collections/in-place-record-patcher.ts';
 import { StoredPages } from './collections/stored-pages.ts';
-import { ExpiredAccessReporter } from './expired-access-reporter.ts';
+import { ExpiredKeyAccessReporter } from './expired-key-access-reporter.ts';
 import { RunningCommand } from './running-command.ts';
 import { ScratchBuffer } from './scratch-buffer.ts';
 import { requireWithinSiblingLimits } from './sibling-limits.ts';
@@ -76,7 +76,7 @@ import { type ValueVersionToWrite, type KeyReadResultView, ValueBytesCopier } fr
 import { WriteSet, type WriteSetTotals } from './write-set.ts';
 import type { WriteSetBug } from './write-set-bugs.ts';
 
-export interface RecordStoreIdentity {
+export interface VersionVectorWriterIdentity {
   readonly actor: number;
   /**
    * A version vector lists each node's writes as intervals of timestamps. A new write normally extends this node's last
@@ -105,7 +105,7 @@ export interface RecordStoreDeps extends StoredCollectionsDeps {
 const GROWTH_BYTES = 64;
 
 export class RecordStore {
-  #identity: RecordStoreIdentity;
+  #identity: VersionVectorWriterIdentity;
   readonly #engine: Engine;
   readonly #stamps: HybridTimestampSource;
   readonly #clock: ExpiryClock;
@@ -121,7 +121,7 @@ export class RecordStore {
    */
   #hasRoom = false;
   readonly running: RunningCommand;
-  readonly expiries: ExpiredAccessReporter;
+  readonly expiries: ExpiredKeyAccessReporter;
   readonly pages: StoredPages;
   readonly gate: CollectionFeatureGate = new CollectionFeatureGate();
   readonly garbage: GarbageQueue = new GarbageQueue();
@@ -150,11 +150,11 @@ export class RecordStore {
   readonly #seen = new VersionVectorScanResult();
   #scratch: ScratchBuffer | undefined;
 
-  constructor(deps: RecordStoreDeps, identity: RecordStoreIdentity) {
+  constructor(deps: RecordStoreDeps, identity: VersionVectorWriterIdentity) {
     this.#identity = identity;
     this.#engine = deps.engine;
     this.running = new RunningCommand(deps.engine);
-    this.expiries = new ExpiredAccessReporter(deps.clock);
+    this.expiries = new ExpiredKeyAccessReporter(deps.clock);
     this.#patcher = new InPlaceRecordPatcher(deps.engine, this.running);
     this.pages = new StoredPages(deps.engine, this.running, this.#patcher, identity.actor);
     this.collections = new StoredCollections(deps, this.pages, this.gate, identity.actor);
@@ -393,7 +393,7 @@ export class RecordStore {
     const engine = this.#engine;
     const old = this.#view;
     let found = foundBefore;
-    this.#seen.highest = readHighestStamp(old.bytes, found ? old.start : -1);
+    this.#seen.highest = readHighestVersionVectorStamp(old.bytes, found ? old.start : -1);
     if (this.#stamps.prepare(this.#seen)) found = engine.readForWrite(key, old);
     const oldAt = found ? old.start : -1;
     const { actor, lineageFloor } = this.#identity;
@@ -537,7 +537,7 @@ export class RecordStore {
     const logBytes = pending.logBytes + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES + key.end - key.start + recordBytes;
     this.running.requireRoom(logBytes);
     const expired = oldAt < 0 ? undefined : this.expiries.causeIn(old);
-    return { logBytes, highest: Math.max(pending.highest, readHighestStamp(old.bytes, oldAt)), expired };
+    return { logBytes, highest: Math.max(pending.highest, readHighestVersionVectorStamp(old.bytes, oldAt)), expired };
   }
 
   /**

@@ -5,7 +5,11 @@
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { WriteSetTooLargeError, Refusal } from '@torc/base/errors';
-import { type ChangesByteRange, changesInByteRange, byteRangeOfChanges } from '@torc/cluster/replication/changes';
+import {
+  type RecordChangesByteRange,
+  recordChangesInByteRange,
+  byteRangeOfRecordChanges,
+} from '@torc/cluster/replication/changes';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { ByteSpan } from '@torc/collections/pages/span';
 import { ENTRY_HEADER_BYTES, ENTRY_TYPE_STATE_VARIABLE } from '@torc/storage/commit-log/entry';
@@ -38,7 +42,7 @@ export class RunningCommand {
   /** Called if the commit log is about to write its current batch to disk in the middle of this command. */
   onCut: () => void = () => {};
   readonly #engine: Engine;
-  readonly #range = { ...byteRangeOfChanges(new Uint8Array(0)) };
+  readonly #range = { ...byteRangeOfRecordChanges(new Uint8Array(0)) };
   /**
    * The number of the commit log batch to which the command's changes are being added. `#fromBytes` is the offset in
    * that batch at which the changes begin. Both fields are updated if the batch is written to disk while the command
@@ -75,7 +79,7 @@ export class RunningCommand {
    * object is reused for the next command. The bytes that it refers to stay valid until the current commit log batch is
    * written to disk.
    */
-  end(): ChangesByteRange | undefined {
+  end(): RecordChangesByteRange | undefined {
     this.sentStamp = 0;
     this.isActive = false;
     const range = this.#take();
@@ -84,7 +88,7 @@ export class RunningCommand {
     while (at < end && isOfClient(words, at)) at = entryEnd(words, at);
     if (at < end || this.#copied !== undefined) this.#copy(range);
     else if (start < end) return range;
-    return this.#copied && byteRangeOfChanges(this.#copied.written);
+    return this.#copied && byteRangeOfRecordChanges(this.#copied.written);
   }
 
   /**
@@ -139,7 +143,7 @@ export class RunningCommand {
    * Returns the entries that were added to the current commit log batch since the command began, or since the previous
    * call of this method.
    */
-  #take(): ChangesByteRange {
+  #take(): RecordChangesByteRange {
     const { words, end, payloadBytes } = this.#engine.log.open;
     const range = this.#range;
     if (range.words !== words) range.words = words;
@@ -150,11 +154,11 @@ export class RunningCommand {
     return range;
   }
 
-  #copy({ words, start, end }: ChangesByteRange): void {
+  #copy({ words, start, end }: RecordChangesByteRange): void {
     for (let at = start; at < end; at = entryEnd(words, at)) {
       if (!isOfClient(words, at)) continue;
       this.#copied ??= new ByteWriter();
-      this.#copied.raw(changesInByteRange({ words, start: at, end: entryEnd(words, at) }));
+      this.#copied.raw(recordChangesInByteRange({ words, start: at, end: entryEnd(words, at) }));
     }
   }
 }

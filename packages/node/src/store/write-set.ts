@@ -39,9 +39,9 @@ import {
   type PageEditor,
   type PageReader,
 } from './collections/collection-store.ts';
-import { isCollectionHead } from './collections/garbage-queue.ts';
+import { isCollectionValueType } from './collections/garbage-queue.ts';
 import { PendingPageWrites } from './collections/pending-page-writes.ts';
-import type { ExpiryCause } from './expired-access-reporter.ts';
+import type { KeyOrHashFieldsTtlKind } from './expired-key-access-reporter.ts';
 import { BufferedKeyExistenceChanges } from './buffered-key-existence-changes.ts';
 import type { RecordStore } from './record-store.ts';
 import type { ScratchBuffer } from './scratch-buffer.ts';
@@ -93,7 +93,7 @@ export interface WriteSetTotals {
   /** The highest timestamp in the existing records that a transaction's writes will overwrite. */
   readonly highest: number;
   /** Set if the last of the writes replaces a stored value that has expired. */
-  readonly expired?: ExpiryCause | undefined;
+  readonly expired?: KeyOrHashFieldsTtlKind | undefined;
 }
 
 const NO_WRITES: WriteSetTotals = { logBytes: 0, highest: 0 };
@@ -490,7 +490,7 @@ export class WriteSet implements PageReader, PageEditor {
 
   /** A head that was replaced before it was stored may leave pages that no stored head has ever named. */
   #queueIfHead(write: PendingWrite): void {
-    if (!isCollectionHead(write.type)) return;
+    if (!isCollectionValueType(write.type)) return;
     const { bytes, valueStart } = this.#versionOf(write);
     this.#store.garbage.addHead(write.bucket, bytes, valueStart);
   }

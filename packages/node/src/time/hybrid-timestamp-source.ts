@@ -66,7 +66,7 @@ export interface TimestampUpperBoundStore {
 }
 
 /** The highest timestamp among the versions that a new write replaces. The new write's timestamp must exceed it. */
-export interface HighestOverwrittenStamp {
+export interface HighestOverwrittenTimestamp {
   readonly highest: number;
 }
 
@@ -222,7 +222,7 @@ export class HybridTimestampSource {
    * Returns true if a higher bound had to be synced. Anything that the caller read from the storage engine before that
    * sync may no longer be valid.
    */
-  prepare(seen: HighestOverwrittenStamp): boolean {
+  prepare(seen: HighestOverwrittenTimestamp): boolean {
     const next = this.#following(seen.highest);
     if (next <= this.#ceiling) return false;
     const ceiling = Math.min(next + this.#aheadStamps, MAX_STAMP);
@@ -240,7 +240,7 @@ export class HybridTimestampSource {
    * Ensures that the next `count` timestamps above `seen` do not exceed the upper bound saved on disk, by syncing a
    * higher bound if necessary. The timestamps must be issued in this event-loop turn.
    */
-  reserve(seen: HighestOverwrittenStamp, count: number): void {
+  reserve(seen: HighestOverwrittenTimestamp, count: number): void {
     this.prepare({ highest: this.#following(seen.highest) + count });
   }
 
@@ -261,7 +261,7 @@ export class HybridTimestampSource {
    * Issues a timestamp above `seen.highest` and above all earlier timestamps. The caller must first call `prepare` in
    * the same event-loop turn, which ensures that the timestamp cannot be issued again after a restart.
    */
-  next(seen: HighestOverwrittenStamp): number {
+  next(seen: HighestOverwrittenTimestamp): number {
     this.#last = this.#following(seen.highest);
     return this.#last;
   }

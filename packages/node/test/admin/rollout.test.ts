@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SurveyedPartition } from '../../src/admin/replica-survey.ts';
-import { rolloutStatus } from '../../src/admin/rollout.ts';
+import { rollingRestartStatus } from '../../src/admin/rollout.ts';
 
 function partition(up: number[], caughtUp: number[], counted: number[] = [1, 2, 3]): SurveyedPartition {
   return { counted, up, caughtUp, leader: caughtUp[0] };
@@ -29,9 +29,9 @@ const CASES: readonly (readonly [name: string, held: SurveyedPartition[], needed
 ];
 
 for (const [name, held, needed, behind] of CASES) {
-  test(name, () => assert.deepEqual(rolloutStatus(held, 1, new Set()), { needed, behind }));
+  test(name, () => assert.deepEqual(rollingRestartStatus(held, 1, new Set()), { needed, behind }));
 }
 
 test("rollout status reports a node as needed for a majority while another replica's node is in maintenance", () => {
-  assert.equal(rolloutStatus([HEALTHY], 1, new Set([2])).needed, 1);
+  assert.equal(rollingRestartStatus([HEALTHY], 1, new Set([2])).needed, 1);
 });

@@ -7,7 +7,7 @@ import type { UnshardedDatabaseLoad } from '@torc/cluster/autoscale/decide';
 import { Scheduler } from '@torc/sim/scheduler';
 import { Autoscaler } from '../../src/autoscale/autoscaler.ts';
 import { nextNodeToProvision, type NodeProvider, ProviderError } from '../../src/autoscale/provider.ts';
-import type { ScalableRing, RingSnapshot } from '../../src/autoscale/scalable-ring.ts';
+import type { ScalableRing, RingLoadSnapshot } from '../../src/autoscale/scalable-ring.ts';
 
 const POLICY: Policy = {
   ...DEFAULT_POLICY,
@@ -86,7 +86,7 @@ class World {
 }
 
 function ringOf(world: World, self: string): ScalableRing {
-  const look = (): RingSnapshot => {
+  const look = (): RingLoadSnapshot => {
     const { commands, down, isChanging, members } = world;
     const figures = { disk: 0, eventLoop: 0, p99Ms: 0, hotPartition: 0, commands, unsharded: world.unsharded };
     const states = { nodes: members.length, silent: down.size, isChanging, isReplicated: down.size === 0 };

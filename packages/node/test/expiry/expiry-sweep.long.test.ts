@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '../support/node-world.ts';
 
 const HOUR_MS = 3_600_000;
@@ -177,7 +177,7 @@ test('exactly the expired keys are deleted during random writes, flushes, compac
       await world.pass(5 + random.below(20));
       if (!random.chance(0.002)) continue;
       world.node.engine.commitNow();
-      await world.restart(random.pick(LOSS_MODES), 0, options);
+      await world.restart(random.pick(UNSYNCED_DATA_LOSS_MODES), 0, options);
     }
     await world.pass(15_000);
     const live = [...expiries].filter(([, expiresAtMs]) => expiresAtMs > world.node.wallMs());

@@ -1,7 +1,7 @@
 /** Tests that expiry is exact to the millisecond, uses a clock that never goes back, and is permanent. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { EAGER_PURGE_OPTIONS, NodeWorld } from '../support/node-world.ts';
 
 const HOUR_MS = 3_600_000;
@@ -39,7 +39,7 @@ test('when the wall clock is set back, expired keys stay expired and new keys st
 });
 
 test('an expired key stays expired after a restart with the wall clock set back', async () => {
-  for (const mode of LOSS_MODES) {
+  for (const mode of UNSYNCED_DATA_LOSS_MODES) {
     const world = await opened();
     world.write('a', 'v', { expiresAtMs: world.node.wallMs() + 50 });
     await world.pass(60_000);
@@ -109,7 +109,7 @@ async function forgetting(): Promise<NodeWorld> {
 }
 
 test('compaction into the bottom level purges deleted and expired records permanently', async () => {
-  for (const mode of LOSS_MODES) {
+  for (const mode of UNSYNCED_DATA_LOSS_MODES) {
     const world = await forgetting();
     world.write('deleted', 'v');
     world.write('expired', 'v', { expiresAtMs: world.node.wallMs() + 10 });

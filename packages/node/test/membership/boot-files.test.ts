@@ -6,10 +6,10 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import { AtomicFile } from '@torc/node/membership/atomic-file';
 import { PeerBootIds } from '../../src/membership/peer-boot-ids.ts';
 import { OwnBootHistory } from '../../src/membership/own-boot-history.ts';
-import { decodeBootList, encodeBootList } from '../../src/membership/boot-list.ts';
+import { decodeNodeBootList, encodeNodeBootList } from '../../src/membership/boot-list.ts';
 import { SimClock } from '@torc/sim/clock';
 import { SimDisk } from '@torc/sim/disk/disk';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 
@@ -32,19 +32,19 @@ test('a boot list is encoded and decoded exactly as in the documented example', 
     for (const pair of hex?.split(' ') ?? []) bytes.push(Number.parseInt(pair, 16));
   }
   const list = { wasAccepted: true, starts: [{ actor: 2, boot: 3, bootId: 0x1f2e3d4c }] };
-  assert.deepEqual([...encodeBootList(list)], bytes);
-  assert.deepEqual(decodeBootList(Uint8Array.from(bytes), 'starts'), list);
+  assert.deepEqual([...encodeNodeBootList(list)], bytes);
+  assert.deepEqual(decodeNodeBootList(Uint8Array.from(bytes), 'starts'), list);
 });
 
 test('any flipped bit or truncation of a boot list is detected as damage', () => {
-  const bytes = encodeBootList({ wasAccepted: false, starts: [{ actor: 2, boot: 3, bootId: 4 }] });
+  const bytes = encodeNodeBootList({ wasAccepted: false, starts: [{ actor: 2, boot: 3, bootId: 4 }] });
   for (let bit = 0; bit < bytes.length * 8; bit += 1) {
     const flipped = bytes.slice();
     flipped[bit >>> 3] = (flipped[bit >>> 3] as number) ^ (1 << (bit & 7));
-    assert.throws(() => decodeBootList(flipped, 'starts'), DamageError);
+    assert.throws(() => decodeNodeBootList(flipped, 'starts'), DamageError);
   }
   for (let end = 0; end < bytes.length; end += 1)
-    assert.throws(() => decodeBootList(bytes.subarray(0, end), 'starts'), DamageError);
+    assert.throws(() => decodeNodeBootList(bytes.subarray(0, end), 'starts'), DamageError);
 });
 
 test("a peer's restart is recorded only if the peer presents the boot id that was last recorded for it", async () => {
@@ -78,7 +78,7 @@ test('a node recognizes its own past boot ids, and assumes that boots too old to
 });
 
 test('a crash at any point of an atomic save leaves either the old or the new content', async () => {
-  for (const loss of LOSS_MODES) {
+  for (const loss of UNSYNCED_DATA_LOSS_MODES) {
     for (let operation = 1; ; operation += 1) {
       const { scheduler, disk } = world(operation);
       const file = files(disk).own;

@@ -22,7 +22,7 @@ import { SimClock } from '@torc/sim/clock';
 import { SimulatedCrash } from '@torc/sim/crash';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { CRASH_TIMINGS_IN_OPERATION, type CrashTimingInOperation } from '@torc/sim/disk/operations';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
 
@@ -160,7 +160,7 @@ test('a corrupt identity or topology file is reported as damage, not treated as 
 });
 
 test('a crash at any point of bootstrapping leaves a directory that can be started again', async () => {
-  for (const mode of LOSS_MODES) {
+  for (const mode of UNSYNCED_DATA_LOSS_MODES) {
     for (let seed = 1; seed <= 1; seed += 1) {
       let crashes = 0;
       for (let at = 1; ; at += 1) {
@@ -184,7 +184,7 @@ test('a crash at any point of bootstrapping leaves a directory that can be start
 });
 
 test('a boot number is never reused after a crash at any point of startup', async () => {
-  for (const mode of LOSS_MODES) {
+  for (const mode of UNSYNCED_DATA_LOSS_MODES) {
     let disk = freshDisk(5);
     let highest = (await settle(disk, enrolDataDirectory(disk, expected('n1')))).identity.boot;
     for (let at = 1; at < 12; at += 1) {

@@ -3,17 +3,17 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   INITIAL_PACING_STATE,
-  MAX_LOOP_LAG_MS,
+  MAX_EVENT_LOOP_LAG_MS,
   nextPacingState,
   BACKGROUND_WORK_SHARE_BOUNDS,
   backgroundWorkShareOf,
   BACKGROUND_WORK_KINDS,
 } from '../../src/pacing/shares.ts';
-import type { PacingState, LatencyWindow } from '../../src/pacing/shares.ts';
+import type { PacingState, ClientLatencyWindow } from '../../src/pacing/shares.ts';
 
-const CALM: LatencyWindow = { p99Ms: 5, lagMs: 1, hadBackgroundWork: false };
+const CALM: ClientLatencyWindow = { p99Ms: 5, lagMs: 1, hadBackgroundWork: false };
 
-function after(outlook: PacingState, windows: number, window: Partial<LatencyWindow>): PacingState {
+function after(outlook: PacingState, windows: number, window: Partial<ClientLatencyWindow>): PacingState {
   let last = outlook;
   for (let n = 0; n < windows; n += 1) last = nextPacingState(last, { ...CALM, ...window });
   return last;
@@ -23,7 +23,7 @@ const USUAL = after(INITIAL_PACING_STATE, 10, {});
 
 test('high client latency or event-loop lag halves the background work rate, and normal latency restores it', () => {
   assert.equal(after(USUAL, 8, { p99Ms: 6, hadBackgroundWork: true }).allowance, 1);
-  assert.equal(after(USUAL, 1, { lagMs: MAX_LOOP_LAG_MS + 1 }).allowance, 0.5);
+  assert.equal(after(USUAL, 1, { lagMs: MAX_EVENT_LOOP_LAG_MS + 1 }).allowance, 0.5);
   const strained = after(USUAL, 4, { p99Ms: 8, hadBackgroundWork: true });
   assert.equal(strained.allowance, 1 / 16);
   assert.equal(after(strained, 8, {}).allowance, 1);

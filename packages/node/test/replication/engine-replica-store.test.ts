@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { changesInByteRange } from '@torc/cluster/replication/changes';
+import { recordChangesInByteRange } from '@torc/cluster/replication/changes';
 import { packEntries } from '@torc/cluster/replication/codec/entries';
 import { asciiBytes } from '@torc/base/bytes';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
@@ -78,7 +78,7 @@ test('all writes of a command are replicated, even if the log is committed in th
   write('a');
   parts.engine.commitNow();
   write('b');
-  assert.deepEqual(keysIn(changesInByteRange(store.written() ?? assert.fail())), ['a', 'b']);
+  assert.deepEqual(keysIn(recordChangesInByteRange(store.written() ?? assert.fail())), ['a', 'b']);
 });
 
 test("a record from the leader overwrites a follower's record, even a newer one", async () => {

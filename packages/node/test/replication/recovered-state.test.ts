@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { KEY_PREFIX_BYTES } from '@torc/storage/key';
-import type { PersistedStreamState } from '@torc/cluster/replication/persisted-state';
+import type { PersistedReplicationStreamState } from '@torc/cluster/replication/persisted-state';
 import { ZERO_POSITION } from '@torc/cluster/replication/position';
 import { SimCompressor } from '@torc/sim/compressor';
 import { SimulatedCrash } from '@torc/sim/crash';
@@ -57,7 +57,7 @@ const OTHER_KEY = ['a', 'b', 'c', 'd', 'e'].find((key) => partitionOf(key) !== P
 class Follower {
   readonly world = new ReplicaStoreWorld(1);
   readonly #leader = new ReplicaStoreWorld(2);
-  readonly stream: PersistedStreamState = streamStateOf(2, 1, 0);
+  readonly stream: PersistedReplicationStreamState = streamStateOf(2, 1, 0);
 
   async join(options = SMALL): Promise<this> {
     await this.world.open(options);

@@ -5,7 +5,7 @@ import { seededRandom } from '@torc/base/distributions/random';
 import { Refusal } from '@torc/base/errors';
 import { ByteSpan } from '@torc/collections/pages/span';
 import { EMPTY_LIST_TEMPLATE, pushElement, removeElements } from '@torc/collections/types/list';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { Memtable } from '@torc/storage/memtable/memtable';
 import type { Keyspace } from '../../src/store/keyspace.ts';
 import { ValueVersionToWrite } from '../../src/store/views.ts';
@@ -24,7 +24,7 @@ function writeAll(world: NodeWorld, value: string): void {
 test('after a power failure, either all writes of a transaction survive or none', async () => {
   let all = 0;
   let none = 0;
-  for (const mode of LOSS_MODES) {
+  for (const mode of UNSYNCED_DATA_LOSS_MODES) {
     for (let seed = 1; seed <= 6; seed += 1) {
       const world = new NodeWorld(seed);
       await world.open();

@@ -5,7 +5,7 @@ import type { TorcRecord } from '@torc/base/record/record';
 import { SimClock } from '@torc/sim/clock';
 import { SimCompressor } from '@torc/sim/compressor';
 import { SimDisk } from '@torc/sim/disk/disk';
-import type { LossMode } from '@torc/sim/disk/loss';
+import type { UnsyncedDataLossMode } from '@torc/sim/disk/loss';
 import { SimExecutor } from '@torc/sim/executor';
 import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
@@ -95,7 +95,11 @@ export class NodeWorld {
   }
 
   /** Simulates a power failure and restarts, with the wall clock shifted by `jumpMs`. */
-  async restart(mode: LossMode = 'dropped', jumpMs = 0, options: NodeOptions = TEST_NODE_OPTIONS): Promise<TorcNode> {
+  async restart(
+    mode: UnsyncedDataLossMode = 'dropped',
+    jumpMs = 0,
+    options: NodeOptions = TEST_NODE_OPTIONS,
+  ): Promise<TorcNode> {
     const wallStartMs = this.clock.wallMs() - this.scheduler.nowMs() + jumpMs;
     this.clock.kill();
     this.clock = new SimClock(this.scheduler, { wallStartMs });

@@ -2,17 +2,20 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
 import type { LogPosition } from '@torc/cluster/replication/position';
-import type { PersistedPartitionState, PersistedStreamState } from '@torc/cluster/replication/persisted-state';
+import type {
+  PersistedPartitionState,
+  PersistedReplicationStreamState,
+} from '@torc/cluster/replication/persisted-state';
 import { SimClock } from '@torc/sim/clock';
 import { buildInitialTopology } from '@torc/sim/cluster/cluster-world';
 import { SimDisk } from '@torc/sim/disk/disk';
-import type { LossMode } from '@torc/sim/disk/loss';
+import type { UnsyncedDataLossMode } from '@torc/sim/disk/loss';
 import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
 import { Scheduler } from '@torc/sim/scheduler';
 import { composeNodeParts } from '../../src/compose.ts';
-import { changesInByteRange } from '@torc/cluster/replication/changes';
+import { recordChangesInByteRange } from '@torc/cluster/replication/changes';
 import type { NodeParts } from '../../src/node-parts.ts';
 import { EngineReplicaStore } from '../../src/replication/engine-replica-store.ts';
 import { Partitions } from '../../src/replication/partitions.ts';
@@ -79,7 +82,7 @@ export class ReplicaStoreWorld {
   }
 
   /** Simulates a power failure and restarts. */
-  async restart(mode: LossMode = 'dropped', options: NodeOptions = TEST_NODE_OPTIONS): Promise<this> {
+  async restart(mode: UnsyncedDataLossMode = 'dropped', options: NodeOptions = TEST_NODE_OPTIONS): Promise<this> {
     this.clock.kill();
     this.clock = new SimClock(this.scheduler, { wallStartMs: 1_800_000_000_000 + this.scheduler.nowMs() });
     this.disk = this.disk.restart(mode, { label: String(this.#bootCount), clock: this.clock });
@@ -102,7 +105,7 @@ export class ReplicaStoreWorld {
     this.parts.keyspace.prepare();
     this.parts.keyspace.write(db, bytes, 0, bytes.length, next);
     const range = this.store.written();
-    return range === undefined ? new Uint8Array(0) : changesInByteRange(range);
+    return range === undefined ? new Uint8Array(0) : recordChangesInByteRange(range);
   }
 
   value(key: string, db = 0): string | undefined {
@@ -131,12 +134,12 @@ export function logPositionAt(number: number, count = 1): LogPosition {
   return { term: { placement: 1, count, node: 2 }, number };
 }
 
-export function streamStateOf(from: number, number: number, committed: number): PersistedStreamState {
+export function streamStateOf(from: number, number: number, committed: number): PersistedReplicationStreamState {
   return { from, name: { boot: 1, count: 1 }, number, committed, horizon: 5 };
 }
 
 export function followerStateOf(
-  stream: PersistedStreamState | undefined,
+  stream: PersistedReplicationStreamState | undefined,
   joinedAt: LogPosition,
   commit: LogPosition,
 ): PersistedPartitionState {

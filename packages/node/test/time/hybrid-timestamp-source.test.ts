@@ -9,7 +9,7 @@ import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { SimClock } from '@torc/sim/clock';
 import { SimCompressor } from '@torc/sim/compressor';
 import { SimDisk } from '@torc/sim/disk/disk';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { SimExecutor } from '@torc/sim/executor';
 import { SimRandom } from '@torc/sim/random';
 import { Scheduler } from '@torc/sim/scheduler';
@@ -36,7 +36,7 @@ test('timestamps increase strictly across crashes and wall clock jumps in both d
         assert.ok(stamp > last, `seed ${seed}: ${stamp} after ${last}`);
         last = stamp;
       }
-      await world.restart(random.pick(LOSS_MODES), random.pick([-HOUR_MS, 0, 0, HOUR_MS]));
+      await world.restart(random.pick(UNSYNCED_DATA_LOSS_MODES), random.pick([-HOUR_MS, 0, 0, HOUR_MS]));
     }
   }
 });
@@ -176,7 +176,7 @@ test('after a log rollback, the version vector of the next write excludes the ro
 test('a node keeps its numeric id across restarts, and its boot number increases by one each time', async () => {
   const world = new NodeWorld();
   const identities = [(await world.open()).identity];
-  for (const mode of LOSS_MODES) identities.push((await world.restart(mode)).identity);
+  for (const mode of UNSYNCED_DATA_LOSS_MODES) identities.push((await world.restart(mode)).identity);
   assert.deepEqual(
     identities,
     identities.map((_, at) => ({ actor: 1, boot: at + 1 })),

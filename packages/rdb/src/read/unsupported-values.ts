@@ -35,7 +35,7 @@ function* skipTaggedValues(input: RdbInput): ResumableParser<void> {
 }
 
 /** An array is a count, an optional insertion index, and an index, a tag and a value for each element. */
-export function* skipArrayValue(input: RdbInput): ResumableParser<void> {
+export function* skipRedisArrayTypeValue(input: RdbInput): ResumableParser<void> {
   const count = yield* input.length();
   if ((yield* input.length()) !== 0) yield* input.length();
   for (let left = count; left > 0; left -= 1) {

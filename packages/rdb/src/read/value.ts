@@ -16,7 +16,7 @@ import {
   readPackedHashFields,
   readPackedSortedSet,
 } from './collections.ts';
-import { skipArrayValue, skipModuleValue } from './unsupported-values.ts';
+import { skipRedisArrayTypeValue, skipModuleValue } from './unsupported-values.ts';
 import type { RdbInput } from './input.ts';
 import { readStreamValue } from './stream.ts';
 
@@ -76,7 +76,7 @@ export function* readValueAsEvents(
     const detail = `a value of the module type ${yield* skipModuleValue(input)}`;
     yield { kind: 'skipped', key, reason: 'module', detail };
   } else if (typeNumber === RDB_VALUE_TYPE.array && !isValkey) {
-    yield* skipArrayValue(input);
+    yield* skipRedisArrayTypeValue(input);
     yield { kind: 'skipped', key, reason: 'unsupported-type', detail: 'an array' };
   } else throw new CodecError(`the type ${typeNumber} is unknown`);
 }

@@ -8,7 +8,7 @@ import { NEW_USER_DEFAULTS, type User, isUserName } from '@torc/commands/acl/use
 import { UsersError, RuleError } from '@torc/commands/acl/user-store';
 import { decodeTextFile } from '../process/decode-text-file.ts';
 import { errorCodeOf, fallbackOnSystemError } from '../process/error-code.ts';
-import { PRIVATE_MODE } from '../process/file-access.ts';
+import { OWNER_ONLY_FILE_MODE } from '../process/file-access.ts';
 import { replaceFile } from '../process/replace-file.ts';
 import { readTextFile, TextFileError } from '../process/text-file.ts';
 import { applyRules } from './rules.ts';
@@ -67,7 +67,7 @@ function addUser(users: Map<string, User>, words: readonly string[], catalog: Co
 /** Replaces the file atomically and durably. A new file is readable only by its owner. */
 export async function writeAclFile(path: string, lines: readonly string[]): Promise<void> {
   try {
-    await replaceFile(path, Buffer.from(lines.map((line) => `${line}\n`).join(''), 'latin1'), PRIVATE_MODE);
+    await replaceFile(path, Buffer.from(lines.map((line) => `${line}\n`).join(''), 'latin1'), OWNER_ONLY_FILE_MODE);
   } catch (error) {
     if (!(error instanceof Error) || errorCodeOf(error) === '') throw error;
     throw new UsersError(

@@ -10,7 +10,7 @@
  */
 import { DEFAULT_USER, type User, userRules, withOnlyPassword } from '@torc/commands/acl/user';
 import { hashPassword } from './passwords.ts';
-import { IMPORTED_USER_TIMESTAMP, nextUserChangeTimestamp, withUserChanges } from './users-document.ts';
+import { INITIAL_USER_IMPORT_TIMESTAMP, nextUserChangeTimestamp, withUserChanges } from './users-document.ts';
 import type { AclSettingsDigests, StoredUsers } from './users-file.ts';
 
 export interface AclFileUsersAndRequirepass {
@@ -20,7 +20,10 @@ export interface AclFileUsersAndRequirepass {
   readonly requirepass: string | undefined;
 }
 
-export const NO_USERS: StoredUsers = { document: new Map(), imported: { file: new Map(), requirepass: undefined } };
+export const EMPTY_STORED_USERS: StoredUsers = {
+  document: new Map(),
+  imported: { file: new Map(), requirepass: undefined },
+};
 
 /**
  * Applies changes in the configured ACL file and `requirepass` to the stored users, and returns the result. Returns
@@ -47,7 +50,7 @@ export function importConfiguredUsers(
   const changes = [...users]
     .map(([name, user]) => [name, user && userRules(user)] as const)
     .filter(([name, rules]) => rules !== document.get(name)?.rules);
-  const stamp = document.size === 0 ? IMPORTED_USER_TIMESTAMP : nextUserChangeTimestamp(document, wallMs);
+  const stamp = document.size === 0 ? INITIAL_USER_IMPORT_TIMESTAMP : nextUserChangeTimestamp(document, wallMs);
   return { document: withUserChanges(document, new Map(changes), stamp), imported };
 }
 

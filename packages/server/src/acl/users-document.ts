@@ -29,7 +29,7 @@ export type UserChanges = ReadonlyMap<string, string | undefined>;
  * The timestamp of the users that a node with a new data directory imports from its settings. Any change made in the
  * ring is newer, and overrides them.
  */
-export const IMPORTED_USER_TIMESTAMP = 1;
+export const INITIAL_USER_IMPORT_TIMESTAMP = 1;
 
 const HEAD = 'torc users 1\n';
 const LINE = /^(?:user ([1-9]\d{0,14}) ([^ ]+) (.+)|deleted ([1-9]\d{0,14}) ([^ ]+))$/s;
@@ -50,7 +50,7 @@ function wins(entry: UserEntry, over: UserEntry | undefined): boolean {
 }
 
 export function nextUserChangeTimestamp(document: UsersDocument, wallMs: number): number {
-  let stamp = Math.max(Math.floor(wallMs), IMPORTED_USER_TIMESTAMP + 1);
+  let stamp = Math.max(Math.floor(wallMs), INITIAL_USER_IMPORT_TIMESTAMP + 1);
   for (const entry of document.values()) stamp = Math.max(stamp, entry.stamp + 1);
   return stamp;
 }

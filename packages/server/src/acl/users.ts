@@ -26,7 +26,7 @@ import { applyRules } from './rules.ts';
 import {
   aclSettingsDigestsOf,
   importConfiguredUsers,
-  NO_USERS,
+  EMPTY_STORED_USERS,
   type AclFileUsersAndRequirepass,
 } from './settings-import.ts';
 import {
@@ -76,9 +76,9 @@ export class Users implements UserStore {
   readonly #accounts = new Map<string, AclUserWithRights>();
   readonly #watchers: Watcher[] = [];
   #exchange: Exchange | undefined;
-  #stored: StoredUsers = NO_USERS;
+  #stored: StoredUsers = EMPTY_STORED_USERS;
   #durable: StoredUsers;
-  #bytes: Uint8Array = bytesOf(NO_USERS.document);
+  #bytes: Uint8Array = bytesOf(EMPTY_STORED_USERS.document);
   #lastOperation: Promise<unknown> = Promise.resolve();
 
   /**
@@ -88,7 +88,7 @@ export class Users implements UserStore {
   constructor(deps: UsersDeps) {
     this.#deps = deps;
     this.#setAccount(DEFAULT_USER, INITIAL_DEFAULT_USER);
-    this.#durable = deps.stored ?? NO_USERS;
+    this.#durable = deps.stored ?? EMPTY_STORED_USERS;
     this.#updateAccounts(this.#durable);
     const now = { defaultUser: this.default.user, wallMs: deps.wallMs() };
     const hadLogin = this.#durable.document.size > 0 && this.#hasLogin;

@@ -4,7 +4,7 @@ import { type DatabaseStatus, type ShardingLayout, standaloneDatabases } from '@
 import type { TorcNode } from '@torc/node/node';
 import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { type BackupPartition, backupPartitionOf } from '../backup/backup-partition.ts';
-import type { RingHost } from './ring-host.ts';
+import type { ServerRingAccess } from './server-ring-access.ts';
 
 export interface BackupPlanDatabase {
   readonly db: number;
@@ -55,7 +55,7 @@ export function standaloneBackupPlan(node: TorcNode): BackupPlan {
   };
 }
 
-export async function ringBackupPlan(node: TorcNode, host: RingHost, isTls: boolean): Promise<BackupPlan> {
+export async function ringBackupPlan(node: TorcNode, host: ServerRingAccess, isTls: boolean): Promise<BackupPlan> {
   const { ring } = host;
   const member = node.member as NonNullable<TorcNode['member']>;
   const [statuses, reports] = await Promise.all([ring.databases.list(), member.databases.collect()]);

@@ -3,12 +3,12 @@ import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
 import { COMMAND_REQUIRES_RING_ERROR } from '@torc/commands/errors';
 import { renderError, type ReplyRenderer } from '@torc/commands/render';
-import { DATABASE_LAYOUTS } from '@torc/node/admin/database-api';
+import { SHARDING_LAYOUTS } from '@torc/node/admin/database-api';
 import type { MembershipChangeCommand } from '../join/membership-change-handler.ts';
 import {
-  type OperatorPinnedDatabaseLayouts,
+  type OperatorPinnedShardingLayouts,
   parseDatabaseList,
-  pinnedDatabaseLayoutConflict,
+  pinnedShardingLayoutConflict,
 } from '../settings/database-list.ts';
 import { parseAddress } from '../settings/node-address.ts';
 import { PeerListError } from '../settings/peer-list.ts';
@@ -98,12 +98,12 @@ function parseChange(call: ServerCommandCall): MembershipChangeCommand | string 
 
 function parseAddition(call: ServerCommandCall): MembershipChangeCommand | string {
   const at = parseAddress(call.text(3, MAX_CHARS));
-  let pins: OperatorPinnedDatabaseLayouts | undefined;
+  let pins: OperatorPinnedShardingLayouts | undefined;
   for (let arg = 4; arg < call.args.count; arg += 2) {
-    const layout = DATABASE_LAYOUTS.find((one) => call.isWord(arg, one));
+    const layout = SHARDING_LAYOUTS.find((one) => call.isWord(arg, one));
     if (layout === undefined || pins?.[layout] !== undefined) return SYNTAX_ERROR;
     pins = { ...pins, [layout]: parseDatabaseList(call.text(arg + 1, MAX_CHARS)) };
   }
-  const conflict = pinnedDatabaseLayoutConflict(pins ?? {});
+  const conflict = pinnedShardingLayoutConflict(pins ?? {});
   return conflict === undefined ? { kind: 'add', at, ...(pins && { pins }) } : `ERR ${conflict}`;
 }

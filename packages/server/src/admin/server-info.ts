@@ -11,7 +11,7 @@ import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import type { CollectionsBeingRestored } from '../backup/collections-being-restored.ts';
 import type { CheckpointSaver } from '../directory/checkpoint-saver.ts';
 import type { MembershipChangeHandler } from '../join/membership-change-handler.ts';
-import type { RingHost } from './ring-host.ts';
+import type { ServerRingAccess } from './server-ring-access.ts';
 
 export type ServerCommandCall = Call<ServerInfo>;
 export type ServerCommandTableRow = CommandTableRow<ServerInfo>;
@@ -20,7 +20,7 @@ export type ServerSubcommand = Subcommand<ServerInfo>;
 
 /** The counters of `AdminCommandServices` are writable here. */
 export interface ServerInfo extends AdminCommandServices {
-  ringHost: RingHost | undefined;
+  ringHost: ServerRingAccess | undefined;
   readonly access: ClientAuthenticator<Users>;
   readonly saves: CheckpointSaver;
   readonly backups: { readonly snapshots: OpenSnapshots; readonly builds: CollectionsBeingRestored };

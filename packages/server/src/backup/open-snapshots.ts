@@ -14,7 +14,7 @@ import type { BackupPartition } from './backup-partition.ts';
 
 /** These limits are published in `docs/reference/limits.md`. */
 export const BACKUP_IDLE_TIMEOUT_MS = 60_000;
-export const MAX_SNAPSHOTS = 32;
+export const MAX_OPEN_BACKUP_SNAPSHOTS = 32;
 
 const SPARE_BATCHES = 8;
 
@@ -44,7 +44,7 @@ export class OpenSnapshots {
   /** Takes a snapshot, which may include writes that are not committed yet. `id` must never be used again. */
   open(id: string, share: BackupPartition): void {
     if (this.#isStopped) throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the node is stopping`);
-    if (this.#open.size >= MAX_SNAPSHOTS) this.#closeOldestUnread();
+    if (this.#open.size >= MAX_OPEN_BACKUP_SNAPSHOTS) this.#closeOldestUnread();
     const snapshot = new OpenSnapshot(this.#node, share, this.#pool);
     this.#open.set(id, snapshot);
     this.#restartIdleTimer(id, snapshot);

@@ -21,7 +21,7 @@ export class ReadOnlyDiskError extends DiskError {}
  * Throws if the directory belongs to a ring member, or to a node that has stored a member list but has not started as a
  * member yet.
  */
-export function requireStandalone(disk: Disk): void {
+export function requireNonMemberDirectory(disk: Disk): void {
   requireStandaloneDirectory(disk);
   requireNoMembersFile(disk);
 }
@@ -31,7 +31,7 @@ export function requireStandalone(disk: Disk): void {
  * standalone node.
  */
 export async function requireStartableDataDirectory(disk: Disk, member: MemberSettings | undefined): Promise<void> {
-  if (member === undefined) return requireStandalone(disk);
+  if (member === undefined) return requireNonMemberDirectory(disk);
   const { node, members, mayFound } = member;
   try {
     await enrolDataDirectory(disk, membershipFromPeerList(members, node, mayFound));

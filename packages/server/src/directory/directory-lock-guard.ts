@@ -25,7 +25,7 @@ import { LOCK_FILE_NAME, describeHolder, parseLockFile } from './lock-holder.ts'
 const TRUSTED_MS = 5000;
 
 /** This process no longer holds the directory lock. */
-export class LostDirectoryError extends DiskError {}
+export class DirectoryLockLostError extends DiskError {}
 
 export interface MonotonicAndWallTime {
   readonly monotonicMs: number;
@@ -36,14 +36,14 @@ function systemClockTimes(): MonotonicAndWallTime {
   return { monotonicMs: performance.now(), wallMs: Date.now() };
 }
 
-export class LockGuard {
+export class DirectoryLockGuard {
   readonly nonce: string;
   readonly #directory: string;
   readonly now: () => MonotonicAndWallTime;
   #confirmedAt: MonotonicAndWallTime;
-  #lost: LostDirectoryError | undefined;
+  #lost: DirectoryLockLostError | undefined;
   #hasEnded = false;
-  #onLost: (error: LostDirectoryError) => void = () => {};
+  #onLost: (error: DirectoryLockLostError) => void = () => {};
 
   constructor(directory: string, nonce: string, now: () => MonotonicAndWallTime = systemClockTimes) {
     this.#directory = directory;
@@ -56,11 +56,11 @@ export class LockGuard {
    * Registers a callback that is called once, synchronously, when this process detects that it has lost the directory
    * lock.
    */
-  onLoss(lost: (error: LostDirectoryError) => void): void {
+  onLoss(lost: (error: DirectoryLockLostError) => void): void {
     this.#onLost = lost;
   }
 
-  /** Throws a `LostDirectoryError` if the lock is lost. */
+  /** Throws a `DirectoryLockLostError` if the lock is lost. */
   readonly require = (): void => {
     if (this.#lost !== undefined) throw this.#lost;
     const { monotonicMs, wallMs } = this.now();
@@ -74,7 +74,7 @@ export class LockGuard {
       this.require();
       return true;
     } catch (error: unknown) {
-      if (error instanceof LostDirectoryError) return false;
+      if (error instanceof DirectoryLockLostError) return false;
       throw error;
     }
   };
@@ -87,14 +87,14 @@ export class LockGuard {
     this.#confirmedAt = began;
   }
 
-  /** Reads the lock file, and throws a `LostDirectoryError` if it no longer names this process. */
+  /** Reads the lock file, and throws a `DirectoryLockLostError` if it no longer names this process. */
   confirm(): void {
     if (this.#hasEnded) return;
     const holder = parseLockFile(this.#text() ?? '');
     if (holder?.nonce === this.nonce) return;
     const who =
       holder === undefined ? 'the lock file is missing' : `${describeHolder(holder)} has taken over the directory`;
-    this.#lost = new LostDirectoryError(
+    this.#lost = new DirectoryLockLostError(
       'busy',
       this.#directory,
       `${who}: this process did not renew its lock in time, or the lock was removed`,

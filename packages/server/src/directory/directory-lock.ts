@@ -30,7 +30,7 @@ import {
   LOCK_FILE_NAME,
   describeHolder,
   parseLockFile,
-  holderStateOf,
+  lockHolderStateOf,
   thisProcessAsHolder,
 } from './lock-holder.ts';
 import {
@@ -40,7 +40,7 @@ import {
   type LockHolderProbe,
 } from './lock-watch.ts';
 import { refillSpareDescriptors, retryOpenWithSpareDescriptors } from '../process/spare-descriptors.ts';
-import { LockGuard } from './directory-lock-guard.ts';
+import { DirectoryLockGuard } from './directory-lock-guard.ts';
 
 const [readFrom, writeTo, closeLater] = [promisify(read), promisify(write), promisify(close)];
 
@@ -55,7 +55,7 @@ const SUPPORTED: readonly NodeJS.Platform[] = ['linux', 'darwin'];
 
 export class DirectoryLock {
   /** Verifies that this process still holds the lock. The disk consults it before every change to a file. */
-  readonly lockGuard: LockGuard;
+  readonly lockGuard: DirectoryLockGuard;
   readonly #path: string;
   readonly #timer: NodeJS.Timeout;
   #holder: LockHolder;
@@ -64,7 +64,7 @@ export class DirectoryLock {
   private constructor(directory: string, holder: LockHolder) {
     this.#path = join(directory, LOCK_FILE_NAME);
     this.#holder = holder;
-    this.lockGuard = new LockGuard(directory, holder.nonce);
+    this.lockGuard = new DirectoryLockGuard(directory, holder.nonce);
     this.#timer = setInterval(() => void this.renew(), HEARTBEAT_INTERVAL_MS).unref();
   }
 
@@ -133,7 +133,7 @@ export class DirectoryLock {
 export function requireUnlocked(directory: string): void {
   try {
     const holder = parseLockFile(readTextIfExists(join(directory, LOCK_FILE_NAME)) ?? '');
-    if (holder !== undefined && holderStateOf(holder, directory) === 'alive')
+    if (holder !== undefined && lockHolderStateOf(holder, directory) === 'alive')
       throw busy(directory, LOCK_FILE_NAME, holder);
   } catch (error: unknown) {
     throw systemErrorToDiskError(error, directory);
@@ -175,7 +175,7 @@ function lockProbeOf(directory: string, name: string): LockHolderProbe {
   return {
     read: () =>
       name === LOCK_FILE_NAME ? readTextIfExists(join(directory, LOCK_FILE_NAME)) : readMutexOwner(directory),
-    stateOf: (holder) => holderStateOf(holder, directory),
+    stateOf: (holder) => lockHolderStateOf(holder, directory),
   };
 }
 

@@ -48,7 +48,7 @@ export interface LockHolder {
  * example because it is in another container. Only the heartbeat in the lock file can then show whether the holder is
  * alive.
  */
-export type HolderState = 'alive' | 'dead' | 'elsewhere';
+export type LockHolderState = 'alive' | 'dead' | 'elsewhere';
 
 export function thisProcessAsHolder(nonce: string): LockHolder {
   return {
@@ -65,10 +65,10 @@ export function thisProcessAsHolder(nonce: string): LockHolder {
 /** The pid of the process that uses a directory, or `undefined` if no visible process does. Does not take the lock. */
 export function liveHolderPid(directory: string): number | undefined {
   const holder = parseLockFile(readOrEmpty(join(directory, LOCK_FILE_NAME)));
-  return holder !== undefined && holderStateOf(holder, directory) === 'alive' ? holder.pid : undefined;
+  return holder !== undefined && lockHolderStateOf(holder, directory) === 'alive' ? holder.pid : undefined;
 }
 
-export function holderStateOf(holder: LockHolder, directory: string): HolderState {
+export function lockHolderStateOf(holder: LockHolder, directory: string): LockHolderState {
   if (holder.beat === undefined) return isRunning(holder) ? 'alive' : 'dead';
   // If the boot id differs and the file system is local, this machine has rebooted, so the holder is dead. On other
   // file systems, the holder may be running on another machine.

@@ -8,7 +8,7 @@
  *    virtual machine, the holder still has time to write a heartbeat.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type LockHolder, type HolderState, parseLockFile } from './lock-holder.ts';
+import { type LockHolder, type LockHolderState, parseLockFile } from './lock-holder.ts';
 
 /** Interval between heartbeats. */
 export const HEARTBEAT_INTERVAL_MS = 1000;
@@ -26,7 +26,7 @@ export const POLLS_BEFORE_HOLDER_REPORTED_DEAD = 12;
 export interface LockHolderProbe {
   /** Returns the current content of the file, or `undefined` if it does not exist. */
   readonly read: () => string | undefined;
-  readonly stateOf: (holder: LockHolder) => HolderState;
+  readonly stateOf: (holder: LockHolder) => LockHolderState;
   /** Called before waiting for the heartbeat of a lock holder that runs in another container or on another machine. */
   readonly onWait?: (holder: LockHolder) => void;
   /** Waits between two polls. */

@@ -13,7 +13,7 @@ import {
 import { IDENTITY_FILE, readIdentity } from '@torc/node/membership/identity-file';
 import { readSmallFile } from '@torc/node/membership/small-file';
 import { readTopology } from '@torc/node/membership/topology-file';
-import { decodeBootList } from '@torc/node/membership/boot-list';
+import { decodeNodeBootList } from '@torc/node/membership/boot-list';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { readUsersFile, USERS_FILE } from '../acl/users-file.ts';
 import { FUNCTIONS_FILE, readFunctionsFile } from '../scripts/functions-file.ts';
@@ -71,5 +71,5 @@ export function remedyForDamagedMemberFile(path: string): string | undefined {
 
 function readStarts(disk: Disk, path: string): void {
   const bytes = readSmallFile(disk, path, PEER_LIMITS.documentBytes);
-  if (bytes !== undefined) decodeBootList(bytes, path);
+  if (bytes !== undefined) decodeNodeBootList(bytes, path);
 }

@@ -1,5 +1,5 @@
 /** Formats certificate expiry. */
-import { countText } from '@torc/base/quantity-text';
+import { countWithNounText } from '@torc/base/quantity-text';
 import type { NodeStatus } from '../status.ts';
 import { EXPIRY_WARNING_DAYS } from '../tls/expiry.ts';
 
@@ -7,7 +7,7 @@ import { EXPIRY_WARNING_DAYS } from '../tls/expiry.ts';
 export function certificateExpiryText({ tls }: NodeStatus): string | undefined {
   if (tls === undefined) return undefined;
   const days = Math.min(tls.certificateDays, tls.authorityDays ?? Infinity);
-  return days < 0 ? 'expired' : countText(days, 'day');
+  return days < 0 ? 'expired' : countWithNounText(days, 'day');
 }
 
 export function certificateProblems(node: string, { tls }: NodeStatus): string[] {
@@ -17,7 +17,7 @@ export function certificateProblems(node: string, { tls }: NodeStatus): string[]
   ] as const;
   return files.flatMap(([what, days = Infinity]) => {
     if (days >= EXPIRY_WARNING_DAYS) return [];
-    const when = days < 0 ? 'has expired' : `expires in ${countText(days, 'day')}`;
+    const when = days < 0 ? 'has expired' : `expires in ${countWithNounText(days, 'day')}`;
     return [`the ${what} of ${node} ${when}: replace the files; the node reloads them automatically`];
   });
 }

@@ -12,7 +12,7 @@ const LIMITING_SHARE = 0.5;
 const MIN_BYTES: number = 1024 * 1024;
 const MIN_ACCESSES_PER_SECOND = 100;
 
-export function closedForLayoutChangeProblems(closed: readonly number[]): string[] {
+export function shardingLayoutChangeProblems(closed: readonly number[]): string[] {
   if (closed.length === 0) return [];
   return [
     `database ${databaseListText(closed)} rejects commands while its layout changes: if this persists, repeat torc db shard or torc db unshard`,

@@ -17,7 +17,7 @@ const DECISIONS = 6;
 /** Measuring the data directory examines every file, so the result is reused for this long. */
 const DISK_MAX_AGE_MS = 10_000;
 
-export interface MemberReport {
+export interface MemberHealthReport {
   /** Changes when the node restarts, which resets the counters and the monotonic clock. */
   readonly runId: string;
   readonly monotonicMs: number;
@@ -29,14 +29,14 @@ export interface MemberReport {
   readonly p99Ms: number;
   readonly diskBytes: number;
   readonly residentBytes: number;
-  readonly details?: MemberReportDetails;
+  readonly details?: MemberHealthReportDetails;
 }
 
-export interface MemberReportDetails {
+export interface MemberHealthReportDetails {
   readonly status: NodeStatusWithClockOffset;
   /** The number of partitions that wait for a repair. */
   readonly queuedRepairs: number;
-  /** Entries of the hot key sketch, hottest first. `parseHotKeySketchName` decodes their names. */
+  /** Entries of the hot key sketch, hottest first. `parseHotKeyIntoDbAndKey` decodes their names. */
   readonly hotKeys: readonly { readonly name: string; readonly perSecond: number }[];
   /** Newest first. `args` are the first few arguments, with one character per byte. */
   readonly slowCommands: readonly {
@@ -58,7 +58,7 @@ export class MemberHealthReporter {
     this.#info = info;
   }
 
-  report(isDetailed: boolean): MemberReport {
+  report(isDetailed: boolean): MemberHealthReport {
     const info = this.#info;
     const nowMs = info.clock.monotonicMs();
     this.#measureSizes(nowMs);
@@ -85,7 +85,7 @@ export class MemberHealthReporter {
     }));
   }
 
-  #details(nowMs: number): MemberReportDetails {
+  #details(nowMs: number): MemberHealthReportDetails {
     const { node, ringHost, stats } = this.#info;
     const decisions = ringHost?.autoscaler?.status.decisions.slice(-DECISIONS);
     return {

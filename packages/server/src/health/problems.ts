@@ -1,11 +1,11 @@
 /** Derives the list of problems from the status of a ring or of a standalone node. */
-import { countText, durationText } from '@torc/base/quantity-text';
+import { countWithNounText, durationText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockSkewProblem, clockSetBackProblem } from './clock-text.ts';
 import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
-import { closedForLayoutChangeProblems, databaseSizeProblems } from './database-text.ts';
+import { shardingLayoutChangeProblems, databaseSizeProblems } from './database-text.ts';
 
 /** Returns one line per problem, with its remedy. Empty if the ring is healthy. */
 export function ringProblems({ ring, answers }: ClusterView): string[] {
@@ -51,7 +51,7 @@ export function ringProblems({ ring, answers }: ClusterView): string[] {
   return [
     ...problems,
     ...ring.members.flatMap(downMemberProblem),
-    ...closedForLayoutChangeProblems(ring.databases?.closed ?? []),
+    ...shardingLayoutChangeProblems(ring.databases?.closed ?? []),
   ];
 }
 
@@ -85,7 +85,7 @@ function leaderProblems(
     ),
     ...Object.entries(differing).map(
       ([name, count]) =>
-        `${name} has different records than ${node} in ${countText(count, 'partition')}: run torc repair --wait`,
+        `${name} has different records than ${node} in ${countWithNounText(count, 'partition')}: run torc repair --wait`,
     ),
   ];
 }

@@ -1,5 +1,5 @@
 /** Computes the replication backlog of a ring from the status of its members. */
-import { countText } from '@torc/base/quantity-text';
+import { countWithNounText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
 import { type ReplicationBacklogCounts, replicationBacklogCountsOf } from '../convergence.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -56,7 +56,7 @@ export function replicationLagOf(
 }
 
 /** The total backlog; 0 once the ring has converged. */
-export function backlogTotal({
+export function replicationBacklogTotal({
   behind,
   leaderless,
   hints,
@@ -69,13 +69,15 @@ export function backlogTotal({
 
 export function backlogText(pending: ReplicationBacklog): string {
   const { behind, leaderless, hints, displaced = 0, differing = 0, missedWrites, absent } = pending;
-  const missed = missedWrites > 0 ? ` by at least ${countText(missedWrites, 'write')}` : '';
+  const missed = missedWrites > 0 ? ` by at least ${countWithNounText(missedWrites, 'write')}` : '';
   return [
-    ...(behind > 0 ? [`${countText(behind, 'replica')} behind${missed}`] : []),
-    ...(leaderless > 0 ? [`${countText(leaderless, 'replica')} without a leader`] : []),
-    ...(hints > 0 ? [countText(hints, 'undelivered hint')] : []),
-    ...(displaced > 0 ? [`${countText(displaced, 'partition')} with a replica on a spare node`] : []),
-    ...(differing > 0 ? [`${countText(differing, 'replica')} with different records (run torc repair --wait)`] : []),
+    ...(behind > 0 ? [`${countWithNounText(behind, 'replica')} behind${missed}`] : []),
+    ...(leaderless > 0 ? [`${countWithNounText(leaderless, 'replica')} without a leader`] : []),
+    ...(hints > 0 ? [countWithNounText(hints, 'undelivered hint')] : []),
+    ...(displaced > 0 ? [`${countWithNounText(displaced, 'partition')} with a replica on a spare node`] : []),
+    ...(differing > 0
+      ? [`${countWithNounText(differing, 'replica')} with different records (run torc repair --wait)`]
+      : []),
     ...(absent.length > 0 ? [`waiting for ${absent.join(', ')}`] : []),
   ].join(', ');
 }
@@ -86,7 +88,8 @@ export function backlogText(pending: ReplicationBacklog): string {
  * the first snapshot are ignored, so that a ring under continuous load can converge too.
  */
 export function haveReplicasConverged(first: ClusterView, second: ClusterView): boolean {
-  if (backlogTotal(replicationBacklogOf(first)) + backlogTotal(replicationBacklogOf(second)) > 0) return false;
+  if (replicationBacklogTotal(replicationBacklogOf(first)) + replicationBacklogTotal(replicationBacklogOf(second)) > 0)
+    return false;
   return [...second.answers].every(([node, now]) => {
     const [before, after] = [first.answers.get(node), now].map((answer) =>
       answer instanceof AskError ? undefined : answer?.ring?.leaders,

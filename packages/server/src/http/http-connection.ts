@@ -12,7 +12,7 @@ import type { Session } from '@torc/commands/session';
 import type { ServerInfo } from '../admin/server-info.ts';
 import type { ClientSocket } from '../net/client-socket.ts';
 import type { Connection } from '../resp/connection.ts';
-import type { ConnectionHost } from '../resp/connection/connection-host.ts';
+import type { ConnectionHostServer } from '../resp/connection/connection-host.ts';
 import { type EvictableBufferOwner, ConnectionBufferUsage } from '../resp/connection/buffer-memory-limit.ts';
 import { InMemoryClientSocket } from './in-memory-client-socket.ts';
 import { HttpError } from './http-error.ts';
@@ -29,7 +29,7 @@ export class HttpConnection implements EvictableBufferOwner {
   readonly login: HttpSessionAuthenticator;
   /** The response in progress. */
   current: ServerResponse | undefined;
-  readonly #host: ConnectionHost;
+  readonly #host: ConnectionHostServer;
   readonly #socket: Socket;
   readonly #resp: Connection;
   readonly #listener: RequestListener;
@@ -40,7 +40,7 @@ export class HttpConnection implements EvictableBufferOwner {
   #failBody: ((error: HttpError) => void) | undefined;
 
   constructor(
-    host: ConnectionHost,
+    host: ConnectionHostServer,
     socket: Socket,
     connect: (link: ClientSocket) => Connection,
     listener: RequestListener,

@@ -47,7 +47,7 @@ const STATUSES: ReadonlyMap<string, number> = new Map(Object.entries(HTTP_STATUS
 const SIZE_REFUSAL = /^ERR ((?:(?:key|value|element) too long|(?:command|transaction) too large)\b.*)$/s;
 
 /** The JSON form of all errors. `error` begins with the code, as the text of a RESP error does. */
-export interface ErrorFields {
+export interface JsonErrorBody {
   readonly error: string;
   readonly code: string;
 }
@@ -62,7 +62,7 @@ export class HttpError extends Error {
   }
 
   static from(reply: ErrorReply): HttpError {
-    const fields = errorFields(reply);
+    const fields = jsonErrorBodyOf(reply);
     const excess = SIZE_REFUSAL.exec(fields.error)?.[1];
     if (excess !== undefined) return new HttpError('TOOLARGE', excess);
     const error = new HttpError('ERR', '');
@@ -78,12 +78,12 @@ export class HttpError extends Error {
     return STATUSES.get(this.#code) ?? HTTP_STATUS_BY_ERROR_CODE.ERR;
   }
 
-  toJSON(): ErrorFields {
+  toJSON(): JsonErrorBody {
     return { error: this.message, code: this.#code };
   }
 }
 
-export function errorFields({ text, code }: ErrorReply): ErrorFields {
+export function jsonErrorBodyOf({ text, code }: ErrorReply): JsonErrorBody {
   // The reply decoder returns a line as one character per byte.
   return { error: Buffer.from(text, 'latin1').toString(), code: Buffer.from(code, 'latin1').toString() };
 }

@@ -18,7 +18,7 @@ import { requestMemberAddresses } from './member-requests.ts';
 import { MemberAddresses, type AddressChange } from './member-addresses.ts';
 import { addressText, parseAddress } from '../settings/node-address.ts';
 import { type PeerListEntry, MAX_MEMBERS, PeerListError } from '../settings/peer-list.ts';
-import { type AddressReply, encodeAddressReply, type PeerRequest } from './peer-requests.ts';
+import { type AddressExchangeReply, encodeAddressExchangeReply, type PeerRequest } from './peer-requests.ts';
 import { membersWithAddresses } from './topology-members.ts';
 
 /**
@@ -133,7 +133,7 @@ export class MemberAddressExchange {
   }
 
   /** Tries each candidate address of the member. Returns `undefined` if it responds at none. */
-  async query(node: string): Promise<AddressReply | undefined> {
+  async query(node: string): Promise<AddressExchangeReply | undefined> {
     for (const address of this.addresses.candidates(node)) {
       const presence = await this.queryAt(address, node);
       if (presence !== undefined) return presence;
@@ -146,7 +146,7 @@ export class MemberAddressExchange {
    * Sends an address request to `address`. Returns the reply if it comes from a member of this ring, and
    * otherwise `undefined`. If a name is given, the member must have it.
    */
-  async queryAt(address: MemberAddress, expectedNode?: string): Promise<AddressReply | undefined> {
+  async queryAt(address: MemberAddress, expectedNode?: string): Promise<AddressExchangeReply | undefined> {
     const { node: own, dialer } = this.#deps;
     const { clusterId } = this.#topology;
     const { signal } = this.#end;
@@ -173,7 +173,12 @@ export class MemberAddressExchange {
     if (clusterId !== this.#topology.clusterId) return undefined;
     if (address !== undefined) this.#recordAddress(from, address);
     const places = new Map(Object.entries(this.addresses.all));
-    return encodeAddressReply({ clusterId, processId: pid, places, ...(this.wallMs && { timeMs: this.wallMs() }) });
+    return encodeAddressExchangeReply({
+      clusterId,
+      processId: pid,
+      places,
+      ...(this.wallMs && { timeMs: this.wallMs() }),
+    });
   }
 
   /**

@@ -17,14 +17,14 @@ import { validateMemberList, memberText, type PeerListEntry } from '../settings/
  * A node that is waiting to form the cluster is dropped from the list of arrived nodes this long after its last join
  * request. A live node repeats the request about ten times in this period.
  */
-export const REGISTRATION_TTL_MS = 3000;
+export const BOOTSTRAP_REGISTRATION_TTL_MS = 3000;
 
 interface Registration {
   readonly member: PeerListEntry;
   readonly askedMs: number;
 }
 
-export class BootstrapRegistry {
+export class BootstrapNodeRegistry {
   readonly #founder: PeerListEntry;
   readonly #expected: number;
   readonly #registrations = new Map<string, Registration>();
@@ -65,7 +65,7 @@ export class BootstrapRegistry {
 
   #dropExpired(nowMs: number): void {
     for (const [node, { askedMs }] of this.#registrations)
-      if (nowMs - askedMs > REGISTRATION_TTL_MS) this.#registrations.delete(node);
+      if (nowMs - askedMs > BOOTSTRAP_REGISTRATION_TTL_MS) this.#registrations.delete(node);
   }
 
   #admit(member: PeerListEntry): void {

@@ -19,9 +19,9 @@ import {
   requireNotRemovedFromRing,
 } from '@torc/node/membership/enrol';
 import {
-  initialDatabaseLayouts,
-  type OperatorPinnedDatabaseLayouts,
-} from '@torc/node/membership/initial-database-layouts';
+  initialShardingLayouts,
+  type OperatorPinnedShardingLayouts,
+} from '@torc/node/membership/initial-sharding-layouts';
 import { encodeTopology, firstTopology } from '@torc/node/membership/first-topology';
 import { readIdentity } from '@torc/node/membership/identity-file';
 import { readTopology, decodeTopologyFile } from '@torc/node/membership/topology-file';
@@ -40,12 +40,12 @@ import { type SecurityOptions, requireSecureBind } from '../secure-bind.ts';
 import { clientTlsSettings } from '../tls/node-tls.ts';
 import { type JoinSuccess, RingJoinRetryLoop } from './ring-join-retry-loop.ts';
 import { BootstrapServer } from './bootstrap-server.ts';
-import { BootstrapRegistry } from './bootstrap-registry.ts';
+import { BootstrapNodeRegistry } from './bootstrap-registry.ts';
 import { joinAdmittedAnswer, replyTextForJoinRequest, JoinRefusal } from './join-answer.ts';
 import { readMembers, type StoredMembers, writeMembers } from '../directory/members-file.ts';
 import { parseAddress } from '../settings/node-address.ts';
 import { type AddressOptions, hostToAdvertise, ownAddress, type OwnAddress } from '../settings/own-address.ts';
-import { type OwnMemberAttributes, ownMemberEntry, defaultPeerPort } from '../settings/own-entry.ts';
+import { type OwnNameLocationAndWeight, ownMemberEntry, defaultPeerPort } from '../settings/own-entry.ts';
 import { memberText, type PeerListEntry, randomClusterId } from '../settings/peer-list.ts';
 import type { PeerSettings } from './peer-network.ts';
 import { encodeJoinCandidate, parsePeerRequest } from './peer-requests.ts';
@@ -53,7 +53,7 @@ import { allMembersHaveAddresses, toJoiningNode, membersWithAddresses } from './
 
 const IDLE_TIMEOUT_MS = 3000;
 
-interface Bootstrap extends OperatorPinnedDatabaseLayouts {
+interface Bootstrap extends OperatorPinnedShardingLayouts {
   readonly expect: number;
 }
 
@@ -75,7 +75,7 @@ export interface FormClusterOptions extends AddressOptions, SecurityOptions {
    * The member attributes that were set explicitly for this node. Omitted ones come from the data directory, or have
    * their defaults.
    */
-  readonly own: OwnMemberAttributes;
+  readonly own: OwnNameLocationAndWeight;
   /** Bootstrap a ring of `expect` nodes, join through the node at `host:port`, or wait in standby to be added. */
   readonly how: FormationMode;
   readonly log: NodeLog;
@@ -137,7 +137,7 @@ function peeringOf(
     members,
     address,
     isSoleFounder,
-    ...(isSoleFounder && initialDatabaseLayouts('expect' in how ? how : {}, 1)),
+    ...(isSoleFounder && initialShardingLayouts('expect' in how ? how : {}, 1)),
   };
 }
 
@@ -207,7 +207,7 @@ async function waitForAll(
 /** Resolves when all expected nodes have arrived. There is no timeout. */
 function found(own: PeerListEntry, how: Bootstrap, { server, peerPort }: Ports, log: NodeLog): Promise<JoinSuccess> {
   const { expect } = how;
-  const founding = new BootstrapRegistry(own, expect);
+  const founding = new BootstrapNodeRegistry(own, expect);
   return new Promise((resolve, reject) => {
     const look = (): void => {
       if (founding.list !== undefined) resolve(newRing(founding.list, how));
@@ -241,8 +241,8 @@ function found(own: PeerListEntry, how: Bootstrap, { server, peerPort }: Ports, 
  * there are no others, or if all databases are sharded. Otherwise the founder computes the first topology, with the
  * addresses of all members.
  */
-function newRing(members: readonly PeerListEntry[], pins: OperatorPinnedDatabaseLayouts): JoinSuccess {
-  const layouts = initialDatabaseLayouts(pins, members.length);
+function newRing(members: readonly PeerListEntry[], pins: OperatorPinnedShardingLayouts): JoinSuccess {
+  const layouts = initialShardingLayouts(pins, members.length);
   if (members.length === 1 || layouts.unsharded.length === 0) return { state: 'formed', members };
   return joinAdmittedAnswer(encodeTopology(firstTopology(randomClusterId(), members.map(toJoiningNode), layouts)));
 }

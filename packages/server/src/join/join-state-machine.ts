@@ -9,7 +9,7 @@
  * 3. The joining node accepts a member list only if the list contains its name and attributes.
  */
 import { joinAnswerWithMemberList, JoinRefusal, type JoinAnswer } from './join-answer.ts';
-import { REGISTRATION_TTL_MS } from './bootstrap-registry.ts';
+import { BOOTSTRAP_REGISTRATION_TTL_MS } from './bootstrap-registry.ts';
 import { addressText } from '../settings/node-address.ts';
 import { MAX_MEMBERS, type PeerListEntry } from '../settings/peer-list.ts';
 
@@ -20,7 +20,7 @@ const MAX_ENDPOINTS = 128;
  * How long to keep retrying a join request that is rejected because another node uses the same name. The node that
  * bootstraps the ring forgets a dead node within this time, so a dead node's name becomes available again.
  */
-const NAME_TAKEN_RETRY_MS = 2 * REGISTRATION_TTL_MS;
+const NAME_TAKEN_RETRY_MS = 2 * BOOTSTRAP_REGISTRATION_TTL_MS;
 
 export class JoinStateMachine {
   readonly #own: PeerListEntry;

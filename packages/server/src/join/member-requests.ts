@@ -10,8 +10,8 @@ import { JoinRefusal, parsePeerPortRedirect } from './join-answer.ts';
 import { isPort } from '../settings/node-address.ts';
 import { type PeerListEntry, memberText } from '../settings/peer-list.ts';
 import {
-  parseAddressReply,
-  type AddressReply,
+  parseAddressExchangeReply,
+  type AddressExchangeReply,
   parseMemberAddressesFromStatus,
   type PeerRequest,
 } from './peer-requests.ts';
@@ -30,11 +30,11 @@ export interface MemberRequest {
 export async function requestMemberAddresses(
   dialer: PeerDialer,
   { address: { host, peerPort, respPort }, node, question, signal }: MemberRequest,
-): Promise<(AddressReply & { readonly node: string }) | undefined> {
+): Promise<(AddressExchangeReply & { readonly node: string }) | undefined> {
   try {
     const place = { host, port: peerPort, ...(node !== undefined && { node }) };
     const reply = await withRequestTimeout(signal, (limit) => dialer.ask(place, JSON.stringify(question), limit));
-    const presence = parseAddressReply(reply.answer);
+    const presence = parseAddressExchangeReply(reply.answer);
     return presence && { ...presence, node: reply.node };
   } catch (error) {
     if (!(error instanceof DialError)) throw error;

@@ -13,12 +13,12 @@ import type {
 import { AskError } from '../net/ask-server.ts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { queryJoinCandidate } from './query-join-candidate.ts';
-import type { OperatorPinnedDatabaseLayouts } from '../settings/database-list.ts';
+import type { OperatorPinnedShardingLayouts } from '../settings/database-list.ts';
 import type { JoinCandidate, SupportedPeerFeatures } from './peer-requests.ts';
 
 export type MembershipChangeCommand =
   /** `pins` are allowed only when the addition converts a standalone node into a ring. */
-  | { readonly kind: 'add'; readonly at: MemberAddress; readonly pins?: OperatorPinnedDatabaseLayouts }
+  | { readonly kind: 'add'; readonly at: MemberAddress; readonly pins?: OperatorPinnedShardingLayouts }
   | { readonly kind: 'replace'; readonly node: string; readonly at: MemberAddress }
   | Exclude<MemberChangeRequest, { readonly kind: 'add' | 'replace' }>;
 

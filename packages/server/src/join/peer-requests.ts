@@ -25,7 +25,7 @@ export type PeerRequest =
   | { readonly kind: 'roll-call'; readonly clusterId: string; readonly address?: MemberAddress };
 
 /** The reply to a `roll-call` request, with which members exchange addresses and clock readings. */
-export interface AddressReply {
+export interface AddressExchangeReply {
   readonly clusterId: string;
   readonly processId: number;
   /**
@@ -75,11 +75,11 @@ export function parseJoinCandidate(line: string): JoinCandidate | undefined {
   }
 }
 
-export function encodeAddressReply({ places, ...rest }: AddressReply): string {
+export function encodeAddressExchangeReply({ places, ...rest }: AddressExchangeReply): string {
   return JSON.stringify({ ...rest, places: Object.fromEntries(places) });
 }
 
-export function parseAddressReply(line: string): AddressReply | undefined {
+export function parseAddressExchangeReply(line: string): AddressExchangeReply | undefined {
   return addressReplyOf(fieldsOf(jsonOf(line)));
 }
 
@@ -87,14 +87,16 @@ export function parseAddressReply(line: string): AddressReply | undefined {
  * Extracts a node's name, clock reading and known member addresses from its `TORC.STATUS` output. This is the fallback
  * for older releases, which do not answer the dedicated address request (`roll-call`).
  */
-export function parseMemberAddressesFromStatus(text: string): (AddressReply & { readonly node: string }) | undefined {
+export function parseMemberAddressesFromStatus(
+  text: string,
+): (AddressExchangeReply & { readonly node: string }) | undefined {
   const status = fieldsOf(jsonOf(text));
   const { node, clusterId } = fieldsOf(status['ring']);
   const presence = addressReplyOf({ ...status, clusterId });
   return presence && typeof node === 'string' ? { ...presence, node } : undefined;
 }
 
-function addressReplyOf({ clusterId, processId, timeMs, places }: Fields): AddressReply | undefined {
+function addressReplyOf({ clusterId, processId, timeMs, places }: Fields): AddressExchangeReply | undefined {
   if (typeof clusterId !== 'string' || typeof processId !== 'number') return undefined;
   const entries = Object.entries(fieldsOf(places)).flatMap(([node, told]) => {
     const address = addressOf(told);

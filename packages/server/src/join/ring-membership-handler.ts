@@ -6,7 +6,7 @@
  * 2. Every change writes the addresses of all members into the topology, so an admitted node needs no member list.
  */
 import type { MemberAddress } from '@torc/base/address';
-import { FEATURE_DATABASE_SHARD_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import type {
   MembershipChangeOptions,
@@ -14,7 +14,7 @@ import type {
   MembershipChangeStatus,
   RefusedTopologyChange,
 } from '@torc/node/admin/change-results';
-import { MIN_FORMAT_FOR_LAYOUT_CHANGES } from '@torc/node/admin/database-api';
+import { MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES } from '@torc/node/admin/database-api';
 import type { RingApi } from '@torc/node/admin/ring-api';
 import { mayShardDatabaseOnNextJoin } from '@torc/node/admin/sharding-on-growth';
 import type { RingView } from '@torc/node/membership/ring-view';
@@ -150,8 +150,8 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     const { topology } = this.#deps.view;
     const { allowsCollections, formatNumber } = topology;
     if (
-      (formatNumber >= MIN_FORMAT_FOR_LAYOUT_CHANGES || mayShardDatabaseOnNextJoin(topology)) &&
-      release.features?.includes(FEATURE_DATABASE_SHARD_LAYOUT_CHANGES) !== true
+      (formatNumber >= MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES || mayShardDatabaseOnNextJoin(topology)) &&
+      release.features?.includes(FEATURE_SHARDING_LAYOUT_CHANGES) !== true
     )
       return { refused: 'invalid', message: `${node} runs an older release than this ring needs: upgrade it first` };
     return allowsCollections === true ? joinRefusalIfReleaseTooOld(node, release) : undefined;

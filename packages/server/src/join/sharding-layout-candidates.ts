@@ -3,7 +3,7 @@
  * changed between releases. A member on an empty disk therefore cannot tell from its own settings which ring it belongs
  * to, and asks the other members.
  */
-import { type InitialDatabaseLayouts, initialDatabaseLayouts } from '@torc/node/membership/initial-database-layouts';
+import { type InitialShardingLayouts, initialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { requestMemberAddresses } from './member-requests.ts';
 import { parseDatabaseList } from '../settings/database-list.ts';
@@ -13,7 +13,7 @@ import { membershipFromPeerList, type PeerListEntry, type RingCreationSettings }
 const TIMEOUT_MS = 1000;
 
 /** The layouts that `npm start` and the deployment files of 0.2 chose, and the default before 0.3. */
-export const LEGACY_SHARDING_LAYOUTS: readonly InitialDatabaseLayouts[] = [
+export const LEGACY_SHARDING_LAYOUTS: readonly InitialShardingLayouts[] = [
   { unsharded: parseDatabaseList('1-15'), shardsOnGrowth: false },
   { unsharded: [], shardsOnGrowth: false },
 ];
@@ -36,7 +36,7 @@ export function shardingLayoutCandidates(
     settings,
   });
   const own = candidateOf(configured);
-  const usual = [initialDatabaseLayouts({}, members.length, configured.buckets), ...LEGACY_SHARDING_LAYOUTS];
+  const usual = [initialShardingLayouts({}, members.length, configured.buckets), ...LEGACY_SHARDING_LAYOUTS];
   const ranked = usual.map((layouts) => candidateOf({ ...configured, ...layouts }));
   return [own, ...ranked.slice(ranked.findLastIndex(({ clusterId }) => clusterId === own.clusterId) + 1)];
 }

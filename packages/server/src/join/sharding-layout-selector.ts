@@ -9,7 +9,7 @@ import type { Disk } from '@torc/base/ports/disk';
 import type { EnrolOptions } from '@torc/node/membership/enrol';
 import { type DirectoryIdentity, readIdentity } from '@torc/node/membership/identity-file';
 import { readTopology } from '@torc/node/membership/topology-file';
-import { reenrolUnconfirmedDirectory, readIdentityIfNoPeerConfirmed } from '@torc/node/membership/unconfirmed';
+import { reenrolDirectoryInExpectedRing, readIdentityIfNeverGreetedPeer } from '@torc/node/membership/unconfirmed';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import {
   type ShardingLayoutCandidate,
@@ -50,7 +50,7 @@ export class ShardingLayoutSelector {
     const isKnown = ({ clusterId }: ShardingLayoutCandidate): boolean =>
       clusterId === this.#listed.foundClusterId || clusterId === readTopology(disk)?.clusterId;
     const chosen = alternatives.findLast(isKnown) ?? (await this.#running(alternatives));
-    if (chosen !== undefined) await reenrolUnconfirmedDirectory(disk, identity, this.#expected(chosen));
+    if (chosen !== undefined) await reenrolDirectoryInExpectedRing(disk, identity, this.#expected(chosen));
     return this.#expected(chosen);
   }
 
@@ -107,7 +107,7 @@ export class ShardingLayoutSelector {
 /** A directory with unreadable files is not revised. The node reports or salvages these files when it opens them. */
 function revisable(disk: Disk): DirectoryIdentity | undefined {
   try {
-    return readIdentityIfNoPeerConfirmed(disk);
+    return readIdentityIfNeverGreetedPeer(disk);
   } catch (error) {
     if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
     return undefined;

@@ -8,10 +8,10 @@ import { planAddingNodeToStandalone } from '@torc/node/admin/first-addition';
 import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/node/admin/change-results';
 import { multiSlotUsageWarnings } from '@torc/node/databases/multi-slot-usage-warnings';
 import {
-  type InitialDatabaseLayouts,
-  initialDatabaseLayouts,
-  type OperatorPinnedDatabaseLayouts,
-} from '@torc/node/membership/initial-database-layouts';
+  type InitialShardingLayouts,
+  initialShardingLayouts,
+  type OperatorPinnedShardingLayouts,
+} from '@torc/node/membership/initial-sharding-layouts';
 import { DEFAULT_PARTITION_COUNT, UNSHARDED_PARTITION_COUNT } from '@torc/node/membership/first-topology';
 import type { TorcNode } from '@torc/node/node';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';
@@ -40,7 +40,7 @@ export interface StandaloneMembershipHandlerDeps {
    */
   readonly asMember: () => PeerListEntry | RefusedTopologyChange;
   /** Converts the node into a one-member ring, and returns the handler for that ring's membership changes. */
-  readonly becomeRing: (layouts: InitialDatabaseLayouts) => Promise<MembershipChangeHandler | RefusedTopologyChange>;
+  readonly becomeRing: (layouts: InitialShardingLayouts) => Promise<MembershipChangeHandler | RefusedTopologyChange>;
 }
 
 /**
@@ -103,7 +103,7 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
   /** Converts this node into a ring, if a suitable second member is waiting at this address. */
   async #ringFor(
     at: MemberAddress,
-    pins?: OperatorPinnedDatabaseLayouts,
+    pins?: OperatorPinnedShardingLayouts,
   ): Promise<MembershipChangeHandler | RefusedTopologyChange> {
     const checked = await this.#check(at);
     if ('refused' in checked) return checked;
@@ -113,8 +113,8 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     return ring;
   }
 
-  #layouts(pins: OperatorPinnedDatabaseLayouts = {}): InitialDatabaseLayouts {
-    return initialDatabaseLayouts(pins, 1, this.#deps.node.buckets);
+  #layouts(pins: OperatorPinnedShardingLayouts = {}): InitialShardingLayouts {
+    return initialShardingLayouts(pins, 1, this.#deps.node.buckets);
   }
 
   async #check(

@@ -8,7 +8,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { RingApi } from '@torc/node/admin/ring-api';
-import type { RolloutStatus } from '@torc/node/admin/rollout';
+import type { RollingRestartStatus } from '@torc/node/admin/rollout';
 import { listen } from '../net/listen.ts';
 import { ConnectionLimit } from './connection-limit.ts';
 import { MetricsPortError } from './metrics-port-error.ts';
@@ -143,7 +143,7 @@ function cachedPage(observed: MetricSources): () => Promise<string> {
 /** The checks behind `/caught-up` and `/can-stop`. Each returns the reason for a 503, or `undefined` for a 200. */
 class RolloutProbes {
   readonly #observed: MetricSources;
-  #survey: Promise<RolloutStatus> | undefined;
+  #survey: Promise<RollingRestartStatus> | undefined;
 
   constructor(observed: MetricSources) {
     this.#observed = observed;
@@ -172,7 +172,7 @@ class RolloutProbes {
    * Returns the ring's status for a rolling restart. Computing it queries every member, so concurrent requests share
    * one computation.
    */
-  #status(ring: RingApi): Promise<RolloutStatus> {
+  #status(ring: RingApi): Promise<RollingRestartStatus> {
     this.#survey ??= ring.rolloutStatus().finally(() => (this.#survey = undefined));
     return this.#survey;
   }

@@ -1,13 +1,13 @@
 /** Metrics of a ring member: its view of the other members, its replicas, request outcomes and queue sizes. */
 import { replicationBacklogCountsOf } from '@torc/node/admin/ring-status';
-import type { RequestOutcomeMetricLabel, RequestKind } from '@torc/node/routing/request-counts';
+import type { RequestOutcomeMetricLabel, ReadOrWrite } from '@torc/node/routing/request-counts';
 import { ERROR_PREFIX_BY_REJECTION_CODE } from '@torc/commands/render';
 import { type Metric, defineMetrics, type Sample, fillMissingCountsWithZero } from './metric.ts';
 import type { MetricsSnapshot } from './metrics-snapshot.ts';
 
 type Ring = NonNullable<MetricsSnapshot['ring']>;
 
-const KINDS: readonly RequestKind[] = ['read', 'write'];
+const KINDS: readonly ReadOrWrite[] = ['read', 'write'];
 const RECOVERY_STATES: readonly Ring['recoveryStatus'][] = ['new', 'sound', 'suspect'];
 const HEALTHS: readonly string[] = ['alive', 'suspect', 'down'];
 const OPEN_STATES: readonly string[] = ['running', 'paused', 'cancelling'];
@@ -21,7 +21,7 @@ const FAILURES = [
   'elsewhere',
   'other',
 ] as const;
-const ENDS: Readonly<Record<RequestKind, readonly RequestOutcomeMetricLabel[]>> = {
+const ENDS: Readonly<Record<ReadOrWrite, readonly RequestOutcomeMetricLabel[]>> = {
   read: ['answered', ...FAILURES],
   write: ['applied', 'unknown', ...FAILURES],
 };

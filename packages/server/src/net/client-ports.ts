@@ -8,7 +8,7 @@ import { DEFAULT_CONNECTION_RATE, DEFAULT_TLS_CONNECTION_RATE } from '../serve-d
 import type { ClientTlsSettings } from '../tls/node-tls.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import { ConnectionRateLimiter } from './connection-rate-limiter.ts';
-import { Listeners } from './listen.ts';
+import { MultiAddressListener } from './listen.ts';
 import { withSharedReadBuffer } from './shared-read-buffer.ts';
 
 /**
@@ -58,7 +58,7 @@ export class ClientPortListeners {
   readonly #options: ClientPortOptions;
   readonly #handler: ClientConnectionAcceptor;
   readonly #admissions: ConnectionRateLimiter<Socket>[] = [];
-  readonly #listeners: Listeners[] = [];
+  readonly #listeners: MultiAddressListener[] = [];
   readonly #handshaking = new Set<Socket>();
   /** Addresses that have authenticated, the most recent last. */
   readonly #known = new Set<string>();
@@ -161,7 +161,7 @@ export class ClientPortListeners {
         hasRoom: this.waiting < this.#handler.freeSlots() || (isKnown && this.#abortUnknownHandshake()),
       });
     };
-    const listeners = new Listeners(() => createServer(SOCKET_OPTIONS, arrive));
+    const listeners = new MultiAddressListener(() => createServer(SOCKET_OPTIONS, arrive));
     this.#admissions.push(admission);
     this.#listeners.push(listeners);
     return listeners.listen(this.#options.bind ?? [this.#options.host], port);

@@ -10,7 +10,7 @@ import { type AddressInfo, createServer, isIP, type Server } from 'node:net';
 const BACKLOG = 4096;
 
 /** Listens on the same port on several addresses. */
-export class Listeners {
+export class MultiAddressListener {
   readonly #servers: Server[] = [];
   readonly #create: () => Server;
   #closed: Promise<unknown> | undefined;
@@ -60,7 +60,7 @@ export async function listen(server: Server, host: string, port: number): Promis
  */
 export async function requireFreePort(hosts: readonly string[], port: number): Promise<void> {
   if (port === 0) return;
-  const listeners = new Listeners(() => createServer((socket) => socket.destroy()));
+  const listeners = new MultiAddressListener(() => createServer((socket) => socket.destroy()));
   await listeners.listen(hosts, port);
   await listeners.close();
 }

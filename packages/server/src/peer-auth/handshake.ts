@@ -21,10 +21,10 @@ export const NONCE_BYTES = 16;
  * authenticated both sides.
  */
 export type AuthMethod = 'tls' | 'secret' | 'none';
-export type ConnectionPurpose = 'frames' | 'question';
+export type PeerConnectionPurpose = 'frames' | 'question';
 
 export interface HandshakeOpeningMessage {
-  readonly purpose: ConnectionPurpose;
+  readonly purpose: PeerConnectionPurpose;
   readonly method: AuthMethod;
   readonly from: string;
   readonly to: string;
@@ -67,7 +67,7 @@ const CHALLENGE = /^CHALLENGE ([\da-f]{32})$/;
 const PROOF = /^PROOF((?: [\da-f]{64})+)$/;
 const WELCOME = /^WELCOME ([\w.-]{1,64})(?: ([\da-f]{64}))?$/;
 
-export function refusalText(refusal: RefusalReason): string {
+export function handshakeRefusalText(refusal: RefusalReason): string {
   return `${refusal}: ${REFUSALS[refusal]}`;
 }
 
@@ -140,7 +140,7 @@ export class AcceptorHandshake {
     const { methods, certified, nonce: challenge } = this.#side;
     const [, purpose, method, from = '', to = '', nonce] = OPENING.exec(line) ?? [];
     if (nonce === undefined) return refused('malformed');
-    const opening = { purpose: purpose as ConnectionPurpose, method: method as AuthMethod, from, to, nonce };
+    const opening = { purpose: purpose as PeerConnectionPurpose, method: method as AuthMethod, from, to, nonce };
     this.#opening = opening;
     if (!methods.includes(opening.method) || (method === 'tls') !== (certified !== undefined)) {
       return refused('no-credentials');

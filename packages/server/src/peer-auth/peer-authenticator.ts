@@ -13,7 +13,7 @@ import type { Socket } from 'node:net';
 import { groupBy } from '@torc/base/group-by';
 import { nodeNameOf } from '../tls/certificates.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
-import { AcceptorHandshake, MAGIC, NONCE_BYTES, refusalText, type HandshakeCredentials } from './handshake.ts';
+import { AcceptorHandshake, MAGIC, NONCE_BYTES, handshakeRefusalText, type HandshakeCredentials } from './handshake.ts';
 import { NO_CREDENTIALS, type PeerCredentials } from './peer-credentials.ts';
 import { MAX_HANDSHAKE_LINE_BYTES, MAX_REQUEST_BYTES, readLine, readUntil } from './socket-lines.ts';
 
@@ -104,7 +104,7 @@ export class PeerAuthenticator {
     if (MAGIC.startsWith(head.toString('latin1', 0, SNIFFED_BYTES))) return this.#handshake(socket, address, head);
     if (isTls(head) && this.#tls !== undefined) return this.#handshakeInTls(this.#tls, socket, address, head);
     if (!isTls(head) && credentials.methods.includes('none')) return { socket, head };
-    refused(address, refusalText('no-credentials'));
+    refused(address, handshakeRefusalText('no-credentials'));
     return undefined;
   }
 
@@ -149,7 +149,7 @@ export class PeerAuthenticator {
       if (line === undefined) return undefined;
       const { say = '', end } = handshake.receive(line);
       if (end !== undefined && 'refusal' in end) {
-        refused(handshake.opening?.from ?? address, refusalText(end.refusal));
+        refused(handshake.opening?.from ?? address, handshakeRefusalText(end.refusal));
         await sendLastLine(socket, say);
         return undefined;
       }

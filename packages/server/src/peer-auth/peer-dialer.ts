@@ -13,9 +13,9 @@ import {
   DialerHandshake,
   type AuthMethod,
   NONCE_BYTES,
-  type ConnectionPurpose,
+  type PeerConnectionPurpose,
   type RefusalReason,
-  refusalText,
+  handshakeRefusalText,
   type HandshakeCredentials,
 } from './handshake.ts';
 import type { PeerCredentials } from './peer-credentials.ts';
@@ -70,7 +70,7 @@ export class PeerDialer {
    * Connects to a peer, trying each authentication method in turn. The host name is resolved on every call. If all
    * methods fail, rejects with the first `DialError` that states a reason.
    */
-  async open(place: PeerEndpoint, purpose: ConnectionPurpose, signal: AbortSignal): Promise<DialedPeer> {
+  async open(place: PeerEndpoint, purpose: PeerConnectionPurpose, signal: AbortSignal): Promise<DialedPeer> {
     let first: DialError | undefined;
     for (const method of this.credentials.methods) {
       const socket = await connected(place, signal);
@@ -108,7 +108,7 @@ export class PeerDialer {
   async #handshake(
     plain: Socket,
     place: PeerEndpoint,
-    purpose: ConnectionPurpose,
+    purpose: PeerConnectionPurpose,
     method: AuthMethod,
   ): Promise<DialedPeer> {
     const { socket, ...certified } = method === 'tls' ? await this.#startTls(plain, place) : { socket: plain };
@@ -121,7 +121,8 @@ export class PeerDialer {
       if (line === undefined) throw closedError(place);
       const { say = '', end } = handshake.receive(line);
       if (end !== undefined && 'peer' in end) return { socket, node: end.peer };
-      if (end !== undefined) throw new DialError(end.refusal, `${endpointText(place)}: ${refusalText(end.refusal)}`);
+      if (end !== undefined)
+        throw new DialError(end.refusal, `${endpointText(place)}: ${handshakeRefusalText(end.refusal)}`);
       next = say;
     }
   }

@@ -31,7 +31,7 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { assert } from '@torc/base/assert';
 import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
-import { copyOwnerAndMode, PRIVATE_MODE } from '../process/file-access.ts';
+import { copyOwnerAndMode, OWNER_ONLY_FILE_MODE } from '../process/file-access.ts';
 import { systemErrorToDiskError, hardLinkErrorToDiskError, FsFile } from './disk-fs-file.ts';
 import { refillSpareDescriptors, retryOpenWithSpareDescriptors } from '../process/spare-descriptors.ts';
 import { syncDirectory, syncDirectoryAsync } from '../process/sync-directory.ts';
@@ -74,7 +74,7 @@ export class FsDisk implements Disk {
       const replaced =
         replaces === undefined ? undefined : statSync(this.#absolute(replaces), { throwIfNoEntry: false });
       if (replaced !== undefined) return createLike(absolute, replaced);
-      return openWithoutAtime(absolute, CREATE, isSecret ? PRIVATE_MODE : MODE);
+      return openWithoutAtime(absolute, CREATE, isSecret ? OWNER_ONLY_FILE_MODE : MODE);
     });
   }
 
@@ -214,7 +214,7 @@ function makeOne(absolute: string): void {
 
 /** Creates a file with the owner and mode of `replaced`. Until those are set, only its creator can access it. */
 function createLike(absolute: string, replaced: Stats): number {
-  const descriptor = openWithoutAtime(absolute, CREATE, PRIVATE_MODE);
+  const descriptor = openWithoutAtime(absolute, CREATE, OWNER_ONLY_FILE_MODE);
   try {
     copyOwnerAndMode(replaced, descriptor);
     return descriptor;

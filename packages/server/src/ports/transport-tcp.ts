@@ -3,7 +3,7 @@
  * format is in `docs/internals/protocols/peer-wire.md`.
  */
 import { createServer } from 'node:net';
-import { Listeners } from '../net/listen.ts';
+import { MultiAddressListener } from '../net/listen.ts';
 import { NO_CREDENTIALS } from '../peer-auth/peer-credentials.ts';
 import { DialError, type DialedPeer, PeerDialer, type PeerEndpoint } from '../peer-auth/peer-dialer.ts';
 import { type PeerAuthenticatorDeps, PeerAuthenticator } from '../peer-auth/peer-authenticator.ts';
@@ -22,7 +22,7 @@ export class PeerPort {
   /** Resolves with the port once it is bound. Rejects with the system error. */
   readonly bound: Promise<number>;
   readonly authenticator: PeerAuthenticator;
-  readonly #listeners: Listeners;
+  readonly #listeners: MultiAddressListener;
 
   /** Starts listening for peers. Port 0 picks a free port. */
   constructor(
@@ -31,7 +31,9 @@ export class PeerPort {
   ) {
     const options = { allowHalfOpen: true, noDelay: true, pauseOnConnect: true };
     this.authenticator = new PeerAuthenticator(authentication);
-    this.#listeners = new Listeners(() => createServer(options, (socket) => void this.authenticator.enter(socket)));
+    this.#listeners = new MultiAddressListener(() =>
+      createServer(options, (socket) => void this.authenticator.enter(socket)),
+    );
     this.bound = this.#listeners.listen([host].flat(), port);
   }
 

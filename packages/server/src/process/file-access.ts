@@ -3,7 +3,7 @@ import { chmodSync, fchmodSync, fchownSync, fstatSync, type Stats, statSync } fr
 import { errorCodeOf } from './error-code.ts';
 
 /** Read and write access for the owner only. */
-export const PRIVATE_MODE = 0o600;
+export const OWNER_ONLY_FILE_MODE = 0o600;
 
 const PERMISSIONS = 0o777;
 const GROUP = 0o070;
@@ -26,7 +26,7 @@ export function copyOwnerAndMode({ mode, uid, gid }: Stats, descriptor: number):
 /** Restricts a file to its owner if its mode grants any permission to "others". A missing file is not an error. */
 export function restrictToOwner(path: string): void {
   const mode = statSync(path, { throwIfNoEntry: false })?.mode ?? 0;
-  if ((mode & OTHERS) !== 0) isAllowed(() => chmodSync(path, PRIVATE_MODE));
+  if ((mode & OTHERS) !== 0) isAllowed(() => chmodSync(path, OWNER_ONLY_FILE_MODE));
 }
 
 function isAllowed(change: () => void): boolean {

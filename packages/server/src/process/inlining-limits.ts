@@ -16,7 +16,7 @@ const ALL_INLINED_BYTES = 2500;
 const LARGEST_INLINED_BYTES = 800;
 
 /** Raises V8's limits on function inlining. Call this before serving requests. */
-export function raiseInliningLimits(): void {
+export function raiseV8InliningLimits(): void {
   setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${ALL_INLINED_BYTES}`);
   setFlagsFromString(`--max-inlined-bytecode-size=${LARGEST_INLINED_BYTES}`);
 }

@@ -30,7 +30,7 @@ export interface ProcessLaunchInfo {
   readonly hasChannel: boolean;
 }
 
-export function shouldRelaunch({ flags, words, hasChannel }: ProcessLaunchInfo): boolean {
+export function shouldRelaunchWithGcFlags({ flags, words, hasChannel }: ProcessLaunchInfo): boolean {
   const namesDescriptor = words.some((word) => /\/(dev|proc\/self)\/fd\//.test(word ?? ''));
   return !hasChannel && !namesDescriptor && !flags.some((flag) => /semi.space|--(cpu.)?prof|--inspect/.test(flag));
 }
@@ -39,7 +39,7 @@ export function shouldRelaunch({ flags, words, hasChannel }: ProcessLaunchInfo):
  * Re-executes Node.js with `GC_FLAGS` if possible, in which case this function does not return. Call it before
  * opening or writing any file.
  */
-export function relaunch(): void {
+export function relaunchWithGcFlags(): void {
   const { argv, env, execArgv, execPath, platform } = process;
   const { execve, permission } = process as { execve?: Execve; permission?: unknown };
   if (execve === undefined || permission !== undefined || platform === 'win32') return;
@@ -48,5 +48,5 @@ export function relaunch(): void {
     words: [...argv, ...Object.values(env)],
     hasChannel: process.send !== undefined,
   };
-  if (shouldRelaunch(launch)) execve(execPath, [execPath, ...GC_FLAGS, ...execArgv, ...argv.slice(1)], env);
+  if (shouldRelaunchWithGcFlags(launch)) execve(execPath, [execPath, ...GC_FLAGS, ...execArgv, ...argv.slice(1)], env);
 }

@@ -3,7 +3,7 @@ import { statSync } from 'node:fs';
 import { open, realpath, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { pid } from 'node:process';
-import { copyOwnerAndMode, PRIVATE_MODE } from './file-access.ts';
+import { copyOwnerAndMode, OWNER_ONLY_FILE_MODE } from './file-access.ts';
 import { syncDirectoryAsync } from './sync-directory.ts';
 
 /**
@@ -15,7 +15,7 @@ export async function replaceFile(path: string, content: string | Uint8Array, ne
   const temporary = `${target}.${pid}.tmp`;
   const replaced = statSync(target, { throwIfNoEntry: false });
   await rm(temporary, { force: true });
-  const file = await open(temporary, 'wx', replaced === undefined ? newMode : PRIVATE_MODE);
+  const file = await open(temporary, 'wx', replaced === undefined ? newMode : OWNER_ONLY_FILE_MODE);
   try {
     if (replaced !== undefined) copyOwnerAndMode(replaced, file.fd);
     await file.writeFile(content);

@@ -15,7 +15,7 @@ export type { StuckPartition };
  * Sends a command with the operator's credentials. Returns the reply text, with a leading `-` for an error. Rejects
  * with an `AskError`.
  */
-export type SendCommand = (
+export type RespCommandSender = (
   at: { host: string; port: number },
   words: readonly string[],
   waitMs: number,
@@ -37,7 +37,7 @@ const ROUND_MS = 250;
  */
 export async function findPartitionsUnableToElectLeader(
   status: NodeStatus,
-  ask: SendCommand,
+  ask: RespCommandSender,
 ): Promise<StuckPartition[]> {
   const reports = (status.ring?.members ?? []).map(async ({ node, seats }) => {
     const own = JSON.parse(await askMember(status, ask, node, [])) as PartitionReplicaReport[];
@@ -57,7 +57,7 @@ export async function findPartitionsUnableToElectLeader(
 export async function recoverWithDataLoss(
   status: NodeStatus,
   agreed: readonly StuckPartition[],
-  ask: SendCommand,
+  ask: RespCommandSender,
 ): Promise<readonly StuckPartition[]> {
   const names = new Set(agreed.map(nameOf));
   let stuck = agreed;
@@ -81,7 +81,7 @@ function nameOf({ placementClass, partition }: StuckPartition): string {
 
 async function askMember(
   { places }: NodeStatus,
-  ask: SendCommand,
+  ask: RespCommandSender,
   node: string,
   words: readonly string[],
 ): Promise<string> {

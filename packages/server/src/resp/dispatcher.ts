@@ -24,7 +24,7 @@ import type { CrossNodeCommandPipeline } from './ring/cross-node-command-pipelin
  * Receives a call when a command has to wait, for example for a disk read, and another call when the command can be
  * retried.
  */
-export interface CommandWaitListener {
+export interface CommandWaitAndRetryListener {
   /**
    * Called when a command has to wait. `isUnderWay` is true if the command has already started, and false if it is
    * waiting for the end of CLIENT PAUSE.
@@ -50,7 +50,7 @@ export class Dispatcher {
   readonly #server: ServerInfo;
   readonly #decoder: RespDecoder;
   readonly #ring: CrossNodeCommandPipeline;
-  readonly #listener: CommandWaitListener;
+  readonly #listener: CommandWaitAndRetryListener;
   #local: RouterApi['local'] | undefined;
   readonly #upcomingKeys = (): EngineKey[] => {
     this.#decoder.rewind();
@@ -61,7 +61,7 @@ export class Dispatcher {
     call: ServerCommandCall,
     decoder: RespDecoder,
     ring: CrossNodeCommandPipeline,
-    listener: CommandWaitListener,
+    listener: CommandWaitAndRetryListener,
   ) {
     this.#call = call;
     this.#server = call.server;

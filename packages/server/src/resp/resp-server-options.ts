@@ -8,7 +8,7 @@ import type { RespLimits } from '@torc/wire/resp/limits';
 import type { ClientAuthenticator } from '@torc/commands/admin/clients/client-authenticator';
 import type { Users } from '../acl/users.ts';
 import type { ClientEviction } from './connection/client-eviction.ts';
-import type { RingHost } from '../admin/ring-host.ts';
+import type { ServerRingAccess } from '../admin/server-ring-access.ts';
 import type { CheckpointStorage } from '../directory/checkpoint-saver.ts';
 import type { ClientPortOptions } from '../net/client-ports.ts';
 import type { Certificates } from '../tls/certificates.ts';
@@ -62,5 +62,5 @@ export interface RespServerOptions extends ClientPortOptions, RedisEmulationOpti
   /** Default: all commands of Torc. */
   readonly table?: CommandTable | undefined;
   /** Present on a member of a ring. */
-  readonly ringHost?: RingHost;
+  readonly ringHost?: ServerRingAccess;
 }

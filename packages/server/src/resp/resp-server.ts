@@ -21,7 +21,7 @@ import type { ClientInfo } from '@torc/commands/admin/clients/client-info';
 import { CommandStats } from '@torc/commands/admin/info/command-stats';
 import { processInfo } from '../process/process-info.ts';
 import { type MonitorOutput, Monitors } from '@torc/commands/admin/monitor/monitors';
-import type { RingHost } from '../admin/ring-host.ts';
+import type { ServerRingAccess } from '../admin/server-ring-access.ts';
 import { SentinelEventPublisher } from '@torc/commands/admin/sentinel/sentinel-event-publisher';
 import { ACL_COMMAND_CATALOG, COMMANDS } from '../admin/server-commands.ts';
 import { initialServerCounters, type ServerInfo } from '../admin/server-info.ts';
@@ -36,7 +36,7 @@ import { DEFAULT_SENTINEL_NAME } from '../serve-defaults.ts';
 import { daysLeft } from '../tls/expiry.ts';
 import type { ClientProtocol } from './client-protocol.ts';
 import { Connection } from './connection.ts';
-import type { ConnectionHost, HostedConnection } from './connection/connection-host.ts';
+import type { ConnectionHostServer, ConnectionAsSeenByServer } from './connection/connection-host.ts';
 import { DeferredFlushes } from './connection/deferred-flushes.ts';
 import { lingeringClose } from './connection/lingering-close.ts';
 import { type EvictableBufferOwner, BufferMemoryLimit } from './connection/buffer-memory-limit.ts';
@@ -88,7 +88,7 @@ const WAITING_SHARE = 0.25;
  */
 const FLUSH_BYTES = 64 * 1024;
 
-export class RespServer implements CommitLogBatchListener, ConnectionHost {
+export class RespServer implements CommitLogBatchListener, ConnectionHostServer {
   readonly node: TorcNode;
   readonly limits: RespLimits;
   readonly inputBuffers: BufferPool = new BufferPool(IDLE_INPUT_BYTES);
@@ -107,7 +107,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHost {
   readonly maxWaitingBytes: number;
   readonly budget: LatencyBudget | undefined;
   readonly #waiting: ReplyOutput[] = [];
-  readonly #paused = new ConnectionResumeQueue<HostedConnection>();
+  readonly #paused = new ConnectionResumeQueue<ConnectionAsSeenByServer>();
   #resumeIsSet = false;
   readonly #resume = (): void => {
     this.#resumeIsSet = false;
@@ -124,8 +124,8 @@ export class RespServer implements CommitLogBatchListener, ConnectionHost {
     if (turnBudget.isOver) turnBudget.beginShare();
     if (!areAll) this.#resumeLater();
   };
-  #dirty: HostedConnection[] = [];
-  #spare: HostedConnection[] = [];
+  #dirty: ConnectionAsSeenByServer[] = [];
+  #spare: ConnectionAsSeenByServer[] = [];
   #dirtyBytes = 0;
   readonly #turnEnd = (): void => {
     this.#flushIsSet = false;
@@ -221,7 +221,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHost {
     };
   }
 
-  get ringHost(): RingHost | undefined {
+  get ringHost(): ServerRingAccess | undefined {
     return this.info.ringHost;
   }
 
@@ -236,7 +236,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHost {
   }
 
   /** Called when the node becomes a member. Connections stay open, with their transactions and watched keys. */
-  enterRing(ringHost: RingHost): void {
+  enterRing(ringHost: ServerRingAccess): void {
     this.info.ringHost = ringHost;
     this.node.broker.keepsEventsLocal = ringHost.keyScope === 'node';
     for (const connection of this.#connections.values()) connection.enterRing();
@@ -307,11 +307,11 @@ export class RespServer implements CommitLogBatchListener, ConnectionHost {
     void this.ports.close();
   }
 
-  resumeAfterCommit(connection: HostedConnection): void {
+  resumeAfterCommit(connection: ConnectionAsSeenByServer): void {
     this.#paused.add(connection, false);
   }
 
-  resumeNextTurn(connection: HostedConnection, hadShare: boolean): void {
+  resumeNextTurn(connection: ConnectionAsSeenByServer, hadShare: boolean): void {
     this.#paused.add(connection, hadShare);
     this.#resumeLater();
   }
@@ -322,7 +322,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHost {
     this.#waiting.push(output);
   }
 
-  sendLater(connection: HostedConnection): void {
+  sendLater(connection: ConnectionAsSeenByServer): void {
     if (this.node.engine.openBytes >= this.node.engine.log.pace.limits.earlyBytes) this.node.engine.commitSoon();
     if (connection.dirty) return;
     connection.dirty = true;
@@ -335,17 +335,17 @@ export class RespServer implements CommitLogBatchListener, ConnectionHost {
     if (this.#dirtyBytes >= FLUSH_BYTES) this.#flushNow();
   }
 
-  onClosed(connection: HostedConnection): void {
+  onClosed(connection: ConnectionAsSeenByServer): void {
     this.#connections.delete(connection.session.id);
     this.#paused.delete(connection);
     this.info.monitors.remove(connection.session);
   }
 
-  onEvicted(connection: HostedConnection, why: ClientEviction['why'], heldBytes: number): void {
+  onEvicted(connection: ConnectionAsSeenByServer, why: ClientEviction['why'], heldBytes: number): void {
     this.#options.onEviction?.({ client: remoteAddressOf(connection.socket), why, heldBytes });
   }
 
-  stalled(connection: HostedConnection): void {
+  stalled(connection: ConnectionAsSeenByServer): void {
     this.onEvicted(connection, 'sends-without-reading', connection.inputBytes + connection.output.unsentBytes);
     this.outputMemory.evictions += 1;
     connection.socket.destroy();
@@ -406,7 +406,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHost {
     this.#spare = dirty;
     this.#dirtyBytes = 0;
     for (let i = 0; i < dirty.length; i += 1) {
-      const connection = dirty[i] as HostedConnection;
+      const connection = dirty[i] as ConnectionAsSeenByServer;
       connection.dirty = false;
       connection.flush();
     }

@@ -3,7 +3,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 
 /** Returns a function that collects this thread's garbage, and returns the growth of its heap since this call. */
-export function createHeapGauge(): () => number {
+export function createHeapGrowthGauge(): () => number {
   const baseBytes = getHeapStatistics().used_heap_size;
   let collect: (() => void) | undefined;
   return () => {

@@ -4,15 +4,19 @@ import { assert } from '@torc/base/assert';
 import type { ScriptInvocation, ScriptHost } from '@torc/commands/scripting/lua/bridge';
 import { Interpreter } from '@torc/commands/scripting/lua/interpreter';
 import { lowerThreadPriority } from '../process/thread-priority.ts';
-import { createHeapGauge } from './heap-gauge.ts';
-import type { ThreadSettings } from './script-threads.ts';
+import { createHeapGrowthGauge } from './heap-gauge.ts';
+import type { ScriptThreadSettings } from './script-threads.ts';
 
 lowerThreadPriority();
 
 const port = parentPort;
 assert(port !== null, 'this module runs in a worker');
-const { maxDepth, replies, signal } = workerData as ThreadSettings;
-const interpreter = new Interpreter({ maxDepth, measureHeap: createHeapGauge(), readClockMs: () => performance.now() });
+const { maxDepth, replies, signal } = workerData as ScriptThreadSettings;
+const interpreter = new Interpreter({
+  maxDepth,
+  measureHeap: createHeapGrowthGauge(),
+  readClockMs: () => performance.now(),
+});
 
 const host: ScriptHost = {
   serve(request): Uint8Array {

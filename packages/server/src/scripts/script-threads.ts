@@ -24,7 +24,7 @@ const HEAP_MIB = 512;
 const STACK_MIB = 64;
 const MAX_DEPTH = 200_000;
 
-export interface ThreadSettings {
+export interface ScriptThreadSettings {
   readonly maxDepth: number;
   /** The port on which the replies to the script's commands arrive. */
   readonly replies: MessagePort;
@@ -82,7 +82,7 @@ class Thread {
 
   constructor() {
     const { port1, port2 } = new MessageChannel();
-    const workerData: ThreadSettings = { maxDepth: MAX_DEPTH, replies: port2, signal: this.#signal };
+    const workerData: ScriptThreadSettings = { maxDepth: MAX_DEPTH, replies: port2, signal: this.#signal };
     this.#replies = port1;
     this.#worker = new Worker(workerEntryUrl(siblingModuleUrl(import.meta.url, 'script-thread-entry')), {
       workerData,

@@ -3,10 +3,10 @@ import { parseDatabaseNumbers } from '@torc/commands/admin/ring/database-list';
 import { PeerListError } from './peer-list.ts';
 
 export {
-  initialDatabaseLayouts,
-  type OperatorPinnedDatabaseLayouts,
-  pinnedDatabaseLayoutConflict,
-} from '@torc/node/membership/initial-database-layouts';
+  initialShardingLayouts,
+  type OperatorPinnedShardingLayouts,
+  pinnedShardingLayoutConflict,
+} from '@torc/node/membership/initial-sharding-layouts';
 
 /** Like `parseDatabaseNumbers`, but throws a `PeerListError` for an invalid list. */
 export function parseDatabaseList(text: string): number[] {

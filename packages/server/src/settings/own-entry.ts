@@ -4,11 +4,11 @@ import { endpointText } from '@torc/base/address';
 import type { OwnAddress } from './own-address.ts';
 import { type PeerListEntry, memberText, parseMember, PEER_PORT_OFFSET, PeerListError } from './peer-list.ts';
 
-export type OwnMemberAttributes = Partial<Pick<PeerListEntry, 'node' | 'dc' | 'rack' | 'hostLabel' | 'weight'>>;
+export type OwnNameLocationAndWeight = Partial<Pick<PeerListEntry, 'node' | 'dc' | 'rack' | 'hostLabel' | 'weight'>>;
 
 /** Builds this node's entry for a member list. Throws a `PeerListError` for an invalid name or weight. */
 export function ownMemberEntry(
-  own: OwnMemberAttributes,
+  own: OwnNameLocationAndWeight,
   { advertised: { host, respPort, peerPort } }: OwnAddress,
 ): PeerListEntry {
   const node = own.node ?? `${hostname().replaceAll(/[^\w.-]/g, '-')}-${respPort}`;

@@ -7,7 +7,7 @@ import { createHash, randomBytes } from 'node:crypto';
 import { type MemberAddress, endpointText } from '@torc/base/address';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import type { EnrolOptions } from '@torc/node/membership/enrol';
-import type { InitialDatabaseLayouts } from '@torc/node/membership/initial-database-layouts';
+import type { InitialShardingLayouts } from '@torc/node/membership/initial-sharding-layouts';
 import { normalizeHost, isWildcardAddress } from '../net/endpoint.ts';
 
 export { DEFAULT_PARTITION_COUNT } from '@torc/node/membership/first-topology';
@@ -60,7 +60,7 @@ export function validateMemberList(list: readonly PeerListEntry[]): readonly Pee
  * The settings with which a new ring is created. They have no effect on an existing ring. Without layouts, all
  * databases are sharded.
  */
-export interface RingCreationSettings extends Partial<InitialDatabaseLayouts> {
+export interface RingCreationSettings extends Partial<InitialShardingLayouts> {
   /** The names and conflict rules of the databases. Default: `DEFAULT_BUCKETS`. */
   readonly buckets?: readonly Bucket[];
   /** The partition count, if lower than the default. Must be a power of two. */

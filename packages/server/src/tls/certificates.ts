@@ -14,7 +14,7 @@ export interface CertificatePaths {
 }
 
 /** The kind of remote party. Each kind has its own trusted CAs. */
-export type RemotePartyKind = 'clients' | 'peers';
+export type ClientsOrPeers = 'clients' | 'peers';
 
 interface Pem {
   readonly cert: string;
@@ -23,7 +23,7 @@ interface Pem {
 }
 
 export interface LoadedCertificates extends CertificateChainAndCas {
-  readonly pem: Readonly<Record<RemotePartyKind, Pem>>;
+  readonly pem: Readonly<Record<ClientsOrPeers, Pem>>;
   /** The TLS context for outgoing peer connections. */
   readonly context: SecureContext;
   readonly own: X509Certificate;

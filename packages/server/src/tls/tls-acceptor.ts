@@ -1,7 +1,7 @@
 /** Runs the server side of TLS handshakes on already accepted connections, using the current certificates. */
 import type { Socket } from 'node:net';
 import { createServer, type SecureVersion, type Server, type TLSSocket } from 'node:tls';
-import type { RemotePartyKind, Certificates, LoadedCertificates } from './certificates.ts';
+import type { ClientsOrPeers, Certificates, LoadedCertificates } from './certificates.ts';
 import { describeTlsError } from './describe-tls-error.ts';
 
 /** Whether the other side must present a certificate. The values are those of Redis's `tls-auth-clients`. */
@@ -11,12 +11,12 @@ export type HandshakeOutcome =
   | { readonly socket: TLSSocket; readonly hasCertificate: boolean }
   | { readonly problem: string };
 
-const MIN_VERSIONS: Readonly<Record<RemotePartyKind, SecureVersion>> = { clients: 'TLSv1.2', peers: 'TLSv1.3' };
+const MIN_VERSIONS: Readonly<Record<ClientsOrPeers, SecureVersion>> = { clients: 'TLSv1.2', peers: 'TLSv1.3' };
 
 export class TlsAcceptor {
   readonly #certificates: Certificates;
   readonly #wanted: ClientAuthMode;
-  readonly #audience: RemotePartyKind;
+  readonly #audience: ClientsOrPeers;
   /**
    * The callbacks of handshakes in progress. They are keyed by the connection's addresses, because Node.js does not
    * expose the plain socket that a handshake started from.
@@ -24,7 +24,7 @@ export class TlsAcceptor {
   readonly #pending = new Map<string, (outcome: HandshakeOutcome) => void>();
   #current: { readonly loaded: LoadedCertificates; readonly server: Server } | undefined;
 
-  constructor(certificates: Certificates, wanted: ClientAuthMode, audience: RemotePartyKind) {
+  constructor(certificates: Certificates, wanted: ClientAuthMode, audience: ClientsOrPeers) {
     this.#certificates = certificates;
     this.#wanted = wanted;
     this.#audience = audience;

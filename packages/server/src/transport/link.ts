@@ -44,14 +44,14 @@ export type LinkEndReason = 'refused' | 'unreachable' | 'broken';
 /** Creates outgoing links and accepts incoming ones. */
 export interface LinkDialerAndListener {
   /** Creates an outgoing link to `address`. Returns `undefined` if the address is unknown. */
-  dial(address: string): OutgoingLinkWithExpectedNode | undefined;
+  dial(address: string): OutgoingLinkWithExpectedPeerName | undefined;
   /** Registers the receiver of incoming links. Called once, before any `dial`. */
   listen(onLink: (link: ByteLink) => void): void;
   /** Stops accepting links. */
   close(): void;
 }
 
-export interface OutgoingLinkWithExpectedNode {
+export interface OutgoingLinkWithExpectedPeerName {
   readonly link: ByteLink;
   /** The expected node name; any other node is rejected. If `undefined`, any node is accepted. */
   readonly node: string | undefined;

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
-import { ProcessOnHost } from '@torc/testkit/processes/hosts';
+import { NetNamespaceProcess } from '@torc/testkit/processes/hosts';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -35,7 +35,7 @@ test(`${CROWD} simultaneous TLS clients are served within a minute, and the ring
   using steady = await RawRespClient.connectTls(port, { ca: authority.cert });
 
   const args = ['--conditions=torc-src', CLIENTS, `${port}`, `${CROWD / PROCESSES}`];
-  const crowd = Array.from({ length: PROCESSES }, () => new ProcessOnHost(process.execPath, args));
+  const crowd = Array.from({ length: PROCESSES }, () => new NetNamespaceProcess(process.execPath, args));
   t.after(() => Promise.all(crowd.map((one) => one.stop())));
   await Promise.all(crowd.map((one) => one.waitForOutput(/^ready$/m)));
   const beganMs = performance.now();

@@ -8,7 +8,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { infoOf } from '@torc/testkit/clients/info';
+import { fetchInfoFields } from '@torc/testkit/clients/info';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ResidentMemoryMeter } from '@torc/testkit/processes/resident-memory-meter';
@@ -109,7 +109,7 @@ test('clients with unread replies are evicted to free memory, and NO-EVICT clien
   }
   const values = (await other.sendMany(asked, 1))[0];
   assert.ok(Array.isArray(values) && values.length === 15);
-  const info = await infoOf(other);
+  const info = await fetchInfoFields(other);
   assert.ok(Number(info.get('torc_unsent_reply_cut')) >= 2, `cut: ${info.get('torc_unsent_reply_cut')}`);
   assert.equal(info.get('evicted_clients'), info.get('torc_unsent_reply_cut'));
   const lines = replyToText(await served(other, 'CLIENT', 'LIST')).split('\n');

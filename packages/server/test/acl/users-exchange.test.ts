@@ -15,7 +15,7 @@ import type { PeerReply } from '@torc/node/peers/peer-request';
 import { sleep } from '@torc/node/time/sleep';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
-import { NO_USERS } from '../../src/acl/settings-import.ts';
+import { EMPTY_STORED_USERS } from '../../src/acl/settings-import.ts';
 import { mergeUsers, type UsersDocument } from '../../src/acl/users-document.ts';
 import type { StoredUsers } from '../../src/acl/users-file.ts';
 import { Users } from '../../src/acl/users.ts';
@@ -136,7 +136,7 @@ async function converges(world: World): Promise<boolean> {
   await scheduler.runFor(1000);
   world.troublePercent = 0;
   await scheduler.runFor(15_000);
-  const all = new Users({ catalog, wallMs: () => 0, stored: { ...NO_USERS, document: world.written } });
+  const all = new Users({ catalog, wallMs: () => 0, stored: { ...EMPTY_STORED_USERS, document: world.written } });
   return ACTORS.every((actor) => {
     const onDisk = world.disks[actor]?.document ?? new Map();
     return mergeUsers(onDisk, world.written) === onDisk && world.node(actor).users.lines.join() === all.lines.join();

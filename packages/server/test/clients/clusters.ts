@@ -6,7 +6,7 @@ import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, type Reply, replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { KEY_TAGS } from './cluster-probe.ts';
 
@@ -61,7 +61,7 @@ export async function startTorc(...flags: readonly string[]): Promise<Cluster> {
       const own = ['--port', String(await freePortRange(1)), '--node', 'n4'];
       fourth = await TorcProcess.start(...own, '--join', `127.0.0.1:${seedPort}`, ...flags);
       await changesEnded();
-      await waitUntilCaughtUp([...ring.nodes, fourth]);
+      await waitUntilReplicasCaughtUp([...ring.nodes, fourth]);
     },
     async quiesce() {
       await ask(seedPort, 'TORC.QUIESCE', 'n2', 3_600_000);

@@ -4,7 +4,7 @@ import { describe, test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
 import { argsFromValues } from '@torc/commands/args';
 import type { Command } from '@torc/commands/command';
-import { errorReplyOfRefusal, unknownCommand, unknownSubcommand } from '@torc/commands/errors';
+import { errorReplyOfRefusedOperation, unknownCommand, unknownSubcommand } from '@torc/commands/errors';
 import { COMMANDS } from '../../src/admin/server-commands.ts';
 
 describe('the error for an unknown command', () => {
@@ -53,9 +53,9 @@ describe('the error for an unknown command', () => {
 });
 
 test("a rejected command's error reply is a code such as DISKFULL or OOM, followed by the message", () => {
-  assert.equal(errorReplyOfRefusal(new Refusal('disk-full', 'no room')), 'DISKFULL no room');
-  assert.equal(errorReplyOfRefusal(new Refusal('key-too-long', 'at most 64 KiB')), 'ERR at most 64 KiB');
-  assert.equal(errorReplyOfRefusal(new Refusal('memory-full', 'no room')), 'OOM no room');
+  assert.equal(errorReplyOfRefusedOperation(new Refusal('disk-full', 'no room')), 'DISKFULL no room');
+  assert.equal(errorReplyOfRefusedOperation(new Refusal('key-too-long', 'at most 64 KiB')), 'ERR at most 64 KiB');
+  assert.equal(errorReplyOfRefusedOperation(new Refusal('memory-full', 'no room')), 'OOM no room');
 });
 
 function within(container: string, ...words: string[]): string {

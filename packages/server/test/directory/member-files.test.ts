@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { writeIdentity } from '@torc/node/membership/identity-file';
-import { encodeBootList } from '@torc/node/membership/boot-list';
+import { encodeNodeBootList } from '@torc/node/membership/boot-list';
 import { FsDisk } from '../../src/ports/disk-fs.ts';
 import { damagedMemberFiles } from '../../src/directory/member-files.ts';
 
@@ -17,7 +17,7 @@ test("the check of a member's files reports each truncated file by path, and no 
   await writeIdentity(disk, { clusterId: 'c', node: 'n2', actor: 2, boot: 1 });
   disk.makeDirectory('cluster');
   for (const name of ['starts', 'heard']) {
-    writeFileSync(join(folder, 'cluster', name), encodeBootList({ wasAccepted: true, starts: [] }));
+    writeFileSync(join(folder, 'cluster', name), encodeNodeBootList({ wasAccepted: true, starts: [] }));
   }
   assert.deepEqual(damagedMemberFiles(disk), []);
   const names = ['identity', 'cluster/starts', 'cluster/heard'];

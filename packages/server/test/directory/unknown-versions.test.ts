@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { asciiBytes, writeU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { replaceSmallFile, withChecksum } from '@torc/node/membership/small-file';
-import { encodeBootList } from '@torc/node/membership/boot-list';
+import { encodeNodeBootList } from '@torc/node/membership/boot-list';
 import { SimClock } from '@torc/sim/clock';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { SimRandom } from '@torc/sim/random';
@@ -12,7 +12,7 @@ import { Scheduler } from '@torc/sim/scheduler';
 import { damagedMemberFiles } from '../../src/directory/member-files.ts';
 
 function laterStarts(): Uint8Array {
-  const bytes = encodeBootList({ wasAccepted: true, starts: [] });
+  const bytes = encodeNodeBootList({ wasAccepted: true, starts: [] });
   bytes[7] = 7;
   writeU32(bytes, bytes.length - 4, crc32c(bytes, 0, bytes.length - 4));
   return bytes;

@@ -8,7 +8,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { TorcServer } from '../../src/server.ts';
-import { infoOf } from '@torc/testkit/clients/info';
+import { fetchInfoFields } from '@torc/testkit/clients/info';
 import { isTestingRedis } from '@torc/testkit/processes/launch';
 import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
@@ -76,7 +76,7 @@ describe('data larger than memory', { skip: isTestingRedis }, () => {
       assert.ok(replies.every((reply) => reply === 'OK'));
     }
     await readAll(() => false);
-    const info = await infoOf(client);
+    const info = await fetchInfoFields(client);
     assert.ok(Number(info.get('torc_table_bytes')) > (KEYS * VALUE_BYTES) / 2, info.get('torc_table_bytes'));
     assert.ok(Number(info.get('torc_block_reads')) > 1000, info.get('torc_block_reads'));
     const cached = Number(info.get('torc_block_cache_bytes')) + Number(info.get('torc_record_cache_bytes'));
@@ -112,7 +112,7 @@ describe('data larger than memory', { skip: isTestingRedis }, () => {
     await server.close();
     await open();
     await readAll(gone, 4);
-    assert.match((await infoOf(client)).get('db0') ?? '', new RegExp(`^keys=${KEYS - numbers.length},`));
+    assert.match((await fetchInfoFields(client)).get('db0') ?? '', new RegExp(`^keys=${KEYS - numbers.length},`));
   });
 });
 

@@ -1,7 +1,7 @@
 /** Tests that INFO uses Redis's field names, which dashboards, exporters and clients depend on. */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
-import { infoNumber, infoOf } from '@torc/testkit/clients/info';
+import { infoNumber, fetchInfoFields } from '@torc/testkit/clients/info';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
@@ -16,7 +16,7 @@ describe('INFO', () => {
   test('has the fields that clients and exporters read', async () => {
     using client = await RawRespClient.connect(torc.port);
     assert.equal(await client.command('PING'), 'PONG');
-    const info = await infoOf(client);
+    const info = await fetchInfoFields(client);
     for (const field of ['redis_version', 'redis_mode', 'process_id', 'run_id', 'tcp_port', 'uptime_in_seconds']) {
       assert.ok((info.get(field) ?? '') !== '', `${field} is missing`);
     }
@@ -46,10 +46,10 @@ describe('INFO', () => {
 
   test('the keyspace line counts keys', async () => {
     using client = await RawRespClient.connect(torc.port);
-    assert.equal((await infoOf(client)).get('db0'), undefined);
+    assert.equal((await fetchInfoFields(client)).get('db0'), undefined);
     await client.command('SET', 'a', '1');
     await client.command('SET', 'b', '2', 'EX', '100');
-    assert.match((await infoOf(client)).get('db0') ?? '', /^keys=2,expires=\d+/);
+    assert.match((await fetchInfoFields(client)).get('db0') ?? '', /^keys=2,expires=\d+/);
   });
 
   test('used_memory_peak covers earlier usage, and rdb_changes_since_last_save resets at each SAVE', async () => {
@@ -63,7 +63,7 @@ describe('INFO', () => {
     assert.equal(await changes(), 4);
     await client.command('SAVE');
     assert.equal(await changes(), 0);
-    const info = await infoOf(client);
+    const info = await fetchInfoFields(client);
     assert.ok(Number(info.get('used_memory_peak')) >= Math.max(usedBytes, Number(info.get('used_memory'))));
     assert.match(info.get('used_memory_peak_human') ?? '', /^\d+\.\d\d[KMG]$/);
   });
@@ -77,7 +77,7 @@ describe('INFO', () => {
 
   test('a single section can be requested', async () => {
     using client = await RawRespClient.connect(torc.port);
-    const info = await infoOf(client, 'server');
+    const info = await fetchInfoFields(client, 'server');
     assert.equal(info.get('redis_version'), '7.0.15');
     assert.equal(info.get('connected_clients'), undefined);
   });

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { Redis } from 'ioredis';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 
 const HIGH = ['--max-value-bytes', '16mb'];
 const LOWEST = '--max-value-bytes 1kb --memory 1mb --memtable 64kb --log-bytes 1mb'.split(' ');
@@ -65,7 +65,7 @@ test('a member with lower size limits replicates and serves large values, also a
   for (const [n, value] of values.entries()) await client.set(`key-${n}`, value);
   const identity = ['--bootstrap', '--node', 'n3', '--peers', ring.list, '--port', String(third.port)];
   await third.restartWith(...identity, ...LOW);
-  await waitUntilCaughtUp([first, second, third]);
+  await waitUntilReplicasCaughtUp([first, second, third]);
   await ring.waitUntilBalanced();
   // The third member leads about a third of the keys.
   const low = connect(third);

@@ -6,7 +6,7 @@ import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisPyEnvironment } from '@torc/testkit/clients/redis-py';
-import { waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
@@ -87,7 +87,7 @@ describe('third-party clients on a ring', { skip: skipUnlessTorc }, () => {
     const port = String(ring.node(1).port);
     const load = (what: string, requests: number): Running =>
       new Running('redis-benchmark', ...`-p ${port} -t ${what} -n ${requests} -r 2000 -c 20 -P 4`.split(' '));
-    await waitUntilCaughtUp(ring.nodes);
+    await waitUntilReplicasCaughtUp(ring.nodes);
     await load('set', 10_000).done();
     // redis-benchmark exits on the first error reply.
     const reads = load('get', 1_000_000_000);
@@ -108,7 +108,7 @@ describe('third-party clients on a ring', { skip: skipUnlessTorc }, () => {
   test('killing a node during redis-benchmark writes causes at most an error reply, and no hang', {
     skip: noBenchmark,
   }, async () => {
-    await waitUntilCaughtUp(ring.nodes);
+    await waitUntilReplicasCaughtUp(ring.nodes);
     const port = String(ring.node(1).port);
     const writes = new Running('redis-benchmark', ...`-p ${port} -t set -n 40000 -r 2000 -c 20 -P 4`.split(' '));
     await until('it writes', LIMIT_MS, () => (/SET: rps=[1-9]/.test(writes.output) ? true : undefined));

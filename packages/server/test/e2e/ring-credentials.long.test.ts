@@ -11,7 +11,7 @@ import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const LIMIT_MS = 60_000;
@@ -49,7 +49,7 @@ test('a running ring switches peer authentication from none to a secret, a new s
     await whileCounting(ring.node(((at + 1) % 3) + 1), async () => {
       await node.restartWith('--node', `n${at + 1}`, '--peers', ring.list, '--port', String(node.port), ...flags);
       await waitUntilJoined(node);
-      await waitUntilCaughtUp(ring.nodes);
+      await waitUntilReplicasCaughtUp(ring.nodes);
     });
   };
   const roll = async (flagsOf: (name: string, at: number) => readonly string[]): Promise<void> => {

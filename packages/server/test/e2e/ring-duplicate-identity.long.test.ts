@@ -12,14 +12,14 @@ import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 test('a paused member stops with an explanation when a copy has taken over its identity', {
   skip: skipUnlessTorc,
 }, async (t) => {
   await using ring = await TorcRing.start(3);
-  await waitUntilCaughtUp(ring.nodes);
+  await waitUntilReplicasCaughtUp(ring.nodes);
   const original = ring.node(3);
   const copy = await mkdtemp(join(tmpdir(), 'torc-copy-'));
   t.after(() => rm(copy, { recursive: true }));
@@ -35,7 +35,7 @@ test('a paused member stops with an explanation when a copy has taken over its i
   assert.equal(original.exitStatus, 1);
   await original.waitForOutput(/torc: stopped because another process is running as this member: n[12] /);
 
-  await waitUntilCaughtUp([ring.node(1), ring.node(2), twin]);
+  await waitUntilReplicasCaughtUp([ring.node(1), ring.node(2), twin]);
   using client = await RawRespClient.connect(twin.port);
   assert.equal(replyToText(await client.command('SET', 'k', 'v')), 'OK');
 });

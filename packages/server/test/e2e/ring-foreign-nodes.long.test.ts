@@ -16,7 +16,7 @@ import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
-import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { helloFrame, RawPeer } from '../transport/raw-peer.ts';
 
@@ -90,7 +90,7 @@ describe('nodes that a ring must not trust', { skip: skipUnlessTorc || redisCliM
     await until('its replicas lose their votes', LIMIT_MS, async () => (await status(1)).epoch > epoch || undefined);
     using client = await RawRespClient.connect(node.port);
     for (let n = 0; n < KEYS; n += 1) assert.equal(replyToText(await client.command('get', `k${n}`)), 'new');
-    await waitUntilCaughtUp(ring.nodes);
+    await waitUntilReplicasCaughtUp(ring.nodes);
     const rebuilt = await status(3);
     assert.ok(rebuilt.epoch >= epoch + 2, 'one epoch took the votes, and a later one gave them back');
     assert.ok((rebuilt.exchanges['complete'] ?? 0) >= rebuilt.partitions, 'every partition was copied');

@@ -11,7 +11,7 @@ import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
-import { waitUntilJoined, waitUntilCaughtUp } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 
 function founds(port: number, expect: number): string[] {
@@ -98,7 +98,7 @@ describe('a ring formed with --join', { skip: skipUnlessTorc || redisCliMissing 
     await fourth.restart();
     await waitUntilJoined(fourth);
     // Wait for the rebuild. The next test wipes another disk, and two non-voting replicas would leave no majority.
-    await waitUntilCaughtUp(members);
+    await waitUntilReplicasCaughtUp(members);
     assert.equal(await redisCliOutput(port, 'torc.get', 'a', 'level', 'all').then((text) => text.split('\n')[1]), '1');
   });
 

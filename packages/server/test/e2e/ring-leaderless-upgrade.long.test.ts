@@ -14,7 +14,7 @@ import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilJoined, waitUntilCaughtUp } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { helloFrame } from '../transport/raw-peer.ts';
 
@@ -90,7 +90,7 @@ describe('data from a release without leaders', { skip: skipUnlessTorc }, () => 
     assert.deepEqual(await found(second), KEYS);
     const first = await start(1);
     await waitUntilJoined(first);
-    await waitUntilCaughtUp([first, second, third]);
+    await waitUntilReplicasCaughtUp([first, second, third]);
     assert.deepEqual(await found(first), KEYS);
     await second.kill();
     assert.deepEqual(await found(third), KEYS);

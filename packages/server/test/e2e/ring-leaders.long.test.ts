@@ -6,7 +6,7 @@ import { LEADER_OPTIONS } from '@torc/cluster/replication/protocol-context';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
-import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const ELECTED_MS = 60_000;
@@ -86,7 +86,7 @@ describe('a ring whose nodes die and restart', { skip: skipUnlessTorc }, () => {
     let rounds = 0;
     for (const [at, node] of ring.nodes.entries()) {
       using client = await RawRespClient.connect(ring.node(((at + 1) % 3) + 1).port);
-      await waitUntilCaughtUp(ring.nodes);
+      await waitUntilReplicasCaughtUp(ring.nodes);
       let isBack = false;
       const restart = async (): Promise<void> => {
         await node.stop();

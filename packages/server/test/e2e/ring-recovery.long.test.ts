@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { waitUntilCaughtUp, fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilReplicasCaughtUp, fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 
 const MIB = 1024 * 1024;
@@ -35,7 +35,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
 
   before(async () => {
     ring = await TorcRing.start(3, () => '', '--salvage', '--memtable', String(4 * MIB));
-    await waitUntilCaughtUp(ring.nodes);
+    await waitUntilReplicasCaughtUp(ring.nodes);
   });
   after(() => ring[Symbol.asyncDispose]());
 
@@ -48,7 +48,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
     const [code] = await Promise.all([ring.node(2).stop(), ...KEYS.slice(0, 12).map(count)]);
     assert.equal(code, 0);
     await ring.node(2).restart();
-    await waitUntilCaughtUp(ring.nodes);
+    await waitUntilReplicasCaughtUp(ring.nodes);
   });
 
   test('a follower that stalls during writes catches up', async () => {
@@ -76,7 +76,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
     await ring.node(3).kill();
     rmSync(ring.node(3).folder, { recursive: true });
     await ring.node(3).restart();
-    await waitUntilCaughtUp(ring.nodes);
+    await waitUntilReplicasCaughtUp(ring.nodes);
     await assertHeld(3);
   });
 
@@ -89,7 +89,7 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
       if (bytes.length > 108) writeFileSync(join(folder, name), bytes.fill(0xaa, 100, 108));
     }
     await ring.node(3).restart();
-    await waitUntilCaughtUp(ring.nodes);
+    await waitUntilReplicasCaughtUp(ring.nodes);
     const { ring: seen } = await fetchTorcProcessStatus(ring.node(3));
     assert.ok(seen !== undefined && seen.epoch > epoch && (seen.exchanges['complete'] ?? 0) >= seen.partitions);
     await assertHeld(3);
@@ -104,14 +104,14 @@ describe('a ring of three', { skip: skipUnlessTorc }, () => {
       if (at > MIB / 4) writeFileSync(join(folder, name), bytes.fill(0, at, at + 8));
     }
     await ring.node(2).restart();
-    await waitUntilCaughtUp(ring.nodes);
+    await waitUntilReplicasCaughtUp(ring.nodes);
     await assertHeld(2);
     await until(
       'a partition was copied',
       LIMIT_MS,
       async () => (await fetchTorcProcessStatus(ring.node(2))).ring?.exchanges['complete'],
     );
-    await waitUntilCaughtUp(ring.nodes);
+    await waitUntilReplicasCaughtUp(ring.nodes);
     await assertHeld(2);
   });
 });

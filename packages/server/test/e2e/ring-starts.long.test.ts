@@ -10,7 +10,7 @@ import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { expectNodeStartFailure } from '@torc/testkit/processes/start-failure';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { redisCliOutput, redisCliMissing } from '@torc/testkit/clients/redis-cli';
-import { waitUntilJoined, waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilJoined, waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
 
@@ -104,7 +104,7 @@ describe('members of a ring', { skip: skipUnlessTorc || redisCliMissing }, () =>
       process.kill(ring.node(3).pid, 'SIGCONT');
     }
     await ring.node(1).restart();
-    await waitUntilCaughtUp(ring.nodes);
+    await waitUntilReplicasCaughtUp(ring.nodes);
     assert.equal(await redisCliOutput(ring.node(3).port, 'get', 'k7'), '1');
   });
 

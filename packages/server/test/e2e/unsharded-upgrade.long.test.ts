@@ -5,7 +5,7 @@ import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { installEarlierRelease } from '@torc/testkit/processes/release';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { waitUntilCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import type { DatabaseStatus } from '../../src/status.ts';
 
@@ -45,7 +45,7 @@ test('in a ring upgraded from 0.2, databases can be sharded or unsharded only on
   for (const node of ring.nodes) {
     await node.stop();
     await node.upgrade();
-    await waitUntilCaughtUp(ring.nodes);
+    await waitUntilReplicasCaughtUp(ring.nodes);
     if (node !== n1) continue;
     using client = await RawRespClient.connect(n1.port);
     assert.match(
@@ -70,7 +70,7 @@ test('in a rolling upgrade, DBSIZE and FLUSHDB work, and whether sharding is saf
   for (const node of ring.nodes) {
     await node.stop();
     await node.upgrade();
-    await waitUntilCaughtUp(ring.nodes);
+    await waitUntilReplicasCaughtUp(ring.nodes);
     assert.equal(await verdictAt(node), 'unknown');
     for (const asked of ring.nodes) {
       assert.deepEqual(await ask(asked, ...flushing), ['OK', '2', 'OK', 'OK', 'QUEUED', 'QUEUED', '[OK, 1]', 'OK']);

@@ -3,12 +3,12 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
+import { NetNamespaceNetwork, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
 
 test('a node joins only with a certificate from the peer CA, and after an operator has added it', {
   skip: netNamespacesUnavailable,
 }, async () => {
-  await using network = await Network.of(['n1', 'n2', 'app']);
+  await using network = await NetNamespaceNetwork.of(['n1', 'n2', 'app']);
   const [n1, n2, app] = [network.host('n1'), network.host('n2'), network.host('app')];
   // Like step-ca and Vault, the company's authority gives both key usages to a client.
   await n1.sh(`cd ..; torc cert init --dir ring; torc cert init --dir company
@@ -38,7 +38,7 @@ test('a node joins only with a certificate from the peer CA, and after an operat
 test('with --admit added, a join request from an unlisted node does not turn a standalone node into a ring', {
   skip: netNamespacesUnavailable,
 }, async () => {
-  await using network = await Network.of(['db']);
+  await using network = await NetNamespaceNetwork.of(['db']);
   const db = network.host('db');
   const standalone = db.begin('torc start --admit added');
   await standalone.waitForOutput(/^torc ready/m);

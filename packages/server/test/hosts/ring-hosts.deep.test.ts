@@ -5,7 +5,12 @@
 import assert from 'node:assert/strict';
 import { createRequire } from 'node:module';
 import { after, before, describe, test } from 'node:test';
-import { type Host, type ProcessOnHost, Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
+import {
+  type NetNamespaceHost,
+  type NetNamespaceProcess,
+  NetNamespaceNetwork,
+  netNamespacesUnavailable,
+} from '@torc/testkit/processes/hosts';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 
 const skip = netNamespacesUnavailable || redisCliMissing;
@@ -21,16 +26,16 @@ function strictly(host: string, command: string): string {
   return `printf 'torc.level write strict\\ntorc.level read strict\\n${command}\\n' | ${redis(host, '')} | grep . | tail -n 1`;
 }
 
-function allIsWell(client: Host, host: string): Promise<string> {
+function allIsWell(client: NetNamespaceHost, host: string): Promise<string> {
   return client.eventually(`TORC_PASSWORD=sesame torc status --host ${host}`, /all is well/);
 }
 
 describe('five hosts with host names and a shared secret', { skip }, () => {
   const names = ['db1', 'db2', 'db3', 'db4', 'db5'];
-  let network: Network;
-  let client: Host;
+  let network: NetNamespaceNetwork;
+  let client: NetNamespaceHost;
   before(async () => {
-    network = await Network.of([...names, 'client']);
+    network = await NetNamespaceNetwork.of([...names, 'client']);
     client = network.host('client');
     await client.sh('openssl rand -hex 32 > ../secret');
     const nodes = names.map((name) => {
@@ -104,12 +109,12 @@ describe('five hosts with host names and a shared secret', { skip }, () => {
 });
 
 describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
-  const nodes = new Map<string, ProcessOnHost>();
-  let network: Network;
-  let client: Host;
+  const nodes = new Map<string, NetNamespaceProcess>();
+  let network: NetNamespaceNetwork;
+  let client: NetNamespaceHost;
 
   /** The node of that name on a host, at the host's present address. */
-  function start(name: string, how: string, host: Host = network.host(name)): ProcessOnHost {
+  function start(name: string, how: string, host: NetNamespaceHost = network.host(name)): NetNamespaceProcess {
     const files = `--tls-cert-file ../certs/${name}.crt --tls-key-file ../certs/${name}.key --tls-ca-cert-file ../certs/ca.crt`;
     const node = host.begin(
       `${PASSWORD} torc start --node ${name} --bind 2001:db8::${host.number} ${how} --tls-cluster ${files}`,
@@ -119,7 +124,7 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
   }
 
   before(async () => {
-    network = await Network.of(['n1', 'n2', 'n3', 'spare', 'client']);
+    network = await NetNamespaceNetwork.of(['n1', 'n2', 'n3', 'spare', 'client']);
     client = network.host('client');
     await client.sh('cd ..; torc cert init; for node in n1 n2 n3; do torc cert node $node; done');
     const joins = "--join '[2001:db8::1]:7379'";
@@ -130,7 +135,7 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
   after(() => network[Symbol.asyncDispose]());
 
   test('two nodes restart at new addresses, and find each other through the third', async () => {
-    await Promise.all(['n2', 'n3'].map((name) => (nodes.get(name) as ProcessOnHost).stop()));
+    await Promise.all(['n2', 'n3'].map((name) => (nodes.get(name) as NetNamespaceProcess).stop()));
     await Promise.all([network.host('n2').moveTo(12), network.host('n3').moveTo(13)]);
     const joins = "--join '[2001:db8::1]:7379'";
     const moved = [start('n2', joins), start('n3', `${joins} --peer-port 7000`)];
@@ -155,7 +160,7 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
 });
 
 test('a node listens only on loopback by default, and --bind does not expose its metrics port', { skip }, async () => {
-  await using network = await Network.of(['db1', 'client']);
+  await using network = await NetNamespaceNetwork.of(['db1', 'client']);
   const [db1, client] = [network.host('db1'), network.host('client')];
   const refused = db1.begin('torc start --bind 0.0.0.0');
   assert.equal(await refused.ended, 2);

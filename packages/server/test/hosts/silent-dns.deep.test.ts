@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { test } from 'node:test';
-import { type ProcessOnHost, Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
+import { type NetNamespaceProcess, NetNamespaceNetwork, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
 import { redisCliMissing } from '@torc/testkit/clients/redis-cli';
 import { until } from '@torc/testkit/until';
 
@@ -16,7 +16,7 @@ const STOP_MS = 20_000;
 
 test('unanswered DNS queries neither keep members from connecting nor delay shutdown', { skip }, async () => {
   const alive = ['n1', 'n2', 'n3'];
-  await using network = await Network.of(alive);
+  await using network = await NetNamespaceNetwork.of(alive);
   writeFileSync(`${network.folder}/resolv.conf`, RESOLV_CONF);
   const servers = alive.map((name) =>
     network.host(name).begin(`mount --bind ../resolv.conf /etc/resolv.conf
@@ -26,11 +26,11 @@ test('unanswered DNS queries neither keep members from connecting nor delay shut
 
   // Two unanswered names are enough to occupy the runtime's own resolver.
   const peers = ['gone1', 'gone2', ...alive].map((name) => `${name}=${name}:17379`).join();
-  const start = (name: string): ProcessOnHost =>
+  const start = (name: string): NetNamespaceProcess =>
     network
       .host(name)
       .begin(`torc start --node ${name} --peers ${peers} --partitions 4 --bootstrap --bind 0.0.0.0 --insecure`);
-  const stop = async (node: ProcessOnHost): Promise<void> => {
+  const stop = async (node: NetNamespaceProcess): Promise<void> => {
     node.child.kill('SIGTERM');
     assert.equal(await until('the node exits', STOP_MS, () => node.child.exitCode ?? undefined), 0);
   };

@@ -8,7 +8,7 @@ import { MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS, MemberAddresses } from '../../src
 import { addressText, parseAddress, parseAdvertisedAddress } from '../../src/settings/node-address.ts';
 import { hostToAdvertise, ownAddress } from '../../src/settings/own-address.ts';
 import { memberText, parseMember, parsePeerList } from '../../src/settings/peer-list.ts';
-import { parseAddressReply, parsePeerRequest } from '../../src/join/peer-requests.ts';
+import { parseAddressExchangeReply, parsePeerRequest } from '../../src/join/peer-requests.ts';
 import { readAddressChangesFile, writeAddressChangesFile } from '../../src/join/address-exchange.ts';
 import { MemoryDisk } from '../../src/ports/disk-memory.ts';
 
@@ -119,7 +119,7 @@ test('a node may rejoin from a new address only after its old one has been unrea
 
 test('malformed peer requests and address replies parse to undefined, and invalid addresses are dropped', () => {
   for (const line of ['', 'null', '7', '[]', '{"kind":"join"}', '{"kind":"roll-call","clusterId":1}', '{"places":7}']) {
-    assert.deepEqual([parsePeerRequest(line), parseAddressReply(line)], [undefined, undefined], line);
+    assert.deepEqual([parsePeerRequest(line), parseAddressExchangeReply(line)], [undefined, undefined], line);
   }
   const places = {
     n1: { ...LISTED, host: 'a\nb' },
@@ -128,7 +128,7 @@ test('malformed peer requests and address replies parse to undefined, and invali
     n4: null,
   };
   assert.deepEqual(
-    parseAddressReply(JSON.stringify({ clusterId: 'c', processId: 1, places }))?.places,
+    parseAddressExchangeReply(JSON.stringify({ clusterId: 'c', processId: 1, places }))?.places,
     new Map([['n2', LISTED]]),
   );
 });

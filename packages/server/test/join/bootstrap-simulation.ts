@@ -2,7 +2,7 @@
  * An in-process model of nodes that bootstrap and join a cluster. It tracks each node's disk and whether the node is
  * up, and can lose join requests or their replies. Time advances only when the test advances it.
  */
-import { BootstrapRegistry } from '../../src/join/bootstrap-registry.ts';
+import { BootstrapNodeRegistry } from '../../src/join/bootstrap-registry.ts';
 import { joinAnswerWithMemberList, JoinRefusal, type JoinAnswer } from '../../src/join/join-answer.ts';
 import { JoinStateMachine } from '../../src/join/join-state-machine.ts';
 import { parseMember, type PeerListEntry } from '../../src/settings/peer-list.ts';
@@ -16,7 +16,7 @@ export interface NodePlan {
 }
 
 interface FormingProcess {
-  readonly founding?: BootstrapRegistry;
+  readonly founding?: BootstrapNodeRegistry;
   readonly joining?: JoinStateMachine;
 }
 
@@ -42,7 +42,7 @@ export class BootstrapNodeModel {
     this.process =
       expect === undefined
         ? { joining: new JoinStateMachine(this.own, endpointOf(join)) }
-        : { founding: new BootstrapRegistry(this.own, expect) };
+        : { founding: new BootstrapNodeRegistry(this.own, expect) };
   }
 
   /**

@@ -2,16 +2,16 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
   databaseListText,
-  initialDatabaseLayouts,
-  type OperatorPinnedDatabaseLayouts,
+  initialShardingLayouts,
+  type OperatorPinnedShardingLayouts,
   parseDatabaseList,
 } from '../../src/settings/database-list.ts';
 import { shardingLayoutCandidates } from '@torc/server/join/sharding-layout-candidates';
 import { parsePeerList } from '../../src/settings/peer-list.ts';
 
-function candidatesOf(count: number, pins: OperatorPinnedDatabaseLayouts): string[] {
+function candidatesOf(count: number, pins: OperatorPinnedShardingLayouts): string[] {
   const members = parsePeerList(Array.from({ length: count }, (_, n) => `n${n}=h${n}:17379`).join());
-  const candidates = shardingLayoutCandidates(members, initialDatabaseLayouts(pins, count));
+  const candidates = shardingLayoutCandidates(members, initialShardingLayouts(pins, count));
   assert.equal(new Set(candidates.map(({ clusterId }) => clusterId)).size, candidates.length);
   return candidates.map(({ settings }) => databaseListText(settings.unsharded ?? []));
 }

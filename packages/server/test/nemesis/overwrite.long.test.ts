@@ -14,7 +14,7 @@ import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { NemesisClient } from '@torc/testkit/nemesis/client';
 import { checkLinearizability } from '@torc/testkit/nemesis/linearizability-load';
-import { SameSlotKeysCallHistory } from '@torc/testkit/nemesis/slot-history';
+import { KeyPairLinearizabilityHistory } from '@torc/testkit/nemesis/slot-history';
 
 /** Five nodes, so that the node which receives a command need not be a replica of its key. */
 const NODES = 5;
@@ -42,7 +42,7 @@ interface Cast {
   readonly asked: TorcProcess;
   readonly other: TorcProcess;
   /** Histories for unused slots that `leader` leads, and of which `asked` has no replica. */
-  readonly histories: readonly SameSlotKeysCallHistory[];
+  readonly histories: readonly KeyPairLinearizabilityHistory[];
 }
 
 /** Injects a fault. Its `overwrite` callback resolves when every key has been overwritten, or after `STALL_MS`. */
@@ -69,9 +69,9 @@ async function castOf(ring: TorcRing): Promise<Cast | undefined> {
   const asked = ring.node(1);
   using client = await RawRespClient.connect(asked.port);
   const ranges = (await client.command('CLUSTER', 'SLOTS')) as [number, number, ...[Buffer, number][]][];
-  const led = new Map(ring.nodes.slice(1).map((node): [TorcProcess, SameSlotKeysCallHistory[]] => [node, []]));
+  const led = new Map(ring.nodes.slice(1).map((node): [TorcProcess, KeyPairLinearizabilityHistory[]] => [node, []]));
   for (let n = 0; n < 4 * NODES * KEYS; n += 1) {
-    const history = new SameSlotKeysCallHistory(`overwrite${++slots}`);
+    const history = new KeyPairLinearizabilityHistory(`overwrite${++slots}`);
     const slot = Number(await client.command('CLUSTER', 'KEYSLOT', history.keys[0]));
     const [, , ...replicas] = ranges.find(([from, to]) => from <= slot && slot <= to) ?? [];
     const ports = replicas.map(([, port]) => port);
@@ -90,11 +90,11 @@ class Contest {
   /** True if the second writer read and overwrote the value of the write that was pending at the fault. */
   isHit = false;
   readonly written: Promise<void>;
-  readonly #history: SameSlotKeysCallHistory;
+  readonly #history: KeyPairLinearizabilityHistory;
   #openValue: string | undefined;
   #isOver = false;
 
-  constructor(history: SameSlotKeysCallHistory, port: number) {
+  constructor(history: KeyPairLinearizabilityHistory, port: number) {
     this.#history = history;
     this.written = this.#write(port);
   }

@@ -6,12 +6,12 @@ import { test } from 'node:test';
 import {
   BufferMemoryLimit,
   ConnectionBufferUsage,
-  EVICTION_EXEMPT_BYTES,
+  MAX_EVICTION_EXEMPT_BUFFER_BYTES,
   type EvictableClient,
 } from '../../src/resp/connection/buffer-memory-limit.ts';
 
-const MAX = 10 * EVICTION_EXEMPT_BYTES;
-const LARGE = 3 * EVICTION_EXEMPT_BYTES;
+const MAX = 10 * MAX_EVICTION_EXEMPT_BUFFER_BYTES;
+const LARGE = 3 * MAX_EVICTION_EXEMPT_BUFFER_BYTES;
 
 class FakeHolder implements EvictableClient {
   readonly session = { noEvict: false };
@@ -61,10 +61,10 @@ test('buffer growth does not count as client activity, so an idle connection is 
 
 test('exceeding the memory limit evicts neither small buffers nor the connection that has just grown', () => {
   const { memory, holders } = crowd(13);
-  for (const holder of holders.slice(0, 12)) holder.share.set(EVICTION_EXEMPT_BYTES, true);
+  for (const holder of holders.slice(0, 12)) holder.share.set(MAX_EVICTION_EXEMPT_BUFFER_BYTES, true);
   holders[12]?.share.set(LARGE, true);
   assert.deepEqual(cut(holders), []);
-  assert.equal(memory.bytes, 12 * EVICTION_EXEMPT_BYTES + LARGE);
+  assert.equal(memory.bytes, 12 * MAX_EVICTION_EXEMPT_BUFFER_BYTES + LARGE);
   for (const holder of holders) holder.share.set(0, true);
   assert.equal(memory.bytes, 0);
 });

@@ -11,7 +11,7 @@ import {
   SIBLINGS_ENTRY_KIND,
   writeEntry,
 } from '../../src/backup/entry.ts';
-import { MAX_SNAPSHOTS } from '../../src/backup/open-snapshots.ts';
+import { MAX_OPEN_BACKUP_SNAPSHOTS } from '../../src/backup/open-snapshots.ts';
 import { PlainClient } from './plain-client.ts';
 import { RespWorld } from './resp-world.ts';
 
@@ -64,7 +64,7 @@ test('at the snapshot limit, TORC.BACKUP OPEN evicts the oldest snapshot that wa
   const [read, abandoned] = [await open(), await open()];
   assert.ok(await isReadable(read));
   const others: string[] = [];
-  while (others.length < MAX_SNAPSHOTS - 1) others.push(await open());
+  while (others.length < MAX_OPEN_BACKUP_SNAPSHOTS - 1) others.push(await open());
   assert.ok(!(await isReadable(abandoned)));
   for (const id of [read, ...others]) assert.ok(await isReadable(id));
   assert.match(await ask('TORC.BACKUP', 'OPEN', '0', '0'), /^TRYAGAIN too many backups/);

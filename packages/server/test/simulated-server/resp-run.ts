@@ -11,7 +11,7 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { DiskImage } from '@torc/sim/disk/disk';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { SimRandom } from '@torc/sim/random';
 import type { Command, CheckingClient } from './checking-client.ts';
 import type { ObservedWrites } from './reply-ledger.ts';
@@ -138,7 +138,7 @@ export class RespRun {
   /** Occasionally saves the disk image that a crash would leave right after the server has sent reply bytes. */
   #maybeImage(): void {
     if (this.#taken.length >= IMAGES || !this.#random.chance(0.05)) return;
-    const mode = this.#random.pick(LOSS_MODES);
+    const mode = this.#random.pick(UNSYNCED_DATA_LOSS_MODES);
     const name = `crash image ${this.#taken.length} (${mode})`;
     this.#taken.push({ image: this.#world.disk.snapshot(mode, name), known: this.#world.ledger.known(), name });
   }

@@ -6,7 +6,7 @@ import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { KeyReadResultView } from '@torc/node/store/views';
 import { SimClock } from '@torc/sim/clock';
 import { SimDisk, type DiskImage } from '@torc/sim/disk/disk';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
@@ -70,7 +70,7 @@ test('SWAPDB is atomic across a power failure, and durable once it has replied',
   const images: DiskImage[] = [];
   const isAnswered = (): boolean => {
     if (world.node.engine.valueCount(1) > 0) {
-      for (const mode of LOSS_MODES) images.push(world.disk.snapshot(mode, `at ${images.length}`));
+      for (const mode of UNSYNCED_DATA_LOSS_MODES) images.push(world.disk.snapshot(mode, `at ${images.length}`));
     }
     return client.replies.length > KEYS.length;
   };

@@ -6,7 +6,7 @@ import { connect as connectPlain, createServer, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { after, before, describe, test } from 'node:test';
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls';
-import { Listeners } from '../../src/net/listen.ts';
+import { MultiAddressListener } from '../../src/net/listen.ts';
 import { loadCertificates } from '../../src/tls/certificates.ts';
 import { TlsAcceptor } from '../../src/tls/tls-acceptor.ts';
 import {
@@ -147,7 +147,7 @@ test('a resumed TLS session counts as having a client certificate only if the or
     const outcome = await acceptor.accept(socket);
     if ('socket' in outcome) outcome.socket.end(`${outcome.socket.isSessionReused()} ${outcome.hasCertificate}`);
   };
-  const listeners = new Listeners(() => createServer((socket) => void answer(socket)));
+  const listeners = new MultiAddressListener(() => createServer((socket) => void answer(socket)));
   const port = await listeners.listen(['127.0.0.1'], 0);
   const resumed = async (options: ConnectionOptions): Promise<string> => {
     const first = connect({ host: '127.0.0.1', port, ...options }).resume();

@@ -20,7 +20,7 @@ import { Scheduler } from '@torc/sim/scheduler';
 import { DEFAULT_RESP_LIMITS } from '@torc/wire/resp/limits';
 import { SlotsScannedByThisNode } from '@torc/commands/routing/slots-scanned-by-this-node';
 import { RespServer } from '../../src/resp/resp-server.ts';
-import type { RingHost, RingOptions } from '../../src/admin/ring-host.ts';
+import type { ServerRingAccess, RingOptions } from '../../src/admin/server-ring-access.ts';
 import { FakeSocket } from '../simulated-server/fake-socket.ts';
 import { ErrorReply, type Reply, ReplyReader } from '@torc/testkit/clients/reply-reader';
 import { messageLines, replyText } from './message-text.ts';
@@ -269,7 +269,7 @@ function serve(node: TorcNode, { clock }: NodePorts, { keyScope = 'ring' }: SimR
   const ring = new RingApi(member, clock);
   const scanScope =
     keyScope === 'node' ? new SlotsScannedByThisNode({ leaders: member.router, ring }, clock) : undefined;
-  const ringHost: RingHost = {
+  const ringHost: ServerRingAccess = {
     ring,
     placeOf: (host) => ({ host, respPort: 7379, peerPort: 17379, tlsPort: 7380 }),
     listed: [],

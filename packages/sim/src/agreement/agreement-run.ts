@@ -13,7 +13,7 @@
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { decodeReply, decodeRequest, encodeReply, encodeRequest } from '@torc/cluster/agreement/codec';
 import type { AgreementReply, AgreementRequest } from '@torc/cluster/agreement/messages';
-import { EPOCHS_SKIPPED_ON_RECOVERY } from '@torc/cluster/agreement/proposer';
+import { EPOCHS_SKIPPED_AFTER_MAJORITY_LOSS } from '@torc/cluster/agreement/proposer';
 import { withNextEpoch, setVoters } from '@torc/cluster/topology/edits';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { TopologyEpochChecker } from '../checkers/topology-epochs.ts';
@@ -186,7 +186,7 @@ export class TopologyConsensusSimulation {
     const has = ({ buckets }: Topology, db: number): boolean => buckets.some((bucket) => bucket.db === db);
     for (const [at, later] of documents.entries()) {
       const earlier = documents[at - 1];
-      if (earlier === undefined || later.epoch - earlier.epoch > EPOCHS_SKIPPED_ON_RECOVERY / 2) continue;
+      if (earlier === undefined || later.epoch - earlier.epoch > EPOCHS_SKIPPED_AFTER_MAJORITY_LOSS / 2) continue;
       const lost = earlier.buckets.find(({ db }) => !has(later, db));
       if (lost !== undefined) this.#violations.push(`epoch ${later.epoch} lacks change ${lost.db} of ${earlier.epoch}`);
     }

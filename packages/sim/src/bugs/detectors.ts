@@ -11,7 +11,7 @@ import { ClusterRun } from '../cluster/cluster-run.ts';
 import { generatePlan } from '../cluster/plan-generator.ts';
 import { ResurrectionRun, RESURRECTION_SCENARIOS } from '../deletes/resurrection-run.ts';
 import { runGossipSimulation } from '../gossip/gossip-run.ts';
-import { runReplicationOnEngines } from '../replication/engine-replication-run.ts';
+import { runReplicationOnStorageEngines } from '../replication/engine-replication-run.ts';
 import { ReplicationRun } from '../replication/replication-run.ts';
 import { type ReplicationRunOptions, clusterShapeForSeed } from '../replication/run-options.ts';
 import { StorageEngineRun } from '../runs/engine-run.ts';
@@ -26,13 +26,13 @@ import {
 } from '../runs/workload-script.ts';
 import { runBlockingPopWorkload } from '../workloads/blocking-pops.ts';
 import { runEmptyDbShardingWorkload } from '../workloads/empty-database-sharding.ts';
-import { runPageGarbageCollectionWorkload } from '../workloads/page-collector.ts';
+import { runListPageGarbageCollectionWorkload } from '../workloads/page-collector.ts';
 import { type ContendedCollectionsOptions, runContendedCollections } from '../workloads/contended-collections.ts';
 import { runCrashCatchUpWorkload } from '../workloads/crash-catch-up.ts';
 import { runPartitionSplitWorkload } from '../workloads/partition-split.ts';
 import { runReplicaRebuildWorkload } from '../workloads/replica-rebuild.ts';
 import { runStalledReplicaMovesWorkload } from '../workloads/stalled-replica-moves.ts';
-import { runHintedOverwriteWorkload } from '../workloads/hinted-overwrite.ts';
+import { runHintedWriteOverListWorkload } from '../workloads/hinted-overwrite.ts';
 import { runMemberRemovalWorkload } from '../workloads/member-removal.ts';
 import { runPatchReplicationWorkload } from '../workloads/patch-replication.ts';
 import { runPipelineOrderWorkload } from '../workloads/pipeline-ordering.ts';
@@ -118,12 +118,12 @@ const copyingRun: BugDetector = {
 const collectingRun: BugDetector = {
   name: 'collector run: whole trees, no unreachable page',
   cost: 1,
-  run: runPageGarbageCollectionWorkload,
+  run: runListPageGarbageCollectionWorkload,
 };
 const hintedCollections: BugDetector = {
   name: 'hint run: strings replace collections',
   cost: 1,
-  run: runHintedOverwriteWorkload,
+  run: runHintedWriteOverListWorkload,
 };
 
 function patchingRun(story: Parameters<typeof runPatchReplicationWorkload>[0]): BugDetector {
@@ -233,7 +233,7 @@ const engineLeaderRun: BugDetector = {
   name: 'leader run on engines: linearizable',
   cost: 1,
   async run(seed, planted) {
-    const { violations } = await runReplicationOnEngines({ seed, planted });
+    const { violations } = await runReplicationOnStorageEngines({ seed, planted });
     return violations;
   },
 };

@@ -5,7 +5,7 @@
  */
 import type { BlockOfAdjacentOperations } from './linearizability-blocks.ts';
 
-export class NotYetLinearizedBlocks {
+export class NotYetLinearizedOperationBlocks {
   readonly #blocks: readonly BlockOfAdjacentOperations[];
   readonly #byStart: LinkedOrder;
   readonly #byEnd: LinkedOrder;

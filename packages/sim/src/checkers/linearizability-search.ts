@@ -39,7 +39,7 @@ import {
 import { buildFailedCasConstraints, type FailedCasConstraints } from './linearizability-conditions.ts';
 import { TIME_BEFORE_ALL_OPERATIONS, type RegisterAccesses, type UnobservedWrite } from './linearizability-facts.ts';
 import type { RegisterValue } from './history.ts';
-import { NotYetLinearizedBlocks } from './linearizability-lists.ts';
+import { NotYetLinearizedOperationBlocks } from './linearizability-lists.ts';
 
 export type SearchVerdict = 'legal' | 'illegal' | 'undecided';
 
@@ -108,7 +108,7 @@ export class LinearizationSearch {
   readonly #facts: RegisterAccesses;
   readonly #blocks: HistoryGroupedIntoBlocks;
   readonly #conditions: FailedCasConstraints;
-  readonly #lists: NotYetLinearizedBlocks;
+  readonly #lists: NotYetLinearizedOperationBlocks;
   readonly #limits: SearchLimits;
   readonly #safe: readonly boolean[];
   /**
@@ -123,7 +123,7 @@ export class LinearizationSearch {
   constructor(facts: RegisterAccesses, blocks: HistoryGroupedIntoBlocks, limits: SearchLimits) {
     this.#facts = facts;
     this.#blocks = blocks;
-    this.#lists = new NotYetLinearizedBlocks(blocks.blocks);
+    this.#lists = new NotYetLinearizedOperationBlocks(blocks.blocks);
     this.#limits = limits;
     const after = new SuccessorBlockEndTimeIndex(blocks.blocks);
     this.#conditions = buildFailedCasConstraints(facts, blocks, after);

@@ -7,7 +7,7 @@ import type { TorcRecord } from '@torc/base/record/record';
 import type { TorcNode } from '@torc/node/node';
 
 export const LWW_DB = 0;
-export const SIBLINGS_DB = 1;
+export const SIBLING_VALUES_DB = 1;
 /** The database number of an optional third database, which uses last-write-wins and has its own replica count. */
 export const CUSTOM_REPLICA_COUNT_DB = 2;
 
@@ -22,7 +22,7 @@ export function formatDbAndKey({ db, key }: DbAndKey): string {
 
 /** Whether the named key is in a last-write-wins database, where a read returns at most one value. */
 export function isLastWriteWinsKey(name: string): boolean {
-  return !name.startsWith(`${SIBLINGS_DB}/`);
+  return !name.startsWith(`${SIBLING_VALUES_DB}/`);
 }
 
 /** Reads a node's local record of a key. If the record is not in memory, reads it from disk synchronously. */

@@ -102,7 +102,7 @@ export class CallLog {
 }
 
 /** Whether the first call completed before the second was invoked. */
-export function completedBeforeStartOf(first: CallInterval, second: CallInterval): boolean {
+export function completedBeforeOtherCallStarted(first: CallInterval, second: CallInterval): boolean {
   return first.replied.sequence < second.invoked.sequence;
 }
 
@@ -111,7 +111,8 @@ export function completedBeforeStartOf(first: CallInterval, second: CallInterval
  * before `second` began, or if `first` was sent earlier in the same pipeline, since a pipeline sees its own writes.
  */
 export function happensBefore(first: CompletedCall, second: CompletedCall): boolean {
-  if (first.pipeline === undefined || first.pipeline !== second.pipeline) return completedBeforeStartOf(first, second);
+  if (first.pipeline === undefined || first.pipeline !== second.pipeline)
+    return completedBeforeOtherCallStarted(first, second);
   return first.invoked.sequence < second.invoked.sequence;
 }
 

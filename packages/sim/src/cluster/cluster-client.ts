@@ -2,7 +2,7 @@
 import type { Level } from '@torc/base/consistency-level';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { SimRandom } from '../random.ts';
-import { LWW_DB, formatDbAndKey, CUSTOM_REPLICA_COUNT_DB, SIBLINGS_DB } from './buckets.ts';
+import { LWW_DB, formatDbAndKey, CUSTOM_REPLICA_COUNT_DB, SIBLING_VALUES_DB } from './buckets.ts';
 import { describeCall, wasServedByLeader, type CompletedCall, type CallLog, type ClientRequest } from './call-log.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import type { FaultInjector } from './fault-injector.ts';
@@ -166,7 +166,7 @@ export class ClusterClient {
     if (level !== 'one' && level !== 'quorum' && level !== 'strict') return false;
     if (length > replicas.length / 2) return true;
     if (!isPlain || level === 'strict') return false;
-    if (kind !== 'read' && db !== SIBLINGS_DB) return true;
+    if (kind !== 'read' && db !== SIBLING_VALUES_DB) return true;
     // At this point the request is either a read, or a write to a database that keeps concurrent versions (siblings).
     // It must succeed if at least one replica is reachable. An unknown outcome is tolerated, however, because a write
     // that may already have reached a leader cannot fall back to hinted handoff.
@@ -206,7 +206,7 @@ export class ClusterClient {
   #mixedRead(): Drawn {
     const { plan, log } = this.#run;
     const n = Math.floor(log.calls.length / CALLS_PER_KEY) + this.#random.below(Math.ceil(plan.workload.keys / 3));
-    const db = this.#random.chance(0.5) ? SIBLINGS_DB : n % 3 === 2 ? this.#otherDb() : LWW_DB;
+    const db = this.#random.chance(0.5) ? SIBLING_VALUES_DB : n % 3 === 2 ? this.#otherDb() : LWW_DB;
     const form = this.#random.chance(0.6) ? 'torc' : undefined;
     return { kind: 'read', db, key: `mixed-${n}`, form, use: 'mixed', isPlain: true };
   }
@@ -216,11 +216,11 @@ export class ClusterClient {
     const saw = this.#read.get(formatDbAndKey(read));
     // Delete less often in the database that keeps concurrent versions (siblings). A DEL removes all versions of a key,
     // so frequent deletes would hide lost writes from the checker.
-    const isDelete = random.chance(read.db === SIBLINGS_DB ? 0.05 : 0.15);
+    const isDelete = random.chance(read.db === SIBLING_VALUES_DB ? 0.05 : 0.15);
     const write: Drawn = { ...read, kind: 'write', value: isDelete ? undefined : fresh };
     if (read.use === 'counter') return { ...read, kind: 'increment' };
     if (read.use === 'mixed') {
-      const hasContext = !isDelete && (read.db === SIBLINGS_DB || random.chance(0.2));
+      const hasContext = !isDelete && (read.db === SIBLING_VALUES_DB || random.chance(0.2));
       return hasContext ? { ...write, saw, context: saw?.context ?? [] } : write;
     }
     if (read.key.includes('expiring') && random.chance(0.3))

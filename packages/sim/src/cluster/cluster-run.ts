@@ -26,7 +26,11 @@ import { generatePlan, type GeneratePlanOptions } from './plan-generator.ts';
 import { topologyOfPlan } from './plan-topology.ts';
 import type { ClusterPlan } from './plan.ts';
 import { checkScan, type ScanResult } from './scans.ts';
-import { checkCounterIncrementHistory, checkRegisterCalls, type RegisterVerdictCounts } from './strong-keys.ts';
+import {
+  checkCounterIncrementHistory,
+  checkKeyCallsAreLinearizable,
+  type RegisterVerdictCounts,
+} from './strong-keys.ts';
 
 /** Either a plan, or the options from which to generate one. */
 export type ClusterRunOptions = (GeneratePlanOptions | { readonly plan: ClusterPlan }) & {
@@ -230,7 +234,7 @@ export class ClusterRun {
   }
 
   #checkRegister(calls: readonly CompletedCall[]): readonly string[] {
-    const judged = checkRegisterCalls(calls);
+    const judged = checkKeyCallsAreLinearizable(calls);
     this.#registers[judged.verdict] += 1;
     return judged.verdict === 'illegal' ? [`not linearizable\n${judged.explanation.text}`] : [];
   }

@@ -16,7 +16,7 @@ import {
 } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import {
-  MIN_FORMAT_FOR_VOTING,
+  MIN_FORMAT_FOR_TOPOLOGY_VOTING,
   type Bucket,
   memberOf,
   type PlacementClass,
@@ -278,7 +278,7 @@ export interface ClusterShape {
  */
 export function buildInitialTopology(shape: ClusterShape): Topology {
   const { members, partitionBits, classes, buckets } = shape;
-  const formatNumber = shape.hasFixedAuthority === true ? 1 : MIN_FORMAT_FOR_VOTING;
+  const formatNumber = shape.hasFixedAuthority === true ? 1 : MIN_FORMAT_FOR_TOPOLOGY_VOTING;
   const [first, ...others] = members as readonly [NewMember, ...NewMember[]];
   let topology = bootstrap({ clusterId: 'sim', formatNumber, partitionBits, member: first, classes, buckets });
   for (const member of others) {

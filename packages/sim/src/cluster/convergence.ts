@@ -3,7 +3,7 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
-import { hasPlacementClassForLayoutChange, layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { hasShardingLayoutStagingClass, shardingLayoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { memberOf } from '@torc/cluster/topology/topology';
 import type { RingMember } from '@torc/node/member';
 import { formatDbAndKey, readLocalRecord, bytesToText, type DbAndKey } from './buckets.ts';
@@ -34,9 +34,9 @@ export function convergenceProblems(world: ClusterWorld, keys: readonly DbAndKey
     return behind.size > 0 ? [`followers of ${id} are behind`] : [];
   });
   if (ofNodes.length > 0) return ofNodes;
-  const [request] = layoutChangeRequestsOf(topology);
+  const [request] = shardingLayoutChangeRequestsOf(topology);
   if (request !== undefined) return [`database ${request.db} is not ${request.layout} yet`];
-  if (hasPlacementClassForLayoutChange(topology)) return ['the staging class remains'];
+  if (hasShardingLayoutStagingClass(topology)) return ['the staging class remains'];
   const leftOver = world.placements.checkFinalPlacement();
   if (leftOver.length > 0) return leftOver;
   return keys.flatMap((key) => {

@@ -1,6 +1,6 @@
 /** Injects the faults of a plan into a running cluster, and ends each one after its duration. */
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
-import type { LossMode } from '../disk/loss.ts';
+import type { UnsyncedDataLossMode } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import {
@@ -144,7 +144,7 @@ export class FaultInjector {
     for (const member of members) {
       if (member.disk.crashed === undefined) continue;
       this.#unsettle(RECONNECT_MS);
-      member.revive(this.#random.pick<'process' | LossMode>(['process', 'random', 'dropped', 'torn-last']));
+      member.revive(this.#random.pick<'process' | UnsyncedDataLossMode>(['process', 'random', 'dropped', 'torn-last']));
       void member.start();
     }
     scheduler.at(scheduler.nowMs() + 50 + this.#random.fraction() * REVIVE_MS, () => this.#restartCrashed());

@@ -2,8 +2,8 @@
  * The faults of a cluster run, generated from its seed in advance. They are plain data, so that a failing run can be
  * shrunk by omitting some.
  */
-import type { LossMode } from '../disk/loss.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import type { UnsyncedDataLossMode } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 
 /**
@@ -72,7 +72,7 @@ export interface Fault {
   readonly node: number;
   /** The indexes of the members on one side of a network fault. */
   readonly side: readonly number[];
-  readonly loss: LossMode;
+  readonly loss: UnsyncedDataLossMode;
   /** The size of a clock jump; negative if the clock jumps back. */
   readonly ms: number;
 }
@@ -130,7 +130,7 @@ export function generateFaults(
       lastsMs: Math.floor(random.chance(0.3) ? 2000 + random.fraction() * 4000 : 50 + random.fraction() * 1200),
       node: random.below(nodes),
       side,
-      loss: random.pick(LOSS_MODES),
+      loss: random.pick(UNSYNCED_DATA_LOSS_MODES),
       ms: random.pick([-5000, -300, 200, 3000, 30_000]),
     };
   });

@@ -17,7 +17,7 @@
  * The replies to GET, SET and DEL do not say whether a leader served them. For these commands, only the guarantees that
  * hold both with and without a leader are checked.
  */
-import { SIBLINGS_DB } from './buckets.ts';
+import { SIBLING_VALUES_DB } from './buckets.ts';
 import {
   describeCall,
   happensBefore,
@@ -100,7 +100,7 @@ function reflects(
   const isCommitted = wasServedByLeader(read) && write.saw?.isLeaderless !== true;
   if (shown.some((other) => saw(write, other) && (isCommitted || other.answer.isLeaderless === true))) return false;
   if (shown.includes(write)) return true;
-  if (write.db === SIBLINGS_DB) {
+  if (write.db === SIBLING_VALUES_DB) {
     // In a database that keeps concurrent versions, a value can disappear in only two ways. Either a client read it and
     // then overwrote it, or a DEL removed all versions known to the node that ran the DEL.
     if (write.value === undefined)

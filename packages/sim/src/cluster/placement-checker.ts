@@ -18,11 +18,11 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { ringPositionOf } from '@torc/base/position';
-import type { ReplicaStateForRecovery } from '@torc/cluster/replication/recovery-plan';
+import type { ReplicaStateForPartitionRecovery } from '@torc/cluster/replication/recovery-plan';
 import { leavingMemberOf, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { childPartitionsOf } from '@torc/cluster/ring/doubling';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
-import { lastLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
+import { lastShardingLayoutSwitchOf } from '@torc/cluster/topology/layout-changes';
 import { needsUnanimousVote, memberOf, type PartitionPlacement, type Topology } from '@torc/cluster/topology/topology';
 import { forEachRecordSync } from '@torc/node/replication/replica-store/record-scan';
 import { Partitions } from '@torc/node/replication/partitions';
@@ -77,7 +77,7 @@ export class PlacementChecker {
     if (doublings > 0) this.#onSplit(before, doublings, isNext);
     // The switch of a layout ends the term of every leader.
     if (
-      lastLayoutSwitchOf(topology)?.epoch !== lastLayoutSwitchOf(previous)?.epoch ||
+      lastShardingLayoutSwitchOf(topology)?.epoch !== lastShardingLayoutSwitchOf(previous)?.epoch ||
       topology.classes.length !== previous.classes.length
     )
       for (const { partition } of this.#partitions.all()) this.#movedMs.set(partition, this.#world.nowMs());
@@ -218,7 +218,7 @@ export class PlacementChecker {
    * Returns the state of the partition's replica on the member with numeric id `actor`. Returns undefined if the member
    * is not running, or if its disk has lost data since the partition's replicas last changed.
    */
-  #reportOf(actor: number, partition: number): ReplicaStateForRecovery | undefined {
+  #reportOf(actor: number, partition: number): ReplicaStateForPartitionRecovery | undefined {
     const sim = this.#world.members().find((member) => member.actor === actor);
     if (sim === undefined || sim.lostAtMs >= (this.#movedMs.get(partition) ?? 0)) return undefined;
     const leaders = sim.member?.leaders;

@@ -3,9 +3,9 @@
  * complete, and there is one database of each kind.
  */
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
-import { withDatabaseLayout } from '@torc/cluster/topology/database-layout';
+import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import type { DcReplicaCount, Topology } from '@torc/cluster/topology/topology';
-import { LWW_DB, CUSTOM_REPLICA_COUNT_DB, SIBLINGS_DB } from './buckets.ts';
+import { LWW_DB, CUSTOM_REPLICA_COUNT_DB, SIBLING_VALUES_DB } from './buckets.ts';
 import { buildInitialTopology } from './cluster-world.ts';
 import type { ClusterShapePlan } from './plan.ts';
 
@@ -28,7 +28,7 @@ export function topologyOfPlan({
     ],
     buckets: [
       { name: 'default', db: LWW_DB, conflict: 'latest', placementClass: 'main' },
-      { name: 'all', db: SIBLINGS_DB, conflict: 'siblings', placementClass: 'main' },
+      { name: 'all', db: SIBLING_VALUES_DB, conflict: 'siblings', placementClass: 'main' },
       ...others.map(() => ({
         name: 'other',
         db: CUSTOM_REPLICA_COUNT_DB,
@@ -38,7 +38,7 @@ export function topologyOfPlan({
     ],
   });
   return isUnsharded === true
-    ? withDatabaseLayout(withUnshardedPlacementClass(sharded), [LWW_DB], 'unsharded')
+    ? withShardingLayout(withUnshardedPlacementClass(sharded), [LWW_DB], 'unsharded')
     : sharded;
 }
 

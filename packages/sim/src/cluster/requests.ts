@@ -10,7 +10,7 @@ import { levelText, type Level } from '@torc/base/consistency-level';
 import { decodeVector, encodeVector } from '@torc/base/record/vector-codec';
 import type { VersionVector } from '@torc/base/record/version-vector';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { SIBLINGS_DB, bytesToText, type DbAndKey } from './buckets.ts';
+import { SIBLING_VALUES_DB, bytesToText, type DbAndKey } from './buckets.ts';
 
 export interface SimRequest extends DbAndKey {
   /** The operation. `swap` writes a value and returns the old one. `increment` returns the new value. */
@@ -144,7 +144,7 @@ export function bulkStringsOf(reply: Reply): string[] | undefined {
 }
 
 function stepOf({ context, db, expiresAtMs, form, kind, value }: SimRequest, key: string): RespCommand {
-  const isTorc = form === 'torc' || db === SIBLINGS_DB || context !== undefined;
+  const isTorc = form === 'torc' || db === SIBLING_VALUES_DB || context !== undefined;
   if (kind === 'read')
     return isTorc ? { args: ['TORC.GET', key, 'MET'], parse: parseTorcGet } : { args: ['GET', key], parse: parseValue };
   if (kind === 'increment')

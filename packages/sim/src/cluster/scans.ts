@@ -8,7 +8,7 @@ import type { SimRandom } from '../random.ts';
 import { LWW_DB } from './buckets.ts';
 import {
   wasServedByLeader,
-  completedBeforeStartOf,
+  completedBeforeOtherCallStarted,
   type CompletedCall,
   type CallLog,
   type CallInterval,
@@ -67,15 +67,16 @@ export function checkScan(scan: ScanResult, calls: readonly CompletedCall[]): re
       call.db === LWW_DB &&
       call.kind !== 'read' &&
       call.answer.outcome !== 'rejected' &&
-      !completedBeforeStartOf(scan, call),
+      !completedBeforeOtherCallStarted(scan, call),
   );
   return [...new Set([...scan.keys, ...writes.map(({ key }) => key)])].flatMap((key) => {
     const own = writes.filter((write) => write.key === key || write.twin === key);
     const settled = own.filter(
-      (write) => wasServedByLeader(write) && write.context === undefined && completedBeforeStartOf(write, scan),
+      (write) =>
+        wasServedByLeader(write) && write.context === undefined && completedBeforeOtherCallStarted(write, scan),
     );
     const current = own.filter(
-      (write) => !wasServedByLeader(write) || !settled.some((later) => completedBeforeStartOf(write, later)),
+      (write) => !wasServedByLeader(write) || !settled.some((later) => completedBeforeOtherCallStarted(write, later)),
     );
     const sets = ({ kind, value }: CompletedCall): boolean => kind === 'increment' || value !== undefined;
     const what = `the scan from ${scan.invoked.atMs.toFixed(1)} ms`;

@@ -1,7 +1,7 @@
 /** Simulates an operator who keeps asking for the other layout of database 0, and sometimes cancels the change. */
 import type { Timer } from '@torc/base/ports/clock';
-import { databaseLayoutOf } from '@torc/cluster/topology/database-layout';
-import { layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
+import { shardingLayoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import type { SimRandom } from '../random.ts';
 import { LWW_DB } from './buckets.ts';
@@ -38,10 +38,10 @@ export class SimShardingOperator {
   #ask(): void {
     const [{ members, topology, trace }, random] = [this.#world, this.#random];
     const at = random.pick(members);
-    const isChanging = layoutChangeRequestsOf(topology).length > 0;
+    const isChanging = shardingLayoutChangeRequestsOf(topology).length > 0;
     if (at.member === undefined || (isChanging && !random.chance(IMPATIENCE))) return;
     const cancels = isChanging && random.chance(0.5);
-    const layout = databaseLayoutOf(topology, LWW_DB) === 'sharded' ? 'unsharded' : 'sharded';
+    const layout = shardingLayoutOf(topology, LWW_DB) === 'sharded' ? 'unsharded' : 'sharded';
     const asking = callMembershipApi<unknown>(at, (growth) => {
       const api = new DatabaseApi(at.running, growth, at.clock);
       return cancels ? api.cancel([LWW_DB]) : api.changeLayout([LWW_DB], layout, 0);

@@ -14,7 +14,7 @@ import type { Topology } from '@torc/cluster/topology/topology';
 import { SimClock } from '../clock.ts';
 import { SimulatedCrash } from '../crash.ts';
 import { SimDisk, type DiskImage } from '../disk/disk.ts';
-import type { LossMode } from '../disk/loss.ts';
+import type { UnsyncedDataLossMode } from '../disk/loss.ts';
 import type { SimNetwork } from '../network/network.ts';
 import type { SimCoverageAndFaultProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
@@ -232,7 +232,7 @@ export class SimMember {
   }
 
   /** Simulates a killed process (`process`), or a power failure with the given loss mode. */
-  crash(how: 'process' | LossMode): void {
+  crash(how: 'process' | UnsyncedDataLossMode): void {
     this.#options.note(() => `${this.id} dies: ${how}`);
     this.#losesPower = how !== 'process';
     this.#disk.crash('killed by a fault');
@@ -311,11 +311,11 @@ export class SimMember {
    * Prepares to restart a node that crashed during a disk operation. `how` selects which unsynced data is lost. Does
    * nothing if the simulation is deliberately keeping the node stopped.
    */
-  revive(how: 'process' | LossMode): void {
+  revive(how: 'process' | UnsyncedDataLossMode): void {
     if (this.#disk.crashed !== undefined && !this.#isKeptStopped) this.#prepareRestart(how);
   }
 
-  #prepareRestart(how: 'process' | LossMode): void {
+  #prepareRestart(how: 'process' | UnsyncedDataLossMode): void {
     const label = String(this.#incarnation);
     const offsetMs = this.#clock.wallMs() - WALL_START_MS - this.#options.scheduler.nowMs();
     const clock = this.#freshClock(offsetMs);

@@ -11,7 +11,7 @@ export type RegisterVerdictCounts = Record<RegisterVerdict['verdict'], number>;
  * after the write. This model tolerates clock skew, but still forbids a value to reappear once a read has seen it
  * expired.
  */
-export function checkRegisterCalls(calls: readonly CompletedCall[]): RegisterVerdict {
+export function checkKeyCallsAreLinearizable(calls: readonly CompletedCall[]): RegisterVerdict {
   const inOrder = calls.toSorted((a, b) => a.invoked.sequence - b.invoked.sequence);
   const operations = inOrder.flatMap((call): Omit<Operation, 'id'>[] => {
     const { client, key, invoked, replied } = call;

@@ -9,7 +9,7 @@
 import type { Level } from '@torc/base/consistency-level';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { VersionVector } from '@torc/base/record/version-vector';
-import { LWW_DB, readLocalRecord, SIBLINGS_DB, bytesToText } from '../cluster/buckets.ts';
+import { LWW_DB, readLocalRecord, SIBLING_VALUES_DB, bytesToText } from '../cluster/buckets.ts';
 import { ClusterWorld } from '../cluster/cluster-world.ts';
 import { flushAndCompactAllMembers, convergenceProblems } from '../cluster/convergence.ts';
 import { topologyOfPlan } from '../cluster/plan-topology.ts';
@@ -64,7 +64,7 @@ export class ResurrectionRun {
     this.#away = this.#world.members[at] as SimMember;
     this.#other = this.#world.members[(at + 1) % 3] as SimMember;
     this.#scenario = how;
-    this.#db = how.endsWith('sibling') || random.chance(0.5) ? SIBLINGS_DB : LWW_DB;
+    this.#db = how.endsWith('sibling') || random.chance(0.5) ? SIBLING_VALUES_DB : LWW_DB;
   }
 
   /** Returns the violations found. */

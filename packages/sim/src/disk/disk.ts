@@ -22,7 +22,7 @@ import { type FaultRates, DiskFaultInjector, type SyncFailureMode } from './faul
 import { SimDiskFile } from './file.ts';
 import type { Inode } from './inode.ts';
 import { type FileDurabilityState, flipBit, inspectVolume, volumeDigest } from './inspect.ts';
-import { type LossMode, volumeAfterCrash } from './loss.ts';
+import { type UnsyncedDataLossMode, volumeAfterCrash } from './loss.ts';
 import { type CrashPoint, type Operation, OperationLog } from './operations.ts';
 import { checkPath } from '@torc/base/ports/disk-path';
 import { Volume } from './volume.ts';
@@ -217,7 +217,7 @@ export class SimDisk implements Disk {
   }
 
   /** Simulates a power failure, and returns a new disk with the data that survives `mode`. Faults do not carry over. */
-  restart(mode: LossMode, options: RestartOptions = {}): SimDisk {
+  restart(mode: UnsyncedDataLossMode, options: RestartOptions = {}): SimDisk {
     this.crash('restarted');
     const { label = '', clock = this.clock } = options;
     const { capacityBytes } = this;
@@ -241,7 +241,7 @@ export class SimDisk implements Disk {
   }
 
   /** Copies the disk: by default all visible data, otherwise the data that would survive a crash in `mode`. */
-  snapshot(mode: LossMode = 'kept', label: string = ''): DiskImage {
+  snapshot(mode: UnsyncedDataLossMode = 'kept', label: string = ''): DiskImage {
     return new DiskImage(volumeAfterCrash(this.#volume, mode, this.#random.fork(`loss ${mode} ${label}`)));
   }
 

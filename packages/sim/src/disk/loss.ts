@@ -20,10 +20,10 @@ import { ALL_SECTORS_MASK, type CopyOnWritePages, SECTOR_BYTES, SECTORS_PER_PAGE
 import { parentOf } from '@torc/base/ports/disk-path';
 import { applyDirectoryChange, type DirectoryEntry, type DirectoryChange, Volume } from './volume.ts';
 
-export const LOSS_MODES = ['kept', 'dropped', 'random', 'torn-last', 'directories-lost'] as const;
-export type LossMode = (typeof LOSS_MODES)[number];
+export const UNSYNCED_DATA_LOSS_MODES = ['kept', 'dropped', 'random', 'torn-last', 'directories-lost'] as const;
+export type UnsyncedDataLossMode = (typeof UNSYNCED_DATA_LOSS_MODES)[number];
 
-export function volumeAfterCrash(crashed: Volume, mode: LossMode, random: SimRandom): Volume {
+export function volumeAfterCrash(crashed: Volume, mode: UnsyncedDataLossMode, random: SimRandom): Volume {
   const names = new Map(crashed.durableNames);
   for (const change of keptChanges(crashed.pending(), mode, random)) applyDirectoryChange(names, change);
   const torn = mode === 'torn-last' ? lastWritten(crashed) : undefined;
@@ -55,7 +55,7 @@ function place(volume: Volume, path: string, entry: DirectoryEntry): void {
 
 function keptChanges(
   pending: readonly DirectoryChange[],
-  mode: LossMode,
+  mode: UnsyncedDataLossMode,
   random: SimRandom,
 ): readonly DirectoryChange[] {
   switch (mode) {
@@ -76,7 +76,7 @@ function keptChanges(
 /** Probabilities that an unsynced write survives a crash: nearly all are lost, half survive, or nearly all survive. */
 const BIASES: readonly number[] = [0.1, 0.5, 0.9];
 
-function survivingFile(inode: Inode, mode: LossMode, tearLast: boolean, random: SimRandom): Inode {
+function survivingFile(inode: Inode, mode: UnsyncedDataLossMode, tearLast: boolean, random: SimRandom): Inode {
   const pages = inode.durable.clone();
   if (mode === 'dropped') return new Inode(pages, inode.durableSize);
   if (mode === 'random' || mode === 'directories-lost') {

@@ -21,7 +21,7 @@ import type { Scheduler } from '../scheduler.ts';
 import { SimConnection } from './connection.ts';
 import { answerHandshake, sendSyn, type ConnectAttempt } from './dial.ts';
 import { type NetworkPartitionKind, type Host, NetworkPath, type LinkSlowdown } from './path.ts';
-import { RELIABLE_NETWORK, checkSettings, type NetworkSettings } from './settings.ts';
+import { RELIABLE_NETWORK, checkNetworkSettings, type NetworkSettings } from './settings.ts';
 import { SimTransport } from './transport.ts';
 
 export interface SimNetworkDependencies {
@@ -70,7 +70,7 @@ export class SimNetwork {
   constructor(ports: SimNetworkDependencies, settings: Partial<NetworkSettings> = {}) {
     this.#ports = ports;
     this.settings = { ...RELIABLE_NETWORK, ...settings };
-    checkSettings(this.settings);
+    checkNetworkSettings(this.settings);
   }
 
   /** Adds a host to the network. Racks with the same name in different data centres are different racks. */

@@ -105,7 +105,7 @@ export const UNRELIABLE_NETWORK: NetworkSettings = {
   cruelty: { resets: 0.003, halfOpen: 0.4, bulkDelays: 0.1, bulkDelayMs: 300, piecemeal: true },
 };
 
-export function checkSettings({ limits, windowBytes, packetBytes, bytesPerMs }: NetworkSettings): void {
+export function checkNetworkSettings({ limits, windowBytes, packetBytes, bytesPerMs }: NetworkSettings): void {
   const { messageBytes, highWaterBytes, queueBytes } = limits;
   assert(highWaterBytes < queueBytes, 'the high-water mark lies below the bound of the queue');
   assert(

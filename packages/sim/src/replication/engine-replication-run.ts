@@ -14,7 +14,7 @@ import { DEFAULT_RUN_OPTIONS, type ReplicationRunOptions } from './run-options.t
  */
 const TWO_RECORDS = 140;
 
-export async function runReplicationOnEngines(options: ReplicationRunOptions): Promise<ReplicationRunResult> {
+export async function runReplicationOnStorageEngines(options: ReplicationRunOptions): Promise<ReplicationRunResult> {
   const { messageBytes, nodes, planted, seed } = { ...DEFAULT_RUN_OPTIONS, ...options };
   const random = new SimRandom(seed).fork('engines');
   const probe = new SimCoverageAndFaultProbe({ random: random.fork('probe'), cruelty: 0.2, planted });

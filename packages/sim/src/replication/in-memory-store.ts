@@ -1,6 +1,6 @@
 /** An in-memory `SimReplicaStore`. A crash discards every batch that was not synced. */
 import type {
-  ChangesByteRange,
+  RecordChangesByteRange,
   EncodedRecordChanges,
   ReplicaToMergeIntoLeader,
   RecordPageForKeyList,
@@ -14,7 +14,7 @@ import type { PartitionStateAtStartup } from '@torc/cluster/leadership';
 import {
   tombstonePurgeHorizonOf,
   type PersistedPartitionState,
-  type PersistedStreamState,
+  type PersistedReplicationStreamState,
 } from '@torc/cluster/replication/persisted-state';
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import { comparePositions, type LogPosition } from '@torc/cluster/replication/position';
@@ -39,7 +39,7 @@ interface Stored {
 
 interface Image {
   readonly partitions: Map<number, Stored>;
-  readonly streams: Map<string, PersistedStreamState>;
+  readonly streams: Map<string, PersistedReplicationStreamState>;
   readonly hints: Map<string, Hint>;
 }
 
@@ -147,7 +147,7 @@ export class InMemoryStore implements SimReplicaStore {
    * Copies the keys of an encoded list of changes into `into`, and returns the end offset. For simplicity this store
    * copies the whole list, and ignores the values when it reads the keys back.
    */
-  withoutPatches(changes: ChangesByteRange): ChangesByteRange {
+  withoutPatches(changes: RecordChangesByteRange): RecordChangesByteRange {
     return changes;
   }
 
@@ -208,7 +208,7 @@ export class InMemoryStore implements SimReplicaStore {
     });
   }
 
-  markStream(mark: PersistedStreamState): void {
+  markStream(mark: PersistedReplicationStreamState): void {
     const copy = { ...mark };
     const name = nameOf(mark);
     this.#apply((image) => {
@@ -303,7 +303,7 @@ function nameText({ node, count }: RequestId): string {
   return `${node}.${count}`;
 }
 
-function nameOf({ from, name }: PersistedStreamState): string {
+function nameOf({ from, name }: PersistedReplicationStreamState): string {
   return `${from}:${name.boot}.${name.count}`;
 }
 

@@ -2,11 +2,11 @@
  * A simulated node: the production replication protocol, a store, its own clock, and the commands that await replies.
  */
 import { decodeReplicationMessage, encodeReplicationMessage } from '@torc/cluster/replication/codec/codec';
-import { byteRangeOfChanges } from '@torc/cluster/replication/changes';
+import { byteRangeOfRecordChanges } from '@torc/cluster/replication/changes';
 import { type RetriedRequestStatus, type PartitionStateAtStartup, Leadership } from '@torc/cluster/leadership';
 import { LEADER_OPTIONS, type LeaderOptions } from '@torc/cluster/replication/protocol-context';
 import type { RequestId, Message } from '@torc/cluster/replication/messages';
-import type { ReplicationNotice, OutgoingMessage } from '@torc/cluster/replication/outbox';
+import type { ReplicationNoticeToLocalNode, OutgoingMessage } from '@torc/cluster/replication/outbox';
 import { RESTORED_REPLICA_STATE, type ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import { NO_TERM } from '@torc/cluster/replication/term';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
@@ -153,7 +153,7 @@ export class ReplicationNode {
     const reply = replyOf(request, before);
     const number = leadership.wrote(
       partition,
-      byteRangeOfChanges(changes),
+      byteRangeOfRecordChanges(changes),
       name,
       isPlain(request) ? undefined : bytesOf(reply),
     );
@@ -231,7 +231,7 @@ export class ReplicationNode {
    */
   flush(atMs: number): {
     readonly sent: OutgoingMessage[];
-    readonly notices: readonly ReplicationNotice[];
+    readonly notices: readonly ReplicationNoticeToLocalNode[];
     readonly ended: CompletedCommand[];
   } {
     this.leadership.flush(this.ownMs(atMs));

@@ -8,7 +8,7 @@
  * 3. Each partition has a leader that answers requests.
  */
 import { assert, InvariantError } from '@torc/base/assert';
-import type { ReplicationNotice } from '@torc/cluster/replication/outbox';
+import type { ReplicationNoticeToLocalNode } from '@torc/cluster/replication/outbox';
 import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import { History, type Request } from '../checkers/history.ts';
 import { SimCoverageAndFaultProbe } from '../probe.ts';
@@ -350,7 +350,7 @@ export class ReplicationRun {
     for (const notice of notices) this.#note(node, notice);
   }
 
-  #note(node: ReplicationNode, notice: ReplicationNotice): void {
+  #note(node: ReplicationNode, notice: ReplicationNoticeToLocalNode): void {
     if (notice.type === 'committed') this.#probe.reached('answered');
     if (notice.type === 'serves') {
       const { partition, term } = notice;

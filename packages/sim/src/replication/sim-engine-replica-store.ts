@@ -9,7 +9,7 @@ import { ringPositionOf } from '@torc/base/position';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import {
   type EncodedRecordChanges,
-  changesInByteRange,
+  recordChangesInByteRange,
   type ReplicaToMergeIntoLeader,
   type RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
@@ -27,7 +27,7 @@ import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import { SimClock } from '../clock.ts';
 import { buildInitialTopology } from '../cluster/cluster-world.ts';
 import { SimDisk } from '../disk/disk.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import type { SimCoverageAndFaultProbe } from '../probe.ts';
 import type { SimRandom } from '../random.ts';
 import { randomEngineOptions, createEnginePorts } from '../runs/engine-setup.ts';
@@ -92,7 +92,7 @@ export class SimEngineReplicaStore extends EngineReplicaStore implements SimRepl
     const disk =
       old === undefined
         ? new SimDisk({ clock, random: random.fork('disk') })
-        : old.restart(random.pick(LOSS_MODES), { label: String(incarnations), clock });
+        : old.restart(random.pick(UNSYNCED_DATA_LOSS_MODES), { label: String(incarnations), clock });
     const ports = createEnginePorts({ clock, disk, random, probe });
     const listener = { durable(): void {}, refused(): void {}, stopped(): void {} };
     const parts = await scheduler.settle(
@@ -146,7 +146,7 @@ export class SimEngineReplicaStore extends EngineReplicaStore implements SimRepl
     assert(written !== undefined, 'the write is in the log');
     // Copy the changes, because they point into the engine's log buffer. In this simulation, unlike on a real node, the
     // engine may reuse that buffer before the replication protocol has sent them.
-    return changesInByteRange(written).slice();
+    return recordChangesInByteRange(written).slice();
   }
 
   #putVersion(partition: number, key: string, version: TimestampedValue): void {

@@ -1,7 +1,12 @@
 /** Enumerates every crash point of a script: one run for each combination of disk operation and loss mode. */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { CrashPoint } from '../disk/operations.ts';
-import { CRASH_LOSS_MODES, SingleNodeCrashRun, type CrashLossMode, type NodeActivityAtCrash } from './node-run.ts';
+import {
+  CRASH_DATA_LOSS_MODES,
+  SingleNodeCrashRun,
+  type CrashDataLossMode,
+  type NodeActivityAtCrash,
+} from './node-run.ts';
 import { COMPACTION_STEP_WEIGHTS, type RandomWeightsByStepKind } from './workload-script.ts';
 
 /**
@@ -19,14 +24,14 @@ const STEPS_AFTER = 6;
 export interface CrashRunResult {
   readonly seed: number;
   readonly crash: CrashPoint;
-  readonly loss: CrashLossMode;
+  readonly loss: CrashDataLossMode;
   readonly struck: NodeActivityAtCrash | undefined;
   readonly violations: readonly string[];
   readonly reached: ReadonlyMap<string, number>;
 }
 
 /** For each mode of data loss, whether the crash is injected before, during or after the chosen disk operation. */
-const MOMENTS: Readonly<Record<CrashLossMode, CrashPoint['moment']>> = {
+const MOMENTS: Readonly<Record<CrashDataLossMode, CrashPoint['moment']>> = {
   kept: 'before',
   dropped: 'after',
   random: 'during',
@@ -43,7 +48,7 @@ export async function* enumerateCrashes(
   const base = { seed, steps, weights: WEIGHTS, planted, stepsAfter: STEPS_AFTER };
   const { operations } = await new SingleNodeCrashRun(base).run();
   for (let operation = 1; operation <= operations; operation += 1) {
-    for (const loss of CRASH_LOSS_MODES) {
+    for (const loss of CRASH_DATA_LOSS_MODES) {
       const crash: CrashPoint = { operation, moment: MOMENTS[loss] };
       const { violations, reached, struck } = await new SingleNodeCrashRun({ ...base, crash, loss }).run();
       yield { seed, crash, loss, struck, violations, reached };

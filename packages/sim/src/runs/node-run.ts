@@ -18,7 +18,7 @@ import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import { SimClock } from '../clock.ts';
 import { SimulatedCrash } from '../crash.ts';
 import { SimDisk } from '../disk/disk.ts';
-import { LOSS_MODES, type LossMode } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES, type UnsyncedDataLossMode } from '../disk/loss.ts';
 import type { CrashPoint } from '../disk/operations.ts';
 import type { CurrentBackgroundJob } from '../disk/job-disk.ts';
 import { SimCoverageAndFaultProbe } from '../probe.ts';
@@ -30,9 +30,9 @@ import { WorkloadScriptRunner } from './workload-script-runner.ts';
 import { generateWorkloadScript, type WorkloadScriptStep, type RandomWeightsByStepKind } from './workload-script.ts';
 
 /** The data lost in a crash: one of the five modes of a power failure, or `process` if only the process died. */
-export type CrashLossMode = LossMode | 'process';
+export type CrashDataLossMode = UnsyncedDataLossMode | 'process';
 
-export const CRASH_LOSS_MODES: readonly CrashLossMode[] = [...LOSS_MODES, 'process'];
+export const CRASH_DATA_LOSS_MODES: readonly CrashDataLossMode[] = [...UNSYNCED_DATA_LOSS_MODES, 'process'];
 
 export interface SingleNodeCrashRunOptions {
   readonly seed: number;
@@ -42,7 +42,7 @@ export interface SingleNodeCrashRunOptions {
   /** The point at which the first process crashes. */
   readonly crash?: CrashPoint;
   /** The kind of data loss in the first crash. Default: random, as for later crashes. */
-  readonly loss?: CrashLossMode;
+  readonly loss?: CrashDataLossMode;
   /** Number of steps to run after the first crash. Default: the rest of the script. */
   readonly stepsAfter?: number;
 }
@@ -157,8 +157,8 @@ export class SingleNodeCrashRun {
     const wallStartMs = this.#clock.wallMs();
     this.#clock = new SimClock(this.#scheduler, { wallStartMs });
     const options = { label, clock: this.#clock };
-    const drawn = this.#random.fork(`loss ${label}`).pick(CRASH_LOSS_MODES);
-    let loss: CrashLossMode = (this.#incarnation === 1 ? this.#options.loss : undefined) ?? drawn;
+    const drawn = this.#random.fork(`loss ${label}`).pick(CRASH_DATA_LOSS_MODES);
+    let loss: CrashDataLossMode = (this.#incarnation === 1 ? this.#options.loss : undefined) ?? drawn;
     // After a clean stop, discard all unsynced data, to check that the shutdown made everything durable.
     if (how === 'clean') loss = 'dropped';
     if (how === 'process') loss = 'process';

@@ -14,7 +14,7 @@ import { bytesToText } from '../cluster/buckets.ts';
 import { callMembershipApi } from '../cluster/operator.ts';
 import type { ReplyRecordingConnection } from '../cluster/reply-recording-connection.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const QUEUES = ['q0', 'q1', 'q2', 'q3'];
@@ -91,7 +91,7 @@ class BlockingPopWorkload {
 
   async #inject(fault: BlockingPopFault, victim: SimMember): Promise<void> {
     const { random, violations, world } = this.#ring;
-    if (fault === 'crash') victim.crash(random.pick(LOSS_MODES));
+    if (fault === 'crash') victim.crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
     else if (fault === 'cut') world.network.isolate([victim.host]);
     else if (fault === 'stop') await world.settle(victim.stop());
     else {

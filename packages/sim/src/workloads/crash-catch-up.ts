@@ -9,7 +9,7 @@
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const KEYS = Array.from({ length: 200 }, (_, n) => ({ db: 0, key: `key-${n}` }));
@@ -50,7 +50,7 @@ export async function runCrashCatchUpWorkload(
 
 async function crashAll(ring: SmallRingFixture): Promise<void> {
   const { random, world } = ring;
-  const crash = (member: SimMember): void => member.crash(random.pick(LOSS_MODES));
+  const crash = (member: SimMember): void => member.crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
   await underLoad(ring, () => inTurn(ring, crash));
   if (!random.chance(0.3)) return;
   await inTurn(ring, (member) => world.settle(member.start()));
@@ -65,9 +65,9 @@ async function crashAll(ring: SmallRingFixture): Promise<void> {
 async function crashOne(ring: SmallRingFixture): Promise<void> {
   const { random, world } = ring;
   await underLoad(ring, async () => {
-    random.pick(world.members).crash(random.pick(LOSS_MODES));
+    random.pick(world.members).crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
     await world.pass(500 + random.below(1000));
-    if (random.chance(0.3)) random.pick(world.members).crash(random.pick(LOSS_MODES));
+    if (random.chance(0.3)) random.pick(world.members).crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
   });
 }
 

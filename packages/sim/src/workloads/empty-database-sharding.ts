@@ -7,9 +7,9 @@
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import {
-  databasesClosedForLayoutChange,
+  databasesClosedForShardingChange,
   type ShardingLayout,
-  databaseLayoutOf,
+  shardingLayoutOf,
 } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
@@ -17,7 +17,7 @@ import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import { isMemberFullyRecovered } from '../cluster/convergence.ts';
 import type { RequestResult, SimRequest } from '../cluster/requests.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 import { createSmallRingFixture } from './small-ring.ts';
 
@@ -93,7 +93,7 @@ class EmptyShardingWorkload {
       await world.pass(random.below(1500));
       return cut.heal();
     }
-    victim.crash(random.pick(LOSS_MODES));
+    victim.crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
     if (fault === 'lose-disk') victim.loseDisk();
     await world.pass(random.below(500));
     await world.settle(victim.start());
@@ -105,7 +105,7 @@ class EmptyShardingWorkload {
 
   async #operate(): Promise<void> {
     for (; !this.#isOver; await this.#world.sleep(this.#random.below(400))) {
-      const wanted = databaseLayoutOf(this.#world.topology, DB) === 'sharded' ? 'unsharded' : 'sharded';
+      const wanted = shardingLayoutOf(this.#world.topology, DB) === 'sharded' ? 'unsharded' : 'sharded';
       if (await this.#setLayout(wanted)) this.#counts.changes += 1;
     }
   }
@@ -116,9 +116,9 @@ class EmptyShardingWorkload {
     const state = { areDone: false };
     void actors.then(() => Object.assign(state, { areDone: true }));
     const deadlineMs = world.scheduler.nowMs() + WITHIN_MS;
-    while (!state.areDone || databasesClosedForLayoutChange(world.topology) !== undefined) {
+    while (!state.areDone || databasesClosedForShardingChange(world.topology) !== undefined) {
       if (world.scheduler.nowMs() > deadlineMs) return void this.#violations.push('the database stays closed');
-      await this.#setLayout(databaseLayoutOf(world.topology, DB));
+      await this.#setLayout(shardingLayoutOf(world.topology, DB));
       await world.sleep(500);
     }
   }

@@ -16,7 +16,7 @@ const LENGTH = 100;
 const KEYS = ['set-wins', 'del-wins', 'set-loses', 'del-loses', 'expired', 'replaced'];
 const EMPTY_CONTEXT = '01';
 
-export async function runHintedOverwriteWorkload(
+export async function runHintedWriteOverListWorkload(
   seed: number,
   planted: readonly PlantedBug[],
 ): Promise<readonly string[]> {

@@ -10,7 +10,7 @@ import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const ROUNDS = 2;
@@ -56,7 +56,7 @@ class ListCopyWorkload {
       });
       await world.pass(200 + random.below(100));
       const victim = random.pick(world.members);
-      victim.crash(random.pick(LOSS_MODES));
+      victim.crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
       await world.pass(1000);
       load.isOver = true;
       await world.settle(Promise.all([...clients, victim.start()]));

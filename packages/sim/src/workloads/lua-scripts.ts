@@ -14,7 +14,7 @@ import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
 import type { ReplyRecordingConnection } from '../cluster/reply-recording-connection.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const ROUNDS = 3;
@@ -81,7 +81,7 @@ class LuaScriptWorkload {
       world.network.isolate([victim.host]);
       await world.pass(random.pick([20, 100, 1000]));
     }
-    victim.crash(random.pick(LOSS_MODES));
+    victim.crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
     await world.pass(500 + random.below(500));
     load.isOver = true;
     world.network.heal();

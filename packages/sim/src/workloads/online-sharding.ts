@@ -6,8 +6,8 @@
  * may fail or take a second.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { databaseLayoutOf } from '@torc/cluster/topology/database-layout';
-import { pendingLayoutSwitchOf, layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
+import { pendingShardingLayoutSwitchOf, shardingLayoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import type { Reply } from '@torc/wire/resp/reply';
 import { type DbAndKey, readLocalRecord, bytesToText } from '../cluster/buckets.ts';
@@ -16,7 +16,7 @@ import { isMemberFullyRecovered, convergenceProblems } from '../cluster/converge
 import { callMembershipApi } from '../cluster/operator.ts';
 import type { RequestResult } from '../cluster/requests.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 import { createSmallRingFixture } from './small-ring.ts';
 
@@ -28,7 +28,7 @@ const MAX_LATENCY_MS = 1000;
 /** Clients are busy only for this long after the start of an attempt, because that is when they matter. */
 const BUSY_MS = 150;
 
-export const SHARDING_FAULTS = ['cut', 'isolate', 'crash', 'crash-all', 'lose-disk'] as const;
+export const FAULT_KINDS_DURING_SHARDING = ['cut', 'isolate', 'crash', 'crash-all', 'lose-disk'] as const;
 
 export interface OnlineShardingOptions {
   readonly seed: number;
@@ -36,7 +36,7 @@ export interface OnlineShardingOptions {
   /** With more than three members, the database passes through the staging class. */
   readonly members: number;
   readonly changes: number;
-  readonly faults: readonly (typeof SHARDING_FAULTS)[number][];
+  readonly faults: readonly (typeof FAULT_KINDS_DURING_SHARDING)[number][];
 }
 
 export interface OnlineShardingResult {
@@ -118,12 +118,15 @@ class OnlineShardingWorkload {
   /** Requests the other layout, disturbs the first attempts, and waits for the end of the change. */
   async #change(): Promise<void> {
     const world = this.#world;
-    const layout = databaseLayoutOf(world.topology, DB) === 'sharded' ? 'unsharded' : 'sharded';
+    const layout = shardingLayoutOf(world.topology, DB) === 'sharded' ? 'unsharded' : 'sharded';
     const deadlineMs = world.scheduler.nowMs() + HEALED_WITHIN_MS;
     let [seenEpoch, faultsLeft] = [0, this.#options.faults.length > 0 ? 2 : 0];
-    while (databaseLayoutOf(world.topology, DB) !== layout || layoutChangeRequestsOf(world.topology).length > 0) {
+    while (
+      shardingLayoutOf(world.topology, DB) !== layout ||
+      shardingLayoutChangeRequestsOf(world.topology).length > 0
+    ) {
       if (world.scheduler.nowMs() > deadlineMs) return this.#reportViolation(`the database does not become ${layout}`);
-      if (layoutChangeRequestsOf(world.topology).length === 0) {
+      if (shardingLayoutChangeRequestsOf(world.topology).length === 0) {
         const at = this.#random.pick(world.members);
         const asked = callMembershipApi(at, (growth) =>
           new DatabaseApi(at.running, growth, at.clock).changeLayout([DB], layout, 0),
@@ -131,7 +134,7 @@ class OnlineShardingWorkload {
         await world.settle(asked);
       }
       await world.pass(2);
-      const epoch = pendingLayoutSwitchOf(world.topology)?.epoch ?? seenEpoch;
+      const epoch = pendingShardingLayoutSwitchOf(world.topology)?.epoch ?? seenEpoch;
       if (epoch === seenEpoch) continue;
       seenEpoch = epoch;
       this.#busyUntilMs = world.scheduler.nowMs() + BUSY_MS;
@@ -154,7 +157,7 @@ class OnlineShardingWorkload {
       return cut.heal();
     }
     const victims = fault === 'crash-all' ? world.members : [victim];
-    for (const member of victims) member.crash(random.pick(['process', ...LOSS_MODES] as const));
+    for (const member of victims) member.crash(random.pick(['process', ...UNSYNCED_DATA_LOSS_MODES] as const));
     if (fault === 'lose-disk') victim.loseDisk();
     await world.pass(random.below(2500));
     await world.settle(Promise.all(victims.map((member) => member.start())));

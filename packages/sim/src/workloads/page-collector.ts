@@ -25,7 +25,7 @@ const REST_MS = 1000;
 /** More than a trim removes at once. */
 const ELEMENTS = 1500;
 
-export function runPageGarbageCollectionWorkload(
+export function runListPageGarbageCollectionWorkload(
   seed: number,
   planted: readonly PlantedBug[],
 ): Promise<readonly string[]> {

@@ -8,7 +8,7 @@ import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import { callMembershipApi } from '../cluster/operator.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 import { createSmallRingFixture } from './small-ring.ts';
 
@@ -91,7 +91,7 @@ class PartitionSplitWorkload {
     if (away === undefined) return;
     await world.pass(random.below(cut === undefined ? 30 : 800));
     const victim = random.pick(world.members);
-    victim.crash(random.pick(LOSS_MODES));
+    victim.crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
     cut?.heal();
     await world.pass(random.below(1000));
     await world.settle(victim.start());

@@ -18,7 +18,7 @@ import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 export const PATCH_REPLICATION_SCENARIOS = [
@@ -146,7 +146,7 @@ class PatchReplicationWorkload {
       await this.#underLoad(async () => {
         await world.pass(100 + random.below(200));
         const victims = random.chance(0.3) ? world.members : [random.pick(world.members)];
-        for (const victim of victims) victim.crash(random.pick(LOSS_MODES));
+        for (const victim of victims) victim.crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
         await world.pass(random.pick([0, 50, 1000]));
         await world.settle(Promise.all(victims.map((victim) => victim.start())));
         await world.pass(random.below(600));

@@ -8,7 +8,7 @@
  *    were served without a leader.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { databaseLayoutOf } from '@torc/cluster/topology/database-layout';
+import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
@@ -19,7 +19,7 @@ import {
   type ModelCommand,
 } from '../checkers/pipeline-order.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import { replyText } from './list-client.ts';
 import { PipelineGenerator } from './pipeline-generator.ts';
 import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
@@ -109,7 +109,7 @@ class PipelineOrderWorkload {
       world.network.isolate([(random.chance(0.5) ? victim : random.pick(world.members)).host]);
       await world.pass(random.pick([20, 100, 1500]));
     }
-    victim.crash(random.pick(LOSS_MODES));
+    victim.crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
     await world.pass(300 + random.below(500));
     world.network.heal();
     await world.settle(victim.start());
@@ -128,7 +128,7 @@ class PipelineOrderWorkload {
       const { running, clock } = random.pick(world.members);
       const databases = new DatabaseApi(running, new MembershipApi(running, clock), clock);
       await world.settle(databases.changeLayout([0], layout, REPLY_WITHIN_MS));
-      if (databaseLayoutOf(world.topology, 0) !== layout) violations.push(`database 0 did not become ${layout}`);
+      if (shardingLayoutOf(world.topology, 0) !== layout) violations.push(`database 0 did not become ${layout}`);
     }
     load.isOver = true;
     await world.settle(Promise.all(clients));

@@ -13,7 +13,7 @@ import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
 import type { ReplyRecordingConnection } from '../cluster/reply-recording-connection.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
 const ROUNDS = 3;
@@ -63,7 +63,7 @@ class PubSubWorkload {
       world.network.isolate([victim.host]);
       await world.pass(random.pick([20, 100, 1000]));
     }
-    if (random.chance(0.7)) victim.crash(random.pick(LOSS_MODES));
+    if (random.chance(0.7)) victim.crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
     await world.pass(random.below(800));
     load.isOver = true;
     world.network.heal();

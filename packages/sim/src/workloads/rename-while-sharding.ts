@@ -3,14 +3,14 @@
  * every list must have all its elements, and no member may have a broken tree or an unreachable page.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { type ShardingLayout, databaseLayoutOf } from '@torc/cluster/topology/database-layout';
-import { layoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
+import { type ShardingLayout, shardingLayoutOf } from '@torc/cluster/topology/database-layout';
+import { shardingLayoutChangeRequestsOf } from '@torc/cluster/topology/layout-changes';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import { callMembershipApi } from '../cluster/operator.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import { sendPipeline, generateListElements } from './list-client.ts';
 import { type SmallRingFixture, createSmallRingFixture } from './small-ring.ts';
 
@@ -100,7 +100,10 @@ class RenameWhileSharding {
       callMembershipApi(at, (growth) => new DatabaseApi(at.running, growth, at.clock).changeLayout([DB], layout, 0)),
     );
     const deadlineMs = world.scheduler.nowMs() + TIMEOUT_MS;
-    while (databaseLayoutOf(world.topology, DB) !== layout || layoutChangeRequestsOf(world.topology).length > 0) {
+    while (
+      shardingLayoutOf(world.topology, DB) !== layout ||
+      shardingLayoutChangeRequestsOf(world.topology).length > 0
+    ) {
       if (world.scheduler.nowMs() > deadlineMs) return void violations.push(`the database does not become ${layout}`);
       await meanwhile();
     }
@@ -112,7 +115,7 @@ class RenameWhileSharding {
       ({ actor, running }) => running.router.leaderOf(running.leaders.partitions.at(DB, 0) ?? 0) === actor,
     );
     if (leader === undefined) return;
-    leader.crash(random.pick(['process', ...LOSS_MODES] as const));
+    leader.crash(random.pick(['process', ...UNSYNCED_DATA_LOSS_MODES] as const));
     await world.pass(random.below(1500));
     await world.settle(leader.start());
   }

@@ -7,7 +7,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import { convergenceProblems } from '../cluster/convergence.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
-import { LOSS_MODES } from '../disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
 import { createSmallRingFixture } from './small-ring.ts';
 
@@ -83,7 +83,7 @@ async function crashInTransfer(world: ClusterWorld, random: SimRandom): Promise<
   for (let ms = 0; ms < 3000 && received() === before; ms += 2) await world.pass(2);
   await world.pass(random.below(60));
   const victim = random.pick(world.members);
-  victim.crash(random.pick(LOSS_MODES));
+  victim.crash(random.pick(UNSYNCED_DATA_LOSS_MODES));
   await world.pass(random.below(500));
   await world.settle(victim.start());
 }

@@ -3,7 +3,7 @@
  * per partition.
  */
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
-import { withDatabaseLayout } from '@torc/cluster/topology/database-layout';
+import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import { ClusterWorld, buildInitialTopology, type ClusterWorldOptions } from '../cluster/cluster-world.ts';
 import { SimCoverageAndFaultProbe, type SimCoverageAndFaultProbeOptions } from '../probe.ts';
 import { SimRandom } from '../random.ts';
@@ -39,7 +39,7 @@ export function createSmallRingFixture(seed: number, name: string, options: Opti
     buckets: buckets.map((bucket, db) => ({ name: bucket, db, conflict: 'latest', placementClass: 'main' })),
   });
   const topology = unsharded
-    ? withDatabaseLayout(withUnshardedPlacementClass(sharded), unsharded, 'unsharded')
+    ? withShardingLayout(withUnshardedPlacementClass(sharded), unsharded, 'unsharded')
     : sharded;
   const violations: string[] = [];
   const reportViolation = (what: string): void => void violations.push(what);

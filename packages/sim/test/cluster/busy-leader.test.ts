@@ -1,7 +1,7 @@
 /** Long turns on a simulated ring: a stall warning avoids an election, and a node that dies in one is replaced. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
-import { FEATURE_STALL_WARNINGS } from '@torc/base/ports/transport';
+import { FEATURE_EVENT_LOOP_STALL_WARNINGS } from '@torc/base/ports/transport';
 import { MAX_STALL_WARNING_DURATION_MS } from '@torc/cluster/failure/stall-warning-tracker';
 import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
 import { RecordStore } from '@torc/node/store/record-store';
@@ -100,7 +100,7 @@ test('a leader that sends a stall warning stays leader, and no command fails or 
 });
 
 test('a long stall of the leader causes an election if nodes cannot send stall warnings', async (t) => {
-  const { cluster, leader, followers, elections, ask } = await startRing([FEATURE_STALL_WARNINGS]);
+  const { cluster, leader, followers, elections, ask } = await startRing([FEATURE_EVENT_LOOP_STALL_WARNINGS]);
   whenApplying(t, () => cluster.sim(leader).clock.block(TURN_MS));
   await ask(followers[0], LARGE_WRITE);
   assert.ok(elections() > 0);

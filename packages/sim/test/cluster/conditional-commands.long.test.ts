@@ -9,7 +9,7 @@ import { RequestLog } from '@torc/cluster/replication/request-log';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { CallLog, type ClientRequest } from '../../src/cluster/call-log.ts';
 import { type RequestResult, WRITE_CONDITION_FAILED_CODE, type RespCommand } from '../../src/cluster/requests.ts';
-import { checkRegisterCalls } from '../../src/cluster/strong-keys.ts';
+import { checkKeyCallsAreLinearizable } from '../../src/cluster/strong-keys.ts';
 import { LWW_DB, nodesInDc, SIBLINGS_DB, TestCluster, valuesOf } from './test-cluster.ts';
 
 const READ: ClientRequest = {
@@ -61,7 +61,7 @@ async function swapThroughFailovers(): Promise<string> {
   const swaps = log.calls.filter(({ kind }) => kind === 'compare-and-set').map(({ answer }) => answer);
   assert.ok(swaps.filter(({ outcome }) => outcome === 'applied').length >= 50, 'many swaps succeed');
   assert.ok(swaps.filter(({ code }) => code === WRITE_CONDITION_FAILED_CODE).length >= 5, 'the clients contend');
-  return checkRegisterCalls(log.calls).verdict;
+  return checkKeyCallsAreLinearizable(log.calls).verdict;
 }
 
 test('SET IFEQ stays linearizable while leaders are killed, because a resent command runs once', async (t) => {

@@ -13,7 +13,7 @@ import { checkMixedConsistencyLevels } from '../../src/cluster/mixed-keys.ts';
 import { EXEC_ABORTED } from '../../src/cluster/requests.ts';
 import type { SimConnection } from '../../src/cluster/sim-connection.ts';
 import type { SimMember } from '../../src/cluster/sim-member.ts';
-import { checkCounterIncrementHistory, checkRegisterCalls } from '../../src/cluster/strong-keys.ts';
+import { checkCounterIncrementHistory, checkKeyCallsAreLinearizable } from '../../src/cluster/strong-keys.ts';
 import { LWW_DB, nodesInDc, SIBLINGS_DB, TestCluster, valuesOf } from './test-cluster.ts';
 
 const READ: ClientRequest = {
@@ -71,10 +71,10 @@ function sentTwice(write: Partial<ClientRequest>): Promise<readonly CompletedCal
 
 test('an INCR or SET GET whose reply was lost is retried, and runs only once', async (t) => {
   assert.deepEqual(checkCounterIncrementHistory(await sentTwice({ kind: 'increment' })), []);
-  assert.equal(checkRegisterCalls(await sentTwice({ kind: 'swap', value: 'v' })).verdict, 'legal');
+  assert.equal(checkKeyCallsAreLinearizable(await sentTwice({ kind: 'swap', value: 'v' })).verdict, 'legal');
   forgetNames(t);
   assert.match(checkCounterIncrementHistory(await sentTwice({ kind: 'increment' })).join(), /counts more than/);
-  assert.equal(checkRegisterCalls(await sentTwice({ kind: 'swap', value: 'v' })).verdict, 'illegal');
+  assert.equal(checkKeyCallsAreLinearizable(await sentTwice({ kind: 'swap', value: 'v' })).verdict, 'illegal');
 });
 
 test('a write that was both forwarded to the leader and stored for hinted handoff takes effect once', async (t) => {
@@ -112,12 +112,12 @@ test('a write at consistency level STRICT never uses hinted handoff, and so stay
     await ask(leader);
     cut.heal();
   };
-  assert.equal(checkRegisterCalls(await play(script)).verdict, 'legal');
+  assert.equal(checkKeyCallsAreLinearizable(await play(script)).verdict, 'legal');
   const demandOf = Reflect.get(PartitionRoutingTable.prototype, 'demandOf');
   t.mock.method(PartitionRoutingTable.prototype, 'demandOf', function (this: PartitionRoutingTable, partition: number) {
     return demandOf.call(this, partition, 'quorum');
   });
-  assert.equal(checkRegisterCalls(await play(script)).verdict, 'illegal');
+  assert.equal(checkKeyCallsAreLinearizable(await play(script)).verdict, 'illegal');
 });
 
 test('a value that was read as expired stays absent under a new leader whose clock is behind', async (t) => {
@@ -128,9 +128,9 @@ test('a value that was read as expired stays absent under a new leader whose clo
     assert.deepEqual((await ask(leader)).answer.values, []);
     cluster.sim(leader).crash('process');
   };
-  assert.equal(checkRegisterCalls(await play(script)).verdict, 'legal');
+  assert.equal(checkKeyCallsAreLinearizable(await play(script)).verdict, 'legal');
   t.mock.method(RunningCommand.prototype, 'foundExpired', () => {});
-  assert.equal(checkRegisterCalls(await play(script)).verdict, 'illegal');
+  assert.equal(checkKeyCallsAreLinearizable(await play(script)).verdict, 'illegal');
 });
 
 test('a node that shuts down after forwarding a write never tells the client that the write was rejected', async () => {
@@ -226,9 +226,9 @@ test('EXEC does nothing after another client has written a watched key', async (
     await ask(follower, { kind: 'compare-and-set', form: 'multi', value: 'mine' }, connection);
   };
   const calls = await play(script);
-  assert.deepEqual([calls[2]?.answer.code, checkRegisterCalls(calls).verdict], [EXEC_ABORTED, 'legal']);
+  assert.deepEqual([calls[2]?.answer.code, checkKeyCallsAreLinearizable(calls).verdict], [EXEC_ABORTED, 'legal']);
   t.mock.method(Transaction.prototype, 'watch', () => true);
-  assert.equal(checkRegisterCalls(await play(script)).verdict, 'illegal');
+  assert.equal(checkKeyCallsAreLinearizable(await play(script)).verdict, 'illegal');
 });
 
 test('the counter checker requires a pipelined read to see the increment that was sent before it', async () => {

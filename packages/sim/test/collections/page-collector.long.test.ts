@@ -1,10 +1,10 @@
 /** The collector on a ring's leaders, also through a failover. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runPageGarbageCollectionWorkload } from '../../src/workloads/page-collector.ts';
+import { runListPageGarbageCollectionWorkload } from '../../src/workloads/page-collector.ts';
 
 for (const seed of [1, 2]) {
   test(`deleted list elements stay deleted, and every replica reclaims their disk space, seed ${seed}`, async () => {
-    assert.deepEqual(await runPageGarbageCollectionWorkload(seed, []), []);
+    assert.deepEqual(await runListPageGarbageCollectionWorkload(seed, []), []);
   });
 }

@@ -1,7 +1,7 @@
 /** The autoscaler's view of an unsharded database, and its sharding of one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { databaseLayoutOf } from '@torc/cluster/topology/database-layout';
+import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
 import { ScalableRingAdapter } from '@torc/node/admin/scalable-ring-adapter';
@@ -24,6 +24,6 @@ test('a cross-slot RENAME stops the autoscaler from sharding a database until TO
 
   await runPipeline(world, a2, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);
   assert.equal(await world.settle(scaled.shard(UNSHARDED)), undefined);
-  assert.ok(await world.scheduler.runUntil(() => databaseLayoutOf(world.topology, UNSHARDED) === 'sharded', 30_000));
+  assert.ok(await world.scheduler.runUntil(() => shardingLayoutOf(world.topology, UNSHARDED) === 'sharded', 30_000));
   assert.deepEqual(await runPipeline(world, a2, UNSHARDED, 'GET k999', 'DBSIZE'), ['v', '1000']);
 });

@@ -1,7 +1,7 @@
 /** An automatic request to shard database 0 stops at a use that would fail, and an operator's request does not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { databaseLayoutOf } from '@torc/cluster/topology/database-layout';
+import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/topology/shard-on-growth';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
@@ -22,6 +22,6 @@ test('a past cross-slot RENAME blocks automatic sharding of database 0, but not 
   assert.match(status?.change?.obstacle ?? '', /has recorded uses that sharding may break/);
 
   await world.settle(databases.setLayout([0], 'sharded'));
-  assert.equal(databaseLayoutOf(world.topology, 0), 'sharded');
+  assert.equal(shardingLayoutOf(world.topology, 0), 'sharded');
   assert.deepEqual(await runPipeline(world, a2, 0, 'GET b'), ['1']);
 });

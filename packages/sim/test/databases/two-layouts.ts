@@ -1,7 +1,7 @@
 /** A simulated ring whose database 0 is sharded and whose database 1 is unsharded. */
 import assert from 'node:assert/strict';
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
-import { withDatabaseLayout } from '@torc/cluster/topology/database-layout';
+import { withShardingLayout } from '@torc/cluster/topology/database-layout';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ClusterWorld, buildInitialTopology } from '../../src/cluster/cluster-world.ts';
 import type { ReplyRecordingConnection } from '../../src/cluster/reply-recording-connection.ts';
@@ -25,7 +25,7 @@ export async function startRingWithBothLayouts(
     classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
     buckets: ['sharded', 'unsharded'].map((name, db) => ({ name, db, conflict: 'latest', placementClass: 'main' })),
   });
-  const topology = withDatabaseLayout(withUnshardedPlacementClass(sharded), [UNSHARDED], 'unsharded');
+  const topology = withShardingLayout(withUnshardedPlacementClass(sharded), [UNSHARDED], 'unsharded');
   const world = new ClusterWorld({
     random,
     probe,

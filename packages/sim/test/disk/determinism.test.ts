@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
-import { LOSS_MODES } from '../../src/disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../../src/disk/loss.ts';
 import { SimRandom } from '../../src/random.ts';
 import { filledBytes, makeDisk } from './fixtures.ts';
 
@@ -37,7 +37,7 @@ async function runWorkload(seed: number): Promise<number[]> {
     if (i % 20 === 0) await disk.clock.scheduler.runFor(1);
     traces.update(disk.trace().join());
   }
-  const restarts = LOSS_MODES.flatMap((mode) =>
+  const restarts = UNSYNCED_DATA_LOSS_MODES.flatMap((mode) =>
     [1, 2].map((label) => disk.restart(mode, { label: `${label}` }).digest()),
   );
   return [disk.operations, traces.digest().readUInt32LE(), disk.digest(), ...restarts];

@@ -9,7 +9,7 @@ import * as fc from 'fast-check';
 import type { DiskFile } from '@torc/base/ports/disk';
 import { SimulatedCrash } from '../../src/crash.ts';
 import type { SimDisk } from '../../src/disk/disk.ts';
-import { LOSS_MODES } from '../../src/disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../../src/disk/loss.ts';
 import { CRASH_TIMINGS_IN_OPERATION } from '../../src/disk/operations.ts';
 import { contents, makeDisk } from './fixtures.ts';
 import { DiskModel } from './model.ts';
@@ -102,7 +102,7 @@ test('synced data, file sizes and names survive every crash, and no unwritten da
         } catch (error: unknown) {
           if (!(error instanceof SimulatedCrash)) throw error;
         }
-        for (const mode of LOSS_MODES) {
+        for (const mode of UNSYNCED_DATA_LOSS_MODES) {
           const restarted = disk.restart(mode);
           for (const path of NAMES) {
             const [directory, base] = path.startsWith('d/') ? ['d', path.slice(2)] : ['', path];

@@ -1,14 +1,19 @@
 /** Tests that each mode of losing unsynced data occurs and behaves as documented. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { LOSS_MODES, type LossMode } from '../../src/disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES, type UnsyncedDataLossMode } from '../../src/disk/loss.ts';
 import type { SimDisk } from '../../src/disk/disk.ts';
 import { contents, durableFile, filledBytes, makeDisk, writeFully, distinctBytes } from './fixtures.ts';
 
 const SECTOR = 512;
 
 /** Restarts the disk from the same crash `times` times, and returns the result of `look` for each restart. */
-function outcomes<T>(disk: SimDisk, mode: LossMode, look: (restarted: SimDisk) => T, times: number = 200): T[] {
+function outcomes<T>(
+  disk: SimDisk,
+  mode: UnsyncedDataLossMode,
+  look: (restarted: SimDisk) => T,
+  times: number = 200,
+): T[] {
   return Array.from({ length: times }, (_, i) => look(disk.restart(mode, { label: String(i) })));
 }
 
@@ -189,7 +194,7 @@ function linked(): SimDisk {
 }
 
 test('a crash may lose an unsynced hard link, but never damages the linked file', () => {
-  for (const mode of LOSS_MODES) {
+  for (const mode of UNSYNCED_DATA_LOSS_MODES) {
     const seen = new Set<number>();
     for (const restarted of outcomes(linked(), mode, (each) => each, 60)) {
       assert.deepEqual(contents(restarted, 'a'), filledBytes(5000, 1), mode);
@@ -232,7 +237,7 @@ test('two hard links still refer to the same file after a crash', () => {
   const disk = overwritten();
   disk.link('a', 'b');
   disk.syncDirectory('');
-  for (const mode of LOSS_MODES) {
+  for (const mode of UNSYNCED_DATA_LOSS_MODES) {
     for (const restarted of outcomes(disk, mode, (each) => each, 20)) {
       assert.deepEqual(contents(restarted, 'a'), contents(restarted, 'b'), mode);
       writeFully(restarted.open('a'), filledBytes(10, 9), 0);
@@ -272,7 +277,7 @@ test('writing to a restarted disk does not change the crashed disk', () => {
   const disk = overwritten();
   disk.crash();
   const before = disk.digest();
-  for (const mode of LOSS_MODES) {
+  for (const mode of UNSYNCED_DATA_LOSS_MODES) {
     const restarted = disk.restart(mode);
     const file = restarted.open('a');
     writeFully(file, filledBytes(20 * SECTOR, 9), 0);

@@ -2,15 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
-  databasesClosedForLayoutChange,
+  databasesClosedForShardingChange,
   type ShardingLayout,
-  databaseLayoutOf,
+  shardingLayoutOf,
 } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { MembershipApi } from '@torc/node/admin/membership-api';
 import { decodeKeyRanges } from '@torc/node/replication/replica-store/change-list';
 import { readBucketFromKeyPrefix, collectionPageBucketOf } from '@torc/storage/key';
-import { STATE_MAY_HAVE_OLD_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
+import { STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
 import { createSmallRingFixture } from '../../src/workloads/small-ring.ts';
@@ -91,12 +91,12 @@ test("a follower's catch-up stops copying a database once unsharding has moved i
 test('unsharding waits, with the database unavailable, while a member is receiving a partition copy', async () => {
   const world = await newRing();
   let isCopying = true;
-  const get = (): boolean => isCopying && databaseLayoutOf(world.topology, DB) === 'unsharded';
+  const get = (): boolean => isCopying && shardingLayoutOf(world.topology, DB) === 'unsharded';
   Object.defineProperty((world.members[1] as SimMember).running.leaders, 'hasStagedCopy', { get });
   assert.match(await setLayout(world, 'unsharded'), /a2 is receiving a copy.*stay closed/);
   isCopying = false;
   await changeLayout(world, 'unsharded');
-  assert.equal(databasesClosedForLayoutChange(world.topology), undefined);
+  assert.equal(databasesClosedForShardingChange(world.topology), undefined);
 });
 
 /** Starts a member, cut off, on a disk that has keys from before the database was emptied and sharded again. */
@@ -124,19 +124,19 @@ test('a member on a disk image from before sharding drops its stale keys, even i
   outdated.running.leaders.store.drop = (): void => {};
   outdated.running.node.engine.setStatesLater = (): void => {};
   cut.heal();
-  while (databaseLayoutOf(outdated.running.ring.topology, DB) === 'unsharded') await world.pass(1);
+  while (shardingLayoutOf(outdated.running.ring.topology, DB) === 'unsharded') await world.pass(1);
   outdated.crash('process');
   await world.settle(outdated.start());
   await world.pass(15_000);
   assert.equal(totalKeyCount(world), 0);
-  assert.equal(outdated.running.node.engine.state(STATE_MAY_HAVE_OLD_LAYOUT_KEYS), 0);
+  assert.equal(outdated.running.node.engine.state(STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS), 0);
 });
 
 test('an MSET accepted by an isolated member on a pre-sharding disk image survives stale-key cleanup', async () => {
   const world = await newRing();
   const { outdated, cut } = await startOutdated(world);
   await world.pass(12_000);
-  assert.equal(databaseLayoutOf(outdated.running.ring.topology, DB), 'unsharded');
+  assert.equal(shardingLayoutOf(outdated.running.ring.topology, DB), 'unsharded');
   assert.equal(await ask(world, SET_ALL, outdated), 'OK');
   cut.heal();
   await world.pass(15_000);

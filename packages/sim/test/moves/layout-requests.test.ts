@@ -1,11 +1,11 @@
 /** Requests to change the layout of a database with data, and what its clients see meanwhile. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type ShardingLayout, databaseLayoutOf } from '@torc/cluster/topology/database-layout';
+import { type ShardingLayout, shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import {
-  pendingLayoutSwitchOf,
-  hasPlacementClassForLayoutChange,
-  layoutChangeRequestsOf,
+  pendingShardingLayoutSwitchOf,
+  hasShardingLayoutStagingClass,
+  shardingLayoutChangeRequestsOf,
 } from '@torc/cluster/topology/layout-changes';
 import { DatabaseApi } from '@torc/node/admin/database-api';
 import { requireDiskSpace } from '@torc/node/admin/layout-requests';
@@ -91,20 +91,20 @@ test('an unsharding whose initiator crashes stays pending, and completes when th
   await until(
     world,
     'another member pauses',
-    () => pendingLayoutSwitchOf(memberAt(world, 1).running.ring.topology) !== undefined,
+    () => pendingShardingLayoutSwitchOf(memberAt(world, 1).running.ring.topology) !== undefined,
     1,
   );
   memberAt(world, 0).crash('process');
   assert.deepEqual(await sendPipeline(world, memberAt(world, 1), 'INCR n'), ['1']);
   assert.match(await ask(world, (api) => api.list(), 1), /"layout":"unsharded",.*"obstacle":"a1 is unreachable/);
   await world.settle(memberAt(world, 0).start());
-  await until(world, 'the change ends', () => databaseLayoutOf(world.topology, 0) === 'unsharded');
+  await until(world, 'the change ends', () => shardingLayoutOf(world.topology, 0) === 'unsharded');
 });
 
 test('a cancelled unsharding moves the data back, and a sharding that has taken effect cannot be cancelled', async () => {
   const world = await filledRing(5);
   const isStaged = (): boolean =>
-    hasPlacementClassForLayoutChange(world.topology) &&
+    hasShardingLayoutStagingClass(world.topology) &&
     world.topology.buckets[0]?.placementClass.includes('staging') === true;
   await ask(world, (api) => api.changeLayout([0], 'unsharded', 0));
   await until(world, 'replicas are copied', () => isStaged() && totalKeyCount(world) > 3 * KEYS.length);
@@ -127,7 +127,7 @@ test('a cancelled unsharding moves the data back, and a sharding that has taken 
 test('unsharding is refused, leaving the topology unchanged, while a member runs release 0.2', async () => {
   const world = await filledRing(3, ['layout-changes']);
   assert.match(await ask(world, (api) => api.setLayout([0], 'unsharded')), /a2 runs a release .*upgrade every member/);
-  assert.deepEqual([world.topology.formatNumber, layoutChangeRequestsOf(world.topology)], [2, []]);
+  assert.deepEqual([world.topology.formatNumber, shardingLayoutChangeRequestsOf(world.topology)], [2, []]);
 });
 
 test('unsharding is refused if a member could not hold the whole database', () => {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import {
   runRestartOnOutdatedDiskScenario,
   runOnlineShardingWorkload,
-  SHARDING_FAULTS,
+  FAULT_KINDS_DURING_SHARDING,
 } from '../../src/workloads/online-sharding.ts';
 
 for (const members of [3, 5]) {
@@ -24,7 +24,7 @@ for (const members of [3, 5]) {
       seed: 1,
       members,
       changes: members === 3 ? 12 : 4,
-      faults: SHARDING_FAULTS,
+      faults: FAULT_KINDS_DURING_SHARDING,
     });
     assert.deepEqual(violations, []);
     assert.ok(attemptsGivenUp > 0);

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
-import { planRecovery } from '@torc/cluster/replication/recovery-plan';
+import { planPartitionRecovery } from '@torc/cluster/replication/recovery-plan';
 import { type TestCluster, valuesOf } from '../cluster/test-cluster.ts';
 import {
   assertStored,
@@ -27,7 +27,7 @@ async function recover(cluster: TestCluster): Promise<string | undefined> {
     cluster.world.members.every(({ member }) => member?.leaders.recovery.reports().length === 1),
   );
   assert.equal((await cluster.read('a1', 'key-0', 'strict')).outcome, 'rejected');
-  const plan = planRecovery(
+  const plan = planPartitionRecovery(
     cluster.world.members.flatMap(
       ({ id, member }) => member?.leaders.recovery.reports().map((one) => ({ ...one, id })) ?? [],
     ),

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EPOCHS_SKIPPED_ON_RECOVERY } from '@torc/cluster/agreement/proposer';
+import { EPOCHS_SKIPPED_AFTER_MAJORITY_LOSS } from '@torc/cluster/agreement/proposer';
 import { changeMember } from '@torc/cluster/topology/edits';
 import type { TestCluster } from '../cluster/test-cluster.ts';
 import { assertStored, assertAllKeysRead, isCaughtUp, replaceDisks, start, startRing } from './ring.ts';
@@ -94,7 +94,7 @@ test('a sole topology voter that lost its disk jumps to a much higher epoch, so 
   await replaceDisks(cluster, 'a1');
   await start(cluster, 'a2');
   await cluster.until(() => isCaughtUp(cluster));
-  assert.ok(cluster.node('a2').ring.epoch > epoch + EPOCHS_SKIPPED_ON_RECOVERY);
+  assert.ok(cluster.node('a2').ring.epoch > epoch + EPOCHS_SKIPPED_AFTER_MAJORITY_LOSS);
   assert.match(cluster.node('a2').ring.topology.history?.[0]?.text ?? '', /^most voters lost their disks; a1 rebuilds/);
   await assertAllKeysRead(cluster, 'a1', 'a');
 });
@@ -126,7 +126,7 @@ test('an operator can force a new set of topology voters only while a majority o
   assert.equal(await world.settle(changes.recover([1, 2, 3])), true);
   assert.match(lastChange(cluster, 'a6'), /^a6: an operator replaced lost voters; voters: a4, a5, a6/);
   await cluster.until(
-    () => cluster.node('a4').changes.isLeading && cluster.node('a4').ring.epoch > EPOCHS_SKIPPED_ON_RECOVERY,
+    () => cluster.node('a4').changes.isLeading && cluster.node('a4').ring.epoch > EPOCHS_SKIPPED_AFTER_MAJORITY_LOSS,
   );
   assert.equal(await reweigh(cluster, 'a4', 8), true);
   await start(cluster, 'a1', 'a2', 'a3');

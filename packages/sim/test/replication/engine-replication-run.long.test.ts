@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { runReplicationOnEngines } from '../../src/replication/engine-replication-run.ts';
+import { runReplicationOnStorageEngines } from '../../src/replication/engine-replication-run.ts';
 import { clusterShapeForSeed } from '../../src/replication/run-options.ts';
 
 const SEEDS = 5;
@@ -13,7 +13,7 @@ test('replication on real storage engines loses no acknowledged write in crashes
   const counts = new Map<string, number>();
   for (let seed = 1; seed <= SEEDS; seed += 1) {
     const hasShortBacklogs = seed > 2;
-    const { violations, counts: reached } = await runReplicationOnEngines({
+    const { violations, counts: reached } = await runReplicationOnStorageEngines({
       seed,
       ...clusterShapeForSeed(seed),
       hasShortBacklogs,
@@ -36,7 +36,7 @@ test('replication on real storage engines loses no acknowledged write in crashes
 test('upgrading data from a release without leaders loses no write that a majority had stored', async () => {
   let gathered = 0;
   for (let seed = 1; seed <= 2 * SEEDS; seed += 1) {
-    const { violations, counts } = await runReplicationOnEngines({
+    const { violations, counts } = await runReplicationOnStorageEngines({
       seed,
       ...clusterShapeForSeed(seed),
       isOld: true,

@@ -1,7 +1,7 @@
 /** Tests replicas that learn of a new placement at different times. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { byteRangeOfChanges } from '@torc/cluster/replication/changes';
+import { byteRangeOfRecordChanges } from '@torc/cluster/replication/changes';
 import type { ReplicaConfiguration } from '@torc/cluster/replication/replica';
 import { Transcript } from './transcript.ts';
 
@@ -19,7 +19,7 @@ test('a partition elects a new leader after its leader is removed, even if that 
   ring.pass(5);
   leader.leadership.place(0, placement(2, 1, 2), undefined, 155);
   for (let count = 0; count < 30; count += 1) {
-    leader.leadership.wrote(1, byteRangeOfChanges(leader.store.write(1, 'a', [String(count), leader.stamp()])));
+    leader.leadership.wrote(1, byteRangeOfRecordChanges(leader.store.write(1, 'a', [String(count), leader.stamp()])));
     ring.pass(10);
   }
   assert.ok(followers.some(({ leadership }) => leadership.canRun(0)));

@@ -1,7 +1,7 @@
 /** A leader that has lost its majority steps down, even if no client is waiting for a write. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { byteRangeOfChanges } from '@torc/cluster/replication/changes';
+import { byteRangeOfRecordChanges } from '@torc/cluster/replication/changes';
 import { Transcript } from './transcript.ts';
 
 test('a leader whose followers are dead steps down after a write, even if no client waits for that write', () => {
@@ -14,7 +14,7 @@ test('a leader whose followers are dead steps down after a write, even if no cli
   assert.equal(leader.leadership.takeAbandoned(), false);
   ring.kill(1);
   ring.kill(2);
-  leader.leadership.wrote(0, byteRangeOfChanges(leader.store.write(0, 'a', ['2', leader.stamp()])));
+  leader.leadership.wrote(0, byteRangeOfRecordChanges(leader.store.write(0, 'a', ['2', leader.stamp()])));
   ring.pass(2000);
   assert.equal(leader.leadership.canRun(0), false);
   assert.equal(leader.leadership.takeAbandoned(), true);
@@ -28,7 +28,7 @@ test('a write added to an unsent append message after a timer tick is not commit
   // A strict read starts a new append message, and a later write is added to the same message.
   leadership.whenRead(0, 0, 1, true, 150);
   leadership.tick(150);
-  const number = leadership.wrote(0, byteRangeOfChanges(store.write(0, 'a', ['1', leader.stamp()])));
+  const number = leadership.wrote(0, byteRangeOfRecordChanges(store.write(0, 'a', ['1', leader.stamp()])));
   leadership.flush(150);
   assert.ok(leadership.committed < number, 'no follower has the write');
 });
@@ -37,7 +37,7 @@ test('after a stall, a leader gives its followers the full timeout to acknowledg
   const ring = new Transcript();
   ring.pass(150);
   const { leadership, store } = ring.nodes[0] ?? assert.fail();
-  leadership.wrote(0, byteRangeOfChanges(store.write(0, 'a', ['1', 1000])));
+  leadership.wrote(0, byteRangeOfRecordChanges(store.write(0, 'a', ['1', 1000])));
   const tickFrom = (fromMs: number, untilMs: number): void => {
     for (let nowMs = fromMs; nowMs < untilMs; nowMs += 10) leadership.tick(nowMs);
   };
@@ -52,7 +52,7 @@ test('a follower that disconnects is no longer counted among the replicas that s
   ring.pass(150);
   const { leadership, store } = ring.nodes[0] ?? assert.fail();
   (ring.nodes[2] ?? assert.fail()).receive = (): void => {};
-  const number = leadership.wrote(0, byteRangeOfChanges(store.write(0, 'a', ['1', 1000])));
+  const number = leadership.wrote(0, byteRangeOfRecordChanges(store.write(0, 'a', ['1', 1000])));
   ring.pass(20);
   assert.deepEqual(leadership.replicasWith(0, number), [0, 1]);
   ring.kill(1);

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import process from 'node:process';
 import { test } from 'node:test';
 import { FRAME_HEADER_BYTES } from '@torc/storage/commit-log/frame';
-import { LOSS_MODES } from '../../src/disk/loss.ts';
+import { UNSYNCED_DATA_LOSS_MODES } from '../../src/disk/loss.ts';
 import { CRASH_TIMINGS_IN_OPERATION } from '../../src/disk/operations.ts';
 import { SimRandom } from '../../src/random.ts';
 import { enumerateCrashes } from '../../src/runs/crash-enumeration.ts';
@@ -79,7 +79,7 @@ test('a crash at any disk operation, in any loss mode, violates neither durabili
   }
   assert.deepEqual(violations, []);
   assert.ok(points >= MIN_POINTS, `${points} crash points`);
-  assert.equal(losses.size, LOSS_MODES.length + 1);
+  assert.equal(losses.size, UNSYNCED_DATA_LOSS_MODES.length + 1);
   for (const where of ['flush', 'compact', 'manifest', 'log', 'start']) assert.ok(struck.has(where), where);
 });
 

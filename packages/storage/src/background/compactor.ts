@@ -20,7 +20,7 @@ import type { TableMeta } from '../sstable/table-meta.ts';
 import { isRangeMarkedDamagedOrIgnored, unionWithRange, coversKeyInterval } from '../version/key-ranges.ts';
 import { tableNumbers } from '../sstable/names.ts';
 import type { LiveTable, SortedRun } from '../version/version.ts';
-import { compactionRate } from './job-rate-limits.ts';
+import { compactionRateLimit } from './job-rate-limits.ts';
 import { PendingFullCompaction, type FullCompactionOutcome } from './pending-full-compaction.ts';
 import { freeDiskBytes, minGarbageBytesToReclaim, CompactionSpaceBudget, targetTableBytes } from './space-budget.ts';
 import { tableSettingsOf, type BackgroundContext } from './background-context.ts';
@@ -304,7 +304,7 @@ export class Compactor {
   #setRate(share: number): void {
     const { control, options, versionSet } = this.#context;
     const need = { runs: versionSet.current.runs.length, isDiskFull: this.#isDiskFull, isAwaited: this.#waiting > 0 };
-    control.setRate('compaction', compactionRate(options.compactionBytesPerSecond, share, need));
+    control.setRate('compaction', compactionRateLimit(options.compactionBytesPerSecond, share, need));
   }
 
   #jobOf(plan: CompactionPlan, rule: TombstonePurgeRule, tableBytes: number): CompactJob {

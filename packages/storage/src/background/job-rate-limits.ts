@@ -34,7 +34,7 @@ export interface CompactionUrgency {
 }
 
 /** Returns the compaction rate limit in bytes per second, or 0 for no limit. */
-export function compactionRate(settingBytes: number, share: number, need: CompactionUrgency): number {
+export function compactionRateLimit(settingBytes: number, share: number, need: CompactionUrgency): number {
   if (need.runs >= BEHIND_RUNS || need.isDiskFull) return 0;
   const leastShare = need.isAwaited ? 1 : (need.runs - FEW_RUNS) / (BEHIND_RUNS - FEW_RUNS);
   return Math.ceil(settingBytes * Math.max(share, leastShare));

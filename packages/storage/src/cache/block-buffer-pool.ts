@@ -78,7 +78,7 @@ export class BlockBufferPool {
 
   /** Returns a buffer of `length` bytes with arbitrary contents. */
   take(length: number): Uint8Array {
-    const sizeBytes = bufferSizeFor(length);
+    const sizeBytes = bufferSizeForBlock(length);
     const spares = (this.#spare[sizeIndex(sizeBytes)] ??= []);
     for (;;) {
       if (spares.length === 0) this.#addSlab(spares, sizeBytes);
@@ -98,19 +98,19 @@ export class BlockBufferPool {
    * so, the block must not be cached.
    */
   isSlabReleased(block: Uint8Array): boolean {
-    return this.#slabs.of(block, bufferSizeFor(block.length)) === 'gone';
+    return this.#slabs.of(block, bufferSizeForBlock(block.length)) === 'gone';
   }
 
   /** Records the cache slot of a block, so that it can be evicted if its slab is released. */
   setSlot(block: Uint8Array, slot: number): void {
-    const sizeBytes = bufferSizeFor(block.length);
+    const sizeBytes = bufferSizeForBlock(block.length);
     const slab = this.#slabs.of(block, sizeBytes);
     if (typeof slab !== 'string') occupy(slab, block, sizeBytes, slot);
   }
 
   /** Returns an evicted block's buffer to the pool. It must have come from `take`. */
   retire(block: Uint8Array): void {
-    const sizeBytes = bufferSizeFor(block.length);
+    const sizeBytes = bufferSizeForBlock(block.length);
     const slab = this.#slabs.of(block, sizeBytes);
     if (slab === 'gone') return;
     if (slab !== 'own') {
@@ -135,7 +135,7 @@ export class BlockBufferPool {
     this.#evictedBytes = 0;
     for (const block of this.#waiting) {
       if (this.#poison) block.fill(POISON);
-      (this.#spare[sizeIndex(bufferSizeFor(block.length))] ??= []).push(block);
+      (this.#spare[sizeIndex(bufferSizeForBlock(block.length))] ??= []).push(block);
     }
     this.#spareCount += this.#waiting.length;
     this.#waiting.length = 0;
@@ -167,7 +167,7 @@ export class BlockBufferPool {
    * larger shared allocation), the whole slab is released and the cached blocks in it are evicted.
    */
   #release(block: Uint8Array): void {
-    const sizeBytes = bufferSizeFor(block.length);
+    const sizeBytes = bufferSizeForBlock(block.length);
     const slab = this.#slabs.of(block, sizeBytes);
     if (slab === 'gone') return;
     this.#bytes -= slab === 'own' ? sizeBytes : slab.idle * sizeBytes;
@@ -188,7 +188,7 @@ export class BlockBufferPool {
 }
 
 /** Returns the buffer size for a block of `length` bytes. */
-export function bufferSizeFor(length: number): number {
+export function bufferSizeForBlock(length: number): number {
   if (length <= SMALLEST_BYTES) return SMALLEST_BYTES;
   assert(length <= LARGEST_BYTES, 'a cached block must not exceed 1 GiB');
   const step = 1 << (31 - Math.clz32(length - 1) - STEPS_BITS);

@@ -15,7 +15,7 @@
  * would stall the event loop for 10 to 40 ms, and the next garbage collection would stall it for as long again.
  */
 import { copyBytes } from '@torc/base/bytes';
-import { BlockBufferPool, bufferSizeFor } from './block-buffer-pool.ts';
+import { BlockBufferPool, bufferSizeForBlock } from './block-buffer-pool.ts';
 import { BlockCacheSlots } from './block-cache-slots.ts';
 import { ShardedHashIndex } from './sharded-hash-index.ts';
 import { SegmentedLru } from './segmented-lru.ts';
@@ -277,5 +277,5 @@ export function blockHash(tableNumber: number, offset: number): number {
 }
 
 function chargeFor(length: number): number {
-  return bufferSizeFor(length) + BLOCK_OVERHEAD_BYTES;
+  return bufferSizeForBlock(length) + BLOCK_OVERHEAD_BYTES;
 }

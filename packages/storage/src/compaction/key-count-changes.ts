@@ -12,7 +12,7 @@ import type { LiveKeyCounts } from '../live-key-counts.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import { isKeyInRanges, findTableForKey, type SortedRun } from '../version/version.ts';
 import type { RecordCache } from '../cache/record-cache.ts';
-import type { KeyRemovalWriteBarrier } from './key-removal-write-barrier.ts';
+import type { WriteBarrierDuringKeyRemoval } from './write-barrier-during-key-removal.ts';
 import type { CompactionPlan } from './planner.ts';
 
 export interface KeyCountChangeDeps {
@@ -21,7 +21,7 @@ export interface KeyCountChangeDeps {
   readonly blocks: BlockStore;
   readonly counts: LiveKeyCounts;
   readonly records: RecordCache;
-  readonly dropping: KeyRemovalWriteBarrier;
+  readonly dropping: WriteBarrierDuringKeyRemoval;
   readonly manifest: Manifest;
 }
 
@@ -48,7 +48,7 @@ export interface PendingKeyCountChange {
  * Subtracts the expired values that a compaction dropped from the per-database key counts. The commit log must have no
  * uncommitted batch of writes at the time of the call, because such a batch could still be rolled back.
  */
-export function subtractDroppedKeys(
+export function subtractExpiredKeysFromCounts(
   keys: readonly Uint8Array[],
   plan: CompactionPlan,
   deps: KeyCountChangeDeps,

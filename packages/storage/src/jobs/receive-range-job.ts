@@ -6,7 +6,7 @@
  * The merge and its open table stay in the worker between slices. If the worker has lost them, the job fails.
  */
 import { readU32, writeU32 } from '@torc/base/bytes';
-import { COLLECTION_RECORD_VERSION } from '@torc/base/record/codec';
+import { COLLECTION_RECORD_FORMAT_VERSION } from '@torc/base/record/codec';
 import { DamageError, DiskError, ExecutorError } from '@torc/base/errors';
 import { TableMerge } from '../compaction/merge-tables.ts';
 import type { KeyRange } from '../key.ts';
@@ -150,7 +150,7 @@ class IncomingTransfer {
     recordEnd: number,
   ): void {
     this.#table ??= this.#beginTable();
-    if (recordBytes[recordStart] === COLLECTION_RECORD_VERSION) this.#hasTypes = true;
+    if (recordBytes[recordStart] === COLLECTION_RECORD_FORMAT_VERSION) this.#hasTypes = true;
     this.#table.skipsCodec = this.#skipsCodec;
     this.#table.add(keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);
   }

@@ -71,7 +71,7 @@ export function writeTransferSliceHeader(writer: ByteWriter, sources: number): v
 }
 
 /** Writes the extent's header, reserves space for its blocks, and returns the offset of that space. */
-export function writeExtent(writer: ByteWriter, source: number, extent: BlockExtent): number {
+export function writeBlockExtentHeader(writer: ByteWriter, source: number, extent: BlockExtent): number {
   const { offset, range, seed, sizes } = extent;
   for (const number of [source, seed, offset]) writer.varint(number);
   for (const key of [range.from, range.to ?? NO_KEY]) {

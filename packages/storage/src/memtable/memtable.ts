@@ -50,15 +50,15 @@ const PAGE_CAPACITY_BYTES = 1088;
 const HEAD_SPARE_BYTES = 512;
 
 /** Maximum number of keys per call to `prefetchEntries`. */
-export const MAX_PREFETCH_KEYS = 64;
+export const MAX_KEYS_PER_PREFETCH = 64;
 
 /**
  * Scratch arrays for `prefetchEntries`. They are module constants so that V8 embeds their addresses in the compiled
  * code, which shortens the loops in `prefetchEntries`.
  */
-const HASHES = new Int32Array(MAX_PREFETCH_KEYS);
-const TABLES = new Uint8Array(MAX_PREFETCH_KEYS);
-const REFS = new Int32Array(MAX_PREFETCH_KEYS);
+const HASHES = new Int32Array(MAX_KEYS_PER_PREFETCH);
+const TABLES = new Uint8Array(MAX_KEYS_PER_PREFETCH);
+const REFS = new Int32Array(MAX_KEYS_PER_PREFETCH);
 
 /** The fields of a lookup result (`RecordView`) that are set when the key is found in a memtable. */
 type EntryView = { bytes: Uint8Array; start: number; end: number; ref: number; pendingBatch: number };

@@ -16,7 +16,7 @@ import type { Compressor } from '@torc/base/ports/compressor';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { BlockCache } from '../cache/block-cache.ts';
 import {
-  BlockBuffers,
+  BlockReadBuffers,
   readBlockInto,
   readBlockAsync,
   readBlockSync,
@@ -72,7 +72,7 @@ export class BlockStore implements BlockSource {
   };
   readonly #ports: BlockStorePorts;
   readonly #cache: BlockCache;
-  readonly #buffers = new BlockBuffers();
+  readonly #buffers = new BlockReadBuffers();
   #pinned = new Map<string, { readonly block: Uint8Array; holders: number }>();
   /** Blocks to unpin at the end of the event-loop turn. */
   readonly #toUnpin: BlockRequest[] = [];

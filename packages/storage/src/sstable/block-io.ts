@@ -35,14 +35,14 @@ export function readBlockSync(
  * Reusable buffers for a block's stored bytes and its decompressed bytes. A block read into them is valid until the
  * next read.
  */
-export class BlockBuffers {
+export class BlockReadBuffers {
   readonly stored: Uint8Array = new Uint8Array(ROOM_BYTES);
   readonly raw: Uint8Array = new Uint8Array(ROOM_BYTES);
 }
 
 /** Like `readBlockSync`, but uses `room` if the block fits. Copy any data that must outlive the next read. */
 export function readBlockInto(
-  room: BlockBuffers,
+  room: BlockReadBuffers,
   file: DiskFile,
   owner: TableIdentity,
   handle: TypedBlockHandle,

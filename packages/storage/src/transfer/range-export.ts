@@ -18,7 +18,7 @@ import {
   writeTransferSliceHeader,
   END_OF_TRANSFER_SOURCE_MARKER,
   blockExtentBytes,
-  writeExtent,
+  writeBlockExtentHeader,
 } from '../jobs/transfer-slice.ts';
 
 const EXTENTS_PER_SLICE = 4;
@@ -99,13 +99,13 @@ export class RangeExport {
       const extent = source.next;
       if (bytes > 0 && bytes + blockExtentBytes(extent) > this.#sliceBytes) break;
       bytes += blockExtentBytes(extent);
-      const at = writeExtent(writer, source.number, extent);
+      const at = writeBlockExtentHeader(writer, source.number, extent);
       if (extent.from instanceof Uint8Array) writer.bytes.set(extent.from, at);
       else reads.push({ table: extent.from, extent, at });
       source.next = nextOf(source.extents);
     }
     for (const { number, next } of this.#sources)
-      if (next === undefined) writeExtent(writer, number, END_OF_TRANSFER_SOURCE_MARKER);
+      if (next === undefined) writeBlockExtentHeader(writer, number, END_OF_TRANSFER_SOURCE_MARKER);
     this.#sources = this.#sources.filter(({ next }) => next !== undefined);
     return reads;
   }

@@ -8,7 +8,7 @@
  * 2. The new tables need no further compaction. They shadow no existing entries, so they can join a sorted run of any
  *    age. They join the oldest sorted run in which no table overlaps the range, which is usually the bottom one.
  * 3. The caller must not write to the range during the manifest edit, because the edit counts every imported value as a
- *    new key. The engine marks the range as blocked for that time (`KeyRemovalWriteBarrier`).
+ *    new key. The engine marks the range as blocked for that time (`WriteBarrierDuringKeyRemoval`).
  */
 import { assert } from '@torc/base/assert';
 import { tableSettingsOf } from '../background/background-context.ts';

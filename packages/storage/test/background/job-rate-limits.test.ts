@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
-import { compactionRate, JobRateLimits } from '../../src/background/job-rate-limits.ts';
+import { compactionRateLimit, JobRateLimits } from '../../src/background/job-rate-limits.ts';
 import { writePressureOf } from '../../src/background/pressure.ts';
 import {
   JOB_CONTROL_BUFFER_BYTES,
@@ -18,13 +18,13 @@ import { JobThrottle } from '../../src/jobs/job-throttle.ts';
 const AT_EASE = { runs: 4, isDiskFull: false, isAwaited: false };
 
 test('compaction ignores its rate limit at 10 sorted runs or on a full disk, and speeds up if a caller waits', () => {
-  assert.equal(compactionRate(1000, 0.25, AT_EASE), 250);
-  assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, runs: 8 }), 600);
-  assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, runs: 10 }), 0);
+  assert.equal(compactionRateLimit(1000, 0.25, AT_EASE), 250);
+  assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, runs: 8 }), 600);
+  assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, runs: 10 }), 0);
   assert.equal(writePressureOf({ runs: 10, unflushedBytes: 0, memtableBytes: 1, flushBytesPerSecond: 1 }), 0);
-  assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, isDiskFull: true }), 0);
-  assert.equal(compactionRate(1000, 0.25, { ...AT_EASE, isAwaited: true }), 1000);
-  assert.equal(compactionRate(0, 0.25, AT_EASE), 0);
+  assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, isDiskFull: true }), 0);
+  assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, isAwaited: true }), 1000);
+  assert.equal(compactionRateLimit(0, 0.25, AT_EASE), 0);
 });
 
 for (const [job, word, ownRate] of [

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BLOCK_OVERHEAD_BYTES, BlockCache, MAX_BLOCKS_FREED_PER_LOOP_TURN } from '../../src/cache/block-cache.ts';
-import { BlockBufferPool, bufferSizeFor } from '../../src/cache/block-buffer-pool.ts';
+import { BlockBufferPool, bufferSizeForBlock } from '../../src/cache/block-buffer-pool.ts';
 
 const BLOCK = new Uint8Array(1024);
 const CHARGE = 1024 + BLOCK_OVERHEAD_BYTES;
@@ -170,8 +170,8 @@ test('after a burst of evictions the buffer pool grows, so that repeated bursts 
 
 test('a cache buffer is at most 1/16 larger than its block, with a minimum of 256 bytes', () => {
   for (let length = 0; length < 70_000; length += 1) {
-    const size = bufferSizeFor(length);
+    const size = bufferSizeForBlock(length);
     assert.ok(size >= length && (length < 256 ? size === 256 : size <= length * (1 + 1 / 16)), `${length}: ${size}`);
-    assert.equal(bufferSizeFor(size), size);
+    assert.equal(bufferSizeForBlock(size), size);
   }
 });

@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { END_OF_LOG_MARKER_BYTES } from '../../src/commit-log/frame.ts';
 import { LogReader, walkFrames } from '../../src/commit-log/log-reader.ts';
 import { logSegmentFileName, logSegmentNumbers } from '../../src/commit-log/names.ts';
@@ -63,7 +63,7 @@ test('after a crash, stale frames in a recycled file are neither replayed nor re
     const values = await write(world, engine, 0, count);
     engine.commitNow();
     assert.ok(writtenOver(world) > 0);
-    for (const mode of LOSS_MODES) {
+    for (const mode of UNSYNCED_DATA_LOSS_MODES) {
       const again = await World.from(world.disk.snapshot(mode)).open(OPTIONS);
       check(again, values, `after ${count} writes and a crash, ${mode}`);
       assert.equal(again.recovery.cutBytes, 0, mode);

@@ -4,12 +4,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimulatedCrash } from '@torc/sim/crash';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { append, appendEach, openLog } from '../support/log-fixture.ts';
 import { RecordingListener, World } from '../support/world.ts';
 
 test('an unsynced batch that is recovered after a process crash survives a later power failure', () => {
-  for (const mode of LOSS_MODES) {
+  for (const mode of UNSYNCED_DATA_LOSS_MODES) {
     const world = new World({ cruelty: 1 });
     const { log } = openLog(world);
     appendEach(log, ['a=1', 'b=2']);
@@ -45,7 +45,7 @@ test('repeated crashes neither lose nor duplicate log entries', () => {
 });
 
 test('a crash at any disk operation of log recovery loses no entry, whichever unsynced writes survive', () => {
-  for (const mode of LOSS_MODES) {
+  for (const mode of UNSYNCED_DATA_LOSS_MODES) {
     for (let operation = 1; ; operation += 1) {
       const world = new World({ seed: operation });
       appendEach(openLog(world).log, ['a=1', 'b=2']);

@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { decodeRecord } from '@torc/base/record/codec';
 import { SimCompressor } from '@torc/sim/compressor';
 import { SimulatedCrash } from '@torc/sim/crash';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { CRASH_TIMINGS_IN_OPERATION } from '@torc/sim/disk/operations';
 import { readFileHeader } from '../../src/commit-log/log-reader.ts';
 import { logSegmentFileName, logSegmentNumbers, manifestName, manifestNumbers } from '../../src/commit-log/names.ts';
@@ -112,7 +112,7 @@ test('after a crash during collection writes, batches are all-or-nothing and the
     } catch (error) {
       if (!(error instanceof SimulatedCrash)) throw error;
     }
-    world.restart(LOSS_MODES[operation % LOSS_MODES.length] ?? 'dropped');
+    world.restart(UNSYNCED_DATA_LOSS_MODES[operation % UNSYNCED_DATA_LOSS_MODES.length] ?? 'dropped');
     const versions = versionsOf(world);
     const stored = (await story.open()).stored();
     assert.ok(isDeepStrictEqual(stored, durable) || isDeepStrictEqual(stored, story.model), `operation ${operation}`);

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { isDeepStrictEqual } from 'node:util';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { SimulatedCrash } from '@torc/sim/crash';
-import { LOSS_MODES, type LossMode } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES, type UnsyncedDataLossMode } from '@torc/sim/disk/loss';
 import { CRASH_TIMINGS_IN_OPERATION, type CrashPoint } from '@torc/sim/disk/operations';
 import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { manifestNumbers } from '../../src/commit-log/names.ts';
@@ -17,8 +17,8 @@ import type { ManifestContents, VersionEdit } from '../../src/manifest/edit.ts';
 import { World } from '../support/world.ts';
 import { SAMPLE_EDITS, open, table } from './manifest-fixture.ts';
 
-type Loss = LossMode | 'process';
-const LOSSES: readonly Loss[] = [...LOSS_MODES, 'process'];
+type Loss = UnsyncedDataLossMode | 'process';
+const LOSSES: readonly Loss[] = [...UNSYNCED_DATA_LOSS_MODES, 'process'];
 
 /** Edits that each replace one table with another, so that the manifest file grows while its snapshot does not. */
 const CHURN: readonly VersionEdit[] = Array.from({ length: 20 }, (_, at) => ({

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { Refusal } from '@torc/base/errors';
 import { SimulatedCrash } from '@torc/sim/crash';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import type { BatchOutcomeListener } from '../../src/commit-log/commit-log.ts';
 import type { Engine } from '../../src/engine.ts';
 import { RecordingListener, keyOf, put, recordOf, readValue, World } from '../support/world.ts';
@@ -39,7 +39,7 @@ for (const cruelty of [0, 1]) {
     assert.ok(known.length > 4 && known.length < 40, `${known.length} known`);
     assert.throws(() => put(engine, keyOf('later'), recordOf(100, 'x')), isRefusal('stopped'));
     const { disk } = world;
-    for (const mode of LOSS_MODES) {
+    for (const mode of UNSYNCED_DATA_LOSS_MODES) {
       for (const label of ['a', 'b', 'c']) {
         const next = World.from(disk.snapshot(mode, label));
         const again = await next.open({ segmentBytes: 1000 });
@@ -106,7 +106,7 @@ test('a crash during salvage recovery loses no intact data, whichever unsynced w
       () => false,
       (error: unknown) => error instanceof SimulatedCrash,
     );
-    for (const mode of LOSS_MODES) {
+    for (const mode of UNSYNCED_DATA_LOSS_MODES) {
       const again = await World.from(trial.disk.snapshot(mode)).open({ salvage: true });
       const left = [1, 2, 3, 4, 5].filter((n) => readValue(again, `key ${n}`) === String(n));
       assert.deepEqual(left, [1, 2, 3, 4, 5], `operation ${operation}, ${mode}`);

@@ -5,7 +5,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import { recordAfterWrite, type SiblingWithoutDot } from '@torc/base/record/write';
-import { LOSS_MODES } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES } from '@torc/sim/disk/loss';
 import { SimRandom } from '@torc/sim/random';
 import type { Engine } from '../../src/engine.ts';
 import type { EngineOptions } from '../../src/options.ts';
@@ -269,7 +269,7 @@ export class EngineModelRun {
 
   async #stop(incarnation: number): Promise<void> {
     const { scheduler, disk } = this.world;
-    const how = this.#random.pick(['clean', 'process', ...LOSS_MODES] as const);
+    const how = this.#random.pick(['clean', 'process', ...UNSYNCED_DATA_LOSS_MODES] as const);
     disk.capacityBytes = Number.POSITIVE_INFINITY;
     if (how === 'clean') {
       for (const { snapshot } of this.#snapshots) snapshot.close();

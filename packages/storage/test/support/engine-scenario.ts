@@ -11,7 +11,7 @@ import assert from 'node:assert/strict';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { SimulatedCrash } from '@torc/sim/crash';
 import { SYNC_FAILURE_MODES } from '@torc/sim/disk/faults';
-import { LOSS_MODES, type LossMode } from '@torc/sim/disk/loss';
+import { UNSYNCED_DATA_LOSS_MODES, type UnsyncedDataLossMode } from '@torc/sim/disk/loss';
 import { SimRandom } from '@torc/sim/random';
 import type { BatchOutcomeListener } from '../../src/commit-log/commit-log.ts';
 import type { Engine } from '../../src/engine.ts';
@@ -20,7 +20,7 @@ import { RecordView } from '../../src/read/record-view.ts';
 import { keyOf, put, recordOf, TEST_ENGINE_OPTIONS, readValue, World } from './world.ts';
 
 type Values = ReadonlyMap<string, string | undefined>;
-type Stop = 'process' | LossMode;
+type Stop = 'process' | UnsyncedDataLossMode;
 
 /** The values of all keys after a batch has been applied. */
 interface State {
@@ -198,7 +198,9 @@ export class EngineScenario {
   }
 
   #anyStop(): Stop {
-    return this.#options.syncEveryMs > 0 ? 'process' : this.#random.pick<Stop>(['process', ...LOSS_MODES]);
+    return this.#options.syncEveryMs > 0
+      ? 'process'
+      : this.#random.pick<Stop>(['process', ...UNSYNCED_DATA_LOSS_MODES]);
   }
 
   #restart(how: Stop): void {
@@ -238,7 +240,7 @@ export class EngineScenario {
     await scheduler.settle(disk.alive(this.#world.opening(this.#options))).catch((error: unknown) => {
       if (!(error instanceof SimulatedCrash || isFull(error))) throw error;
     });
-    this.#restart(this.#options.syncEveryMs > 0 ? 'process' : this.#random.pick(LOSS_MODES));
+    this.#restart(this.#options.syncEveryMs > 0 ? 'process' : this.#random.pick(UNSYNCED_DATA_LOSS_MODES));
   }
 
   /** Starts the engine on a full disk, and stops it again. The start must succeed or fail with a disk-full error. */

@@ -11,7 +11,7 @@ import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { SimClock } from '@torc/sim/clock';
 import { SimCompressor } from '@torc/sim/compressor';
 import { type DiskImage, SimDisk, type SimDiskOptions } from '@torc/sim/disk/disk';
-import type { LossMode } from '@torc/sim/disk/loss';
+import type { UnsyncedDataLossMode } from '@torc/sim/disk/loss';
 import { SimExecutor } from '@torc/sim/executor';
 import { SimCoverageAndFaultProbe } from '@torc/sim/probe';
 import { SimRandom } from '@torc/sim/random';
@@ -110,7 +110,7 @@ export class World {
   }
 
   /** Simulates a power failure and a reboot. */
-  restart(mode: LossMode, label = ''): void {
+  restart(mode: UnsyncedDataLossMode, label = ''): void {
     this.clock.kill();
     this.clock = new SimClock(this.scheduler, { wallStartMs: 1_800_000_000_000 });
     this.disk = this.disk.restart(mode, { label, clock: this.clock });

@@ -3,7 +3,7 @@ import { DamageError, DiskError, type DiskErrorCode } from '@torc/base/errors';
 import type { Job } from '@torc/base/ports/executor';
 
 /** The facilities that the worker supplies to the test jobs, so that this package needs no timers of its own. */
-export interface ExecutorTestJobResources {
+export interface ExecutorTestJobTimers {
   /** Resolves in a later event-loop turn. */
   pause(): Promise<void>;
 }
@@ -13,7 +13,7 @@ export const DISK_ERROR_CODES: readonly DiskErrorCode[] = ['missing', 'exists', 
 /** A waiting job gives up after this many pauses, so that a blocking executor fails the case instead of hanging. */
 const MAX_PAUSES = 5000;
 
-export function createJobs(fixture: ExecutorTestJobResources): Readonly<Record<string, Job>> {
+export function createJobs(fixture: ExecutorTestJobTimers): Readonly<Record<string, Job>> {
   return { ...shortJobs(), ...failingJobs(), ...longJobs(fixture) };
 }
 
@@ -70,7 +70,7 @@ function failingJobs(): Readonly<Record<string, Job>> {
   };
 }
 
-function longJobs({ pause }: ExecutorTestJobResources): Readonly<Record<string, Job>> {
+function longJobs({ pause }: ExecutorTestJobTimers): Readonly<Record<string, Job>> {
   const until = async (condition: () => boolean): Promise<void> => {
     for (let pauses = 0; !condition(); pauses++) {
       if (pauses === MAX_PAUSES) throw new RangeError('nobody came');

@@ -4,7 +4,7 @@
 import { PLANTED_BUGS, type PlantedBug, type TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { type ConformanceCase, type Closable, expect, expectEqual, defineCase } from './suite.ts';
 
-export interface FaultProbeFixture extends Closable {
+export interface InstrumentationProbeFixture extends Closable {
   readonly probe: TestInstrumentationProbe;
   /** The deliberately planted bugs that this probe enables. There are none in production. */
   readonly planted: readonly PlantedBug[];
@@ -16,9 +16,9 @@ export interface FaultProbeFixture extends Closable {
   readonly production: boolean;
 }
 
-const probeCase = defineCase<FaultProbeFixture>;
+const probeCase = defineCase<InstrumentationProbeFixture>;
 
-export const FAULT_PROBE_CASES: readonly ConformanceCase<FaultProbeFixture>[] = [
+export const INSTRUMENTATION_PROBE_CASES: readonly ConformanceCase<InstrumentationProbeFixture>[] = [
   probeCase('`reached` accepts any branch name, any number of times', async ({ probe }) => {
     for (const branch of ['a', 'a', '', '__proto__', 'a branch with spaces']) probe.reached(branch);
   }),

@@ -21,7 +21,7 @@ export const LONG_REPLY_TIMEOUT_MS = 60_000;
 const REJECTED = /^(UNAVAILABLE|TIMEOUT|STOPPED|SIBLINGS|DISKFULL|EXECABORT|LOADING|OOM) /;
 const UNKNOWN = /^UNKNOWN /;
 
-export type CallResult =
+export type CommandCallOutcome =
   | { readonly kind: 'answered'; readonly reply: Reply }
   | { readonly kind: 'rejected' | 'unknown'; readonly code: string }
   /** The command was not sent. */
@@ -69,16 +69,16 @@ export class NemesisClient implements TransactionClient, Disposable {
   }
 
   /** `sending` is called immediately before the command is sent. */
-  ask(args: readonly string[], sending?: () => void): Promise<CallResult> {
+  ask(args: readonly string[], sending?: () => void): Promise<CommandCallOutcome> {
     return this.#send([args], sending);
   }
 
   /** Like `call`, but returns the reply as it is. */
-  askAll(commands: Transaction): Promise<CallResult> {
+  askAll(commands: Transaction): Promise<CommandCallOutcome> {
     return this.#send(commands.length > 1 ? [['MULTI'], ...commands, ['EXEC']] : commands);
   }
 
-  async #send(commands: Transaction, sending?: () => void): Promise<CallResult> {
+  async #send(commands: Transaction, sending?: () => void): Promise<CommandCallOutcome> {
     const connection = await this.#connected();
     if (connection === undefined) return { kind: 'unreachable' };
     sending?.();
@@ -111,7 +111,7 @@ export class NemesisClient implements TransactionClient, Disposable {
 }
 
 /** Classifies an error reply to `command`. */
-export function classifyErrorReply(command: string, message: string, mayBeBusy: boolean): CallResult {
+export function classifyErrorReply(command: string, message: string, mayBeBusy: boolean): CommandCallOutcome {
   const [code = ''] = message.split(' ');
   if (UNKNOWN.test(message)) return { kind: 'unknown', code };
   if (REJECTED.test(message) || (mayBeBusy && code === 'BUSY')) return { kind: 'rejected', code };

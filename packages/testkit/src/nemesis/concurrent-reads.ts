@@ -3,7 +3,7 @@
  * this process, which also runs the proxies between the nodes.
  */
 import { encodeCommandAsResp, RawRespClient } from '../clients/raw-client.ts';
-import { type CallResult, classifyErrorReply, LONG_REPLY_TIMEOUT_MS } from './client.ts';
+import { type CommandCallOutcome, classifyErrorReply, LONG_REPLY_TIMEOUT_MS } from './client.ts';
 
 const MINUS = 0x2d;
 const LINE_FEED = 0x0a;
@@ -17,13 +17,13 @@ export async function sendConcurrentReads(
   count: number,
   command: readonly string[],
   elements: readonly string[],
-): Promise<CallResult[]> {
+): Promise<CommandCallOutcome[]> {
   const clients = await Promise.all(
     Array.from({ length: count }, (_, n) => connect(ports[n % ports.length] as number)),
   );
   // RESP encodes a command as an array of bulk strings, so `encodeCommandAsResp` also produces the expected reply.
   const [request, expected] = [encodeCommandAsResp(command), encodeCommandAsResp(elements)];
-  const unreachable = Promise.resolve<CallResult>({ kind: 'unreachable' });
+  const unreachable = Promise.resolve<CommandCallOutcome>({ kind: 'unreachable' });
   return Promise.all(clients.map((client) => (client === undefined ? unreachable : read(client, request, expected))));
 }
 
@@ -39,11 +39,11 @@ async function connect(port: number): Promise<RawRespClient | undefined> {
 }
 
 /** Compares the reply with `expected` as it arrives, and closes the connection once the outcome is known. */
-function read({ closed, socket }: RawRespClient, request: Buffer, expected: Buffer): Promise<CallResult> {
-  let answer: CallResult = { kind: 'unknown', code: 'no answer' };
+function read({ closed, socket }: RawRespClient, request: Buffer, expected: Buffer): Promise<CommandCallOutcome> {
+  let answer: CommandCallOutcome = { kind: 'unknown', code: 'no answer' };
   let received = 0;
   let error = '';
-  const end = (last: CallResult): void => {
+  const end = (last: CommandCallOutcome): void => {
     answer = last;
     socket.destroy();
   };

@@ -13,14 +13,14 @@ export const FINAL_READ_CONNECTIONS = 32;
 const ATTEMPTS = 20;
 const SWEEP_TIMEOUT_MS = 60_000;
 
-export interface FinalKeyCheckCounts {
+export interface CheckedKeyAndVersionCounts {
   readonly keys: number;
   /** The total number of versions found in all keys with siblings. */
   readonly versions: number;
 }
 
 /** Reads every key at level `strict`, and its siblings at level `all`. Violations are added to `load.violations`. */
-export async function checkAllKeys(ports: readonly number[], load: NemesisLoad): Promise<FinalKeyCheckCounts> {
+export async function checkAllKeys(ports: readonly number[], load: NemesisLoad): Promise<CheckedKeyAndVersionCounts> {
   const left = [...load.keys, ...load.counters];
   const keys = left.length;
   let versions = 0;

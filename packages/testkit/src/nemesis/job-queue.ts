@@ -2,7 +2,7 @@
 import type { Random } from '@torc/base/ports/random';
 import { type OperationOutcome, JobQueueChecker } from '@torc/sim/checkers/job-queue';
 import { type Reply, replyToText } from '../clients/reply-reader.ts';
-import type { CallResult, NemesisClient } from './client.ts';
+import type { CommandCallOutcome, NemesisClient } from './client.ts';
 
 type Words = readonly string[];
 
@@ -70,7 +70,7 @@ export const JOB_QUEUE_COMMAND_SETS: readonly JobQueueCommandSet[] = [
 /** With this padding, a few dozen jobs need pages. */
 const PADDING = ` ${'.'.repeat(100)}`;
 
-export class CheckedJobQueue {
+export class DeliveryCheckedJobQueue {
   readonly style: JobQueueCommandSet;
   /** The number of calls of `push` and `take`. */
   calls = 0;
@@ -124,7 +124,7 @@ export class CheckedJobQueue {
     );
   }
 
-  #outcomeOf(answer: CallResult): OperationOutcome {
+  #outcomeOf(answer: CommandCallOutcome): OperationOutcome {
     if (answer.kind === 'answered') return 'applied';
     if (answer.kind === 'rejected' || answer.kind === 'unreachable') return 'rejected';
     if (answer.kind === 'wrong') this.#complaints.push(`wrong answer: ${answer.text}`);

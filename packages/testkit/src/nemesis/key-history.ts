@@ -64,7 +64,7 @@ type Outcome = 'pending' | 'acknowledged' | 'rejected' | 'unknown';
  * The values that a client had read when it obtained the causal context for a write. The write is allowed to replace
  * these values.
  */
-export interface ValuesReadBeforeWrite {
+export interface CausalContextValues {
   readonly values: readonly string[];
 }
 
@@ -78,7 +78,7 @@ export interface RecordedWrite {
   isThroughLeader: boolean;
   /** True for a delete for which the leader found no value, and therefore wrote nothing. */
   isVoid: boolean;
-  readonly basis: ValuesReadBeforeWrite | undefined;
+  readonly basis: CausalContextValues | undefined;
   readonly sent: number;
   outcome: Outcome;
   /** The time at which the write completed, or Infinity if it may still take effect. */
@@ -94,7 +94,7 @@ interface Floor {
   set: number;
 }
 
-export interface NewestWritesReadMustReflect {
+export interface ReadFreshnessLowerBound {
   readonly isStrict: boolean;
   readonly strict: Readonly<Floor>;
   readonly quorum: Readonly<Floor>;
@@ -126,7 +126,7 @@ export class KeyHistory {
     return this.#writes;
   }
 
-  sent(at: number, value: ValueOrNull, isStrict: boolean, basis?: ValuesReadBeforeWrite): RecordedWrite {
+  sent(at: number, value: ValueOrNull, isStrict: boolean, basis?: CausalContextValues): RecordedWrite {
     const write: RecordedWrite = {
       value,
       isThroughLeader: isStrict,
@@ -172,7 +172,7 @@ export class KeyHistory {
    * Call this before sending a read. It returns the send times of the newest writes that the read must observe. When
    * the reply arrives, pass that result to the method `checkRead`, which checks the value that was read.
    */
-  mark(isStrict: boolean): NewestWritesReadMustReflect {
+  mark(isStrict: boolean): ReadFreshnessLowerBound {
     return { isStrict, strict: { ...this.#strict }, quorum: { ...this.#quorum } };
   }
 
@@ -180,10 +180,7 @@ export class KeyHistory {
    * Checks the value that a read returned, and returns the anomaly if there is one. The second argument says how recent
    * the value must be. The caller obtains it from the method `mark` before sending the read.
    */
-  checkRead(
-    found: ValueOrNull,
-    { isStrict, strict, quorum }: NewestWritesReadMustReflect,
-  ): ConsistencyAnomaly | undefined {
+  checkRead(found: ValueOrNull, { isStrict, strict, quorum }: ReadFreshnessLowerBound): ConsistencyAnomaly | undefined {
     const write = found === null ? undefined : this.#byValue.get(found);
     if (found !== null && (write === undefined || write.outcome === 'rejected')) return this.#forged(found, 'a read');
     const isStale = isStrict && this.#isOutdated(write, strict);

@@ -8,7 +8,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { ErrorReply, type Reply, replyToText } from '../clients/reply-reader.ts';
 import { until } from '../until.ts';
-import type { CallResult, NemesisClient } from './client.ts';
+import type { CommandCallOutcome, NemesisClient } from './client.ts';
 import { sendConcurrentReads } from './concurrent-reads.ts';
 
 type Words = readonly string[];
@@ -41,7 +41,7 @@ export const LARGE_COLLECTION_OPERATIONS = [
 export type LargeCollectionOperation = (typeof LARGE_COLLECTION_OPERATIONS)[number];
 
 /** The numbers of counted runs that an outcome allows. */
-const ALLOWED_RUNS: Readonly<Record<CallResult['kind'], readonly number[]>> = {
+const ALLOWED_RUNS: Readonly<Record<CommandCallOutcome['kind'], readonly number[]>> = {
   answered: [1],
   rejected: [0],
   unreachable: [0],
@@ -53,9 +53,9 @@ export class LargeCollectionChecker {
   readonly violations: string[] = [];
   readonly #tag: string;
   readonly #size: number;
-  readonly #outcomes = new Map<string, CallResult['kind']>();
+  readonly #outcomes = new Map<string, CommandCallOutcome['kind']>();
   /** The keys of the SADD calls that have yet to be checked and deleted. */
-  readonly #addedSets = new Map<string, CallResult['kind']>();
+  readonly #addedSets = new Map<string, CommandCallOutcome['kind']>();
   #lastId = 0;
 
   /** `size` is that of each sorted set, and a multiple of 400. The other sizes follow from it. */
@@ -93,7 +93,11 @@ export class LargeCollectionChecker {
   }
 
   /** Makes one call and checks its reply. Returns its outcome, or one for each client of a burst. */
-  async call(name: LargeCollectionOperation, client: Client, ports: readonly number[]): Promise<CallResult['kind'][]> {
+  async call(
+    name: LargeCollectionOperation,
+    client: Client,
+    ports: readonly number[],
+  ): Promise<CommandCallOutcome['kind'][]> {
     const size = this.#size;
     const id = String((this.#lastId += 1));
     const script = (source: string, key: string): Words[] => [['EVAL', source, '2', key, this.#key('runs'), id]];
@@ -162,14 +166,14 @@ export class LargeCollectionChecker {
     id: string,
     commands: Words[],
     right: Plain,
-  ): Promise<CallResult['kind']> {
+  ): Promise<CommandCallOutcome['kind']> {
     const outcome = this.#check(`call ${id} (${name})`, await client.askAll(commands), right);
     this.#outcomes.set(id, outcome);
     return outcome;
   }
 
   /** The key is new, so a second run would reply 0. */
-  async #addSet(client: Client, id: string): Promise<CallResult['kind']> {
+  async #addSet(client: Client, id: string): Promise<CommandCallOutcome['kind']> {
     const [key, count] = [this.#key(`added${id}`), 1.25 * this.#size];
     const outcome = this.#check(`call ${id} (SADD)`, await client.ask(['SADD', key, ...names(0, count)]), count);
     this.#addedSets.set(key, outcome);
@@ -193,14 +197,14 @@ export class LargeCollectionChecker {
     }
   }
 
-  async #readBurst(ports: readonly number[]): Promise<CallResult['kind'][]> {
+  async #readBurst(ports: readonly number[]): Promise<CommandCallOutcome['kind'][]> {
     const count = 0.4 * this.#size;
     const command = ['LRANGE', this.#key('list'), '1', String(count)];
     const answers = await sendConcurrentReads(ports, this.#size / 400, command, names(0, count));
     return answers.map((answer) => this.#check('LRANGE', answer, null));
   }
 
-  #check(what: string, answer: CallResult, right: Plain): CallResult['kind'] {
+  #check(what: string, answer: CommandCallOutcome, right: Plain): CommandCallOutcome['kind'] {
     if (answer.kind === 'wrong') this.#report(`${what}: ${answer.text}`);
     if (answer.kind === 'answered' && !isDeepStrictEqual(plain(answer.reply), right)) {
       this.#report(`${what} got ${JSON.stringify(plain(answer.reply))} instead of ${JSON.stringify(right)}`);

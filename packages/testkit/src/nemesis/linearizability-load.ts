@@ -2,7 +2,11 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
 import { until } from '../until.ts';
-import { SameSlotKeysCallHistory, type TransactionClient, type LinearizabilityViolation } from './slot-history.ts';
+import {
+  KeyPairLinearizabilityHistory,
+  type TransactionClient,
+  type LinearizabilityViolation,
+} from './slot-history.ts';
 import { isReadOnly, type Transaction } from './string-model.ts';
 
 const LIVE_SLOTS = 9;
@@ -26,11 +30,11 @@ const HEAL_MS = 60_000;
 export type CommandMix = (keys: readonly [string, string], value: string, lane: number) => readonly Transaction[];
 
 export class LinearizabilityLoad {
-  readonly histories: SameSlotKeysCallHistory[] = [];
+  readonly histories: KeyPairLinearizabilityHistory[] = [];
   /** Maps each command to the number of its calls that got a reply. */
   readonly answered = new Map<string, number>();
   unknown = 0;
-  readonly #live: SameSlotKeysCallHistory[] = Array.from({ length: LIVE_SLOTS }, () => this.#newSlot());
+  readonly #live: KeyPairLinearizabilityHistory[] = Array.from({ length: LIVE_SLOTS }, () => this.#newSlot());
   readonly #loops: Promise<void>[] = [];
   #values = 0;
   #writes = 0;
@@ -57,7 +61,7 @@ export class LinearizabilityLoad {
   async #loop(caller: TransactionClient, mix: CommandMix, random: Random, thinkMs: number): Promise<void> {
     while (this.#isRunning) {
       const lane = random.below(LIVE_SLOTS);
-      let history = this.#live[lane] as SameSlotKeysCallHistory;
+      let history = this.#live[lane] as KeyPairLinearizabilityHistory;
       if (history.length >= MAX_CALLS || history.open >= MAX_OPEN) history = this.#live[lane] = this.#newSlot();
       const choices = mix(history.keys, `v${++this.#values}`, lane);
       const commands = choices[random.below(choices.length)] as Transaction;
@@ -70,8 +74,8 @@ export class LinearizabilityLoad {
     }
   }
 
-  #newSlot(): SameSlotKeysCallHistory {
-    const history = new SameSlotKeysCallHistory(`slot${this.histories.length}`);
+  #newSlot(): KeyPairLinearizabilityHistory {
+    const history = new KeyPairLinearizabilityHistory(`slot${this.histories.length}`);
     this.histories.push(history);
     return history;
   }
@@ -83,7 +87,7 @@ export class LinearizabilityLoad {
  * detected too.
  */
 export async function checkLinearizability(
-  histories: readonly SameSlotKeysCallHistory[],
+  histories: readonly KeyPairLinearizabilityHistory[],
   ...readers: readonly TransactionClient[]
 ): Promise<LinearizabilityViolation[]> {
   const unread = histories.values();
@@ -95,7 +99,7 @@ export async function checkLinearizability(
   return histories.flatMap((history) => history.judge() ?? []);
 }
 
-async function readKeys(history: SameSlotKeysCallHistory, reader: TransactionClient): Promise<void> {
+async function readKeys(history: KeyPairLinearizabilityHistory, reader: TransactionClient): Promise<void> {
   for (const key of history.keys) {
     await until(`the healed ring answers GET ${key}`, HEAL_MS, async () => {
       const { kind } = await history.call(reader, [['GET', key]]);

@@ -16,9 +16,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Random } from '@torc/base/ports/random';
 import { replyToText, type Reply } from '../clients/reply-reader.ts';
-import { NemesisClient, type CallResult } from './client.ts';
+import { NemesisClient, type CommandCallOutcome } from './client.ts';
 import { CounterHistory } from './counter-history.ts';
-import { KeyHistory, type ValuesReadBeforeWrite, type ConsistencyAnomaly, type RecordedWrite } from './key-history.ts';
+import { KeyHistory, type CausalContextValues, type ConsistencyAnomaly, type RecordedWrite } from './key-history.ts';
 
 const LIVE_KEYS = 48;
 const MAX_OPERATIONS = 400;
@@ -177,7 +177,7 @@ export class NemesisLoad {
    * Sets a key to a value that expires within seconds. The expiry is an absolute time from the test's own clock. A
    * relative expiry would depend on the node's clock, which a fault may have set an hour ahead.
    */
-  async #setBriefly(client: NemesisClient, key: string, draw: Random): Promise<CallResult> {
+  async #setBriefly(client: NemesisClient, key: string, draw: Random): Promise<CommandCallOutcome> {
     const expiresAtMs = Date.now() + 100 + draw.below(MAX_KEY_TTL_MS - 100);
     const answer = await client.ask(['SET', key, this.#value(draw), 'PXAT', String(expiresAtMs)]);
     if (this.#take('write', client, answer) !== undefined) this.expiring += 1;
@@ -241,7 +241,7 @@ export class NemesisLoad {
     history: KeyHistory,
     args: readonly string[],
     value: string | null,
-    basis?: ValuesReadBeforeWrite,
+    basis?: CausalContextValues,
   ): Promise<boolean> {
     let write: RecordedWrite | undefined;
     const answer = await client.ask(args, () => {
@@ -262,7 +262,7 @@ export class NemesisLoad {
    * Records an operation's outcome in `counts`. Returns the server's reply, or `undefined` if the operation did not
    * succeed.
    */
-  #take(what: 'read' | 'write', client: NemesisClient, answer: CallResult): Reply | undefined {
+  #take(what: 'read' | 'write', client: NemesisClient, answer: CommandCallOutcome): Reply | undefined {
     const level = client.isStrict ? 'strict' : 'quorum';
     if (answer.kind === 'wrong') this.complaints.push(answer.text);
     const detail = 'code' in answer ? ` ${answer.code}` : '';

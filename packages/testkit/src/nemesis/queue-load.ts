@@ -4,7 +4,7 @@ import type { Random } from '@torc/base/ports/random';
 import type { Reply } from '../clients/reply-reader.ts';
 import { until } from '../until.ts';
 import type { NemesisClient } from './client.ts';
-import { CheckedJobQueue, JOB_QUEUE_COMMAND_SETS, type JobQueueCommandSet } from './job-queue.ts';
+import { DeliveryCheckedJobQueue, JOB_QUEUE_COMMAND_SETS, type JobQueueCommandSet } from './job-queue.ts';
 
 /**
  * Clients move on to a new queue after this many calls. A pop of unknown outcome then excuses a loss only among a few
@@ -15,8 +15,8 @@ const REST_MS = 100;
 const HEAL_MS = 60_000;
 
 export class JobQueueLoad {
-  readonly #queues: CheckedJobQueue[] = [];
-  readonly #live: CheckedJobQueue[] = JOB_QUEUE_COMMAND_SETS.map((style) => this.#newQueue(style));
+  readonly #queues: DeliveryCheckedJobQueue[] = [];
+  readonly #live: DeliveryCheckedJobQueue[] = JOB_QUEUE_COMMAND_SETS.map((style) => this.#newQueue(style));
   readonly #loops: Promise<void>[] = [];
   #isRunning = true;
 
@@ -53,7 +53,7 @@ export class JobQueueLoad {
   async #loop(client: NemesisClient, random: Random, thinkMs: number): Promise<void> {
     while (this.#isRunning) {
       const lane = random.below(this.#live.length);
-      let queue = this.#live[lane] as CheckedJobQueue;
+      let queue = this.#live[lane] as DeliveryCheckedJobQueue;
       if (queue.calls >= MAX_CALLS) queue = this.#live[lane] = this.#newQueue(queue.style);
       // A backlog grows at first. Later it drains, so that clients block.
       const pushes = random.fraction() < (queue.calls < MAX_CALLS / 3 ? 0.8 : 0.35);
@@ -65,8 +65,8 @@ export class JobQueueLoad {
     client.close();
   }
 
-  #newQueue(style: JobQueueCommandSet): CheckedJobQueue {
-    const queue = new CheckedJobQueue(style, `queue${this.#queues.length}`);
+  #newQueue(style: JobQueueCommandSet): DeliveryCheckedJobQueue {
+    const queue = new DeliveryCheckedJobQueue(style, `queue${this.#queues.length}`);
     this.#queues.push(queue);
     return queue;
   }

@@ -3,7 +3,7 @@ import { formatRecordedWrites } from './write-log.ts';
 import { formatEventLoopPause } from './faults/election-monitor.ts';
 import type { TorcCliCommandResult, NemesisRing } from './faults/ring.ts';
 import type { FaultInjectionCounts, FaultScheduler } from './faults/fault-scheduler.ts';
-import type { FinalKeyCheckCounts } from './final-check.ts';
+import type { CheckedKeyAndVersionCounts } from './final-check.ts';
 import { type AnomalyKind, isForbiddenAnomaly, type ConsistencyAnomaly } from './key-history.ts';
 import type { LargeCollectionCallStats, LargeCollectionLoad } from './large-load.ts';
 import type { NemesisLoad } from './load.ts';
@@ -91,7 +91,7 @@ export interface FinalCheckResults {
   converge?: TorcCliCommandResult;
   verify?: TorcCliCommandResult;
   unswept?: number;
-  verdict?: FinalKeyCheckCounts;
+  verdict?: CheckedKeyAndVersionCounts;
   disorders: readonly LinearizabilityViolation[];
   queueViolations: readonly string[];
 }

@@ -33,7 +33,7 @@ export interface LinearizabilityViolation {
   readonly evidence: readonly string[];
 }
 
-export class SameSlotKeysCallHistory {
+export class KeyPairLinearizabilityHistory {
   readonly keys: readonly [string, string];
   /** The number of calls in flight, plus writes whose outcome is unknown. */
   open = 0;

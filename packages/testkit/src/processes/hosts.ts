@@ -29,7 +29,7 @@ process.on('exit', () => {
 });
 
 /** A process on a host. */
-export class ProcessOnHost {
+export class NetNamespaceProcess {
   output = '';
   readonly child: ChildProcess;
   /** Resolves to the exit code. */
@@ -59,15 +59,15 @@ export class ProcessOnHost {
   }
 }
 
-export class Host {
+export class NetNamespaceHost {
   readonly name: string;
   readonly folder: string;
   /** The N in the host's addresses, 192.0.2.N and 2001:db8::N. */
   number: number;
   readonly pid: number;
-  readonly #network: Network;
+  readonly #network: NetNamespaceNetwork;
 
-  constructor(network: Network, name: string, number: number, pid: number) {
+  constructor(network: NetNamespaceNetwork, name: string, number: number, pid: number) {
     this.#network = network;
     this.name = name;
     this.folder = join(network.folder, name);
@@ -80,10 +80,10 @@ export class Host {
    * Starts a bash script in the host's folder, with `torc` on the PATH. If the script is a single command, bash
    * replaces itself with that command, so signals reach the command directly.
    */
-  begin(lines: string): ProcessOnHost {
+  begin(lines: string): NetNamespaceProcess {
     const env = { ...process.env, HOME: this.folder, PATH: `${this.#network.bin}:${process.env['PATH'] ?? ''}` };
     const enter = ['--target', `${this.pid}`, '--net', '--mount', '--uts', 'env', `--chdir=${this.folder}`];
-    return this.#network.adopt(new ProcessOnHost('nsenter', [...enter, 'bash', '--norc', '-ec', lines], env));
+    return this.#network.adopt(new NetNamespaceProcess('nsenter', [...enter, 'bash', '--norc', '-ec', lines], env));
   }
 
   /** Runs a script, asserts that it succeeds, and returns its output. */
@@ -116,7 +116,7 @@ export class Host {
   }
 
   /** Drops all packets from and to these hosts until `heal` is called. */
-  async cutFrom(others: readonly Host[]): Promise<void> {
+  async cutFrom(others: readonly NetNamespaceHost[]): Promise<void> {
     const addresses = `{ ${others.map(({ number }) => `192.0.2.${number}`).join(', ')} }`;
     await this.sh(`nft 'add table ip cut
       add chain ip cut in { type filter hook input priority 0; }; add rule ip cut in ip saddr ${addresses} drop
@@ -128,13 +128,13 @@ export class Host {
   }
 }
 
-export class Network implements AsyncDisposable {
+export class NetNamespaceNetwork implements AsyncDisposable {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-hosts-'));
   /** A directory at the front of each host's PATH. */
   readonly bin: string = join(this.folder, 'bin');
   readonly hostsFile: string = join(this.folder, 'hosts');
-  readonly #hosts: Host[] = [];
-  readonly #processes: ProcessOnHost[] = [];
+  readonly #hosts: NetNamespaceHost[] = [];
+  readonly #processes: NetNamespaceProcess[] = [];
   readonly #domain: string;
   #bridgePid = 0;
 
@@ -143,8 +143,8 @@ export class Network implements AsyncDisposable {
   }
 
   /** Creates the hosts. Each resolves both as `name` and as `name.domain`. */
-  static async of(names: readonly string[], domain: string = 'test'): Promise<Network> {
-    const network = new Network(domain);
+  static async of(names: readonly string[], domain: string = 'test'): Promise<NetNamespaceNetwork> {
+    const network = new NetNamespaceNetwork(domain);
     mkdirSync(network.bin);
     network.addCommand('torc', `exec '${process.execPath}' --conditions=torc-src '${MAIN}' "$@"`);
     network.publishNames();
@@ -153,7 +153,7 @@ export class Network implements AsyncDisposable {
     return network;
   }
 
-  host(name: string): Host {
+  host(name: string): NetNamespaceHost {
     return this.#hosts.find((host) => host.name === name) ?? assert.fail(`there is no host ${name}`);
   }
 
@@ -162,7 +162,7 @@ export class Network implements AsyncDisposable {
   }
 
   /** Limits the bandwidth to a host. `rate` uses `tc` syntax, such as `1mbit`. `undefined` removes the limit. */
-  throttle({ pid }: Host, rate: string | undefined): void {
+  throttle({ pid }: NetNamespaceHost, rate: string | undefined): void {
     const [verb, rule] = rate === undefined ? ['delete', ''] : ['add', `tbf rate ${rate} burst 16k latency 400ms`];
     this.#atBridge(`tc qdisc ${verb} dev v${pid} root ${rule}`);
   }
@@ -172,7 +172,7 @@ export class Network implements AsyncDisposable {
     writeFileSync(this.hostsFile, `127.0.0.1 localhost\n${lines.join('')}`);
   }
 
-  adopt(one: ProcessOnHost): ProcessOnHost {
+  adopt(one: NetNamespaceProcess): NetNamespaceProcess {
     this.#processes.push(one);
     return one;
   }
@@ -187,7 +187,7 @@ export class Network implements AsyncDisposable {
       `hostname ${name} && mount --bind '${this.hostsFile}' /etc/hosts && ip link set lo up`,
     );
     this.#atBridge(`ip link add name v${pid} up master bridge0 type veth peer name eth0 netns ${pid}`);
-    const host = new Host(this, name, this.#hosts.length + 1, pid);
+    const host = new NetNamespaceHost(this, name, this.#hosts.length + 1, pid);
     this.#hosts.push(host);
     await host.sh('ip link set eth0 up');
     await host.moveTo(host.number);
@@ -195,7 +195,7 @@ export class Network implements AsyncDisposable {
 
   async #hold(setUp: string): Promise<number> {
     const script = `${setUp} && echo held && exec cat`;
-    const holder = this.adopt(new ProcessOnHost('unshare', ['--net', '--mount', '--uts', 'sh', '-c', script]));
+    const holder = this.adopt(new NetNamespaceProcess('unshare', ['--net', '--mount', '--uts', 'sh', '-c', script]));
     await holder.waitForOutput(/^held$/m);
     return holder.child.pid as number;
   }

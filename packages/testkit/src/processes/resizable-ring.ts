@@ -5,7 +5,7 @@ import type { MembershipChangeStatus } from '@torc/server/status';
 import { freePortRange } from './free-ports.ts';
 import { RawRespClient } from '../clients/raw-client.ts';
 import { replyToText } from '../clients/reply-reader.ts';
-import { defaultShardingFlags } from './layout-flags.ts';
+import { shardAllDatabasesByDefaultFlags } from './layout-flags.ts';
 import { TorcProcess } from './torc-process.ts';
 import { waitUntilJoined, fetchTorcProcessStatus } from './torc-ring.ts';
 import { until } from '../until.ts';
@@ -47,7 +47,7 @@ export class ResizableRing implements AsyncDisposable {
     const first = await freePortRange(count);
     const names = Array.from({ length: count }, (_, at) => `n${at + 1}`);
     const list = names.map((name, at) => `${name}=127.0.0.1:${first + at + 10_000}`).join();
-    const all = [...defaultShardingFlags([...this.#flags, ...flags]), ...flags];
+    const all = [...shardAllDatabasesByDefaultFlags([...this.#flags, ...flags]), ...flags];
     for (const [at, name] of names.entries()) {
       await this.#begin(name, first + at, '--bootstrap', '--node', name, '--peers', list, ...all);
     }

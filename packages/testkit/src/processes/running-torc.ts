@@ -10,7 +10,7 @@ import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { awaitOutput } from './await-output.ts';
 import { freePortRange } from './free-ports.ts';
-import { defaultShardingFlags } from './layout-flags.ts';
+import { shardAllDatabasesByDefaultFlags } from './layout-flags.ts';
 
 const main = fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url));
 const LIMIT_MS = 120_000;
@@ -84,7 +84,7 @@ export class TorcShellSandbox {
   async ring(...args: readonly string[]): Promise<number> {
     const port = await freePortRange(3);
     const data = join(this.folder, 'ring');
-    const flags = ['--port', String(port), '--data', data, ...defaultShardingFlags(args), ...args];
+    const flags = ['--port', String(port), '--data', data, ...shardAllDatabasesByDefaultFlags(args), ...args];
     await this.start(/^torc cluster ready/m, 'dev', ...flags);
     return port;
   }

@@ -4,7 +4,7 @@ import { freePorts } from './free-ports.ts';
 import { RawRespClient } from '../clients/raw-client.ts';
 import { replyToText } from '../clients/reply-reader.ts';
 import { REPOSITORY_ROOT } from './launch.ts';
-import { defaultShardingFlags } from './layout-flags.ts';
+import { shardAllDatabasesByDefaultFlags } from './layout-flags.ts';
 import { TorcProcess } from './torc-process.ts';
 import { until } from '../until.ts';
 
@@ -31,7 +31,7 @@ export class TorcRing implements AsyncDisposable {
     attributes: (number: number) => string = () => '',
     ...more: readonly string[]
   ): Promise<TorcRing> {
-    return TorcRing.#bootstrap(REPOSITORY_ROOT, count, attributes, [...defaultShardingFlags(more), ...more]);
+    return TorcRing.#bootstrap(REPOSITORY_ROOT, count, attributes, [...shardAllDatabasesByDefaultFlags(more), ...more]);
   }
 
   /** Like `start`, but runs the release in another checkout. */
@@ -109,7 +109,7 @@ export async function waitUntilJoined(node: TorcProcess): Promise<void> {
 }
 
 /** Waits until every partition has a leader, and every replica is complete and caught up. */
-export async function waitUntilCaughtUp(nodes: readonly TorcProcess[]): Promise<void> {
+export async function waitUntilReplicasCaughtUp(nodes: readonly TorcProcess[]): Promise<void> {
   await untilAll('all replicas are caught up', nodes, isCaughtUp);
 }
 

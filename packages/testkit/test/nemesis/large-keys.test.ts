@@ -2,17 +2,17 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Reply } from '../../src/clients/reply-reader.ts';
-import type { CallResult, NemesisClient } from '../../src/nemesis/client.ts';
+import type { CommandCallOutcome, NemesisClient } from '../../src/nemesis/client.ts';
 import { LargeCollectionChecker } from '../../src/nemesis/large-keys.ts';
 
 const SIZE = 400;
 const LIST = [3202, 'marker', 'marker'];
 const UNION = ['7', 600, ['7', '14', '7'], 0];
 
-const answered = (reply: Reply): CallResult => ({ kind: 'answered', reply });
+const answered = (reply: Reply): CommandCallOutcome => ({ kind: 'answered', reply });
 
-function clientWith(...answers: CallResult[]): Pick<NemesisClient, 'ask' | 'askAll'> {
-  const next = async (): Promise<CallResult> => answers.shift() ?? assert.fail('no answer is left');
+function clientWith(...answers: CommandCallOutcome[]): Pick<NemesisClient, 'ask' | 'askAll'> {
+  const next = async (): Promise<CommandCallOutcome> => answers.shift() ?? assert.fail('no answer is left');
   return { ask: next, askAll: next };
 }
 
@@ -38,7 +38,7 @@ for (const [answer, allowed] of [
   [answered([800, 1]), [1]],
   [{ kind: 'rejected', code: 'UNAVAILABLE' }, [0]],
   [{ kind: 'unknown', code: 'UNKNOWN' }, [0, 1]],
-] satisfies [CallResult, number[]][]) {
+] satisfies [CommandCallOutcome, number[]][]) {
   test(`the checker accepts that a script ran ${allowed.join(' or ')} times if its outcome is ${answer.kind}`, async () => {
     const accepted: number[] = [];
     for (const runs of [0, 1, 2]) {

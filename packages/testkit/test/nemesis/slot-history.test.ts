@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { findLinearizableOrder, type RecordedCall } from '@torc/sim/checkers/find-order';
 import { strictConsistencyCommandMix, parseTransaction } from '../../src/nemesis/command-mixes.ts';
-import { SameSlotKeysCallHistory, type TransactionOutcome } from '../../src/nemesis/slot-history.ts';
+import { KeyPairLinearizabilityHistory, type TransactionOutcome } from '../../src/nemesis/slot-history.ts';
 import { STRING_MODEL, type ModelReplyValue, type Transaction } from '../../src/nemesis/string-model.ts';
 
 type History = readonly RecordedCall<Transaction>[];
@@ -64,7 +64,7 @@ test('a linearizability search that reaches its state limit returns `undecided`'
 
 test('a later read may see a write whose outcome was unknown, but never a rejected one', async () => {
   for (const kind of ['unknown', 'rejected'] as const) {
-    const history = new SameSlotKeysCallHistory('s');
+    const history = new KeyPairLinearizabilityHistory('s');
     const play = (text: string, outcome: TransactionOutcome): Promise<TransactionOutcome> =>
       history.call({ via: 'n1', call: () => Promise.resolve(outcome) }, parseTransaction(text));
     await play('SET a x', { kind, code: '' });

@@ -14,7 +14,7 @@ import { isInSyncWithMembers } from '@torc/node/admin/readiness';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
-import { bucketNamed } from '../embedded/buckets.ts';
+import { requireBucketByName } from '../embedded/buckets.ts';
 import { createEmbeddedCommandChannel, EmbeddedNode } from '../embedded/embedded-node.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from '../embedded/listening.ts';
 
@@ -66,7 +66,10 @@ export class ClusterNode {
   /** Returns the store for the named bucket on this node. */
   bucket(name: string): Store {
     const { buckets, clock, storeOptions } = this.#parts;
-    const channel = createEmbeddedCommandChannel(bucketNamed(buckets, name).db, () => this.#requireRunning().embedded);
+    const channel = createEmbeddedCommandChannel(
+      requireBucketByName(buckets, name).db,
+      () => this.#requireRunning().embedded,
+    );
     return new Store(new RedisCommandStoreDriver(channel, { freshId: () => randomBytes(8) }), clock, storeOptions);
   }
 

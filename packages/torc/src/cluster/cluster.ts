@@ -10,7 +10,7 @@ import { TorcError } from '@torc/client/api/errors';
 import type { Store } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import type { EnrolOptions } from '@torc/node/membership/enrol';
-import { initialDatabaseLayouts, pinnedDatabaseLayoutConflict } from '@torc/node/membership/initial-database-layouts';
+import { initialShardingLayouts, pinnedShardingLayoutConflict } from '@torc/node/membership/initial-sharding-layouts';
 import { firstTopology } from '@torc/node/membership/first-topology';
 import { readTopology } from '@torc/node/membership/topology-file';
 import { sleep } from '@torc/node/time/sleep';
@@ -216,7 +216,7 @@ function expectedOf(
     if (options[option]?.some((db) => !buckets.some((bucket) => bucket.db === db)) === true)
       throw new TorcError('invalid', `the option ${option} must list database numbers from 0 to 15`);
   }
-  const conflict = pinnedDatabaseLayoutConflict(options);
+  const conflict = pinnedShardingLayoutConflict(options);
   if (conflict !== undefined) throw new TorcError('invalid', conflict);
   const members = names.map((id, at) => {
     const dc = dcs[at % dcs.length] as string;
@@ -224,7 +224,7 @@ function expectedOf(
   });
   // A cluster that stores its data on disk needs a fixed cluster id, so that the same directory can be reopened later.
   const clusterId = directory === undefined ? randomUUID() : 'embedded';
-  const layouts = initialDatabaseLayouts(options, names.length, buckets);
+  const layouts = initialShardingLayouts(options, names.length, buckets);
   const first =
     (directory === undefined ? undefined : storedTopologyIn(directory, names)) ??
     firstTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, ...layouts, isOneRelease: true });

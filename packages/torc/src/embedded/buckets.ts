@@ -22,7 +22,7 @@ export function resolveBucketOptions(given: readonly BucketOptions[]): readonly 
 }
 
 /** Returns the bucket (database) with this name. Throws a `TorcError` with the code `invalid` if there is none. */
-export function bucketNamed(buckets: readonly Bucket[], name: string): Bucket {
+export function requireBucketByName(buckets: readonly Bucket[], name: string): Bucket {
   const bucket = buckets.find((one) => one.name === name);
   if (bucket !== undefined) return bucket;
   throw new TorcError(

@@ -7,12 +7,12 @@ import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
 import { composeNode } from '@torc/node/compose';
 import type { Bucket } from '@torc/node/bucket';
 import { MembershipError } from '@torc/node/membership/enrol';
-import { requireStandalone } from '@torc/server/directory/directory-check';
+import { requireNonMemberDirectory } from '@torc/server/directory/directory-check';
 import { NodeRuntime } from '@torc/server/runtime';
 import { createEmbeddedCommandChannel, EmbeddedNode } from './embedded-node.ts';
 import { toTorcError } from './failures.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from './listening.ts';
-import { bucketNamed, resolveBucketOptions, type BucketOptions } from './buckets.ts';
+import { requireBucketByName, resolveBucketOptions, type BucketOptions } from './buckets.ts';
 
 export interface OpenOptions {
   /**
@@ -62,11 +62,11 @@ export class Torc extends Store {
   /** @internal */
   static async open(directory: string, options: OpenOptions): Promise<Torc> {
     const buckets = resolveBucketOptions(options.buckets ?? []);
-    const bucket = bucketNamed(buckets, options.bucket ?? 'default');
+    const bucket = requireBucketByName(buckets, options.bucket ?? 'default');
     try {
       const runtime = await NodeRuntime.acquireSilently({ dataDirectory: directory, ...settingOf(options) });
       try {
-        requireStandalone(runtime.ports.disk);
+        requireNonMemberDirectory(runtime.ports.disk);
         const node = await composeNode(runtime.ports, runtime.listener, { ...runtime.options, buckets });
         const embedded = new EmbeddedNode(node, runtime.ports);
         runtime.server = embedded;
@@ -96,7 +96,7 @@ export class Torc extends Store {
   bucket(name: string): Store {
     const { runtime, options, buckets } = this.#opened;
     const driver = new RedisCommandStoreDriver(
-      createEmbeddedCommandChannel(bucketNamed(buckets, name).db, () => nodeOf(this.#opened)),
+      createEmbeddedCommandChannel(requireBucketByName(buckets, name).db, () => nodeOf(this.#opened)),
     );
     return new Store(driver, runtime.ports.clock, options);
   }

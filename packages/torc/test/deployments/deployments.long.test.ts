@@ -10,7 +10,7 @@ import { after, before, describe, test } from 'node:test';
 import { parse, parseAllDocuments } from 'yaml';
 import { root } from '../../../../tools/root.ts';
 import { findSystemNodeJs } from '../../../../tools/smoke/system-nodejs.ts';
-import { type Host, Network, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
+import { type NetNamespaceHost, NetNamespaceNetwork, netNamespacesUnavailable } from '@torc/testkit/processes/hosts';
 import { until } from '@torc/testkit/until';
 import { type Container, Image } from './image.ts';
 
@@ -59,7 +59,7 @@ interface Deployment {
    * Returns a node's container settings. `fileOf` resolves the name of `users.acl` or of a file created by `torc cert`.
    */
   containerOf(name: string, fileOf: (name: string) => string): Container;
-  probe?(host: Host, client: Host): Promise<unknown>;
+  probe?(host: NetNamespaceHost, client: NetNamespaceHost): Promise<unknown>;
 }
 
 function textOf(path: string): string {
@@ -82,7 +82,7 @@ describe('the container image', {
 
   async function run(deployment: Deployment): Promise<void> {
     const { names, domain } = deployment;
-    await using network = await Network.of([...names, 'client'], domain);
+    await using network = await NetNamespaceNetwork.of([...names, 'client'], domain);
     const client = network.host('client');
     await client.sh(`torc cert init --dir .
       for name in ${names.join(' ')}; do torc cert node $name --dir . --host $name.${domain}; done
@@ -101,7 +101,7 @@ describe('the container image', {
   }
 
   test('creates TLS certificates that OpenSSL verifies', async () => {
-    await using network = await Network.of(['client']);
+    await using network = await NetNamespaceNetwork.of(['client']);
     const line =
       'cd $(mktemp -d) && torc cert init && torc cert node n1 && openssl verify -x509_strict -CAfile certs/ca.crt certs/n1.crt';
     assert.equal(await image?.exec(network.host('client'), ['sh', '-c', line]), 0);

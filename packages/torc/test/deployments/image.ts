@@ -7,7 +7,7 @@ import { mkdirSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { pack } from '../../../../tools/pack/stage.ts';
 import { root } from '../../../../tools/root.ts';
-import { type Host, ProcessOnHost, type Network } from '@torc/testkit/processes/hosts';
+import { type NetNamespaceHost, NetNamespaceProcess, type NetNamespaceNetwork } from '@torc/testkit/processes/hosts';
 
 /** The user `node` of the base image. */
 const UID = 1000;
@@ -22,7 +22,7 @@ export interface Container {
 
 export class Image {
   readonly #folder: string;
-  readonly #holder: ProcessOnHost;
+  readonly #holder: NetNamespaceProcess;
   readonly #path: string;
   readonly #environment: Record<string, string> = {};
   readonly #command: string[] = [];
@@ -34,7 +34,7 @@ export class Image {
     const script = `cd ${quoted(folder)}; mount -t tmpfs layers layers; mkdir layers/upper layers/work
       mount -t overlay image -o lowerdir=/,upperdir=layers/upper,workdir=layers/work root
       mount --rbind /dev root/dev; mount -t proc proc root/proc; echo held; exec cat`;
-    this.#holder = new ProcessOnHost('unshare', ['--mount', 'sh', '-ec', script]);
+    this.#holder = new NetNamespaceProcess('unshare', ['--mount', 'sh', '-ec', script]);
   }
 
   /** Builds the image. `node` is the local Node.js installation, which replaces the one in the base image. */
@@ -53,7 +53,11 @@ export class Image {
   }
 
   /** Runs the image's command on a host, as the image's user and with a read-only root file system. */
-  start(network: Network, host: Host, { environment, secrets, volume }: Container): ProcessOnHost {
+  start(
+    network: NetNamespaceNetwork,
+    host: NetNamespaceHost,
+    { environment, secrets, volume }: Container,
+  ): NetNamespaceProcess {
     const data = join(host.folder, 'volume');
     const folders = new Set(Object.keys(secrets).map(dirname));
     const mounts = [
@@ -71,7 +75,7 @@ export class Image {
   }
 
   /** Runs a command in the image on a host, and returns its exit code. */
-  exec(host: Host, command: readonly string[]): Promise<number | null> {
+  exec(host: NetNamespaceHost, command: readonly string[]): Promise<number | null> {
     return this.#enter(host, [], {}, command).ended;
   }
 
@@ -104,7 +108,7 @@ export class Image {
       '-ec',
       `cd ${quoted(this.#folder)}; ${line}`,
     ];
-    const step = new ProcessOnHost('nsenter', args);
+    const step = new NetNamespaceProcess('nsenter', args);
     assert.equal(await step.ended, 0, `${line}\n${step.output}`);
   }
 
@@ -113,18 +117,18 @@ export class Image {
   }
 
   #enter(
-    host: Host,
+    host: NetNamespaceHost,
     mounts: readonly string[],
     environment: Container['environment'],
     command: readonly string[],
-  ): ProcessOnHost {
+  ): NetNamespaceProcess {
     const variables = Object.entries({ PATH: this.#path, ...this.#environment, ...environment }).map((one) =>
       one.join('='),
     );
     const run = `exec chroot --userspec=${this.#id('u')}:${this.#id('g')} root env -i ${[...variables, ...command].map(quoted).join(' ')}`;
     const script = [`cd ${quoted(this.#folder)}`, ...mounts, run].join('\n');
     const namespaces = [`--mount=/proc/${this.#holder.child.pid}/ns/mnt`, `--net=/proc/${host.pid}/ns/net`];
-    return new ProcessOnHost('nsenter', [...namespaces, 'unshare', '--mount', 'sh', '-ec', script]);
+    return new NetNamespaceProcess('nsenter', [...namespaces, 'unshare', '--mount', 'sh', '-ec', script]);
   }
 }
 

@@ -43,12 +43,12 @@ export interface MergeMultiSlotCommandUsageReply extends Reply {
   readonly document?: Uint8Array;
 }
 
-export const DATABASE_SHARD_LAYOUT_SWITCH_STEPS = ['check', 'drain', 'freeze', 'confirm'] as const;
+export const SHARDING_LAYOUT_SWITCH_STEPS = ['check', 'drain', 'freeze', 'confirm'] as const;
 
 /** Sent only to nodes that advertise the protocol feature `layout-changes`. */
-export interface DatabaseShardLayoutSwitchRequest extends Request {
+export interface ShardingLayoutSwitchRequest extends Request {
   readonly kind: 'prepare-switch';
-  readonly step: (typeof DATABASE_SHARD_LAYOUT_SWITCH_STEPS)[number];
+  readonly step: (typeof SHARDING_LAYOUT_SWITCH_STEPS)[number];
   /** The epoch of the topology that the receiver must use: u53. For `check`, a later one will do. */
   readonly epoch: number;
   readonly db: number;
@@ -56,7 +56,7 @@ export interface DatabaseShardLayoutSwitchRequest extends Request {
   readonly to: string;
 }
 
-export interface DatabaseShardLayoutSwitchReply extends Reply {
+export interface ShardingLayoutSwitchReply extends Reply {
   readonly kind: 'switch-prepared';
   /** The reason why the sender has not completed the step, or an empty text. */
   readonly obstacle: string;

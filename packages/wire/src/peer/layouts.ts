@@ -1,5 +1,5 @@
 /** The layout of each kind of message after the common header. See `docs/internals/protocols/peer-messages.md`. */
-import { type NodeDatabaseStats, DATABASE_SHARD_LAYOUT_SWITCH_STEPS } from './database-messages.ts';
+import { type NodeDatabaseStats, SHARDING_LAYOUT_SWITCH_STEPS } from './database-messages.ts';
 import {
   blob,
   validatedField,
@@ -202,7 +202,7 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
     76,
     struct({
       ...request,
-      step: oneOf(DATABASE_SHARD_LAYOUT_SWITCH_STEPS, 'step'),
+      step: oneOf(SHARDING_LAYOUT_SWITCH_STEPS, 'step'),
       epoch: u53,
       db: u16,
       to: asciiIdentifier,

@@ -13,8 +13,8 @@ import type {
   DatabaseStatsRequest,
   DatabaseStatsReply,
   MergeMultiSlotCommandUsageRequest,
-  DatabaseShardLayoutSwitchRequest,
-  DatabaseShardLayoutSwitchReply,
+  ShardingLayoutSwitchRequest,
+  ShardingLayoutSwitchReply,
   MergeMultiSlotCommandUsageReply,
 } from './database-messages.ts';
 import type { Reply, Request, MessageHeader } from './envelope.ts';
@@ -340,8 +340,8 @@ export type PeerMessage =
   | MergeMultiSlotCommandUsageReply
   | DatabaseStatsRequest
   | DatabaseStatsReply
-  | DatabaseShardLayoutSwitchRequest
-  | DatabaseShardLayoutSwitchReply
+  | ShardingLayoutSwitchRequest
+  | ShardingLayoutSwitchReply
   | DashboardReportRequest
   | DashboardReportReply
   | ReplicationEnvelope

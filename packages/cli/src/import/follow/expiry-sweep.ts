@@ -11,7 +11,10 @@ import { type ServerConnection, textOfReply } from '../source/server-connection.
 
 const PAGE_KEYS = '1000';
 
-export async function sweepExpired(connection: ServerConnection, isImported: (db: number) => boolean): Promise<void> {
+export async function sweepExpiredKeysOnSource(
+  connection: ServerConnection,
+  isImported: (db: number) => boolean,
+): Promise<void> {
   for (const { db, expiringCount } of databaseSizes(await connection.ask('INFO', 'keyspace'))) {
     if (expiringCount === 0 || !isImported(db)) continue;
     await connection.ask('SELECT', String(db));

@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { CodecError } from '@torc/base/errors';
 import { DEFAULT_REPLY_LIMITS, ReplyDecoder } from '@torc/wire/resp/reply-decoder';
-import { countText, sizeText } from '../../table.ts';
+import { countWithNounText, sizeText } from '../../table.ts';
 import { LiveStatusLine } from '../../work-progress.ts';
 import type { DatabaseMap } from '../database-map.ts';
 import { ImportError } from '../import-error.ts';
@@ -13,7 +13,7 @@ import { onInterrupt } from '../on-interrupt.ts';
 import type { ReplicationLink } from '../source/replication-link.ts';
 import { infoField, type SourceServer, SourceConnectionError } from '../source/server-connection.ts';
 import { SourceChangeApplier, type SourceChangeApplierDependencies } from './source-change-applier.ts';
-import { sweepExpired } from './expiry-sweep.ts';
+import { sweepExpiredKeysOnSource } from './expiry-sweep.ts';
 import { SourceControlConnection, retryUntilConnected } from './source-control-connection.ts';
 
 const POLL_MS = 200;
@@ -118,7 +118,9 @@ export class SourceFollower {
     if (this.#isOver) return;
     try {
       await this.#catchUp();
-      await this.#pollConnection.runOnce((connection) => sweepExpired(connection, (db) => this.#map.includes(db)));
+      await this.#pollConnection.runOnce((connection) =>
+        sweepExpiredKeysOnSource(connection, (db) => this.#map.includes(db)),
+      );
       await this.#catchUp();
     } catch (error) {
       if (!(error instanceof SourceConnectionError)) throw error;
@@ -159,7 +161,7 @@ export class SourceFollower {
   #statusText(): string {
     const lagBytes = this.#lagBytes();
     const lag = lagBytes === undefined ? 'the source cannot be reached' : `lag ${sizeText(lagBytes)}`;
-    return `following: ${lag}, ${countText(this.#applier.changeCount, 'change')}${this.#isSafe ? ', safe to switch' : ''}`;
+    return `following: ${lag}, ${countWithNounText(this.#applier.changeCount, 'change')}${this.#isSafe ? ', safe to switch' : ''}`;
   }
 }
 

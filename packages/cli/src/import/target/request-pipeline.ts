@@ -5,7 +5,7 @@
  * 1. The requests of a slot run in order: they share a connection, and routes change only while nothing is in flight.
  * 2. After a retryable failure, the request is sent again, followed by all later requests of its slot, even those that
  *    succeeded. Repeating any suffix of a slot's requests must therefore give the same result as sending them once.
- * 3. A retry waits until the failed attempt can no longer start (see `TargetBackoff`).
+ * 3. A retry waits until the failed attempt can no longer start (see `ImportTargetRetryBackoff`).
  */
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';

@@ -40,7 +40,7 @@ export function retryableFailureOf(errors: readonly ErrorReply[]): RetryableFail
 }
 
 /** The pauses between the attempts to get past one transient failure. */
-export class TargetBackoff {
+export class ImportTargetRetryBackoff {
   readonly #backoff = new Backoff(RETRY_POLICIES.importTarget);
   #note: ((line: string) => void) | undefined;
 

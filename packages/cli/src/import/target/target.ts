@@ -12,7 +12,12 @@ import type { NodeEndpoint } from '../../ask-node.ts';
 import { ImportError, stripControlCharacters } from '../import-error.ts';
 import { BatchConnection } from './batch-connection.ts';
 import type { CommandArgument } from './command-buffer.ts';
-import { errorRepliesIn, type RetryableFailure, retryableFailureOf, TargetBackoff } from './target-failures.ts';
+import {
+  errorRepliesIn,
+  type RetryableFailure,
+  retryableFailureOf,
+  ImportTargetRetryBackoff,
+} from './target-failures.ts';
 
 /** At a weaker level a write could become a hint, which may be delivered after a later write to its key. */
 const STRICT = encodeRespCommand(['TORC.LEVEL', 'READ', 'strict', 'WRITE', 'strict']);
@@ -51,8 +56,8 @@ export class ImportTarget {
     for (const db of this.#routes.keys()) await this.#route(db);
   }
 
-  newBackoff(): TargetBackoff {
-    return new TargetBackoff(this.#note);
+  newBackoff(): ImportTargetRetryBackoff {
+    return new ImportTargetRetryBackoff(this.#note);
   }
 
   /** Sends an idempotent command to any node, with retries. An error about the command itself is returned. */

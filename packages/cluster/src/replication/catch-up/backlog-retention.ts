@@ -15,7 +15,7 @@ import type { Backlog } from '../backlog.ts';
 import type { Leader } from '../leader/leader.ts';
 import { commitPositionOf } from '../persisted-state.ts';
 import { comparePositions, type LogPosition } from '../position.ts';
-import type { ProtocolContext } from '../protocol-context.ts';
+import type { ReplicationProtocolContext } from '../protocol-context.ts';
 import type { Replica } from '../replica.ts';
 import { compareTerms } from '../term.ts';
 import { type MissedKeysMemoryBudget, KeysMissedByFollower } from './missed-keys.ts';
@@ -27,7 +27,7 @@ interface Samples {
 }
 
 export class BacklogRetention {
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   readonly #leader: Leader;
   readonly #samples = new WeakMap<Backlog, Samples>();
   readonly #budget: MissedKeysMemoryBudget;
@@ -39,7 +39,7 @@ export class BacklogRetention {
   #tickMs: number;
   #dueReviews = 0;
 
-  constructor(context: ProtocolContext, leader: Leader) {
+  constructor(context: ReplicationProtocolContext, leader: Leader) {
     this.#context = context;
     this.#leader = leader;
     this.#budget = { freeBytes: context.options.missedKeysBytes };

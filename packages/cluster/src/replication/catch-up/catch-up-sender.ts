@@ -36,11 +36,11 @@ import {
   type EncodedRecordChanges,
   type RecordPageForKeyList,
   type EncodedKeys,
-  byteRangeOfChanges,
+  byteRangeOfRecordChanges,
 } from '../changes.ts';
 import { REPLICATION_LIMITS } from '../codec/limits.ts';
 import { isCommitted } from '../leader/commits.ts';
-import { ALL_RANGES_DIFFER, type ProtocolContext } from '../protocol-context.ts';
+import { COMPARISON_WITH_ALL_RANGES_DIFFERING, type ReplicationProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { CatchUpDriver, Leader } from '../leader/leader.ts';
 import type { ReplicaStateForNewLeader, FollowerRecordsToMerge } from '../messages.ts';
@@ -94,11 +94,11 @@ function hasMajority({ group, replica, serves }: LeaderState): boolean {
 
 export class CatchUpSender implements CatchUpDriver {
   readonly #unacknowledged = new WeakMap<OutgoingStream, { readonly number: number; readonly sizeBytes: number }[]>();
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   readonly #restoredReplicas: RestoredReplicaMerger;
   readonly #leader: Leader;
 
-  constructor(context: ProtocolContext, leader: Leader) {
+  constructor(context: ReplicationProtocolContext, leader: Leader) {
     this.#context = context;
     this.#leader = leader;
     this.#restoredReplicas = new RestoredReplicaMerger(context, leader);
@@ -256,7 +256,7 @@ export class CatchUpSender implements CatchUpDriver {
     if ((isEmpty || state === 'behind') && !stream.byRecords.delete(partition) && this.#context.tables.suit(stream.to))
       return stream.setProgress(partition, { phase: 'sending-tables', number, inPlace, tracker: undefined });
     const tail = this.#context.store.eachKey(replica.tail());
-    const comparison = isOld || isEmpty ? ALL_RANGES_DIFFER : undefined;
+    const comparison = isOld || isEmpty ? COMPARISON_WITH_ALL_RANGES_DIFFERING : undefined;
     stream.setProgress(partition, {
       phase: 'sending-pieces',
       tail,
@@ -323,7 +323,7 @@ export class CatchUpSender implements CatchUpDriver {
           break;
         tail.pop();
         if (changes.length === 0) continue;
-        stream.addEntry(partition, byteRangeOfChanges(changes));
+        stream.addEntry(partition, byteRangeOfRecordChanges(changes));
         stream.setProgress(partition, { ...progress, number: this.#leader.openAppend() });
       }
       return;

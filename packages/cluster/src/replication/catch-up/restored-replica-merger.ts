@@ -14,8 +14,8 @@
  * 5. An old replica that is half overwritten may have a collection's head without its pages. So if there are pages, it
  *    becomes `behind` first, and cannot be elected. The leader waits until the merged records are on its own disk.
  */
-import { type ReplicaToMergeIntoLeader, byteRangeOfChanges } from '../changes.ts';
-import type { ProtocolContext } from '../protocol-context.ts';
+import { type ReplicaToMergeIntoLeader, byteRangeOfRecordChanges } from '../changes.ts';
+import type { ReplicationProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { Leader } from '../leader/leader.ts';
 import type { ReplicaStateForNewLeader, FollowerRecordsToMerge } from '../messages.ts';
@@ -29,10 +29,10 @@ const MAX_PAGES = 8;
 const FROM_BEGINNING = new Uint8Array(0);
 
 export class RestoredReplicaMerger {
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   readonly #leader: Leader;
 
-  constructor(context: ProtocolContext, leader: Leader) {
+  constructor(context: ReplicationProtocolContext, leader: Leader) {
     this.#context = context;
     this.#leader = leader;
   }
@@ -89,7 +89,7 @@ export class RestoredReplicaMerger {
     if (progress?.phase !== 'gathering' || compareTerms(state.term, term) !== 0) return;
     const isAll = store.gather(progress.source, { changes, next }, (change) => {
       probe.reached('leader: an old copy had more');
-      return this.#leader.append(state, byteRangeOfChanges(change));
+      return this.#leader.append(state, byteRangeOfRecordChanges(change));
     });
     // Stop if the leader ran out of space before it had merged all the records in this page. The follower will be asked
     // for the same page again.

@@ -9,7 +9,7 @@
  * 3. If too many keys change, the leader finds them by comparing the two replicas instead.
  */
 import type { EncodedKeys, SstableTransfer } from '../changes.ts';
-import type { ProtocolContext } from '../protocol-context.ts';
+import type { ReplicationProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { RecordsToSendAfterSnapshot } from '../leader/outgoing-stream.ts';
 import { commitPositionOf } from '../persisted-state.ts';
@@ -22,7 +22,7 @@ import type { LogPosition } from '../position.ts';
 const MAX_KEYS_BYTES = 1024 * 1024;
 
 export class SnapshotTransferTracker {
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   readonly #state: LeaderState;
   readonly #transfer: SstableTransfer;
   /** The changed keys, or `undefined` if some of them could not be tracked. */
@@ -31,7 +31,7 @@ export class SnapshotTransferTracker {
   /** The log position up to which changed keys have been recorded. */
   #noted: LogPosition;
 
-  constructor(context: ProtocolContext, state: LeaderState, transfer: SstableTransfer) {
+  constructor(context: ReplicationProtocolContext, state: LeaderState, transfer: SstableTransfer) {
     this.#context = context;
     this.#state = state;
     this.#transfer = transfer;

@@ -5,10 +5,10 @@
 import { ByteWriter } from '@torc/base/byte-writer';
 import { readU32, writeU32 } from '@torc/base/bytes';
 import {
-  type ChangesByteRange,
+  type RecordChangesByteRange,
   type EncodedRecordChanges,
-  changesInByteRange,
-  byteRangeOfChanges,
+  recordChangesInByteRange,
+  byteRangeOfRecordChanges,
 } from '../changes.ts';
 
 export interface PackedLogEntries {
@@ -27,7 +27,7 @@ export interface Entry {
 export const PACKED_INDEX_BYTES_PER_ENTRY = 8;
 export const NO_LOG_ENTRIES: PackedLogEntries = { index: new Uint8Array(0), changes: new Uint8Array(0) };
 
-const NO_RANGE = byteRangeOfChanges(NO_LOG_ENTRIES.changes);
+const NO_RANGE = byteRangeOfRecordChanges(NO_LOG_ENTRIES.changes);
 
 /** A buffer that has grown beyond this size is not reused. */
 const KEEP_BYTES = 2 * 1024 * 1024;
@@ -53,10 +53,10 @@ export class EntriesWriter {
   }
 
   /** The caller must leave the bytes unchanged until the entries have been taken and sent. */
-  add(partition: number, { words, start, end }: ChangesByteRange): void {
+  add(partition: number, { words, start, end }: RecordChangesByteRange): void {
     const run = this.#run;
     if (words !== run.words || start !== run.end) {
-      if (run.end > run.start) this.#changes.raw(changesInByteRange(run));
+      if (run.end > run.start) this.#changes.raw(recordChangesInByteRange(run));
       run.words = words;
       run.start = start;
     }
@@ -70,7 +70,7 @@ export class EntriesWriter {
   take(): PackedLogEntries {
     if (this.isEmpty) return NO_LOG_ENTRIES;
     const index = this.#index.bytes.subarray(this.#indexAt, this.#index.end);
-    let changes = changesInByteRange(this.#run);
+    let changes = recordChangesInByteRange(this.#run);
     if (this.#changes.end > this.#changesAt) {
       this.#changes.raw(changes);
       changes = this.#changes.bytes.subarray(this.#changesAt, this.#changes.end);
@@ -89,7 +89,7 @@ export class EntriesWriter {
     this.#goBack(indexAt, changesAt);
     // Copy the remaining entries before adding them again, because `add` overwrites the buffer that they point into.
     const cloned = kept.map((entry) => ({ ...entry, changes: entry.changes.slice() }));
-    for (const entry of cloned) this.add(entry.partition, byteRangeOfChanges(entry.changes));
+    for (const entry of cloned) this.add(entry.partition, byteRangeOfRecordChanges(entry.changes));
   }
 
   /** Call when all entries have been sent. The next `add` overwrites them. */
@@ -126,6 +126,6 @@ export function partitionOfEntryAt({ index }: PackedLogEntries, offset: number):
 
 export function packEntries(entries: readonly Entry[]): PackedLogEntries {
   const writer = new EntriesWriter();
-  for (const { partition, changes } of entries) writer.add(partition, byteRangeOfChanges(changes));
+  for (const { partition, changes } of entries) writer.add(partition, byteRangeOfRecordChanges(changes));
   return writer.take();
 }

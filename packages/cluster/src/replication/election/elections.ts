@@ -16,7 +16,7 @@
  * leader, randomises them instead.
  */
 import { assert } from '@torc/base/assert';
-import type { ProtocolContext } from '../protocol-context.ts';
+import type { ReplicationProtocolContext } from '../protocol-context.ts';
 import type { Follower } from '../follower/follower.ts';
 import type { IncomingStream } from '../follower/incoming-stream.ts';
 import type { Leader } from '../leader/leader.ts';
@@ -35,7 +35,7 @@ import { compareTerms, type Term, termAfter } from '../term.ts';
 import type { ElectionCause } from './election-cause.ts';
 
 export class Elections {
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   readonly #leader: Leader;
   readonly #follower: Follower;
   /**
@@ -47,7 +47,7 @@ export class Elections {
   /** For each partition, the last vote request that refers to a replica set which this node has not received yet. */
   readonly #early = new Map<number, { readonly from: number; readonly startElection: VoteRequest }>();
 
-  constructor(context: ProtocolContext, leader: Leader, follower: Follower) {
+  constructor(context: ReplicationProtocolContext, leader: Leader, follower: Follower) {
     this.#context = context;
     this.#leader = leader;
     this.#follower = follower;

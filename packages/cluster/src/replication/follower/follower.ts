@@ -17,7 +17,7 @@ import { assert } from '@torc/base/assert';
 import { readU32, dataViewOf } from '@torc/base/bytes';
 import { Backlog } from '../backlog.ts';
 import type { EncodedRecordChanges } from '../changes.ts';
-import type { ProtocolContext } from '../protocol-context.ts';
+import type { ReplicationProtocolContext } from '../protocol-context.ts';
 import { type Entry, PACKED_INDEX_BYTES_PER_ENTRY, packEntries, unpackEntries } from '../codec/entries.ts';
 import { IncomingStream, NO_STORAGE_BATCH_NUMBER } from './incoming-stream.ts';
 import type { Leader } from '../leader/leader.ts';
@@ -36,7 +36,7 @@ import { compareTerms, NO_TERM, type Term } from '../term.ts';
 const NOTHING = new Uint8Array(0);
 
 export class Follower {
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   readonly #leader: Leader;
   /** Called when a leader hands over to this node. */
   readonly #startElection: (replica: Replica, released: Term) => void;
@@ -47,7 +47,11 @@ export class Follower {
   /** For each node, the most recent replication stream from it that has ended. */
   readonly #ended = new Map<number, ReplicationStreamId>();
 
-  constructor(context: ProtocolContext, leader: Leader, request: (replica: Replica, released: Term) => void) {
+  constructor(
+    context: ReplicationProtocolContext,
+    leader: Leader,
+    request: (replica: Replica, released: Term) => void,
+  ) {
     this.#context = context;
     this.#leader = leader;
     this.#startElection = request;

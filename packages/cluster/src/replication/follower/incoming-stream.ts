@@ -4,7 +4,7 @@
  */
 import { PartitionMap } from '../../ring/partition-map.ts';
 import type { Backlog } from '../backlog.ts';
-import type { PersistedStreamState, ReplicationStreamId } from '../persisted-state.ts';
+import type { PersistedReplicationStreamState, ReplicationStreamId } from '../persisted-state.ts';
 import type { Ack, Append, ReplicaStateForNewLeader, FollowerRecordsToMerge, PartitionTerm } from '../messages.ts';
 import { splitMessage } from '../codec/message-size.ts';
 import type { Term } from '../term.ts';
@@ -23,7 +23,7 @@ interface Due {
 
 export class IncomingStream {
   readonly from: number;
-  readonly mark: PersistedStreamState;
+  readonly mark: PersistedReplicationStreamState;
   /** End of the lease granted to the leader, by this node's clock. */
   leaseEndMs = 0;
   /**

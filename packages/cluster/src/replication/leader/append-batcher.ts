@@ -10,7 +10,7 @@
  *    client may read the write from that node.
  * 4. Nothing is delayed while commands are waiting for more replicas than a majority.
  */
-import type { ProtocolContext } from '../protocol-context.ts';
+import type { ReplicationProtocolContext } from '../protocol-context.ts';
 import type { ReplicaSetCommitState } from './commits.ts';
 import type { OutgoingStream } from './outgoing-stream.ts';
 
@@ -41,7 +41,7 @@ const SUSPEND_MS = 1000;
 const SLOWER = 1.5;
 
 export class AppendBatcher {
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   /** Streams that may have deferred appends. */
   readonly #streams = new Set<OutgoingStream>();
   #lastMs = Number.NEGATIVE_INFINITY;
@@ -49,7 +49,7 @@ export class AppendBatcher {
   /** Replication messages to followers may be delayed for batching, but not before this time. */
   #fromMs = 0;
 
-  constructor(context: ProtocolContext) {
+  constructor(context: ReplicationProtocolContext) {
     this.#context = context;
   }
 

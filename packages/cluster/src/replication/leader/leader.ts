@@ -13,11 +13,11 @@
  */
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
-import type { ChangesByteRange } from '../changes.ts';
+import type { RecordChangesByteRange } from '../changes.ts';
 import { CommitTracker, type ReplicaSetCommitState, isCommitted } from './commits.ts';
 import { AppendBatcher } from './append-batcher.ts';
 import { estimateReplicatedRequestBytes } from './entry-requests.ts';
-import type { ProtocolContext } from '../protocol-context.ts';
+import type { ReplicationProtocolContext } from '../protocol-context.ts';
 import { LeaderState, type CommitWaiter } from './leader-state.ts';
 import { compareReplicationStreamIds, stateAfterLeavingReplicationStream } from '../persisted-state.ts';
 import type {
@@ -62,7 +62,7 @@ export class Leader {
   readonly byPartition: PartitionMap<LeaderState> = new PartitionMap();
   /** The time at which the leader's lease was last checked in order to serve a read. */
   #readMs: number = Number.NEGATIVE_INFINITY;
-  readonly #context: ProtocolContext;
+  readonly #context: ReplicationProtocolContext;
   readonly #commits: CommitTracker;
   readonly #batcher: AppendBatcher;
   readonly #catchUp: CatchUpDriver;
@@ -104,7 +104,7 @@ export class Leader {
     if (group.busy.size > 0) for (const state of group.busy) this.#runCommitWaiters(state);
   };
 
-  constructor(context: ProtocolContext, createCatchUp: (leader: Leader) => CatchUpDriver) {
+  constructor(context: ReplicationProtocolContext, createCatchUp: (leader: Leader) => CatchUpDriver) {
     this.#context = context;
     this.#streamCount = context.streamsBefore;
     this.#commits = new CommitTracker(context.flaws);
@@ -188,7 +188,7 @@ export class Leader {
   }
 
   /** Adds a command's changes to the append being assembled, and returns that append's number. */
-  append(state: LeaderState, changes: ChangesByteRange, requests: readonly ReplicatedRequest[] = []): number {
+  append(state: LeaderState, changes: RecordChangesByteRange, requests: readonly ReplicatedRequest[] = []): number {
     const { backlog, partition, replica, term, group } = state;
     const { words, start, end } = changes;
     const { store, flaws, options } = this.#context;

@@ -11,7 +11,12 @@
  */
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
-import type { ChangesByteRange, RunningReplicaComparison, ReplicaToMergeIntoLeader, EncodedKeys } from '../changes.ts';
+import type {
+  RecordChangesByteRange,
+  RunningReplicaComparison,
+  ReplicaToMergeIntoLeader,
+  EncodedKeys,
+} from '../changes.ts';
 import { EntriesWriter } from '../codec/entries.ts';
 import type { ReplicationStreamId } from '../persisted-state.ts';
 import type {
@@ -343,7 +348,7 @@ export class OutgoingStream {
     this.#index.pending.push(this);
   }
 
-  addEntry(partition: number, changes: ChangesByteRange, requests: readonly ReplicatedRequest[] = []): void {
+  addEntry(partition: number, changes: RecordChangesByteRange, requests: readonly ReplicatedRequest[] = []): void {
     this.#markPending();
     this.#sizeBytes += MESSAGE_ITEM_OVERHEAD_BYTES + changes.end - changes.start;
     this.#entries.add(partition, changes);

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { byteRangeOfChanges } from '../../../src/replication/changes.ts';
+import { byteRangeOfRecordChanges } from '../../../src/replication/changes.ts';
 import { OutgoingStreams } from '../../../src/replication/leader/streams.ts';
 import { LEASE_MS, RaftGroup } from '../raft-group.ts';
 
@@ -83,7 +83,7 @@ test('a write is replicated without batching delay to the follower that forwarde
   const urgent = [2, 3].map((node) => {
     const stream = new OutgoingStreams().open(2, { boot: 1, count: 1 });
     const request = { partition: 0, id: { node, boot: 1, count: 1 }, reply: new Uint8Array(0) };
-    stream.addEntry(0, byteRangeOfChanges(new Uint8Array(10)), [request]);
+    stream.addEntry(0, byteRangeOfRecordChanges(new Uint8Array(10)), [request]);
     return stream.isUrgent;
   });
   assert.deepEqual(urgent, [true, false]);

@@ -48,6 +48,6 @@ export function standaloneTlsPort({ advertised, port, tlsPort }: AdminCommandSer
   return tlsPort === port ? (advertised?.respPort ?? port) : tlsPort;
 }
 
-export function usesNodeRedisLibrary({ libraryName }: Session): boolean {
+export function isNodeRedisClientSession({ libraryName }: Session): boolean {
   return libraryName.startsWith('node-redis');
 }

@@ -9,7 +9,7 @@ import type { ReplyRenderer } from '../../render.ts';
 import { servedSlots, slotRangesOf } from '../../routing/slot-map.ts';
 import type { Session } from '../../session.ts';
 import { redisNodeId, type AdminRingAccess } from '../admin-ring.ts';
-import { usesNodeRedisLibrary } from './client-addresses.ts';
+import { isNodeRedisClientSession } from './client-addresses.ts';
 
 const SLOTS = 16384;
 
@@ -26,7 +26,7 @@ export function slotsReply(host: AdminRingAccess, db: number, session: Session):
     replicas: range.replicas.filter((actor, at) => at === 0 || !host.ring.isDown(actor)),
   }));
   const ranges = host.keyScope === 'node' ? withMastersFirst(live) : live;
-  const maxNodes = usesNodeRedisLibrary(session) ? 1 : Infinity;
+  const maxNodes = isNodeRedisClientSession(session) ? 1 : Infinity;
   return (reply) => {
     reply.array(ranges.length);
     for (const { from, to, replicas } of ranges) {

@@ -5,7 +5,7 @@ import { SLOT_COUNT } from '@torc/base/position';
 import { heaviestItems, HeavyHitters, type SampledKey } from '@torc/node/balancing/heat-meter';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../../call.ts';
-import { parseHotKeyNameIfAclAllows } from './sampled-keys.ts';
+import { parseHotKeyIfUserMayReadIt } from './sampled-keys.ts';
 
 const SKETCH_KEYS = 1024;
 
@@ -124,7 +124,7 @@ export class HotKeyTracker {
    */
   #list(sketch: HeavyHitters, call: Call): ReplyValue[] {
     const shown = [...sketch].flatMap(({ item, weight }) => {
-      const key = parseHotKeyNameIfAclAllows(item, call)?.key;
+      const key = parseHotKeyIfUserMayReadIt(item, call)?.key;
       return key === undefined ? [] : [{ item: latin1Text(key), weight }];
     });
     const top = heaviestItems(shown, this.#options.count);

@@ -3,7 +3,7 @@ import { encodeHex } from '@torc/base/hex';
 import { ringPositionOf } from '@torc/base/position';
 import { partitionHeat } from '@torc/node/balancing/heat-meter';
 import type { AdminCall } from '../admin-server.ts';
-import { parseHotKeyNameIfAclAllows } from './sampled-keys.ts';
+import { parseHotKeyIfUserMayReadIt } from './sampled-keys.ts';
 
 /** The load from one node's clients in the last few seconds. All rates are per second. */
 export interface HotSpotReport {
@@ -45,7 +45,7 @@ export function hotSpotReport(call: AdminCall): HotSpotReport {
       steeredTo: host?.ring.steeredTo(partition),
     })),
     keys: meter.keys(nowMs).flatMap(({ name, perSecond }) => {
-      const shown = parseHotKeyNameIfAclAllows(name, call);
+      const shown = parseHotKeyIfUserMayReadIt(name, call);
       if (shown === undefined) return [];
       const { db, key } = shown;
       const partition = host?.leaders.partitionAt(db, ringPositionOf(key, 0, key.length));

@@ -39,19 +39,19 @@ export function sampleCommandKeys(command: Command, call: Call, draw: number): S
   return { keys, stride };
 }
 
-/** Like `parseHotKeySketchName`, but returns `undefined` if the session's user may not read the key. */
-export function parseHotKeyNameIfAclAllows(
+/** Like `parseHotKeyIntoDbAndKey`, but returns `undefined` if the session's user may not read the key. */
+export function parseHotKeyIfUserMayReadIt(
   name: string,
   call: Call,
 ): { readonly db: number; readonly key: Uint8Array } | undefined {
-  const { db, key } = parseHotKeySketchName(name);
+  const { db, key } = parseHotKeyIntoDbAndKey(name);
   if (!call.session.needsAclCheck) return { db, key };
   if (call.session.account === undefined) return undefined;
   return (call.session.account.rights.readable(db)?.(key, 0, key.length) ?? true) ? { db, key } : undefined;
 }
 
 /** Decodes an entry name of the hot key sketch into its database and key. */
-export function parseHotKeySketchName(name: string): { readonly db: number; readonly key: Uint8Array } {
+export function parseHotKeyIntoDbAndKey(name: string): { readonly db: number; readonly key: Uint8Array } {
   const colon = name.indexOf(':');
   return { db: Number(name.slice(0, colon)), key: latin1Bytes(name.slice(colon + 1)) };
 }

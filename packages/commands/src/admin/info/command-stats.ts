@@ -7,7 +7,7 @@ import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Call, CommandStatsObserver } from '../../call.ts';
 import type { CallArgsAndSession, Command } from '../../command.ts';
-import { CommandSampler, type FinishCommandSampleCallback } from '../heat/command-sampler.ts';
+import { CommandHeatSampler, type FinishCommandSampleCallback } from '../heat/command-heat-sampler.ts';
 import { LatencyEvents } from './latency-events.ts';
 import { SlowLog, withoutSecrets } from './slow-log.ts';
 
@@ -34,7 +34,7 @@ export class CommandCallStats extends DurationHistogram {
 export class CommandStats implements CommandStatsObserver {
   readonly slowLog: SlowLog = new SlowLog();
   readonly latency: LatencyEvents = new LatencyEvents();
-  readonly sampler: CommandSampler;
+  readonly sampler: CommandHeatSampler;
   /** The number of key lookups by read commands that found the key. `keyspaceMisses` counts those that did not. */
   keyspaceHits = 0;
   keyspaceMisses = 0;
@@ -59,7 +59,7 @@ export class CommandStats implements CommandStatsObserver {
   #untilSample = 1;
 
   constructor(clock: Clock, wallMs: () => number) {
-    this.sampler = new CommandSampler(clock);
+    this.sampler = new CommandHeatSampler(clock);
     this.#nowMs = () => clock.monotonicMs();
     this.#wallMs = wallMs;
   }

@@ -1,5 +1,5 @@
 /** TORC.DB: the server side of `torc db`. */
-import { DATABASE_LAYOUTS, standaloneDatabases } from '@torc/node/admin/database-api';
+import { SHARDING_LAYOUTS, standaloneDatabases } from '@torc/node/admin/database-api';
 import { SYNTAX_ERROR } from '../../args.ts';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
@@ -39,7 +39,7 @@ export const torcDb: AdminContainerCommand = {
       syntax: 'databases <SHARDED | UNSHARDED>',
       run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
       async onRing(call, ring) {
-        const layout = DATABASE_LAYOUTS.find((word) => call.isWord(3, word));
+        const layout = SHARDING_LAYOUTS.find((word) => call.isWord(3, word));
         if (layout === undefined) return renderError(SYNTAX_ERROR);
         return withDatabases(call, async (databases) =>
           jsonOrErrorReply(await ring.databases.setLayout(databases, layout)),

@@ -1,5 +1,5 @@
 /** TORC.DC and TORC.QUIESCE: the server side of `torc dc` and `torc quiesce`. */
-import { DC_ACTIONS } from '@torc/node/admin/dc-api';
+import { DC_EVACUATE_FENCE_FAILBACK_ACTIONS } from '@torc/node/admin/dc-api';
 import { MAX_QUIESCE_MS } from '@torc/node/admin/quiesce-api';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../../args.ts';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
@@ -57,7 +57,7 @@ function actionSubcommand(verb: 'plan' | 'apply', summary: string): AdminSubcomm
     run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
     async onRing(call, ring) {
       const { count } = call.args;
-      const action = DC_ACTIONS.find((word) => call.isWord(2, word));
+      const action = DC_EVACUATE_FENCE_FAILBACK_ACTIONS.find((word) => call.isWord(2, word));
       const acceptsLoss = count === 5 && action === 'fence' && call.isWord(4, 'acceptloss');
       if (action === undefined || (count > 4 && !acceptsLoss)) return renderError(SYNTAX_ERROR);
       const request = { action, dc: call.text(3, MAX_CHARS) };

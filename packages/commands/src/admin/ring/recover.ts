@@ -1,5 +1,5 @@
 /** TORC.RECOVER: the server side of `torc recover`. */
-import { parseRecoveryStep } from '@torc/node/replication/recovery/stuck-partitions';
+import { parsePartitionRecoveryStep } from '@torc/node/replication/recovery/stuck-partitions';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import type { AdminCommandRow } from '../admin-server.ts';
 
@@ -22,7 +22,7 @@ export const torcRecover: AdminCommandRow = {
     const recovery = host?.ring.recovery;
     if (recovery === undefined) return call.reply.error(COMMAND_REQUIRES_RING_ERROR);
     if (args.count === 1) return reply.verbatim(JSON.stringify(recovery.reports()));
-    const step = args.count === 4 ? parseRecoveryStep(call.text(1, MAX_CHARS)) : undefined;
+    const step = args.count === 4 ? parsePartitionRecoveryStep(call.text(1, MAX_CHARS)) : undefined;
     const list = step === undefined ? '' : call.text(3, MAX_CHARS);
     if (step === undefined || list.length >= MAX_CHARS || !/^\d{1,5}(,\d{1,5})*$/.test(list)) {
       return reply.error('ERR syntax error');

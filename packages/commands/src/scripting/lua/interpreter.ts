@@ -5,7 +5,7 @@
  * that reason the body of a library runs again before each call of one of its functions.
  */
 import { LuaInterpreter, type Script } from '@torc/lua/machine';
-import { LimitError, LuaError } from '@torc/lua/runtime/errors';
+import { ResourceLimitError, LuaError } from '@torc/lua/runtime/errors';
 import type { ResourceBudget } from '@torc/lua/runtime/meter';
 import { toText } from '@torc/lua/runtime/operators';
 import { LuaTable } from '@torc/lua/runtime/table';
@@ -86,8 +86,8 @@ export class Interpreter {
   }
 
   /**
-   * Runs a valid program, and replaces the contents of `reply` with its result or its error. Throws a `LimitError`, or
-   * whatever the host throws. The host may use `reply` as its own buffer.
+   * Runs a valid program, and replaces the contents of `reply` with its result or its error. Throws a
+   * `ResourceLimitError`, or whatever the host throws. The host may use `reply` as its own buffer.
    */
   run(invocation: ScriptInvocation, host: ScriptHost, reply: ReplyBuffer): void {
     try {
@@ -111,7 +111,7 @@ export class Interpreter {
       this.run(invocation, host, reply);
       return { kind: 'reply', reply: reply.bytes.slice(0, reply.end) };
     } catch (error) {
-      if (!(error instanceof LimitError)) throw error;
+      if (!(error instanceof ResourceLimitError)) throw error;
       return { kind: 'limit', problem: error.message };
     }
   }
@@ -208,7 +208,7 @@ function checked<T>(heading: string, work: () => T): T {
   try {
     return work();
   } catch (error) {
-    if (!(error instanceof LuaError || error instanceof LimitError)) throw error;
+    if (!(error instanceof LuaError || error instanceof ResourceLimitError)) throw error;
     const isTable = error instanceof LuaError && error.value instanceof LuaTable;
     throw new ProgramError(`ERR ${heading}: ${isTable ? errorText(error) : error.message}`);
   }

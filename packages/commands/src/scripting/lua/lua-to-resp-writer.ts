@@ -1,6 +1,6 @@
 /** Converts the value that a script returns to a RESP reply, by the rules of Redis 7. */
 import { formatNumber } from '@torc/lua/numbers/format';
-import { LimitError } from '@torc/lua/runtime/errors';
+import { ResourceLimitError } from '@torc/lua/runtime/errors';
 import type { Runtime } from '@torc/lua/runtime/runtime';
 import { LuaTable } from '@torc/lua/runtime/table';
 import type { Value } from '@torc/lua/runtime/values';
@@ -30,7 +30,7 @@ export class LuaToRespWriter {
     this.#scriptProtocol = scriptProtocol;
   }
 
-  /** Throws a `LimitError` if the result is too large, or is a table that contains itself. */
+  /** Throws a `ResourceLimitError` if the result is too large, or is a table that contains itself. */
   write(value: Value, depth = 0): void {
     const reply = this.#reply;
     this.#spend(0);
@@ -48,7 +48,10 @@ export class LuaToRespWriter {
 
   #table(table: LuaTable, depth: number): void {
     if (depth > MAX_NESTING) {
-      throw new LimitError('result', `the script's result has more than ${MAX_NESTING} levels of nested tables`);
+      throw new ResourceLimitError(
+        'result',
+        `the script's result has more than ${MAX_NESTING} levels of nested tables`,
+      );
     }
     if (table.keys.length > 0 && this.#writeIfTagged(table, depth)) return;
     let length = 0;
@@ -103,7 +106,7 @@ export class LuaToRespWriter {
 
   #spend(moreBytes: number): void {
     if (this.#reply.end + moreBytes > MAX_RESULT_BYTES) {
-      throw new LimitError('result', `the script's result is larger than ${MAX_RESULT_BYTES} bytes`);
+      throw new ResourceLimitError('result', `the script's result is larger than ${MAX_RESULT_BYTES} bytes`);
     }
     this.#runtime.spend(STEPS_PER_VALUE + (moreBytes >>> 4));
   }

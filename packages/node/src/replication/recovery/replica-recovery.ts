@@ -8,15 +8,15 @@ import {
   NODE_STOPPING_FLAG,
 } from '@torc/cluster/replication/messages';
 import type { Leadership } from '@torc/cluster/leadership';
-import type { RecoveryStep, ReplicaStateForRecovery } from '@torc/cluster/replication/recovery-plan';
+import type { PartitionRecoveryStep, ReplicaStateForPartitionRecovery } from '@torc/cluster/replication/recovery-plan';
 import { MAX_CLOCK_SKEW_MS } from '../../peers/receive-message.ts';
 import type { PickNodeDependencies } from '../../shared-parts.ts';
 import { sleep } from '../../time/sleep.ts';
-import { withLocalPartitionNumber } from '../replica-store/hint-records.ts';
+import { hintWithRecomputedPartition } from '../replica-store/hint-records.ts';
 import type { EngineReplicaStore } from '../engine-replica-store.ts';
 import type { Partitions } from '../partitions.ts';
 import type { ReplicaPlacementApplier } from '../replica-placement-applier.ts';
-import { DamageRepair } from './damage-repair.ts';
+import { DamagedBlockRepair } from './damaged-block-repair.ts';
 import {
   ReplicaRebuildingFlagUpdater,
   type ReplicaRebuildingFlagUpdaterDeps,
@@ -37,13 +37,13 @@ export interface ReplicaRecoveryDeps
 }
 
 /** The state of one of this node's replicas, as reported to `torc recover`. */
-export interface PartitionReplicaReport extends ReplicaStateForRecovery {
+export interface PartitionReplicaReport extends ReplicaStateForPartitionRecovery {
   readonly placementClass: string;
   readonly partition: number;
 }
 
 export class ReplicaRecovery {
-  readonly damage: DamageRepair;
+  readonly damage: DamagedBlockRepair;
   readonly #deps: ReplicaRecoveryDeps;
   readonly #flags: ReplicaRebuildingFlagUpdater;
   #isStopping = false;
@@ -51,7 +51,7 @@ export class ReplicaRecovery {
   constructor(deps: ReplicaRecoveryDeps) {
     this.#deps = deps;
     this.#flags = new ReplicaRebuildingFlagUpdater(deps);
-    this.damage = new DamageRepair(deps);
+    this.damage = new DamagedBlockRepair(deps);
   }
 
   #condition(): number {
@@ -145,7 +145,7 @@ export class ReplicaRecovery {
   }
 
   /** Durably applies a recovery step that an operator has confirmed. Returns the number of replicas that it changed. */
-  recover(step: RecoveryStep, placementClass: string, indexes: readonly number[]): number {
+  recover(step: PartitionRecoveryStep, placementClass: string, indexes: readonly number[]): number {
     const { store, placing, ring } = this.#deps;
     if (this.#deps.leadership() === undefined || ring.topology.partitionBits !== placing.partitions.bits) return 0;
     const taken = indexes.filter((index) => {
@@ -156,7 +156,7 @@ export class ReplicaRecovery {
   }
 
   #placed(message: HintMessage): HintMessage {
-    const place = (hint: Hint): Hint => withLocalPartitionNumber(hint, this.#deps.placing.partitions);
+    const place = (hint: Hint): Hint => hintWithRecomputedPartition(hint, this.#deps.placing.partitions);
     const keep = this.#deps.ring.keepsHints ? message.keep.map(place) : [];
     return { ...message, keep, give: message.give.map(place) };
   }

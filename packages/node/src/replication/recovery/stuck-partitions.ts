@@ -1,5 +1,9 @@
 /** Finds the partitions that cannot elect a leader, from the replica reports of all members. */
-import { planRecovery, RECOVERY_STEPS, type RecoveryStep } from '@torc/cluster/replication/recovery-plan';
+import {
+  planPartitionRecovery,
+  PARTITION_RECOVERY_STEPS,
+  type PartitionRecoveryStep,
+} from '@torc/cluster/replication/recovery-plan';
 import type { PartitionReplicaReport } from './replica-recovery.ts';
 
 export interface StuckPartition {
@@ -9,12 +13,12 @@ export interface StuckPartition {
   readonly left: readonly string[];
   readonly lost: readonly string[];
   /** The recovery step, and the members on which it must be run. */
-  readonly step: RecoveryStep;
+  readonly step: PartitionRecoveryStep;
   readonly at: readonly string[];
 }
 
-export function parseRecoveryStep(name: string): RecoveryStep | undefined {
-  return RECOVERY_STEPS.find((step) => step === name.toLowerCase());
+export function parsePartitionRecoveryStep(name: string): PartitionRecoveryStep | undefined {
+  return PARTITION_RECOVERY_STEPS.find((step) => step === name.toLowerCase());
 }
 
 /** Returns the partitions that cannot elect a leader. `reports` must map every member's name to its replica states. */
@@ -27,7 +31,7 @@ export function stuckPartitions(reports: ReadonlyMap<string, readonly PartitionR
     }
   }
   const stuck = [...partitions.values()].flatMap((replicas) => {
-    const plan = planRecovery(replicas);
+    const plan = planPartitionRecovery(replicas);
     if (plan === undefined) return [];
     const { placementClass, partition } = replicas[0] as PartitionReplicaReport;
     const lost = namesOf(replicas.filter((replica) => !plan.left.includes(replica)));

@@ -8,14 +8,14 @@
  *
  * A change that is logged before a bookmark has a position at or below the one in the bookmark. Every later change is
  * logged after the bookmark. That guarantee ends when the replica enters a state in which changes can bypass the log
- * (see `invalidatesLogHistory`).
+ * (see `makesLogChangeHistoryIncomplete`).
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import type { ReplicaDataStatus } from '@torc/cluster/replication/persisted-state';
 import type { LogPosition } from '@torc/cluster/replication/position';
 import type { NodeParts } from '../../node-parts.ts';
 import type { Partitions } from '../partitions.ts';
-import { type ReplicationStreamRef, writePositionBookmark } from './state-codec.ts';
+import { type ReplicationStreamRef, writeLogPositionBookmark } from './state-codec.ts';
 import type { ReplicationStateRecords } from './state-records.ts';
 
 /**
@@ -46,7 +46,7 @@ const MIN_INTERVAL_MS = 100;
  *   does not log a key whose local record already equals the leader's. That key may still have changed on other
  *   replicas in the meantime.
  */
-export function invalidatesLogHistory(
+export function makesLogChangeHistoryIncomplete(
   state: ReplicaDataStatus,
   stream: ReplicationStreamRef | undefined,
   node: number,
@@ -83,7 +83,7 @@ export class LogPositionBookmarks {
   }
 
   onMark(partition: number, state: ReplicaDataStatus, stream: ReplicationStreamRef | undefined): void {
-    if (invalidatesLogHistory(state, stream, this.#parts.identity.actor)) this.#covered.delete(partition);
+    if (makesLogChangeHistoryIncomplete(state, stream, this.#parts.identity.actor)) this.#covered.delete(partition);
     if (state === 'whole' && !this.#covered.has(partition)) this.#isIncomplete = true;
   }
 
@@ -117,7 +117,7 @@ export class LogPositionBookmarks {
       lastChange,
     }));
     const value = new ByteWriter();
-    writePositionBookmark(value, entries);
+    writeLogPositionBookmark(value, entries);
     this.#records.put(this.#records.bookmarkKey(), (writer) => writer.raw(value.written));
     this.#covered = new Set(lastChanges.keys());
     this.#isIncomplete = false;

@@ -97,7 +97,7 @@ export class HintRecords {
  * Returns the hint with its partition number recomputed by this node. During a split the sender may number partitions
  * differently.
  */
-export function withLocalPartitionNumber(hint: Hint, partitions: Partitions): Hint {
+export function hintWithRecomputedPartition(hint: Hint, partitions: Partitions): Hint {
   const partition = partitions.ofKey(hint.changes, ENTRY_HEADER_BYTES) ?? hint.partition;
   return partition === hint.partition ? hint : { ...hint, partition };
 }

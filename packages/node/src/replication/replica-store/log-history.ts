@@ -9,9 +9,9 @@
  * 1. A partition's history begins at the first bookmark that lists the partition, and has every key logged since.
  * 2. Each key is assigned the position from the next bookmark after it. That is never earlier than the key's true
  *    position, so a catch-up may send too many keys but never too few.
- * 3. In some replica states, changes can bypass the log (see `invalidatesLogHistory`). If the log shows that the
- *    replica entered such a state, its history is discarded, and the next bookmark begins a new one. Such a state is
- *    always logged, even by releases that write no bookmarks.
+ * 3. In some replica states, changes can bypass the log (see `makesLogChangeHistoryIncomplete`). If the log shows that
+ *    the replica entered such a state, its history is discarded, and the next bookmark begins a new one. Such a state
+ *    is always logged, even by releases that write no bookmarks.
  * 4. Bookmarks from before a partition split are ignored. A damaged log yields no history at all.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
@@ -28,8 +28,8 @@ import {
 import { readBucketFromKeyPrefix, FIRST_RESERVED_BUCKET_NUMBER } from '@torc/storage/key';
 import type { NodeParts } from '../../node-parts.ts';
 import type { PersistentPartitionId, Partitions } from '../partitions.ts';
-import { invalidatesLogHistory } from './bookmarks.ts';
-import { readPositionBookmark, readStoredPartitionState } from './state-codec.ts';
+import { makesLogChangeHistoryIncomplete } from './bookmarks.ts';
+import { readLogPositionBookmark, readStoredPartitionState } from './state-codec.ts';
 import { decodeReplicationStateLogEntry } from './state-records.ts';
 
 /**
@@ -97,7 +97,7 @@ class HistoryReader implements EntrySink {
   state(): void {}
 
   #onBookmark(value: Uint8Array): void {
-    for (const { name, lastChange } of readPositionBookmark(value)) {
+    for (const { name, lastChange } of readLogPositionBookmark(value)) {
       const partition = this.#partitions.numberOf(name);
       if (partition === undefined) continue;
       const history = this.histories.get(partition);
@@ -113,13 +113,13 @@ class HistoryReader implements EntrySink {
     const partition = this.#partitions.numberOf(name);
     if (partition === undefined) return;
     const stored = value.length === 0 ? undefined : readStoredPartitionState(value);
-    if (stored === undefined || invalidatesLogHistory(stored.mark.copy.state, stored.stream, this.#node))
+    if (stored === undefined || makesLogChangeHistoryIncomplete(stored.mark.copy.state, stored.stream, this.#node))
       this.histories.delete(partition);
   }
 }
 
 /** Reads each partition's history from the commit log, with blocking I/O. */
-export function readChangeHistoriesFromLog(
+export function readChangedKeyHistoriesFromLog(
   { engine, identity, ports }: NodeParts,
   partitions: Partitions,
 ): ReadonlyMap<number, ChangedKeyHistory> {

@@ -5,14 +5,14 @@ import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { sameDot, type TorcRecord } from '@torc/base/record/record';
 import {
   type EncodedRecordChanges,
-  changesInByteRange,
+  recordChangesInByteRange,
   type RecordPageForKeyList,
   type EncodedKeys,
   type RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, type KeyRange } from '@torc/storage/key';
-import { MAX_PREFETCH_KEYS } from '@torc/storage/memtable/memtable';
+import { MAX_KEYS_PER_PREFETCH } from '@torc/storage/memtable/memtable';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { RecordView } from '@torc/storage/read/record-view';
 import { isAbsent } from '../../store/absent-record.ts';
@@ -36,7 +36,7 @@ import { forEachRecordSync } from './record-scan.ts';
 const LOADED_KEYS = 16;
 
 export class PartitionRecordAccess {
-  readonly #ahead = Array.from({ length: MAX_PREFETCH_KEYS }, () => new EngineKey());
+  readonly #ahead = Array.from({ length: MAX_KEYS_PER_PREFETCH }, () => new EngineKey());
   readonly #engine: Engine;
   readonly #putter: LocalRecordOverwriter;
   readonly #patches: FollowerPatchApplier;
@@ -95,7 +95,7 @@ export class PartitionRecordAccess {
    */
   #fetch(scout: ChangeListReader): number {
     let count = 0;
-    while (count < MAX_PREFETCH_KEYS && scout.next())
+    while (count < MAX_KEYS_PER_PREFETCH && scout.next())
       (this.#ahead[count++] as EngineKey).pointAtEncoded(scout.bytes, scout.keyStart, scout.keyEnd);
     if (count > 1) this.#engine.prefetch(this.#ahead, count);
     return count;
@@ -240,7 +240,7 @@ export class PartitionRecordAccess {
         () => this.#engine.load([key], new RecordView()),
       );
       const written = recordStore.running.end();
-      return merged === undefined ? 'loading' : ((written && changesInByteRange(written)) ?? 'had');
+      return merged === undefined ? 'loading' : ((written && recordChangesInByteRange(written)) ?? 'had');
     } catch (error) {
       recordStore.running.end();
       // A refusal means that the disk or the memtable is full. Return `loading`, so that the caller retries the merge

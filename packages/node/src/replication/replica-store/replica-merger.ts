@@ -5,7 +5,7 @@ import { winningSiblingType } from '@torc/base/record/encoded-record';
 import { STRING } from '@torc/base/record/value-type';
 import {
   type EncodedRecordChanges,
-  changesInByteRange,
+  recordChangesInByteRange,
   type ReplicaToMergeIntoLeader,
   type RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
@@ -78,7 +78,7 @@ export class ReplicaMerger {
       throw error;
     } finally {
       const written = recordStore.running.end();
-      if (written !== undefined) changed(changesInByteRange(written));
+      if (written !== undefined) changed(recordChangesInByteRange(written));
     }
   }
 

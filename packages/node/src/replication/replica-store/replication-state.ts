@@ -10,7 +10,10 @@
  * 3. When partitions are split, the new topology becomes durable before the marks are split. After a crash between
  *    these two steps, the marks are split at the next startup.
  */
-import type { PersistedPartitionState, PersistedStreamState } from '@torc/cluster/replication/persisted-state';
+import type {
+  PersistedPartitionState,
+  PersistedReplicationStreamState,
+} from '@torc/cluster/replication/persisted-state';
 import {
   commitPositionOf,
   compareReplicationStreamIds,
@@ -45,8 +48,8 @@ interface PartitionState {
 interface Stream {
   readonly key: EngineKey;
   /** The stream's current state. The replication protocol owns this object and keeps updating it. */
-  live: PersistedStreamState;
-  written: PersistedStreamState;
+  live: PersistedReplicationStreamState;
+  written: PersistedReplicationStreamState;
   sinceBatch: number;
   /**
    * The stream's uncommitted appends: the sequence number of each, and the first commit log batch that holds its
@@ -220,7 +223,7 @@ export class ReplicationState {
     this.#records.put(key, (writer) => writeStoredPartitionState(writer, { mark, stream, sinceBatch }));
   }
 
-  markStream(mark: PersistedStreamState): void {
+  markStream(mark: PersistedReplicationStreamState): void {
     const stream = this.#streamOf(mark);
     const whose = this.#originOf(mark);
     const { number } = mark;
@@ -336,7 +339,7 @@ export class ReplicationState {
     return this.#engine.log.end.nextFrame;
   }
 
-  #originOf({ from }: PersistedStreamState): 'own' | 'others' {
+  #originOf({ from }: PersistedReplicationStreamState): 'own' | 'others' {
     return from === this.#node ? 'own' : 'others';
   }
 
@@ -352,7 +355,7 @@ export class ReplicationState {
     this.#records.put(key, (writer) => writeStoredReplicationStreamState(writer, stream.written, stream.sinceBatch));
   }
 
-  #streamOf(mark: PersistedStreamState): Stream {
+  #streamOf(mark: PersistedReplicationStreamState): Stream {
     const newest = this.#newest.get(mark.from);
     // Fast path, taken for nearly every append: the stream is the sender's newest one, so no lookup key has to be
     // built.

@@ -4,7 +4,7 @@
  */
 import { DiskError } from '@torc/base/errors';
 import { compareReplicationStreamIds } from '@torc/cluster/replication/persisted-state';
-import { stateAfterRestore } from '@torc/cluster/replication/restored-state';
+import { partitionStateAfterBackupRestore } from '@torc/cluster/replication/restored-state';
 import type { Engine } from '@torc/storage/engine';
 import { LocalRecordOverwriter } from '../../store/local-record-overwriter.ts';
 import {
@@ -31,7 +31,7 @@ export function resetReplicationState(engine: Engine): void {
     const { mark, stream: id, sinceBatch } = readStoredPartitionState(value);
     const stream =
       id && streamMarks.find(({ from, name }) => from === id.from && compareReplicationStreamIds(name, id.name) === 0);
-    const restored = stateAfterRestore({ ...mark, copy: { ...mark.copy, stream } });
+    const restored = partitionStateAfterBackupRestore({ ...mark, copy: { ...mark.copy, stream } });
     records.put(key, (writer) => writeStoredPartitionState(writer, { mark: restored, stream: undefined, sinceBatch }));
   }
   // Remove the saved state of all replication streams. The leaders were restored from backups too, so they may reuse

@@ -11,7 +11,7 @@ import type {
   ReplicaDataStatus,
   PersistedPartitionState,
   LogRangeWithoutPartitionWrites,
-  PersistedStreamState,
+  PersistedReplicationStreamState,
   ReplicationStreamId,
 } from '@torc/cluster/replication/persisted-state';
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
@@ -39,11 +39,11 @@ export interface StoredPartitionState {
 }
 
 export interface StoredReplicationStreamState {
-  readonly mark: PersistedStreamState;
+  readonly mark: PersistedReplicationStreamState;
   readonly sinceBatch: number;
 }
 
-export interface PositionBookmarkEntry {
+export interface LogPositionBookmarkEntry {
   readonly name: PersistentPartitionId;
   readonly lastChange: LogPosition;
 }
@@ -77,7 +77,7 @@ export function readStoredPartitionState(bytes: Uint8Array): StoredPartitionStat
 
 export function writeStoredReplicationStreamState(
   writer: ByteWriter,
-  mark: PersistedStreamState,
+  mark: PersistedReplicationStreamState,
   sinceBatch: number,
 ): void {
   writeStreamId(writer, mark);
@@ -116,7 +116,7 @@ export function readLogRangeWithoutPartitionWrites(bytes: Uint8Array): LogRangeW
  * Each partition belongs to a placement class, which is a group of databases with the same replication settings. The
  * list is grouped by placement class, so that each one's name and partition count are written only once.
  */
-export function writePositionBookmark(writer: ByteWriter, entries: readonly PositionBookmarkEntry[]): void {
+export function writeLogPositionBookmark(writer: ByteWriter, entries: readonly LogPositionBookmarkEntry[]): void {
   for (const [placementClass, ofClass] of groupBy(entries, ({ name }) => name.placementClass)) {
     writer.varint(placementClass.length);
     writer.raw(asciiBytes(placementClass));
@@ -129,8 +129,8 @@ export function writePositionBookmark(writer: ByteWriter, entries: readonly Posi
   }
 }
 
-export function readPositionBookmark(bytes: Uint8Array): PositionBookmarkEntry[] {
-  const entries: PositionBookmarkEntry[] = [];
+export function readLogPositionBookmark(bytes: Uint8Array): LogPositionBookmarkEntry[] {
+  const entries: LogPositionBookmarkEntry[] = [];
   for (const reader = new ByteReader('a bookmark', bytes); !reader.isDone; ) {
     const placementClass = latin1Text(reader.raw(reader.varint()));
     const bits = reader.varint();

@@ -46,11 +46,11 @@ export class GarbageQueue {
 
   /** Call before the record `old` is replaced. `next` is the new version, if the caller knows it. */
   replaces(db: number, { bytes, start }: RecordView, next?: ValueVersionToWrite): void {
-    if (!isCollectionHead(winningSiblingType(bytes, start))) return;
+    if (!isCollectionValueType(winningSiblingType(bytes, start))) return;
     const headAt = winningSiblingValueOffset(bytes, start);
     const keepsId =
       next !== undefined &&
-      isCollectionHead(next.type) &&
+      isCollectionValueType(next.type) &&
       readCollectionIdTimestamp(next.bytes, next.valueStart) === readCollectionIdTimestamp(bytes, headAt);
     if (!keepsId) this.addHead(db, bytes, headAt);
   }
@@ -82,7 +82,7 @@ export class GarbageQueue {
   }
 }
 
-export function isCollectionHead(type: ValueType): boolean {
+export function isCollectionValueType(type: ValueType): boolean {
   return type !== STRING && type !== COLLECTION_PAGE_VALUE_TYPE;
 }
 

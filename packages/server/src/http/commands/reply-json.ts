@@ -1,6 +1,6 @@
 /** Renders RESP2 replies as JSON, in the form of Upstash's REST API. */
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { errorFields } from '../http-error.ts';
+import { jsonErrorBodyOf } from '../http-error.ts';
 
 export type TextEncoding = 'utf8' | 'base64';
 
@@ -17,6 +17,6 @@ function valueJson(reply: Reply, encoding: TextEncoding): string {
   if (reply instanceof Uint8Array) {
     return JSON.stringify(Buffer.from(reply.buffer, reply.byteOffset, reply.length).toString(encoding));
   }
-  if (reply instanceof ErrorReply) return JSON.stringify(errorFields(reply));
+  if (reply instanceof ErrorReply) return JSON.stringify(jsonErrorBodyOf(reply));
   return Array.isArray(reply) ? `[${reply.map((item: Reply) => valueJson(item, encoding)).join(',')}]` : 'null';
 }

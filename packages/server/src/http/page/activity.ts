@@ -2,18 +2,18 @@
 import { groupBy } from '@torc/base/group-by';
 import type { CompiledAclRights } from '@torc/commands/acl/rights';
 import type { AutoscalerStatus, HotKey, SlowCommand, DashboardSnapshot } from '@torc/dashboard/model';
-import { parseHotKeySketchName } from '@torc/commands/admin/heat/sampled-keys';
-import type { MemberReportDetails } from '../../health/member-report.ts';
+import { parseHotKeyIntoDbAndKey } from '@torc/commands/admin/heat/sampled-keys';
+import type { MemberHealthReportDetails } from '../../health/member-report.ts';
 import { formatBytesQuotedIfNeeded, quoteBytes } from '../../bytes-text.ts';
 
 const ROWS = 6;
 
 /** The nodes' details, by node name. */
-export type MemberReportDetailsByNode = ReadonlyMap<string, MemberReportDetails>;
+export type HealthReportDetailsByNode = ReadonlyMap<string, MemberHealthReportDetails>;
 
-export function activityVisibleToUser(
+export function clusterActivityVisibleToUser(
   rights: CompiledAclRights,
-  details: MemberReportDetailsByNode,
+  details: HealthReportDetailsByNode,
   databases: readonly number[],
 ): Pick<DashboardSnapshot, 'hotKeys' | 'slowCommands' | 'autoscaler'> {
   // The slow log truncates arguments and omits the database, so its entries cannot be checked key by key.
@@ -25,11 +25,11 @@ export function activityVisibleToUser(
   };
 }
 
-function hotKeys(details: MemberReportDetailsByNode, rights: CompiledAclRights): HotKey[] {
+function hotKeys(details: HealthReportDetailsByNode, rights: CompiledAclRights): HotKey[] {
   const reported = [...details.values()].flatMap((one) => one.hotKeys);
   return [...groupBy(reported, ({ name }) => name)]
     .map(([name, same]) => ({
-      ...parseHotKeySketchName(name),
+      ...parseHotKeyIntoDbAndKey(name),
       perSecond: same.reduce((sum, one) => sum + one.perSecond, 0),
     }))
     .filter(({ db, key }) => rights.readable(db)?.(key, 0, key.length) ?? true)
@@ -38,7 +38,7 @@ function hotKeys(details: MemberReportDetailsByNode, rights: CompiledAclRights):
     .map(({ db, key, perSecond }) => ({ db, key: formatBytesQuotedIfNeeded(key), perSecond }));
 }
 
-function slowCommands(details: MemberReportDetailsByNode, showsArguments: boolean): SlowCommand[] {
+function slowCommands(details: HealthReportDetailsByNode, showsArguments: boolean): SlowCommand[] {
   const entries = [...details].flatMap(([node, one]) => one.slowCommands.map((entry) => ({ node, ...entry })));
   return newest(entries).map(({ node, timeMs, tookUs, args, hasMoreArgs }) => {
     const shown = showsArguments ? args : args.slice(0, 1);
@@ -52,7 +52,7 @@ function argumentText(arg: string): string {
   return arg.includes(' ') ? quoteBytes(bytes) : formatBytesQuotedIfNeeded(bytes);
 }
 
-function autoscaler(details: MemberReportDetailsByNode): AutoscalerStatus {
+function autoscaler(details: HealthReportDetailsByNode): AutoscalerStatus {
   const all = [...details.values()];
   return {
     isConfigured: all.some(({ decisions }) => decisions !== undefined),

@@ -1,27 +1,27 @@
 /** Collects the reports of all members, or that of a standalone node. */
 import { estimateClockOffset } from '@torc/base/clock-offset';
-import type { NoReportReason } from '@torc/node/peers/peer-dashboard-reports';
+import type { MissingDashboardReportReason } from '@torc/node/peers/peer-dashboard-reports';
 import type { ServerInfo } from '../../admin/server-info.ts';
-import type { MemberReport, MemberHealthReporter } from '../../health/member-report.ts';
+import type { MemberHealthReport, MemberHealthReporter } from '../../health/member-report.ts';
 
 const STANDALONE_NAME = 'this node';
 
-export interface CollectedMemberReports {
+export interface CollectedMemberHealthReports {
   readonly self: string;
   /** By node name. It always includes `self`. */
-  readonly reports: ReadonlyMap<string, MemberReport>;
-  readonly missing: ReadonlyMap<string, NoReportReason>;
+  readonly reports: ReadonlyMap<string, MemberHealthReport>;
+  readonly missing: ReadonlyMap<string, MissingDashboardReportReason>;
 }
 
 /** Resolves to `undefined` if the node began to stop meanwhile, because its engine may be closed by then. */
-export async function collectMemberReports(
+export async function collectMemberHealthReports(
   { node, ringHost }: ServerInfo,
   reporter: MemberHealthReporter,
   isDetailed: boolean,
   closing: AbortSignal,
-): Promise<CollectedMemberReports | undefined> {
+): Promise<CollectedMemberHealthReports | undefined> {
   const ring = ringHost?.ring;
-  const [reports, missing] = [new Map<string, MemberReport>(), new Map<string, NoReportReason>()];
+  const [reports, missing] = [new Map<string, MemberHealthReport>(), new Map<string, MissingDashboardReportReason>()];
   const others = ring?.members.filter(({ actor }) => actor !== ring.actor) ?? [];
   await Promise.all(
     others.map(async ({ id, actor }) => {
@@ -31,7 +31,7 @@ export async function collectMemberReports(
       else
         reports.set(
           id,
-          withClock(JSON.parse(new TextDecoder().decode(answer)) as MemberReport, askedMs, node.wallMs()),
+          withClock(JSON.parse(new TextDecoder().decode(answer)) as MemberHealthReport, askedMs, node.wallMs()),
         );
     }),
   );
@@ -44,7 +44,7 @@ export async function collectMemberReports(
 }
 
 /** Adds to the status how the member's clock compares with this node's. */
-function withClock(report: MemberReport, askedMs: number, answeredMs: number): MemberReport {
+function withClock(report: MemberHealthReport, askedMs: number, answeredMs: number): MemberHealthReport {
   const { details } = report;
   if (details?.status.timeMs === undefined) return report;
   const clock = estimateClockOffset({ askedMs, answeredMs, remoteMs: details.status.timeMs });

@@ -6,7 +6,7 @@ import type { ServerInfo } from '../../admin/server-info.ts';
 import type { RequestCommandRunner } from '../request-command-runner.ts';
 import { HttpError } from '../http-error.ts';
 import { SECURITY_HEADERS } from '../responses.ts';
-import { activityVisibleToUser } from './activity.ts';
+import { clusterActivityVisibleToUser } from './activity.ts';
 import type { StatusFeed, FeedListener } from './status-feed.ts';
 import { shardingIncompatibilitiesForUser } from './sharding-findings.ts';
 
@@ -39,7 +39,7 @@ export function streamStatusFeed(
     const snapshot = rights.allows('torc.status')
       ? {
           ...overview,
-          ...activityVisibleToUser(rights, details, databases),
+          ...clusterActivityVisibleToUser(rights, details, databases),
           shardingFindings: shardingIncompatibilitiesForUser(rights, info.node),
         }
       : null;

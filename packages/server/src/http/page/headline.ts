@@ -1,5 +1,5 @@
 /** Chooses the sentence at the top of the page: the most urgent fact, and what to do about it. */
-import { countText, durationText } from '@torc/base/quantity-text';
+import { countWithNounText, durationText } from '@torc/base/quantity-text';
 import type { ClusterStatusHeadline, NodeSummary, BackgroundTask } from '@torc/dashboard/model';
 
 const MAX_NAMES = 3;
@@ -80,7 +80,7 @@ function outage(down: HealthSummary['nodes'], withoutMajority: number): Omit<Clu
   if (withoutMajority > 0) {
     return {
       tone: 'critical',
-      sentence: `${fact} ${countText(withoutMajority, 'partition')} ${withoutMajority === 1 ? 'has' : 'have'} no majority.`,
+      sentence: `${fact} ${countWithNounText(withoutMajority, 'partition')} ${withoutMajority === 1 ? 'has' : 'have'} no majority.`,
       advice: `${start} Until then, commands that need a leader fail in those partitions.`,
     };
   }
@@ -112,7 +112,7 @@ function missedWritesText(nodes: HealthSummary['nodes']): string {
   const writes = Math.max(...nodes.map(({ missedWrites }) => missedWrites));
   return writes === 0
     ? ''
-    : `; ${nodes.length === 1 ? 'it lacks' : 'they lack'} at least ${countText(writes, 'write')}`;
+    : `; ${nodes.length === 1 ? 'it lacks' : 'they lack'} at least ${countWithNounText(writes, 'write')}`;
 }
 
 function namesOf(names: readonly string[]): string {

@@ -1,5 +1,5 @@
 /** The last hour of the ring's load, in one sample for every five seconds. */
-import { CHART_HISTORY_MS, type LoadMetrics, type ChartSample } from '@torc/dashboard/model';
+import { CHART_HISTORY_MS, type NodeLoadMetrics, type ChartSample } from '@torc/dashboard/model';
 
 export const SAMPLE_INTERVAL_MS = 5000;
 
@@ -9,7 +9,7 @@ export class LoadHistory {
   #measurements = 0;
 
   /** Records one measurement of the nodes' loads. */
-  add(nowMs: number, loads: readonly LoadMetrics[]): void {
+  add(nowMs: number, loads: readonly NodeLoadMetrics[]): void {
     const sample = sampleOf(nowMs - (nowMs % SAMPLE_INTERVAL_MS), loads);
     const last = this.#samples.at(-1);
     if (last?.timeMs === sample.timeMs) {
@@ -31,9 +31,10 @@ export class LoadHistory {
   }
 }
 
-function sampleOf(timeMs: number, loads: readonly LoadMetrics[]): ChartSample {
-  const sum = (figure: (load: LoadMetrics) => number): number => loads.reduce((total, load) => total + figure(load), 0);
-  const highest = (figure: (load: LoadMetrics) => number): number => Math.max(0, ...loads.map(figure));
+function sampleOf(timeMs: number, loads: readonly NodeLoadMetrics[]): ChartSample {
+  const sum = (figure: (load: NodeLoadMetrics) => number): number =>
+    loads.reduce((total, load) => total + figure(load), 0);
+  const highest = (figure: (load: NodeLoadMetrics) => number): number => Math.max(0, ...loads.map(figure));
   return {
     timeMs,
     commandsPerSecond: sum((load) => load.commandsPerSecond),

@@ -1,14 +1,14 @@
 /** Turns the counters in the nodes' consecutive reports into rates. */
-import type { LoadMetrics } from '@torc/dashboard/model';
-import type { MemberReport } from '../../health/member-report.ts';
+import type { NodeLoadMetrics } from '@torc/dashboard/model';
+import type { MemberHealthReport } from '../../health/member-report.ts';
 
 /** A rate over a shorter time would be mostly noise, so the previous one is repeated. */
 const MIN_SPAN_MS = 500;
 
-type Rates = Pick<LoadMetrics, 'commandsPerSecond' | 'errorsPerSecond' | 'cores'>;
+type Rates = Pick<NodeLoadMetrics, 'commandsPerSecond' | 'errorsPerSecond' | 'cores'>;
 
 interface Reading {
-  readonly report: MemberReport;
+  readonly report: MemberHealthReport;
   readonly rates: Rates;
 }
 
@@ -16,9 +16,9 @@ export class NodeLoadMeter {
   #readings: ReadonlyMap<string, Reading> = new Map();
 
   /** Returns each node's load. The rates are 0 for a node that has restarted or was absent from the previous call. */
-  measure(reports: ReadonlyMap<string, MemberReport>): Map<string, LoadMetrics> {
+  measure(reports: ReadonlyMap<string, MemberHealthReport>): Map<string, NodeLoadMetrics> {
     const readings = new Map<string, Reading>();
-    const loads = new Map<string, LoadMetrics>();
+    const loads = new Map<string, NodeLoadMetrics>();
     for (const [node, report] of reports) {
       const reading = nextReading(this.#readings.get(node), report);
       const { p99Ms, diskBytes, residentBytes } = report;
@@ -30,7 +30,7 @@ export class NodeLoadMeter {
   }
 }
 
-function nextReading(before: Reading | undefined, report: MemberReport): Reading {
+function nextReading(before: Reading | undefined, report: MemberHealthReport): Reading {
   if (before?.report.runId !== report.runId) {
     return { report, rates: { commandsPerSecond: 0, errorsPerSecond: 0, cores: 0 } };
   }

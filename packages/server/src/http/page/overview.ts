@@ -1,7 +1,7 @@
 /** Derives the state of the ring from its members' reports, with the same rules as `torc status`. */
 import { groupBy } from '@torc/base/group-by';
-import type { LoadMetrics, NodeState, NodeSummary, ClusterOverview } from '@torc/dashboard/model';
-import type { NoReportReason } from '@torc/node/peers/peer-dashboard-reports';
+import type { NodeLoadMetrics, NodeState, NodeSummary, ClusterOverview } from '@torc/dashboard/model';
+import type { MissingDashboardReportReason } from '@torc/node/peers/peer-dashboard-reports';
 import {
   type NodeStatusWithClockOffset,
   type ClusterView,
@@ -13,14 +13,14 @@ import { standaloneProblems, ringProblems } from '../../health/problems.ts';
 import { membershipChangeText } from '../../health/change-text.ts';
 import { AskError } from '../../net/ask-server.ts';
 import { healthHeadlineOf } from './headline.ts';
-import type { CollectedMemberReports } from './collect-reports.ts';
+import type { CollectedMemberHealthReports } from './collect-reports.ts';
 import { type BackgroundTaskBacklog, TaskProgressEstimator } from './task-progress-estimator.ts';
 
 /** A larger ring is drawn from a sample of its partitions. */
 const MAX_DRAWN_PARTITIONS = 512;
 
 /** A member of an older release counts as up, although it has no figures. */
-const STATES: Readonly<Record<NoReportReason, NodeState>> = {
+const STATES: Readonly<Record<MissingDashboardReportReason, NodeState>> = {
   unreachable: 'down',
   'timed-out': 'not responding',
   starting: 'starting',
@@ -36,9 +36,9 @@ export class ClusterOverviewBuilder {
 
   /** `survey` must have details, and `own` is the status in this node's report. */
   build(
-    survey: CollectedMemberReports,
+    survey: CollectedMemberHealthReports,
     own: NodeStatusWithClockOffset,
-    loads: ReadonlyMap<string, LoadMetrics>,
+    loads: ReadonlyMap<string, NodeLoadMetrics>,
   ): ClusterOverview {
     const { self, missing } = survey;
     const { timeMs = 0, version, ring, changes = [] } = own;
@@ -74,7 +74,7 @@ export class ClusterOverviewBuilder {
 function standalone(
   name: string,
   own: NodeStatusWithClockOffset,
-  loads: ReadonlyMap<string, LoadMetrics>,
+  loads: ReadonlyMap<string, NodeLoadMetrics>,
 ): Omit<ClusterOverview, 'timeMs' | 'self' | 'version'> {
   const counts = { replicas: 1, leads: 1, silentMs: 0, missedWrites: 0 };
   const nodes: NodeSummary[] = [{ name, location: '', state: 'up', ...counts, load: loads.get(name) ?? null }];
@@ -89,10 +89,10 @@ function standalone(
 
 /** `led` has the id of the leader of each partition that has one. */
 function nodeViews(
-  { missing }: CollectedMemberReports,
+  { missing }: CollectedMemberHealthReports,
   view: ClusterView,
   led: readonly number[],
-  loads: ReadonlyMap<string, LoadMetrics>,
+  loads: ReadonlyMap<string, NodeLoadMetrics>,
 ): NodeSummary[] {
   const { members } = view.ring;
   const hasLocations = new Set(members.map(({ dc, rack }) => `${dc}/${rack}`)).size > 1;
@@ -115,7 +115,7 @@ function nodeViews(
   });
 }
 
-function viewOf({ reports, missing }: CollectedMemberReports, ring: ReportedRingStatus): ClusterView {
+function viewOf({ reports, missing }: CollectedMemberHealthReports, ring: ReportedRingStatus): ClusterView {
   const answers = new Map<string, NodeStatusWithClockOffset | AskError>();
   for (const [node, { details }] of reports) if (details !== undefined) answers.set(node, details.status);
   for (const [node, why] of missing) if (why === 'timed-out') answers.set(node, new AskError('a request timed out'));
@@ -135,7 +135,7 @@ function stateOf({ node, state, fillingSeats, dcState, quiescedUntilMs }: Member
 
 /** The membership changes come first. */
 function backlogsOf(
-  { reports }: CollectedMemberReports,
+  { reports }: CollectedMemberHealthReports,
   { changes = [] }: NodeStatusWithClockOffset,
   view: ClusterView,
 ): BackgroundTaskBacklog[] {

@@ -6,11 +6,11 @@ import type { Timer } from '@torc/base/ports/clock';
 import type { ClusterOverview } from '@torc/dashboard/model';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import { MemberHealthReporter } from '../../health/member-report.ts';
-import type { MemberReportDetailsByNode } from './activity.ts';
+import type { HealthReportDetailsByNode } from './activity.ts';
 import { LoadHistory, SAMPLE_INTERVAL_MS } from './load-history.ts';
 import { NodeLoadMeter } from './load-meter.ts';
 import { ClusterOverviewBuilder } from './overview.ts';
-import { collectMemberReports } from './collect-reports.ts';
+import { collectMemberHealthReports } from './collect-reports.ts';
 
 const WATCHED_POLL_MS = 1000;
 
@@ -19,7 +19,7 @@ const POLL_MS_PER_MEMBER = 50;
 
 export interface StatusFeedEvent {
   readonly overview: ClusterOverview;
-  readonly details: MemberReportDetailsByNode;
+  readonly details: HealthReportDetailsByNode;
 }
 
 export type FeedListener = (frame: StatusFeedEvent) => void;
@@ -68,7 +68,7 @@ export class StatusFeed {
 
   async #poll(): Promise<void> {
     this.#timer = undefined;
-    const found = await collectMemberReports(this.#info, this.#reporter, this.#viewers.size > 0, this.#closing);
+    const found = await collectMemberHealthReports(this.#info, this.#reporter, this.#viewers.size > 0, this.#closing);
     if (found === undefined) return;
     const loads = this.#meter.measure(found.reports);
     const nowMs = this.#info.node.wallMs();

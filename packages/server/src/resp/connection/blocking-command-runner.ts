@@ -1,12 +1,12 @@
 /** Runs the blocking commands of one connection, one at a time, and writes their replies. */
 import type { BlockingCommand } from '@torc/commands/blocking-specs/wait-condition';
-import type { RedirectErrorCallback } from '@torc/commands/routing/forward';
+import type { ClientRedirectReplyCallback } from '@torc/commands/routing/forward';
 import { BlockedCall } from '@torc/commands/blocked-clients/blocked-call';
 import type { BlockingAttemptResult } from '@torc/commands/blocked-clients/attempt';
 import type { ServerCommandCall } from '../../admin/server-info.ts';
 
 export interface BlockingCommandListener {
-  readonly redirect: RedirectErrorCallback;
+  readonly redirect: ClientRedirectReplyCallback;
   /** Called when the command has found nothing, and begins to wait. */
   waits(): void;
   /** Called when the reply is in the connection's buffer, and the connection's `Call` describes it. */

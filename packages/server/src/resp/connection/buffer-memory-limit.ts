@@ -5,8 +5,8 @@
  * deny service to others.
  *
  * 1. A connection that is making progress is never evicted in favour of a stalled one.
- * 2. Connections with at most `EVICTION_EXEMPT_BYTES` are counted but never evicted, so the total can exceed the limit
- *    by that much per connection.
+ * 2. Connections with at most `MAX_EVICTION_EXEMPT_BUFFER_BYTES` are counted but never evicted, so the total can exceed
+ *    the limit by that much per connection.
  * 3. CLIENT NO-EVICT only makes a connection the last to be evicted. It grants no exemption, so clients cannot use it
  *    to bypass the limit.
  */
@@ -23,7 +23,7 @@ export interface EvictableBufferOwner extends EvictableClient {
 }
 
 /** A connection that holds at most this much is never evicted. */
-export const EVICTION_EXEMPT_BYTES: number = 16 * 1024;
+export const MAX_EVICTION_EXEMPT_BUFFER_BYTES: number = 16 * 1024;
 
 export class BufferMemoryLimit<H extends EvictableClient> {
   readonly maxBytes: number;
@@ -32,8 +32,8 @@ export class BufferMemoryLimit<H extends EvictableClient> {
   readonly #evict: (holder: H) => boolean | void;
   #bytes = 0;
   /**
-   * The connections that hold more than `EVICTION_EXEMPT_BYTES`, and so may be closed to free memory. The most recently
-   * active one is last.
+   * The connections that hold more than `MAX_EVICTION_EXEMPT_BUFFER_BYTES`, and so may be closed to free memory. The
+   * most recently active one is last.
    */
   readonly #large = new Set<H>();
 
@@ -56,8 +56,9 @@ export class BufferMemoryLimit<H extends EvictableClient> {
    */
   changed(holder: H, before: number, now: number, madeProgress: boolean): void {
     this.#bytes += now - before;
-    if (before > EVICTION_EXEMPT_BYTES && (madeProgress || now <= EVICTION_EXEMPT_BYTES)) this.#large.delete(holder);
-    if (now > EVICTION_EXEMPT_BYTES) this.#large.add(holder);
+    if (before > MAX_EVICTION_EXEMPT_BUFFER_BYTES && (madeProgress || now <= MAX_EVICTION_EXEMPT_BUFFER_BYTES))
+      this.#large.delete(holder);
+    if (now > MAX_EVICTION_EXEMPT_BUFFER_BYTES) this.#large.add(holder);
     if (this.#bytes > this.maxBytes && now > before) this.#makeRoom(holder);
   }
 

@@ -13,7 +13,7 @@ import type { EvictableBufferOwner, BufferMemoryLimit } from './buffer-memory-li
 import type { LatencyBudget } from './load-shedder.ts';
 import type { ReplyOutput } from './reply-output.ts';
 
-export interface HostedConnection extends EvictableBufferOwner {
+export interface ConnectionAsSeenByServer extends EvictableBufferOwner {
   readonly session: Session;
   readonly socket: ClientSocket;
   readonly output: ReplyOutput;
@@ -26,7 +26,7 @@ export interface HostedConnection extends EvictableBufferOwner {
   flush(): void;
 }
 
-export interface ConnectionHost {
+export interface ConnectionHostServer {
   readonly clock: Clock;
   readonly node: TorcNode;
   readonly limits: RespLimits;
@@ -45,25 +45,25 @@ export interface ConnectionHost {
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
   /** Reports that a connection is being closed because of its memory use. */
-  onEvicted(connection: HostedConnection, why: ClientEviction['why'], heldBytes: number): void;
+  onEvicted(connection: ConnectionAsSeenByServer, why: ClientEviction['why'], heldBytes: number): void;
   /** Closes a connection whose input buffer is full and whose client has read nothing for a while. */
-  stalled(connection: HostedConnection): void;
+  stalled(connection: ConnectionAsSeenByServer): void;
   /**
    * Schedules the connection's `flush` for the end of the event-loop turn. The replies of a turn are then sent
    * together, and a client is woken once for all of its replies.
    */
-  sendLater(connection: HostedConnection): void;
+  sendLater(connection: ConnectionAsSeenByServer): void;
   /** Registers an output whose replies wait for a write batch, to be notified when a batch commits or fails. */
   waitForCommit(output: ReplyOutput): void;
   /** Schedules the connection to resume in a later event-loop turn, after a write batch commits or fails. */
-  resumeAfterCommit(connection: HostedConnection): void;
+  resumeAfterCommit(connection: ConnectionAsSeenByServer): void;
   /**
    * Schedules the connection to resume in the next event-loop turn, because this turn has reached its work limit.
    * `hadShare` is true if the connection has already run commands in this turn. It then resumes after the connections
    * that have not.
    */
-  resumeNextTurn(connection: HostedConnection, hadShare: boolean): void;
-  onClosed(connection: HostedConnection): void;
+  resumeNextTurn(connection: ConnectionAsSeenByServer, hadShare: boolean): void;
+  onClosed(connection: ConnectionAsSeenByServer): void;
   /**
    * Adjusts the server's count of commands that are waiting for other nodes or the disk. `more` is negative when
    * commands finish.

@@ -5,13 +5,13 @@ import type { Dispatcher } from '../dispatcher.ts';
 import type { CrossNodeCommandPipeline } from '../ring/cross-node-command-pipeline.ts';
 import type { BlockingCommandRunner } from './blocking-command-runner.ts';
 import type { CommandInput } from './command-input.ts';
-import type { ConnectionHost, HostedConnection } from './connection-host.ts';
+import type { ConnectionHostServer, ConnectionAsSeenByServer } from './connection-host.ts';
 import type { LoadShedder } from './load-shedder.ts';
 import type { ReplyOutput } from './reply-output.ts';
 
 export interface ConnectionParts {
-  readonly host: ConnectionHost;
-  readonly connection: HostedConnection;
+  readonly host: ConnectionHostServer;
+  readonly connection: ConnectionAsSeenByServer;
   readonly socket: ClientSocket;
   readonly call: ServerCommandCall;
   readonly input: CommandInput;

@@ -2,7 +2,7 @@
  * Decides whether a connection may run its next command, and whether its socket is read meanwhile. It owns the
  * connection's state (`connection-state.ts`), and registers a paused connection for the event that resumes it.
  */
-import type { HostedConnection } from './connection-host.ts';
+import type { ConnectionAsSeenByServer } from './connection-host.ts';
 import type { ConnectionParts } from './connection-parts.ts';
 import { type ConnectionState, type PauseReason, checkedStateTransition } from './connection-state.ts';
 import { REPLY_FLUSH_THRESHOLD_BYTES } from './reply-output.ts';
@@ -17,7 +17,7 @@ type Obstacle = Exclude<PauseReason, 'awaiting-turn'>;
 export class FlowControl {
   #state: ConnectionState = 'running';
   readonly #parts: ConnectionParts;
-  readonly #stall: ClientReadStallDetector<HostedConnection>;
+  readonly #stall: ClientReadStallDetector<ConnectionAsSeenByServer>;
 
   constructor(parts: ConnectionParts) {
     this.#parts = parts;

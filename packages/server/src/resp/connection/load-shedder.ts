@@ -30,7 +30,7 @@ const READ_AHEAD_BYTES = 1024 * 1024;
  * Why a command was delayed. `node`: it was queued on this node. `ring`: earlier commands of the same connection were
  * waiting for other nodes.
  */
-export type NodeOrRingOverload = 'node' | 'ring';
+export type CommandDelayCause = 'node' | 'ring';
 
 /**
  * Holds the value of `--latency-budget`, and the error replies for commands that exceed it. The replies are encoded in
@@ -39,7 +39,7 @@ export type NodeOrRingOverload = 'node' | 'ring';
 export class LatencyBudget {
   readonly ms: number;
   readonly refusals: LoadSheddingTimeLimit;
-  readonly #replies: Readonly<Record<NodeOrRingOverload, Uint8Array>>;
+  readonly #replies: Readonly<Record<CommandDelayCause, Uint8Array>>;
 
   constructor(ms: number) {
     this.ms = ms;
@@ -47,11 +47,11 @@ export class LatencyBudget {
     this.#replies = { node: asciiBytes(`-${this.text('node')}\r\n`), ring: asciiBytes(`-${this.text('ring')}\r\n`) };
   }
 
-  text(scope: NodeOrRingOverload): string {
+  text(scope: CommandDelayCause): string {
     return `OVERLOADED scope=${scope} retry-after-ms=${Math.ceil(this.ms)} the command waited too long and was not run`;
   }
 
-  reply(scope: NodeOrRingOverload): Uint8Array {
+  reply(scope: CommandDelayCause): Uint8Array {
     return this.#replies[scope];
   }
 }
@@ -61,7 +61,7 @@ export class LoadShedder {
    * The cause of this connection's most recent wait: `node` if its commands were queued on this node, `ring` if they
    * were waiting for other nodes.
    */
-  scope: NodeOrRingOverload = 'node';
+  scope: CommandDelayCause = 'node';
   readonly #budget: LatencyBudget;
   readonly #admission: AdmissionControl;
   readonly #call: ServerCommandCall;

@@ -13,7 +13,7 @@ import { leadershipLostError } from '@torc/commands/errors';
 import type { SubscriberInbox, SubscriberConnectionOutput } from '../pubsub/inbox.ts';
 import type { CrossNodeCommandPipeline } from '../ring/cross-node-command-pipeline.ts';
 import type { CommandInput } from './command-input.ts';
-import type { ConnectionHost, HostedConnection } from './connection-host.ts';
+import type { ConnectionHostServer, ConnectionAsSeenByServer } from './connection-host.ts';
 import { type EvictableBufferOwner, ConnectionBufferUsage } from './buffer-memory-limit.ts';
 import { RepliesAwaitingCommit } from './replies-awaiting-commit.ts';
 
@@ -41,9 +41,9 @@ export class ReplyOutput implements SubscriberConnectionOutput {
   readonly held: RepliesAwaitingCommit = new RepliesAwaitingCommit();
   /** Present once the connection has subscribed. */
   inbox: SubscriberInbox | undefined;
-  readonly #host: ConnectionHost;
+  readonly #host: ConnectionHostServer;
   readonly #socket: ClientSocket;
-  readonly #connection: HostedConnection;
+  readonly #connection: ConnectionAsSeenByServer;
   readonly #call: Call;
   readonly #input: CommandInput;
   readonly #ring: CrossNodeCommandPipeline;
@@ -53,8 +53,8 @@ export class ReplyOutput implements SubscriberConnectionOutput {
   #sharedBytes = 0;
 
   constructor(
-    host: ConnectionHost,
-    connection: HostedConnection,
+    host: ConnectionHostServer,
+    connection: ConnectionAsSeenByServer,
     call: Call,
     input: CommandInput,
     ring: CrossNodeCommandPipeline,

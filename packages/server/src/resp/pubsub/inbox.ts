@@ -33,7 +33,7 @@ export interface SubscriberConnectionOutput {
 }
 
 /** The services that all inboxes of a server share. */
-export interface SubscriberInboxServices {
+export interface SubscriberInboxDeps {
   readonly clock: Clock;
   /** Schedules a call of `send` for the end of the event-loop turn. */
   schedule(inbox: SubscriberInbox): void;
@@ -46,7 +46,7 @@ export interface SubscriberInboxServices {
 export class SubscriberInbox {
   /** Whether the inbox is on the host's list for the end of this turn. */
   isScheduled = false;
-  readonly #host: SubscriberInboxServices;
+  readonly #host: SubscriberInboxDeps;
   readonly #output: SubscriberConnectionOutput;
   readonly #chunks: Uint8Array[] = [];
   /** The chunks that the socket is sending without a copy, oldest first. */
@@ -58,7 +58,7 @@ export class SubscriberInbox {
   #softTimer: Timer | undefined;
   #isClosed = false;
 
-  constructor(host: SubscriberInboxServices, output: SubscriberConnectionOutput) {
+  constructor(host: SubscriberInboxDeps, output: SubscriberConnectionOutput) {
     this.#host = host;
     this.#output = output;
   }

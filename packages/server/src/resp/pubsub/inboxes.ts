@@ -5,9 +5,9 @@
 import type { Clock } from '@torc/base/ports/clock';
 import { Subscriber } from '@torc/node/pubsub/subscriptions';
 import { MessageEncoder } from './message-encoder.ts';
-import { SubscriberInbox, type SubscriberInboxServices, type SubscriberConnectionOutput } from './inbox.ts';
+import { SubscriberInbox, type SubscriberInboxDeps, type SubscriberConnectionOutput } from './inbox.ts';
 
-export class SubscriberInboxes implements SubscriberInboxServices {
+export class SubscriberInboxes implements SubscriberInboxDeps {
   readonly clock: Clock;
   readonly maxBytes: number;
   /** The memory of the queued chunks. A chunk that several subscribers share counts once. */

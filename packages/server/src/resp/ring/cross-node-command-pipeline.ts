@@ -15,14 +15,14 @@ import {
   renderException,
 } from '@torc/commands/render';
 import { mustRunOnPartitionLeaders, isUnshardedDatabase } from '@torc/commands/routing/shared-hash-range';
-import { targetHashRangeIdOf, forward, type RedirectErrorCallback } from '@torc/commands/routing/forward';
+import { targetHashRangeIdOf, forward, type ClientRedirectReplyCallback } from '@torc/commands/routing/forward';
 import { mayHaveSeveralKeys, keyHashes } from '@torc/commands/table/keys';
 import { includesAllKeyHashes, type KeyHashes } from '@torc/node/key-hashes';
 import type { RoutedRequest } from '@torc/node/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import type { FinishCommandSampleCallback } from '@torc/commands/admin/heat/command-sampler';
-import type { RingHost } from '../../admin/ring-host.ts';
+import type { FinishCommandSampleCallback } from '@torc/commands/admin/heat/command-heat-sampler';
+import type { ServerRingAccess } from '../../admin/server-ring-access.ts';
 import type { ServerCommandCall } from '../../admin/server-info.ts';
 import { NodeDrainClientRedirector } from './drain-redirector.ts';
 import { ReplyQueue, ReplySlot } from './reply-queue.ts';
@@ -97,7 +97,7 @@ export class CrossNodeCommandPipeline {
   #previous: RoutedRequest | undefined = undefined;
   /** The pending command for which the current command waits. */
   #awaited: ReplySlot | undefined = undefined;
-  readonly redirect: RedirectErrorCallback = (command) => movedReply(this.#call, command, this.departure);
+  readonly redirect: ClientRedirectReplyCallback = (command) => movedReply(this.#call, command, this.departure);
 
   constructor(call: ServerCommandCall, listener: CrossNodePipelineListener) {
     this.departure = new NodeDrainClientRedirector(call.ringHost);
@@ -240,7 +240,7 @@ export class CrossNodeCommandPipeline {
     slot.endSample?.(tookUs, end - begin, 0);
   }
 
-  #runOnRing(slot: PendingSlot, host: RingHost): void {
+  #runOnRing(slot: PendingSlot, host: ServerRingAccess): void {
     const { command } = slot;
     const { stats } = this.#call.server;
     const beganMs = stats.mark();

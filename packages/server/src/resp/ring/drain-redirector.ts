@@ -20,8 +20,8 @@ import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { ReplyRenderer } from '@torc/commands/render';
 import { slotRangesOf } from '@torc/commands/routing/slot-map';
 import type { LocalKeyFilter } from '@torc/node/admin/ring-api';
-import { usesNodeRedisLibrary, withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
-import type { RingHost } from '../../admin/ring-host.ts';
+import { isNodeRedisClientSession, withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
+import type { ServerRingAccess } from '../../admin/server-ring-access.ts';
 import type { ServerCommandCall } from '../../admin/server-info.ts';
 
 /**
@@ -49,7 +49,7 @@ export class NodeDrainClientRedirector {
    */
   #redirectsUntilMs = Number.POSITIVE_INFINITY;
 
-  constructor(host: RingHost | undefined) {
+  constructor(host: ServerRingAccess | undefined) {
     this.#held = host?.ring.localKeyFilter;
   }
 
@@ -57,7 +57,7 @@ export class NodeDrainClientRedirector {
    * Whether to reply `MOVED` instead of forwarding a command, because this member is about to be removed. Called for
    * each single-slot command that would be forwarded.
    */
-  redirects(db: number, position: number, { ring }: RingHost): boolean {
+  redirects(db: number, position: number, { ring }: ServerRingAccess): boolean {
     if (this.#redirectsUntilMs === 0) return false;
     if (this.#held?.(db, position) === false) this.#redirectsUntilMs = 0;
     if (!ring.growth.isDraining) return false;
@@ -77,7 +77,7 @@ export class NodeDrainClientRedirector {
     const isUnderstood = call.reply.protocol === 3 && Number.parseInt(call.session.libraryVersion, 10) >= 6;
     // Send the `SMIGRATED` push message only to node-redis clients that support it, and only if the node does not
     // redirect with `MOVED`. A client that got both would close the connection while still handling the push message.
-    if (host === undefined || !usesNodeRedisLibrary(call.session) || !isUnderstood || host.redirect === 'moved')
+    if (host === undefined || !isNodeRedisClientSession(call.session) || !isUnderstood || host.redirect === 'moved')
       return undefined;
     const moves = slotMoves(withTlsPortsIfClientUsesTls(call, host), call.session.db);
     if (moves === undefined) return undefined;
@@ -92,7 +92,7 @@ export class NodeDrainClientRedirector {
 
 /** Notifies all open connections whenever this node, about to be removed, has handed over its last replica. */
 export function notifyClientsWhenDrained(
-  { ring: { growth } }: RingHost,
+  { ring: { growth } }: ServerRingAccess,
   connections: ReadonlyMap<number, { readonly replies: { announceDeparture(): void } }>,
 ): void {
   let wasDraining = growth.isDraining;

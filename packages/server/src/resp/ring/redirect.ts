@@ -11,7 +11,7 @@
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import type { Command } from '@torc/commands/command';
 import { keyArguments } from '@torc/commands/table/keys';
-import { usesNodeRedisLibrary, withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
+import { isNodeRedisClientSession, withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { ServerCommandCall } from '../../admin/server-info.ts';
 import type { NodeDrainClientRedirector } from './drain-redirector.ts';
 
@@ -23,7 +23,8 @@ export function movedReply(
 ): string | undefined {
   const { args, db, ringHost: host } = call;
   const isForAll = host?.redirect === 'moved';
-  if (host === undefined || call.session.isHttp || (!isForAll && !usesNodeRedisLibrary(call.session))) return undefined;
+  if (host === undefined || call.session.isHttp || (!isForAll && !isNodeRedisClientSession(call.session)))
+    return undefined;
   if (!call.server.clusterEnabled) return undefined;
   const { ring, leaders } = host;
   const [keyAt = 0] = keyArguments(command, args);

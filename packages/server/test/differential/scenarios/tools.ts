@@ -1,7 +1,7 @@
 /** Compares the commands that tools rely on: ROLE, MODULE LIST, MONITOR, SWAPDB, and the counters of INFO. */
 import assert from 'node:assert/strict';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { infoNumber, infoOf } from '@torc/testkit/clients/info';
+import { infoNumber, fetchInfoFields } from '@torc/testkit/clients/info';
 import { until } from '@torc/testkit/until';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 import { ReplyComparer, type Scenario } from '../scenario.ts';
@@ -71,5 +71,5 @@ async function counted(port: number): Promise<string[]> {
     counts.push(`${line}: ${await infoNumber(client, 'keyspace_hits')} ${await infoNumber(client, 'keyspace_misses')}`);
   }
   counts.push(String((await client.command('CONFIG', 'SET', 'save', '', 'maxmemory-policy', 'noeviction')) === 'OK'));
-  return [...counts, (await infoOf(client)).get('maxmemory_policy') ?? ''];
+  return [...counts, (await fetchInfoFields(client)).get('maxmemory_policy') ?? ''];
 }

@@ -1,13 +1,13 @@
 /** The figures over time: rates from counters, the history of the last hour, and the end times of background work. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { CHART_HISTORY_MS, type LoadMetrics } from '@torc/dashboard/model';
-import type { MemberReport } from '../../../src/health/member-report.ts';
+import { CHART_HISTORY_MS, type NodeLoadMetrics } from '@torc/dashboard/model';
+import type { MemberHealthReport } from '../../../src/health/member-report.ts';
 import { LoadHistory, SAMPLE_INTERVAL_MS } from '../../../src/http/page/load-history.ts';
 import { NodeLoadMeter } from '../../../src/http/page/load-meter.ts';
 import { TaskProgressEstimator } from '../../../src/http/page/task-progress-estimator.ts';
 
-function load(change: Partial<LoadMetrics> = {}): LoadMetrics {
+function load(change: Partial<NodeLoadMetrics> = {}): NodeLoadMetrics {
   return { commandsPerSecond: 0, errorsPerSecond: 0, cores: 0, p99Ms: null, diskBytes: 0, memoryBytes: 0, ...change };
 }
 
@@ -60,7 +60,7 @@ test('after the clock is set back, samples stay in time order, and the newest is
 test('the command rate restarts at 0 after a counter reset or a node restart', () => {
   const meter = new NodeLoadMeter();
   const rateAt = (runId: string, monotonicMs: number, commands: number): number | undefined => {
-    const report: MemberReport = {
+    const report: MemberHealthReport = {
       runId,
       monotonicMs,
       commands,

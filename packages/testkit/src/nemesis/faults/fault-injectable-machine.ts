@@ -23,7 +23,7 @@ import type { NodeStatus } from '@torc/server/status';
 import { launchCommandFor } from '../../processes/launch.ts';
 import { RawRespClient } from '../../clients/raw-client.ts';
 import { until } from '../../until.ts';
-import type { Network } from './network.ts';
+import type { ProxiedNetwork } from './network.ts';
 import { FillableTmpfs } from './fillable-tmpfs.ts';
 
 const READY_MS = 120_000;
@@ -60,13 +60,16 @@ export class FaultInjectableMachine {
   /** One entry for each time that the process exited unexpectedly or did not stop cleanly. */
   readonly crashes: string[] = [];
   readonly #flags: readonly string[];
-  readonly #network: Network;
+  readonly #network: ProxiedNetwork;
   /** The times from each launch until the node was ready, in ms since 1970. */
   readonly #starts: { readonly fromMs: number; toMs: number }[] = [];
   #child: ChildProcess | undefined;
   #isEnding = false;
 
-  constructor(network: Network, { index, name, port, folder, flags, hasSmallDisk }: FaultInjectableMachineOptions) {
+  constructor(
+    network: ProxiedNetwork,
+    { index, name, port, folder, flags, hasSmallDisk }: FaultInjectableMachineOptions,
+  ) {
     this.index = index;
     this.name = name;
     this.port = port;

@@ -10,7 +10,7 @@ interface Route {
 }
 
 /** The proxied links between the nodes of a fault injection run. Its methods identify nodes by index, starting at 0. */
-export class Network implements Disposable {
+export class ProxiedNetwork implements Disposable {
   readonly #wires = new Map<string, OneWayProxyLink>();
   readonly #routes: Route[] = [];
 
@@ -18,8 +18,8 @@ export class Network implements Disposable {
    * Creates a proxy for each ordered pair of nodes. If `peerPorts` is empty, there are no proxies and the nodes connect
    * directly.
    */
-  static async between(peerPorts: readonly number[]): Promise<Network> {
-    const network = new Network();
+  static async between(peerPorts: readonly number[]): Promise<ProxiedNetwork> {
+    const network = new ProxiedNetwork();
     for (const from of peerPorts.keys()) {
       for (const [to, target] of peerPorts.entries()) {
         if (to === from) continue;

@@ -6,9 +6,9 @@ import { join } from 'node:path';
 import process from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../processes/free-ports.ts';
-import { defaultShardingFlags } from '../../processes/layout-flags.ts';
+import { shardAllDatabasesByDefaultFlags } from '../../processes/layout-flags.ts';
 import { FaultInjectableMachine } from './fault-injectable-machine.ts';
-import { Network } from './network.ts';
+import { ProxiedNetwork } from './network.ts';
 
 const CONVERGE_SECONDS = 120;
 const COMMAND_MS = 600_000;
@@ -31,7 +31,7 @@ export interface TorcCliCommandResult {
 export class NemesisRing {
   readonly folder: string = mkdtempSync(join(tmpdir(), 'torc-nemesis-'));
   readonly machines: FaultInjectableMachine[] = [];
-  network: Network = new Network();
+  network: ProxiedNetwork = new ProxiedNetwork();
   /** Cleans up after a run that ends early, for example on Ctrl-C. */
   readonly #abandon = (): void => {
     for (const machine of this.machines) machine.signal('SIGKILL');
@@ -47,7 +47,7 @@ export class NemesisRing {
     process.once('exit', this.#abandon);
     const [peerPorts, ports] = [await freePorts(nodes), await freePorts(nodes)];
     const peers = ports.map((port, at) => `n${at + 1}=127.0.0.1:${peerPorts[at]}/resp=${port}`).join(',');
-    if (hasProxies) this.network = await Network.between(peerPorts);
+    if (hasProxies) this.network = await ProxiedNetwork.between(peerPorts);
     for (const [index, port] of ports.entries()) {
       const name = `n${index + 1}`;
       const own = [
@@ -58,7 +58,7 @@ export class NemesisRing {
         peers,
         '--port',
         String(port),
-        ...defaultShardingFlags(flags),
+        ...shardAllDatabasesByDefaultFlags(flags),
         ...flags,
       ];
       const options = { index, name, port, folder: join(this.folder, name), flags: own, hasSmallDisk: hasSmallDisks };

@@ -3,7 +3,7 @@
  * Redis gives it only a small part of the table `redis`.
  */
 import { LuaInterpreter } from '@torc/lua/machine';
-import { LimitError, LuaError } from '@torc/lua/runtime/errors';
+import { ResourceLimitError, LuaError } from '@torc/lua/runtime/errors';
 import { createLibrary } from '@torc/lua/runtime/host-function';
 import { NO_VALUES } from '@torc/lua/runtime/values';
 import { LIBRARY_LOAD_RESOURCE_BUDGET } from './interpreter.ts';
@@ -15,7 +15,7 @@ const MEMBERS_WHILE_LOADING = /^(?:log|LOG_\w+|REDIS_VERSION\w*)$/;
 const UNKNOWN_TO_REDIS = 'allow-key-locking';
 
 /** Stands for one Redis server, which gets the libraries one after another. */
-export class RedisLibraryLoadChecker {
+export class RedisLibraryCompatibilityChecker {
   readonly #machine = new LuaInterpreter();
   /** The functions of the accepted libraries, in lower case. */
   readonly #taken = new Set<string>();
@@ -48,7 +48,7 @@ export class RedisLibraryLoadChecker {
     try {
       this.#machine.run(this.#machine.compile(withoutShebang(source), 'user_function'), LIBRARY_LOAD_RESOURCE_BUDGET);
     } catch (error) {
-      if (!(error instanceof LuaError || error instanceof LimitError)) throw error;
+      if (!(error instanceof LuaError || error instanceof ResourceLimitError)) throw error;
       return error.message;
     }
     for (const [key, { name, flags }] of this.#registered) {

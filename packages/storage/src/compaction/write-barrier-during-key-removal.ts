@@ -10,7 +10,7 @@ import { Refusal } from '@torc/base/errors';
 import { isKeyInRanges } from '../version/version.ts';
 import { type EngineKey, KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '../key.ts';
 
-export class KeyRemovalWriteBarrier {
+export class WriteBarrierDuringKeyRemoval {
   readonly #keys = new Set<string>();
   #range: KeyRange | undefined;
   #failed = false;

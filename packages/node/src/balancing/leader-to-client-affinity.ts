@@ -16,7 +16,7 @@ import type { RingView } from '../membership/ring-view.ts';
  */
 const CHECK_MS = 1000;
 
-export interface LeaderAffinityDeps {
+export interface LeaderToClientAffinityDeps {
   readonly clock: Clock;
   readonly ring: Pick<RingView, 'actor' | 'dcOf' | 'topology'>;
   readonly leaderPlacement: LeaderPlacementPolicy;
@@ -27,14 +27,14 @@ interface ClientCounts {
   readonly routes: Readonly<Record<'read' | 'write', { readonly here: number; readonly forwarded: number }>>;
 }
 
-export class LeaderAffinity {
+export class LeaderToClientAffinity {
   readonly #colocation: LeaderColocation;
-  readonly #deps: LeaderAffinityDeps;
+  readonly #deps: LeaderToClientAffinityDeps;
   readonly #writeOrigins: WriteOriginTracker;
   #lastCheck: { readonly topology: Topology; readonly leadership: Leadership; readonly atMs: number } | undefined;
   #ownWrites = 0;
 
-  constructor(deps: LeaderAffinityDeps) {
+  constructor(deps: LeaderToClientAffinityDeps) {
     const { ring } = deps;
     this.#deps = deps;
     this.#colocation = new LeaderColocation(ring.actor);

@@ -21,7 +21,7 @@ import { RecordWalk } from '../store/record-walk.ts';
 /** Records read in one step. */
 const STEP_RECORDS = 64;
 
-export class OwnerPageSweep {
+export class CollectionGarbageSweep {
   readonly #engine: Engine;
   readonly #queue: GarbageQueue;
   /** Pending ranges, by their first bucket and position. */

@@ -4,7 +4,7 @@ import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
 import { isShardOnGrowthEnabled } from '@torc/cluster/topology/shard-on-growth';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
-import { initialDatabaseLayouts, pinnedDatabaseLayoutConflict } from '@torc/node/membership/initial-database-layouts';
+import { initialShardingLayouts, pinnedShardingLayoutConflict } from '@torc/node/membership/initial-sharding-layouts';
 import { firstTopology } from '@torc/node/membership/first-topology';
 
 const ALL = DEFAULT_BUCKETS.map(({ db }) => db);
@@ -12,31 +12,31 @@ const without = (...dbs: number[]): number[] => ALL.filter((db) => !dbs.includes
 
 test('every database starts unsharded, except database 0 in a ring with more members than replicas', () => {
   for (const count of [1, 2, 3])
-    assert.deepEqual(initialDatabaseLayouts({}, count), { unsharded: ALL, shardsOnGrowth: true });
-  assert.deepEqual(initialDatabaseLayouts({}, 4), { unsharded: without(0), shardsOnGrowth: false });
+    assert.deepEqual(initialShardingLayouts({}, count), { unsharded: ALL, shardsOnGrowth: true });
+  assert.deepEqual(initialShardingLayouts({}, 4), { unsharded: without(0), shardsOnGrowth: false });
 });
 
 test('a database that keeps concurrent values (siblings) starts sharded', () => {
   const buckets = DEFAULT_BUCKETS.map((one) => (one.db === 2 ? { ...one, conflict: 'siblings' as const } : one));
-  assert.deepEqual(initialDatabaseLayouts({}, 3, buckets).unsharded, without(2));
+  assert.deepEqual(initialShardingLayouts({}, 3, buckets).unsharded, without(2));
 });
 
 test('listing some databases as sharded leaves the others with their default layout', () => {
-  assert.deepEqual(initialDatabaseLayouts({ sharded: [5] }, 3), { unsharded: without(5), shardsOnGrowth: true });
-  assert.deepEqual(initialDatabaseLayouts({ sharded: [0] }, 3), { unsharded: without(0), shardsOnGrowth: false });
+  assert.deepEqual(initialShardingLayouts({ sharded: [5] }, 3), { unsharded: without(5), shardsOnGrowth: true });
+  assert.deepEqual(initialShardingLayouts({ sharded: [0] }, 3), { unsharded: without(0), shardsOnGrowth: false });
 });
 
 test('an explicit list of unsharded databases overrides the defaults, and disables automatic sharding', () => {
-  assert.deepEqual(initialDatabaseLayouts({ unsharded: [0, 3] }, 5), { unsharded: [0, 3], shardsOnGrowth: false });
-  assert.deepEqual(initialDatabaseLayouts({ unsharded: [] }, 3), { unsharded: [], shardsOnGrowth: false });
+  assert.deepEqual(initialShardingLayouts({ unsharded: [0, 3] }, 5), { unsharded: [0, 3], shardsOnGrowth: false });
+  assert.deepEqual(initialShardingLayouts({ unsharded: [] }, 3), { unsharded: [], shardsOnGrowth: false });
 });
 
 test('listing a database as both sharded and unsharded is reported as a conflict', () => {
   assert.match(
-    pinnedDatabaseLayoutConflict({ sharded: [1, 2], unsharded: [2, 3] }) ?? '',
+    pinnedShardingLayoutConflict({ sharded: [1, 2], unsharded: [2, 3] }) ?? '',
     /^database 2 is listed as both/,
   );
-  assert.equal(pinnedDatabaseLayoutConflict({ sharded: [1], unsharded: [2] }), undefined);
+  assert.equal(pinnedShardingLayoutConflict({ sharded: [1], unsharded: [2] }), undefined);
 });
 
 test('the initial topology records whether database 0 is sharded automatically when the ring grows', () => {
@@ -45,7 +45,7 @@ test('the initial topology records whether database 0 is sharded automatically w
     [{}, true],
     [{ unsharded: ALL }, false],
   ] as const) {
-    const topology = decodeTopology(encodeTopology(firstTopology('id', members, initialDatabaseLayouts(pins, 3))));
+    const topology = decodeTopology(encodeTopology(firstTopology('id', members, initialShardingLayouts(pins, 3))));
     assert.deepEqual([unshardedDatabases(topology), isShardOnGrowthEnabled(topology)], [ALL, expected]);
   }
 });

@@ -8,14 +8,11 @@
  * - `confirm`: every replica has acknowledged an append that its leader sent during this step. No write can follow, so
  *   all replicas have the same records of the database for as long as the attempt lasts.
  */
-import { FEATURE_DATABASE_SHARD_LAYOUT_CHANGES } from '@torc/base/ports/transport';
+import { FEATURE_SHARDING_LAYOUT_CHANGES } from '@torc/base/ports/transport';
 import type { Leadership } from '@torc/cluster/leadership';
 import { isUnsharded } from '@torc/cluster/ring/partition-number';
-import type { LayoutSwitch } from '@torc/cluster/topology/layout-changes';
-import type {
-  DatabaseShardLayoutSwitchRequest,
-  DatabaseShardLayoutSwitchReply,
-} from '@torc/wire/peer/database-messages';
+import type { ShardingLayoutSwitch } from '@torc/cluster/topology/layout-changes';
+import type { ShardingLayoutSwitchRequest, ShardingLayoutSwitchReply } from '@torc/wire/peer/database-messages';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { Router } from '../routing/router.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
@@ -26,7 +23,8 @@ const POLL_MS = 2;
 /** A member stops waiting this long before the request's deadline, so that its reason arrives in time. */
 const REPLY_MS = 50;
 
-export interface LayoutSwitchParticipantDeps extends PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> {
+export interface ShardingLayoutSwitchParticipantDeps
+  extends PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> {
   readonly leaders: ReplicationHost;
   readonly router: Pick<Router, 'isDrained'>;
   /**
@@ -36,21 +34,21 @@ export interface LayoutSwitchParticipantDeps extends PickNodeDependencies<'clock
   shardingObstacle(db: number): string | undefined;
 }
 
-export type LayoutSwitchStepRequest = Pick<DatabaseShardLayoutSwitchRequest, 'step' | 'epoch' | 'db' | 'to'>;
-type Report = Pick<DatabaseShardLayoutSwitchReply, 'kind' | 'obstacle' | 'led'>;
+export type ShardingLayoutSwitchStepRequest = Pick<ShardingLayoutSwitchRequest, 'step' | 'epoch' | 'db' | 'to'>;
+type Report = Pick<ShardingLayoutSwitchReply, 'kind' | 'obstacle' | 'led'>;
 
-export class LayoutSwitchParticipant {
-  readonly #deps: LayoutSwitchParticipantDeps;
+export class ShardingLayoutSwitchParticipant {
+  readonly #deps: ShardingLayoutSwitchParticipantDeps;
   readonly #skipsConfirmation: boolean;
 
-  constructor(deps: LayoutSwitchParticipantDeps) {
+  constructor(deps: ShardingLayoutSwitchParticipantDeps) {
     this.#deps = deps;
     this.#skipsConfirmation = deps.probe.planted('switch-trusts-majority');
     deps.peers.handlers.onRequest('prepare-switch', (_from, request, deadlineMs) => this.#serve(request, deadlineMs));
   }
 
   /** Runs a step on all members. Resolves to the reason why it has failed, or to `undefined`. */
-  async runOnAll(request: LayoutSwitchStepRequest, deadlineMs: number): Promise<string | undefined> {
+  async runOnAll(request: ShardingLayoutSwitchStepRequest, deadlineMs: number): Promise<string | undefined> {
     const { leaders, ring } = this.#deps;
     const { members } = ring.topology;
     const { unavailableReason } = this;
@@ -73,18 +71,18 @@ export class LayoutSwitchParticipant {
     const { peers, ring } = this.#deps;
     if (!peers.isConnected(actor) || peers.isDown(actor))
       return `${ring.nameOf(actor)} is unreachable, and a layout change needs every member: start it, or remove it from the ring`;
-    if (peers.hasFeature(actor, FEATURE_DATABASE_SHARD_LAYOUT_CHANGES)) return undefined;
+    if (peers.hasFeature(actor, FEATURE_SHARDING_LAYOUT_CHANGES)) return undefined;
     return `${ring.nameOf(actor)} runs a release that can change the layout only of empty databases: upgrade every member first`;
   }
 
-  async #ask(actor: number, request: LayoutSwitchStepRequest, deadlineMs: number): Promise<Report> {
+  async #ask(actor: number, request: ShardingLayoutSwitchStepRequest, deadlineMs: number): Promise<Report> {
     const { peers, ring } = this.#deps;
     if (actor === ring.actor) return this.#serve(request, deadlineMs);
     const answer = await peers.ask(actor, { kind: 'prepare-switch', ...request }, deadlineMs);
     return typeof answer !== 'string' && answer.kind === 'switch-prepared' ? answer : reportOf('did not reply in time');
   }
 
-  async #serve(request: LayoutSwitchStepRequest, deadlineMs: number): Promise<Report> {
+  async #serve(request: ShardingLayoutSwitchStepRequest, deadlineMs: number): Promise<Report> {
     const { clock, peers } = this.#deps;
     const appends = new Map<string, number>();
     for (; ; await sleep(clock, POLL_MS)) {
@@ -96,7 +94,7 @@ export class LayoutSwitchParticipant {
     }
   }
 
-  #tryStep(request: LayoutSwitchStepRequest, appends: Map<string, number>): Report {
+  #tryStep(request: ShardingLayoutSwitchStepRequest, appends: Map<string, number>): Report {
     const { leaders, router } = this.#deps;
     const { partitions, trusted } = leaders;
     if (trusted === undefined) return reportOf('is still starting');
@@ -119,7 +117,7 @@ export class LayoutSwitchParticipant {
    * Checks the local replicas, and lists the partitions that this member leads. If `appends` is given, the followers
    * must also acknowledge a new append, whose number it remembers for each partition and term.
    */
-  #inspect({ maintenance }: Leadership, change: LayoutSwitch, appends?: Map<string, number>): Report {
+  #inspect({ maintenance }: Leadership, change: ShardingLayoutSwitch, appends?: Map<string, number>): Report {
     const { leaders, ring } = this.#deps;
     const { partitions } = leaders;
     const source = partitions.at(change.db, 0);

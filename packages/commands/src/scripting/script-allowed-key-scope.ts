@@ -7,28 +7,32 @@ import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted } from '../errors.ts';
 import { ScriptResendNeededError } from '../routing/script-context.ts';
-import { appendUnshardHintToError, CROSS_DATABASE_ERROR, unroutableError } from '../routing/shared-hash-range.ts';
+import {
+  appendUnshardDatabaseAdviceToError,
+  CROSS_DATABASE_ERROR,
+  unroutableError,
+} from '../routing/shared-hash-range.ts';
 import { keyArguments, singleKeyArgIndex } from '../table/keys.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT the script used a key of another slot, so nothing was written: give its keys the same hash tag';
 
 /** Returns `undefined` on a standalone node, where a script may use any key. */
-export function scriptKeyScopeOf({ origin, ringHost }: Call): ScriptKeyScope | undefined {
+export function scriptAllowedKeyScopeOf({ origin, ringHost }: Call): ScriptAllowedKeyScope | undefined {
   if (ringHost === undefined) return undefined;
   const { localScriptAt, partition, scriptContext } = origin;
-  if (localScriptAt !== undefined) return new ScriptKeyScope(ringHost.leaders, partition, localScriptAt, false);
+  if (localScriptAt !== undefined) return new ScriptAllowedKeyScope(ringHost.leaders, partition, localScriptAt, false);
   if (scriptContext === undefined)
     throw new CommandAborted('ERR malformed forwarded command: a script lacks its context');
-  return new ScriptKeyScope(ringHost.leaders, partition, scriptContext.position, scriptContext.isGuess);
+  return new ScriptAllowedKeyScope(ringHost.leaders, partition, scriptContext.position, scriptContext.isGuess);
 }
 
 /** The keys that a long script locks. */
 export function keysLockedByScript(call: Call): LockedKeySet {
-  return scriptKeyScopeOf(call) ?? { covers: () => true };
+  return scriptAllowedKeyScopeOf(call) ?? { covers: () => true };
 }
 
-export class ScriptKeyScope implements LockedKeySet {
+export class ScriptAllowedKeyScope implements LockedKeySet {
   readonly partition: number;
   readonly #leaders: RouterApi;
   readonly #position: number;
@@ -67,7 +71,7 @@ export class ScriptKeyScope implements LockedKeySet {
     if (!leaders.admits(this.partition, bucket)) throw new CommandAborted(unroutableError(leaders, bucket));
     throw this.#isGuess
       ? new ScriptResendNeededError(position)
-      : new CommandAborted(appendUnshardHintToError(OTHER_SLOT, bucket));
+      : new CommandAborted(appendUnshardDatabaseAdviceToError(OTHER_SLOT, bucket));
   }
 }
 

@@ -14,19 +14,19 @@ import {
   winningSiblingValueOffset,
 } from '@torc/base/record/encoded-record';
 import { HASH } from '@torc/base/record/value-type';
-import { hashKeyExpiry } from '@torc/collections/types/hash-lifetime';
+import { wholeHashExpiresAtMs } from '@torc/collections/types/hash-lifetime';
 import type { EngineKey } from '@torc/storage/key';
 import type { RecordView } from '@torc/storage/read/record-view';
 import type { ExpiryClock } from '../time/expiry-clock.ts';
 
 /** A record expires with its key, or with the last field of its hash. */
-export type ExpiryCause = 'key' | 'fields';
+export type KeyOrHashFieldsTtlKind = 'key' | 'fields';
 
-export class ExpiredAccessReporter {
+export class ExpiredKeyAccessReporter {
   /** Called when a read has found an expired value. It must not write, and the key is valid only during the call. */
   onFound: ((key: EngineKey, expiresAtMs: number) => void) | undefined;
   /** Called when a write has replaced an expired value. */
-  onReplaced: (key: EngineKey, cause: ExpiryCause) => void = () => {};
+  onReplaced: (key: EngineKey, cause: KeyOrHashFieldsTtlKind) => void = () => {};
   readonly #clock: ExpiryClock;
   /** The earliest expiry among the values that were found alive since the current write command began. */
   #earliestAliveMs = Infinity;
@@ -44,14 +44,14 @@ export class ExpiredAccessReporter {
   }
 
   /** Examines a record that is about to be overwritten. Returns `undefined` unless its value has expired. */
-  causeIn({ bytes, start, end }: RecordView): ExpiryCause | undefined {
+  causeIn({ bytes, start, end }: RecordView): KeyOrHashFieldsTtlKind | undefined {
     const expiresAtMs = winningSiblingExpiresAtMs(bytes, start);
     if (expiresAtMs === 0 || expiresAtMs >= this.#earliestAliveMs || winningSiblingIsTombstone(bytes, start))
       return undefined;
     const nowMs = this.#clock.wallMs();
     if (expiresAtMs > nowMs || (siblingCount(bytes, start) > 1 && hasLiveSibling(bytes, start, end, nowMs)))
       return undefined;
-    return expiryCauseOf(bytes, start);
+    return whichTtlExpiresRecord(bytes, start);
   }
 }
 
@@ -59,11 +59,11 @@ export class ExpiredAccessReporter {
 export function keyExpiryMsOfRecord(record: Uint8Array, start: number): number {
   const recordMs = winningSiblingExpiresAtMs(record, start);
   return winningSiblingType(record, start) === HASH
-    ? hashKeyExpiry(record, winningSiblingValueOffset(record, start), recordMs)
+    ? wholeHashExpiresAtMs(record, winningSiblingValueOffset(record, start), recordMs)
     : recordMs;
 }
 
-export function expiryCauseOf(record: Uint8Array, start: number): ExpiryCause {
+export function whichTtlExpiresRecord(record: Uint8Array, start: number): KeyOrHashFieldsTtlKind {
   return keyExpiryMsOfRecord(record, start) === winningSiblingExpiresAtMs(record, start) ? 'key' : 'fields';
 }
 

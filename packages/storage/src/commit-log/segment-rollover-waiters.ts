@@ -9,7 +9,7 @@ interface RolloverWaiter {
   readonly reject: (error: Error) => void;
 }
 
-export class RolloverWaiters {
+export class SegmentRolloverWaiters {
   #waiting: RolloverWaiter[] = [];
   #awaitingSegment: RolloverWaiter[] = [];
 

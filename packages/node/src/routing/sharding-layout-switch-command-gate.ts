@@ -16,7 +16,7 @@ interface Pause {
   end(nothing: undefined): void;
 }
 
-export class LayoutSwitchCommandGate {
+export class ShardingLayoutSwitchCommandGate {
   readonly #clock: Clock;
   #partitions: Partitions | undefined;
   #pause: Pause | undefined;

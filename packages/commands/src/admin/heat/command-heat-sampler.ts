@@ -30,7 +30,7 @@ const TUNING_INTERVAL = { samples: 64, ms: 1000 };
  */
 export type FinishCommandSampleCallback = (tookUs: number, replyBytes: number, batch: number) => void;
 
-export class CommandSampler {
+export class CommandHeatSampler {
   readonly meter: HeatMeter;
   /** The current or most recent HOTKEYS session, until it is reset. */
   tracking: HotKeyTracker | undefined;

@@ -16,15 +16,15 @@ import type { Clock } from '@torc/base/ports/clock';
 import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
 import { withUnshardedPlacementClass } from '@torc/cluster/moves/unsharded-class';
 import {
-  databasesClosedForLayoutChange,
+  databasesClosedForShardingChange,
   type ShardingLayout,
-  databaseLayoutOf,
+  shardingLayoutOf,
   unshardedDatabases,
-  withDatabasesClosedForLayoutChange,
-  withDatabaseLayout,
+  withDatabasesClosedForShardingChange,
+  withShardingLayout,
 } from '@torc/cluster/topology/database-layout';
 import type { Topology } from '@torc/cluster/topology/topology';
-import type { MemberDatabaseStatsReport, NoReportReason } from '../databases/database-survey.ts';
+import type { MemberDatabaseStatsReport, MissingMemberReportReason } from '../databases/database-survey.ts';
 import type { RingMember } from '../member.ts';
 import type { TopologyChange } from '../membership/topology-change-proposer.ts';
 import { sleep } from '../time/sleep.ts';
@@ -34,7 +34,7 @@ import type { MembershipApi } from './membership-api.ts';
 const STEP_MS = 5000;
 const RETRY_MS = 50;
 
-const NO_REPORT: Readonly<Record<NoReportReason, string>> = {
+const NO_REPORT: Readonly<Record<MissingMemberReportReason, string>> = {
   unreachable: 'is unreachable, and a layout change needs every member: start it, or remove it from the ring',
   'not-ready': 'is still starting: try again',
   'too-old': 'runs a release without unsharded databases: upgrade every member first',
@@ -51,7 +51,7 @@ const NO_STAGED_COPY: Check = ({ hasStagedCopy }) =>
 /** Thrown if a database has keys. Nothing was changed. */
 export class DatabaseNotEmpty extends MemberChangeRefusal {}
 
-export class EmptyDatabaseLayoutChange {
+export class EmptyDatabaseShardingLayoutChange {
   readonly #member: RingMember;
   readonly #membership: MembershipApi;
   readonly #clock: Clock;
@@ -74,14 +74,14 @@ export class EmptyDatabaseLayoutChange {
     this.#membership = growth;
     this.#clock = clock;
     this.#layout = layout;
-    this.#databases = databases.filter((db) => databaseLayoutOf(member.ring.topology, db) !== layout);
+    this.#databases = databases.filter((db) => shardingLayoutOf(member.ring.topology, db) !== layout);
     this.#owner = `${member.ring.actor}.${member.node.identity.boot}.${clock.monotonicMs()}`;
   }
 
   /** Throws a `MemberChangeRefusal` if the layout was not changed, or if the databases could not be reopened. */
   async run(): Promise<void> {
     const { ring } = this.#member;
-    if (this.#databases.length === 0 && databasesClosedForLayoutChange(ring.topology) === undefined) return;
+    if (this.#databases.length === 0 && databasesClosedForShardingChange(ring.topology) === undefined) return;
     // Check before closing anything, so that a request that cannot succeed does not interrupt clients.
     this.#requireEmpty(await this.#survey((report) => NO_STAGED_COPY(report) ?? this.#checkPagesFreed(report)));
     await this.#edit((now) => this.#close(now));
@@ -96,16 +96,16 @@ export class EmptyDatabaseLayoutChange {
   }
 
   #changing(topology: Topology): number[] {
-    return this.#databases.filter((db) => databaseLayoutOf(topology, db) !== this.#layout);
+    return this.#databases.filter((db) => shardingLayoutOf(topology, db) !== this.#layout);
   }
 
   #close(now: Topology): Topology | undefined {
-    const earlier = databasesClosedForLayoutChange(now);
+    const earlier = databasesClosedForShardingChange(now);
     if (earlier?.owner === this.#owner) return undefined;
     if (earlier === undefined && this.#databases.length === 0) return undefined;
     this.#mayDisagree ||= earlier !== undefined;
     const databases = [...new Set([...(earlier?.databases ?? []), ...this.#databases])].sort((a, b) => a - b);
-    return withDatabasesClosedForLayoutChange(this.#layout === 'unsharded' ? withUnshardedPlacementClass(now) : now, {
+    return withDatabasesClosedForShardingChange(this.#layout === 'unsharded' ? withUnshardedPlacementClass(now) : now, {
       databases,
       owner: this.#owner,
     });
@@ -129,7 +129,7 @@ export class EmptyDatabaseLayoutChange {
           'unavailable',
           'the topology changed meanwhile: wait until no replicas are moving',
         );
-      return withDatabaseLayout(now, this.#databases, this.#layout);
+      return withShardingLayout(now, this.#databases, this.#layout);
     });
   }
 
@@ -143,16 +143,16 @@ export class EmptyDatabaseLayoutChange {
         await this.#survey(NO_STAGED_COPY);
       }
       await this.#edit((now) => {
-        if (databasesClosedForLayoutChange(now) === undefined) return undefined;
+        if (databasesClosedForShardingChange(now) === undefined) return undefined;
         this.#requireOwn(now);
         // A proposal of the new layout that had timed out may have been committed after the survey.
-        if (unshardedDatabases(now).join() === surveyed) return withDatabasesClosedForLayoutChange(now, undefined);
+        if (unshardedDatabases(now).join() === surveyed) return withDatabasesClosedForShardingChange(now, undefined);
         throw new MemberChangeRefusal('unavailable', 'not every member is known to have the new layout');
       });
     } catch (error) {
       if (
         !(error instanceof MemberChangeRefusal) ||
-        databasesClosedForLayoutChange(ring.topology)?.owner !== this.#owner
+        databasesClosedForShardingChange(ring.topology)?.owner !== this.#owner
       )
         throw error;
       throw new MemberChangeRefusal(
@@ -163,7 +163,7 @@ export class EmptyDatabaseLayoutChange {
   }
 
   #requireOwn(now: Topology): void {
-    if (databasesClosedForLayoutChange(now)?.owner === this.#owner) return;
+    if (databasesClosedForShardingChange(now)?.owner === this.#owner) return;
     throw new MemberChangeRefusal('unavailable', 'another layout change has taken over: check the result with torc db');
   }
 
@@ -188,7 +188,7 @@ export class EmptyDatabaseLayoutChange {
     const { databases, peers, ring } = this.#member;
     const { epoch } = ring;
     const deadlineMs = this.#clock.monotonicMs() + STEP_MS;
-    const problemOf = (report: MemberDatabaseStatsReport | NoReportReason): string | undefined => {
+    const problemOf = (report: MemberDatabaseStatsReport | MissingMemberReportReason): string | undefined => {
       if (typeof report === 'string') return NO_REPORT[report];
       if (report.epoch < epoch) return 'has not received the newest topology yet: try again';
       return check?.(report);

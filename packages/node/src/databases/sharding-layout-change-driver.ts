@@ -6,25 +6,25 @@
  */
 import type { Timer } from '@torc/base/ports/clock';
 import {
-  type LayoutChangeStep,
-  nextLayoutChangeStep,
-  beginLayoutSwitch,
-  abortLayoutSwitch,
-  withPlacementClassForLayoutChange,
-  completeLayoutSwitch,
+  type ShardingLayoutChangeStep,
+  nextShardingLayoutChangeStep,
+  beginShardingLayoutSwitch,
+  abortShardingLayoutSwitch,
+  withShardingLayoutStagingClass,
+  completeShardingLayoutSwitch,
 } from '@torc/cluster/moves/layout-steps';
 import {
-  pendingLayoutSwitchOf,
-  hasPlacementClassForLayoutChange,
-  layoutChangeRequestsOf,
-  type LayoutSwitch,
-  type LayoutSwitchAttempt,
+  pendingShardingLayoutSwitchOf,
+  hasShardingLayoutStagingClass,
+  shardingLayoutChangeRequestsOf,
+  type ShardingLayoutSwitch,
+  type ShardingLayoutSwitchAttempt,
 } from '@torc/cluster/topology/layout-changes';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { TopologyChange, TopologyChangeProposer } from '../membership/topology-change-proposer.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
-import type { LayoutSwitchParticipant } from './layout-switch-participant.ts';
+import type { ShardingLayoutSwitchParticipant } from './sharding-layout-switch-participant.ts';
 
 const POLL_MS = 100;
 const CHECK_MS = 1000;
@@ -39,13 +39,13 @@ const ABANDONED_MS = 1000;
 /** The delay after a failed attempt. It doubles with each further one, because every attempt pauses clients. */
 const BACKOFF_MS = { first: 1000, max: 16_000 };
 
-export interface LayoutChangeDriverDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring'> {
+export interface ShardingLayoutChangeDriverDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring'> {
   readonly changes: TopologyChangeProposer;
-  readonly participant: LayoutSwitchParticipant;
+  readonly participant: ShardingLayoutSwitchParticipant;
 }
 
-export class LayoutChangeDriver {
-  readonly #deps: LayoutChangeDriverDeps;
+export class ShardingLayoutChangeDriver {
+  readonly #deps: ShardingLayoutChangeDriverDeps;
   #timer: Timer | undefined;
   #seen: { readonly epoch: number; readonly sinceMs: number } | undefined;
   #failures = 0;
@@ -53,7 +53,7 @@ export class LayoutChangeDriver {
   #isBusy = false;
   #isClosed = false;
 
-  constructor(deps: LayoutChangeDriverDeps) {
+  constructor(deps: ShardingLayoutChangeDriverDeps) {
     this.#deps = deps;
     deps.ring.onChange(() => this.begin());
   }
@@ -82,46 +82,46 @@ export class LayoutChangeDriver {
   }
 
   /** Returns the reason why the next switch cannot be attempted now, if there is one. */
-  check({ db, to }: LayoutSwitch): Promise<string | undefined> {
+  check({ db, to }: ShardingLayoutSwitch): Promise<string | undefined> {
     const { clock, participant, ring } = this.#deps;
     return participant.runOnAll({ step: 'check', epoch: ring.epoch, db, to }, clock.monotonicMs() + CHECK_MS);
   }
 
   async #advance(): Promise<void> {
     const { changes, clock, ring } = this.#deps;
-    const attempt = pendingLayoutSwitchOf(ring.topology);
+    const attempt = pendingShardingLayoutSwitchOf(ring.topology);
     if (attempt !== undefined) return this.#isAbandoned(attempt) ? this.#abort(attempt) : undefined;
-    const step = changes.isLeading ? nextLayoutChangeStep(ring.topology) : undefined;
+    const step = changes.isLeading ? nextShardingLayoutChangeStep(ring.topology) : undefined;
     if (step === undefined) return;
     if (step.kind === 'edit') {
       return this.#propose((now) => {
-        const current = nextLayoutChangeStep(now);
+        const current = nextShardingLayoutChangeStep(now);
         return current?.kind === 'edit' ? current.next : undefined;
       });
     }
     const { epoch } = ring;
     if (clock.monotonicMs() < this.#nextAttemptMs || (await this.check(step)) !== undefined) return;
     if (step.kind === 'switch') return this.#attempt(step);
-    await this.#propose((now) => (now.epoch === epoch ? withPlacementClassForLayoutChange(now, step.db) : undefined));
+    await this.#propose((now) => (now.epoch === epoch ? withShardingLayoutStagingClass(now, step.db) : undefined));
   }
 
-  #isAbandoned({ epoch }: LayoutSwitchAttempt): boolean {
+  #isAbandoned({ epoch }: ShardingLayoutSwitchAttempt): boolean {
     const { changes, clock, ring } = this.#deps;
     if (this.#seen?.epoch !== epoch) this.#seen = { epoch, sinceMs: clock.monotonicMs() };
     const isOld = clock.monotonicMs() - this.#seen.sinceMs >= ABANDONED_MS;
     return changes.isLeading || (isOld && ring.topology.voters.includes(ring.actor));
   }
 
-  async #attempt(change: LayoutSwitch): Promise<void> {
+  async #attempt(change: ShardingLayoutSwitch): Promise<void> {
     const { clock, probe, ring } = this.#deps;
     await this.#propose((now) =>
-      isSwitch(nextLayoutChangeStep(now), change) ? beginLayoutSwitch(now, change) : undefined,
+      isSwitch(nextShardingLayoutChangeStep(now), change) ? beginShardingLayoutSwitch(now, change) : undefined,
     );
-    const attempt = pendingLayoutSwitchOf(ring.topology);
+    const attempt = pendingShardingLayoutSwitchOf(ring.topology);
     if (attempt === undefined) return;
     if (await this.#prepare(attempt)) {
-      await this.#propose((now) => (now.epoch === attempt.epoch ? completeLayoutSwitch(now) : undefined));
-      if (pendingLayoutSwitchOf(ring.topology) === undefined) {
+      await this.#propose((now) => (now.epoch === attempt.epoch ? completeShardingLayoutSwitch(now) : undefined));
+      if (pendingShardingLayoutSwitchOf(ring.topology) === undefined) {
         this.#failures = 0;
         return probe.reached('layout: an attempt passed all steps');
       }
@@ -131,7 +131,7 @@ export class LayoutChangeDriver {
     this.#failures += 1;
   }
 
-  async #prepare(attempt: LayoutSwitchAttempt): Promise<boolean> {
+  async #prepare(attempt: ShardingLayoutSwitchAttempt): Promise<boolean> {
     const { clock, participant } = this.#deps;
     const deadlineMs = clock.monotonicMs() + ATTEMPT_MS;
     for (const step of ['drain', 'freeze', 'confirm'] as const) {
@@ -140,9 +140,11 @@ export class LayoutChangeDriver {
     return true;
   }
 
-  #abort({ epoch }: LayoutSwitchAttempt): Promise<void> {
+  #abort({ epoch }: ShardingLayoutSwitchAttempt): Promise<void> {
     this.#deps.probe.reached('layout: an attempt was given up');
-    return this.#propose((now) => (pendingLayoutSwitchOf(now)?.epoch === epoch ? abortLayoutSwitch(now) : undefined));
+    return this.#propose((now) =>
+      pendingShardingLayoutSwitchOf(now)?.epoch === epoch ? abortShardingLayoutSwitch(now) : undefined,
+    );
   }
 
   async #propose(change: TopologyChange): Promise<void> {
@@ -153,12 +155,12 @@ export class LayoutChangeDriver {
 
 function hasWork(topology: Topology): boolean {
   return (
-    layoutChangeRequestsOf(topology).length > 0 ||
-    pendingLayoutSwitchOf(topology) !== undefined ||
-    hasPlacementClassForLayoutChange(topology)
+    shardingLayoutChangeRequestsOf(topology).length > 0 ||
+    pendingShardingLayoutSwitchOf(topology) !== undefined ||
+    hasShardingLayoutStagingClass(topology)
   );
 }
 
-function isSwitch(step: LayoutChangeStep | undefined, { db, to }: LayoutSwitch): boolean {
+function isSwitch(step: ShardingLayoutChangeStep | undefined, { db, to }: ShardingLayoutSwitch): boolean {
   return step?.kind === 'switch' && step.db === db && step.to === to;
 }

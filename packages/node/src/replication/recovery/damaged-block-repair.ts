@@ -25,7 +25,7 @@ import type { ReplicaPlacementApplier } from '../replica-placement-applier.ts';
 /** Interval for checking the manifest for damage that a compaction or the scrubber has recorded. */
 const CHECK_INTERVAL_MS = 250;
 
-export interface DamageRepairDeps {
+export interface DamagedBlockRepairDeps {
   readonly node: NodeParts;
   readonly store: EngineReplicaStore;
   readonly placing: Pick<ReplicaPlacementApplier, 'switches'>;
@@ -33,8 +33,8 @@ export interface DamageRepairDeps {
   leadership(): Leadership | undefined;
 }
 
-export class DamageRepair {
-  readonly #deps: DamageRepairDeps;
+export class DamagedBlockRepair {
+  readonly #deps: DamagedBlockRepairDeps;
   /**
    * The key range of each damaged block that a read has found, but that is not yet recorded as damaged in the storage
    * engine's manifest.
@@ -46,7 +46,7 @@ export class DamageRepair {
   #dueMs = 0;
   #isDropping = false;
 
-  constructor(deps: DamageRepairDeps) {
+  constructor(deps: DamagedBlockRepairDeps) {
     this.#deps = deps;
     deps.node.engine.parts.blocks.onDamage = (error) => this.#onDamage(error);
     this.#refreshDamaged();

@@ -7,24 +7,24 @@ import { type Bucket, DEFAULT_BUCKETS } from '../bucket.ts';
 import { DEFAULT_REPLICATION_FACTOR } from './first-topology.ts';
 
 /** The layouts that an operator has chosen, as database numbers. */
-export interface OperatorPinnedDatabaseLayouts {
+export interface OperatorPinnedShardingLayouts {
   readonly sharded?: readonly number[];
   /** If this is set, all other databases are sharded. */
   readonly unsharded?: readonly number[];
 }
 
-export interface InitialDatabaseLayouts {
+export interface InitialShardingLayouts {
   /** In ascending order. */
   readonly unsharded: readonly number[];
   /** Whether database 0 is unsharded only until the ring grows. */
   readonly shardsOnGrowth: boolean;
 }
 
-export function initialDatabaseLayouts(
-  { sharded = [], unsharded }: OperatorPinnedDatabaseLayouts,
+export function initialShardingLayouts(
+  { sharded = [], unsharded }: OperatorPinnedShardingLayouts,
   memberCount: number,
   buckets: readonly Bucket[] = DEFAULT_BUCKETS,
-): InitialDatabaseLayouts {
+): InitialShardingLayouts {
   if (unsharded !== undefined) return { unsharded, shardsOnGrowth: false };
   const isSharded = ({ db, conflict }: Bucket): boolean =>
     sharded.includes(db) ||
@@ -35,10 +35,10 @@ export function initialDatabaseLayouts(
 }
 
 /** Returns the reason why these pins contradict each other, if they do. */
-export function pinnedDatabaseLayoutConflict({
+export function pinnedShardingLayoutConflict({
   sharded = [],
   unsharded = [],
-}: OperatorPinnedDatabaseLayouts): string | undefined {
+}: OperatorPinnedShardingLayouts): string | undefined {
   const db = sharded.find((one) => unsharded.includes(one));
   return db === undefined
     ? undefined

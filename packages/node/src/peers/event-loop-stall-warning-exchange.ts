@@ -9,7 +9,7 @@
  *    the usual speed.
  */
 import type { Clock } from '@torc/base/ports/clock';
-import { FEATURE_STALL_WARNINGS, type Connection } from '@torc/base/ports/transport';
+import { FEATURE_EVENT_LOOP_STALL_WARNINGS, type Connection } from '@torc/base/ports/transport';
 import {
   type StallWarningTracker,
   estimateEventLoopStallMs,
@@ -30,7 +30,7 @@ const REVIEW_MS = 200;
 /** A connection with more queued bytes is still sending a large message. */
 const MAX_IDLE_QUEUE_BYTES: number = 64 * 1024;
 
-export interface StallWarningExchangeDeps {
+export interface EventLoopStallWarningExchangeDeps {
   readonly clock: Clock;
   readonly ring: Pick<RingView, 'actor' | 'others'>;
   readonly stamps: Pick<HybridTimestampSource, 'last'>;
@@ -38,8 +38,8 @@ export interface StallWarningExchangeDeps {
   readonly busy: StallWarningTracker;
 }
 
-export class StallWarningExchange {
-  readonly #deps: StallWarningExchangeDeps;
+export class EventLoopStallWarningExchange {
+  readonly #deps: EventLoopStallWarningExchangeDeps;
   /** The connections that carry only warnings, by peer. */
   readonly #dedicated = new Map<number, Connection>();
   #sequence = 0;
@@ -48,7 +48,7 @@ export class StallWarningExchange {
   #hasWorkedSinceReview = false;
   #isReviewScheduled = false;
 
-  constructor(deps: StallWarningExchangeDeps) {
+  constructor(deps: EventLoopStallWarningExchangeDeps) {
     const { busy, clock, peers, ring } = deps;
     this.#deps = deps;
     peers.handlers.onMessage('busy', (from, { sequence, durationMs }) => {
@@ -121,7 +121,7 @@ export class StallWarningExchange {
       // A withdrawal is not urgent, and must not occupy the connection that the next warning needs.
       const dedicated = durationMs > 0 ? this.#dedicated.get(peer) : undefined;
       for (const connection of [dedicated, ...peers.connectionsTo(peer)]) {
-        if (connection?.peer?.features.includes(FEATURE_STALL_WARNINGS) !== true) continue;
+        if (connection?.peer?.features.includes(FEATURE_EVENT_LOOP_STALL_WARNINGS) !== true) continue;
         connection.send(bytes, 0, bytes.length, true);
         connection.push?.(true);
       }
@@ -131,7 +131,7 @@ export class StallWarningExchange {
   /** Opens the dedicated connection to a peer, if one is needed and missing. */
   #connect(peer: number): void {
     const { peers } = this.#deps;
-    if (this.#dedicated.has(peer) || !peers.hasFeature(peer, FEATURE_STALL_WARNINGS)) return;
+    if (this.#dedicated.has(peer) || !peers.hasFeature(peer, FEATURE_EVENT_LOOP_STALL_WARNINGS)) return;
     if (!peers.connectionsTo(peer).some(({ writesOncePerTurn }) => writesOncePerTurn === true)) return;
     const connection = peers.connectBulk(peer, () => this.#dedicated.delete(peer));
     if (connection !== undefined) this.#dedicated.set(peer, connection);

@@ -6,33 +6,33 @@
  * 2. After a switch, the database's records are in no log of their new partitions, so no catch-up would restore them. A
  *    disk may keep its replicas only if it froze for that switch, and has dropped no damaged block since.
  */
-import type { LayoutSwitchAttempt } from '@torc/cluster/topology/layout-changes';
+import type { ShardingLayoutSwitchAttempt } from '@torc/cluster/topology/layout-changes';
 import type { Engine } from '@torc/storage/engine';
-import { STATE_DB_LAYOUT_SWITCH_PROGRESS } from '@torc/storage/state-variable-ids';
+import { STATE_SHARDING_LAYOUT_SWITCH_PROGRESS } from '@torc/storage/state-variable-ids';
 
 /** The stored value is `PHASES` times the attempt's epoch, plus its phase. It never decreases. */
 const PHASES = 4;
 const [FROZEN, SPOILED, APPLIED] = [0, 1, 2];
 
-export class PersistedLayoutSwitchState {
+export class PersistedShardingLayoutSwitchState {
   readonly #engine: Engine;
   /** Unlike the engine's state, this is restored if a full disk rolls its log batch back. */
   #value: number;
 
   constructor(engine: Engine) {
     this.#engine = engine;
-    this.#value = engine.state(STATE_DB_LAYOUT_SWITCH_PROGRESS);
+    this.#value = engine.state(STATE_SHARDING_LAYOUT_SWITCH_PROGRESS);
   }
 
   /** Syncs the log. Returns false if the disk is full. */
-  freeze({ epoch }: LayoutSwitchAttempt): boolean {
+  freeze({ epoch }: ShardingLayoutSwitchAttempt): boolean {
     const value = Math.max(this.#value, PHASES * epoch + FROZEN);
-    if (!this.#engine.setState(STATE_DB_LAYOUT_SWITCH_PROGRESS, value)) return false;
+    if (!this.#engine.setState(STATE_SHARDING_LAYOUT_SWITCH_PROGRESS, value)) return false;
     this.#value = value;
     return true;
   }
 
-  isFrozenFor({ epoch }: LayoutSwitchAttempt): boolean {
+  isFrozenFor({ epoch }: ShardingLayoutSwitchAttempt): boolean {
     return Math.floor(this.#value / PHASES) === epoch;
   }
 
@@ -45,7 +45,7 @@ export class PersistedLayoutSwitchState {
    * Notes a completed switch with the open log batch. Returns false if the local replicas may lack records of its
    * database. The caller must then discard them in the same batch.
    */
-  apply({ epoch }: LayoutSwitchAttempt): boolean {
+  apply({ epoch }: ShardingLayoutSwitchAttempt): boolean {
     if (this.#value >= PHASES * epoch + APPLIED) return true;
     const isIntact = this.#value === PHASES * epoch + FROZEN;
     this.#setLater(PHASES * epoch + APPLIED);
@@ -55,7 +55,7 @@ export class PersistedLayoutSwitchState {
   #setLater(value: number): void {
     const before = this.#value;
     this.#value = value;
-    this.#engine.setStatesLater([[STATE_DB_LAYOUT_SWITCH_PROGRESS, value]], (isDurable) => {
+    this.#engine.setStatesLater([[STATE_SHARDING_LAYOUT_SWITCH_PROGRESS, value]], (isDurable) => {
       if (!isDurable) this.#value = Math.min(this.#value, before);
     });
   }

@@ -1,12 +1,12 @@
 /** Tests when stall warnings are sent and withdrawn, and on which connections. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { FEATURE_STALL_WARNINGS, type Connection, type SendResult } from '@torc/base/ports/transport';
+import { FEATURE_EVENT_LOOP_STALL_WARNINGS, type Connection, type SendResult } from '@torc/base/ports/transport';
 import { StallWarningTracker, MAX_STALL_WARNING_DURATION_MS } from '@torc/cluster/failure/stall-warning-tracker';
 import { SimClock } from '@torc/sim/clock';
 import { Scheduler } from '@torc/sim/scheduler';
 import { decodeMessage } from '@torc/wire/peer/codec';
-import { StallWarningExchange } from '../../src/peers/stall-warning-exchange.ts';
+import { EventLoopStallWarningExchange } from '../../src/peers/event-loop-stall-warning-exchange.ts';
 import { PeerHandlers } from '../../src/peers/peer-handlers.ts';
 
 const KIB = 1024;
@@ -40,18 +40,18 @@ class FakeConnection implements Connection {
 }
 
 interface World {
-  readonly warnings: StallWarningExchange;
+  readonly warnings: EventLoopStallWarningExchange;
   readonly link: FakeConnection;
   readonly dedicated: readonly FakeConnection[];
   readonly pass: (ms: number) => Promise<unknown>;
 }
 
-function world({ features = [FEATURE_STALL_WARNINGS], isTls = false } = {}): World {
+function world({ features = [FEATURE_EVENT_LOOP_STALL_WARNINGS], isTls = false } = {}): World {
   const scheduler = new Scheduler();
   const handlers = new PeerHandlers();
   const link = new FakeConnection(features, isTls);
   const dedicated: FakeConnection[] = [];
-  const warnings = new StallWarningExchange({
+  const warnings = new EventLoopStallWarningExchange({
     clock: new SimClock(scheduler),
     ring: { actor: 1, others: [2] },
     stamps: { last: 0 },
