@@ -25,7 +25,7 @@ import {
   STATE_EXPIRY_CLOCK_MS,
 } from '@torc/storage/state-variable-ids';
 import { PageGarbageCollector } from './collector/collector.ts';
-import { markUnrecordedMultiSlotUsageUnknown } from './databases/usage-gaps.ts';
+import { markUsageUnknownIfIncomplete } from './databases/usage-gaps.ts';
 import { MultiSlotUsageRecord } from './databases/multi-slot-usage-record.ts';
 import { Waiters } from './blocking/waiters.ts';
 import { ClientWaits } from './blocking/waits.ts';
@@ -79,7 +79,7 @@ export async function composeNode(
   // Replaying the log can overfill the memtable, if the previous run had a larger memtable limit. Flush it now, or the
   // first writes would be rejected.
   if (parts.engine.isMemoryFull && !parts.engine.isFull) await parts.engine.flush();
-  await markUnrecordedMultiSlotUsageUnknown(parts, membership?.topology);
+  await markUsageUnknownIfIncomplete(parts, membership?.topology);
   const prepare = async (joining: JoinRingOptions, opened?: ClusterFiles): Promise<() => RingMember> => {
     assert(member === undefined && node.identity.actor === joining.actor, 'this disk belongs to another member');
     const own = opened ?? (await openFiles(joining, false));

@@ -15,7 +15,7 @@ import {
   type BackupLocationOwnerIds,
   locationOwnerIdsForNextBackup,
   wrongStoreMessage,
-  soleBackupLocationOwnerIds,
+  claimLocationForStore,
 } from './store-id.ts';
 
 /** A share with this many layers is copied whole again, which limits the memory and time of a restore. */
@@ -105,9 +105,9 @@ export class BackupCreator {
   }
 
   #ownerOf(plan: BackupPlan, newest: Manifest | undefined): BackupLocationOwnerIds {
-    if (newest === undefined) return soleBackupLocationOwnerIds(plan.storeIds[0]);
+    if (newest === undefined) return claimLocationForStore(plan.storeIds[0]);
     const owner = locationOwnerIdsForNextBackup(newest, plan.storeIds);
-    if (this.#options.takesOver === true) return soleBackupLocationOwnerIds(owner?.storeId ?? plan.storeIds[0]);
+    if (this.#options.takesOver === true) return claimLocationForStore(owner?.storeId ?? plan.storeIds[0]);
     if (owner !== undefined) return owner;
     throw new BackupError(
       `${wrongStoreMessage(this.#archive.target.location, newest, plan)}\nIf this store has lost its data, restore it first. If it replaces the other store, use --take-over once. Otherwise use another location`,
@@ -118,7 +118,7 @@ export class BackupCreator {
   #firstOwner(proposed: BackupLocationOwnerIds, storedIds: readonly number[]): BackupLocationOwnerIds {
     const [storedId] = storedIds;
     if (storedId !== undefined)
-      return storedIds.includes(proposed.storeId) ? proposed : soleBackupLocationOwnerIds(storedId);
+      return storedIds.includes(proposed.storeId) ? proposed : claimLocationForStore(storedId);
     this.#options.note("no node could record the store's id, so the next backup to this location needs --take-over");
     return proposed;
   }

@@ -31,16 +31,13 @@ export function locationOwnerIdsForNextBackup(
 ): BackupLocationOwnerIds | undefined {
   const { storeId, originalStoreId = null } = newest;
   if (storeIds.includes(storeId)) return { storeId, originalStoreId };
-  if (originalStoreId !== null && storeIds.includes(originalStoreId))
-    return soleBackupLocationOwnerIds(originalStoreId);
+  if (originalStoreId !== null && storeIds.includes(originalStoreId)) return claimLocationForStore(originalStoreId);
   const successor = storeIds.find((id) => id === storeIdFromLegacyManifest(newest));
   return successor === undefined ? undefined : { storeId: successor, originalStoreId: storeId };
 }
 
 /** Claims a location for one store alone. A store without an id gets a new one. */
-export function soleBackupLocationOwnerIds(
-  storeId: number = randomInt(1, 2 ** (8 * ID_BYTES)),
-): BackupLocationOwnerIds {
+export function claimLocationForStore(storeId: number = randomInt(1, 2 ** (8 * ID_BYTES))): BackupLocationOwnerIds {
   return { storeId, originalStoreId: null };
 }
 

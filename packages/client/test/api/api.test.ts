@@ -51,7 +51,7 @@ it('the conflict resolver `latest` picks the first sibling, and `unionOfSets` is
   assert.throws(() => unionOfSets([Buffer.from('{}')]), TypeError);
 });
 
-it('checkLevel rejects invalid consistency levels, and operationIdText prints binary ids as hex', () => {
+it('checkConsistencyLevel rejects invalid consistency levels, and operationIdText prints binary ids as hex', () => {
   for (const level of ['one', 'each_quorum', 1, 16] as const) assert.equal(checkConsistencyLevel(level), level);
   for (const level of [0, 17, 1.5, 'session', 'ONE'])
     assert.throws(() => checkConsistencyLevel(level as 'one'), invalid);

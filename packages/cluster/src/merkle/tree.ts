@@ -145,7 +145,7 @@ export function isLeaf(node: number): boolean {
  * Returns the ranges of the hash ring that these Merkle leaves cover in partition `index`. The ranges are sorted, and
  * adjacent ones are merged.
  */
-export function hashRangesOf(leaves: readonly number[], partitionBits: number, index: number): HashRange[] {
+export function hashRangesOfLeaves(leaves: readonly number[], partitionBits: number, index: number): HashRange[] {
   const width = 2 ** (32 - partitionBits - LEAF_BITS);
   const hashRanges: HashRange[] = [];
   for (const leaf of [...new Set(leaves)].sort((a, b) => a - b)) {

@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import fc from 'fast-check';
 import { MerkleTreeDiffDescent, MAX_TREE_NODES_PER_REQUEST } from '../../src/merkle/descent.ts';
 import { type KeyDigests, keyDifferences } from '../../src/merkle/key-differences.ts';
-import { hashRangesOf, type Digest, digestOf, MerkleTree, ROOT } from '../../src/merkle/tree.ts';
+import { hashRangesOfLeaves, type Digest, digestOf, MerkleTree, ROOT } from '../../src/merkle/tree.ts';
 
 interface Entry {
   readonly bucket: number;
@@ -60,7 +60,7 @@ test('a tree comparison finds exactly the leaves and hash ranges that contain di
       }) as [MerkleTree, MerkleTree];
       const differing = all.filter(({ values: [a, b] }) => a !== b);
       const { leaves } = descend(own, other);
-      const hashRanges = hashRangesOf(leaves, bits, index);
+      const hashRanges = hashRangesOfLeaves(leaves, bits, index);
       for (const entry of differing) {
         const at = positionOf(entry);
         assert.ok(hashRanges.some(({ bucket, first, last }) => bucket === entry.bucket && first <= at && at <= last));

@@ -20,7 +20,7 @@ function watching(
   };
 }
 
-describe('AvailabilityTracker', () => {
+describe('MemberAvailabilityTracker', () => {
   it('a member is replaceable after spareAfterMs of downtime, and eligible for replicas after 30 s of uptime', () => {
     const pass = watching(60_000);
     assert.deepEqual([...pass(60, [5]).away], []);

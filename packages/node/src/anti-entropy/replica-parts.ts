@@ -1,6 +1,6 @@
 /** The dependencies that the leader and the follower both need to compare their replicas by Merkle tree. */
 import type { Leadership } from '@torc/cluster/leadership';
-import { hashRangesOf } from '@torc/cluster/merkle/tree';
+import { hashRangesOfLeaves } from '@torc/cluster/merkle/tree';
 import type { KeyRange } from '@torc/storage/key';
 import { keyRangeOfRingPositions } from '../store/ranges.ts';
 
@@ -34,7 +34,7 @@ export function rangesOfLeaves(
   partition: number,
 ): KeyRange[] {
   const { bits, index } = partitions.shareOf(partition);
-  return hashRangesOf(leaves, bits, index).map(({ bucket, first, last }) =>
+  return hashRangesOfLeaves(leaves, bits, index).map(({ bucket, first, last }) =>
     keyRangeOfRingPositions(bucket, first, last),
   );
 }

@@ -36,7 +36,7 @@ describe('forwarded commands', () => {
     assert.deepEqual(await ask('LCS one two'), ['-"UNAVAILABLE no majority"']);
   });
 
-  test('if a failover loses the reply, SET and DEL still get theirs, but INCR and SET GET get UNKNOWN', async () => {
+  test('a reply lost in a failover is reconstructed for SET and DEL, and is UNKNOWN if it has a value', async () => {
     talk.endAll({ outcome: 'done', disks: 1 });
     const replies = await ask('SET k 1', 'SET k 1 NX', 'DEL k', 'SET k 1 GET', 'INCR k');
     assert.deepEqual(replies.slice(0, 3), ['+"OK"', '+"OK"', ':"1"']);

@@ -27,7 +27,7 @@ async function drainAll(world: RespWorld, client: PlainClient, replies: number):
   await world.scheduler.runUntil(() => client.replies.length >= replies, 60_000);
 }
 
-test('a pipeline with large replies is read completely before the client reads, and is fully answered', async () => {
+test('a client can send a whole pipeline before it reads any reply, and then gets all replies', async () => {
   const world = await RespWorld.open();
   const client = new PlainClient(world, CHUNK_BYTES);
   const key = 'p'.repeat(150);
