@@ -3,7 +3,7 @@
  * when two nodes are added, and unsharded again. Each step runs under checked load, and beside long-lived clients.
  */
 import assert from 'node:assert/strict';
-import { randomBytes } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MembershipChangeStatus, DatabaseStatus } from '@torc/server/status';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
@@ -17,6 +17,7 @@ import { LongLivedClients } from './long-lived-clients.ts';
 const VALUE_BYTES = 2048;
 const KEYS_PER_MSET = 64;
 const WRITERS = 4;
+const VALUES_READ_BACK = 1024;
 
 export interface ScenarioOptions {
   readonly sizeMib: number;
@@ -71,7 +72,7 @@ class Scenario {
     const write = async (writer: number): Promise<void> => {
       using client = await this.#connect();
       for (let key = writer * KEYS_PER_MSET; key < this.keys; key += WRITERS * KEYS_PER_MSET) {
-        const pairs = Array.from({ length: KEYS_PER_MSET }, (_, n) => [`bulk:${key + n}`, randomBytes(VALUE_BYTES)]);
+        const pairs = Array.from({ length: KEYS_PER_MSET }, (_, n) => [`bulk:${key + n}`, bulkValue(key + n)]);
         await this.#until('MSET succeeds', async () => (await client.command('MSET', ...pairs.flat())) === 'OK');
       }
     };
@@ -98,8 +99,11 @@ class Scenario {
     assert.deepEqual(load.violations, []);
     await clients.check();
 
-    // The next load expects its keys to be absent.
     using client = await this.#connect();
+    for (let key = 0; key < this.keys; key += this.keys / VALUES_READ_BACK) {
+      assert.deepEqual(await client.command('GET', `bulk:${key}`), bulkValue(key));
+    }
+    // The next load expects its keys to be absent.
     for (const key of (await client.command('KEYS', 'load:*')) as Buffer[]) await client.command('DEL', key);
     await ring.waitForKeyCount(this.keys);
   }
@@ -124,7 +128,7 @@ class Scenario {
 
   async unshard(): Promise<void> {
     await this.#ring.run('torc db unshard 0 --no-wait');
-    if (this.#options.kills) await this.#killAfterProgress(async () => (await this.#database()).change?.placed);
+    if (this.#options.kills) await this.#killAfterProgress(() => this.#partitionsLeft());
     await this.#untilLayout('unsharded');
   }
 
@@ -133,16 +137,26 @@ class Scenario {
     return statuses.map(({ engine }) => engine.keys);
   }
 
-  /** Kills n1 once `progress` has changed, and restarts it when the others have noticed. */
-  async #killAfterProgress(progress: () => Promise<number | undefined>): Promise<void> {
-    const first = (await progress()) ?? assert.fail('the step has ended before the kill');
-    await this.#until('a replica has moved', async () => (await progress()) !== first);
+  /**
+   * Kills n1 once the work that is `left` has changed, and restarts it when the others have noticed. A step takes over
+   * ten seconds on any machine, because replicas move in rounds of sixteen.
+   */
+  async #killAfterProgress(left: () => Promise<number>): Promise<void> {
+    const first = await left();
+    assert.ok(first > 0, 'the step is unfinished before the kill');
+    await this.#until('a replica has moved', async () => (await left()) !== first);
     const { process: n1 } = this.#ring.node('n1');
     await n1.kill();
+    assert.ok((await left()) > 0, 'the step is unfinished after the kill');
     await this.#until('n1 is reported as down', async () =>
       /^ *n1 .*\bdown\b/m.test((await this.#ring.place.sh('torc status', this.#ring.node('n2').port)).text),
     );
     await n1.restart();
+  }
+
+  async #partitionsLeft(): Promise<number> {
+    const { change } = await this.#database();
+    return change === undefined ? 0 : change.partitions - change.placed;
   }
 
   #untilLayout(layout: string): Promise<void> {
@@ -170,4 +184,9 @@ class Scenario {
   #connect(): Promise<RawRespClient> {
     return RawRespClient.connect(this.#ring.node('n2').port);
   }
+}
+
+/** An incompressible value that depends only on the key's number. */
+function bulkValue(key: number): Buffer {
+  return createHash('shake256', { outputLength: VALUE_BYTES }).update(String(key)).digest();
 }

@@ -152,7 +152,7 @@ describe('three hosts with IPv6 addresses and certificates', { skip }, () => {
     await Promise.all(left.map((node) => node.waitForOutput(/^torc ready/m)));
     await client.eventually(strictly('2001:db8::12', 'set k second'), /^OK$/);
     const asks = 'torc.join n1=[2001:db8::4]:17379';
-    await client.eventually(redis('2001:db8::12', asks), /"formed"/);
+    await client.eventually(redis('2001:db8::12', asks), /"admitted"/);
     await start('n1', "--join '[2001:db8::12]:7379'", network.host('spare')).waitForOutput(/^torc joined/m);
     assert.match(await allIsWell(client, '2001:db8::4'), /n1 +up +\[2001:db8::4\]:7379/);
     assert.equal(await client.sh(strictly('2001:db8::4', 'get k')), 'second');
