@@ -9,8 +9,8 @@ import { GC_FLAGS, shouldRelaunchWithGcFlags } from '../src/process/relaunch.ts'
 
 test('re-executing Node with GC flags keeps the pid, stdin and environment, and prints nothing', () => {
   const script = `
-    const { relaunch } = await import('${import.meta.resolve('../src/process/relaunch.ts')}');
-    relaunch();
+    const { relaunchWithGcFlags } = await import('${import.meta.resolve('../src/process/relaunch.ts')}');
+    relaunchWithGcFlags();
     const input = (await import('node:fs')).readFileSync(0, 'utf8');
     console.log(process.pid, process.execArgv[0], input, process.env.WORD);`;
   const options = { input: 'in', env: { WORD: 'kept' }, encoding: 'utf8', timeout: 60_000 } as const;

@@ -555,16 +555,8 @@ export class WriteSet implements PageReader, PageEditor {
     return key;
   }
 
-  #versionOf({
-    draft,
-    expiresAtMs,
-    id,
-    storedBytes,
-    tombstone,
-    type,
-    valueEnd,
-    valueStart,
-  }: PendingWrite): ValueVersionToWrite {
+  #versionOf(write: PendingWrite): ValueVersionToWrite {
+    const { draft, expiresAtMs, id, storedBytes, tombstone, type, valueEnd, valueStart } = write;
     if (draft !== undefined) {
       const { bytes, start, end } = draft.content();
       return this.#next
