@@ -104,7 +104,7 @@ class Scenario {
       assert.deepEqual(await client.command('GET', `bulk:${key}`), bulkValue(key));
     }
     // The next load expects its keys to be absent.
-    for (const key of (await client.command('KEYS', 'load:*')) as Buffer[]) await client.command('DEL', key);
+    for (const key of load.keyNames) await client.command('DEL', key);
     await ring.waitForKeyCount(this.keys);
   }
 

@@ -57,6 +57,10 @@ export class ReadVerifyingWorkload {
     return this.#keys.reduce((sum, keys) => sum + keys.length, 0);
   }
 
+  get keyNames(): string[] {
+    return this.#keys.flat().map(({ key }) => key);
+  }
+
   get requests(): number {
     return this.seconds.reduce((sum, { length }) => sum + length, 0);
   }
