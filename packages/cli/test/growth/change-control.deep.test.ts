@@ -79,7 +79,7 @@ test("a ring's founder is named after its TLS certificate, and new members requi
   const torc = 'TORC_PASSWORD=sesame torc';
   assert.match(
     (await ring.run(`${torc} put kept 1 && ${torc} add 127.0.0.1:${n2.port} --yes`)).text,
-    /^first +n2 +256/m,
+    /^first +n2 +272/m,
   );
   await n2.process.ready();
   const n3 = await ring.join('n3', ...(await authority.node('n3')).flags);
