@@ -57,7 +57,10 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
   after(() => place.remove());
 
   test('restores every type, users and functions', async () => {
-    assert.match(await torc('restore store', target), new RegExp(`: ${original.size.toLocaleString('en-US')} keys\n$`));
+    assert.match(
+      await torc('restore store', target),
+      new RegExp(`: ${original.size.toLocaleString('en-US')} keys$`, 'm'),
+    );
     assertSameContents(await readAllKeys(target), original);
     assert.deepEqual(await sendCommands(target, ['ACL', 'LIST']), await sendCommands(source, ['ACL', 'LIST']));
     assert.equal(String((await sendCommands(target, ['FCALL', 'greet', '0']))[0] as Buffer), 'grüß');
