@@ -77,7 +77,7 @@ export class Refusal extends Error {
 
 /** A command or transaction has reached a limit on the total size of its changes. This also ends a script. */
 export class WriteSetTooLargeError extends Refusal {
-  /** A sentence that states the limit. */
+  /** Describes the limit that was exceeded, for use in other error messages. */
   readonly limit: string;
 
   constructor(limit: string) {

@@ -25,7 +25,7 @@ export const RESTART_ON_LOCKED_KEY_SIGNAL: CommandRestartSignal = new CommandRes
 /** Says that the command has only waited, and must be executed from the start. */
 export const RETRY_COMMAND_AFTER_WAIT: CommandPreparationResult = {};
 
-/** Says that the command runs long, and has waited to open its lock. */
+/** Retries a long-running command that has waited to acquire its key lock. */
 export const RETRY_AS_LONG_RUNNING: CommandPreparationResult = {};
 
 /** Says that a script or command on the fast path runs long. It has changed nothing, and must be forwarded instead. */

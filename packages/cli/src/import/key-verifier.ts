@@ -158,7 +158,7 @@ export class KeyVerifier implements KeySink {
     return this.#pipeline.drain();
   }
 
-  /** Checks that the target has the key, with its expiry. One command does both, which halves the work for strings. */
+  /** Checks the key's existence and expiry in the target with a single command. */
   #expectKey(key: KeyToImport): ExpectedKey {
     const expected: ExpectedKey = { lastFieldExpiryMs: undefined };
     this.keyCounts.set(key.db, (this.keyCounts.get(key.db) ?? 0) + 1);

@@ -96,7 +96,7 @@ export interface ReplicationProtocolDeps {
    * reason other than a message or a command.
    */
   readonly wake?: () => void;
-  /** The nodes that have sent a stall warning, including this one. Default: none. */
+  /** Tracks which nodes, including this one, have warned that their event loop will stall. */
   readonly busy?: StallWarningTracker;
 }
 

@@ -82,7 +82,7 @@ export class RequestLog {
     return this.#replies.end - this.#replyAt(this.#firstReply);
   }
 
-  /** The memory of the replies, and of the ids beyond the usual limit of `max`. */
+  /** Bytes used by the saved replies, and by the request ids in excess of `max` entries. */
   excessBytes(max: number): number {
     return this.replyBytes + Math.max(0, this.#count - max) * BYTES_PER_LOGGED_REQUEST;
   }

@@ -134,8 +134,8 @@ function isWanted(call: Call, db: number, kind: MultiSlotUsageKind): boolean {
 }
 
 /**
- * Whether a command's keys are one range of arguments that are equal up to the end of their hash tags. Such commands
- * are never recorded, so no rate limit spares them the examination. This test neither hashes nor allocates.
+ * Fast path that neither hashes nor allocates: whether all keys are equal up to the end of their hash tags, and so
+ * share a slot. It matters because the rate limit skips only commands of a kind that has been recorded.
  */
 function haveOneTagPrefix({ keySpecs }: Command, { bytes, starts, ends, count }: CommandArgs): boolean {
   const spec = keySpecs[0];

@@ -17,7 +17,7 @@ import type { OperatorPinnedShardingLayouts } from '../settings/database-list.ts
 import type { JoinCandidate, SupportedPeerFeatures } from './peer-requests.ts';
 
 export type MembershipChangeCommand =
-  /** `pins` are allowed only when the addition converts a standalone node into a ring. */
+  /** `pins` sets the database layouts. It is allowed only when a standalone node becomes a ring. */
   | { readonly kind: 'add'; readonly at: MemberAddress; readonly pins?: OperatorPinnedShardingLayouts }
   | { readonly kind: 'replace'; readonly node: string; readonly at: MemberAddress }
   | Exclude<MemberChangeRequest, { readonly kind: 'add' | 'replace' }>;

@@ -11,7 +11,7 @@ export async function expectNodeStartFailure(folder: string, ...flags: readonly 
   return expectLaunchCommandToFail(await launchCommandFor(folder, flags));
 }
 
-/** Like `expectNodeStartFailure`, for any release. */
+/** Like `expectNodeStartFailure`, but runs the given command, which may start an earlier release. */
 export async function expectLaunchCommandToFail({ file, args, cwd }: LaunchCommand): Promise<string> {
   const child = spawn(file, args, { cwd, stdio: ['ignore', 'ignore', 'pipe'], timeout: limitMs });
   let said = '';

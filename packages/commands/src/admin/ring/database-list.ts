@@ -3,7 +3,7 @@ import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 
 const RANGE = /^\s*(\d{1,2})\s*(?:-\s*(\d{1,2})\s*)?$/;
 
-/** Returns the numbers in ascending order without duplicates, or an error message. `none` is the empty list. */
+/** Parses a list such as `1,3-5` or `none`. Returns sorted, distinct database numbers, or an error message. */
 export function parseDatabaseNumbers(list: string): number[] | string {
   if (list.trim().toLowerCase() === 'none') return [];
   const ranges: (readonly [number, number])[] = [];

@@ -24,7 +24,7 @@ const MAX_AT_ONCE = 2;
  *
  * - `sliceBytes`: the table data in one message. It must fit the message buffer.
  * - `windowBytes`: the unacknowledged data. It is small because replication appends queue behind that data.
- * - `leastBytes`: a key range smaller than this is sent as individual records instead of as a table.
+ * - `minBytes`: a key range smaller than this is sent as individual records instead of as a table.
  */
 const SIZES = { sliceBytes: 480 * 1024, windowBytes: 2 * 480 * 1024, minBytes: 256 * 1024 };
 /** Sizes for simulations, whose tables are tiny. */

@@ -11,7 +11,7 @@ import { ClientReadStallDetector } from './stall-detector.ts';
 /** A connection stops running commands while the storage engine has this many bytes of writes waiting for a sync. */
 const OPEN_BYTES = 8 * 1024 * 1024;
 
-/** The work budget is spent by asking for it, so the loop that runs commands checks it, and calls `yieldTurn`. */
+/** Checking the turn's work budget consumes it, so only the command loop does that, and calls `yieldTurn`. */
 type Obstacle = Exclude<PauseReason, 'awaiting-turn'>;
 
 export class FlowControl {
@@ -108,7 +108,7 @@ export class FlowControl {
     else this.#stall.end();
   }
 
-  /** Only reading shows that a blocked client has left, and when each command arrived, for the latency budget. */
+  /** Reading ahead detects a blocked client's disconnection, and records arrival times for the latency budget. */
   #readsAhead(): boolean {
     const { blocked, call, host, input, loadShedder } = this.#parts;
     if (blocked.isActive) return input.waitingBytes <= blocked.readAheadBytes;
