@@ -17,6 +17,8 @@ import { benchHttp } from './http/http.ts';
 import { HTTP_COMMAND } from './http/options.ts';
 import { benchImport } from './import/import.ts';
 import { IMPORT_COMMAND } from './import/options.ts';
+import { benchLatency } from './latency/latency.ts';
+import { LATENCY_COMMAND } from './latency/options.ts';
 import { benchOpen } from './open/open.ts';
 import { OPEN_COMMAND } from './open/options.ts';
 import { benchOverload } from './overload/overload.ts';
@@ -49,6 +51,7 @@ export function benchProgram(): Command {
   const benchmarks = [
     RESP_COMMAND.create(benchResp),
     CLUSTER_COMMAND.create(benchCluster),
+    LATENCY_COMMAND.create(benchLatency),
     PIPELINE_COMMAND.create(benchPipeline),
     HTTP_COMMAND.create(benchHttp),
     PUBSUB_COMMAND.create(benchPubSub),

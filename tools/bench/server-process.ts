@@ -26,6 +26,7 @@ export interface ServerProcess {
   readonly pid: number;
   /** CPU time of all of the server's threads so far, or 0 if `/proc` does not provide it. */
   cpuMs(): number;
+  signal(name: NodeJS.Signals): void;
   stop(): Promise<void>;
   /** Kills the server with SIGKILL. */
   kill(): Promise<void>;
@@ -68,7 +69,8 @@ export async function startServer(program: Program): Promise<ServerProcess> {
   });
   const port = program.port ?? Number(match[1]);
   const pid = child.pid ?? 0;
-  return { port, pid, cpuMs: () => cpuMs(pid), stop: () => stop(child), kill: () => kill(child) };
+  const signal = (signalName: NodeJS.Signals): void => void child.kill(signalName);
+  return { port, pid, cpuMs: () => cpuMs(pid), signal, stop: () => stop(child), kill: () => kill(child) };
 }
 
 /**

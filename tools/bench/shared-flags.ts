@@ -41,9 +41,11 @@ export function valueBytesFlag(min: number, max: number): Flag<number> {
   return flag('--value-bytes <n>', 'size of one value', integer(min, max), '1000');
 }
 
-/** `--quick` replaces the defaults of other flags. The keys of `defaults` are their names, without the dashes. */
+/** `--quick` replaces the defaults of other flags. The keys of `defaults` are their names in camel case. */
 export function quickFlag(defaults: Readonly<Record<string, number | readonly number[]>>): Flag<boolean> {
-  const flags = Object.entries(defaults).map(([name, value]) => `--${name} ${String(value)}`);
+  const flags = Object.entries(defaults).map(
+    ([name, value]) => `--${name.replaceAll(/[A-Z]/g, '-$&').toLowerCase()} ${String(value)}`,
+  );
   return booleanFlag('--quick', `a trial run, too short to quote: ${flags.join(' ')}`).implies(defaults);
 }
 
@@ -52,6 +54,18 @@ export const KEEP_FLAG = booleanFlag('--keep', 'keep the loaded data in --dir, f
 export const PROFILE_FLAG = optionalFlag('--profile <folder>', 'folder for CPU profiles of Torc', absolutePath);
 
 export const TORC_FLAG = pathFlag('--torc <file>', "Torc's main file, to measure a build", 'packages/cli/src/main.ts');
+
+export const BUILT_TORC_FLAG = optionalFlag(
+  '--torc <file>',
+  "Torc's main file (default: build this checkout, and run dist/torc/main.js)",
+  absolutePath,
+);
+
+export const KVROCKS_FLAG = optionalFlag(
+  '--kvrocks <folder>',
+  'folder with kvrocks (default: build/bench/kvrocks/bin, else the PATH)',
+  absolutePath,
+);
 
 /** The input of `redisPrograms`. */
 export const REDIS_FLAGS = {

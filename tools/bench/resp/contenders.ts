@@ -1,6 +1,6 @@
 /**
- * The servers under comparison: redis-server at three durability settings, valkey-server at two, Torc with defaults,
- * and a baseline (`floor`) that only parses and replies.
+ * The servers under comparison: redis-server at three durability settings, valkey-server and kvrocks at two, Torc with
+ * defaults, and a baseline (`floor`) that only parses and replies.
  *
  * Redis gets its best case: no snapshots and no AOF rewrite during the run. Torc runs with its defaults: writes are
  * durable before they are acknowledged, and flushes and compactions are included.
@@ -17,6 +17,8 @@ export const contenderNames = [
   'redis-off',
   'valkey-always',
   'valkey-off',
+  'kvrocks-sync',
+  'kvrocks-nosync',
   'torc',
   'floor',
   'torc-tls',
@@ -31,6 +33,8 @@ export const contenderDescriptions: Readonly<Record<ContenderName, string>> = {
   'redis-always': 'redis-server, appendonly yes, appendfsync always: as durable as Torc',
   'valkey-always': 'valkey-server, appendonly yes, appendfsync always',
   'valkey-off': 'valkey-server, appendonly no: memory only',
+  'kvrocks-sync': 'kvrocks, rocksdb.write_options.sync yes: as durable as Torc',
+  'kvrocks-nosync': 'kvrocks with its defaults: the log is not synced',
   torc: 'one Torc node with its defaults: durable before the acknowledgement',
   floor: 'a server in the same runtime that only parses and answers',
   'torc-tls': 'torc, with clients that speak TLS',
@@ -50,6 +54,8 @@ export const roundOrder: Readonly<Record<'SET' | 'GET', readonly ContenderName[]
     'valkey-always',
     'redis-always',
     'torc',
+    'kvrocks-sync',
+    'kvrocks-nosync',
     'floor',
     'torc-tls',
     'redis-always-tls',
@@ -61,6 +67,8 @@ export const roundOrder: Readonly<Record<'SET' | 'GET', readonly ContenderName[]
     'valkey-off',
     'redis-off',
     'torc',
+    'kvrocks-sync',
+    'kvrocks-nosync',
     'floor',
     'torc-tls',
     'redis-always-tls',
@@ -77,9 +85,9 @@ export interface StartOptions {
   readonly programs: RedisPrograms;
 }
 
-/** Returns whether the server is Redis or Valkey, or `undefined` for Torc and the baseline server. */
+/** Returns the server's product, or `undefined` for Torc and the baseline server. */
 export function productOf(name: ContenderName): RedisProduct | undefined {
-  return (['redis', 'valkey'] as const).find((product) => name.startsWith(product));
+  return (['redis', 'valkey', 'kvrocks'] as const).find((product) => name.startsWith(product));
 }
 
 export async function startContender(options: StartOptions): Promise<ServerProcess> {
@@ -90,6 +98,7 @@ export async function startContender(options: StartOptions): Promise<ServerProce
   if (name === 'floor') return startFloor(valueBytes);
   if (name === 'torc-tls') return withTls(folder, (flags) => startTorc(options.torcMain, folder, flags));
   const file = options.programs[productOf(name) as RedisProduct];
+  if (productOf(name) === 'kvrocks') return startKvrocks(file, name === 'kvrocks-sync', folder);
   if (name === 'redis-always-tls') return withTls(folder, (flags) => startRedis(file, 'always', folder, flags));
   return startRedis(file, name.slice(name.indexOf('-') + 1), folder);
 }
@@ -119,6 +128,14 @@ export function startTorc(main: string, folder: string, flags: readonly string[]
     args: [...source, main, 'start', '--port', '0', '--data', folder, ...flags],
     ready: /^torc ready resp=\S+:(\d+)/m,
   });
+}
+
+/** Starts Kvrocks, or restarts it if `folder` has data. */
+export async function startKvrocks(file: string, syncs: boolean, folder: string): Promise<ServerProcess> {
+  const port = await freePort();
+  const place = ['--port', String(port), '--bind', '127.0.0.1', '--dir', folder, '--log-dir', 'stdout'];
+  const args = [...place, '--rocksdb.write_options.sync', syncs ? 'yes' : 'no'];
+  return startServer({ file, args, ready: /Ready to accept connections/, port });
 }
 
 /** Starts Redis or Valkey. `sync` is a value for its `appendfsync` setting, or `off` for no append-only file. */

@@ -3,6 +3,7 @@ import { defineCommand, flag, helpList, type OptionsOf } from '../../command-lin
 import { integer, listOf, subsetOf } from '../../flag-parsers.ts';
 import { redisPrograms } from '../redis-programs.ts';
 import {
+  KVROCKS_FLAG,
   outputFlags,
   pipelinesFlag,
   quickFlag,
@@ -17,11 +18,11 @@ import { commandNames } from './rounds.ts';
 
 export const RESP_COMMAND = defineCommand({
   name: 'resp',
-  summary: 'one node over RESP, compared with Redis, Valkey and the floor of the runtime',
+  summary: 'one node over RESP, compared with Redis, Valkey, Kvrocks and the floor of the runtime',
   description:
-    'Compares one Torc node with Redis, Valkey and the floor of the runtime, in alternating rounds. redis- ' +
-    'benchmark sends SET and GET on 100000 random keys from 50 connections. A server that is not installed is ' +
-    'skipped, with a hint on how to install it.',
+    'Compares one Torc node with Redis, Valkey, Kvrocks and the floor of the runtime, in alternating rounds. ' +
+    'redis-benchmark sends SET and GET on 100000 random keys from 50 connections. A server that is not installed ' +
+    'is skipped, with a hint on how to install it.',
   flags: {
     rounds: roundsFlag(5),
     seconds: secondsFlag(2.5),
@@ -32,6 +33,7 @@ export const RESP_COMMAND = defineCommand({
     servers: subsetFlag('--servers <list>', 'servers', contenderNames),
     torcMain: TORC_FLAG,
     ...REDIS_FLAGS,
+    kvrocks: KVROCKS_FLAG,
     ...outputFlags('resp'),
   },
   derive: (values) => ({ programs: redisPrograms(values) }),

@@ -1,6 +1,7 @@
 /**
- * `npm run bench -- resp`: compares one Torc node with Redis, Valkey and a parse-only baseline server, over RESP, in
- * one run on one machine. The table goes to stdout, progress to stderr, and every round's measurements to a JSON file.
+ * `npm run bench -- resp`: compares one Torc node with Redis, Valkey, Kvrocks and a parse-only baseline server, over
+ * RESP, in one run on one machine. The table goes to stdout, progress to stderr, and every round's measurements to a
+ * JSON file.
  */
 import { join } from 'node:path';
 import { targetConditions } from './targets.ts';

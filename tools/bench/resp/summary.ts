@@ -33,6 +33,8 @@ export const comparedServers: readonly ContenderName[] = [
   'redis-off',
   'valkey-always',
   'valkey-off',
+  'kvrocks-sync',
+  'kvrocks-nosync',
   'floor',
   'torc-tls',
 ];

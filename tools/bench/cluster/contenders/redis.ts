@@ -9,6 +9,15 @@ import { respConnectionOpener } from '../resp-connection.ts';
 import { type Cluster, type Contender, hasThreeNodes, waitUntil } from './contender.ts';
 
 const DURABLE = ['--appendonly', 'yes', '--appendfsync', 'always', '--save', '', '--auto-aof-rewrite-percentage', '0'];
+/**
+ * The replicas start their first sync at once, and stay connected when they lag behind a bulk load or when the
+ * benchmark suspends the servers.
+ */
+const REPLICATION = [
+  ['--repl-diskless-sync-delay', '0'],
+  ['--repl-timeout', '86400'],
+  ['--client-output-buffer-limit', 'replica 0 0 0'],
+].flat();
 
 export function replicatedRedisContender(product: RedisProduct): Contender {
   return {
@@ -27,7 +36,9 @@ export async function startWithTwoReplicas(folder: string, file: string): Promis
     mkdirSync(join(folder, name));
     const master = servers[0] === undefined ? [] : ['--replicaof', `127.0.0.1 ${servers[0].port}`];
     const args = ['--port', String(port), '--bind', '127.0.0.1', '--dir', join(folder, name), ...DURABLE, ...master];
-    servers.push(await startServer({ file, args, ready: /Ready to accept connections/, port }));
+    servers.push(
+      await startServer({ file, args: [...args, ...REPLICATION], ready: /Ready to accept connections/, port }),
+    );
   }
   const { port } = servers[0] as ServerProcess;
   const client = new Redis({ host: '127.0.0.1', port });
