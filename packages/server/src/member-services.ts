@@ -57,6 +57,7 @@ export class RingMemberServices {
       placeOf: (name) => addressExchange.addresses.of(name),
       answerJoin: (asker) => changes.answerJoin(asker),
       listed: addressExchange.members,
+      traffic: peers.traffic,
       leaders,
       keyScope,
       scanScope: this.#scanScope,

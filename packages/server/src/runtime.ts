@@ -5,6 +5,7 @@
 import { resolve } from 'node:path';
 import { pid } from 'node:process';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
+import type { LatencyEvents } from '@torc/commands/admin/info/latency-events';
 import type { NodePorts } from '@torc/node/compose';
 import { ProcessSupersededError } from '@torc/node/membership/stale-disk-check';
 import type { CommitLogBatchListener } from '@torc/node/node-parts';
@@ -24,6 +25,8 @@ import { NodeLog } from './log/node-log.ts';
 import type { NodeStateLogger } from './log/node-state-logger.ts';
 import { SystemRandom } from './ports/random-system.ts';
 import { DirectoryLockLostError } from './directory/directory-lock-guard.ts';
+import { StallRecorder } from './stalls/stall-recorder.ts';
+import { SystemThreadMonitor } from './stalls/thread-monitor.ts';
 
 export interface NodeRuntimeOptions {
   readonly dataDirectory: string;
@@ -76,7 +79,8 @@ export class NodeRuntime {
 
   private constructor(options: NodeRuntimeOptions, log: NodeLog, lock: DirectoryLock) {
     const { lockGuard } = lock;
-    this.#disk = new FsDisk(options.dataDirectory, lockGuard.require);
+    const clock = new SystemClock();
+    this.#disk = new FsDisk(options.dataDirectory, lockGuard.require, clock);
     this.#lock = lock;
     this.holdsDirectory = lockGuard.isHeld;
     this.#directory = resolve(options.dataDirectory);
@@ -86,7 +90,7 @@ export class NodeRuntime {
     const settings: EngineJobSettings = { root: options.dataDirectory, lockNonce: lockGuard.nonce };
     const jobs = { module: siblingModuleUrl(import.meta.url, 'engine-jobs'), settings };
     this.ports = {
-      clock: new SystemClock(),
+      clock,
       random: new SystemRandom(),
       disk: this.#disk,
       probe: NO_OP_PROBE,
@@ -158,6 +162,14 @@ export class NodeRuntime {
     for (const gap of gaps) this.log.emit('range-given-up', { lastBatch: undefined, ...gap });
     if (fresh) this.log.emit('created', {});
     else this.log.emit('recovered', { tables, keys, batches, cutBytes, tookMs: this.ageMs });
+  }
+
+  /** Starts recording the stalls of the event loop. Not for an embedded node, whose program owns the event loop. */
+  recordStalls(latency: LatencyEvents, wallMs: () => number): void {
+    latency.stalls.isRecording = true;
+    this.ports.clock.stallRecorder = new StallRecorder(new SystemThreadMonitor(), (durationMs, parts) =>
+      latency.addStall({ wallMs: wallMs(), durationMs, parts }),
+    );
   }
 
   /** Whole milliseconds since the runtime was created. */

@@ -160,6 +160,7 @@ export class TorcServer {
     this.#serveAs(ring);
     // Start the worker now, so that the first flush does not wait for a thread to start.
     runtime.ports.executor.warm();
+    runtime.recordStalls(resp.info.stats.latency, () => resp.node.wallMs());
   }
 
   /** Recovers the data directory and starts serving. Releases all acquired resources on failure. */

@@ -11,7 +11,11 @@
  *   waits for more. A callback registered from within such a callback runs at the end of the next turn.
  * - A callback must not throw. If one does, the implementation lets the error propagate.
  */
+import type { TaskTimer } from './task-timer.ts';
+
 export interface Clock {
+  /** Absent if the clock does not belong to a real event loop. */
+  readonly tasks?: TaskTimer;
   monotonicMs(): number;
   wallMs(): number;
   cpuMs(): number;

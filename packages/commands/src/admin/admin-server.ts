@@ -144,6 +144,7 @@ export interface CertificateDaysLeft {
 export interface TrafficCounters {
   inputBytes: number;
   outputBytes: number;
+  socketWrites: number;
 }
 
 /** The buffer memory of all connections, its limit, and the number of connections closed to stay within it. */

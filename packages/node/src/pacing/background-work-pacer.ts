@@ -181,6 +181,7 @@ export class BackgroundWorkPacer {
     const tookMs = this.#probe.cruel('slice-is-long') ? BACKGROUND_SLICE_MS : Math.min(nowMs - beganMs, MAX_COUNTED_MS);
     lane.restEndMs = Math.max(lane.restEndMs, nowMs - tookMs) + tookMs / this.#shareAt(kind, nowMs);
     lane.workedMs += nowMs - beganMs;
+    this.#clock.tasks?.worked(kind, beganMs);
     lane.lastMs = nowMs;
   }
 

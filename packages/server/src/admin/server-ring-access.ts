@@ -11,6 +11,7 @@ import {
 } from '@torc/node/request';
 import type { JoinAnswer } from '../join/join-answer.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
+import type { PeerTraffic } from '../transport/peer-connection.ts';
 
 /**
  * The ways in which a node can handle a command for a slot of which it has no replica. With `off`, it forwards the
@@ -39,6 +40,8 @@ export interface RingOptions extends Partial<HintPolicy>, RoutingOptions {
 export interface ServerRingAccess extends RingOptions, AdminRingAccess {
   /** The members at the time this node started. */
   readonly listed: readonly PeerListEntry[];
+  /** Absent in embedded rings. */
+  readonly traffic?: PeerTraffic;
   /** Answers a join request, or throws a `JoinRefusal`. Absent in rings whose members have fixed addresses. */
   readonly answerJoin?: (asker: PeerListEntry) => JoinAnswer;
 }

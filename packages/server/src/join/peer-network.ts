@@ -19,6 +19,7 @@ import { peerRefusalLogger } from '../log/peer-refusals.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { PeerDialer, type PeerEndpoint } from '../peer-auth/peer-dialer.ts';
 import { PeerPort, tcpTransport } from '../ports/transport-tcp.ts';
+import { PeerTraffic } from '../transport/peer-connection.ts';
 import { replyTextForJoinRequest } from './join-answer.ts';
 import { addressText } from '../settings/node-address.ts';
 import { type AddressOptions, ownAddress, type OwnAddress } from '../settings/own-address.ts';
@@ -82,6 +83,7 @@ export function readClusterId(disk: Disk): string | undefined {
 
 /** Manages a member's peer port and outgoing peer requests, from binding the port until shutdown. */
 export class PeerNetwork {
+  readonly traffic: PeerTraffic = new PeerTraffic();
   readonly port: PeerPort;
   readonly node: string;
   readonly own: OwnAddress;
@@ -149,6 +151,7 @@ export class PeerNetwork {
       port,
       book,
       dialer,
+      traffic: this.traffic,
       refused: this.#refused,
       onAuthFailure: this.#onAuthFailure,
     };

@@ -6,6 +6,7 @@ import { STATE_LAST_BACKUP_MS } from '@torc/storage/state-variable-ids';
 import type { JobCountsAndDurations } from '../log/job-monitor.ts';
 import type { LogOutput } from '../log/log-output.ts';
 import type { ServerInfo } from '../admin/server-info.ts';
+import { PeerTraffic } from '../transport/peer-connection.ts';
 
 /** The sources of the statistics. */
 export interface MetricSources {
@@ -23,13 +24,19 @@ export interface MetricsSnapshot extends Pick<MetricSources, 'info' | 'lags' | '
   readonly isReady: boolean;
   readonly lastBackupMs: number;
   readonly ring:
-    | (RingStats & { readonly clusterId: string; readonly node: string; readonly nameOf: (actor: number) => string })
+    | (RingStats & {
+        readonly clusterId: string;
+        readonly node: string;
+        readonly nameOf: (actor: number) => string;
+        readonly traffic: PeerTraffic;
+      })
     | undefined;
 }
 
 export function takeMetricsSnapshot({ node, info, lags, jobs, logOutput, ring }: MetricSources): MetricsSnapshot {
   const nameOf = (actor: number): string => ring?.nameOf(actor) ?? '';
-  const member = ring && { ...ring.figures(), clusterId: ring.clusterId, node: nameOf(ring.actor), nameOf };
+  const traffic = info.ringHost?.traffic ?? new PeerTraffic();
+  const member = ring && { ...ring.figures(), clusterId: ring.clusterId, node: nameOf(ring.actor), nameOf, traffic };
   const lastBackupMs = node.engine.state(STATE_LAST_BACKUP_MS);
   return { ...node.figures(), info, lags, jobs, logOutput, lastBackupMs, isReady: isReady(ring), ring: member };
 }

@@ -5,6 +5,7 @@
 import type { DurationHistogram } from '@torc/base/duration-histogram';
 import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { ENGINE_METRICS } from './engine-metrics.ts';
+import { EVENT_LOOP_METRICS } from './event-loop-metrics.ts';
 import type { Labels, Metric, Sample } from './metric.ts';
 import { takeMetricsSnapshot, type MetricSources } from './metrics-snapshot.ts';
 import { BACKGROUND_PACING_METRICS } from './background-pacing-metrics.ts';
@@ -35,7 +36,8 @@ export async function renderMetricsPage(observed: MetricSources): Promise<string
   const add = <From>(metrics: readonly Metric<From>[], from: From): void => {
     for (const metric of metrics) registry.registerMetric(new ReadMetric(metric, linesOf(metric, from)));
   };
-  add([...PROCESS_METRICS, ...RESP_METRICS, ...PUBSUB_METRICS, ...ENGINE_METRICS, ...BACKGROUND_PACING_METRICS], now);
+  add([...PROCESS_METRICS, ...EVENT_LOOP_METRICS, ...RESP_METRICS, ...PUBSUB_METRICS], now);
+  add([...ENGINE_METRICS, ...BACKGROUND_PACING_METRICS], now);
   if (now.ring !== undefined) add(RING_METRICS, now.ring);
   return registry.metrics();
 }

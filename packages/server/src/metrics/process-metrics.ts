@@ -1,4 +1,4 @@
-/** Process metrics: identity, start time, CPU, memory, event loop lag and background jobs. */
+/** Process metrics: identity, start time, CPU, memory and background jobs. */
 import { type Metric, defineMetrics, type Sample } from './metric.ts';
 
 export const PROCESS_METRICS: readonly Metric[] = defineMetrics({
@@ -41,10 +41,6 @@ export const PROCESS_METRICS: readonly Metric[] = defineMetrics({
   torc_memory_used_bytes: {
     help: 'Memory in use: the JavaScript heap plus external buffers such as memtables and caches.',
     read: ({ info }) => info.usedBytes(),
-  },
-  torc_event_loop_lag_seconds: {
-    help: 'Event loop delay, sampled 20 times per second under load. It adds to the latency of every client.',
-    durations: ({ lags }) => [[{}, lags]],
   },
   torc_log_lines_dropped_total: {
     help: 'Log lines dropped because standard error was not writable: its disk was full, or its reader stalled or exited.',

@@ -83,6 +83,10 @@ export const RESP_METRICS: readonly Metric[] = defineMetrics({
     help: 'Bytes written to client sockets.',
     read: ({ info }) => info.traffic.outputBytes,
   },
+  torc_client_socket_writes_total: {
+    help: 'Writes to client sockets. The replies to pipelined commands share a write.',
+    read: ({ info }) => info.traffic.socketWrites,
+  },
   torc_commands_total: {
     help: 'Commands received from clients, regardless of outcome.',
     read: ({ info }) => info.totalCommands,

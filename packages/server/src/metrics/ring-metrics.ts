@@ -182,6 +182,18 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
     read: ({ exchanges }) =>
       fillMissingCountsWithZero(EXCHANGE_ENDS, exchanges).map(([outcome, count]) => [{ outcome }, count]),
   },
+  torc_ring_peer_messages_total: {
+    help: 'Messages sent to and received from other members. One message can carry many commands or writes.',
+    labels: ['direction'],
+    read: ({ traffic }) => [
+      [{ direction: 'sent' }, traffic.sentMessages],
+      [{ direction: 'received' }, traffic.receivedMessages],
+    ],
+  },
+  torc_ring_peer_socket_writes_total: {
+    help: 'Writes to the sockets of other members. One write can carry many messages.',
+    read: ({ traffic }) => traffic.socketWrites,
+  },
   torc_ring_peer_queue_bytes: {
     help: 'Bytes queued for sending to a member. bulk: pub/sub messages, which are dropped above 32 MiB; urgent: all other traffic, with a limit of 64 MiB.',
     labels: ['member', 'connection'],

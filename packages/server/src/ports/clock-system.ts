@@ -14,6 +14,8 @@ import process from 'node:process';
 import { assert } from '@torc/base/assert';
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Clock, Timer } from '@torc/base/ports/clock';
+import { NO_TASK_TIMER, TASK, type TaskTimer } from '@torc/base/ports/task-timer';
+import type { StallRecorder } from '../stalls/stall-recorder.ts';
 
 /** Node.js stores a timer delay in a signed 32-bit integer. */
 const LONGEST_DELAY_MS = 2 ** 31 - 1;
@@ -25,6 +27,8 @@ type NewerProcess = typeof process & { threadCpuUsage?(): NodeJS.CpuUsage };
 export class SystemClock implements Clock {
   /** Event loop delays, sampled twenty times per second while the process is busy. */
   readonly lags: DurationHistogram = new DurationHistogram();
+  /** Set while the node records stalls. */
+  stallRecorder: StallRecorder | undefined;
   readonly #timers: Set<SystemTimer> = new Set();
   readonly #turnEnds: ((() => void) | undefined)[] = [];
   /** The index in `#turnEnds` of the first callback that has not run yet. `#tail` is the index after the last one. */
@@ -43,6 +47,10 @@ export class SystemClock implements Clock {
 
   constructor() {
     this.#sampleIn(SAMPLE_MS.busy);
+  }
+
+  get tasks(): TaskTimer {
+    return this.stallRecorder ?? NO_TASK_TIMER;
   }
 
   monotonicMs(): number {
@@ -65,7 +73,7 @@ export class SystemClock implements Clock {
 
   setTimer(delayMs: number, callback: () => void): Timer {
     assert(Number.isFinite(delayMs) && delayMs >= 0, 'clock.setTimer: the delay must be finite and >= 0');
-    const timer = new SystemTimer(performance.now() + delayMs, callback, this.#timers, this.#ran);
+    const timer = new SystemTimer(performance.now() + delayMs, callback, this.#timers, this.#run);
     if (!this.#closed) timer.set();
     return timer;
   }
@@ -76,9 +84,11 @@ export class SystemClock implements Clock {
     this.#setTurnEnd();
   }
 
-  /** Stops the lag sampling, and cancels all timers and pending callbacks. */
+  /** Stops the lag sampling and the stall recorder, and cancels all timers and pending callbacks. */
   close(): void {
     this.#closed = true;
+    this.stallRecorder?.close();
+    this.stallRecorder = undefined;
     clearTimeout(this.#sampler);
     for (const timer of this.#timers) timer.cancel();
     this.#head = 0;
@@ -86,18 +96,24 @@ export class SystemClock implements Clock {
     this.#turnEnds.length = 0;
   }
 
-  readonly #ran = (dueMs: number): void => {
+  readonly #run = (dueMs: number, callback: () => void): void => {
     this.#lagMs = Math.max(0, performance.now() - dueMs);
+    const outer = this.tasks.enter(TASK.timers);
+    try {
+      this.stallRecorder?.timerFired(dueMs);
+      callback();
+    } finally {
+      this.tasks.leave(outer);
+    }
   };
 
   #sampleIn(delayMs: number): void {
     clearTimeout(this.#sampler);
     this.#nextSampleMs = performance.now() + delayMs;
-    this.#sampler = setTimeout(this.#sample, delayMs).unref();
+    this.#sampler = setTimeout(() => this.#run(this.#nextSampleMs, this.#sample), delayMs).unref();
   }
 
   readonly #sample = (): void => {
-    this.#lagMs = Math.max(0, performance.now() - this.#nextSampleMs);
     this.lags.observe(this.#lagMs * 1000);
     const isBusy = this.#activity === 'busy';
     this.#activity = isBusy ? 'quiet' : 'idle';
@@ -114,6 +130,7 @@ export class SystemClock implements Clock {
 
   readonly #endTurn = (): void => {
     const end = this.#tail;
+    const outer = this.tasks.enter(TASK['turn-end']);
     try {
       while (this.#head < end) {
         const callback = this.#turnEnds[this.#head];
@@ -121,6 +138,7 @@ export class SystemClock implements Clock {
         callback?.();
       }
     } finally {
+      this.tasks.leave(outer);
       this.#turnEndIsSet = false;
       if (this.#head < this.#tail) this.#setTurnEnd();
       else this.#rewind();
@@ -133,18 +151,20 @@ export class SystemClock implements Clock {
   }
 }
 
+type TimerRunner = (dueMs: number, callback: () => void) => void;
+
 class SystemTimer implements Timer {
   readonly #dueMs: number;
   readonly #callback: () => void;
   readonly #pending: Set<SystemTimer>;
-  readonly #ran: (dueMs: number) => void;
+  readonly #run: TimerRunner;
   #handle: NodeJS.Timeout | undefined;
 
-  constructor(dueMs: number, callback: () => void, pending: Set<SystemTimer>, ran: (dueMs: number) => void) {
+  constructor(dueMs: number, callback: () => void, pending: Set<SystemTimer>, run: TimerRunner) {
     this.#dueMs = dueMs;
     this.#callback = callback;
     this.#pending = pending;
-    this.#ran = ran;
+    this.#run = run;
   }
 
   set(): void {
@@ -164,7 +184,6 @@ class SystemTimer implements Timer {
       return;
     }
     this.#pending.delete(this);
-    this.#ran(this.#dueMs);
-    this.#callback();
+    this.#run(this.#dueMs, this.#callback);
   };
 }

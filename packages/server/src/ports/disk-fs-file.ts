@@ -21,25 +21,41 @@ import {
 import { InvariantError } from '@torc/base/assert';
 import { DiskError, type DiskErrorCode } from '@torc/base/errors';
 import type { AppendMode, DiskFile } from '@torc/base/ports/disk';
+import { NO_TASK_TIMER, TASK, type TaskTimer } from '@torc/base/ports/task-timer';
 import { refillSpareDescriptors } from '../process/spare-descriptors.ts';
 import { BlockAlignedLogAppender } from './block-appender.ts';
 
 const MAX_CALL_BYTES = 1 << 30;
+
+/** Times the blocking calls. `tasks` changes when the node starts to record stalls. */
+export interface DiskCallClock {
+  readonly tasks: TaskTimer;
+}
+
+export const UNTIMED: DiskCallClock = { tasks: NO_TASK_TIMER };
 
 export class FsFile implements DiskFile {
   readonly path: string;
   readonly #descriptor: number;
   readonly #onClose: () => void;
   readonly #requireLock: () => void;
+  readonly #clock: DiskCallClock;
   #appender: BlockAlignedLogAppender | undefined;
   #pendingCalls = 0;
   #closed = false;
 
-  constructor(path: string, descriptor: number, onClose: () => void = () => {}, requireLock: () => void = () => {}) {
+  constructor(
+    path: string,
+    descriptor: number,
+    onClose: () => void = () => {},
+    requireLock: () => void = () => {},
+    clock: DiskCallClock = UNTIMED,
+  ) {
     this.path = path;
     this.#descriptor = descriptor;
     this.#onClose = onClose;
     this.#requireLock = requireLock;
+    this.#clock = clock;
   }
 
   sizeBytes(): number {
@@ -62,6 +78,7 @@ export class FsFile implements DiskFile {
   readNow(into: Uint8Array, start: number, length: number, position: number): number {
     this.#requireRange(into, start, length, position, 0);
     let done = 0;
+    const outer = this.#clock.tasks.enter(TASK.read);
     try {
       while (done < length) {
         const step = Math.min(length - done, MAX_CALL_BYTES);
@@ -71,6 +88,8 @@ export class FsFile implements DiskFile {
       }
     } catch (error: unknown) {
       throw systemErrorToDiskError(error, this.path);
+    } finally {
+      this.#clock.tasks.leave(outer);
     }
     return done;
   }
@@ -95,6 +114,7 @@ export class FsFile implements DiskFile {
     this.#requireRange(from, start, length, position, 1);
     this.#requireLock();
     let written: number;
+    const outer = this.#clock.tasks.enter(TASK.write);
     try {
       if (append !== undefined) {
         this.#appender ??= new BlockAlignedLogAppender(this.#descriptor);
@@ -105,6 +125,8 @@ export class FsFile implements DiskFile {
       written = writeSync(this.#descriptor, from, start, Math.min(length, MAX_CALL_BYTES), position);
     } catch (error: unknown) {
       throw systemErrorToDiskError(error, this.path);
+    } finally {
+      this.#clock.tasks.leave(outer);
     }
     if (written === 0) throw nothingWritten(this.path);
     return written;
@@ -124,10 +146,13 @@ export class FsFile implements DiskFile {
 
   syncNow(): void {
     this.#requireOpen();
+    const outer = this.#clock.tasks.enter(TASK.sync);
     try {
       fdatasyncSync(this.#descriptor);
     } catch (error: unknown) {
       throw systemErrorToDiskError(error, this.path);
+    } finally {
+      this.#clock.tasks.leave(outer);
     }
     this.#requireLock();
   }

@@ -31,8 +31,15 @@ import {
 import { dirname, join, resolve } from 'node:path';
 import { assert } from '@torc/base/assert';
 import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
+import { TASK } from '@torc/base/ports/task-timer';
 import { copyOwnerAndMode, OWNER_ONLY_FILE_MODE } from '../process/file-access.ts';
-import { systemErrorToDiskError, hardLinkErrorToDiskError, FsFile } from './disk-fs-file.ts';
+import {
+  systemErrorToDiskError,
+  hardLinkErrorToDiskError,
+  type DiskCallClock,
+  FsFile,
+  UNTIMED,
+} from './disk-fs-file.ts';
 import { refillSpareDescriptors, retryOpenWithSpareDescriptors } from '../process/spare-descriptors.ts';
 import { syncDirectory, syncDirectoryAsync } from '../process/sync-directory.ts';
 
@@ -50,15 +57,17 @@ export class FsDisk implements Disk {
   readonly #root: string;
   readonly #open: Set<FsFile> = new Set();
   readonly #requireLock: () => void;
+  readonly #clock: DiskCallClock;
   readonly #freeSpace: FreeSpace;
 
   /**
    * Creates the root directory durably if it is missing. `requireLock` is called before every change and after every
    * sync. It throws a `DiskError` if this process has lost the directory lock.
    */
-  constructor(root: string, requireLock: () => void = () => {}) {
+  constructor(root: string, requireLock: () => void = () => {}, clock: DiskCallClock = UNTIMED) {
     this.#root = resolve(root);
     this.#requireLock = requireLock;
+    this.#clock = clock;
     this.#freeSpace = new FreeSpace(this.#root);
     makeDirectoryDurably(this.#root);
     refillSpareDescriptors();
@@ -150,10 +159,13 @@ export class FsDisk implements Disk {
 
   syncDirectory(path: string): void {
     const absolute = this.#absolute(path);
+    const outer = this.#clock.tasks.enter(TASK.sync);
     try {
       syncDirectory(absolute);
     } catch (error: unknown) {
       throw systemErrorToDiskError(error, path);
+    } finally {
+      this.#clock.tasks.leave(outer);
     }
   }
 
@@ -167,7 +179,7 @@ export class FsDisk implements Disk {
     const absolute = this.#absolute(path);
     try {
       const descriptor = retryOpenWithSpareDescriptors(() => open(absolute));
-      const file = new FsFile(path, descriptor, () => this.#open.delete(file), this.#requireLock);
+      const file = new FsFile(path, descriptor, () => this.#open.delete(file), this.#requireLock, this.#clock);
       this.#open.add(file);
       return file;
     } catch (error: unknown) {

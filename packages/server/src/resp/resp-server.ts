@@ -5,6 +5,7 @@
 import type { Socket } from 'node:net';
 import { BufferPool } from '@torc/base/buffer-pool';
 import type { Clock } from '@torc/base/ports/clock';
+import { NO_TASK_TIMER, TASK } from '@torc/base/ports/task-timer';
 import type { Command } from '@torc/commands/command';
 import { ScanCursors } from '@torc/commands/keys/scan-cursors';
 import { ForwardedCommandRunner } from '@torc/commands/routing/forwarded-command-runner';
@@ -114,11 +115,14 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
     const { turnBudget } = this.node;
     // Send the ready replies first, so that they are not delayed by the commands of the resumed connections.
     this.#flushNow();
+    const tasks = this.clock.tasks ?? NO_TASK_TIMER;
+    const outer = tasks.enter(TASK.commands);
     const areAll = this.#paused.run(
       (connection) => connection.resume(),
       () => !turnBudget.isOver,
       () => this.#flushNow(),
     );
+    tasks.leave(outer);
     // If the connections resumed above have used up this event-loop turn's work budget, start a new budget, so that
     // newly arrived commands can still run.
     if (turnBudget.isOver) turnBudget.beginShare();
@@ -214,7 +218,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
       outputMemory: this.outputMemory,
       inboxes: this.inboxes,
       newSubscriber: (id) => this.#connections.get(id)?.output.openInbox(),
-      traffic: { inputBytes: 0, outputBytes: 0 },
+      traffic: { inputBytes: 0, outputBytes: 0, socketWrites: 0 },
       clients: () => [...this.#connections.values()].map((connection) => this.#clientInfoOf(connection)),
       client: (id) => this.#client(id),
       kill: (id) => void this.#connections.get(id)?.socket.destroy(),

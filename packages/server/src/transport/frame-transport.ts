@@ -16,7 +16,7 @@ import type {
 import { HEADER_BYTES } from '@torc/wire/frame/frame';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { ByteLink, LinkDialerAndListener } from './link.ts';
-import { PeerConnection, type PeerConnectionContext } from './peer-connection.ts';
+import { PeerConnection, type PeerConnectionContext, PeerTraffic } from './peer-connection.ts';
 
 export const DEFAULT_TRANSPORT_LIMITS: TransportLimits = {
   messageBytes: PEER_LIMITS.messageBytes,
@@ -51,6 +51,7 @@ export interface FrameTransportDeps {
   readonly limits?: TransportLimits;
   /** Called for every rejected peer. */
   readonly refused?: RefusalListener;
+  readonly traffic?: PeerTraffic;
 }
 
 export class FrameTransport implements Transport, PeerConnectionContext {
@@ -58,6 +59,7 @@ export class FrameTransport implements Transport, PeerConnectionContext {
   readonly clock: Clock;
   readonly identity: PeerIdentity;
   readonly refused: RefusalListener;
+  readonly traffic: PeerTraffic;
   readonly #address: string;
   readonly #network: LinkDialerAndListener;
   /** All connections that are open or still closing. A connection is removed when its `closed` callback is called. */
@@ -76,6 +78,7 @@ export class FrameTransport implements Transport, PeerConnectionContext {
     network,
     limits = DEFAULT_TRANSPORT_LIMITS,
     refused = () => {},
+    traffic = new PeerTraffic(),
   }: FrameTransportDeps) {
     const { messageBytes, highWaterBytes, queueBytes, connectMs, silenceMs } = limits;
     assert(highWaterBytes < queueBytes, 'the high-water mark must be below the queue limit');
@@ -87,6 +90,7 @@ export class FrameTransport implements Transport, PeerConnectionContext {
     this.clock = clock;
     this.identity = identity;
     this.refused = refused;
+    this.traffic = traffic;
     this.#address = address;
     this.#network = network;
     this.#timeoutCheckMs = Math.min(connectMs, silenceMs) * TIMEOUT_CHECK_FRACTION;

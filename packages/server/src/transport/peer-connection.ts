@@ -41,11 +41,19 @@ const PROBE_SHARE = 1 / 4;
 
 const NO_BYTES = new Uint8Array(0);
 
+/** Totals of all peer connections of a node. */
+export class PeerTraffic {
+  sentMessages = 0;
+  receivedMessages = 0;
+  socketWrites = 0;
+}
+
 /** The interface through which a connection uses its transport. */
 export interface PeerConnectionContext {
   readonly limits: TransportLimits;
   readonly clock: Clock;
   readonly identity: PeerIdentity;
+  readonly traffic: PeerTraffic;
   /** Accepts incoming connections. `undefined` if the node is not accepting any. */
   readonly accept: ((connection: Connection) => ConnectionHandler) | undefined;
   /** Reports a rejected peer. `peer` is undefined if its hello has an unknown version and cannot be decoded. */
@@ -129,6 +137,7 @@ export class PeerConnection implements Connection, LinkEvents {
       return 'refused';
     }
     this.#queue.push(FRAME_KIND_MESSAGE, bytes, start, end, true);
+    this.#owner.traffic.sentMessages += 1;
     if (!isHeld) this.#flushSoon();
     if (this.#queue.countedBytes < highWaterBytes) return 'sent';
     this.#owesDrained = true;
@@ -205,6 +214,7 @@ export class PeerConnection implements Connection, LinkEvents {
   #frame(): void {
     const { kind, bytes, start, end } = this.#reader;
     if (kind === FRAME_KIND_MESSAGE) {
+      this.#owner.traffic.receivedMessages += 1;
       if (this.#state === 'open') this.#handler?.received(bytes, start, end);
     } else if (kind === FRAME_KIND_BYE) {
       this.#end(reasonOf(decodeBye(bytes, start, end)));
@@ -299,6 +309,7 @@ export class PeerConnection implements Connection, LinkEvents {
 
   #writeQueued(): void {
     if (this.#isWriting || this.#state === 'ended' || this.#queue.isEmpty) return;
+    this.#owner.traffic.socketWrites += 1;
     // Try to write synchronously, unless a sender is waiting for the `drained` callback. This method may be running
     // inside that sender's call, and `drained` must not be called re-entrantly. The asynchronous write below avoids
     // that.

@@ -1,5 +1,6 @@
 /** A link over a TCP or TLS socket. */
 import type { Clock } from '@torc/base/ports/clock';
+import { NO_TASK_TIMER, TASK } from '@torc/base/ports/task-timer';
 import type { Socket } from 'node:net';
 import { READ_BUFFER_BYTES, withSharedReadBuffer } from '../net/shared-read-buffer.ts';
 import { writeToSocketSync } from '../net/write-to-socket-sync.ts';
@@ -135,8 +136,11 @@ export class TcpLink implements ByteLink {
       // A TLS socket delivers a `Buffer`. Wrap it in a plain `Uint8Array`, because receivers expect `slice` to copy,
       // and `Buffer.slice` does not.
       const bytes = Buffer.isBuffer(chunk) ? new Uint8Array(chunk.buffer, chunk.byteOffset, length) : chunk;
+      const tasks = this.#clock.tasks ?? NO_TASK_TIMER;
+      const outer = tasks.enter(TASK['peer-messages']);
       if (length < READ_BUFFER_BYTES) this.#events?.data(bytes, length);
       else this.#readWithTimeLimit(socket, bytes, length);
+      tasks.leave(outer);
     });
     socket.on('error', () => socket.destroy());
     socket.on('end', end);

@@ -139,6 +139,13 @@ describe('monitoring a ring member', { skip: skipUnlessTorc }, () => {
       'torc_ring_requests_carried_total{request="write",where="for-peer"}',
     );
     assert.equal(others, forwarded);
+    for (const name of [
+      'messages_total{direction="sent"}',
+      'messages_total{direction="received"}',
+      'socket_writes_total',
+    ]) {
+      assert.ok((metricValueOf(page, `torc_ring_peer_${name}`) ?? 0) >= 30, name);
+    }
     assert.equal(metricValueOf(page, 'torc_ring_member_up{member="n2"}'), 1);
     assert.equal(metricValueOf(page, 'torc_ring_seats'), 256);
     assert.equal(metricValueOf(page, 'torc_ring_standing{standing="sound"}'), 1);

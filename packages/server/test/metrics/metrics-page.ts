@@ -1,6 +1,7 @@
 /** Generates `docs/reference/metrics.md` from the metric table and the alerting rules file. */
 import { readFileSync } from 'node:fs';
 import { ENGINE_METRICS } from '../../src/metrics/engine-metrics.ts';
+import { EVENT_LOOP_METRICS } from '../../src/metrics/event-loop-metrics.ts';
 import { BACKGROUND_PACING_METRICS } from '../../src/metrics/background-pacing-metrics.ts';
 import type { Metric } from '../../src/metrics/metric.ts';
 import { PROCESS_METRICS } from '../../src/metrics/process-metrics.ts';
@@ -10,6 +11,7 @@ import { RING_METRICS } from '../../src/metrics/ring-metrics.ts';
 
 export const METRICS: readonly (readonly [title: string, metrics: readonly Metric<never>[]])[] = [
   ['The process', PROCESS_METRICS],
+  ['The event loop', EVENT_LOOP_METRICS],
   ['Clients and commands', RESP_METRICS],
   ['The engine', ENGINE_METRICS],
   ['Publish and subscribe', PUBSUB_METRICS],

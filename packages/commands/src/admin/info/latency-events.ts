@@ -1,4 +1,6 @@
 /** The latency monitor: keeps the recent spikes of each kind of event, with only the highest one in each second. */
+import { type Stall, StallLog } from './stall-log.ts';
+
 export interface LatencySample {
   readonly wallSeconds: number;
   readonly latencyMs: number;
@@ -15,6 +17,8 @@ const MAX_SAMPLES = 160;
 export class LatencyEvents {
   /** The latency from which an event is recorded as a spike. 0 disables the latency monitor. */
   thresholdMs = 0;
+  /** Stalls of the event loop, which are recorded even if the latency monitor is disabled. */
+  readonly stalls: StallLog = new StallLog();
   readonly #series = new Map<string, LatencySeries>();
 
   get series(): ReadonlyMap<string, LatencySeries> {
@@ -39,8 +43,17 @@ export class LatencyEvents {
     if (series.samples.length > MAX_SAMPLES) series.samples.shift();
   }
 
-  /** Clears the given events, or all if the list is empty. Returns the number cleared. */
+  /** Records a stall. If it reaches the threshold, it is also a spike of the event `stall-<main cause>`. */
+  addStall(stall: Stall): void {
+    const { durationMs, parts, wallMs } = stall;
+    this.stalls.add(stall);
+    if (this.thresholdMs === 0 || durationMs < this.thresholdMs) return;
+    this.add(`stall-${parts[0]?.[0]}`, Math.round(durationMs), wallMs);
+  }
+
+  /** Clears the given events, or all events and stalls if the list is empty. Returns the number of events cleared. */
   reset(events: readonly string[]): number {
+    if (events.length === 0) this.stalls.reset();
     const names = events.length === 0 ? [...this.#series.keys()] : events;
     let forgotten = 0;
     for (const name of names) if (this.#series.delete(name)) forgotten += 1;

@@ -1,5 +1,6 @@
 /** LATENCY: latency spikes and histograms. */
 import type { AdminContainerCommand } from '../admin-server.ts';
+import type { LatencyEvents } from './latency-events.ts';
 
 export const latency: AdminContainerCommand = {
   name: 'latency',
@@ -12,18 +13,11 @@ export const latency: AdminContainerCommand = {
   },
   subcommands: {
     doctor: {
-      summary: 'Summarizes the spikes that the latency monitor has recorded.',
+      summary: 'Summarizes the latency spikes, and the stalls of the event loop with their causes.',
       run(call): void {
-        const { series, thresholdMs } = call.server.stats.latency;
-        if (thresholdMs === 0) {
-          return call.reply.verbatim(
-            'The latency monitor is off: CONFIG SET latency-monitor-threshold <milliseconds> turns it on.\n',
-          );
-        }
-        const lines = [...series].map(
-          ([event, { samples, worstMs }]) => `${event}: ${samples.length} spikes recorded, maximum ${worstMs} ms.\n`,
-        );
-        call.reply.verbatim(lines.length === 0 ? `No spike of ${thresholdMs} ms or more was seen.\n` : lines.join(''));
+        const { stats, node } = call.server;
+        const { stalls } = stats.latency;
+        call.reply.verbatim(spikesReport(stats.latency) + (stalls.isRecording ? stalls.report(node.wallMs()) : ''));
       },
     },
     histogram: {
@@ -79,6 +73,16 @@ export const latency: AdminContainerCommand = {
     },
   },
 };
+
+function spikesReport({ series, thresholdMs }: LatencyEvents): string {
+  if (thresholdMs === 0) {
+    return 'The latency monitor is off: CONFIG SET latency-monitor-threshold <milliseconds> turns it on.\n';
+  }
+  const lines = [...series].map(
+    ([event, { samples, worstMs }]) => `${event}: ${samples.length} spikes recorded, maximum ${worstMs} ms.\n`,
+  );
+  return lines.length === 0 ? `No spike of ${thresholdMs} ms or more was seen.\n` : lines.join('');
+}
 
 /** Maps the upper bound of each non-empty bucket, in microseconds, to the cumulative number of calls. */
 function buckets(histogram: Float64Array): Map<number, number> {

@@ -140,6 +140,7 @@ export class ReplyOutput implements SubscriberConnectionOutput {
     const sentBytes = writeToSocketSync(socket, this.reply.bytes, bytes);
     if (sentBytes < bytes) socket.write(this.reply.bytes.subarray(sentBytes, bytes));
     this.#host.info.traffic.outputBytes += bytes;
+    this.#host.info.traffic.socketWrites += 1;
     const isLent = sentBytes < bytes && socket.writableLength > 0;
     // Remove the sent bytes from the reply buffer. If the socket has queued them without copying (`isLent`), their
     // memory must not be reused.
@@ -176,6 +177,7 @@ export class ReplyOutput implements SubscriberConnectionOutput {
   sendShared(bytes: Uint8Array, onSent: () => void): void {
     this.#sharedBytes += bytes.length;
     this.#host.info.traffic.outputBytes += bytes.length;
+    this.#host.info.traffic.socketWrites += 1;
     this.#socket.write(bytes, () => {
       this.#sharedBytes -= bytes.length;
       onSent();
