@@ -30,6 +30,11 @@ export function readProcessCounters(pid: number): ProcessCounters {
   };
 }
 
+export function readResidentBytes(pid: number): { readonly current: number; readonly peak: number } {
+  const status = readFileSync(`/proc/${pid}/status`, 'utf8');
+  return { current: 1024 * fieldOf(status, 'VmRSS'), peak: 1024 * fieldOf(status, 'VmHWM') };
+}
+
 /** Uses `node:http`, because `fetch` compiles WebAssembly in the background, which would disturb a measurement. */
 export async function readMetrics(port: number): Promise<Counters> {
   const response = await new Promise<IncomingMessage>((resolve, reject) => {

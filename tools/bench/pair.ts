@@ -1,17 +1,17 @@
-/** Compares Torc with Redis under one load, in rounds that alternate between the two. */
+/** Compares Torc with Redis, and optionally Kvrocks, under one load, in rounds that alternate between them. */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster } from './cluster/contenders/contender.ts';
 import { startWithTwoReplicas } from './cluster/contenders/redis.ts';
 import { startRing } from './cluster/contenders/torc.ts';
 import { respConnectionOpener } from './cluster/resp-connection.ts';
-import type { RedisPrograms } from './redis-programs.ts';
-import { startContender } from './resp/contenders.ts';
+import { findServer, type RedisPrograms } from './redis-programs.ts';
+import { startContender, startKvrocks } from './resp/contenders.ts';
 import { mainFileOf, ringNodeCommands } from './ring.ts';
-import { totalCpuMs } from './server-process.ts';
+import { type ServerProcess, totalCpuMs } from './server-process.ts';
 import { ratioMinMedianMax, minMedianMaxOf } from './statistics.ts';
 
-export type TorcAndRedis<T = Cluster> = Readonly<Record<'torc' | 'redis', T>>;
+export type TorcAndRedis<T = Cluster> = Readonly<Record<'torc' | 'redis', T> & { kvrocks?: T }>;
 
 export interface Measurement {
   readonly opsPerSec: number;
@@ -21,11 +21,31 @@ export interface Measurement {
 
 /** A standalone node, and redis-server at appendfsync always. */
 export async function startStandalonePair(dataRoot: string, programs: RedisPrograms): Promise<TorcAndRedis> {
-  const start = async (name: 'torc' | 'redis-always'): Promise<Cluster> => {
-    const server = await startContender({ name, dataRoot, programs, valueBytes: 0, torcMain: mainFileOf() });
-    return { servers: [server], ports: [server.port], open: respConnectionOpener(false) };
-  };
+  const start = async (name: 'torc' | 'redis-always'): Promise<Cluster> =>
+    clusterOf(await startContender({ name, dataRoot, programs, valueBytes: 0, torcMain: mainFileOf() }));
   return { torc: await start('torc'), redis: await start('redis-always') };
+}
+
+/** Returns the name and version of Kvrocks. If it is not installed, prints how to install it instead. */
+export function findKvrocks(programs: RedisPrograms): string | undefined {
+  const found = findServer(programs, 'kvrocks');
+  if ('software' in found) return found.software;
+  console.log(`kvrocks-sync is skipped: ${found.missing}`);
+  return undefined;
+}
+
+/** Starts Kvrocks with syncs. `fill` runs first, without them, because Kvrocks syncs each write to a key alone. */
+export async function startSyncedKvrocks(
+  dataRoot: string,
+  programs: RedisPrograms,
+  fill: (cluster: Cluster) => Promise<unknown>,
+): Promise<Cluster> {
+  const folder = join(dataRoot, 'kvrocks');
+  mkdirSync(folder);
+  const unsynced = await startKvrocks(programs.kvrocks, false, folder);
+  await fill(clusterOf(unsynced));
+  await unsynced.stop();
+  return clusterOf(await startKvrocks(programs.kvrocks, true, folder));
 }
 
 /** A ring of three nodes that start with these flags, and redis-server with two replicas. */
@@ -41,8 +61,12 @@ export async function startReplicatedPair(
   return { torc, redis: await startWithTwoReplicas(redisFolder, programs.redis) };
 }
 
-export async function stopPair({ torc, redis }: TorcAndRedis): Promise<void> {
-  await Promise.all([...torc.servers, ...redis.servers].map((server) => server.stop()));
+export async function stopPair(pair: TorcAndRedis): Promise<void> {
+  await Promise.all(
+    Object.values(pair)
+      .flatMap(({ servers }) => servers)
+      .map((server) => server.stop()),
+  );
 }
 
 /** Runs a load, and adds the CPU time that the servers used meanwhile. */
@@ -60,20 +84,34 @@ export async function runAlternatingRounds(
   rounds: number,
   measure: (cluster: Cluster) => Promise<Measurement>,
 ): Promise<TorcAndRedis<Measurement[]>> {
-  const measured: TorcAndRedis<Measurement[]> = { torc: [], redis: [] };
+  const measured: TorcAndRedis<Measurement[]> = { torc: [], redis: [], ...(pair.kvrocks && { kvrocks: [] }) };
+  const names = ['kvrocks', 'torc', 'redis'] as const;
   for (let round = 0; round < rounds; round += 1) {
-    for (const name of round % 2 === 0 ? (['torc', 'redis'] as const) : (['redis', 'torc'] as const)) {
-      measured[name].push(await measure(pair[name]));
+    for (const name of round % 2 === 0 ? names : names.toReversed()) {
+      const cluster = pair[name];
+      if (cluster !== undefined) measured[name]?.push(await measure(cluster));
     }
   }
   return measured;
 }
 
 export function summaryOf(measured: TorcAndRedis<readonly Measurement[]>): string {
-  const of = (name: keyof TorcAndRedis, field: keyof Measurement): number[] => measured[name].map((one) => one[field]);
-  const { min, median, max } = ratioMinMedianMax(of('torc', 'opsPerSec'), of('redis', 'opsPerSec'));
+  const of = (name: keyof TorcAndRedis, field: keyof Measurement): number[] =>
+    (measured[name] ?? []).map((one) => one[field]);
   const rate = Math.round(minMedianMaxOf(of('torc', 'opsPerSec')).median).toLocaleString('en-US');
   const cpu = (name: keyof TorcAndRedis): string => minMedianMaxOf(of(name, 'cpuUs')).median.toFixed(1);
-  const ratio = `${median.toFixed(2)} of Redis (${min.toFixed(2)} to ${max.toFixed(2)})`;
-  return `${rate} per second, ${ratio}; ${cpu('torc')} µs of CPU each, Redis ${cpu('redis')}`;
+  const ratio = (name: keyof TorcAndRedis, title: string): string => {
+    const { min, median, max } = ratioMinMedianMax(of('torc', 'opsPerSec'), of(name, 'opsPerSec'));
+    return `${median.toFixed(2)} of ${title} (${min.toFixed(2)} to ${max.toFixed(2)})`;
+  };
+  const [ratios, cpus] = [[ratio('redis', 'Redis')], [`Redis ${cpu('redis')}`]];
+  if (measured.kvrocks !== undefined) {
+    ratios.push(ratio('kvrocks', 'Kvrocks'));
+    cpus.push(`Kvrocks ${cpu('kvrocks')}`);
+  }
+  return `${rate} per second, ${ratios.join(', ')}; ${cpu('torc')} µs of CPU each, ${cpus.join(', ')}`;
+}
+
+function clusterOf(server: ServerProcess): Cluster {
+  return { servers: [server], ports: [server.port], open: respConnectionOpener(false) };
 }

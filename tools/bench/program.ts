@@ -45,6 +45,8 @@ import { benchScale } from './scale/scale.ts';
 import { SCALE_COMMAND } from './scale/options.ts';
 import { benchScript } from './script/script.ts';
 import { SCRIPT_COMMAND } from './script/options.ts';
+import { SIZE_COMMAND } from './size/options.ts';
+import { benchSize } from './size/size.ts';
 
 export function benchProgram(): Command {
   const program = createProgram('npm run bench --', 'Compares Torc with the alternatives that a user might choose.');
@@ -65,6 +67,7 @@ export function benchProgram(): Command {
     BACKUP_COMMAND.create(benchBackup),
     ENGINE_COMMAND.create(benchEngine),
     OPEN_COMMAND.create(benchOpen),
+    SIZE_COMMAND.create(benchSize),
     PAUSES_COMMAND.create(benchPauses),
     FAILOVER_COMMAND.create(benchFailover),
     RETURN_COMMAND.create(benchCatchUp),

@@ -1,13 +1,18 @@
-/** `npm run bench -- collections`: the rates of commands on the five types, on a standalone node beside Redis. */
+/**
+ * `npm run bench -- collections`: the rates of commands on the five types, on a standalone node beside Redis and
+ * Kvrocks.
+ */
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Cluster } from '../cluster/contenders/contender.ts';
 import {
+  findKvrocks,
   runAlternatingRounds,
   type Measurement,
   measureWithCpuTime,
   type TorcAndRedis,
   startStandalonePair,
+  startSyncedKvrocks,
   stopPair,
   summaryOf,
 } from '../pair.ts';
@@ -22,15 +27,20 @@ const WARM_PIPELINE = 32;
 
 export async function benchCollections(options: CollectionsBenchOptions): Promise<void> {
   const redis = requireRedis(options.programs);
+  const kvrocks = findKvrocks(options.programs);
   const dataRoot = makeDataRoot(options.dataFolder);
   const rows: object[] = [];
-  console.log(`Collections on a standalone node, beside ${redis}`);
+  console.log(`Collections on a standalone node, beside ${redis}${kvrocks === undefined ? '' : ` and ${kvrocks}`}`);
   for (const name of options.rows) {
     // Each row gets new servers, so that it does not pay for the compaction of another row's data.
-    mkdirSync(join(dataRoot, name));
-    const pair = await startStandalonePair(join(dataRoot, name), options.programs);
+    const folder = join(dataRoot, name);
+    mkdirSync(folder);
     const row = WORKLOADS[name] as CollectionWorkload;
     const load = new RowLoad(row, options);
+    let pair = await startStandalonePair(folder, options.programs);
+    if (kvrocks !== undefined) {
+      pair = { ...pair, kvrocks: await startSyncedKvrocks(folder, options.programs, (cluster) => load.fill(cluster)) };
+    }
     await load.warmUp(pair);
     for (const pipeline of options.pipelines.toSorted((a, b) => b - a)) {
       const measured = await load.compare(pair, pipeline);
@@ -40,7 +50,7 @@ export async function benchCollections(options: CollectionsBenchOptions): Promis
     }
     await stopPair(pair);
   }
-  writeResult(options.jsonFile, { bench: 'collections', redis, connections: CONNECTIONS, rows });
+  writeResult(options.jsonFile, { bench: 'collections', redis, kvrocks, connections: CONNECTIONS, rows });
 }
 
 class RowLoad {
@@ -53,26 +63,36 @@ class RowLoad {
     this.#options = options;
   }
 
+  async fill(cluster: Cluster): Promise<void> {
+    const { fill } = this.#row;
+    if (fill !== undefined) await this.#run(cluster, [fill], WARM_PIPELINE, this.#options.warmRequests);
+  }
+
   async warmUp(pair: TorcAndRedis): Promise<void> {
-    const { commands, fill, writes } = this.#row;
+    const { commands, writes } = this.#row;
     const { warmRequests } = this.#options;
     for (const cluster of [pair.torc, pair.redis]) {
-      if (fill !== undefined) await this.#run(cluster, [fill], WARM_PIPELINE, warmRequests);
+      await this.fill(cluster);
       if (cluster === pair.torc)
         await this.#run(cluster, commands, WARM_PIPELINE, writes ? warmRequests : warmRequests / 5);
     }
   }
 
-  /** Both servers get the same number of requests, which a trial on each of them determines. */
+  /**
+   * Torc and Redis get the same number of requests, which a trial on each of them determines. Kvrocks could take
+   * minutes for that number, so its own trial determines its number.
+   */
   async compare(pair: TorcAndRedis, pipeline: number): Promise<TorcAndRedis<Measurement[]>> {
     const { commands } = this.#row;
     const { rounds, seconds, warmRequests } = this.#options;
     const trial = await runAlternatingRounds(pair, 1, (cluster) =>
-      this.#run(cluster, commands, pipeline, warmRequests / 10),
+      this.#run(cluster, commands, pipeline, warmRequests / (cluster === pair.kvrocks ? 1000 : 10)),
     );
     const rate = Math.max(...[...trial.torc, ...trial.redis].map(({ opsPerSec }) => opsPerSec));
+    const rateOf = (cluster: Cluster): number =>
+      cluster === pair.kvrocks ? (trial.kvrocks?.[0]?.opsPerSec ?? 0) : rate;
     return runAlternatingRounds(pair, rounds, (cluster) =>
-      this.#run(cluster, commands, pipeline, (rate * seconds) / commands.length),
+      this.#run(cluster, commands, pipeline, (rateOf(cluster) * seconds) / commands.length),
     );
   }
 

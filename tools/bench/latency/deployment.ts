@@ -2,6 +2,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { bulkLoad } from '../bulk-load.ts';
 import { nodeArgsOf, runTorcCommand } from '../built-torc.ts';
 import { startWithTwoReplicas } from '../cluster/contenders/redis.ts';
@@ -77,12 +78,16 @@ export class Deployment {
   /** Writes all keys, and waits until every replica has them. */
   async fill(): Promise<void> {
     const converge = (): Promise<void> => this.runTorcCommand(['converge', '--timeout', '5m']);
+    const isRedis = this.contender.name.startsWith('redis');
     if (this.isTorcRing) await converge();
+    // Redis syncs after every few kB of a pipeline, so it is loaded without syncs.
+    if (isRedis) await this.#setAppendFsync('no');
     await bulkLoad(this.#ports, this.#shape.dataset);
     this.#isLoaded = true;
     if (this.isTorcRing) await converge();
     else if (this.contender.name === 'redis-wait') await waitForBothReplicas(this.#ports[0] as number);
     else if (this.contender.name === 'kvrocks-sync') await this.end('stop').then(() => this.start());
+    if (isRedis) await this.#setAppendFsync('always');
   }
 
   /** Offers the load for `seconds`. With an `event`, starts it, and ends the load early when it is over. */
@@ -123,6 +128,14 @@ export class Deployment {
     this.#load?.close();
     if (how === 'stop') this.resume();
     await Promise.all(this.#servers.splice(0).map((server) => server[how]()));
+  }
+
+  async #setAppendFsync(value: 'no' | 'always'): Promise<void> {
+    for (const { port } of this.#servers) {
+      using client = await RawRespClient.connect(port);
+      const reply = await client.command('CONFIG', 'SET', 'appendfsync', value);
+      if (reply !== 'OK') throw new Error(`CONFIG SET appendfsync ${value} returned ${replyToText(reply)}`);
+    }
   }
 
   async #readCounters(): Promise<Counters> {

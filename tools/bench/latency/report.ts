@@ -18,6 +18,9 @@ const COUNTERS: Readonly<Record<string, string>> = {
   reads: 'readCalls',
   writes: 'writeCalls',
   syncs: 'torc_log_sync_duration_seconds_count',
+  turns: 'torc_event_loop_turns_total',
+  'peer messages, in + out': 'torc_ring_peer_messages_total',
+  'allocated bytes': 'torc_heap_allocated_bytes_total',
 };
 
 export function outcomeText({ set, get, lateness, errors, firstError, unanswered }: LoadOutcome): string {

@@ -1,0 +1,156 @@
+/**
+ * `npm run bench -- size`: whether one node keeps its speed as its data outgrows its memory. A run takes many minutes,
+ * so every result is printed as soon as it is known.
+ */
+import { execFile } from 'node:child_process';
+import { mkdirSync, rmSync, statfsSync } from 'node:fs';
+import { join } from 'node:path';
+import { promisify } from 'node:util';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
+import { buildTorc } from '../built-torc.ts';
+import { keyNameOf } from '../cluster/load-connection.ts';
+import { readResidentBytes } from '../counters.ts';
+import { Dataset } from '../dataset.ts';
+import { FixedRateLoad, type LoadOutcome } from '../latency/fixed-rate-load.ts';
+import { outcomeText } from '../latency/report.ts';
+import { describeMachine } from '../machine.ts';
+import { findServer } from '../redis-programs.ts';
+import { startKvrocks, startTorc } from '../resp/contenders.ts';
+import { makeDataRoot, writeResult } from '../run-folder.ts';
+import { freePort } from '../server-process.ts';
+import { machineText, mebibytesText, rateText, ratioText } from '../text.ts';
+import type { SizeOptions } from './options.ts';
+import { TENTHS_HEADING, tenthText } from './report.ts';
+import { loadInTenths, type MeasuredServer, type Tenth } from './tenths.ts';
+
+/** Free disk space needed per byte of data. Values compress to half, and a compaction needs room for its output. */
+const DISK_PER_DATA = 1.5;
+const SAMPLED_KEYS = 1000;
+const COLD_LOAD = { rate: 2000, connections: 48 };
+
+const run = promisify(execFile);
+
+interface Store {
+  readonly name: SizeOptions['servers'][number];
+  readonly folder: string;
+  start(): Promise<MeasuredServer>;
+}
+
+export async function benchSize(options: SizeOptions): Promise<void> {
+  const dataRoot = makeDataRoot(options.dataFolder);
+  const dataset = new Dataset(options.keys, options.valueBytes);
+  assertFreeSpace(dataRoot, DISK_PER_DATA * dataset.keys * dataset.entryBytes);
+  const machine = describeMachine(dataRoot);
+  const software = [machine.runtime];
+  const stores: object[] = [];
+  for (const name of options.servers) {
+    const found = name === 'torc' ? undefined : findServer(options.programs, 'kvrocks');
+    if (found !== undefined && 'missing' in found) {
+      console.log(`${name} is skipped: ${found.missing}`);
+      continue;
+    }
+    if (found !== undefined) software.push(found.software);
+    const store = storeOf(name, join(dataRoot, name), options);
+    mkdirSync(store.folder);
+    console.log(`${name}: ${dataset.keys} keys with values of ${dataset.valueBytes} bytes`);
+    stores.push({ name, ...(await loadAndKill(store, dataset)), ...(await restartAndRead(store, dataset, options)) });
+    rmSync(store.folder, { recursive: true });
+    writeResult(options.jsonFile, { bench: 'size', machine, software, options, stores });
+  }
+  process.stdout.write(machineText(machine, software.join(', ')));
+}
+
+function assertFreeSpace(folder: string, neededBytes: number): void {
+  const { bavail, bsize } = statfsSync(folder);
+  if (bavail * bsize >= neededBytes) return;
+  const sizes = `${gigabytesText(neededBytes)} of disk space, but ${gigabytesText(bavail * bsize)} are free`;
+  throw new Error(`this run needs ${sizes}: name another folder with --dir, or lower --keys`);
+}
+
+function storeOf(name: Store['name'], folder: string, { programs, torcMain, memory }: SizeOptions): Store {
+  if (name !== 'torc') return { name, folder, start: () => startKvrocks(programs.kvrocks, false, folder) };
+  const main = torcMain ?? buildTorc();
+  const start = async (): Promise<MeasuredServer> => {
+    const metricsPort = await freePort();
+    const flags = ['--memory', memory, '--metrics-port', String(metricsPort)];
+    return { ...(await startTorc(main, folder, flags)), metricsPort };
+  };
+  return { name, folder, start };
+}
+
+async function loadAndKill(store: Store, dataset: Dataset): Promise<object> {
+  const server = await store.start();
+  const tenths: Tenth[] = [];
+  console.log(TENTHS_HEADING);
+  for await (const tenth of loadInTenths(server, dataset)) {
+    tenths.push(tenth);
+    console.log(tenthText(tenth));
+  }
+  const peakResidentBytes = readResidentBytes(server.pid).peak;
+  await server.kill();
+  const diskBytes = Number.parseInt((await run('du', ['--summarize', '--block-size=1', store.folder])).stdout, 10);
+  const sum = (field: 'seconds' | 'writeAmplification'): number => tenths.reduce((all, one) => all + one[field], 0);
+  const lastOverFirst = (tenths.at(-1) as Tenth).keysPerSecond / (tenths[0] as Tenth).keysPerSecond;
+  const writeAmplification = sum('writeAmplification') / tenths.length;
+  console.log(`Last tenth over first: ${ratioText(lastOverFirst)}`);
+  console.log(`Whole load: ${sum('seconds').toFixed(0)} s, ${rateText(dataset.keys / sum('seconds'))} keys a second`);
+  const data = `${gigabytesText(dataset.keys * dataset.entryBytes)} of data`;
+  console.log(`Disk: ${gigabytesText(diskBytes)} for ${data}; written/data ${ratioText(writeAmplification)}`);
+  console.log(`Peak resident memory: ${mebibytesText(peakResidentBytes)}`);
+  return { tenths, lastOverFirst, writeAmplification, diskBytes, peakResidentBytes };
+}
+
+async function restartAndRead(store: Store, dataset: Dataset, { seconds }: SizeOptions): Promise<object> {
+  const beganMs = performance.now();
+  const server = await store.start();
+  using client = await RawRespClient.connect(server.port);
+  await checkValue(client, dataset, 0);
+  const firstReplyMs = performance.now() - beganMs;
+  console.log(`First reply after kill -9: ${firstReplyMs.toFixed(0)} ms`);
+  // A crash is most likely to lose the last keys.
+  for (let n = 0; n < SAMPLED_KEYS; n += 1) {
+    const keys = [dataset.keys - 1 - n, Math.floor(Math.random() * dataset.keys)];
+    await Promise.all(keys.map((key) => checkValue(client, dataset, key)));
+  }
+  console.log(`The last ${SAMPLED_KEYS} keys and ${SAMPLED_KEYS} random ones have the correct values`);
+  // Kvrocks counts its keys only by scanning them all.
+  if (store.name === 'torc') {
+    const count = replyToText(await client.command('DBSIZE'));
+    if (count !== String(dataset.keys)) throw new Error(`DBSIZE returned ${count} instead of ${dataset.keys}`);
+    console.log(`DBSIZE is ${count}`);
+  }
+  const cold = await measureCold(server, store.folder, dataset, seconds);
+  console.log(`Cold, ${COLD_LOAD.rate} requests a second, p50 / p99 / p99.9 / maximum in ms: ${outcomeText(cold)}\n`);
+  await server.kill();
+  return { firstReplyMs, cold };
+}
+
+async function checkValue(client: RawRespClient, dataset: Dataset, key: number): Promise<void> {
+  const value = await client.command('GET', keyNameOf(key));
+  const reply = Buffer.from(`$${dataset.valueBytes}\r\n${replyToText(value)}\r\n`, 'latin1');
+  if (dataset.isReplyTo(key, reply, reply.length)) return;
+  const found = Buffer.isBuffer(value) ? 'a wrong value' : replyToText(value);
+  throw new Error(`after the restart, GET ${keyNameOf(key)} returned ${found}`);
+}
+
+/** Warms up the server's code, evicts its files from the page cache, and then measures. */
+async function measureCold(
+  server: MeasuredServer,
+  folder: string,
+  dataset: Dataset,
+  seconds: number,
+): Promise<LoadOutcome> {
+  const load = await FixedRateLoad.open([server.port], false, { ...COLD_LOAD, dataset });
+  const warmUp = await load.run(seconds);
+  if (warmUp.errors > 0) throw new Error(`after the restart, ${warmUp.firstError}`);
+  // The server is suspended, so that no compaction deletes a file between `find` and `dd`.
+  server.signal('SIGSTOP');
+  await run('find', [folder, '-type', 'f', '-exec', 'dd', 'if={}', 'iflag=nocache', 'count=0', 'status=none', ';']);
+  server.signal('SIGCONT');
+  return load.run(seconds).finally(() => load.close());
+}
+
+function gigabytesText(bytes: number): string {
+  return `${(bytes / 1e9).toFixed(2)} GB`;
+}
