@@ -55,10 +55,7 @@ const LONG_COPY_BYTES: number = 64 * 1024;
  */
 export function copyBetweenDataViews(from: DataView, start: number, end: number, into: DataView, at: number): void {
   const length = end - start;
-  if (length < STEP_BYTES) {
-    for (let i = 0; i < length; i += 1) into.setUint8(at + i, from.getUint8(start + i));
-    return;
-  }
+  if (length < STEP_BYTES) return copyShort(from, start, length, into, at);
   if (length > LONG_COPY_BYTES) {
     const bytes = new Uint8Array(from.buffer, from.byteOffset + start, length);
     new Uint8Array(into.buffer, into.byteOffset + at, length).set(bytes);
@@ -70,7 +67,41 @@ export function copyBetweenDataViews(from: DataView, start: number, end: number,
   copyStep(from, start + last, into, at + last);
 }
 
-/** Copies 16 bytes. `| 0` lets the compiler omit the overflow check on each addition. */
+function copyShort(from: DataView, start: number, length: number, into: DataView, at: number): void {
+  const last = length - 4;
+  if (last < 0) {
+    for (let i = 0; i < length; i += 1) into.setUint8(at + i, from.getUint8(start + i));
+    return;
+  }
+  for (let i = 0; i < last; i += 4) into.setInt32(at + i, from.getInt32(start + i, true), true);
+  into.setInt32(at + last, from.getInt32(start + last, true), true);
+}
+
+/**
+ * V8 copies shared memory in words of this size if the source and the target are equally aligned, and otherwise byte by
+ * byte, which is five times slower.
+ */
+export const SHARED_WORD_BYTES = 8;
+
+/** Up to this size, a loop is faster than a call of `copyWithin`. */
+const SHORT_MOVE_BYTES = 256;
+
+/** Like `bytes.copyWithin(to, start, end)`, but faster for shared memory. `words` must be a view of `bytes`. */
+export function moveBytes(bytes: Uint8Array, words: DataView, to: number, start: number, end: number): void {
+  const shift = to - start;
+  if (end - start > SHORT_MOVE_BYTES && (shift & (SHARED_WORD_BYTES - 1)) === 0) bytes.copyWithin(to, start, end);
+  else if (shift > 0) {
+    let at = end;
+    for (; at - STEP_BYTES >= start; at -= STEP_BYTES) copyStep(words, at - STEP_BYTES, words, at - STEP_BYTES + shift);
+    for (; at > start; at -= 1) bytes[at - 1 + shift] = bytes[at - 1] as number;
+  } else {
+    let at = start;
+    for (; at + STEP_BYTES <= end; at += STEP_BYTES) copyStep(words, at, words, at + shift);
+    for (; at < end; at += 1) bytes[at + shift] = bytes[at] as number;
+  }
+}
+
+/** Copies 16 bytes. The ranges may overlap. `| 0` lets the compiler omit the overflow check on each addition. */
 function copyStep(from: DataView, start: number, into: DataView, at: number): void {
   const a = from.getInt32(start, true);
   const b = from.getInt32((start + 4) | 0, true);

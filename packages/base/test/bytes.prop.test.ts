@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { copyBytes, copyBetweenDataViews, latin1Text, dataViewOf } from '../src/bytes.ts';
+import { copyBytes, copyBetweenDataViews, latin1Text, dataViewOf, moveBytes } from '../src/bytes.ts';
 
 const SIDE_BYTES = 70_000;
 
@@ -25,6 +25,28 @@ test('copyBetweenDataViews gives the same result as copyBytes, into shared and u
       },
     ),
   );
+});
+
+test('moveBytes gives the same result as copyWithin, for overlapping ranges in both directions', () => {
+  const original = Uint8Array.from({ length: 400 }, (_, i) => i % 251);
+  const bytes = new Uint8Array(new SharedArrayBuffer(original.length));
+  for (const length of [0, 1, 15, 16, 17, 32, 47, 256, 257, 300]) {
+    for (let to = 20; to <= 60; to += 1) {
+      bytes.set(original);
+      moveBytes(bytes, dataViewOf(bytes), to, 40, 40 + length);
+      assert.deepEqual(bytes.slice(), original.slice().copyWithin(to, 40, 40 + length), `${length} bytes to ${to}`);
+    }
+  }
+});
+
+test('copyBetweenDataViews copies exactly the given range at every short length', () => {
+  const from = Uint8Array.from({ length: 40 }, (_, i) => i + 1);
+  for (let length = 0; length <= 33; length += 1) {
+    const [into, expected] = [new Uint8Array(40), new Uint8Array(40)];
+    expected.set(from.subarray(3, 3 + length), 5);
+    copyBetweenDataViews(dataViewOf(from), 3, 3 + length, dataViewOf(into), 5);
+    assert.deepEqual(into, expected);
+  }
 });
 
 test('latin1Text decodes a range of any length as Buffer does', () => {

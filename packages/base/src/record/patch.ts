@@ -11,7 +11,7 @@
  * Each splice applies to the result of the previous one. The new stamp extends the actor's last interval in the version
  * vector; a page's vector is replaced by the new dot. Type and expiry stay as they are.
  */
-import { copyBetweenDataViews, dataViewOf } from '../bytes.ts';
+import { copyBetweenDataViews, dataViewOf, moveBytes } from '../bytes.ts';
 import {
   FLAG_HAS_LAST_WRITE_WINS_STAMP,
   FLAG_OPERATION_ID,
@@ -126,7 +126,7 @@ export class RecordPatchView {
       const removedBytes = words.getUint16(from + 2, true);
       const insertedBytes = words.getUint16(from + 4, true);
       if (removedBytes !== insertedBytes && to + removedBytes < valueEnd) {
-        bytes.copyWithin(to + insertedBytes, to + removedBytes, valueEnd);
+        moveBytes(bytes, record, to + insertedBytes, to + removedBytes, valueEnd);
       }
       from += SPLICE_HEAD_BYTES;
       copyBetweenDataViews(words, from, from + insertedBytes, record, to);
