@@ -139,13 +139,9 @@ export class Memtable implements UndoableMemtable {
     return at < 0 ? 0 : table.refAt(at);
   }
 
-  /** Whether the entry at `ref` is the newest one of a key. `key` holds exactly the encoded key, with its prefix. */
-  isNewestOf(ref: number, key: DataView): boolean {
-    const words = this.#arena.wordsOf(ref);
-    const at = offsetOfArenaRef(ref);
-    return (
-      (words.getUint8(at + 11) & REPLACED_OR_ROLLED_BACK_FLAG) === 0 && entryHasKey(words, at, key, 0, key.byteLength)
-    );
+  /** Whether the entry at `ref` is the newest one of its key. */
+  isNewest(ref: number): boolean {
+    return !isEntryReplacedOrRolledBack(this.bytesOf(ref), offsetOfArenaRef(ref));
   }
 
   /**

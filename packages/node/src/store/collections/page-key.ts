@@ -18,19 +18,20 @@ export class PageKey {
   /** The last result of `aim`. */
   readonly current: EngineKey = new EngineKey();
   /** The same key, with its bucket and position. */
-  readonly encoded: DataView;
+  readonly #encoded: DataView;
 
   constructor() {
     const key = this.current;
     key.bytes = new Uint8Array(KEY_PREFIX_BYTES + PAGE_KEY_BYTES);
     key.start = KEY_PREFIX_BYTES;
     key.end = key.bytes.length;
-    this.encoded = dataViewOf(key.bytes);
+    this.#encoded = dataViewOf(key.bytes);
   }
 
   /** The result is valid until the next call. */
   aim(db: number, { position, actor, stamp }: CollectionId, number: number): EngineKey {
-    const { current: key, encoded } = this;
+    const key = this.current;
+    const encoded = this.#encoded;
     key.bucket = collectionPageBucketOf(db);
     key.position = position;
     key.hash = -1;
@@ -51,6 +52,18 @@ export class PageKey {
     copy.bytes = copy.bytes.slice();
     return copy;
   }
+}
+
+/** Whether the encoded page key at offset `at`, which begins with its bucket and position, names this page. */
+export function isKeyOfPage(words: DataView, at: number, db: number, id: CollectionId, number: number): boolean {
+  const idAt = at + KEY_PREFIX_BYTES;
+  return (
+    words.getUint16(idAt + NUMBER_AT) * TWO_32 + words.getUint32(idAt + NUMBER_AT + 2) === number &&
+    words.getUint32(idAt + 4) * TWO_32 + words.getUint32(idAt + 8) === id.stamp &&
+    words.getUint32(idAt) === id.actor &&
+    words.getUint32(at + 2) === id.position &&
+    words.getUint16(at) === collectionPageBucketOf(db)
+  );
 }
 
 export function collectionIdOfPage({ position, bytes, start }: EngineKey): CollectionId {

@@ -45,7 +45,7 @@ export class StoredPages {
   readonly #running: RunningCommand;
   readonly #patcher: InPlaceRecordPatcher;
   readonly #key = new PageKey();
-  readonly #entries = new PageLookupCache();
+  readonly #entries = new PageLookupCache(this.#key);
   readonly #view = new RecordView();
   readonly #version: BlindWriteMetadata;
   #slab = ByteRange.of(new Uint8Array(0));
@@ -78,10 +78,10 @@ export class StoredPages {
    */
   read(db: number, id: CollectionId, number: number, mustCopy: boolean): ByteRange | undefined {
     const { memtable } = this.#engine;
-    const key = this.#key.aim(db, id, number);
     this.lookups += 1;
-    const ref = mustCopy ? 0 : this.#entries.find(memtable, this.#key, id, number);
-    if (ref === 0) return this.#readBelow(key, mustCopy);
+    if (mustCopy) return this.#readBelow(this.#key.aim(db, id, number), true);
+    const ref = this.#entries.find(memtable, db, id, number);
+    if (ref === 0) return this.#readBelow(this.#key.current, false);
     const bytes = memtable.bytesOf(ref);
     const start = memtable.recordAt(ref);
     if (winningSiblingType(bytes, start) !== COLLECTION_PAGE_VALUE_TYPE) return undefined;
@@ -132,19 +132,20 @@ export class StoredPages {
     if (draft === undefined && storedBytes < 0) return;
     const engine = this.#engine;
     const { memtable } = engine;
-    const key = this.#key.aim(db, id, number);
-    const view = this.#view;
+    const version = this.#version;
+    version.stamp = stamp;
     // Even a new page may have a record: the absent one, if a write that created it was rolled back on this replica.
-    view.assume(this.#entries.find(memtable, this.#key, id, number), Math.max(storedBytes, 0));
+    const found = this.#entries.find(memtable, db, id, number);
+    if (found !== 0 && draft !== undefined && this.#patcher.write(found, draft, version)) return;
+    const key = found === 0 ? this.#key.current : this.#key.aim(db, id, number);
+    const view = this.#view;
+    view.assume(found, Math.max(storedBytes, 0));
     if (draft === undefined) {
       const ref = engine.stage(key, view, ABSENT_RECORD.length, false);
       copyBytes(ABSENT_RECORD, 0, ABSENT_RECORD.length, memtable.bytesOf(ref), memtable.recordAt(ref));
       this.freedCount += 1;
       return this.#publish(ref, key, KEY_COUNT_DECREMENT);
     }
-    const version = this.#version;
-    version.stamp = stamp;
-    if (view.ref !== 0 && this.#patcher.write(view.ref, draft, version)) return;
     const content = draft.content();
     version.valueBytes = content.end - content.start;
     // A draft without splices still points at its base, which may be this very entry. It is then copied onto itself.
