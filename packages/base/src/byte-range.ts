@@ -1,12 +1,16 @@
 /** A range of a byte array. Cheaper to create than a typed-array view, which needs a call into the runtime. */
 import { dataViewOf } from './bytes.ts';
 
+/**
+ * The fields are only declared. Otherwise they would first be set to `undefined`, and V8 would have to check their
+ * types at every use.
+ */
 export class ByteRange {
-  readonly bytes: Uint8Array;
+  declare readonly bytes: Uint8Array;
   /** A DataView of the same memory as `bytes`, so that the range can be copied four bytes at a time. */
-  readonly words: DataView;
-  readonly start: number;
-  readonly end: number;
+  declare readonly words: DataView;
+  declare readonly start: number;
+  declare readonly end: number;
 
   constructor(bytes: Uint8Array, words: DataView, start: number, end: number) {
     this.bytes = bytes;

@@ -32,11 +32,14 @@ export class Collection {
   readonly head: CollectionHeadRecord;
   /** Whether the key had no value. It gets one only if the collection is edited. */
   readonly isNew: boolean;
-  readonly #trees: Tree[] = [];
+  /** The first `#openedCount` trees. The array has its full length from the start, because growing it is slow. */
+  readonly #trees: Tree[];
+  #openedCount = 0;
 
   constructor(store: PageStore, head: ByteRange, isNew: boolean) {
     this.head = new CollectionHeadRecord(store, head);
     this.isNew = isNew;
+    this.#trees = new Array<Tree>(this.head.treeCount);
   }
 
   get isChanged(): boolean {
@@ -46,17 +49,16 @@ export class Collection {
   tree(index: number): Tree {
     const trees = this.#trees;
     if (index >= this.head.treeCount) throw new DamagedCollectionError('a tree is missing');
-    while (trees.length <= index) {
-      trees.push(
-        new Tree(new Root(this.head, trees.length === 0 ? undefined : (trees[trees.length - 1] as Tree).root)),
-      );
+    for (let at = this.#openedCount; at <= index; at += 1) {
+      trees[at] = new Tree(new Root(this.head, at === 0 ? undefined : (trees[at - 1] as Tree).root));
+      this.#openedCount = at + 1;
     }
     return trees[index] as Tree;
   }
 
   /** Returns `length` bytes of the type's own fields. They are zero in a new collection. */
   field(offset: number, length: number): ByteSpan {
-    const { bytes, words, start } = this.head.content();
+    const { bytes, words, start } = this.head.fields();
     return new ByteSpan(
       bytes,
       start + TYPE_METADATA_OFFSET + offset,

@@ -157,6 +157,21 @@ describe('tree', () => {
     });
   }
 
+  test('valuesFill counts the bytes of inline and overflowing values across leaves', () => {
+    const store = new MemoryStore(TINY_TREE_SIZE_LIMITS_FOR_TESTS);
+    const sizes = Array.from({ length: 30 }, (_, n) => (n % 7 === 3 ? 100 : n % 5));
+    const tree = store.open().tree(0);
+    for (const [rank, size] of sizes.entries()) tree.insertAt(rank, span(`key${10 + rank}`), span('v'.repeat(size)));
+    const cursor = tree.cursor();
+    for (let first = 0; first < sizes.length; first += 1) {
+      for (let count = 1; first + count <= sizes.length; count += 1) {
+        const sum = sizes.slice(first, first + count).reduce((a, b) => a + b);
+        const fills = (minBytes: number): boolean => cursor.seekRank(first) && cursor.valuesFill(count, minBytes);
+        assert.deepEqual([fills(sum), fills(sum + 1)], [true, false], `${count} entries from rank ${first}`);
+      }
+    }
+  });
+
   test('removing almost all of 30,000 elements as one range reads under an eighth of the pages', () => {
     const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS);
     store.run((collection) => {

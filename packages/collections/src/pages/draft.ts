@@ -9,7 +9,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import { copyBytes, copyBetweenDataViews } from '@torc/base/bytes';
+import { copyBytes, copyBetweenDataViews, SHARED_WORD_BYTES } from '@torc/base/bytes';
 import type { PageDraftSpliceJournal } from './draft-journal.ts';
 
 const NONE = -1;
@@ -21,19 +21,21 @@ const MAX_SPLICED_BYTES = 0xffff;
 const SPARE_BYTES = 512;
 
 export class UncommittedPageDraft {
-  readonly journal: PageDraftSpliceJournal;
+  declare readonly journal: PageDraftSpliceJournal;
   /** The contents before the first splice. They must not change while the draft exists. */
-  base: ByteRange;
+  declare base: ByteRange;
   /** The size after the last splice. */
-  sizeBytes: number;
+  declare sizeBytes: number;
   /** The largest size before, between or after the splices. */
-  peakBytes: number;
+  declare peakBytes: number;
   /** The number of bytes that `writeSplices` writes. */
   spliceBytes = 0;
   #first = NONE;
   #last = NONE;
   /** The first splice that `#content` does not include yet. */
   #unapplied = NONE;
+  /** `#content` is up to date below this offset. */
+  #currentBytes = MAX_SPLICED_BYTES;
   #content: ByteRange;
   /** The capacity of the buffer behind `#content`, or 0 while `#content` is the read-only base. */
   #capacityBytes = 0;
@@ -60,6 +62,7 @@ export class UncommittedPageDraft {
     else words.setInt32(this.#last, at, true);
     this.#last = at;
     if (this.#unapplied === NONE) this.#unapplied = at;
+    if (offset < this.#currentBytes && removedBytes + insertedBytes > 0) this.#currentBytes = offset;
     this.#count(removedBytes, insertedBytes);
     journal.grownBytes += insertedBytes - removedBytes;
     assert(this.peakBytes <= MAX_SPLICED_BYTES, 'a spliced page must be smaller than 64 KiB');
@@ -70,6 +73,11 @@ export class UncommittedPageDraft {
   content(): ByteRange {
     if (this.#unapplied !== NONE) this.#assemble();
     return this.#content;
+  }
+
+  /** Like `content`, but only the first `sizeBytes` are up to date. Splices behind them cause no assembly. */
+  contentUpTo(sizeBytes: number): ByteRange {
+    return sizeBytes <= this.#currentBytes ? this.#content : this.content();
   }
 
   /** Writes the splices in the form of a patch, and returns the end offset. */
@@ -98,6 +106,7 @@ export class UncommittedPageDraft {
     if (this.#last === NONE) this.#first = NONE;
     else words.setInt32(this.#last, NONE, true);
     this.#unapplied = this.#first;
+    this.#currentBytes = 0;
     this.#content = this.base;
     this.#capacityBytes = 0;
   }
@@ -135,13 +144,16 @@ export class UncommittedPageDraft {
       end += insertedBytes - removedBytes;
     }
     this.#unapplied = NONE;
+    this.#currentBytes = MAX_SPLICED_BYTES;
     if (end !== this.#content.end) this.#content = new ByteRange(bytes, words, start, end);
   }
 
   #moveToNewBuffer(): void {
     const old = this.#content;
     this.#capacityBytes = this.peakBytes + SPARE_BYTES;
-    const { bytes, words, start } = this.journal.allocate(this.#capacityBytes);
+    const { bytes, words, start: first } = this.journal.allocate(this.#capacityBytes + SHARED_WORD_BYTES);
+    // The base is usually in a memtable, which is shared memory, so give the copy the same alignment.
+    const start = first + ((old.start - first) & (SHARED_WORD_BYTES - 1));
     copyBytes(old.bytes, old.start, old.end, bytes, start);
     this.#content = new ByteRange(bytes, words, start, start + old.length);
   }

@@ -82,12 +82,12 @@ export function copyHeadWithNewCollectionId(head: Uint8Array, { position, actor,
 }
 
 export class CollectionHeadRecord {
-  readonly store: PageStore;
-  readonly treeCount: number;
+  declare readonly store: PageStore;
+  declare readonly treeCount: number;
   /** Undefined until the collection has had a page. */
   identity: CollectionIdAndHashSeed | undefined;
   /** The offset of the first tree. */
-  treesAt: number;
+  declare treesAt: number;
   /** Counts the splices of the head. Offsets into its contents are outdated when this number changes. */
   edits = 0;
   readonly #identityAt: number;
@@ -132,6 +132,12 @@ export class CollectionHeadRecord {
   content(): ByteRange {
     this.assertNotReleased();
     return this.#draft === undefined ? this.#opened : this.#draft.content();
+  }
+
+  /** Like `content`, for reading the type's own fields. The bytes after them may be outdated. */
+  fields(): ByteRange {
+    this.assertNotReleased();
+    return this.#draft === undefined ? this.#opened : this.#draft.contentUpTo(this.#identityAt);
   }
 
   /** The journal into which the bytes of a splice are written. Available after the first splice. */

@@ -3,11 +3,11 @@ import { compareBytes, copyBytes, copyBetweenDataViews, equalBytes } from '@torc
 import { allocateSlabByteRange } from '@torc/base/slab';
 
 export class ByteSpan {
-  readonly bytes: Uint8Array;
-  readonly start: number;
-  readonly end: number;
+  declare readonly bytes: Uint8Array;
+  declare readonly start: number;
+  declare readonly end: number;
   /** A view of the same memory as `bytes`, if one is available. It makes copying faster. */
-  readonly words: DataView | undefined;
+  declare readonly words: DataView | undefined;
 
   constructor(bytes: Uint8Array, start: number, end: number, words?: DataView) {
     this.bytes = bytes;

@@ -8,7 +8,7 @@
 import { assert } from '@torc/base/assert';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import type { ByteSpan } from '../pages/span.ts';
-import { freeOverflowPages, keyOf, valueOf } from './entry.ts';
+import { freeOverflowPages, keyOf, valueLength, valueOf } from './entry.ts';
 import { insertEntry, replaceValue } from './insertion.ts';
 import { Node, keyPrefixOf } from './node.ts';
 import { removeNodeSlots } from './removal.ts';
@@ -22,10 +22,13 @@ export interface Subtree {
   readonly count: number;
 }
 
+/** A path starts with room for this many nodes, because growing an array is slow. */
+const USUAL_PATH_LENGTH = 4;
+
 export class Cursor {
   readonly #root: Root;
   /** The nodes from the root to the leaf, which is at `#depth`. */
-  readonly #path: Node[];
+  readonly #path = new Array<Node>(USUAL_PATH_LENGTH);
   #depth = 0;
   #leaf: Node;
   /** The offset of the current entry's body, or -1 if it has not been computed. */
@@ -36,7 +39,7 @@ export class Cursor {
   constructor(root: Root) {
     this.#root = root;
     this.#leaf = new Node(root);
-    this.#path = [this.#leaf];
+    this.#path[0] = this.#leaf;
   }
 
   /** Moves to the entry with this key. If there is none, returns false, and `insert` will put the key in its place. */
@@ -120,6 +123,25 @@ export class Cursor {
   }
 
   /**
+   * Whether the values of the `count` entries from the position on have at least `minBytes`. The entries must exist.
+   * The cursor must be positioned again afterwards.
+   */
+  valuesFill(count: number, minBytes: number): boolean {
+    let leaf = this.#atEntry();
+    let sizeBytes = 0;
+    for (let left = count; left > 0 && sizeBytes < minBytes; left -= 1) {
+      if (leaf.index === leaf.slotCount) {
+        this.#enterNextLeaf();
+        leaf = this.#atEntry();
+      }
+      sizeBytes += valueLength(leaf, leaf.index);
+      leaf.index += 1;
+      this.#bodyAt = -1;
+    }
+    return sizeBytes >= minBytes;
+  }
+
+  /**
    * Inserts an entry before the position. In a sorted tree the position must be the result of `find` for this key, or
    * the end if the key is greater than all others.
    */
@@ -179,8 +201,8 @@ export class Cursor {
   #descend(): Node {
     const parent = this.#path[this.#depth] as Node;
     this.#depth += 1;
-    if (this.#depth === this.#path.length) this.#path.push(new Node(this.#root));
-    return (this.#leaf = (this.#path[this.#depth] as Node).openChild(parent, parent.index));
+    const child = (this.#path[this.#depth] ??= new Node(this.#root));
+    return (this.#leaf = child.openChild(parent, parent.index));
   }
 
   #enterNextLeaf(): boolean {

@@ -20,8 +20,8 @@ const OVERFLOWS = 0x8000;
 /** An entry in the form in which it is about to be written to a leaf. */
 export class LeafEntryToWrite {
   /** The two parts of the body. */
-  readonly key: ByteSpan;
-  readonly rest: ByteSpan;
+  declare readonly key: ByteSpan;
+  declare readonly rest: ByteSpan;
   readonly #flags: number;
 
   /** Moves a large entry to a new overflow page. `replacedBytes` is the size of the entry that it replaces, if any. */
@@ -91,6 +91,11 @@ export function valueOf(leaf: Node, index: number, bodyAt: number): ByteSpan {
   if (hasOverflowPage(leaf, index))
     return readOverflow(leaf, index, bodyAt).slice(overflowKeyBytes(leaf, index, bodyAt));
   return leaf.span(bodyAt + inlineKeyLength(leaf, index), bodyAt + leaf.bodyBytes(index));
+}
+
+export function valueLength(leaf: Node, index: number): number {
+  if (hasOverflowPage(leaf, index)) return valueOf(leaf, index, leaf.bodyAt(index)).length;
+  return leaf.bodyBytes(index) - inlineKeyLength(leaf, index);
 }
 
 /** Compares `key` with an entry's key. It reads the overflow page only if the stub does not decide. */

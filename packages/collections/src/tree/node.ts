@@ -52,7 +52,7 @@ export function writeInnerSlot(words: DataView, at: number, { separator, page, c
 }
 
 export class Node {
-  readonly root: Root;
+  declare readonly root: Root;
   page: number = ROOT_PAGE_NUMBER;
   bytes: Uint8Array = EMPTY_RANGE.bytes;
   words: DataView = EMPTY_RANGE.words;

@@ -3,11 +3,11 @@ import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import { type CollectionHeadRecord, TREE_HEADER_BYTES } from '../pages/head.ts';
 
 export class Root {
-  readonly head: CollectionHeadRecord;
+  declare readonly head: CollectionHeadRecord;
   /** The number of entries in the tree. */
-  count: number;
+  declare count: number;
   /** The size of the root node. */
-  sizeBytes: number;
+  declare sizeBytes: number;
   /** Counts the edits of the tree. A cursor's position is outdated when this number changes. */
   edits = 0;
   /** The tree that precedes this one in the head. */

@@ -13,7 +13,7 @@ import { LEAF_SLOT_BYTES } from './node.ts';
 import type { Root } from './root.ts';
 
 export class Tree {
-  readonly root: Root;
+  declare readonly root: Root;
   /** The cursor that this class's methods share. */
   #sharedCursor: Cursor | undefined;
 

@@ -31,7 +31,7 @@ export function setWholeHashExpiry(head: Uint8Array, keyMs: number): number {
 
 /** Sets the time at which the last field expires, or 0 if it never does. Returns the record's new expiry. */
 export function setLatestFieldExpiry(collection: Collection, lastFieldMs: number, recordMs: number): number {
-  const { bytes, start } = collection.head.content();
+  const { bytes, start } = collection.head.fields();
   if (readU53(bytes, start + TYPE_METADATA_OFFSET) === lastFieldMs) return recordMs;
   const keyMs = wholeHashExpiresAtMs(bytes, start, recordMs);
   const fields = new Uint8Array(HASH_EXPIRY_METADATA_BYTES);

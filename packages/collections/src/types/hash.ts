@@ -26,10 +26,12 @@ export const EMPTY_HASH_TEMPLATE: EmptyCollectionTemplate = emptyCollectionTempl
 const FIELDS = 0;
 const EXPIRIES = 1;
 
+/** A time in ms since 1970, or a clock, which is read at most once, and only if a result depends on the time. */
+export type TimeOrClock = number | { wallMs(): number };
+
 export class Hash {
   readonly collection: Collection;
   readonly map: FieldValueMap;
-  readonly nowMs: number;
   /** The expiry of the hash's record when it was opened, or 0. */
   readonly recordExpiresAtMs: number;
   /** Called when a result depends on the expiry of a field, or without an argument on that of all expired fields. */
@@ -37,30 +39,43 @@ export class Hash {
   /** Called with a field's old expiry when that is postponed or removed. */
   onProlonged: ((oldExpiresAtMs: number) => void) | undefined;
   readonly #expiries: FieldExpiries;
+  #now: TimeOrClock;
 
-  constructor(collection: Collection, nowMs: number, recordExpiresAtMs = 0) {
+  constructor(collection: Collection, now: TimeOrClock, recordExpiresAtMs = 0) {
     this.collection = collection;
     this.map = new FieldValueMap(collection.tree(FIELDS));
-    this.nowMs = nowMs;
+    this.#now = now;
     this.recordExpiresAtMs = recordExpiresAtMs;
     this.#expiries = new FieldExpiries(collection.tree(EXPIRIES));
   }
 
+  /**
+   * The moment at which the hash is seen. The record was live when it was opened, so a clock that has since reached its
+   * expiry counts as just before it (invariant 3).
+   */
+  get nowMs(): number {
+    if (typeof this.#now !== 'number') {
+      const wallMs = this.#now.wallMs();
+      this.#now = this.recordExpiresAtMs === 0 ? wallMs : Math.min(wallMs, this.recordExpiresAtMs - 1);
+    }
+    return this.#now;
+  }
+
   /** Counts the live fields, in O(log n). */
   count(): number {
-    const expiredCount = this.#expiries.countUntil(this.nowMs);
+    const expiredCount = this.#expiredCount();
     if (expiredCount > 0) this.onExpired?.();
     return this.map.count - expiredCount;
   }
 
   /** Whether no live field is left. It does not call `onExpired`, because the caller then deletes the whole hash. */
   isEmpty(): boolean {
-    return this.map.count === this.#expiries.countUntil(this.nowMs);
+    return this.map.count === this.#expiredCount();
   }
 
   /** Counts the live fields that have an expiry. */
   expiringCount(): number {
-    return this.#expiries.count - this.#expiries.countUntil(this.nowMs);
+    return this.#expiries.count - this.#expiredCount();
   }
 
   has(field: ByteSpan): boolean {
@@ -116,7 +131,7 @@ export class Hash {
 
   /** Deletes up to `maxCount` expired fields, the oldest first, and returns their number. */
   deleteExpired(maxCount: number): number {
-    const count = Math.min(maxCount, this.#expiries.countUntil(this.nowMs));
+    const count = Math.min(maxCount, this.#expiredCount());
     for (let left = count; left > 0; left -= 1) this.#remove(this.#expiries.earliestField());
     return count;
   }
@@ -125,6 +140,10 @@ export class Hash {
   updateLifetime(): number {
     const lastFieldMs = this.#expiries.count === this.map.count ? this.#expiries.latestMs() : 0;
     return setLatestFieldExpiry(this.collection, lastFieldMs, this.recordExpiresAtMs);
+  }
+
+  #expiredCount(): number {
+    return this.#expiries.count === 0 ? 0 : this.#expiries.countUntil(this.nowMs);
   }
 
   #isExpired(field: ByteSpan): boolean {

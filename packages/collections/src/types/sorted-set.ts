@@ -105,8 +105,8 @@ export class SortedSet {
     if (cursor.find(key)) throw new DamagedCollectionError('a member is missing from the index');
     cursor.insert(key, EMPTY_SPAN);
     if (!head.isHashed) return;
-    if (this.#isInIndex) this.#index.replace(key.slice(0, SCORE_BYTES));
-    else this.#index.insert(member, key.slice(0, SCORE_BYTES));
+    if (this.#isInIndex) this.#index().replace(key.slice(0, SCORE_BYTES));
+    else this.#index().insert(member, key.slice(0, SCORE_BYTES));
   }
 
   /** Adds a member or changes its score. */
@@ -119,7 +119,7 @@ export class SortedSet {
     if (this.score(member) === undefined) return false;
     this.#moveToFound(member);
     this.cursor.remove();
-    if (this.#isInIndex) this.#index.remove();
+    if (this.#isInIndex) this.#index().remove();
     return true;
   }
 
@@ -176,7 +176,7 @@ export class SortedSet {
       for (const members = this.from(0); members.next(); ) visit(members.member, members.score);
       return 0;
     }
-    const index = this.#index;
+    const index = this.#index();
     return index.scan(from, count, () => {
       const member = index.field();
       const score = readScore(index.value());
@@ -184,7 +184,7 @@ export class SortedSet {
     });
   }
 
-  get #index(): FieldValueMap {
+  #index(): FieldValueMap {
     return (this.#openedIndex ??= new FieldValueMap(this.collection.tree(INDEX)));
   }
 
@@ -194,7 +194,7 @@ export class SortedSet {
   }
 
   #lookUp(member: ByteSpan): number | undefined {
-    const index = this.#index;
+    const index = this.#index();
     this.#isAtMember = false;
     this.#isInIndex = index.find(member);
     if (!this.#isInIndex) return undefined;
@@ -210,7 +210,7 @@ export class SortedSet {
   }
 
   #unindex(key: ByteSpan): void {
-    if (!this.collection.head.isHashed || this.#index.delete(key.slice(SCORE_BYTES))) return;
+    if (!this.collection.head.isHashed || this.#index().delete(key.slice(SCORE_BYTES))) return;
     throw new DamagedCollectionError('a member is missing from the index');
   }
 
@@ -219,7 +219,7 @@ export class SortedSet {
     const { cursor } = this;
     for (let isAtEntry = cursor.seekRank(0); isAtEntry; isAtEntry = cursor.next()) {
       const key = cursor.key().copy();
-      this.#index.set(key.slice(SCORE_BYTES), key.slice(0, SCORE_BYTES));
+      this.#index().set(key.slice(SCORE_BYTES), key.slice(0, SCORE_BYTES));
     }
   }
 }

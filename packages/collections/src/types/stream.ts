@@ -138,12 +138,12 @@ export class Stream {
   }
 
   #id(offset: number): StreamId {
-    const { bytes, start } = this.collection.head.content();
+    const { bytes, start } = this.collection.head.fields();
     return StreamId.read(bytes, start + TYPE_METADATA_OFFSET + offset);
   }
 
   #long(offset: number): NumberOrBigInt64 {
-    const { bytes, start } = this.collection.head.content();
+    const { bytes, start } = this.collection.head.fields();
     return readU64(bytes, start + TYPE_METADATA_OFFSET + offset);
   }
 }

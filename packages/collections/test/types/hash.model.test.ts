@@ -85,6 +85,37 @@ test('counting unexpired hash fields reads at most 3 pages, and expired ones are
   store.check();
 });
 
+test('setting a field of a hash without expiries neither copies the head nor reads the clock', () => {
+  const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, EMPTY_HASH_TEMPLATE);
+  const clock = { wallMs: (): number => assert.fail('the clock was read') };
+  for (const value of ['added', 'equal', 'longer value']) {
+    store.run((collection) => {
+      const hash = new Hash(collection, clock);
+      hash.set(span('field'), span(value));
+      assert.deepEqual([hash.deleteExpired(1), hash.isEmpty(), hash.count(), hash.updateLifetime()], [0, false, 1, 0]);
+      assert.ok(collection.head.fields() === store.head, 'the head was copied');
+    });
+  }
+});
+
+test('a hash keeps its last field if the clock reaches the expiry of its record after it was opened', () => {
+  const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, EMPTY_HASH_TEMPLATE);
+  const recordMs = store.run((collection) => {
+    const hash = new Hash(collection, 0);
+    for (const expiresAtMs of [50, 100]) {
+      hash.set(span(`${expiresAtMs}`), span('v'));
+      hash.setExpiry(span(`${expiresAtMs}`), expiresAtMs);
+    }
+    return hash.updateLifetime();
+  });
+  let wallMs = 0;
+  const open = (): Hash => new Hash(store.open(), { wallMs: () => wallMs }, recordMs);
+  const early = open();
+  assert.equal(early.count(), 2);
+  wallMs = 100;
+  assert.deepEqual([early.count(), open().count()], [2, 1]);
+});
+
 test('a scan returns every field that is present throughout, while pages split and merge', () => {
   const store = new MemoryStore(TINY_TREE_SIZE_LIMITS_FOR_TESTS, EMPTY_HASH_TEMPLATE);
   const change = (prefix: string, count: number, isAdded: boolean): void =>

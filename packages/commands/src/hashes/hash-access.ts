@@ -1,7 +1,7 @@
 /** Opens hashes, and completes their changes. */
 import { HASH } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
-import { Hash, EMPTY_HASH_TEMPLATE } from '@torc/collections/types/hash';
+import { Hash, EMPTY_HASH_TEMPLATE, type TimeOrClock } from '@torc/collections/types/hash';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import type { ExpiredHashFields } from '@torc/node/store/expired-hash-fields';
 import { EngineKey } from '@torc/storage/key';
@@ -16,35 +16,39 @@ const EXPIRED_PER_WRITE = 16;
 
 /** Opens the hash in argument 1 for a command that only reads. */
 export function lookUpHash(call: Call): Hash | undefined {
-  return open(call, lookUpCollection);
+  return open(call, lookUpCollection, call.node);
 }
 
 export function openHash(call: Call): Hash | undefined {
-  return open(call, openCollection);
+  return open(call, openCollection, call.node);
+}
+
+/** Like `openHash`, but it fixes the hash's time at once, so that a later expiry cannot pass during the command. */
+export function openHashToSetExpiries(call: Call): Hash | undefined {
+  return open(call, openCollection, call.node.wallMs());
 }
 
 export function newHash(call: Call): Hash {
-  return new Hash(newCollection(call, 1, EMPTY_HASH_TEMPLATE), call.node.wallMs());
+  return new Hash(newCollection(call, 1, EMPTY_HASH_TEMPLATE), call.node);
 }
 
-function open(call: Call, opener: typeof openCollection): Hash | undefined {
-  // The clock is read first, so that a record that has not expired has a live field at this time.
-  const nowMs = call.node.wallMs();
+function open(call: Call, opener: typeof openCollection, now: TimeOrClock): Hash | undefined {
   const collection = opener(call, 1, EMPTY_HASH_TEMPLATE);
-  return collection === undefined ? undefined : hashFromCollection(call, 1, collection, nowMs);
+  return collection === undefined ? undefined : hashFromCollection(call, 1, collection, now);
 }
 
 /**
- * Wraps the collection that was just opened for argument `arg`, after `nowMs` was read. A leader deletes the expired
- * fields that the command finds in it before it replies. Locks learn of them too, so that no long run brings one back.
+ * Wraps the collection that was just opened for argument `arg`. If `now` is a time, it must have been read before. A
+ * leader deletes the expired fields that the command finds in it before it replies. Locks learn of them too, so that no
+ * long run brings one back.
  */
-export function hashFromCollection(call: Call, arg: number, collection: Collection, nowMs: number): Hash {
-  const hash = new Hash(collection, nowMs, call.view.expiresAtMs);
+export function hashFromCollection(call: Call, arg: number, collection: Collection, now: TimeOrClock): Hash {
+  const hash = new Hash(collection, now, call.view.expiresAtMs);
   const { keyLocks, running } = call.node;
   let found: ExpiredHashFields | undefined;
   let areLocksNotified = false;
   hash.onExpired = (field) => {
-    (found ??= running.foundExpiredFields(call.db, argBytes(call, arg), nowMs))?.add(field);
+    (found ??= running.foundExpiredFields(call.db, argBytes(call, arg), hash.nowMs))?.add(field);
     if (!keyLocks.any || areLocksNotified) return;
     const { bytes, start, end } = argBytes(call, arg);
     const key = new EngineKey().pointAt(call.db, bytes, start, end);

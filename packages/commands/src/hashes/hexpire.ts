@@ -12,7 +12,7 @@ import {
   parseFieldsClause,
   parseExpireOptions,
 } from './field-options.ts';
-import { notifyHashEditAndDeleteIfEmpty, lookUpHash, openHash } from './hash-access.ts';
+import { notifyHashEditAndDeleteIfEmpty, lookUpHash, openHash, openHashToSetExpiries } from './hash-access.ts';
 
 const NO_FIELD = -2;
 const NO_EXPIRY = -1;
@@ -66,7 +66,7 @@ function expireRow(name: string, option: ExpiryOption): CommandTableRow {
 /** A time in the past deletes the fields. */
 function* expireFields(call: Call, option: ExpiryOption, command: string): TimeSlicedSteps {
   const { reply } = call;
-  const hash = openHash(call);
+  const hash = openHashToSetExpiries(call);
   const expiresAtMs = parseFieldExpiryArg(call, 2, option, command);
   const { fields, condition } = parseExpireOptions(call);
   const isPast = expiresAtMs <= call.node.wallMs();

@@ -6,7 +6,7 @@ import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { type GetSetExOptions, FIELDS_SYNTAX, parseFieldsClause, parseGetSetExOptions } from './field-options.ts';
-import { notifyHashEditAndDeleteIfEmpty, newHash, openHash } from './hash-access.ts';
+import { notifyHashEditAndDeleteIfEmpty, newHash, openHash, openHashToSetExpiries } from './hash-access.ts';
 import { replyWithValueOrNull } from './hget.ts';
 
 const EXPIRY_SYNTAX =
@@ -64,7 +64,7 @@ const hgetex: CommandTableRow = {
   syntax: `key [${EXPIRY_SYNTAX} | PERSIST] ${FIELDS_SYNTAX}`,
   ...timeSlicedCommandHandler(function* (call) {
     const { reply } = call;
-    const hash = openHash(call);
+    const hash = openHashToSetExpiries(call);
     const { fields, expiry } = parseGetSetExOptions(call, 'hgetex');
     const isPast = typeof expiry === 'number' && expiry <= call.node.wallMs();
     let isChanged = false;

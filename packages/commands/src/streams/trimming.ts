@@ -88,7 +88,7 @@ export class TrimOptions {
     if (!this.#isApproximate) return surplus;
     const count = this.#limit === 0 ? surplus : Math.min(surplus, this.#limit ?? DEFAULT_LIMIT);
     const rest = count < stream.length ? count % BLOCK_ENTRIES : 0;
-    return rest === 0 || fillsBlock(stream, count - rest, rest) ? count : count - rest;
+    return rest === 0 || stream.cursorAt(count - rest).valuesFill(rest, BLOCK_BYTES) ? count : count - rest;
   }
 
   #parseThreshold(args: CommandArgs, first: number, isLength: boolean): number {
@@ -116,17 +116,6 @@ export function hasEntryDeletionPolicy(args: CommandArgs): boolean {
     else break;
   }
   return arg < args.count && parseEntryDeletionPolicyArg(args, arg) !== undefined;
-}
-
-/** Whether `count` entries from rank `first` on have at least `BLOCK_BYTES`. */
-function fillsBlock(stream: Stream, first: number, count: number): boolean {
-  const cursor = stream.cursorAt(first);
-  let sizeBytes = cursor.value().length;
-  for (let left = count - 1; left > 0 && sizeBytes < BLOCK_BYTES; left -= 1) {
-    cursor.next();
-    sizeBytes += cursor.value().length;
-  }
-  return sizeBytes >= BLOCK_BYTES;
 }
 
 /** Removes up to `maxCount` of the oldest `candidates` entries, and skips referenced ones. Returns their number. */

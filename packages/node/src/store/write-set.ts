@@ -121,7 +121,7 @@ export class WriteSet implements PageReader, PageEditor {
   #keyChanges: BufferedKeyExistenceChanges | undefined;
   #editsOldHead = false;
   readonly #store: RecordStore;
-  readonly #writes: PendingWrite[] = [];
+  #writes: PendingWrite[] = [];
   /**
    * An index from key hash to the last write with that hash. It is built once there are more than `MAX_SEARCHED`
    * writes.
@@ -157,14 +157,17 @@ export class WriteSet implements PageReader, PageEditor {
     return this.#writes.length + (this.#pages?.all.length ?? 0) + this.#journal.end;
   }
 
-  /** An upper bound on the number of bytes that `apply` adds to the commit log. */
-  get #logBytes(): number {
+  /**
+   * An upper bound on the number of bytes that `apply` adds to the commit log. It is a method, because V8 calls its
+   * runtime for every use of a private getter.
+   */
+  #logBytes(): number {
     return (this.#writes.at(-1)?.logBytes ?? 0) + (this.#pages?.logBytes ?? 0) + this.#journal.grownBytes;
   }
 
   /** The size of the buffered changes. Replaced ones count too, because a savepoint may bring them back. */
   get bufferedBytes(): number {
-    return this.#logBytes + (this.#writes.at(-1)?.replacedBytes ?? 0) + (this.#pages?.replacedBytes ?? 0);
+    return this.#logBytes() + (this.#writes.at(-1)?.replacedBytes ?? 0) + (this.#pages?.replacedBytes ?? 0);
   }
 
   get keyChanges(): BufferedKeyExistenceChanges {
@@ -291,7 +294,7 @@ export class WriteSet implements PageReader, PageEditor {
 
   /** Returns `result`, unless the buffered changes are too large. */
   #withinLimits<T>(result: T): T {
-    this.#store.running.requireRoom(this.#logBytes);
+    this.#store.running.requireRoom(this.#logBytes());
     checkPageDraftMemoryLimit(this.bufferedBytes + this.#journal.end);
     return result;
   }
@@ -422,8 +425,8 @@ export class WriteSet implements PageReader, PageEditor {
     if (this.size === 0) return;
     const totals = this.#writes.at(-1) ?? NO_WRITES;
     const pages = this.#pages?.all;
-    if (this.#journal.end > 0) store.running.requireRoom(this.#logBytes);
-    store.warnOfStall(this.#logBytes);
+    if (this.#journal.end > 0) store.running.requireRoom(this.#logBytes());
+    store.warnOfStall(this.#logBytes());
     // A head whose patch is given up uses two timestamps.
     store.reserveStamps(totals, 2 * this.#writes.length + 1);
     this.#requireNoRollback();
@@ -441,7 +444,7 @@ export class WriteSet implements PageReader, PageEditor {
       }
     });
     this.#assertNotReleased();
-    this.#writes.length = 0;
+    this.#writes = [];
     this.#keyChanges = undefined;
     this.#latest = undefined;
     this.#pages = undefined;
