@@ -258,8 +258,17 @@ const TEXT_CHUNK_BYTES = 8192;
 /** The inverse of `latin1Text`. */
 export function latin1Bytes(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);
-  for (let i = 0; i < text.length; i += 1) bytes[i] = text.charCodeAt(i);
+  writeLatin1(bytes, 0, text);
   return bytes;
+}
+
+/** Writes one byte for each character, and returns the offset after the last one. */
+export function writeLatin1(bytes: Uint8Array, at: number, text: string): number {
+  const { length } = text;
+  // V8 has many representations of strings. After seeing more than four, `text.charCodeAt` would look the method up for
+  // every character, which takes four times as long.
+  for (let i = 0; i < length; i += 1) bytes[at + i] = String.prototype.charCodeAt.call(text, i);
+  return at + length;
 }
 
 /** Formats bytes for a message: printable ASCII unchanged, other bytes as `\xNN`. */

@@ -1,4 +1,5 @@
 /** The arguments of the command that a script is calling. The object and its buffers are reused. */
+import { writeLatin1 } from '@torc/base/bytes';
 import type { CommandArgs } from '../args.ts';
 
 /** A longer command gets buffers of its own, which are released with the next command. */
@@ -28,10 +29,8 @@ export class ScriptArgs implements CommandArgs {
     let at = 0;
     for (let arg = 0; arg < count; arg += 1) {
       const word = words[arg] as string;
-      const { length } = word;
-      for (let i = 0; i < length; i += 1) bytes[at + i] = word.charCodeAt(i);
       starts[arg] = at;
-      at += length;
+      at = writeLatin1(bytes, at, word);
       ends[arg] = at;
     }
     this.bytes = bytes;

@@ -6,7 +6,7 @@
  * statuses and errors, are exempt from the limit.
  */
 import type { ByteRange } from '@torc/base/byte-range';
-import { asciiBytes, copyBytes, copyBetweenDataViews, freeBufferNow, dataViewOf } from '@torc/base/bytes';
+import { asciiBytes, copyBytes, copyBetweenDataViews, freeBufferNow, dataViewOf, writeLatin1 } from '@torc/base/bytes';
 import { allocateSlabByteRange } from '@torc/base/slab';
 
 /** Initial size. It is small because ten thousand mostly idle connections each have a buffer. */
@@ -140,9 +140,7 @@ export class ReplyBuffer {
     const whole = isVerbatim ? `${format}:${text}` : text;
     this.reserveValues(whole.length + 24);
     this.#prefixed(isVerbatim ? 0x3d : 0x24, whole.length);
-    const { bytes, end } = this;
-    for (let i = 0; i < whole.length; i += 1) bytes[end + i] = whole.charCodeAt(i);
-    this.end += whole.length;
+    this.end = writeLatin1(this.bytes, this.end, whole);
     this.#crlf();
   }
 
