@@ -15,6 +15,7 @@ import { compile } from './compiler/compile.ts';
 import { installLibraries } from './libraries/install.ts';
 import { Rand48 } from './libraries/math.ts';
 import { isStackOverflow } from './runtime/errors.ts';
+import { NO_UPVALUES } from './runtime/frame.ts';
 import { createLibrary, type LibraryMembers } from './runtime/host-function.ts';
 import type { ResourceBudget } from './runtime/meter.ts';
 import { Runtime, stackOverflowError } from './runtime/runtime.ts';
@@ -57,14 +58,14 @@ export class LuaInterpreter {
   compile(source: string, chunk: string, budget: ResourceBudget = {}): Script {
     this.runtime.beginRun(budget);
     try {
-      return compile(this.runtime, source, chunk);
+      return compile(this.runtime, source, chunk, 'script');
     } finally {
       this.runtime.endRun();
     }
   }
 
   run(script: Script, budget: ResourceBudget): CallResults {
-    return this.call(new LuaClosure(this.runtime, script, []), NO_VALUES, budget);
+    return this.call(new LuaClosure(this.runtime, script, NO_UPVALUES, undefined), NO_VALUES, budget);
   }
 
   /**

@@ -2,7 +2,7 @@
 import { UpvalueBox, type Frame } from '../runtime/frame.ts';
 import type { Value } from '../runtime/values.ts';
 import type { Assignment, Expression, VariableReference, AssignmentTarget, Variable } from '../syntax/tree.ts';
-import { compileExpressionList } from './calls.ts';
+import { ExpressionList } from './calls.ts';
 import {
   NORMAL_COMPLETION,
   operationSourceLocationOf,
@@ -34,9 +34,9 @@ export function compileLocal(
       return NORMAL_COMPLETION;
     };
   }
-  const valuesOf = compileExpressionList(compiler, values);
+  const expressions = new ExpressionList(compiler, values);
   return (frame) => {
-    const list = valuesOf(frame);
+    const list = expressions.evaluate(frame);
     for (let at = 0; at < variables.length; at += 1) declareLocal(frame, variables[at] as Variable, list[at]);
     return NORMAL_COMPLETION;
   };
@@ -67,11 +67,11 @@ export function compileAssignment(compiler: Compiler, node: Assignment): Compile
 
 function compileMultipleAssignment(compiler: Compiler, { targets, values, line }: Assignment): CompiledStatement {
   const places = targets.map((target, at) => compilePlace(compiler, target, line, targets.slice(at + 1)));
-  const valuesOf = compileExpressionList(compiler, values);
+  const expressions = new ExpressionList(compiler, values);
   return (frame) => {
     const operands: Value[] = [];
     for (const { objectOf, keyOf } of places) operands.push(objectOf(frame), keyOf(frame));
-    const list = valuesOf(frame);
+    const list = expressions.evaluate(frame);
     // Lua assigns from right to left.
     for (let at = places.length - 1; at >= 0; at -= 1) {
       (places[at] as Place).write(frame, operands[2 * at], operands[2 * at + 1], list[at]);
@@ -90,8 +90,8 @@ function compilePlace(
   if (target.kind === 'variable') {
     const boxOf = isBoxedVariable(target.variable) ? compileUpvalueBoxLookup(target) : undefined;
     const write: Place['write'] = (frame, _object, _key, value) => {
-      if (boxOf === undefined) frame.slots[target.variable.slot] = value;
-      else boxOf(frame).value = value;
+      if (boxOf !== undefined) boxOf(frame).value = value;
+      else (target.variable.isTopLevel ? frame.topLevelSlots : frame.slots)[target.variable.slot] = value;
     };
     return { objectOf: () => undefined, keyOf: () => undefined, write };
   }
@@ -111,7 +111,14 @@ function compilePlace(
 }
 
 function writeVariable(target: VariableReference, valueOf: CompiledExpression): CompiledStatement {
-  if (!isBoxedVariable(target.variable)) return writeSlot(target.variable.slot, valueOf);
+  const { variable } = target;
+  if (!isBoxedVariable(variable)) {
+    if (target.upvalue === undefined) return writeSlot(variable.slot, valueOf);
+    return (frame) => {
+      frame.topLevelSlots[variable.slot] = valueOf(frame);
+      return NORMAL_COMPLETION;
+    };
+  }
   const boxOf = compileUpvalueBoxLookup(target);
   return (frame) => {
     boxOf(frame).value = valueOf(frame);

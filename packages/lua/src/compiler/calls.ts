@@ -1,11 +1,12 @@
 /** Compiles calls, `return` statements and lists of expressions, which are the places that handle multiple values. */
 import type { Frame, OperationSourceLocation } from '../runtime/frame.ts';
-import { firstResultOf, isResultList, NO_VALUES, type CallResults, type Value } from '../runtime/values.ts';
+import { firstResultOf, isResultList, type CallResults, type Value } from '../runtime/values.ts';
 import type { Call, Expression } from '../syntax/tree.ts';
 import { LuaClosure } from './closure.ts';
 import {
   describeExpression,
   variableOrFieldNameOf,
+  NORMAL_COMPLETION,
   RETURN_COMPLETION,
   operationSourceLocationOf,
   TAIL_CALL_COMPLETION,
@@ -15,10 +16,10 @@ import type {
   StatementCompletionCode,
   CompiledExpression,
   CompiledMultiValue,
-  CompiledExpressionList,
   CompiledStatement,
 } from './code.ts';
 import { FieldInlineCache } from './field-inline-cache.ts';
+import { Operand } from './operand.ts';
 
 /** Compiles an expression that can have several values. Returns `undefined` for any other expression. */
 export function compileMultiValue(compiler: Compiler, node: Expression): CompiledMultiValue | undefined {
@@ -27,16 +28,27 @@ export function compileMultiValue(compiler: Compiler, node: Expression): Compile
   return (frame) => frame.varargs;
 }
 
-/** Compiles a list, in which the last expression contributes all of its values. */
-export function compileExpressionList(compiler: Compiler, nodes: readonly Expression[]): CompiledExpressionList {
-  const last = nodes.at(-1);
-  const restOf = last === undefined ? undefined : compileMultiValue(compiler, last);
-  const items = (restOf === undefined ? nodes : nodes.slice(0, -1)).map((node) => compiler.expression(node));
-  if (restOf === undefined) return fixedList(items);
-  return (frame) => {
-    const values: Value[] = [];
-    for (const item of items) values.push(item(frame));
-    const rest = restOf(frame);
+/** A list of expressions, in which the last one contributes all of its values. */
+export class ExpressionList {
+  readonly #items: readonly Operand[];
+  readonly #restOf: CompiledMultiValue | undefined;
+
+  constructor(compiler: Compiler, nodes: readonly Expression[]) {
+    const last = nodes.at(-1);
+    this.#restOf = last === undefined ? undefined : compileMultiValue(compiler, last);
+    this.#items = (this.#restOf === undefined ? nodes : nodes.slice(0, -1)).map((node) => new Operand(compiler, node));
+  }
+
+  /** Returns a new array. */
+  evaluate(frame: Frame): Value[] {
+    const items = this.#items;
+    const values = new Array<Value>(items.length);
+    for (let at = 0; at < items.length; at += 1) {
+      const item = items[at] as Operand;
+      values[at] = item.code === undefined ? item.read(frame) : item.code(frame);
+    }
+    if (this.#restOf === undefined) return values;
+    const rest = this.#restOf(frame);
     if (isResultList(rest)) {
       frame.runtime.spend(rest.length >>> 1);
       for (const value of rest) values.push(value);
@@ -44,41 +56,47 @@ export function compileExpressionList(compiler: Compiler, nodes: readonly Expres
       values.push(rest);
     }
     return values;
-  };
+  }
 }
 
-function fixedList(items: readonly CompiledExpression[]): CompiledExpressionList {
-  const [a, b, c, d] = items;
-  if (a === undefined) return () => [];
-  if (b === undefined) return (frame) => [a(frame)];
-  if (c === undefined) return (frame) => [a(frame), b(frame)];
-  if (d === undefined) return (frame) => [a(frame), b(frame), c(frame)];
-  return (frame) => {
-    const values = new Array<Value>(items.length);
-    for (let at = 0; at < items.length; at += 1) values[at] = (items[at] as CompiledExpression)(frame);
-    return values;
-  };
-}
-
-export function compileCall(compiler: Compiler, node: Call): CompiledMultiValue {
+function compileCall(compiler: Compiler, node: Call): CompiledMultiValue {
   if (node.method !== undefined) return compileCallWith(compiler, node, call);
-  const { calleeOf, argsOf, site } = compileCallParts(compiler, node);
-  return (frame) => call(frame, site, calleeOf(frame), argsOf(frame));
+  const { callee, args, site } = compileCallParts(compiler, node);
+  return (frame) =>
+    call(frame, site, callee.code === undefined ? callee.read(frame) : callee.code(frame), args.evaluate(frame));
 }
 
 /** Compiles a call of which only the first result is needed. */
 export function compileSingleResultCall(compiler: Compiler, node: Call): CompiledExpression {
   if (node.method !== undefined) return compileCallWith(compiler, node, callForValue);
-  const { calleeOf, argsOf, site } = compileCallParts(compiler, node);
-  return (frame) => firstResultOf(call(frame, site, calleeOf(frame), argsOf(frame)));
+  const { callee, args, site } = compileCallParts(compiler, node);
+  return (frame) => {
+    const value = callee.code === undefined ? callee.read(frame) : callee.code(frame);
+    return firstResultOf(call(frame, site, value, args.evaluate(frame)));
+  };
+}
+
+export function compileCallStatement(compiler: Compiler, node: Call): CompiledStatement {
+  if (node.method !== undefined) return compileCallWith(compiler, node, callAsStatement);
+  const { callee, args, site } = compileCallParts(compiler, node);
+  return (frame) => {
+    call(frame, site, callee.code === undefined ? callee.read(frame) : callee.code(frame), args.evaluate(frame));
+    return NORMAL_COMPLETION;
+  };
 }
 
 export function compileReturn(compiler: Compiler, nodes: readonly Expression[]): CompiledStatement {
   const only = nodes.length === 1 ? nodes[0] : undefined;
   if (only?.kind === 'call') return compileCallWith(compiler, only, tailCall);
-  let resultsOf: CompiledMultiValue;
-  if (only !== undefined) resultsOf = compileMultiValue(compiler, only) ?? compiler.expression(only);
-  else resultsOf = nodes.length === 0 ? () => NO_VALUES : compileExpressionList(compiler, nodes);
+  if (nodes.length === 0) return () => RETURN_COMPLETION;
+  if (only === undefined) {
+    const list = new ExpressionList(compiler, nodes);
+    return (frame) => {
+      frame.results = list.evaluate(frame);
+      return RETURN_COMPLETION;
+    };
+  }
+  const resultsOf = compileMultiValue(compiler, only) ?? compiler.expression(only);
   return (frame) => {
     frame.results = resultsOf(frame);
     return RETURN_COMPLETION;
@@ -91,29 +109,32 @@ function compileCallWith<T>(
   node: Call,
   finish: (frame: Frame, site: OperationSourceLocation, callee: Value, args: Value[]) => T,
 ): (frame: Frame) => T {
-  const { calleeOf, argsOf, site } = compileCallParts(compiler, node);
-  if (node.method === undefined) return (frame) => finish(frame, site, calleeOf(frame), argsOf(frame));
+  const { callee, args, site } = compileCallParts(compiler, node);
+  if (node.method === undefined) {
+    return (frame) =>
+      finish(frame, site, callee.code === undefined ? callee.read(frame) : callee.code(frame), args.evaluate(frame));
+  }
   const reader = new FieldInlineCache(node.method, operationSourceLocationOf(compiler, node.line, [node.callee]));
   return (frame) => {
-    const object = calleeOf(frame);
+    const object = callee.code === undefined ? callee.read(frame) : callee.code(frame);
     const method = reader.read(frame, object);
-    const args = argsOf(frame);
-    args[0] = object;
-    return finish(frame, site, method, args);
+    const values = args.evaluate(frame);
+    values[0] = object;
+    return finish(frame, site, method, values);
   };
 }
 
 function compileCallParts(
   compiler: Compiler,
   node: Call,
-): { calleeOf: CompiledExpression; argsOf: CompiledExpressionList; site: OperationSourceLocation } {
+): { callee: Operand; args: ExpressionList; site: OperationSourceLocation } {
   const { callee, method, args, line } = node;
   const isMethodCall = method !== undefined;
   const operands = [isMethodCall ? `method '${method}'` : describeExpression(callee)];
   return {
-    calleeOf: compiler.expression(callee),
+    callee: new Operand(compiler, callee),
     // A method call reserves the first argument for its object.
-    argsOf: compileExpressionList(compiler, isMethodCall ? [{ kind: 'constant', value: undefined }, ...args] : args),
+    args: new ExpressionList(compiler, isMethodCall ? [{ kind: 'constant', value: undefined }, ...args] : args),
     site: {
       chunk: compiler.chunk,
       line,
@@ -131,6 +152,11 @@ function call(frame: Frame, site: OperationSourceLocation, callee: Value, args: 
 
 function callForValue(frame: Frame, site: OperationSourceLocation, callee: Value, args: Value[]): Value {
   return firstResultOf(call(frame, site, callee, args));
+}
+
+function callAsStatement(frame: Frame, site: OperationSourceLocation, callee: Value, args: Value[]): StatementCompletionCode {
+  call(frame, site, callee, args);
+  return NORMAL_COMPLETION;
 }
 
 function tailCall(frame: Frame, site: OperationSourceLocation, callee: Value, args: Value[]): StatementCompletionCode {

@@ -1,15 +1,18 @@
 /** A function that is written in Lua: compiled code together with its upvalues. */
 import { ResourceLimitError } from '../runtime/errors.ts';
-import { Frame, type UpvalueBox } from '../runtime/frame.ts';
+import { Frame, NO_UPVALUES, UpvalueBox, type Slots } from '../runtime/frame.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from '../runtime/table.ts';
 import { LuaFunction, NO_VALUES, type CallResults, type Value } from '../runtime/values.ts';
-import type { FunctionDefinition, Variable } from '../syntax/tree.ts';
-import { TAIL_CALL_COMPLETION, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
-import { compileUpvalueBoxLookup, declareLocal } from './variables.ts';
+import type { FunctionDefinition, LocalFunction, Statement } from '../syntax/tree.ts';
+import { NORMAL_COMPLETION, TAIL_CALL_COMPLETION, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
+import { compileUpvalueBoxLookup, declareLocal, isBoxedVariable } from './variables.ts';
 
 /** The compiled code of a function. It refers to no machine, so any machine can run it. */
-export interface Prototype extends Pick<FunctionDefinition, 'parameters' | 'isVararg' | 'argTable' | 'slotCount'> {
+export interface Prototype extends Pick<FunctionDefinition, 'isVararg' | 'argTable' | 'slotCount'> {
+  /** The parameters have the first slots. */
+  readonly parameterCount: number;
+  readonly boxedParameterSlots: readonly number[];
   /** The JavaScript stack that a call uses, in the unit of `Frame.depth`. */
   readonly height: number;
   readonly steps: number;
@@ -26,12 +29,15 @@ const MAX_VARARGS = 10_000;
 export class LuaClosure extends LuaFunction {
   readonly #runtime: Runtime;
   readonly #upvalues: readonly UpvalueBox[];
+  readonly #topLevelSlots: Slots | undefined;
   readonly #code: Prototype;
 
-  constructor(runtime: Runtime, code: Prototype, upvalues: readonly UpvalueBox[]) {
+  /** `topLevelSlots` is `undefined` for the main function of a script, whose own slots they are. */
+  constructor(runtime: Runtime, code: Prototype, upvalues: readonly UpvalueBox[], topLevelSlots: Slots | undefined) {
     super();
     this.#runtime = runtime;
     this.#upvalues = upvalues;
+    this.#topLevelSlots = topLevelSlots;
     this.#code = code;
   }
 
@@ -53,21 +59,20 @@ export class LuaClosure extends LuaFunction {
 
   #enter(caller: Frame, args: readonly Value[]): Frame {
     const code = this.#code;
-    const { parameters } = code;
     this.#runtime.spend(code.steps);
     // A long list of arguments counts as depth, which bounds the memory that the lists of all active calls take.
     const height = code.height + (args.length >>> 5);
-    const frame = new Frame(this.#runtime, caller, height, this.#upvalues, new Array<Value>(code.slotCount));
-    for (let at = 0; at < parameters.length; at += 1) {
-      declareLocal(frame, parameters[at] as Variable, at < args.length ? args[at] : undefined);
-    }
+    const slots: Slots = new Array<Value>(code.slotCount);
+    const frame = new Frame(this.#runtime, caller, height, this.#upvalues, slots, this.#topLevelSlots ?? slots);
+    for (let at = Math.min(code.parameterCount, args.length) - 1; at >= 0; at -= 1) slots[at] = args[at];
+    for (const slot of code.boxedParameterSlots) slots[slot] = new UpvalueBox(slots[slot] as Value);
     if (code.isVararg) bindVarargs(frame, code, args);
     this.#runtime.frame = frame;
     return frame;
   }
 }
 
-function bindVarargs(frame: Frame, { parameters, argTable }: Prototype, args: readonly Value[]): void {
+function bindVarargs(frame: Frame, { parameterCount, argTable }: Prototype, args: readonly Value[]): void {
   if (args.length > MAX_VARARGS) {
     throw new ResourceLimitError(
       'depth',
@@ -75,7 +80,7 @@ function bindVarargs(frame: Frame, { parameters, argTable }: Prototype, args: re
     );
   }
   frame.runtime.spend(args.length >>> 2);
-  frame.varargs = args.length > parameters.length ? args.slice(parameters.length) : NO_VALUES;
+  frame.varargs = args.length > parameterCount ? args.slice(parameterCount) : NO_VALUES;
   if (argTable === undefined) return;
   declareLocal(frame, argTable.variable, argTable.isNil ? undefined : newArgTable(frame));
 }
@@ -91,7 +96,8 @@ export function compilePrototype(compiler: Compiler, node: FunctionDefinition): 
   const { parameters, isVararg, argTable, slotCount, height, body } = node;
   const steps = body.steps + (slotCount >>> 3);
   return {
-    parameters,
+    parameterCount: parameters.length,
+    boxedParameterSlots: parameters.filter(isBoxedVariable).map(({ slot }) => slot),
     isVararg,
     argTable,
     slotCount,
@@ -107,7 +113,22 @@ export function compileFunction(compiler: Compiler, node: FunctionDefinition): C
   const sizeBytes = CLOSURE_BYTES + captures.length * UPVALUE_BYTES;
   return (frame) => {
     frame.runtime.allocate(sizeBytes);
-    const upvalues = captures.map((boxOf) => boxOf(frame));
-    return new LuaClosure(frame.runtime, code, upvalues);
+    const upvalues = captures.length === 0 ? NO_UPVALUES : captures.map((boxOf) => boxOf(frame));
+    return new LuaClosure(frame.runtime, code, upvalues, frame.topLevelSlots);
+  };
+}
+
+/** Whether the statement is a `local function` that needs no boxes, as nearly all at the top of a script are. */
+export function isPlainLocalFunction(node: Statement): node is LocalFunction {
+  return node.kind === 'local-function' && !isBoxedVariable(node.variable) && node.value.captures.length === 0;
+}
+
+/** Compiles consecutive plain local functions as one statement. A script may declare dozens, and call few of them. */
+export function compilePlainLocalFunctions(compiler: Compiler, nodes: readonly LocalFunction[]): CompiledStatement {
+  const functions = nodes.map(({ variable, value }) => ({ slot: variable.slot, code: compilePrototype(compiler, value) }));
+  return ({ runtime, slots, topLevelSlots }) => {
+    runtime.allocate(functions.length * CLOSURE_BYTES);
+    for (const { slot, code } of functions) slots[slot] = new LuaClosure(runtime, code, NO_UPVALUES, topLevelSlots);
+    return NORMAL_COMPLETION;
   };
 }

@@ -9,9 +9,6 @@ export type CompiledExpression = (frame: Frame) => Value;
 /** Evaluates a call or `...` to all of its values. */
 export type CompiledMultiValue = (frame: Frame) => CallResults;
 
-/** Evaluates a list of expressions to a new array. */
-export type CompiledExpressionList = (frame: Frame) => Value[];
-
 export const NORMAL_COMPLETION = 0;
 export const BREAK_COMPLETION = 1;
 /** The function returns `frame.results`. */

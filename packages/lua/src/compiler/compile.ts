@@ -7,16 +7,14 @@ import type { Runtime } from '../runtime/runtime.ts';
 import type { Value } from '../runtime/values.ts';
 import { parseAndResolveNames } from '../syntax/resolver.ts';
 import { Source } from '../syntax/source.ts';
-import type { Block, Expression, Statement } from '../syntax/tree.ts';
+import type { Block, ChunkKind, Expression, LocalFunction, Statement } from '../syntax/tree.ts';
 import { compileAssignment, compileLocal, compileLocalFunction } from './assignments.ts';
-import { compileCall, compileSingleResultCall, compileReturn } from './calls.ts';
-import { compileFunction, compilePrototype, type Prototype } from './closure.ts';
+import { compileCallStatement, compileSingleResultCall, compileReturn } from './calls.ts';
+import { compileFunction, compilePlainLocalFunctions, compilePrototype, isPlainLocalFunction, type Prototype } from './closure.ts';
 import {
   BREAK_COMPLETION,
-  NORMAL_COMPLETION,
   type Compiler,
   type CompiledExpression,
-  type CompiledMultiValue,
   type CompiledStatement,
 } from './code.ts';
 import {
@@ -38,12 +36,13 @@ const SETUP_STEPS = 200;
 const NODE_STEPS = 5;
 
 /** Compiles a byte string. Error messages begin with `chunk`. Throws a `LuaError` if the source is not valid Lua. */
-export function compile(runtime: Runtime, text: string, chunk: string): Prototype {
+export function compile(runtime: Runtime, text: string, chunk: string, kind: ChunkKind): Prototype {
   checkSourceSize(text.length);
   runtime.checkStack(COMPILER_HEIGHT);
   runtime.spend(SETUP_STEPS + text.length);
   runtime.allocateString(text.length);
-  return compilePrototype(new TreeCompiler(runtime, chunk), parseAndResolveNames(new Source(text, chunk), runtime));
+  const main = parseAndResolveNames(new Source(text, chunk), runtime, kind);
+  return compilePrototype(new TreeCompiler(runtime, chunk), main);
 }
 
 export function checkSourceSize(sizeBytes: number): void {
@@ -91,7 +90,16 @@ class TreeCompiler implements Compiler {
   }
 
   block(node: Block): CompiledStatement {
-    return sequenceStatements(node.statements.map((statement) => this.#statement(statement)));
+    const groups: (Statement | LocalFunction[])[] = [];
+    for (const statement of node.statements) {
+      const last = groups.at(-1);
+      if (!isPlainLocalFunction(statement)) groups.push(statement);
+      else if (Array.isArray(last)) last.push(statement);
+      else groups.push([statement]);
+    }
+    return sequenceStatements(
+      groups.map((group) => (Array.isArray(group) ? compilePlainLocalFunctions(this, group) : this.#statement(group))),
+    );
   }
 
   #statement(node: Statement): CompiledStatement {
@@ -105,7 +113,7 @@ class TreeCompiler implements Compiler {
       case 'append':
         return compileStringAppend(this, node);
       case 'call':
-        return discardingResults(compileCall(this, node));
+        return compileCallStatement(this, node);
       case 'do':
         return this.block(node.body);
       case 'if':
@@ -128,11 +136,4 @@ class TreeCompiler implements Compiler {
 
 function constant(value: Value): CompiledExpression {
   return () => value;
-}
-
-function discardingResults(call: CompiledMultiValue): CompiledStatement {
-  return (frame) => {
-    call(frame);
-    return NORMAL_COMPLETION;
-  };
 }

@@ -3,7 +3,7 @@ import type { Frame, OperationSourceLocation } from '../runtime/frame.ts';
 import { toNumber } from '../runtime/operators.ts';
 import { isTruthy, resultListOf, type Value } from '../runtime/values.ts';
 import type { Block, IfClause, Expression, GenericFor, NumericFor, Variable } from '../syntax/tree.ts';
-import { compileExpressionList } from './calls.ts';
+import { ExpressionList } from './calls.ts';
 import {
   BREAK_COMPLETION,
   NORMAL_COMPLETION,
@@ -11,6 +11,7 @@ import {
   type Compiler,
   type CompiledStatement,
 } from './code.ts';
+import { Condition } from './condition.ts';
 import { declareLocal } from './variables.ts';
 
 export function sequenceStatements(statements: readonly CompiledStatement[]): CompiledStatement {
@@ -34,18 +35,24 @@ export function sequenceStatements(statements: readonly CompiledStatement[]): Co
 
 export function compileIf(compiler: Compiler, clauses: readonly IfClause[]): CompiledStatement {
   const branches = clauses.flatMap(({ condition, body }) =>
-    condition === undefined ? [] : { test: compiler.expression(condition), execute: compiler.block(body) },
+    condition === undefined ? [] : { test: new Condition(compiler, condition), execute: compiler.block(body) },
   );
   const elseClause = clauses.find(({ condition }) => condition === undefined);
   const otherwise = elseClause === undefined ? undefined : compiler.block(elseClause.body);
   const [only] = branches;
   if (only !== undefined && branches.length === 1) {
     const { test, execute } = only;
-    if (otherwise === undefined) return (frame) => (isTruthy(test(frame)) ? execute(frame) : NORMAL_COMPLETION);
-    return (frame) => (isTruthy(test(frame)) ? execute(frame) : otherwise(frame));
+    const { operand } = test;
+    return (frame) => {
+      if (test.holdsFor(operand.code === undefined ? operand.read(frame) : operand.code(frame))) return execute(frame);
+      return otherwise === undefined ? NORMAL_COMPLETION : otherwise(frame);
+    };
   }
   return (frame) => {
-    for (const { test, execute } of branches) if (isTruthy(test(frame))) return execute(frame);
+    for (const { test, execute } of branches) {
+      const { operand } = test;
+      if (test.holdsFor(operand.code === undefined ? operand.read(frame) : operand.code(frame))) return execute(frame);
+    }
     return otherwise === undefined ? NORMAL_COMPLETION : otherwise(frame);
   };
 }
@@ -115,7 +122,7 @@ export function compileGenericFor(
   compiler: Compiler,
   { variables, values, body, line }: GenericFor,
 ): CompiledStatement {
-  const valuesOf = compileExpressionList(compiler, values);
+  const expressions = new ExpressionList(compiler, values);
   const execute = compiler.block(body);
   const site: OperationSourceLocation = {
     ...operationSourceLocationOf(compiler, line, []),
@@ -124,7 +131,7 @@ export function compileGenericFor(
   const steps = body.steps + (variables.length >>> 2);
   return (frame) => {
     const { runtime } = frame;
-    const initial = valuesOf(frame);
+    const initial = expressions.evaluate(frame);
     let control = initial[2];
     for (;;) {
       runtime.spend(steps);

@@ -7,14 +7,16 @@ import { arithmetic, concatenate, lessOrEqual, lessThan, modulo, power, tablesEq
 import type { ArithmeticMetamethod } from '../runtime/operators.ts';
 import { LuaTable } from '../runtime/table.ts';
 import { isTruthy, type Value } from '../runtime/values.ts';
-import type { Binary, Concatenation, Unary } from '../syntax/tree.ts';
-import { compileExpressionList } from './calls.ts';
-import { shortStringConstantOf, operationSourceLocationOf, type Compiler, type CompiledExpression } from './code.ts';
+import type { Binary, Concatenation, Expression, Unary } from '../syntax/tree.ts';
+import { ExpressionList } from './calls.ts';
+import { operationSourceLocationOf, type Compiler, type CompiledExpression } from './code.ts';
+import { comparisonWithConstantOf, Condition } from './condition.ts';
+import { Operand } from './operand.ts';
 import { compileOperands, compileUnmeteredVariableRead } from './variables.ts';
 
 const BINARY: Readonly<
   Record<
-    Binary['operator'],
+    Exclude<Binary['operator'], 'and' | 'or'>,
     (left: CompiledExpression, right: CompiledExpression, site: OperationSourceLocation) => CompiledExpression
   >
 > = {
@@ -78,35 +80,37 @@ const BINARY: Readonly<
   },
   '==': (left, right, site) => (frame) => equals(frame, site, left(frame), right(frame)),
   '~=': (left, right, site) => (frame) => !equals(frame, site, left(frame), right(frame)),
-  and: (left, right) => (frame) => {
-    const a = left(frame);
-    return isTruthy(a) ? right(frame) : a;
-  },
-  or: (left, right) => (frame) => {
-    const a = left(frame);
-    return isTruthy(a) ? a : right(frame);
-  },
 };
 
-export function compileBinary(compiler: Compiler, { operator, left, right, line }: Binary): CompiledExpression {
-  const site = operationSourceLocationOf(compiler, line, [left, right]);
-  const operation = BINARY[operator];
-  if (operator === 'and' || operator === 'or') {
-    return operation(compiler.expression(left), compiler.expression(right), site);
-  }
-  // A comparison with a short constant reads the bytes of a string only if that is just as short.
-  const isShortComparison = (operator === '==' || operator === '~=') && shortStringConstantOf(right) !== undefined;
-  if (isShortComparison && left.kind === 'variable') {
-    return operation(compileUnmeteredVariableRead(left), compiler.expression(right), site);
-  }
+export function compileBinary(compiler: Compiler, node: Binary): CompiledExpression {
+  const { operator, left, right, line } = node;
+  if (operator === 'and' || operator === 'or') return compileLogical(compiler, node);
+  if (comparisonWithConstantOf(node) !== undefined) return compileCondition(compiler, node);
   const [leftOf, rightOf] = compileOperands(compiler, left, right);
-  return operation(leftOf, rightOf, site);
+  return BINARY[operator](leftOf, rightOf, operationSourceLocationOf(compiler, line, [left, right]));
 }
 
-export function compileUnary(compiler: Compiler, { operator, operand, line }: Unary): CompiledExpression {
+function compileLogical(compiler: Compiler, node: Binary): CompiledExpression {
+  const [left, right] = [new Operand(compiler, node.left), new Operand(compiler, node.right)];
+  const isOr = node.operator === 'or';
+  return (frame) => {
+    const value = left.code === undefined ? left.read(frame) : left.code(frame);
+    if (isTruthy(value) === isOr) return value;
+    return right.code === undefined ? right.read(frame) : right.code(frame);
+  };
+}
+
+function compileCondition(compiler: Compiler, node: Expression): CompiledExpression {
+  const condition = new Condition(compiler, node);
+  const { operand } = condition;
+  return (frame) => condition.holdsFor(operand.code === undefined ? operand.read(frame) : operand.code(frame));
+}
+
+export function compileUnary(compiler: Compiler, node: Unary): CompiledExpression {
+  const { operator, operand, line } = node;
+  if (operator === 'not') return compileCondition(compiler, node);
   const isLengthOfVariable = operator === '#' && operand.kind === 'variable';
   const valueOf = isLengthOfVariable ? compileUnmeteredVariableRead(operand) : compiler.expression(operand);
-  if (operator === 'not') return (frame) => !isTruthy(valueOf(frame));
   const site = operationSourceLocationOf(compiler, line, [operand]);
   if (operator === '-') {
     return (frame) => {
@@ -124,13 +128,24 @@ export function compileUnary(compiler: Compiler, { operator, operand, line }: Un
 }
 
 export function compileConcatenation(compiler: Compiler, { operands, line }: Concatenation): CompiledExpression {
-  const operandsOf = compileExpressionList(
-    compiler,
-    operands.map((inner) => ({ kind: 'parenthesized', inner })),
-  );
   const site = operationSourceLocationOf(compiler, line, operands);
+  const [first, second] = operands;
+  if (first !== undefined && second !== undefined && operands.length === 2) {
+    const [left, right] = [new Operand(compiler, first), new Operand(compiler, second)];
+    return (frame) => {
+      const a = left.code === undefined ? left.read(frame) : left.code(frame);
+      const b = right.code === undefined ? right.read(frame) : right.code(frame);
+      if (typeof a === 'string' && typeof b === 'string') return frame.runtime.counted(a + b);
+      frame.site = site;
+      return concatenate(frame.runtime, [a, b]);
+    };
+  }
+  const list = new ExpressionList(
+    compiler,
+    operands.map((inner) => (inner.kind === 'call' || inner.kind === 'vararg' ? { kind: 'parenthesized', inner } : inner)),
+  );
   return (frame) => {
-    const values = operandsOf(frame);
+    const values = list.evaluate(frame);
     frame.site = site;
     return concatenate(frame.runtime, values);
   };

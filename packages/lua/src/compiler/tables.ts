@@ -5,38 +5,53 @@ import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from '../runtime/
 import { tableLiteralCapacity, roundUpToPowerOfTwo } from '../runtime/table-sizes.ts';
 import { resultListOf, type Value } from '../runtime/values.ts';
 import type { Global, IndexExpression, TableConstructor } from '../syntax/tree.ts';
-import { compileMultiValue, compileExpressionList } from './calls.ts';
+import { compileMultiValue, ExpressionList } from './calls.ts';
 import { shortStringConstantOf, operationSourceLocationOf, type Compiler, type CompiledExpression } from './code.ts';
 import { FieldInlineCache } from './field-inline-cache.ts';
+import { Operand } from './operand.ts';
 import { compileOperands } from './variables.ts';
 
 /** Lua stores the positional items of a constructor in batches, each of which overrides earlier keyed fields. */
 const ITEMS_PER_BATCH = 50;
 
 export function compileGlobal(compiler: Compiler, node: Global): CompiledExpression {
-  const reader = new FieldInlineCache(node.name, operationSourceLocationOf(compiler, node.line, []));
+  const reader = globalReaderOf(compiler, node);
   return (frame) => reader.read(frame, frame.runtime.globals);
+}
+
+function globalReaderOf(compiler: Compiler, { name, line }: Global): FieldInlineCache {
+  return new FieldInlineCache(name, operationSourceLocationOf(compiler, line, []));
 }
 
 export function compileIndex(compiler: Compiler, node: IndexExpression): CompiledExpression {
   const site = operationSourceLocationOf(compiler, node.line, [node.object]);
   const name = shortStringConstantOf(node.key);
   if (name !== undefined) {
-    const [reader, tableOf] = [new FieldInlineCache(name, site), compiler.expression(node.object)];
-    return (frame) => reader.read(frame, tableOf(frame));
+    const [reader, table] = [new FieldInlineCache(name, site), new Operand(compiler, node.object)];
+    return (frame) => reader.read(frame, table.code === undefined ? table.read(frame) : table.code(frame));
+  }
+  if (node.key.kind === 'constant') {
+    const key = node.key.value;
+    if (node.object.kind === 'global') {
+      // This is `KEYS[1]` or `ARGV[1]`.
+      const reader = globalReaderOf(compiler, node.object);
+      return (frame) => tableElement(frame, site, reader.read(frame, frame.runtime.globals), key);
+    }
+    const table = new Operand(compiler, node.object);
+    return (frame) => tableElement(frame, site, table.code === undefined ? table.read(frame) : table.code(frame), key);
   }
   const [objectOf, keyOf] = compileOperands(compiler, node.object, node.key);
-  return (frame) => {
-    const object = objectOf(frame);
-    const key = keyOf(frame);
-    if (object instanceof LuaTable) {
-      frame.runtime.spendOnScan(key);
-      const value = object.get(key);
-      if (value !== undefined || object.metatable === undefined) return value;
-    }
-    frame.site = site;
-    return index(frame.runtime, object, key);
-  };
+  return (frame) => tableElement(frame, site, objectOf(frame), keyOf(frame));
+}
+
+function tableElement(frame: Frame, site: OperationSourceLocation, object: Value, key: Value): Value {
+  if (object instanceof LuaTable) {
+    frame.runtime.spendOnScan(key);
+    const value = object.get(key);
+    if (value !== undefined || object.metatable === undefined) return value;
+  }
+  frame.site = site;
+  return index(frame.runtime, object, key);
 }
 
 export function assignTableElement(
@@ -56,7 +71,7 @@ export function assignTableElement(
 
 export function compileTable(compiler: Compiler, node: TableConstructor): CompiledExpression {
   if (node.fields.some(({ key }) => key !== undefined)) return compileTableWithKeys(compiler, node);
-  const itemsOf = compileExpressionList(
+  const list = new ExpressionList(
     compiler,
     node.fields.map(({ value }) => value),
   );
@@ -65,7 +80,7 @@ export function compileTable(compiler: Compiler, node: TableConstructor): Compil
   return (frame) => {
     // The listed items are counted first, because they stay in memory while a later item makes a recursive call.
     frame.runtime.allocate(EMPTY_TABLE_HEAP_BYTES + length * ARRAY_ENTRY_BYTES);
-    const items = itemsOf(frame);
+    const items = list.evaluate(frame);
     if (items.length > length) frame.runtime.allocate((items.length - length) * ARRAY_ENTRY_BYTES);
     return new LuaTable(items, Math.max(arraySize, items.length));
   };

@@ -24,7 +24,7 @@ const LINK_BYTES = 32;
 const MAX_SPARE_LINK_BYTES = 1024 * 1024;
 
 export function isBoxedVariable(variable: Variable): boolean {
-  return variable.isCaptured || variable.isAppendedTo;
+  return (variable.isCaptured && !variable.isTopLevel) || variable.isAppendedTo;
 }
 
 export function declareLocal(frame: Frame, variable: Variable, value: Value): void {
@@ -37,6 +37,7 @@ export function compileUpvalueBoxLookup({
   upvalue,
 }: VariableReference): (frame: Frame) => UpvalueBox {
   if (upvalue === undefined) return (frame) => frame.slots[slot] as UpvalueBox;
+  if (upvalue === 'top-level') return (frame) => frame.topLevelSlots[slot] as UpvalueBox;
   return (frame) => frame.upvalues[upvalue] as UpvalueBox;
 }
 
@@ -53,7 +54,11 @@ export function compileVariableRead(node: VariableReference): CompiledExpression
 /** Compiles a read for an operation that neither keeps the value nor looks at the bytes of a string. */
 export function compileUnmeteredVariableRead({ variable, upvalue }: VariableReference): CompiledExpression {
   const { slot } = variable;
-  if (upvalue !== undefined) return (frame) => (frame.upvalues[upvalue] as UpvalueBox).value;
+  if (typeof upvalue === 'number') return (frame) => (frame.upvalues[upvalue] as UpvalueBox).value;
+  if (upvalue === 'top-level') {
+    if (isBoxedVariable(variable)) return (frame) => (frame.topLevelSlots[slot] as UpvalueBox).value;
+    return (frame) => frame.topLevelSlots[slot] as Value;
+  }
   if (isBoxedVariable(variable)) return (frame) => (frame.slots[slot] as UpvalueBox).value;
   return (frame) => frame.slots[slot] as Value;
 }

@@ -2,6 +2,7 @@
 import { LuaClosure } from '../compiler/closure.ts';
 import { checkSourceSize, compile } from '../compiler/compile.ts';
 import { LuaError } from '../runtime/errors.ts';
+import { NO_SLOTS, NO_UPVALUES } from '../runtime/frame.ts';
 import type { Arguments, LibraryMembers } from '../runtime/host-function.ts';
 import { toTextSpendingCpuSteps } from '../runtime/operators.ts';
 import type { Runtime } from '../runtime/runtime.ts';
@@ -38,7 +39,7 @@ function load(args: Arguments, runtime: Runtime): CallResults {
 function loadChunk(runtime: Runtime, name: string, read: () => string): CallResults {
   const { frame } = runtime;
   try {
-    return new LuaClosure(runtime, compile(runtime, read(), displayName(name)), []);
+    return new LuaClosure(runtime, compile(runtime, read(), displayName(name), 'loaded'), NO_UPVALUES, NO_SLOTS);
   } catch (error) {
     if (!(error instanceof LuaError)) throw error;
     runtime.frame = frame;

@@ -23,6 +23,12 @@ export class UpvalueBox {
   }
 }
 
+export type Slots = (Value | UpvalueBox)[];
+
+export const NO_UPVALUES: readonly UpvalueBox[] = [];
+/** Never modified. */
+export const NO_SLOTS: Slots = [];
+
 export class Frame {
   readonly runtime: Runtime;
   readonly parent: Frame | undefined;
@@ -30,7 +36,9 @@ export class Frame {
   readonly depth: number;
   readonly upvalues: readonly UpvalueBox[];
   /** The local variables. The compiler knows which slots hold a `UpvalueBox`. */
-  readonly slots: (Value | UpvalueBox)[];
+  readonly slots: Slots;
+  /** The `slots` of the script's main function, in the run that created this function. */
+  readonly topLevelSlots: Slots;
   /** The latest operation that could fail or call. It stays `undefined` in the frame of a host function. */
   site: OperationSourceLocation | undefined = undefined;
   varargs: readonly Value[] = NO_VALUES;
@@ -45,13 +53,15 @@ export class Frame {
     parent: Frame | undefined,
     height: number,
     upvalues: readonly UpvalueBox[],
-    slots: (Value | UpvalueBox)[],
+    slots: Slots,
+    topLevelSlots: Slots,
   ) {
     this.runtime = runtime;
     this.parent = parent;
     this.depth = (parent === undefined ? 0 : parent.depth) + height;
     this.upvalues = upvalues;
     this.slots = slots;
+    this.topLevelSlots = topLevelSlots;
     runtime.checkDepth(this.depth);
   }
 }

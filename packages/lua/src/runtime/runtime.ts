@@ -3,7 +3,7 @@
  * use it to raise errors, call Lua functions and count what they allocate.
  */
 import { ResourceLimitError, LuaError } from './errors.ts';
-import { Frame, type UpvalueBox, type OperationSourceLocation } from './frame.ts';
+import { Frame, NO_SLOTS, NO_UPVALUES, type OperationSourceLocation } from './frame.ts';
 import { ResourceMeter, type ResourceBudget } from './meter.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from './table.ts';
 import { LuaFunction, typeName, type CallResults, type Value } from './values.ts';
@@ -17,8 +17,6 @@ const ERROR_STEPS = 100;
  * the main thread. The rest is left for the host.
  */
 const DEFAULT_MAX_DEPTH = 4000;
-const NO_UPVALUES: readonly UpvalueBox[] = [];
-const NO_SLOTS: Value[] = [];
 
 export class Runtime extends ResourceMeter {
   readonly globals: LuaTable = new LuaTable();
@@ -26,7 +24,7 @@ export class Runtime extends ResourceMeter {
   /** The number of runs so far. Libraries compare it to reset their settings for each run. */
   runCount = 0;
   #maxDepth = DEFAULT_MAX_DEPTH;
-  readonly #rootFrame = new Frame(this, undefined, 0, NO_UPVALUES, NO_SLOTS);
+  readonly #rootFrame = new Frame(this, undefined, 0, NO_UPVALUES, NO_SLOTS, NO_SLOTS);
   /** The innermost frame. An exception does not unwind it, so code that catches one must restore it. */
   frame: Frame = this.#rootFrame;
   #isRunning = false;
@@ -56,7 +54,7 @@ export class Runtime extends ResourceMeter {
   enterHostFrame(): Frame {
     const caller = this.frame;
     this.spend(1);
-    this.frame = new Frame(this, caller, HOST_CALL_HEIGHT, NO_UPVALUES, NO_SLOTS);
+    this.frame = new Frame(this, caller, HOST_CALL_HEIGHT, NO_UPVALUES, NO_SLOTS, NO_SLOTS);
     return caller;
   }
 

@@ -11,6 +11,7 @@ import type {
   Binary,
   Block,
   Call,
+  ChunkKind,
   Expression,
   FunctionDefinition,
   Statement,
@@ -28,8 +29,8 @@ const NODES_PER_STEP = 8;
 const NAME_STEPS = 10;
 
 /** Parses a source text, and returns it as a function. Throws a `LuaError` if the source is not valid Lua. */
-export function parseAndResolveNames(source: Source, meter: ResourceMeter): FunctionDefinition {
-  return new Resolver(source, parse(source, meter), meter).main();
+export function parseAndResolveNames(source: Source, meter: ResourceMeter, kind: ChunkKind): FunctionDefinition {
+  return new Resolver(source, parse(source, meter), meter, kind).main();
 }
 
 class Resolver {
@@ -37,13 +38,16 @@ class Resolver {
   readonly #parsed: ParsedChunk;
   readonly #meter: ResourceMeter;
   #scope = new FunctionScope(undefined);
+  /** The function whose outermost block declares top-level variables. */
+  readonly #scriptScope: FunctionScope | undefined;
   #level = 0;
   #nodeCount = 0;
 
-  constructor(source: Source, parsed: ParsedChunk, meter: ResourceMeter) {
+  constructor(source: Source, parsed: ParsedChunk, meter: ResourceMeter, kind: ChunkKind) {
     this.#source = source;
     this.#parsed = parsed;
     this.#meter = meter;
+    this.#scriptScope = kind === 'script' ? this.#scope : undefined;
   }
 
   main(): FunctionDefinition {
@@ -58,7 +62,7 @@ class Resolver {
     const parameters = (isMethod ? ['self', ...names] : names).map((name) => this.#declare(name, node));
     const arg = isVararg ? this.#declare('arg', node) : undefined;
     const definition = this.#finishFunction(parameters, isVararg, arg, this.#block(node.body));
-    if (definition.captures.length > MAX_UPVALUES) {
+    if (this.#scope.upvalueCount > MAX_UPVALUES) {
       throw this.#source.error(sourceRangeOf(node)[0], `function has more than ${MAX_UPVALUES} upvalues`);
     }
     [this.#scope, this.#nodeCount] = [outerScope, outerNodeCount];
@@ -77,14 +81,17 @@ class Resolver {
   }
 
   #declare(name: string, node: Ast.Node): Variable {
-    if (this.#scope.locals.length < MAX_LOCALS) return this.#scope.declare(name);
+    const scope = this.#scope;
+    if (scope.locals.length < MAX_LOCALS) return scope.declare(name, scope === this.#scriptScope && scope.blockDepth === 1);
     throw this.#source.error(sourceRangeOf(node)[0], `function has more than ${MAX_LOCALS} local variables`);
   }
 
   /** Runs `resolveInner`, and then ends the scope of the variables that it declared. */
   #scoped<T>(resolveInner: () => T): T {
     const localCount = this.#scope.locals.length;
+    this.#scope.blockDepth += 1;
     const result = resolveInner();
+    this.#scope.blockDepth -= 1;
     this.#scope.locals.length = localCount;
     return result;
   }

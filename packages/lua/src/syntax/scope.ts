@@ -3,12 +3,15 @@ import type { VariableReference, Variable } from './tree.ts';
 
 export class FunctionScope {
   readonly #parent: FunctionScope | undefined;
-  /** The function's upvalues, as the enclosing function refers to them. */
+  /** The function's upvalues other than top-level variables, as the enclosing function refers to them. */
   readonly captures: VariableReference[] = [];
+  upvalueCount = 0;
   /** The variables that are in scope. A variable's slot is its index here. */
   readonly locals: Variable[] = [];
   readonly referencedLocals: Set<Variable> = new Set();
   slotCount = 0;
+  /** The number of blocks and loops around the node being resolved. */
+  blockDepth = 0;
   usesVararg = false;
   /** The nesting of the node being resolved, and the deepest nesting so far, in JavaScript stack frames. */
   currentHeight = 0;
@@ -20,8 +23,8 @@ export class FunctionScope {
     this.#parent = parent;
   }
 
-  declare(name: string): Variable {
-    const variable = { name, slot: this.locals.length, isCaptured: false, isAppendedTo: false };
+  declare(name: string, isTopLevel: boolean): Variable {
+    const variable = { name, slot: this.locals.length, isTopLevel, isCaptured: false, isAppendedTo: false };
     this.slotCount = Math.max(this.slotCount, this.locals.push(variable));
     return variable;
   }
@@ -41,6 +44,8 @@ export class FunctionScope {
     const outer = this.#parent?.find(name);
     if (outer === undefined) return undefined;
     outer.variable.isCaptured = true;
-    return { kind: 'variable', variable: outer.variable, upvalue: this.captures.push(outer) - 1 };
+    this.upvalueCount += 1;
+    const upvalue = outer.variable.isTopLevel ? 'top-level' : this.captures.push(outer) - 1;
+    return { kind: 'variable', variable: outer.variable, upvalue };
   }
 }

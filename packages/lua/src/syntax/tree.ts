@@ -3,9 +3,20 @@
  * no syntactic sugar. Each `line` is the line that Lua reports if the operation fails.
  */
 
+/**
+ * A `script` is called by the host, once in a run. A `loaded` chunk is a function that a script can call many times. It
+ * has no top-level variables, because each closure that it returned would keep all of them in memory, uncounted.
+ */
+export type ChunkKind = 'script' | 'loaded';
+
 export interface Variable {
   readonly name: string;
   readonly slot: number;
+  /**
+   * Whether the variable is declared in the outermost block of a script. It then exists only once in a run, so inner
+   * functions use it through `Frame.topLevelSlots` instead of capturing it.
+   */
+  readonly isTopLevel: boolean;
   /** Whether an inner function uses the variable. */
   isCaptured: boolean;
   /** Whether the variable is the target of an `append` statement. */
@@ -15,8 +26,8 @@ export interface Variable {
 export interface VariableReference {
   readonly kind: 'variable';
   readonly variable: Variable;
-  /** The index among the function's upvalues, or `undefined` for one of its own local variables. */
-  readonly upvalue: number | undefined;
+  /** The index among the function's `captures`, or `undefined` for one of its own local variables. */
+  readonly upvalue: number | 'top-level' | undefined;
 }
 
 export interface Global {
@@ -74,7 +85,7 @@ export interface FunctionDefinition {
   readonly isVararg: boolean;
   /** The implicit variable `arg`, if the body names it. It is a table of the extra arguments, unless `...` is used. */
   readonly argTable: { readonly variable: Variable; readonly isNil: boolean } | undefined;
-  /** The function's upvalues, as the enclosing function refers to them. */
+  /** The function's upvalues other than top-level variables, as the enclosing function refers to them. */
   readonly captures: readonly VariableReference[];
   readonly slotCount: number;
   /** An estimate of the number of JavaScript stack frames that the deepest operation in the body needs. */
@@ -101,6 +112,12 @@ export interface Block {
   readonly statements: readonly Statement[];
   /** The steps that one pass through the block costs, which grow with its size. */
   readonly steps: number;
+}
+
+export interface LocalFunction {
+  readonly kind: 'local-function';
+  readonly variable: Variable;
+  readonly value: FunctionDefinition;
 }
 
 export interface Assignment {
@@ -143,7 +160,7 @@ export interface IfClause {
 
 export type Statement =
   | { readonly kind: 'local'; readonly variables: readonly Variable[]; readonly values: readonly Expression[] }
-  | { readonly kind: 'local-function'; readonly variable: Variable; readonly value: Expression }
+  | LocalFunction
   | { readonly kind: 'do'; readonly body: Block }
   | { readonly kind: 'if'; readonly clauses: readonly IfClause[] }
   | { readonly kind: 'while' | 'repeat'; readonly condition: Expression; readonly body: Block }
