@@ -107,7 +107,7 @@ class Unpacker {
   value(nesting: number): Value {
     this.#runtime.spend(VALUE_STEPS);
     this.#runtime.checkStack(2 * nesting);
-    const tag = this.#take(1).charCodeAt(0);
+    const tag = this.#data.charCodeAt(this.#skip(1));
     if (tag < 0x80) return tag;
     if (tag < 0x90) return this.#map(tag - 0x80, nesting);
     if (tag < 0xa0) return this.#array(tag - 0x90, nesting);
@@ -116,11 +116,12 @@ class Unpacker {
     if (tag === 0xc0) return undefined;
     if (tag === 0xc2 || tag === 0xc3) return tag === 0xc3;
     if (tag === 0xca || tag === 0xcb) return decodeFloat(this.#take(4 << (tag - 0xca)));
+    if (tag >= 0xcc && tag <= 0xce) return this.#unsigned(1 << (tag - 0xcc));
     // Redis reads an unsigned 64-bit integer as a signed one.
-    if (tag >= 0xcc && tag <= 0xd3) return decodeInteger(this.#take(1 << (tag & 3)), tag >= 0xcf);
-    if (tag >= 0xd9 && tag <= 0xdb) return this.#runtime.counted(this.#take(this.#length(1 << (tag - 0xd9))));
-    if (tag === 0xdc || tag === 0xdd) return this.#array(this.#length(2 << (tag - 0xdc)), nesting);
-    if (tag === 0xde || tag === 0xdf) return this.#map(this.#length(2 << (tag - 0xde)), nesting);
+    if (tag >= 0xcf && tag <= 0xd3) return decodeInteger(this.#take(1 << (tag & 3)), true);
+    if (tag >= 0xd9 && tag <= 0xdb) return this.#runtime.counted(this.#take(this.#unsigned(1 << (tag - 0xd9))));
+    if (tag === 0xdc || tag === 0xdd) return this.#array(this.#unsigned(2 << (tag - 0xdc)), nesting);
+    if (tag === 0xde || tag === 0xdf) return this.#map(this.#unsigned(2 << (tag - 0xde)), nesting);
     throw this.#runtime.error('Bad data format in input.');
   }
 
@@ -138,13 +139,21 @@ class Unpacker {
     return table;
   }
 
-  #length(sizeBytes: number): number {
-    return decodeInteger(this.#take(sizeBytes), false);
+  #unsigned(sizeBytes: number): number {
+    let value = 0;
+    for (let at = this.#skip(sizeBytes); at < this.offset; at += 1) value = value * 256 + this.#data.charCodeAt(at);
+    return value;
   }
 
   #take(sizeBytes: number): string {
-    if (this.offset + sizeBytes > this.#data.length) throw this.#runtime.error('Missing bytes in input.');
+    return this.#data.slice(this.#skip(sizeBytes), this.offset);
+  }
+
+  /** Consumes bytes, and returns the offset of the first. */
+  #skip(sizeBytes: number): number {
+    const start = this.offset;
+    if (start + sizeBytes > this.#data.length) throw this.#runtime.error('Missing bytes in input.');
     this.offset += sizeBytes;
-    return this.#data.slice(this.offset - sizeBytes, this.offset);
+    return start;
   }
 }

@@ -20,7 +20,7 @@ export const EMPTY_TABLE_HEAP_BYTES = 96;
 export const ARRAY_ENTRY_BYTES = 16;
 const HASH_ENTRY_BYTES = 64;
 
-const MAX_SCANNED_KEYS = 8;
+const MAX_SCANNED_KEYS = 16;
 const HAS_HOLES = -1;
 /** Shared by all tables without a hash part, and never modified. */
 const EMPTY: Value[] = [];
@@ -68,7 +68,10 @@ export class LuaTable {
     if (typeof key === 'number' && this.#isInArray(key)) return this.#setInArray(key, value, meter);
     const entry = this.entryOf(key);
     if (entry < 0) return this.#insert(key, value, meter);
-    if (value === undefined) this.#ensureLayout();
+    if (this.#layout === undefined && (value === undefined || this.values[entry] === undefined)) {
+      this.#replay();
+      return this.set(key, value, meter);
+    }
     this.values[entry] = value;
   }
 
@@ -122,8 +125,9 @@ export class LuaTable {
   /** Returns the position at which a traversal continues after a key, or -1 if the table does not know the key. */
   positionAfter(key: Value): number {
     if (typeof key === 'number' && this.#isInArray(key)) return Math.min(key, this.array.length);
+    const { nodes } = this.#ensureLayout();
     const entry = this.entryOf(key);
-    return entry < 0 ? -1 : this.array.length + (this.#ensureLayout().nodes[entry] as number) + 1;
+    return entry < 0 ? -1 : this.array.length + (nodes[entry] as number) + 1;
   }
 
   /** Returns the index of a key in `keys`, or -1. */
@@ -158,7 +162,9 @@ export class LuaTable {
 
   #insert(key: Value, value: Value, meter: TableResourceMeter | undefined): void {
     const { keys } = this;
-    if (this.#layout === undefined && typeof key !== 'number' && value !== undefined) {
+    // Each `nil` can cost the replay a rehash, which spends no steps. So only a small table postpones them.
+    const mayPostpone = typeof key !== 'number' && (value !== undefined || keys.length < MAX_SCANNED_KEYS);
+    if (this.#layout === undefined && mayPostpone) {
       // A replay can grow the hash part, but cannot know what that would have done to the array part.
       if (this.#arraySize === 0 || keys.length < this.#nodeCount) return this.#addEntry(key, value, meter);
     }
@@ -227,6 +233,7 @@ export class LuaTable {
   /** Takes time in proportion to the insertions, which have spent steps already. */
   #replay(): TableHashNodeLayout {
     if (this.keys === EMPTY) [this.keys, this.values] = [[], []];
+    if (this.values.includes(undefined)) return this.#replayWithNils();
     const { keys } = this;
     const layout = new TableHashNodeLayout(keys, this.#nodeCount);
     for (let entry = 0; entry < keys.length; entry += 1) {
@@ -235,6 +242,16 @@ export class LuaTable {
     }
     this.#nodeCount = layout.entries.length;
     this.#layout = layout;
+    return layout;
+  }
+
+  /** A key with the value `nil` gives way to later keys, so this replay can remove entries and move the others. */
+  #replayWithNils(): TableHashNodeLayout {
+    const [keys, values] = [this.keys.splice(0), this.values.splice(0)];
+    const layout = new TableHashNodeLayout(this.keys, this.#nodeCount);
+    this.#layout = layout;
+    this.#entries = undefined;
+    for (let entry = 0; entry < keys.length; entry += 1) this.#insert(keys[entry], values[entry], undefined);
     return layout;
   }
 
