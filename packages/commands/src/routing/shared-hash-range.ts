@@ -93,6 +93,8 @@ export class HashRangeOfKeysFinder {
       this.#addArgument(call, arg);
       // Only the first error is reported.
       if (this.problem !== undefined) return;
+      // The other keys are in the same database, and so in the same range if that is unsharded.
+      if (isUnsharded(this.rangeId as number)) return;
     }
   }
 

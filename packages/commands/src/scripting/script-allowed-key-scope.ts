@@ -59,14 +59,20 @@ export class ScriptAllowedKeyScope implements LockedKeySet {
       for (const { bucket, position } of command.places(call)) this.#requireKey(bucket, position);
       return;
     }
+    // All keys of an unsharded database are in one partition, so they need not be hashed.
+    if (isUnsharded(this.partition) && this.#allows(db, this.#position)) return;
     const only = singleKeyArgIndex(command, args);
     if (only > 0) this.#requireKey(db, positionAt(args, only));
     else for (const arg of keyArguments(command, args)) this.#requireKey(db, positionAt(args, arg));
   }
 
+  #allows(bucket: number, position: number): boolean {
+    return this.covers(bucket, position) && this.#leaders.admits(this.partition, bucket);
+  }
+
   #requireKey(bucket: number, position: number): void {
     const leaders = this.#leaders;
-    if (this.covers(bucket, position) && leaders.admits(this.partition, bucket)) return;
+    if (this.#allows(bucket, position)) return;
     if (!this.covers(bucket, this.#position)) throw new CommandAborted(CROSS_DATABASE_ERROR);
     if (!leaders.admits(this.partition, bucket)) throw new CommandAborted(unroutableError(leaders, bucket));
     throw this.#isGuess
