@@ -13,14 +13,15 @@ const MAX_SCRIPTS = 10_000;
 
 export const SHA1_HEX_LENGTH = 40;
 const RECENT_SLOTS = 256;
+const MAX_HASHED_LENGTH = 16_383;
 
 export class ScriptCache {
   /** The total size of the sources. */
   sizeBytes = 0;
   readonly #evaluated = new Map<string, LuaProgramSource>();
   readonly #loaded = new Map<string, LuaProgramSource>();
-  /** Saves hashing the source at each EVAL. */
-  readonly #bySource = new Map<string, LuaProgramSource>();
+  /** Saves hashing the source at each EVAL. The keys are those of `sourceKeyOf`. */
+  readonly #bySource = new Map<string | number, LuaProgramSource>();
   /** Programs that `findAt` has found, indexed by a hash of their SHA-1. It saves creating a string at each EVALSHA. */
   readonly #recent = Array.from<LuaProgramSource | undefined>({ length: RECENT_SLOTS });
 
@@ -45,7 +46,8 @@ export class ScriptCache {
 
   /** Returns the program with this source, without adding it. */
   programOf(source: string): LuaProgramSource {
-    return this.#bySource.get(source) ?? { sha: sha1Hex(source), source };
+    const known = this.#bySource.get(sourceKeyOf(source));
+    return known?.source === source ? known : { sha: sha1Hex(source), source };
   }
 
   add(program: LuaProgramSource, from: 'eval' | 'load'): void {
@@ -56,7 +58,7 @@ export class ScriptCache {
       this.#remove((this.#evaluated.size > 0 ? this.#evaluated : this.#loaded).values().next().value);
     }
     (from === 'eval' ? this.#evaluated : this.#loaded).set(sha, program);
-    this.#bySource.set(source, program);
+    this.#bySource.set(sourceKeyOf(source), program);
     this.sizeBytes += source.length;
   }
 
@@ -70,10 +72,19 @@ export class ScriptCache {
     if (program === undefined) return;
     this.#evaluated.delete(program.sha);
     this.#loaded.delete(program.sha);
-    this.#bySource.delete(program.source);
+    const key = sourceKeyOf(program.source);
+    if (this.#bySource.get(key) === program) this.#bySource.delete(key);
     this.#recent.fill(undefined);
     this.sizeBytes -= program.source.length;
   }
+}
+
+/**
+ * V8's hash of a long string is its length, so a `Map` would compare a source with all others of that length. Only the
+ * newest of them is indexed instead.
+ */
+function sourceKeyOf(source: string): string | number {
+  return source.length > MAX_HASHED_LENGTH ? source.length : source;
 }
 
 function isAt(sha: string, bytes: Uint8Array, start: number): boolean {

@@ -1,6 +1,7 @@
 /** The bounds of the script cache. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { sha1Hex } from '@torc/base/sha1';
 import { ScriptCache } from '../../src/scripting/script-cache.ts';
 
 function fill(cache: ScriptCache, from: 'eval' | 'load', count: number, padding = ''): void {
@@ -23,4 +24,12 @@ test('the total size is bounded, even for scripts from SCRIPT LOAD', () => {
   fill(cache, 'load', 200, ' '.repeat(256 * 1024));
   assert.ok(cache.sizeBytes <= 32 * 1024 * 1024);
   assert.deepEqual([cache.find('load0'), cache.find('load199')?.sha], [undefined, 'load199']);
+});
+
+test('long sources of the same length are told apart', () => {
+  const cache = new ScriptCache();
+  const sources = ['1', '2'].map((last) => ' '.repeat(20_000) + last);
+  for (const source of sources) cache.add(cache.programOf(source), 'eval');
+  assert.equal(cache.count, 2);
+  for (const source of sources) assert.equal(cache.programOf(source).sha, sha1Hex(source));
 });
