@@ -29,7 +29,7 @@ export interface ServicesForCommands {
   /** Access to the ring. Undefined on a standalone node, until that node is converted to a ring member. */
   readonly ringHost: RingAccess | undefined;
   /** The command table, in which the commands that scripts call are looked up. */
-  readonly table: { find(bytes: Uint8Array, start: number, end: number): Command | undefined };
+  readonly table: { findByText(name: string): Command | undefined };
   readonly scripts: ScriptingState;
   readonly stats: CommandStatsObserver;
   readonly scanCursors: ScanCursors;

@@ -87,7 +87,7 @@ export class ScriptCommandRunner {
     const args = call.args as ScriptArgs;
     args.set(words);
     call.begin();
-    const base = server.table.find(args.bytes, args.starts[0] as number, args.ends[0] as number);
+    const base = server.table.findByText(words[0] as string);
     const command = base?.subcommands === undefined || args.count < 2 ? base : subcommandOf(call, base);
     if (kind === 'check') {
       this.#check(command);
@@ -153,7 +153,7 @@ export class ScriptCommandRunner {
 
   #admit(command: Command): void {
     const { call } = this;
-    const feature = command.needsFeature?.(call.args);
+    const feature = call.ringHost && command.needsFeature?.(call.args);
     const outdated = feature === undefined ? undefined : call.ringHost?.ring.memberWithout(feature);
     if (outdated !== undefined) throw new CommandAborted(memberNeedsUpgradeError(command, outdated));
     this.#scope?.require(call, command);

@@ -1,4 +1,5 @@
 /** Finds a command by the bytes of its name, without creating a string. */
+import { latin1Bytes } from '@torc/base/bytes';
 import type { Command } from '../command.ts';
 
 const BUCKETS = 512;
@@ -7,6 +8,8 @@ export class CommandTable {
   readonly rows: readonly Command[];
   /** Caches the last command found, because a pipeline often repeats the same command. */
   #last: Command | undefined;
+  /** The commands that `findByText` has found, by their names in lower and in upper case. */
+  readonly #byText = new Map<string, Command>();
   readonly #buckets: Command[][] = Array.from({ length: BUCKETS }, () => []);
 
   constructor(rows: readonly Command[]) {
@@ -30,6 +33,16 @@ export class CommandTable {
       return row;
     }
     return undefined;
+  }
+
+  /** Like `find`, for a byte string. A script's names are constants, whose hashes V8 keeps. */
+  findByText(name: string): Command | undefined {
+    const known = this.#byText.get(name);
+    if (known !== undefined) return known;
+    const row = this.find(latin1Bytes(name), 0, name.length);
+    // `name` itself is not kept, because it may be a piece of a large string.
+    if (row !== undefined) this.#byText.set(row.name, row).set(row.name.toUpperCase(), row);
+    return row;
   }
 
   /** Looks up a command by its full name, which is `container|name` for a subcommand. */

@@ -154,7 +154,12 @@ function callForValue(frame: Frame, site: OperationSourceLocation, callee: Value
   return firstResultOf(call(frame, site, callee, args));
 }
 
-function callAsStatement(frame: Frame, site: OperationSourceLocation, callee: Value, args: Value[]): StatementCompletionCode {
+function callAsStatement(
+  frame: Frame,
+  site: OperationSourceLocation,
+  callee: Value,
+  args: Value[],
+): StatementCompletionCode {
   call(frame, site, callee, args);
   return NORMAL_COMPLETION;
 }

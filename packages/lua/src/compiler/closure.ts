@@ -5,7 +5,13 @@ import type { Runtime } from '../runtime/runtime.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from '../runtime/table.ts';
 import { LuaFunction, NO_VALUES, type CallResults, type Value } from '../runtime/values.ts';
 import type { FunctionDefinition, LocalFunction, Statement } from '../syntax/tree.ts';
-import { NORMAL_COMPLETION, TAIL_CALL_COMPLETION, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
+import {
+  NORMAL_COMPLETION,
+  TAIL_CALL_COMPLETION,
+  type Compiler,
+  type CompiledExpression,
+  type CompiledStatement,
+} from './code.ts';
 import { compileUpvalueBoxLookup, declareLocal, isBoxedVariable } from './variables.ts';
 
 /** The compiled code of a function. It refers to no machine, so any machine can run it. */
@@ -125,7 +131,10 @@ export function isPlainLocalFunction(node: Statement): node is LocalFunction {
 
 /** Compiles consecutive plain local functions as one statement. A script may declare dozens, and call few of them. */
 export function compilePlainLocalFunctions(compiler: Compiler, nodes: readonly LocalFunction[]): CompiledStatement {
-  const functions = nodes.map(({ variable, value }) => ({ slot: variable.slot, code: compilePrototype(compiler, value) }));
+  const functions = nodes.map(({ variable, value }) => ({
+    slot: variable.slot,
+    code: compilePrototype(compiler, value),
+  }));
   return ({ runtime, slots, topLevelSlots }) => {
     runtime.allocate(functions.length * CLOSURE_BYTES);
     for (const { slot, code } of functions) slots[slot] = new LuaClosure(runtime, code, NO_UPVALUES, topLevelSlots);

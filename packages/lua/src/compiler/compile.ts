@@ -10,13 +10,14 @@ import { Source } from '../syntax/source.ts';
 import type { Block, ChunkKind, Expression, LocalFunction, Statement } from '../syntax/tree.ts';
 import { compileAssignment, compileLocal, compileLocalFunction } from './assignments.ts';
 import { compileCallStatement, compileSingleResultCall, compileReturn } from './calls.ts';
-import { compileFunction, compilePlainLocalFunctions, compilePrototype, isPlainLocalFunction, type Prototype } from './closure.ts';
 import {
-  BREAK_COMPLETION,
-  type Compiler,
-  type CompiledExpression,
-  type CompiledStatement,
-} from './code.ts';
+  compileFunction,
+  compilePlainLocalFunctions,
+  compilePrototype,
+  isPlainLocalFunction,
+  type Prototype,
+} from './closure.ts';
+import { BREAK_COMPLETION, type Compiler, type CompiledExpression, type CompiledStatement } from './code.ts';
 import {
   compileGenericFor,
   compileIf,

@@ -8,7 +8,7 @@ import { LuaTable } from '../runtime/table.ts';
 import type { Value } from '../runtime/values.ts';
 
 export class FieldInlineCache {
-  #name: string;
+  readonly #name: string;
   readonly #site: OperationSourceLocation;
   #position = 0;
 
@@ -32,8 +32,6 @@ export class FieldInlineCache {
     const position = table.entryOf(this.#name);
     if (position < 0) return undefined;
     this.#position = position;
-    // V8 compares a string with itself faster than with an equal copy, so the library's copy of the name is adopted.
-    if (table.isReadOnly) this.#name = table.keys[position] as string;
     return table.values[position];
   }
 }

@@ -142,7 +142,9 @@ export function compileConcatenation(compiler: Compiler, { operands, line }: Con
   }
   const list = new ExpressionList(
     compiler,
-    operands.map((inner) => (inner.kind === 'call' || inner.kind === 'vararg' ? { kind: 'parenthesized', inner } : inner)),
+    operands.map((inner) =>
+      inner.kind === 'call' || inner.kind === 'vararg' ? { kind: 'parenthesized', inner } : inner,
+    ),
   );
   return (frame) => {
     const values = list.evaluate(frame);

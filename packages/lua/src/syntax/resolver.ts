@@ -27,6 +27,7 @@ const MAX_LIST_LENGTH = 250;
 const NODES_PER_STEP = 8;
 /** Resolving a name scans the variables in scope. */
 const NAME_STEPS = 10;
+const MAX_INTERNED_LENGTH = 256;
 
 /** Parses a source text, and returns it as a function. Throws a `LuaError` if the source is not valid Lua. */
 export function parseAndResolveNames(source: Source, meter: ResourceMeter, kind: ChunkKind): FunctionDefinition {
@@ -82,7 +83,8 @@ class Resolver {
 
   #declare(name: string, node: Ast.Node): Variable {
     const scope = this.#scope;
-    if (scope.locals.length < MAX_LOCALS) return scope.declare(name, scope === this.#scriptScope && scope.blockDepth === 1);
+    if (scope.locals.length < MAX_LOCALS)
+      return scope.declare(name, scope === this.#scriptScope && scope.blockDepth === 1);
     throw this.#source.error(sourceRangeOf(node)[0], `function has more than ${MAX_LOCALS} local variables`);
   }
 
@@ -240,13 +242,13 @@ class Resolver {
       case 'NumericLiteral':
         return { kind: 'constant', value: node.value };
       case 'StringLiteral':
-        return { kind: 'constant', value: decodeString(node.raw) };
+        return { kind: 'constant', value: interned(decodeString(node.raw)) };
       case 'VarargLiteral':
         this.#scope.usesVararg = true;
         return { kind: 'vararg' };
       case 'Identifier':
         this.#meter.spend(NAME_STEPS);
-        return this.#scope.find(node.name) ?? { kind: 'global', name: node.name, line };
+        return this.#scope.find(node.name) ?? { kind: 'global', name: interned(node.name), line };
       case 'MemberExpression':
         return { kind: 'index', object: this.#expression(node.base, 0.5), key: nameOf(node.identifier), line };
       case 'IndexExpression':
@@ -301,7 +303,7 @@ class Resolver {
     return {
       kind: 'call',
       callee,
-      method: isMethod ? base.identifier.name : undefined,
+      method: isMethod ? interned(base.identifier.name) : undefined,
       args,
       line: this.#lastLine(base),
     };
@@ -312,6 +314,17 @@ class Resolver {
   }
 }
 
+/**
+ * Returns V8's shared copy of a constant, which it keeps for the names of properties. Two such strings are compared by
+ * their addresses, whereas a piece of the source text is compared byte by byte.
+ */
+function interned(text: string): string {
+  if (text.length > MAX_INTERNED_LENGTH) return text;
+  const holder = Object.create(null) as Record<string, true>;
+  holder[text] = true;
+  return Object.keys(holder)[0] as string;
+}
+
 function nameOf(identifier: Ast.Identifier): Expression {
-  return { kind: 'constant', value: identifier.name };
+  return { kind: 'constant', value: interned(identifier.name) };
 }
