@@ -68,12 +68,39 @@ const RESULTS: readonly (readonly [source: string, ...results: Value[]])[] = [
   ['local t = {1} local function f() t = {2} return 1 end return t[f()]', 2],
   ['local n = 0 local function f() n = n + 1 return n end return next({[n] = f()})', 1, 1],
   ['local n = 0 local function f() n = n + 1 return n end return (function() return n + f() end)()', 1],
+  // Functions reach the variables of a script's outermost block directly, and capture all others.
+  ['local a, s = 1, "" local function f() a, s = a + 1, s .. "y" a = a * 2 s = s .. "z" end f() return a, s', 4, 'yz'],
+  ['local a, b = 1, 2 local function f() return function() a, b = b, a end end f()() return a, b', 2, 1],
+  ['local f do local a = 1 f = function() return a end end local b = 2 return f(), b', 1, 2],
+  ['local fs = {} repeat local n = #fs fs[n + 1] = function() return n end until n == 1 return fs[1](), fs[2]()', 0, 1],
+  ['local function f() return 1 end local function g() return f() end f = function() return 2 end return g()', 2],
+  [
+    'local new = loadstring("local n = ... return function() return n end") local f, g = new(1), new(2) return f(), g()',
+    1,
+    2,
+  ],
+  [
+    'local n, s = 0, "a" return not not n, not (s ~= "a"), not s == false, n ~= nil, n == false',
+    true,
+    true,
+    true,
+    true,
+    false,
+  ],
+  [
+    'local t = {["__proto__"] = 1, ["7"] = 2, [7] = 3} return t.__proto__, t["7"], t[7], t.constructor',
+    1,
+    2,
+    3,
+    undefined,
+  ],
 ];
 
 const ERRORS: readonly (readonly [source: string, message: string])[] = [
   ['local t = {}\nreturn t.a.b', "user_script:2: attempt to index field 'a' (a nil value)"],
   ['return ("x"):rep()', "user_script:1: bad argument #1 to 'rep' (number expected, got no value)"],
   ['local function f() error("no", 2) end\nf()', 'user_script:2: no'],
+  ['local t local function f() return t[1] end f()', "user_script:1: attempt to index upvalue 't' (a nil value)"],
   ['return 1 +', "user_script:1: unexpected symbol near '<eof>'"],
   ['coroutine.wrap(type)', 'user_script:1: coroutines are not supported'],
 ];

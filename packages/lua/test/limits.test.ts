@@ -61,6 +61,11 @@ it('compiling counts against the step limit', () => {
   assert.throws(() => machine.compile('type(1) '.repeat(500), 'user_script', { maxSteps: 10_000 }), { limit: 'steps' });
 });
 
+it('a function that uses more than 60 variables of the script is a syntax error', () => {
+  const names = Array.from({ length: 61 }, (_, n) => `v${n}`).join();
+  assert.throws(() => machine.compile(`local ${names} return function() return ${names} end`, 'x'), /60 upvalues/);
+});
+
 it('a list of more than 250 expressions is a syntax error', () => {
   assert.throws(() => machine.compile(`type(${'1, '.repeat(250)}1)`, 'x'), /function or expression too complex/);
 });

@@ -28,6 +28,16 @@ it('a function that a script registers keeps its upvalues between calls', () => 
   assert.equal(machine.call(registered, [3], {}), 5);
 });
 
+it('functions from two runs of one script do not share its variables', () => {
+  const machine = new LuaInterpreter();
+  const script = machine.compile('local n = 0 return function() n = n + 1 return n end', 'user_script');
+  const [first, second] = [machine.run(script, {}), machine.run(script, {})] as [LuaFunction, LuaFunction];
+  assert.deepEqual(
+    [first, first, second].map((counter) => machine.call(counter, [], {})),
+    [1, 2, 1],
+  );
+});
+
 it('pcall catches an error from a host function, and an uncaught one reports the calling line', () => {
   const machine = new LuaInterpreter();
   machine.defineLibrary('host', {

@@ -34,3 +34,20 @@ it('a table matches a reference Map in lookups and traversal, and its length is 
   });
   fc.assert(property, { seed: 1, numRuns: 200 });
 });
+
+it('the order of a table does not depend on when it is first traversed', () => {
+  const names = fc.integer({ min: 0, max: 24 }).map((n) => `k${n}`);
+  const fields = fc.array(fc.tuple(names, fc.constantFrom<Value>(undefined, 7)), { maxLength: 30, size: 'max' });
+  const orderOf = (table: LuaTable): Value[] =>
+    Array.from({ length: table.positionCount }, (_, at) => table.valueAt(at) && table.keyAt(at));
+  const property = fc.property(fields, fc.constantFrom(0, 4), fc.constantFrom(0, 4), (steps, arraySize, nodeCount) => {
+    const [early, late] = [new LuaTable([], arraySize, nodeCount), new LuaTable([], arraySize, nodeCount)];
+    for (const [key, value] of steps) {
+      early.positionAfter(key);
+      early.set(key, value);
+      late.set(key, value);
+    }
+    assert.deepEqual(orderOf(late), orderOf(early));
+  });
+  fc.assert(property, { seed: 1, numRuns: 300 });
+});

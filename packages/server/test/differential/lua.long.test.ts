@@ -4,6 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, test } from 'node:test';
+import { LuaClosure } from '@torc/lua/compiler/closure';
 import { LuaInterpreter } from '@torc/lua/machine';
 import { LuaError } from '@torc/lua/runtime/errors';
 import { LuaTable } from '@torc/lua/runtime/table';
@@ -21,7 +22,10 @@ import { SEED } from './seed.ts';
 
 const caseCount = Number(process.env['TORC_LUA_CASES'] ?? 1000);
 
-/** Runs the code in ARGV[1], and describes its results or its error in a way that does not depend on key order. */
+/**
+ * Runs the code in ARGV[1], or the function in ARGV[2]. It describes the results or the error in a way that does not
+ * depend on key order.
+ */
 const HARNESS = `
 local function show(value, depth)
   local kind = type(value)
@@ -42,7 +46,7 @@ local function showAll(...)
 end
 local code, problem = loadstring(ARGV[1], '@case')
 if not code then return 'invalid ' .. problem end
-return showAll(pcall(code))`;
+return showAll(pcall(ARGV[2] or code))`;
 
 /**
  * Removes accidental differences: addresses, the sign of NaN with the padding that it shifts, and the sign of a zero in
@@ -57,6 +61,8 @@ function normalize(outcome: string): string {
 
 describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc || redisServerMissing }, () => {
   const machine = new LuaInterpreter();
+  /** A second machine, so that both follow Redis's sequence of random numbers. */
+  const scriptMachine = new LuaInterpreter();
   const harness = machine.compile(HARNESS, 'user_script');
   let redis: RedisProcess;
   let client: RawRespClient;
@@ -71,14 +77,24 @@ describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc ||
     await redis[Symbol.asyncDispose]();
   });
 
-  /** Asserts that both give the same outcomes, and returns these outcomes. */
-  async function compare(cases: readonly string[]): Promise<string[]> {
+  function outcomeOf(code: string, isScript: boolean): string {
+    const used = isScript ? scriptMachine : machine;
+    const script = isScript ? new LuaClosure(used.runtime, used.compile(code, 'case'), [], undefined) : undefined;
+    used.setGlobal('ARGV', new LuaTable([code, script]));
+    return normalize(firstResultOf(used.run(harness, { maxSteps: 1e8 })) as string);
+  }
+
+  /**
+   * Asserts that both give the same outcomes, and returns these outcomes. Torc compiles the variables of a script
+   * differently from those of `loadstring`, so `alsoAsScript` runs each case in both ways.
+   */
+  async function compare(cases: readonly string[], alsoAsScript = false): Promise<string[]> {
     const requests = cases.map((code) => encodeCommandAsResp(['EVALSHA', sha, '0', Buffer.from(code, 'latin1')]));
     const replies = (await client.sendMany(Buffer.concat(requests), cases.length)).map((reply) => replyToText(reply));
     const differences = cases.flatMap((code, at) => {
-      machine.setGlobal('ARGV', new LuaTable([code]));
-      const torc = normalize(firstResultOf(machine.run(harness, { maxSteps: 1e8 })) as string);
       const expected = normalize(replies[at] ?? '');
+      let torc = outcomeOf(code, false);
+      if (alsoAsScript && torc === expected && !torc.startsWith('invalid')) torc = outcomeOf(code, true);
       return torc === expected ? [] : `${code}\n  torc:  ${JSON.stringify(torc)}\n  redis: ${JSON.stringify(expected)}`;
     });
     const shortest = differences.sort((a, b) => a.length - b.length).slice(0, 3);
@@ -87,7 +103,7 @@ describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc ||
   }
 
   test('on edge cases', async () => {
-    await compare(EDGE_CASES);
+    await compare(EDGE_CASES, true);
   });
 
   test('on the message and line of an uncaught error', async () => {
@@ -106,7 +122,8 @@ describe('the Lua interpreter and redis-server agree', { skip: skipUnlessTorc ||
 
   test('on generated programs', async () => {
     const random = new SeededRandom(SEED);
-    const outcomes = await compare(Array.from({ length: caseCount }, () => new ProgramGenerator(random).program()));
+    const programs = Array.from({ length: caseCount }, () => new ProgramGenerator(random).program());
+    const outcomes = await compare(programs, true);
     assert.ok(
       outcomes.filter((outcome) => outcome.endsWith('} true')).length > caseCount / 2,
       'most programs must run to their end',

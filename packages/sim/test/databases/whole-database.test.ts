@@ -57,6 +57,15 @@ test('a transaction that selects a sharded database cannot list its keys', async
   assert.equal(await lastOf(SHARDED, UNSHARDED), '[OK []]');
 });
 
+test('a script in an unsharded database may use keys of any slot, but none of another database', async () => {
+  const world = await startRingWithBothLayouts();
+  const [a1] = world.members as [SimMember];
+  const setIn = (db: number): string => `EVAL redis.call('SELECT',${db})return(redis.call('MSET','c',1,'d',1)) 2 a b`;
+  const replies = await runPipeline(world, a1, UNSHARDED, setIn(UNSHARDED), setIn(SHARDED));
+  assert.equal(replies[0], 'OK');
+  assert.match(replies[1] ?? '', /^CROSSSLOT an unsharded database/);
+});
+
 test("KEYS in a forwarded transaction returns only the keys that the user's ACL allows", async () => {
   const { world, follower } = await filled();
   const login = ['ACL SETUSER few on nopass +@all ~k7', 'AUTH few x'];

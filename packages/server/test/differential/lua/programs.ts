@@ -75,7 +75,8 @@ export class ProgramGenerator {
   }
 
   program(): string {
-    return `${PRELUDE}\nreturn trace, pcall(function(...)\n${this.#block(3, 8)}\nend, 1, nil, 'z')`;
+    const variables = TYPES.map((type) => this.#declaration(` = ${this.#random.pick(LITERALS[type])}`, type));
+    return `${PRELUDE}\n${variables.join(' ')}\nreturn trace, pcall(function(...)\n${this.#block(3, 8)}\nend, 1, nil, 'z')`;
   }
 
   #block(depth: number, length = 3, last = ''): string {
