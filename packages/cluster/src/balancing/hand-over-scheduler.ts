@@ -180,7 +180,7 @@ export class HandOverScheduler {
    * as a full disk), or which node is preferred as leader.
    */
   #whenDue(state: LeaderState): 'now' | 'later' | 'never' {
-    const { node, nowMs } = this.#context;
+    const { node, nowMs, startedMs } = this.#context;
     const [stream] = this.#successors(state);
     if (stream === undefined) {
       this.#preferred.delete(state);
@@ -192,9 +192,11 @@ export class HandOverScheduler {
     if (this.#mustHandOver(state)) return this.#hasCondition(node, NODE_STOPPING_FLAG) ? 'now' : retry;
     const colocationNode = this.#chosenLeaderOf(state);
     if (this.#penaltyOf(stream.to) < this.#penaltyOf(node) || stream.to === colocationNode) return retry;
-    // The nodes of a new ring start at different times, so a partition's first leader is arbitrary. Transfer leadership
-    // to the preferred replica without the usual delay.
-    const isFirstLeader = state.replica.copy.commit.term.count === 0;
+    // When all nodes start together, the first leader is arbitrary. Transfer leadership to the preferred replica
+    // without the usual delay, so that clients do not wait for two nodes in turn to fill their caches and compile their
+    // code.
+    const isAfterStart = state.replica.leaderChanges === 1 && nowMs - startedMs < CAUGHT_UP_MS;
+    const isFirstLeader = state.replica.copy.commit.term.count === 0 || (isAfterStart && colocationNode !== node);
     if (isFirstLeader && triedMs === undefined && state.replica.rank(stream.to) === 0) return 'now';
     const known = this.#preferred.get(state);
     if (known?.stream !== stream) this.#preferred.set(state, { stream, sinceMs: nowMs });

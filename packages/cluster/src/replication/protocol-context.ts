@@ -179,6 +179,8 @@ export class ReplicationProtocolContext {
    * lease that it granted before the restart has expired (I5).
    */
   graceEndMs: number;
+  /** When this instance of the protocol was created. */
+  readonly startedMs: number;
 
   /**
    * All replication streams that this instance of the protocol opens get numbers above this value. Streams that an
@@ -209,6 +211,7 @@ export class ReplicationProtocolContext {
     this.flaws = plantedReplicationBugsOf(probe);
     this.nowMs = nowMs;
     this.graceEndMs = nowMs + options.leaseMs;
+    this.startedMs = nowMs;
     this.streamsBefore = restartCount * STREAMS_PER_RESTART;
     this.ownStream = new IncomingStream(node, { boot, count: this.streamsBefore }).mark;
   }

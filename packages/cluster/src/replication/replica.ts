@@ -118,6 +118,8 @@ export class Replica {
    * election timeout, so that another replica can campaign first.
    */
   hasYielded = false;
+  /** How often this replica has begun to lead or to follow since it was loaded. */
+  leaderChanges = 0;
   /**
    * The number of election terms that this replica has promised (its own or another candidate's) since it last served
    * as leader or followed one.
@@ -150,6 +152,7 @@ export class Replica {
     this.#assertTransition(role);
     if (this.#role.kind === 'follower') this.#role.incoming.replicating.set(this.partition, undefined);
     this.#role = role;
+    if (role.kind === 'leader' || role.kind === 'follower') this.leaderChanges += 1;
     if (role.kind === 'leader') this.backlog.beginTerm(role.state.term);
     if (role.kind !== 'follower' || role.copying !== undefined) return;
     this.backlog.beginTerm(role.term);

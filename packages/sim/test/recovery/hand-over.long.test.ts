@@ -41,6 +41,16 @@ test('a new ring is led by its preferred replicas, also when one of them starts 
   await cluster.until(isSpread, 500);
 });
 
+test('after all nodes restart, a preferred replica that starts late leads without the usual delay', async () => {
+  const cluster = await startRing('late');
+  const spread = leaderCounts(cluster).join();
+  await stopMs(cluster, 'a1', 'a2', 'a3');
+  await start(cluster, 'a1', 'a2');
+  await assertAllKeysRead(cluster, 'a1', 'a');
+  await start(cluster, 'a3');
+  await cluster.until(() => leaderCounts(cluster).join() === spread, 2000);
+});
+
 for (const nodes of [3, 5]) {
   test(`stopping one of ${nodes} nodes fails no request, and none waits for an election`, async () => {
     const cluster = await startRing('stop', { nodes, partitionBits: 3 });
