@@ -166,6 +166,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
     });
     this.info = this.#newInfo();
     this.info.access.clients = this.info;
+    node.engine.log.beforeTurnCommit(() => this.#flushIndependentReplies());
     if (options.ringHost !== undefined) this.enterRing(options.ringHost);
   }
 
@@ -415,6 +416,12 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
       connection.flush();
     }
     dirty.length = 0;
+  }
+
+  /** Sends the replies of the connections that wait for no commit, so that reads do not wait for others' syncs. */
+  #flushIndependentReplies(): void {
+    if (this.#dirty.length === 0 || this.#options.mayReply?.() === false) return;
+    for (const connection of this.#dirty) if (!connection.output.holds) connection.flush();
   }
 
   /** Accepts a connection. Tests also call this with fake sockets. */

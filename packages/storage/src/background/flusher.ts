@@ -10,6 +10,8 @@ import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import type { FlushJob, FlushResult } from '../jobs/job-codec.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
 import type { EngineStateAtMemtableFreeze, RefCountedMemtable } from '../memtable/memtable-set.ts';
+import { flushRateLimit } from './flush-rate.ts';
+import { RATE_REVIEW_MS } from './job-rate-limits.ts';
 import { freeDiskBytes, targetTableBytes } from './space-budget.ts';
 import { isStorageFailure, tableSettingsOf, type BackgroundContext } from './background-context.ts';
 
@@ -28,6 +30,12 @@ export class Flusher {
   #bytesPerSecond = FIRST_BYTES_PER_SECOND;
   #flushedBytes = 0;
   #nextRank: number;
+  /** The number of operations that are waiting for the flushes to end. */
+  #waiters = 0;
+  /** When the previous flush began. */
+  #previousMs = Number.NEGATIVE_INFINITY;
+  /** Updates the rate limit of the running flush, if there is one. */
+  #updateRate: (() => void) | undefined;
 
   /** `nextRank` is the lowest unused rank. Ranks number the sorted runs by age, and a higher rank is newer. */
   constructor(context: BackgroundContext, nextRank: number) {
@@ -55,6 +63,17 @@ export class Flusher {
         this.#running = undefined;
       });
     return this.#running;
+  }
+
+  /** Like `wake`, at full speed. */
+  async flushNow(): Promise<void> {
+    this.#waiters += 1;
+    this.#updateRate?.();
+    try {
+      await this.wake();
+    } finally {
+      this.#waiters -= 1;
+    }
   }
 
   async #flushAll(): Promise<void> {
@@ -100,21 +119,18 @@ export class Flusher {
   }
 
   async #flush(held: RefCountedMemtable): Promise<void> {
-    const { clock, control, manifest, memtables, versionSet, probe } = this.#context;
+    const { control, manifest, memtables, versionSet, probe } = this.#context;
     const at = held.frozenAt as EngineStateAtMemtableFreeze;
-    const beganMs = clock.monotonicMs();
     if (probe.planted('memtable-dropped-before-its-table')) {
       memtables.flushed(held, this.#nextRank);
       memtables.releaseLastFlushed();
     }
     const keyFilter = versionSet.filterForNextTable();
     const { metas } = await this.#write(held, keyFilter);
-    const writeMs = clock.monotonicMs() - beganMs;
     await this.#archiveLog(at.logFloor);
     const put: ManifestTable[] = metas.map((meta) => ({ rank: this.#nextRank, meta, holes: [], damaged: [] }));
     if (metas.length > 0) {
       this.#nextRank += 1;
-      this.#observe(held.memtable.usedBytes, writeMs);
       for (const { fileBytes } of metas) this.#flushedBytes += fileBytes;
     }
     const { logFloor } = at;
@@ -155,7 +171,8 @@ export class Flusher {
     }
   }
 
-  #write({ memtable }: RefCountedMemtable, keyFilter: GlobalKeyFilter): Promise<FlushResult> {
+  #write(held: RefCountedMemtable, keyFilter: GlobalKeyFilter): Promise<FlushResult> {
+    const { memtable } = held;
     if (memtable.count === 0) return Promise.resolve({ metas: [] });
     const { control, disk, options, versionSet } = this.#context;
     const { chunks } = memtable.arena;
@@ -171,7 +188,55 @@ export class Flusher {
       filled: chunks.map((_, chunk) => memtable.arena.filledBytes(chunk)),
     };
     const buffers = [keyFilter.buffer, ...chunks.map((chunk) => chunk.buffer)];
-    return control.run<FlushResult>('flush', job, buffers, true);
+    return this.#runPaced(held, isShort, () => control.run<FlushResult>('flush', job, buffers));
+  }
+
+  /** Runs a flush job, and keeps its rate limit up to date. A flush that has lost its limit never gets one again. */
+  async #runPaced(
+    held: RefCountedMemtable,
+    isShortOfSpace: boolean,
+    run: () => Promise<FlushResult>,
+  ): Promise<FlushResult> {
+    const { clock, control, memtables, probe } = this.#context;
+    const bytes = held.memtable.usedBytes;
+    const beganMs = clock.monotonicMs();
+    const earlierBytesPerMs = bytes / (beganMs - this.#previousMs);
+    this.#previousMs = beganMs;
+    const pacing: { timer?: Timer; wasLimited: boolean } = { wasLimited: false };
+    const updateRate = (): void => {
+      const elapsedMs = Math.max(clock.monotonicMs() - beganMs, RATE_REVIEW_MS);
+      const rate = flushRateLimit({
+        bytes,
+        writeBytesPerSecond: 1000 * Math.max(earlierBytesPerMs, memtables.active.memtable.usedBytes / elapsedMs),
+        fullBytesPerSecond: this.#bytesPerSecond,
+        isUrgent: isShortOfSpace || this.#isUrgent(held),
+      });
+      control.setFlushRate(rate);
+      pacing.timer?.cancel();
+      this.#updateRate = rate === 0 ? undefined : updateRate;
+      if (rate === 0) return;
+      probe.reached('flush-paced');
+      pacing.wasLimited = true;
+      pacing.timer = clock.setTimer(RATE_REVIEW_MS, updateRate);
+    };
+    updateRate();
+    try {
+      const result = await run();
+      if (!pacing.wasLimited) this.#observe(bytes, clock.monotonicMs() - beganMs);
+      return result;
+    } finally {
+      pacing.timer?.cancel();
+      this.#updateRate = undefined;
+      control.setFlushRate(undefined);
+    }
+  }
+
+  #isUrgent({ frozenAt }: RefCountedMemtable): boolean {
+    const { control, memtables, isFull, logSegment } = this.#context;
+    // An engine without a scheduler has no clients whose latency it could protect.
+    if (control.rates.share === undefined || this.#waiters > 0 || isFull()) return true;
+    // The log grows faster than the memtable if the same keys are overwritten.
+    return memtables.frozen.length > 1 || logSegment() > (frozenAt as EngineStateAtMemtableFreeze).logFloor;
   }
 
   #observe(bytes: number, tookMs: number): void {

@@ -9,6 +9,7 @@ import {
   CONTROL_BUFFER_ABORT_INDEX,
   JOB_CONTROL_BUFFER_BYTES,
   CONTROL_BUFFER_COMPACTION_RATE_INDEX,
+  CONTROL_BUFFER_FLUSH_RATE_INDEX,
   CONTROL_BUFFER_SCRUB_RATE_INDEX,
   CONTROL_BUFFER_PAUSE_INDEX,
   decodeJob,
@@ -40,7 +41,6 @@ export class BackgroundJobControl {
   readonly #shared = new SharedArrayBuffer(JOB_CONTROL_BUFFER_BYTES);
   readonly #words = new Int32Array(this.#shared);
   #nextTable: number;
-  #urgent = 0;
   #running = 0;
   #busyUntilMs = 0;
 
@@ -72,14 +72,8 @@ export class BackgroundJobControl {
     });
   }
 
-  /** Runs a job. While an `urgent` job runs, other jobs pause. */
-  async run<R>(kind: string, job: unknown, buffers: readonly SharedArrayBuffer[] = [], urgent = false): Promise<R> {
-    if (urgent) this.#setUrgent(1);
-    try {
-      return await this.runEncoded<R>(kind, encodeJob(job), buffers);
-    } finally {
-      if (urgent) this.#setUrgent(-1);
-    }
+  run<R>(kind: string, job: unknown, buffers: readonly SharedArrayBuffer[] = []): Promise<R> {
+    return this.runEncoded<R>(kind, encodeJob(job), buffers);
   }
 
   /** Like `run`, for a job whose input is already encoded. */
@@ -120,13 +114,14 @@ export class BackgroundJobControl {
     );
   }
 
+  /** Sets the rate limit of the running flush, or undefined after it. Without a limit (0), other jobs pause. */
+  setFlushRate(bytesPerSecond: number | undefined): void {
+    Atomics.store(this.#words, CONTROL_BUFFER_FLUSH_RATE_INDEX, Math.min(bytesPerSecond ?? 0, 0x7fffffff));
+    Atomics.store(this.#words, CONTROL_BUFFER_PAUSE_INDEX, bytesPerSecond === 0 ? 1 : 0);
+  }
+
   /** Makes running jobs fail at their next check of the abort flag. */
   abort(): void {
     Atomics.store(this.#words, CONTROL_BUFFER_ABORT_INDEX, 1);
-  }
-
-  #setUrgent(by: number): void {
-    this.#urgent += by;
-    Atomics.store(this.#words, CONTROL_BUFFER_PAUSE_INDEX, this.#urgent);
   }
 }

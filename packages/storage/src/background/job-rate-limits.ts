@@ -1,7 +1,7 @@
 /**
  * Rate limits for compaction and scrubbing. Each limit is the configured rate multiplied by a fraction that the node's
- * scheduler grants. Flushes are never throttled, and a compaction that blocks other work runs at no less than the
- * configured rate.
+ * scheduler grants. A compaction that blocks other work runs at no less than the configured rate. Flushes have their
+ * own rule (`flush-rate.ts`).
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 
@@ -11,7 +11,7 @@ export type RateLimitedJob = 'compaction' | 'scrub';
 export type JobRateLimitScaleFunction = (job: RateLimitedJob) => number;
 
 /** Interval between updates of a running job's rate. */
-const REVIEW_MS = 250;
+export const RATE_REVIEW_MS = 250;
 
 /**
  * Compaction speeds up as the number of sorted runs grows. With more than `FEW_RUNS` runs, compaction is guaranteed a
@@ -60,7 +60,7 @@ export class JobRateLimits {
     let timer: Timer | undefined;
     const review = (): void => {
       setRate(this.share?.(job) ?? 1);
-      if (this.share !== undefined) timer = this.#clock.setTimer(REVIEW_MS, review);
+      if (this.share !== undefined) timer = this.#clock.setTimer(RATE_REVIEW_MS, review);
     };
     review();
     try {

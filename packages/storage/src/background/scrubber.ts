@@ -175,7 +175,7 @@ export class Scrubber {
       const { blocks, bytes, damaged, unreadable } = await control.rates.pace(
         'scrub',
         (share) => control.setRate('scrub', Math.ceil(share * job.bytesPerSecond)),
-        () => control.run<ScrubResult>('scrub', job),
+        () => control.runReadOnly<ScrubResult>('scrub', job),
       );
       this.#tables += 1;
       this.#blocks += blocks;

@@ -27,7 +27,7 @@ import { publishTables, temporaryTableName } from './publish-table.ts';
 import { ReadAhead } from './read-ahead.ts';
 
 /** Bytes merged between checks for abort and rate limit. */
-const PIECE_BYTES = 512 * 1024;
+const MAX_PIECE_BYTES = 512 * 1024;
 
 export async function compactJob(
   ports: WorkerResources,
@@ -35,7 +35,7 @@ export async function compactJob(
   shared: readonly SharedArrayBuffer[],
 ): Promise<Uint8Array> {
   const job = decodeJob<CompactJob>(input);
-  const pace = new JobThrottle(ports.clock, shared[0] as SharedArrayBuffer, true);
+  const pace = new JobThrottle(ports.clock, shared[0] as SharedArrayBuffer, 'compaction');
   const runs = job.runs.map(({ tables }) => new InputRun(ports, tables, job.range.from));
   const newer = new SupersededKeyChecker(ports, job.newer, job.settings);
   try {
@@ -93,10 +93,13 @@ async function merge(
   const output = new MultiTableMergeOutput(() => begin(ports, job, used), job.targetBytes);
   const work = new TableMerge(cursor, output, job, job.newer.length === 0 ? undefined : newer);
   try {
-    for (let progress = work.step(PIECE_BYTES); progress !== 'done'; progress = work.step(PIECE_BYTES)) {
+    for (;;) {
+      const { bytesIn } = work;
+      const progress = work.step(pace.pieceBytes(MAX_PIECE_BYTES));
+      if (progress === 'done') break;
       assert(progress === 'more', 'a compaction job must load its own blocks');
       requireRoom(ports, job);
-      await pace.throttle(PIECE_BYTES);
+      await pace.throttle(work.bytesIn - bytesIn);
     }
     output.finish();
     publishTables(ports.disk, ports.probe, used);

@@ -14,8 +14,8 @@ import { JobThrottle } from './job-throttle.ts';
 import { sortedEntryRefs } from './sorted-entries.ts';
 import { publishTables, temporaryTableName } from './publish-table.ts';
 
-/** The flush job checks whether it has been aborted each time it has written this many bytes. */
-const PIECE_BYTES = 1024 * 1024;
+/** The flush job checks whether it has been aborted after at most this many bytes. */
+const MAX_PIECE_BYTES = 1024 * 1024;
 
 const PREFETCH_ENTRIES = 64;
 
@@ -27,7 +27,7 @@ export async function flushJob(
   const job = decodeJob<FlushJob>(input);
   const [control, keyFilter, ...buffers] = shared;
   const chunks = buffers.map((buffer) => new Uint8Array(buffer));
-  const pace = new JobThrottle(ports.clock, control as SharedArrayBuffer, false);
+  const pace = new JobThrottle(ports.clock, control as SharedArrayBuffer, 'flush');
   const refs = sortedEntryRefs(chunks, job.filled, job.entries);
   const result: FlushResult = {
     metas: await write(jobResourcesWithGlobalKeyFilter(ports, keyFilter), job, pace, chunks, refs),
@@ -50,8 +50,9 @@ async function write(
   }, job.targetBytes ?? Number.POSITIVE_INFINITY);
   try {
     for (let at = 0; at < refs.length; ) {
-      at = addPiece(output, chunks, refs, at);
-      if (at < refs.length) await pace.throttle(PIECE_BYTES);
+      const { next, bytes } = addPiece(output, chunks, refs, at, pace.pieceBytes(MAX_PIECE_BYTES));
+      at = next;
+      if (at < refs.length) await pace.throttle(bytes);
     }
     output.finish();
     if (used.length > 0) publishTables(ports.disk, ports.probe, used);
@@ -63,19 +64,21 @@ async function write(
   }
 }
 
-/** Adds about `PIECE_BYTES` of entries, starting at index `from`. Returns the index of the next entry. */
+/** Adds about `pieceBytes` of entries, starting at index `from`. Returns their size, and the next index. */
 function addPiece(
   output: MultiTableMergeOutput,
   chunks: readonly Uint8Array[],
   refs: Int32Array,
   from: number,
-): number {
+  pieceBytes: number,
+): { readonly next: number; readonly bytes: number } {
   let at = from;
-  for (let bytes = 0; at < refs.length && bytes < PIECE_BYTES; at += 1) {
+  let bytes = 0;
+  for (; at < refs.length && bytes < pieceBytes; at += 1) {
     if (at % PREFETCH_ENTRIES === 0) prefetchEntries(chunks, refs, at, Math.min(refs.length, at + PREFETCH_ENTRIES));
     bytes += addEntry(output, chunks, refs[at] as number);
   }
-  return at;
+  return { next: at, bytes };
 }
 
 function addEntry(output: MultiTableMergeOutput, chunks: readonly Uint8Array[], ref: number): number {

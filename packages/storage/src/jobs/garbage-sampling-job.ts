@@ -31,7 +31,7 @@ export async function garbageSamplingJob(
   shared: readonly SharedArrayBuffer[],
 ): Promise<Uint8Array> {
   const job = decodeJob<GarbageSamplingJob>(input);
-  const pace = new JobThrottle(ports.clock, shared[0] as SharedArrayBuffer, false);
+  const pace = new JobThrottle(ports.clock, shared[0] as SharedArrayBuffer, 'unlimited');
   const current: Entry[] = [];
   let [superseded, readBytes] = [0, 0];
   for (const [age, { tables }] of job.runs.entries()) {

@@ -14,7 +14,7 @@ import type { LiveTable } from '../version/version.ts';
  * Size of the control buffer, through which the engine controls a running job. It is the first shared buffer passed to
  * the job. The engine writes 32-bit words to it, and the worker thread polls them.
  */
-export const JOB_CONTROL_BUFFER_BYTES = 16;
+export const JOB_CONTROL_BUFFER_BYTES = 20;
 /**
  * Index of the abort flag in the control buffer, which the engine shares with a job. If the flag is nonzero, the job
  * fails the next time it polls the buffer.
@@ -27,7 +27,7 @@ export const CONTROL_BUFFER_ABORT_INDEX = 0;
 export const CONTROL_BUFFER_COMPACTION_RATE_INDEX = 1;
 /**
  * Index of a flag in the control buffer, which the engine shares with its background jobs. The flag is nonzero while a
- * flush is running, and compactions pause until it is cleared.
+ * flush is running at full speed, and compactions pause until it is cleared.
  */
 export const CONTROL_BUFFER_PAUSE_INDEX = 2;
 /**
@@ -35,6 +35,8 @@ export const CONTROL_BUFFER_PAUSE_INDEX = 2;
  * 0 means that the job uses the rate given in its own input.
  */
 export const CONTROL_BUFFER_SCRUB_RATE_INDEX = 3;
+/** Index of the word that holds the flush rate limit, in bytes per second. 0 means no limit. */
+export const CONTROL_BUFFER_FLUSH_RATE_INDEX = 4;
 
 export interface JobOutputTableFile {
   readonly number: number;

@@ -7,6 +7,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import {
   CONTROL_BUFFER_ABORT_INDEX,
   CONTROL_BUFFER_COMPACTION_RATE_INDEX,
+  CONTROL_BUFFER_FLUSH_RATE_INDEX,
   CONTROL_BUFFER_SCRUB_RATE_INDEX,
   CONTROL_BUFFER_PAUSE_INDEX,
 } from './job-codec.ts';
@@ -17,11 +18,31 @@ const YIELD_MS = 2;
 /** Maximum length of one sleep, so that a rate change takes effect soon. */
 const MAX_PAUSE_MS = 250;
 
+/**
+ * A rate-limited job works in pieces that its limit allows in this time, and that are no smaller than
+ * `MIN_PIECE_BYTES`. A short piece delays the event loop less if the two threads share a core.
+ */
+const PIECE_MS = 2;
+const MIN_PIECE_BYTES = 32 * 1024;
+
+/** A job that has fallen behind its rate catches up by at most this much, so that it does not work in a long burst. */
+const MAX_CREDIT_MS = 10;
+
+/** Selects a job's rate limit. Compactions and scrubs also pause for a flush at full speed. */
+export type ThrottledJob = 'flush' | 'compaction' | 'scrub' | 'unlimited';
+
+const RATE_INDEXES = {
+  flush: CONTROL_BUFFER_FLUSH_RATE_INDEX,
+  compaction: CONTROL_BUFFER_COMPACTION_RATE_INDEX,
+  scrub: CONTROL_BUFFER_SCRUB_RATE_INDEX,
+} as const;
+
 export class JobThrottle {
   readonly #clock: Clock;
   readonly #control: Int32Array;
   readonly #yields: boolean;
-  readonly #ownRate: number | undefined;
+  readonly #job: ThrottledJob;
+  readonly #ownRate: number;
   /**
    * `#rate` is the current rate limit. `#bytes` counts the bytes processed under that limit since the time `#beganMs`.
    */
@@ -29,18 +50,21 @@ export class JobThrottle {
   #beganMs: number;
   #bytes = 0;
 
-  /**
-   * If `yields` is true, the job is rate-limited and pauses for more urgent jobs. Only a scrub job passes `ownRate`,
-   * its rate limit in bytes per second (0 for no limit). The engine can override that limit through the shared
-   * `control` buffer.
-   */
-  constructor(clock: Clock, control: SharedArrayBuffer, yields: boolean, ownRate?: number) {
+  /** `ownRate` is the limit in bytes per second that applies while the engine sets none in the `control` buffer. */
+  constructor(clock: Clock, control: SharedArrayBuffer, job: ThrottledJob, ownRate = 0) {
     this.#clock = clock;
     this.#control = new Int32Array(control);
-    this.#yields = yields;
+    this.#job = job;
+    this.#yields = job === 'compaction' || job === 'scrub';
     this.#ownRate = ownRate;
     this.#rate = this.#rateNow();
     this.#beganMs = clock.monotonicMs();
+  }
+
+  /** The bytes to process before the next call of `throttle`. A job without a limit gets `maxBytes`. */
+  pieceBytes(maxBytes: number): number {
+    if (this.#rate === 0) return maxBytes;
+    return Math.min(Math.max(Math.ceil((this.#rate * PIECE_MS) / 1000), MIN_PIECE_BYTES), maxBytes);
   }
 
   /**
@@ -76,13 +100,13 @@ export class JobThrottle {
       this.#rate = rate;
       this.#beganMs = nowMs;
     }
-    const dueMs = rate > 0 && this.#yields ? (this.#bytes / rate) * 1000 : 0;
+    const dueMs = rate > 0 ? (this.#bytes / rate) * 1000 : 0;
+    this.#beganMs = Math.max(this.#beganMs, nowMs - dueMs - MAX_CREDIT_MS);
     return dueMs - (nowMs - this.#beganMs);
   }
 
   #rateNow(): number {
-    if (this.#ownRate === undefined) return Atomics.load(this.#control, CONTROL_BUFFER_COMPACTION_RATE_INDEX);
-    return Atomics.load(this.#control, CONTROL_BUFFER_SCRUB_RATE_INDEX) || this.#ownRate;
+    return this.#job === 'unlimited' ? 0 : Atomics.load(this.#control, RATE_INDEXES[this.#job]) || this.#ownRate;
   }
 
   #throwIfAborted(): void {

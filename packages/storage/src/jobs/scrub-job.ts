@@ -11,7 +11,7 @@ import { JobThrottle } from './job-throttle.ts';
 import type { JobPorts } from './job-resources.ts';
 
 /** Number of bytes to scrub between checks of the abort flag and the rate limit. */
-const PIECE_BYTES = 128 * 1024;
+const MAX_PIECE_BYTES = 128 * 1024;
 
 export async function scrubJob(
   ports: JobPorts,
@@ -19,7 +19,7 @@ export async function scrubJob(
   shared: readonly SharedArrayBuffer[],
 ): Promise<Uint8Array> {
   const job = decodeJob<ScrubJob>(input);
-  const pace = new JobThrottle(ports.clock, shared[0] as SharedArrayBuffer, true, job.bytesPerSecond);
+  const pace = new JobThrottle(ports.clock, shared[0] as SharedArrayBuffer, 'scrub', job.bytesPerSecond);
   const table = openTable(ports, job);
   if (table instanceof DamageError) return encodeJob(allDamaged(table, job));
   try {
@@ -34,7 +34,7 @@ async function scrub({ compressor }: JobPorts, job: ScrubJob, pace: JobThrottle,
   let piece = 0;
   for (const bytes of check.steps()) {
     piece += bytes;
-    if (piece < PIECE_BYTES) continue;
+    if (piece < pace.pieceBytes(MAX_PIECE_BYTES)) continue;
     await pace.throttle(piece);
     piece = 0;
   }

@@ -69,7 +69,7 @@ export async function dropKeyRanges(
   const snapshot = engine.snapshots.take();
   try {
     const held = freeze();
-    await engine.parts.flusher.wake();
+    await engine.parts.flusher.flushNow();
     if (held === undefined || held.rank < 0) {
       throw new Refusal('disk-full', 'not enough disk space to drop a key range: nothing was dropped');
     }

@@ -42,7 +42,7 @@ for (const [job, word, ownRate] of [
       return clock.monotonicMs() < 10_000 ? 1 : 0.25;
     };
     const run = async (): Promise<void> => {
-      const pace = new JobThrottle(clock, control, true, ownRate);
+      const pace = new JobThrottle(clock, control, job, ownRate);
       for (let bytes = 0; bytes < 11_000; bytes += 50) await pace.throttle(50);
     };
     await scheduler.settle(
@@ -54,3 +54,14 @@ for (const [job, word, ownRate] of [
     assert.equal(asked, askedAtEnd);
   });
 }
+
+test('a rate-limited job works in short pieces, and does not make up for a long delay in one burst', async () => {
+  const scheduler = new Scheduler();
+  const clock = new SimClock(scheduler);
+  const pace = new JobThrottle(clock, new SharedArrayBuffer(JOB_CONTROL_BUFFER_BYTES), 'scrub', 1_000_000);
+  assert.equal(pace.pieceBytes(1_000_000), 32 * 1024);
+  await scheduler.runFor(1000);
+  await scheduler.settle(pace.throttle(1));
+  await scheduler.settle(pace.throttle(100_000));
+  assert.ok(clock.monotonicMs() >= 1080, String(clock.monotonicMs()));
+});
