@@ -1,6 +1,6 @@
 /** Starts a ring of Torc nodes with sharded databases. All benchmarks that need a ring use it. */
 import { join } from 'node:path';
-import { GC_FLAGS } from '@torc/server/process/relaunch';
+import { V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
 import { root } from '../root.ts';
 import { freePorts, type Program } from './server-process.ts';
 
@@ -19,7 +19,7 @@ export function mainFileOf(checkout: string = root): string {
  * flags, because a profiled node does not relaunch itself to set them.
  */
 export function profileFlags(folder: string | undefined): readonly string[] {
-  return folder === undefined ? [] : [...GC_FLAGS, '--cpu-prof', `--cpu-prof-dir=${folder}`];
+  return folder === undefined ? [] : [...V8_LAUNCH_FLAGS, '--cpu-prof', `--cpu-prof-dir=${folder}`];
 }
 
 /**

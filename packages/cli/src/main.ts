@@ -4,7 +4,8 @@
  */
 import { argv, env, exitCode, stderr } from 'node:process';
 import { CommanderError } from 'commander';
-import { relaunchWithGcFlags } from '@torc/server/process/relaunch';
+import { stopYoungGenerationGrowth } from '@torc/server/process/heap-flags';
+import { relaunchWithV8Flags } from '@torc/server/process/relaunch';
 import { setExitCode } from './exit.ts';
 import { torcProgram, moduleLoadErrorMessage, resolveCommandAliases } from './program.ts';
 import { handleOutputErrors } from './output-errors.ts';
@@ -15,7 +16,10 @@ const USAGE = 2;
 
 dropKubernetesServiceVars(env);
 const typed = resolveCommandAliases(argv.slice(2));
-if (typed[0] === 'start') relaunchWithGcFlags();
+if (typed[0] === 'start') {
+  relaunchWithV8Flags();
+  stopYoungGenerationGrowth();
+}
 handleOutputErrors(typed[0]);
 try {
   const program = await torcProgram(argv[1] ?? '', typed[0]);

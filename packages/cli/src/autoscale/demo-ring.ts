@@ -11,7 +11,7 @@ import { stopNode } from '@torc/server/autoscale/local-process-node-provider';
 import { liveHolderPid } from '@torc/server/directory/lock-holder';
 import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
 import { AskError } from '@torc/server/net/ask-server';
-import { GC_FLAGS } from '@torc/server/process/relaunch';
+import { V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
 
 export const DEMO_NODES = { min: 3, max: 5 } as const;
 
@@ -67,7 +67,16 @@ export class DemoRing {
     const peers = names.map((name, at) => `${name}=127.0.0.1:${port + at + PEER_PORT_OFFSET}`).join();
     for (const name of names) {
       const own = ['--bootstrap', '--node', name, '--peers', peers, '--data', join(this.folder, name)];
-      const args = [...GC_FLAGS, ...process.execArgv, main, 'start', ...own, '--autoscale', policy, ...NODE_FLAGS];
+      const args = [
+        ...V8_LAUNCH_FLAGS,
+        ...process.execArgv,
+        main,
+        'start',
+        ...own,
+        '--autoscale',
+        policy,
+        ...NODE_FLAGS,
+      ];
       const log = openSync(this.#logOf(name), 'w');
       // The IPC channel makes the node exit if this process dies. The node runs in its own process group, so that
       // Ctrl-C in the terminal does not reach it.

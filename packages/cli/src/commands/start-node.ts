@@ -1,15 +1,16 @@
 /** Runs the node for `torc start` until it is stopped, and reports any failure in one line. */
 import process from 'node:process';
 import { endpointText } from '@torc/base/address';
-import { raiseV8InliningLimits } from '@torc/server/process/inlining-limits';
+import { tuneV8Compilers } from '@torc/server/process/compiler-flags';
 import { NodeLog } from '@torc/server/log/node-log';
 import { formCluster } from '@torc/server/join/form-cluster';
 import { PEER_PORT_OFFSET, type PeerListEntry } from '@torc/server/settings/peer-list';
 import { TorcServer, type ServeOptions } from '@torc/server/server';
-import { limitV8HeapGrowth } from '@torc/server/process/small-heap';
+import { limitV8HeapGrowth } from '@torc/server/process/heap-flags';
 import { DirectoryLockLostError } from '@torc/server/directory/directory-lock-guard';
 import { resolveOwnAddress, REJOIN_ADVICE, ProcessSupersededError } from '@torc/server/join/peer-network';
 import { UnsafeBindError } from '@torc/server/secure-bind';
+import { DEFAULT_ENGINE_OPTIONS } from '@torc/storage/options';
 import { setExitCode } from '../exit.ts';
 import type { RingCreateOrJoinOptions } from '../settings/ring-formation.ts';
 import { startErrorMessage } from '../settings/start-error-message.ts';
@@ -32,9 +33,7 @@ export async function startNode(options: ServeOptions, forming: RingCreateOrJoin
   const { dataDirectory, logger, peering, port } = options;
   const own = peering && resolveOwnAddress(peering, options);
   const isStandalone = own === undefined && forming === undefined;
-  // Limit the growth of V8's heap. This must happen early, because it cannot shrink a young generation that has already
-  // grown.
-  limitV8HeapGrowth();
+  limitV8HeapGrowth(options.engine?.memoryBytes ?? DEFAULT_ENGINE_OPTIONS.memoryBytes);
   const ports = isStandalone
     ? port
     : `${own?.port ?? port} or ${own?.peerPort ?? options.peerPort ?? port + PEER_PORT_OFFSET}`;
@@ -83,7 +82,7 @@ async function run(
 ): Promise<void> {
   // Install the signal handlers first, so that a signal during a slow start is not missed.
   const stopped = stopSignal();
-  raiseV8InliningLimits();
+  tuneV8Compilers();
   // A closed standard output must not stop the node.
   process.stdout.on('error', () => {});
   let found: FoundRing | undefined;

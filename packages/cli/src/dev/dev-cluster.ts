@@ -7,7 +7,7 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { join } from 'node:path';
 import process from 'node:process';
-import { GC_FLAGS } from '@torc/server/process/relaunch';
+import { V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { liveHolderPid } from '@torc/server/directory/lock-holder';
@@ -89,7 +89,16 @@ export class DevCluster {
     const args = ['start', '--bootstrap', '--node', name, '--port', String(port), ...flags];
     const child = spawn(
       process.execPath,
-      [...GC_FLAGS, ...process.execArgv, this.#main, ...args, '--data', join(data, name), '--log-level', logLevel],
+      [
+        ...V8_LAUNCH_FLAGS,
+        ...process.execArgv,
+        this.#main,
+        ...args,
+        '--data',
+        join(data, name),
+        '--log-level',
+        logLevel,
+      ],
       // Spawn the node in its own process group, so that Ctrl-C reaches only the `torc dev` process, which then stops
       // the nodes.
       { stdio: ['ignore', 'pipe', 'inherit', 'ipc'], detached: true },

@@ -39,7 +39,10 @@ export function moveStatus({
   let [underWay, ledAwayFromHome] = [0, 0];
   for (const { name, placements } of classes) {
     const first = leaders.partitions.numberAt(name, 0);
-    for (const [partition, home] of targetPlacement?.get(name)?.replicas.entries() ?? []) {
+    const homes = targetPlacement?.get(name)?.replicas ?? [];
+    // With an iterator of entries, V8 deoptimizes this function again after every compilation.
+    for (let partition = 0; partition < homes.length; partition += 1) {
+      const home = homes[partition] as readonly number[];
       const replicas = placements[partition]?.replicas ?? [];
       if (replicas.every(({ actor }) => home.includes(actor))) continue;
       if (replicas.length > home.length) underWay += 1;

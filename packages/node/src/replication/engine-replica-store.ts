@@ -128,7 +128,7 @@ export class EngineReplicaStore implements ReplicaStore {
     engine.logRetention.retainFrom(
       () => this.#neededBatch(),
       (segment) => {
-        if (!this.#isAheadOfDisk) this.#archive.add(segment, this.#tails());
+        if (!this.#isAheadOfDisk()) this.#archive.add(segment, this.#tails());
       },
     );
   }
@@ -185,7 +185,7 @@ export class EngineReplicaStore implements ReplicaStore {
   tick(protocol: { readonly lastChanges: ReadonlyMap<number, LogPosition> }, nowMs: number): void {
     this.#histories = undefined;
     this.#merger.prune();
-    if (this.#parts.engine.isFull || this.#isAheadOfDisk) return;
+    if (this.#parts.engine.isFull || this.#isAheadOfDisk()) return;
     if (this.#bookmarks.isDue(nowMs)) this.#bookmarks.write(this.#partitions(), protocol.lastChanges, nowMs);
     if (nowMs < this.#commitDueMs) return;
     this.#commitDueMs = nowMs + IDLE_COMMIT_MS;
@@ -405,10 +405,10 @@ export class EngineReplicaStore implements ReplicaStore {
    * the archive that lists the keys of uncommitted changes from removed log segments.
    */
   #neededBatch(): number {
-    if (!this.#isAheadOfDisk) this.#lastNeededBatch = this.#state.neededBatch();
+    if (!this.#isAheadOfDisk()) this.#lastNeededBatch = this.#state.neededBatch();
     // Check `#isAheadOfDisk` again, because `neededBatch` writes replication state, and a full disk may have rolled
     // that write back.
-    if (!this.#isAheadOfDisk && !this.#archive.isEmpty) this.#archive.prune(this.#tails());
+    if (!this.#isAheadOfDisk() && !this.#archive.isEmpty) this.#archive.prune(this.#tails());
     return Math.max(this.#lastNeededBatch, this.#archive.endBatch);
   }
 
@@ -416,7 +416,7 @@ export class EngineReplicaStore implements ReplicaStore {
    * Whether the replication state in memory describes changes that are not on disk. True from the rollback of a log
    * batch until `refused` is called.
    */
-  get #isAheadOfDisk(): boolean {
+  #isAheadOfDisk(): boolean {
     return this.#parts.engine.refusedBatches > this.#refusedBatches;
   }
 

@@ -1,11 +1,5 @@
 /**
- * Shortens garbage collection pauses by re-executing Node.js with V8's young generation limited to 1 MiB. A full
- * collection copies most of the young generation, which otherwise grows to 8 MiB while the program loads. The limit can
- * only be set when Node.js starts.
- *
- * The number of threads that V8 uses for the marking phase is deliberately left unchanged. Fewer threads would shorten
- * pauses on a busy machine, where the main thread has to wait for them. But garbage collection would then fall behind,
- * and the buffers of large commands would pile up to hundreds of MiB (`half-sent.long.test.ts`).
+ * Re-executes Node.js with the limits of V8 that can only be set when it starts.
  *
  * The process keeps its pid and standard streams. It is not re-executed in these cases:
  * - Node.js does not support re-execution (before 22.15, or on Windows).
@@ -14,7 +8,20 @@
  */
 import process from 'node:process';
 
-export const GC_FLAGS: readonly string[] = ['--max-semi-space-size=1'];
+/**
+ * The young generation may grow to two halves of 8 MiB (`heap-flags.ts` decides whether it does). A collection of that
+ * size pauses for about 1 ms, and twice the size is no faster.
+ *
+ * One background thread marks, and one runs the optimizing compiler. V8's default of four each takes all cores of a
+ * small machine from the event loop. An unknown flag would stop Node.js, so these are passed only to the version that
+ * is known to have them.
+ */
+export const V8_LAUNCH_FLAGS: readonly string[] = [
+  '--max-semi-space-size=8',
+  ...(process.versions.node.startsWith('26.')
+    ? ['--concurrent-marking-max-worker-num=1', '--concurrent-turbofan-max-threads=1']
+    : []),
+];
 
 type Execve = (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => never;
 
@@ -30,16 +37,16 @@ export interface ProcessLaunchInfo {
   readonly hasChannel: boolean;
 }
 
-export function shouldRelaunchWithGcFlags({ flags, words, hasChannel }: ProcessLaunchInfo): boolean {
+export function shouldRelaunch({ flags, words, hasChannel }: ProcessLaunchInfo): boolean {
   const namesDescriptor = words.some((word) => /\/(dev|proc\/self)\/fd\//.test(word ?? ''));
   return !hasChannel && !namesDescriptor && !flags.some((flag) => /semi.space|--(cpu.)?prof|--inspect/.test(flag));
 }
 
 /**
- * Re-executes Node.js with `GC_FLAGS` if possible, in which case this function does not return. Call it before
+ * Re-executes Node.js with `V8_LAUNCH_FLAGS` if possible, in which case this function does not return. Call it before
  * opening or writing any file.
  */
-export function relaunchWithGcFlags(): void {
+export function relaunchWithV8Flags(): void {
   const { argv, env, execArgv, execPath, platform } = process;
   const { execve, permission } = process as { execve?: Execve; permission?: unknown };
   if (execve === undefined || permission !== undefined || platform === 'win32') return;
@@ -48,5 +55,5 @@ export function relaunchWithGcFlags(): void {
     words: [...argv, ...Object.values(env)],
     hasChannel: process.send !== undefined,
   };
-  if (shouldRelaunchWithGcFlags(launch)) execve(execPath, [execPath, ...GC_FLAGS, ...execArgv, ...argv.slice(1)], env);
+  if (shouldRelaunch(launch)) execve(execPath, [execPath, ...V8_LAUNCH_FLAGS, ...execArgv, ...argv.slice(1)], env);
 }

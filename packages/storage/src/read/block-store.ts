@@ -127,10 +127,10 @@ export class BlockStore implements BlockSource {
    * turn.
    */
   get mayBlock(): boolean {
-    return this.readsInline && this.#turnHasBudget;
+    return this.readsInline && this.#turnHasBudget();
   }
 
-  get #turnHasBudget(): boolean {
+  #turnHasBudget(): boolean {
     if (this.#turnMs >= TURN_READ_MS || this.#turnBlocks >= TURN_BLOCKS) return false;
     return !this.#ports.probe.cruel('turn-has-no-room-for-reads');
   }
@@ -149,7 +149,7 @@ export class BlockStore implements BlockSource {
    */
   readSoon(read: DeferredDiskReadCallback): void {
     if (!this.readsInline) return read(false);
-    if (this.#readers.length === 0 && this.#turnHasBudget) return read(true);
+    if (this.#readers.length === 0 && this.#turnHasBudget()) return read(true);
     this.#ports.probe.reached('read-in-a-later-turn');
     this.#readers.push(read);
     this.#watchTurn();
@@ -161,7 +161,7 @@ export class BlockStore implements BlockSource {
     // Serve only the readers that are already waiting. A reader that calls `readSoon` again from its callback goes to
     // the back of the queue.
     this.#readers = [];
-    while (served < readers.length && (served === 0 || this.#turnHasBudget)) {
+    while (served < readers.length && (served === 0 || this.#turnHasBudget())) {
       const read = readers[served] as DeferredDiskReadCallback;
       served += 1;
       read(this.readsInline);
