@@ -6,11 +6,12 @@ import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { Compactor } from './background/compactor.ts';
 import { Flusher } from './background/flusher.ts';
 import { BackgroundJobControl } from './background/job-control.ts';
+import { KeyFilterLoader } from './background/key-filter-loader.ts';
 import { runInBackground } from './background-errors.ts';
 import { Scrubber } from './background/scrubber.ts';
 import type { BackgroundContext } from './background/background-context.ts';
 import { BlockCache } from './cache/block-cache.ts';
-import { usableMemoryBytes, MemoryBudget } from './cache/memory-budget.ts';
+import { keyFilterLimits, usableMemoryBytes, MemoryBudget } from './cache/memory-budget.ts';
 import { RecordCache } from './cache/record-cache.ts';
 import type { LogPorts } from './commit-log/commit-log.ts';
 import type { PendingBatches } from './commit-log/pending-batches.ts';
@@ -58,6 +59,7 @@ export interface EngineParts {
   readonly flusher: Flusher;
   readonly compactor: Compactor;
   readonly scrubber: Scrubber;
+  readonly keyFilterLoader: KeyFilterLoader;
   readonly reserve: DiskReserve;
   readonly state: Map<number, number>;
   readonly counts: LiveKeyCounts;
@@ -100,7 +102,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
   const budget = new MemoryBudget(usableMemoryBytes(options.memoryBytes), share, cache, records);
   const versionSet = new VersionSet(
     ports,
-    GlobalKeyFilter.forMemory(options.memoryBytes),
+    new GlobalKeyFilter(keyFilterLimits(options.memoryBytes, share)),
     (number) => cache.dropTable(number),
     (path) => control.remove([path]),
   );
@@ -123,7 +125,6 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     void runInBackground(ports.clock, work);
   });
   const context = contextOf(ports, options, hooks, { manifest, memtables, versionSet, control }, () => parts);
-  const flusher = new Flusher(context, highestRank(versionSet) + 1);
   const compactor = new Compactor(context);
   const parts: EngineParts = {
     probe: ports.probe,
@@ -138,9 +139,10 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     blocks,
     lookup,
     control,
-    flusher,
+    flusher: new Flusher(context, highestRank(versionSet) + 1),
     compactor,
     scrubber: new Scrubber(context, compactor),
+    keyFilterLoader: new KeyFilterLoader(context, compactor, lookup),
     reserve: new DiskReserve(ports.disk, options.reserveBytes),
     state,
     counts,

@@ -21,6 +21,10 @@ export interface EngineStats {
   readonly syncs: DurationHistogram;
   /** Write throttling, from 0 (none) to 1. */
   readonly pressure: number;
+  /** Total delay that write throttling has imposed on log batches. */
+  readonly throttledMs: number;
+  /** Sorted runs that point lookups have searched. */
+  readonly runSearches: number;
   readonly flushedBytes: number;
   readonly compactionSteps: number;
   readonly compactedInBytes: number;
@@ -60,6 +64,8 @@ export function engineStatsOf(engine: Engine): EngineStats {
     logBatches: engine.log.batches,
     syncs: engine.log.pace.syncs,
     pressure: engine.pressure,
+    throttledMs: engine.log.throttledMs,
+    runSearches: engine.parts.lookup.runSearches,
     flushedBytes: flusher.flushedBytes,
     compactionSteps: compactor.steps,
     compactedInBytes: compactor.bytesIn,

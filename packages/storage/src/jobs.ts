@@ -5,6 +5,7 @@ import { flushJob } from './jobs/flush-job.ts';
 import { decodeJob, encodeJob, type RemoveFilesJob } from './jobs/job-codec.ts';
 import { IncomingRangeTransfers } from './jobs/receive-range-job.ts';
 import { garbageSamplingJob } from './jobs/garbage-sampling-job.ts';
+import { loadFilterJob } from './jobs/load-filter-job.ts';
 import { scrubJob } from './jobs/scrub-job.ts';
 import { jobResourcesWithGlobalKeyFilter, type JobPorts } from './jobs/job-resources.ts';
 import { removeIfPossible } from './remove-files.ts';
@@ -12,7 +13,7 @@ import { IoBufferPool } from './sstable/io-buffer-pool.ts';
 
 export function createStorageJobs(
   ports: JobPorts,
-): Readonly<Record<'flush' | 'compact' | 'sample' | 'scrub' | 'remove' | 'receive', Job>> {
+): Readonly<Record<'flush' | 'compact' | 'sample' | 'scrub' | 'remove' | 'receive' | 'filter', Job>> {
   const parts = { ...ports, bufferPool: new IoBufferPool() };
   const receptions = new IncomingRangeTransfers();
   return {
@@ -20,6 +21,7 @@ export function createStorageJobs(
     compact: (input, shared = []) => compactJob(parts, input, shared),
     receive: (input, shared = []) =>
       receptions.run(jobResourcesWithGlobalKeyFilter(parts, shared[1]), input, shared[2]),
+    filter: (input, shared = []) => loadFilterJob(parts, input, shared),
     remove: (input) => removeJob(ports, input),
     sample: (input, shared = []) => garbageSamplingJob(ports, input, shared),
     scrub: (input, shared = []) => scrubJob(ports, input, shared),

@@ -24,6 +24,7 @@ const KINDS: Readonly<Record<JobKind, true>> = {
   scrub: true,
   remove: true,
   receive: true,
+  filter: true,
 };
 
 export class BackgroundJobMonitor {

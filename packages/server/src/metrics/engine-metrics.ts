@@ -5,7 +5,7 @@ import { type Metric, defineMetrics, type Sample } from './metric.ts';
  * The metrics report at most this many of the LSM tree's sorted runs individually. The tree has more runs than this
  * only if compaction is very far behind.
  */
-const MAX_RUNS = 40;
+const MAX_RUNS = 64;
 
 export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
   torc_keys: {
@@ -37,6 +37,10 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
     help: 'Write throttling caused by a flush or compaction backlog, from 0 (none) to 1 (maximum).',
     read: ({ engine }) => engine.pressure,
   },
+  torc_write_throttled_seconds_total: {
+    help: 'Time by which commit log batches were delayed because flushes or compactions were behind.',
+    read: ({ engine }) => engine.throttledMs / 1000,
+  },
   torc_memtable_used_bytes: {
     help: 'Bytes in memtables that have not been flushed to tables yet.',
     read: ({ engine }) => engine.memtableUsedBytes,
@@ -46,8 +50,12 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
     read: ({ engine }) => engine.frozenMemtables,
   },
   torc_runs: {
-    help: 'Sorted runs of tables that a read may have to search. Above 16, compaction is falling behind and writes are throttled.',
+    help: 'Sorted runs of tables that a read may have to search. Up to 11 runs of each size are normal. Writes are throttled above 24 of one size.',
     read: ({ engine }) => engine.runs,
+  },
+  torc_run_searches_total: {
+    help: 'Sorted runs that reads and writes have searched for a key. Each search queries the Bloom filter of one table. If new keys cause more than one search each, long after a start, raise --memory.',
+    read: ({ engine }) => engine.runSearches,
   },
   torc_tables: {
     help: 'Tables in each sorted run. Run 1 is the newest; the highest number is the oldest and holds most data.',

@@ -1,6 +1,7 @@
 /**
  * Runs compactions one step at a time. For each step, the compactor chooses the input tables, has the worker thread
- * merge them, records the result in the manifest, and then deletes the inputs.
+ * merge them, records the result in the manifest, and then deletes the inputs. While a large merge runs, its step
+ * also merges the runs that are flushed in the meantime.
  *
  * Compaction steps, dropping a key range and marking a block as damaged all modify the same manifest entries, so
  * `exclusively` serializes them.
@@ -12,7 +13,8 @@ import { LowGarbageTables } from '../compaction/table-shrink.ts';
 import type { TombstonePurgeRule } from '../compaction/purge-rule.ts';
 import { OverwrittenBytesEstimator } from '../compaction/overwritten-bytes.ts';
 import { estimateLiveBytes } from '../compaction/range-size.ts';
-import { planCompaction, type CompactionPlan } from '../compaction/planner.ts';
+import { planCompaction, planConcurrentMerge, type CompactionPlan } from '../compaction/planner.ts';
+import { tierBacklogOf } from '../compaction/wide-tiers.ts';
 import { toJobInputTable, type CompactJob, type CompactResult } from '../jobs/job-codec.ts';
 import type { KeyRange } from '../key.ts';
 import type { ManifestTable, VersionEdit } from '../manifest/edit.ts';
@@ -50,6 +52,15 @@ const BRANCHES = {
   covered: 'table-shrunk',
 } as const;
 
+interface StepConditions {
+  readonly rule: TombstonePurgeRule;
+  readonly tableBytes: number;
+  /** Free disk space when the step was planned. */
+  readonly free: number;
+  /** Disk space for the output of the merges that are already running. */
+  readonly reservedBytes: number;
+}
+
 export class Compactor {
   readonly #context: BackgroundContext;
   #running: Promise<void> | undefined;
@@ -73,6 +84,10 @@ export class Compactor {
   readonly #requested = new PendingFullCompaction();
   /** The kind of the last planned step, or undefined if there was nothing to do. */
   #lastPlanKind: CompactionPlan['why'] | undefined;
+  /** Callbacks of the running merges that wait for new runs. */
+  readonly #wakeListeners = new Set<() => void>();
+  /** The last result of `tierBacklog`, which is needed for every log batch. */
+  #backlog: { readonly runs: readonly SortedRun[]; readonly merges: number } | undefined;
   readonly replaced: OverwrittenBytesEstimator = new OverwrittenBytesEstimator();
   bytesIn = 0;
   bytesOut = 0;
@@ -85,6 +100,7 @@ export class Compactor {
 
   /** Compacts until no more steps are needed or possible. */
   wake(): Promise<void> {
+    for (const listener of this.#wakeListeners) listener();
     this.#running ??= Promise.resolve()
       .then(() => this.#compactAll())
       .finally(() => {
@@ -116,6 +132,18 @@ export class Compactor {
   /** Approximate size of the tables that the requested full compaction still has to rewrite. */
   get requestedBytes(): number {
     return this.#requested.remainingBytes;
+  }
+
+  /** The sorted runs in the fullest tier, as a multiple of the runs that one merge takes. */
+  get tierBacklog(): number {
+    const { runs } = this.#context.versionSet.current;
+    if (this.#backlog?.runs !== runs) this.#backlog = { runs, merges: tierBacklogOf(runs, this.#context.options) };
+    return this.#backlog.merges;
+  }
+
+  /** Runs a job under the compaction rate limit. */
+  paced<R>(run: () => Promise<R>): Promise<R> {
+    return this.#context.control.rates.pace('compaction', (share) => this.#setRate(share), run);
   }
 
   get isCompactingFully(): boolean {
@@ -219,6 +247,60 @@ export class Compactor {
     this.#lastPlanKind = plan?.why;
     this.#requested.onPlanned(plan, version.runs, rule);
     if (plan === undefined) return false;
+    await this.#runWithConcurrentMerges(plan, { rule, tableBytes, free, reservedBytes: 0 });
+    return true;
+  }
+
+  /**
+   * Runs a plan, and meanwhile the merges of newer runs that become due. They share no table with it, and the worker
+   * alternates between the jobs. Returns or throws only when all have ended, so that exclusive work overlaps none.
+   */
+  async #runWithConcurrentMerges(plan: CompactionPlan, step: StepConditions): Promise<void> {
+    const { probe, isClosed } = this.#context;
+    const state = { isRunning: true, resume: (): void => {} };
+    const resume = (): void => state.resume();
+    const merge = this.#runPinned(plan, step);
+    void Promise.allSettled([merge]).then(() => {
+      state.isRunning = false;
+      resume();
+    });
+    this.#wakeListeners.add(resume);
+    try {
+      while (state.isRunning && !isClosed()) {
+        const next = this.#planBeside(plan, step);
+        if (next === undefined) {
+          await new Promise<void>((resolve) => {
+            state.resume = resolve;
+          });
+          continue;
+        }
+        probe.reached('merged-concurrently');
+        await this.#runWithConcurrentMerges(next.plan, next.step);
+      }
+    } finally {
+      this.#wakeListeners.delete(resume);
+      await merge;
+    }
+  }
+
+  #planBeside(
+    running: CompactionPlan,
+    step: StepConditions,
+  ): { readonly plan: CompactionPlan; readonly step: StepConditions } | undefined {
+    if (this.tierBacklog < 1 || this.#isDiskFull) return undefined;
+    const { versionSet, options, disk } = this.#context;
+    const { runs } = versionSet.current;
+    const free = freeDiskBytes(disk);
+    const reservedBytes = step.reservedBytes + running.bytes;
+    const roomBytes = this.#spaceBudget.availableBytes(free, this.#keepFreeBytes() + reservedBytes);
+    const plan = planConcurrentMerge(runs, running, { ...options, roomBytes });
+    if (plan === undefined) return undefined;
+    this.#requested.onPlanned(plan, runs, step.rule);
+    return { plan, step: { ...step, free, reservedBytes } };
+  }
+
+  async #runPinned(plan: CompactionPlan, { rule, tableBytes, free }: StepConditions): Promise<void> {
+    const version = this.#context.versionSet.current;
     version.pin();
     try {
       await this.#run(plan, rule, tableBytes);
@@ -229,7 +311,6 @@ export class Compactor {
     } finally {
       version.unpin();
     }
-    return true;
   }
 
   /** Returns the disk space that a compaction step must leave free for flushes and the commit log. */
@@ -255,18 +336,17 @@ export class Compactor {
     const { control, manifest, versionSet, probe } = this.#context;
     const dropEarly = probe.planted('table-removed-before-the-manifest');
     if (dropEarly) this.#removeInputs(plan);
-    const keyFilter = versionSet.filterForNextTable();
-    // `keyFilter` is a Bloom filter of keys that many tables share, and a job normally adds the keys that it writes. If
-    // all input tables already use this filter, it contains every key that the compaction will write. The job is then
-    // not given the filter.
-    const hasAll = plan.inputs.every(({ tables }) => tables.every(({ table }) => table.keyFilter === keyFilter));
-    const shared = hasAll ? [] : [keyFilter.buffer];
-    const result = await control.rates.pace(
-      'compaction',
-      (share) => this.#setRate(share),
-      () => control.run<CompactResult>('compact', this.#jobOf(plan, rule, tableBytes), shared),
+    const inputs = plan.inputs.flatMap(({ tables }) => tables);
+    const keyFilter = versionSet.filterForNextTable(inputs);
+    // The job adds its keys to the Bloom filter that the tables share, unless the filter already has all of them, or is
+    // too small for more than the newest tables.
+    const hasAll = inputs.every(({ table }) => table.keyFilter === keyFilter);
+    const addsKeys = !hasAll && versionSet.canFilterAllTables;
+    const job = this.#jobOf(plan, rule, tableBytes);
+    const result = await this.paced(() =>
+      control.run<CompactResult>('compact', job, addsKeys ? [keyFilter.buffer] : []),
     );
-    for (const { number } of result.metas) versionSet.prepare(number, keyFilter);
+    for (const { number } of result.metas) versionSet.prepare(number, hasAll || addsKeys ? keyFilter : undefined);
     let dropped: PendingKeyCountChange | undefined;
     let isDurable = false;
     try {

@@ -82,8 +82,8 @@ export class BackgroundJobControl {
   }
 
   /** Like `run`, for a job that writes nothing and therefore does not delay log syncs. */
-  async runReadOnly<R>(kind: string, job: unknown): Promise<R> {
-    return decodeJob<R>(await this.#executor.run(kind, encodeJob(job), [this.#shared]));
+  async runReadOnly<R>(kind: string, job: unknown, buffers: readonly SharedArrayBuffer[] = []): Promise<R> {
+    return decodeJob<R>(await this.#executor.run(kind, encodeJob(job), [this.#shared, ...buffers]));
   }
 
   /** Deletes obsolete files in the background. Files that cannot be deleted now are deleted at the next startup. */

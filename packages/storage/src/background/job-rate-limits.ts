@@ -16,8 +16,7 @@ export const RATE_REVIEW_MS = 250;
 /**
  * Compaction speeds up as the number of sorted runs grows. With more than `FEW_RUNS` runs, compaction is guaranteed a
  * minimum fraction of its configured rate, and that fraction grows with each additional run. With `BEHIND_RUNS` or more
- * runs, compaction has no rate limit. Both thresholds are below 16, the number of runs at which client writes are
- * throttled.
+ * runs, compaction has no rate limit. Client writes are throttled only with more runs than that (`pressure.ts`).
  */
 const FEW_RUNS = 5;
 const BEHIND_RUNS = 10;

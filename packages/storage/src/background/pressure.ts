@@ -10,31 +10,40 @@ export interface FlushAndCompactionBacklog {
   /** Bytes in unflushed memtables, including the active one. */
   readonly unflushedBytes: number;
   readonly memtableBytes: number;
-  /** Number of sorted runs that a read may have to search. */
-  readonly runs: number;
+  /**
+   * Sorted runs in the fullest tier, as a multiple of the runs that one merge takes (`compaction/wide-tiers.ts`). The
+   * total number of runs is no measure of a backlog, because it grows with the data.
+   */
+  readonly tierBacklog: number;
   /** The recent speed of flushes. */
   readonly flushBytesPerSecond: number;
 }
 
 /** Returns the engine's backlog, or `undefined` if it has no tables and no frozen memtable. */
 export function flushAndCompactionBacklogOf(
-  { memtables, versionSet, flusher }: Pick<EngineParts, 'memtables' | 'versionSet' | 'flusher'>,
+  { memtables, versionSet, flusher, compactor }: EngineParts,
   { memtableBytes }: Pick<EngineOptions, 'memtableBytes'>,
 ): FlushAndCompactionBacklog | undefined {
-  const runs = versionSet.current.runs.length;
-  if (memtables.frozen.length === 0 && runs === 0) return undefined;
-  return { unflushedBytes: memtables.usedBytes, memtableBytes, runs, flushBytesPerSecond: flusher.bytesPerSecond };
+  if (memtables.frozen.length === 0 && versionSet.current.runs.length === 0) return undefined;
+  const { tierBacklog } = compactor;
+  return {
+    unflushedBytes: memtables.usedBytes,
+    memtableBytes,
+    tierBacklog,
+    flushBytesPerSecond: flusher.bytesPerSecond,
+  };
 }
 
 /**
- * Write throttling starts at `FREE_MEMTABLES` unflushed memtables or `FREE_RUNS` sorted runs. It increases up to its
- * full level at `FULL_MEMTABLES` or `FULL_RUNS`, where `writePressureOf` returns 1.
+ * Write throttling starts at `FREE_MEMTABLES` unflushed memtables, or when a tier has the runs for `FREE_MERGES`
+ * merges: the running one, and the next. It increases up to its full level at `FULL_MEMTABLES` or `FULL_MERGES`, where
+ * `writePressureOf` returns 1.
  */
 const FREE_MEMTABLES = 2;
 const FULL_MEMTABLES = 3.5;
 
-const FREE_RUNS = 16;
-const FULL_RUNS = 40;
+const FREE_MERGES = 2;
+const FULL_MERGES = 4;
 
 /**
  * At full write throttling (when `writePressureOf` returns 1), the write rate is limited to `MIN_SHARE` of the flush
@@ -61,9 +70,13 @@ export function writeDelayMs(openBytes: number, backlog: FlushAndCompactionBackl
  */
 export function writePressureOf(backlog: FlushAndCompactionBacklog | undefined): number {
   if (backlog === undefined) return 0;
-  const { unflushedBytes, memtableBytes, runs } = backlog;
+  const { unflushedBytes, memtableBytes, tierBacklog } = backlog;
   const memtables = unflushedBytes / memtableBytes;
-  return Math.max(between(FREE_MEMTABLES, FULL_MEMTABLES, memtables), between(FREE_RUNS, FULL_RUNS, runs), 0);
+  return Math.max(
+    between(FREE_MEMTABLES, FULL_MEMTABLES, memtables),
+    between(FREE_MERGES, FULL_MERGES, tierBacklog),
+    0,
+  );
 }
 
 function between(low: number, high: number, value: number): number {

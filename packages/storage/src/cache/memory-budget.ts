@@ -5,6 +5,8 @@
  * The caches shrink immediately when another part grows, to keep the total within the budget. They grow only in large
  * steps, so that small fluctuations do not resize them constantly.
  */
+import { FILTER_BLOCK_BYTES } from '../filter/blocked-bloom-filter.ts';
+import type { GlobalKeyFilterLimits } from '../filter/global-key-filter.ts';
 import { MAX_POOLED_BYTES } from '../sstable/io-buffer-pool.ts';
 
 const RECORD_CACHE_SHARE = 1 / 4;
@@ -24,6 +26,7 @@ const RECORD_CACHE_FLOOR_SHARE = 1 / 32;
  */
 const STEP_SHARE = 1 / 64;
 const GROW_STEPS = 2;
+const MIN_PINNED_STEP_BYTES: number = 4 * 1024 * 1024;
 
 /** Memory reserved for the JavaScript runtime. The reservation is capped at `RUNTIME_SHARE` of the node's memory. */
 const RUNTIME_BYTES: number = 128 * 1024 * 1024;
@@ -43,6 +46,19 @@ const IO_BUFFERS_SHARE = 1 / 16;
 export function usableMemoryBytes(memoryBytes: number): number {
   const bufferPool = Math.min(MAX_POOLED_BYTES, Math.floor(memoryBytes * IO_BUFFERS_SHARE));
   return memoryBytes - Math.min(RUNTIME_BYTES, Math.floor(memoryBytes * RUNTIME_SHARE)) - bufferPool;
+}
+
+/**
+ * The engine-wide Bloom filter starts at `KEY_FILTER_MIN_SHARE` of the node's memory. It can grow to
+ * `KEY_FILTER_MAX_SHARE` of the memory that the caches would otherwise have.
+ */
+const KEY_FILTER_MIN_SHARE = 1 / 32;
+const KEY_FILTER_MAX_SHARE = 1 / 3;
+
+export function keyFilterLimits(memoryBytes: number, memtableShareBytes: number): GlobalKeyFilterLimits {
+  const minBytes = Math.max(FILTER_BLOCK_BYTES, memoryBytes * KEY_FILTER_MIN_SHARE);
+  const cacheBytes = usableMemoryBytes(memoryBytes) - memtableShareBytes;
+  return { minBytes, maxBytes: Math.max(minBytes, cacheBytes * KEY_FILTER_MAX_SHARE) };
 }
 
 export interface ResizableCache {
@@ -98,6 +114,15 @@ export class MemoryBudget {
   setPinned(bytes: number): void {
     this.#pinnedBytes = bytes;
     this.#resizeCaches();
+  }
+
+  /**
+   * Like `setPinned`, but shrinks the caches by only about one step, because evicting blocks takes time. Returns false
+   * if it must be called again, in a later event-loop turn.
+   */
+  approachPinned(bytes: number): boolean {
+    this.setPinned(Math.min(bytes, this.#pinnedBytes + Math.max(this.#stepBytes, MIN_PINNED_STEP_BYTES)));
+    return this.#pinnedBytes === bytes;
   }
 
   /**

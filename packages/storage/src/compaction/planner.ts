@@ -2,7 +2,8 @@
  * Plans the next compaction step, as a pure function of the current sorted runs.
  *
  * The oldest run is called the bottom run. It is a single level of non-overlapping tables. The newer runs are called
- * upper runs. They are size-tiered: adjacent runs of similar size are merged.
+ * upper runs. They are size-tiered: adjacent runs of similar size are merged. If that would free little space, only
+ * wide merges are planned (`wide-tiers.ts`).
  *
  * When the upper runs reach a fraction of the bottom run's size, a full compaction merges them
  * into it. Each step merges one key range, so that the step is short and needs little disk space. The step then adds
@@ -26,6 +27,7 @@ import { uncompressedTableBytes } from './overwritten-bytes.ts';
 import { planSingleTableCompaction } from './table-shrink.ts';
 import { nextCompactionKeyRange } from './slice.ts';
 import { estimateLiveBytes, estimateRangeBytes } from './range-size.ts';
+import { wideMergeRuns, wideTiersOf } from './wide-tiers.ts';
 import {
   bottomRunTablesToCompact,
   nonBottomSortedRunsToCompact,
@@ -73,6 +75,8 @@ export interface CompactionPlanOptions {
   readonly minReclaimBytes: number;
 }
 
+type WideMergeOptions = Pick<CompactionPlanOptions, 'tierRuns' | 'memtableBytes' | 'roomBytes'>;
+
 export interface CompactionPlan {
   readonly why: 'tier' | 'bottom' | 'expired' | 'hollow' | 'covered';
   /** The sorted runs to merge, newest first. */
@@ -93,19 +97,11 @@ const NO_KEY = new Uint8Array(0);
 
 /**
  * A full compaction merges the newer sorted runs into the oldest (bottom) run. It starts when the newer runs together
- * are this many times as large as the bottom run, even if they hold no garbage. At a ratio of 3 the bottom run is a
- * quarter of the input, the same share as each run has in a default size-tiered merge of four runs. A lower value
+ * are this many times as large as the bottom run, unless merging frees little space. At a ratio of 3 the bottom run is
+ * a quarter of the input, the same share as each run has in a default size-tiered merge of four runs. A lower value
  * increases write amplification.
  */
 const FULL_SHARE = 3;
-
-/**
- * A merge that would free little space is postponed until it would merge at least `FEW_TIERS * tierRuns` sorted runs.
- * `tierRuns` is the number of runs in an ordinary size-tiered merge. Waiting makes merges less frequent, and merging
- * more runs at once costs no more per key. Keep `FEW_TIERS * tierRuns` below 16, the number of runs at which write
- * throttling starts (`pressure.ts`).
- */
-const FEW_TIERS = 3;
 
 /** If at least this fraction of the data in tables is live, rewriting the tables would free almost no space. */
 const MOSTLY_LIVE = 0.95;
@@ -126,8 +122,7 @@ const MIN_DROPPED_SHARE = 1 / 6;
 export function planCompaction(runs: readonly SortedRun[], options: CompactionPlanOptions): CompactionPlan | undefined {
   const bottom = runs.find(({ rank }) => rank === 0);
   const upper = runs.filter(({ rank }) => rank !== 0);
-  let fullRuns = fullCompactionRuns(upper, bottom, options);
-  const isUndamaged = (run: SortedRun): boolean => run.tables.every(({ placed }) => placed.damaged.length === 0);
+  const fullRuns = fullCompactionRuns(upper, bottom, options);
   const isTight = estimateRangeBytes(fullRuns, { from: NO_KEY }) * options.liveShare > options.roomBytes;
   // If a full compaction would not fit on the disk, first free space by rewriting single tables without their
   // overwritten records. A full compaction that cannot finish would use up space instead of freeing it.
@@ -141,15 +136,31 @@ export function planCompaction(runs: readonly SortedRun[], options: CompactionPl
     const step = isBlocked ? undefined : planStep(fullRuns, bottom, options);
     if (step !== undefined) return step;
     // The full compaction cannot run, but size-tiered merges can still reduce the number of sorted runs.
-    fullRuns = [];
   }
-  if (fullRuns.length === 0 && mayWait(runs, upper, options)) return planSingleTable(bottom, options);
-  const others = upper.filter((run) => !fullRuns.includes(run));
   // On a full disk, limit size-tiered merges to a small fraction of the free space. Some merges must still run, because
   // deletes may cause a tiny sorted run of tombstones to be flushed every second. The small fraction is enough to keep
   // those runs from piling up.
   const roomBytes = options.isDiskFull ? options.roomBytes * SPARE_SHARE : options.roomBytes;
-  return planTier(others, { ...options, roomBytes }, isUndamaged) ?? planSingleTable(bottom, options);
+  const tier = freesLittle(upper, options) ? undefined : planTier(upper, { ...options, roomBytes });
+  return tier ?? planWideMerge(upper, { ...options, roomBytes }) ?? planSingleTable(bottom, options);
+}
+
+/**
+ * Plans a merge to run beside the step `running`, among the runs that are newer than that step's inputs. A large merge
+ * takes minutes or hours, and the runs flushed meanwhile would otherwise pile up until writes are throttled.
+ */
+export function planConcurrentMerge(
+  runs: readonly SortedRun[],
+  running: CompactionPlan,
+  options: WideMergeOptions,
+): CompactionPlan | undefined {
+  const newestRank = running.inputs[0]?.rank;
+  if (newestRank === undefined || (running.why !== 'tier' && running.why !== 'bottom')) return undefined;
+  const mergedBytes = running.why === 'tier' ? running.bytes : bytesOf(runs.filter(({ rank }) => rank <= newestRank));
+  // A merge of the same size would only delay the running one. The limit also bounds the number of concurrent merges.
+  const roomBytes = Math.min(options.roomBytes, mergedBytes / 2);
+  const newer = runs.filter(({ rank }) => rank > newestRank);
+  return planWideMerge(newer, { ...options, roomBytes });
 }
 
 /** An operator's request rewrites each table that existed then, however little garbage it seems to have. */
@@ -181,17 +192,17 @@ function fullCompactionRuns(
   if (begun >= 0 && !options.expectsDrops) return upper.slice(Math.min(begun, upper.length - requested.length));
   if (requested.length > 0) return requested;
   if (bottom === undefined) {
-    const isDue = upper.length >= options.tierRuns && !mayWait(upper, upper, options);
+    const isDue = upper.length >= (freesLittle(upper, options) ? wideMergeRuns(options) : options.tierRuns);
     return isDue || hasDroppableTombstones(upper, options) ? upper : [];
   }
-  const entries = sum([bottom], (meta) => meta.entries);
-  if (
-    tombstones >= options.upperShare * entries ||
-    bytesOf(upper) >= Math.max(FULL_SHARE, options.upperShare) * bottom.bytes
-  ) {
-    return upper;
-  }
-  return reclaimableBytes(upper, options) >= options.upperShare * sum([bottom], uncompressedTableBytes) ? upper : [];
+  if (tombstones >= options.upperShare * sum([bottom], (meta) => meta.entries)) return upper;
+  if (reclaimableBytes(upper, options) >= options.upperShare * sum([bottom], uncompressedTableBytes)) return upper;
+  const hasOutgrownBottom = bytesOf(upper) >= Math.max(FULL_SHARE, options.upperShare) * bottom.bytes;
+  // `liveShare` comes from the key counts, and so also reflects records that were replaced without being read.
+  if (hasOutgrownBottom && (options.liveShare < MOSTLY_LIVE || !freesLittle(upper, options))) return upper;
+  // The wide merge of the tier that includes the bottom run is a full compaction.
+  const oldestTier = wideTiersOf([...upper, bottom], options).at(-1) as SortedRun[];
+  return oldestTier.length >= wideMergeRuns(options) ? oldestTier.slice(0, -1) : [];
 }
 
 /** Whether tombstones that are old enough to be dropped make up a large fraction of the sorted runs. */
@@ -204,9 +215,10 @@ function hasDroppableTombstones(upper: readonly SortedRun[], options: Compaction
   return bytes >= Math.max(options.minReclaimBytes, options.upperShare * sum(upper, uncompressedTableBytes));
 }
 
-function mayWait(runs: readonly SortedRun[], upper: readonly SortedRun[], options: CompactionPlanOptions): boolean {
-  if (runs.length >= FEW_TIERS * options.tierRuns || options.isDiskFull || sum(upper, (meta) => meta.tombstones) > 0)
-    return false;
+/** Whether merging the upper runs would free too little space to be worth more than wide merges. */
+function freesLittle(upper: readonly SortedRun[], options: CompactionPlanOptions): boolean {
+  const values = sum(upper, (meta) => meta.entries - meta.tombstones);
+  if (options.isDiskFull || values < MOSTLY_LIVE * sum(upper, (meta) => meta.entries)) return false;
   return reclaimableBytes(upper, options) < options.upperShare * sum(upper, uncompressedTableBytes);
 }
 
@@ -256,11 +268,7 @@ function planStep(
 }
 
 /** Plans a merge of the newest group of at least `tierRuns` adjacent runs in the same size tier. */
-function planTier(
-  upper: readonly SortedRun[],
-  options: CompactionPlanOptions,
-  isUndamaged: (run: SortedRun) => boolean,
-): CompactionPlan | undefined {
+function planTier(upper: readonly SortedRun[], options: CompactionPlanOptions): CompactionPlan | undefined {
   for (let at = 0; at + options.tierRuns <= upper.length; at += 1) {
     const tier = tierOf(upper[at] as SortedRun, options);
     let end = at;
@@ -271,12 +279,24 @@ function planTier(
     )
       end += 1;
     const inputs = upper.slice(at, end);
-    const bytes = bytesOf(inputs);
-    if (inputs.length < options.tierRuns || bytes > options.roomBytes) continue;
-    const outputRank = (inputs[0] as SortedRun).rank;
-    return { why: 'tier', inputs, range: { from: NO_KEY }, atBottom: false, outputRank, bytes };
+    if (inputs.length >= options.tierRuns && bytesOf(inputs) <= options.roomBytes) return mergeOf(inputs);
   }
   return undefined;
+}
+
+/** Plans a merge of the newest tier that has enough runs for a wide merge, not counting those behind a damaged one. */
+function planWideMerge(upper: readonly SortedRun[], options: WideMergeOptions): CompactionPlan | undefined {
+  for (const tier of wideTiersOf(upper, options)) {
+    const damaged = tier.findIndex((run) => !isUndamaged(run));
+    const inputs = damaged < 0 ? tier : tier.slice(0, damaged);
+    if (inputs.length >= wideMergeRuns(options) && bytesOf(inputs) <= options.roomBytes) return mergeOf(inputs);
+  }
+  return undefined;
+}
+
+function mergeOf(inputs: readonly SortedRun[]): CompactionPlan {
+  const outputRank = (inputs[0] as SortedRun).rank;
+  return { why: 'tier', inputs, range: { from: NO_KEY }, atBottom: false, outputRank, bytes: bytesOf(inputs) };
 }
 
 function planSingleTable(bottom: SortedRun | undefined, options: CompactionPlanOptions): CompactionPlan | undefined {
@@ -340,6 +360,10 @@ function within(run: SortedRun, range: KeyRange): SortedRun {
     );
   });
   return { ...run, tables };
+}
+
+function isUndamaged(run: SortedRun): boolean {
+  return run.tables.every(({ placed }) => placed.damaged.length === 0);
 }
 
 function hasTables(run: SortedRun): boolean {

@@ -33,7 +33,7 @@ export function withDryRunRecovery<T>(
 ): T {
   const ports = { disk: new WriteDiscardingDisk(disk), compressor, random, probe: NO_OP_PROBE };
   const nothing = (): void => {};
-  const versionSet = new VersionSet(ports, GlobalKeyFilter.forMemory(0), nothing, nothing);
+  const versionSet = new VersionSet(ports, new GlobalKeyFilter({ minBytes: 0, maxBytes: 0 }), nothing, nothing);
   try {
     const newMemtables = (key0: number, key1: number): MemtableSet => new MemtableSet(key0, key1, new ChunkPool(0));
     return work(recoverEngine(ports, options, versionSet, newMemtables), versionSet);

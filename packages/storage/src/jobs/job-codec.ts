@@ -116,6 +116,14 @@ export interface CompactResult {
   readonly droppedValues: readonly Uint8Array[];
 }
 
+/**
+ * The input of the job that adds a table's keys to the engine-wide Bloom filter, which is passed as a shared buffer.
+ */
+export interface LoadFilterJob {
+  readonly table: number;
+  readonly secret: KeyHashSeed;
+}
+
 /** The input of the job that deletes obsolete files. */
 export interface RemoveFilesJob {
   readonly paths: readonly string[];

@@ -3,7 +3,7 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
-import { GlobalKeyFilter } from '../filter/global-key-filter.ts';
+import { BlockedBloomFilter } from '../filter/blocked-bloom-filter.ts';
 import type { IoBufferPool } from '../sstable/io-buffer-pool.ts';
 
 export interface JobPorts {
@@ -23,16 +23,16 @@ export interface WorkerResources extends JobPorts {
  * keys that it writes.
  */
 export interface TableJobResources extends WorkerResources {
-  readonly keyFilter?: GlobalKeyFilter;
+  readonly keyFilter?: BlockedBloomFilter;
 }
 
 /**
  * Returns the job's resources plus the engine-wide Bloom filter, whose bits are in `buffer`. The job adds the keys that
- * it writes to this filter. `buffer` is undefined if the filter already contains all of those keys.
+ * it writes to this filter. `buffer` is undefined if the keys are not to be added.
  */
 export function jobResourcesWithGlobalKeyFilter(
   parts: WorkerResources,
   buffer: SharedArrayBuffer | undefined,
 ): TableJobResources {
-  return buffer === undefined ? parts : { ...parts, keyFilter: new GlobalKeyFilter(buffer) };
+  return buffer === undefined ? parts : { ...parts, keyFilter: new BlockedBloomFilter(buffer) };
 }

@@ -115,7 +115,9 @@ export class JobThrottle {
 
   #pause(ms: number): Promise<void> {
     return new Promise((resolve) => {
-      this.#clock.setTimer(ms, resolve);
+      // A timer takes at least a millisecond, which would leave the worker idle for a fifth of an unpaced job.
+      if (this.#rate === 0 && ms === 0) this.#clock.onTurnEnd(resolve);
+      else this.#clock.setTimer(ms, resolve);
     });
   }
 }

@@ -52,6 +52,10 @@ export interface PointLookupDeps {
 export class PointLookup {
   /** The block to load. Set after `LOOKUP_NEEDS_DISK_READ`. */
   wants: BlockRequest | undefined;
+  /** Sorted runs that lookups have searched. A search normally ends at the Bloom filter of one table. */
+  runSearches = 0;
+  /** Searches for absent keys, which the engine-wide Bloom filter would have saved if it covered all tables. */
+  unfilteredSearches = 0;
   readonly #deps: PointLookupDeps;
   readonly #frozenIsDurable: boolean;
   readonly #inTable = new TableLookup();
@@ -121,7 +125,7 @@ export class PointLookup {
   /** Whether the key is certainly in no frozen memtable or table. The record cache may still hold its tombstone. */
   #isCertainlyAbsent(key: EngineKey): boolean {
     const { keyFilter, unfilteredRuns: unknownRuns } = this.#deps.versionSet.current;
-    if (unknownRuns.length > 0 || keyFilter.mayHave(key.hash)) return false;
+    if (unknownRuns.length > 0 || keyFilter.mayHave(key.hash, key.position)) return false;
     for (const { memtable } of this.#deps.memtables.frozen) if (memtable.find(key) !== 0) return false;
     return true;
   }
@@ -174,11 +178,12 @@ export class PointLookup {
     lookup.hash = this.#hash(key);
     // Check the Bloom filter that covers all tables, to rule out an absent key without searching each sorted run. A
     // traced read omits this shortcut, so that its trace shows every sorted run.
-    const isNew = trace === undefined && !version.keyFilter.mayHave(lookup.hash);
+    const isNew = trace === undefined && !version.keyFilter.mayHave(lookup.hash, key.position);
     this.#wasAbsent = isNew && version.unfilteredRuns.length === 0;
     if (this.#wasAbsent) return LOOKUP_KEY_ABSENT;
     this.#writeKey(key);
     for (const run of isNew ? version.unfilteredRuns : version.runs) {
+      this.runSearches += 1;
       const code = this.#inRun(run, trace, blocks);
       if (code === LOOKUP_NEEDS_DISK_READ) {
         this.wants = lookup.wants;
@@ -187,6 +192,7 @@ export class PointLookup {
       if (code === LOOKUP_KEY_FOUND)
         return show(view, lookup.recordBytes, lookup.recordStart, lookup.recordEnd, RECORD_FROM_TABLES);
     }
+    if (isNew) this.unfilteredSearches += version.unfilteredRuns.length;
     return LOOKUP_KEY_ABSENT;
   }
 

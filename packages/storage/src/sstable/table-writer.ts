@@ -8,13 +8,13 @@
  * After a `DiskError`, only `abandon` may be called. The caller renames the file and syncs the directory.
  */
 import { assert } from '@torc/base/assert';
-import { dataViewOf } from '@torc/base/bytes';
+import { dataViewOf, readU32BigEndian } from '@torc/base/bytes';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
+import type { BlockedBloomFilter } from '../filter/blocked-bloom-filter.ts';
 import { buildFilter } from '../filter/bloom.ts';
-import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import { engineKeyHash } from '../key-hash.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import { removeIfPossible } from '../remove-files.ts';
@@ -53,7 +53,7 @@ export interface TableWriterPorts {
   /** The buffer pool from which the table writer takes its write buffer. */
   readonly bufferPool?: IoBufferPool;
   /** The engine-wide Bloom filter. The table's keys are added to it, unless filters are disabled. */
-  readonly keyFilter?: GlobalKeyFilter;
+  readonly keyFilter?: BlockedBloomFilter;
 }
 
 export interface TableFileIdAndTempPath extends TableFileId {
@@ -82,6 +82,8 @@ export class TableWriter {
   readonly #stats = emptyTableStats();
   /** Hashes of the keys in the current index partition, from which its Bloom filter is built. */
   readonly #hashes: Uint32Array;
+  /** Ring positions of the same keys, for the engine-wide Bloom filter. */
+  readonly #positions: Uint32Array;
   /** Planted bug: omits some keys from the Bloom filter. */
   readonly #forgetsKeys: boolean;
   #partitionEntries = 0;
@@ -110,6 +112,7 @@ export class TableWriter {
     this.#settings = settings;
     this.#limits = limits;
     this.#hashes = new Uint32Array(limits.entries);
+    this.#positions = new Uint32Array(limits.entries);
     this.#forgetsKeys = ports.probe?.planted('filter-false-negative') ?? false;
     this.#file = new TableFile(ports.disk, file.path, file, ports.bufferPool ?? new IoBufferPool());
   }
@@ -213,6 +216,7 @@ export class TableWriter {
     if (this.#settings.filterBitsPerKey > 0) {
       const hash = engineKeyHash(bytes, start, end, this.#settings);
       this.#hashes[this.#partitionEntries] = this.#forgetsKeys && (hash & 63) === 0 ? ~hash : hash;
+      this.#positions[this.#partitionEntries] = readU32BigEndian(bytes, start + 2);
     }
     this.#partitionEntries += 1;
   }
@@ -252,7 +256,7 @@ export class TableWriter {
   }
 
   #appendFilter(): BlockHandle {
-    this.#ports.keyFilter?.addAll(this.#hashes, this.#partitionEntries);
+    this.#ports.keyFilter?.addAll(this.#hashes, this.#positions, this.#partitionEntries);
     const filter = buildFilter(this.#hashes, this.#partitionEntries, this.#settings.filterBitsPerKey);
     // A Bloom filter is incompressible, because about half of its bits are set at random.
     const handle = this.#file.appendBlock(BLOCK_TYPE_FILTER, filter, 0, this.#ports.compressor);

@@ -29,7 +29,7 @@ export class Version {
    * and normally lets a lookup of an absent key skip all of them. The runs listed here must be searched even if it
    * reports the key as absent.
    */
-  readonly unfilteredRuns: readonly SortedRun[];
+  unfilteredRuns: readonly SortedRun[];
   readonly #versionSet: VersionSet;
   #pins = 1;
 
@@ -37,7 +37,7 @@ export class Version {
     this.#versionSet = versionSet;
     this.runs = runs;
     this.keyFilter = keyFilter;
-    this.unfilteredRuns = runs.filter(({ tables }) => tables.some(({ table }) => table.keyFilter !== keyFilter));
+    this.unfilteredRuns = unfilteredRunsOf(runs, keyFilter);
   }
 
   pin(): void {
@@ -84,15 +84,34 @@ export class VersionSet {
 
   /**
    * Returns the Bloom filter that is shared by the engine's tables, for use when writing a new table. The caller must
-   * add the new table's keys to the filter, and then pass the filter to `prepare`.
+   * add the new table's keys to the filter, and then pass the filter to `prepare`. If the keys come from live tables,
+   * pass those as `sources`, so that the filter makes room for them.
    */
-  filterForNextTable(): GlobalKeyFilter {
-    const entries = this.#current.runs.reduce(
-      (sum, { tables }) => sum + sumTableMeta(tables, (meta) => meta.entries),
-      0,
-    );
-    this.#keyFilter = this.#keyFilter.forEntries(entries);
+  filterForNextTable(sources: readonly LiveTable[] = []): GlobalKeyFilter {
+    const tables = this.#current.runs.flatMap((run) => run.tables);
+    const isFiltered = ({ table }: LiveTable): boolean => table.keyFilter === this.#keyFilter;
+    const replacement = this.#keyFilter.replacement(entriesOf(tables.filter(isFiltered)));
+    if (replacement !== undefined) {
+      // Drop every reference to the replaced filter, so that its memory is freed.
+      this.#keyFilter = replacement;
+      for (const { table } of this.#open.values()) table.keyFilter = undefined;
+      this.#replaceCurrent(this.#current.runs);
+    }
+    const entries = entriesOf(tables.filter(isFiltered)) + entriesOf(sources.filter((live) => !isFiltered(live)));
+    this.#keyFilter.reserve(this.canFilterAllTables ? entries : 0);
     return this.#keyFilter;
+  }
+
+  /** Whether the shared Bloom filter has enough memory for the keys of all tables. */
+  get canFilterAllTables(): boolean {
+    return this.#keyFilter.canCover(this.#current.runs.reduce((sum, { tables }) => sum + entriesOf(tables), 0));
+  }
+
+  /** Records that all keys of an open table have been added to `keyFilter`, unless that has been replaced since. */
+  markFiltered(table: Table, keyFilter: GlobalKeyFilter): void {
+    if (keyFilter !== this.#keyFilter) return;
+    table.keyFilter = keyFilter;
+    this.#current.unfilteredRuns = unfilteredRunsOf(this.#current.runs, keyFilter);
   }
 
   get current(): Version {
@@ -112,10 +131,7 @@ export class VersionSet {
 
   /** Memory that the open tables occupy outside the caches. */
   get pinnedBytes(): number {
-    if (this.#open.size === 0) return 0;
-    // Include the Bloom filter that is shared by all tables. The early return above leaves it out when there are no
-    // tables, because the filter is then empty, and its untouched pages use no physical memory.
-    let bytes = this.#keyFilter.buffer.byteLength;
+    let bytes = this.#keyFilter.sizeBytes;
     for (const { table } of this.#open.values()) bytes += table.pinnedBytes;
     return bytes;
   }
@@ -128,7 +144,7 @@ export class VersionSet {
     const open = this.#open.get(number);
     if (open !== undefined) return open.table;
     const table = Table.open(this.#ports.disk, tableName(number), number, this.#ports.compressor);
-    if (hasFilters(table)) table.keyFilter = keyFilter;
+    if (hasFilters(table) && keyFilter === this.#keyFilter) table.keyFilter = keyFilter;
     this.#open.set(number, { table, versions: 0 });
     return table;
   }
@@ -154,10 +170,16 @@ export class VersionSet {
    */
   install(placed: Iterable<ManifestTable>): void {
     const live: LiveTable[] = [...placed].map((one) => ({ placed: one, table: this.prepare(one.meta.number) }));
-    for (const { placed: one } of live) (this.#open.get(one.meta.number) as OpenTable).versions += 1;
     this.#inManifest = new Set(live.map(({ placed: one }) => one.meta.number));
+    this.#replaceCurrent(groupIntoRuns(live));
+  }
+
+  #replaceCurrent(runs: readonly SortedRun[]): void {
+    for (const { tables } of runs) {
+      for (const { table } of tables) (this.#open.get(table.number) as OpenTable).versions += 1;
+    }
     const before = this.#current;
-    this.#current = new Version(this, groupIntoRuns(live), this.#keyFilter);
+    this.#current = new Version(this, runs, this.#keyFilter);
     before.unpin();
   }
 
@@ -194,6 +216,14 @@ export class VersionSet {
     this.#onClosed(number);
     if (!this.#inManifest.has(number)) this.#removed(tableName(number));
   }
+}
+
+function entriesOf(tables: readonly LiveTable[]): number {
+  return sumTableMeta(tables, (meta) => meta.entries);
+}
+
+function unfilteredRunsOf(runs: readonly SortedRun[], keyFilter: GlobalKeyFilter): SortedRun[] {
+  return runs.filter(({ tables }) => tables.some(({ table }) => table.keyFilter !== keyFilter));
 }
 
 /**

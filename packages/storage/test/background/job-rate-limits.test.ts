@@ -21,7 +21,10 @@ test('compaction ignores its rate limit at 10 sorted runs or on a full disk, and
   assert.equal(compactionRateLimit(1000, 0.25, AT_EASE), 250);
   assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, runs: 8 }), 600);
   assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, runs: 10 }), 0);
-  assert.equal(writePressureOf({ runs: 10, unflushedBytes: 0, memtableBytes: 1, flushBytesPerSecond: 1 }), 0);
+  assert.equal(
+    writePressureOf({ tierBacklog: 10 / 12, unflushedBytes: 0, memtableBytes: 1, flushBytesPerSecond: 1 }),
+    0,
+  );
   assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, isDiskFull: true }), 0);
   assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, isAwaited: true }), 1000);
   assert.equal(compactionRateLimit(0, 0.25, AT_EASE), 0);

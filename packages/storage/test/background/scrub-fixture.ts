@@ -59,7 +59,7 @@ export class ScrubFixture implements DamageRecorder {
     this.scrubbedTables = executor.scrubbedTables;
     this.versionSet = new VersionSet(
       { disk, compressor },
-      GlobalKeyFilter.forMemory(0),
+      new GlobalKeyFilter({ minBytes: 0, maxBytes: 0 }),
       () => {},
       (path) => disk.remove(path),
     );

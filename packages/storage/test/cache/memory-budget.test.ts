@@ -110,3 +110,12 @@ test('the block cache evicts blocks when the memory budget lowers its limit', ()
   assert.equal(report.over, true);
   assert.ok(report.blockCacheBytes <= MIB && report.blockCacheBytes > 0.8 * MIB);
 });
+
+test('when the filters grow at once, the caches give up their memory over several calls', () => {
+  const cache = { bytes: 0, resize: (): void => {} };
+  const budget = new MemoryBudget(2 ** 30, 0, cache, cache);
+  let calls = 1;
+  while (!budget.approachPinned(2 ** 27)) calls += 1;
+  assert.deepEqual([calls, budget.report().pinnedBytes], [8, 2 ** 27]);
+  assert.ok(budget.approachPinned(0));
+});

@@ -26,6 +26,7 @@ test('under random operations and restarts, reads, scans, key counts and snapsho
     'memtable-flushed',
     'compacted-a-tier',
     'compacted-into-the-bottom',
+    'key-filter-loaded',
     'read-on-the-pool',
     'read-in-a-later-turn',
     'batch-refused-by-full-disk',

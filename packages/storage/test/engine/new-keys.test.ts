@@ -7,7 +7,8 @@ import { test } from 'node:test';
 import type { Engine } from '../../src/engine.ts';
 import { keyOf, put, recordOf, readValue, World } from '../support/world.ts';
 
-const SETTINGS = { memoryBytes: 8 << 20, memtableBytes: 48 * 1024, tableBytes: 1 << 20, blockBytes: 1024 };
+/** The keys of the first test need more than twice the initial size of the engine-wide Bloom filter. */
+const SETTINGS = { memoryBytes: 512 * 1024, memtableBytes: 48 * 1024, tableBytes: 1 << 20, blockBytes: 1024 };
 const PART = 2000;
 
 /** Returns the number of SSTable block lookups so far, including filter, index and data blocks. */
@@ -15,7 +16,7 @@ function asked({ parts: { cache } }: Engine): number {
   return cache.hits + cache.misses;
 }
 
-test('as the store grows, inserting a new key reads under 0.2 blocks and write amplification stays low', async () => {
+test('as the store grows, inserting a new key reads under 0.05 blocks and write amplification stays low', async () => {
   const world = new World();
   const engine = await world.open(SETTINGS);
   const blocks: number[] = [];
@@ -34,7 +35,7 @@ test('as the store grows, inserting a new key reads under 0.2 blocks and write a
     again += compactor.bytesOut / flusher.flushedBytes / 10;
   }
   assert.ok(runs >= 4, `only ${runs} runs: nothing is shown`);
-  assert.ok(Math.max(...blocks) < 0.2, `blocks asked for a new key: ${blocks.join(' ')}`);
+  assert.ok(Math.max(...blocks) < 0.05, `blocks asked for a new key: ${blocks.join(' ')}`);
   assert.ok(again < 1.5, `on average ${again} times as much was written by compactions as by flushes`);
   for (let n = 0; n < 10 * PART; n += 997) assert.equal(readValue(engine, `key ${n}`), 'a value');
 });

@@ -11,7 +11,7 @@ import { keyOf, put, recordOf, World } from '../support/world.ts';
 const NOTHING: FlushAndCompactionBacklog = {
   unflushedBytes: 0,
   memtableBytes: 1000,
-  runs: 0,
+  tierBacklog: 0,
   flushBytesPerSecond: 1e6,
 };
 
@@ -19,7 +19,8 @@ test('the write delay is 0 without a backlog, rises smoothly with it, and is at 
   for (const unflushedBytes of [0, 500, 1000, 2000]) {
     assert.equal(writeDelayMs(100_000, { ...NOTHING, unflushedBytes }), 0);
   }
-  for (let runs = 0; runs <= 16; runs += 1) assert.equal(writeDelayMs(100_000, { ...NOTHING, runs }), 0);
+  for (const tierBacklog of [0, 1, 2]) assert.equal(writeDelayMs(100_000, { ...NOTHING, tierBacklog }), 0);
+  assert.ok(writeDelayMs(100_000, { ...NOTHING, tierBacklog: 2.1 }) > 0);
   for (const bytes of [1, 1000, 100_000, 1e9]) {
     let [before, pressure] = [-1, -1];
     for (let unflushedBytes = 2001; unflushedBytes < 20_000; unflushedBytes += 7) {

@@ -1,42 +1,67 @@
 /**
- * Tests the filter that covers the keys of many SSTables. It has no false negatives and few false positives, and is
- * replaced when it fills up with keys that no longer exist.
+ * Tests the filter that covers the keys of many SSTables. It has no false negatives and few false positives, grows
+ * within its limit, and is replaced when it no longer rules keys out.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
+import { BlockedBloomFilter } from '../../src/filter/blocked-bloom-filter.ts';
 import { GlobalKeyFilter } from '../../src/filter/global-key-filter.ts';
 
-const MEMORY = 32 * 64 * 1024;
-const BITS = 64 * 1024 * 8;
+const MIN_BYTES = 8192;
+const LIMITS = { minBytes: MIN_BYTES, maxBytes: 8 * MIN_BYTES };
 
-function fill(known: GlobalKeyFilter, seed: number, count: number): number[] {
-  const random = new SimRandom(seed);
-  return Array.from({ length: count }, () => {
-    const hash = random.uint32();
-    known.add(hash);
-    return hash;
-  });
+function filterFor(entries: number): GlobalKeyFilter {
+  const filter = new GlobalKeyFilter(LIMITS);
+  filter.reserve(entries);
+  return filter;
 }
 
-test('the global key filter has no false negatives, and under 3 % false positives at 10 bits per key', () => {
-  const known = GlobalKeyFilter.forMemory(MEMORY);
-  const hashes = fill(new GlobalKeyFilter(known.buffer), 1, BITS / 10);
-  assert.ok(hashes.every((hash) => known.mayHave(hash)));
-  const random = new SimRandom(2);
-  let passed = 0;
-  for (let n = 0; n < 20_000; n += 1) if (known.mayHave(random.uint32())) passed += 1;
-  assert.ok(passed > 0 && passed < 20_000 * 0.03, `${passed} of 20000 absent keys pass`);
+/** Adds random keys as a job does. Returns a function that counts how many of them a filter lets pass. */
+function fill(filter: GlobalKeyFilter, seed: number, count: number): (queried: GlobalKeyFilter) => number {
+  const random = new SimRandom(seed);
+  const hashes = Uint32Array.from({ length: count }, () => random.uint32());
+  const positions = hashes.map(() => random.uint32());
+  new BlockedBloomFilter(filter.buffer).addAll(hashes, positions, count);
+  return (queried) => hashes.filter((hash, i) => queried.mayHave(hash, positions[i] as number)).length;
+}
+
+test('a filter that grows to its limit has no false negatives, and under 1 % false positives', () => {
+  const filter = new GlobalKeyFilter(LIMITS);
+  const sizes = new Set<number>();
+  const batches = Array.from({ length: 64 }, (_, n) => {
+    assert.equal(filter.replacement(500 * n), undefined);
+    filter.reserve(500 * n);
+    sizes.add(filter.sizeBytes / MIN_BYTES);
+    return fill(filter, n + 1, 500);
+  });
+  assert.deepEqual([...sizes], [1, 3, 8]);
+  for (const passed of batches) assert.equal(passed(filter), 500);
+  const falsePositives = fill(filterFor(0), 99, 20_000)(filter);
+  assert.ok(falsePositives > 0 && falsePositives < 200, `${falsePositives} of 20000 absent keys pass`);
 });
 
-test('a saturated engine-wide Bloom filter is replaced only if most of its keys have been deleted', () => {
-  const known = GlobalKeyFilter.forMemory(MEMORY);
-  fill(known, 1, BITS / 10);
-  assert.equal(known.forEntries(10), known);
-  fill(known, 2, BITS / 4);
-  assert.equal(known.forEntries(BITS / 3), known);
-  const fresh = known.forEntries(10);
-  assert.notEqual(fresh, known);
-  assert.equal(fresh.buffer.byteLength, known.buffer.byteLength);
-  assert.ok(!fill(known, 1, 100).some((hash) => fresh.mayHave(hash)));
+test('an absent key with the hash of a present key is ruled out by its position', () => {
+  const filter = filterFor(0);
+  new BlockedBloomFilter(filter.buffer).addAll(Uint32Array.of(7), Uint32Array.of(1), 1);
+  assert.deepEqual([filter.mayHave(7, 1), filter.mayHave(7, 2)], [true, false]);
+});
+
+test('a filter that deleted keys have saturated is replaced by an empty one', () => {
+  const filter = filterFor(0);
+  fill(filter, 1, MIN_BYTES);
+  assert.equal(filter.replacement(10), undefined);
+  fill(filter, 2, MIN_BYTES);
+  assert.equal(filter.replacement(10)?.sizeBytes, 0);
+});
+
+test('a filter that live keys overflow stays within its limit, and is kept while it rules out most keys', () => {
+  const entries = 2 * LIMITS.maxBytes;
+  const filter = filterFor(entries);
+  fill(filter, 1, entries);
+  filter.reserve(2 * entries);
+  assert.deepEqual([filter.sizeBytes, filter.replacement(entries)], [LIMITS.maxBytes, undefined]);
+  assert.deepEqual([filter.canCover(entries), filter.canCover(2 * entries)], [true, false]);
+  fill(filter, 2, entries);
+  assert.equal(filter.replacement(2 * entries)?.sizeBytes, 0);
 });
