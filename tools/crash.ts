@@ -25,7 +25,7 @@ const options = await parseCommandLine({
   name: 'npm run crash --',
   description: 'Tests recovery from a crash at every disk operation, from bit flips and from truncation.',
   flags: {
-    scripts: optionalFlag('--scripts <n>', 'number of workloads (default: 12); skips the coverage check', integer(0)),
+    scripts: optionalFlag('--scripts <n>', 'number of workloads (default: 14); skips the coverage check', integer(0)),
     steps: flag('--steps <n>', 'steps in each workload', integer(0), '22'),
     seed: flag('--seed <n>', 'first seed', integer(0), '1'),
   },
@@ -78,7 +78,7 @@ const DAMAGED_RUNS = 20;
 let bad = 0;
 const first = options.seed;
 const checksCounts = options.scripts === undefined;
-const scripts = options.scripts ?? 12;
+const scripts = options.scripts ?? 14;
 const points = new Map<string, number>();
 const struck = new Map<string, number>();
 const reached = new Map<string, number>();
