@@ -268,11 +268,20 @@ function peerIdentity(
 }
 
 function moverOf(
-  { parts: { engine, ports }, disk }: Opened,
+  { parts: { engine, pacer, ports }, disk }: Opened,
   member: Pick<RingMember, 'ring' | 'peers' | 'changes' | 'gossip' | 'leaders'>,
   { spareAfterMs = DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS, drainMs = DEFAULT_CLIENT_DRAIN_MS }: JoinRingOptions,
 ): ReplicaMover {
-  return new ReplicaMover({ ...member, clock: ports.clock, probe: ports.probe, disk, engine, spareAfterMs, drainMs });
+  return new ReplicaMover({
+    ...member,
+    clock: ports.clock,
+    probe: ports.probe,
+    disk,
+    engine,
+    pacer,
+    spareAfterMs,
+    drainMs,
+  });
 }
 
 function gossipOf(

@@ -125,7 +125,8 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     void runInBackground(ports.clock, work);
   });
   const context = contextOf(ports, options, hooks, { manifest, memtables, versionSet, control }, () => parts);
-  const compactor = new Compactor(context);
+  const flusher = new Flusher(context, highestRank(versionSet) + 1);
+  const compactor = new Compactor(context, flusher);
   const parts: EngineParts = {
     probe: ports.probe,
     compressor: ports.compressor,
@@ -139,7 +140,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     blocks,
     lookup,
     control,
-    flusher: new Flusher(context, highestRank(versionSet) + 1),
+    flusher,
     compactor,
     scrubber: new Scrubber(context, compactor),
     keyFilterLoader: new KeyFilterLoader(context, compactor, lookup),

@@ -81,6 +81,8 @@ export interface SimulatorPlantedReplicaMoveBugs {
 export interface ReplicaMovePlanningInputs extends MemberAvailability {
   readonly topology: Topology;
   readonly targetPlacement: TargetPlacement;
+  /** Limit on concurrent copies. Default: `MAX_CONCURRENT_REPLICA_REBUILDS`. */
+  readonly maxRebuilds?: number;
   readonly flaws?: SimulatorPlantedReplicaMoveBugs;
 }
 
@@ -146,7 +148,8 @@ export function nextReplicaMoveSteps(
   edits.push(...reported.filter(isMoving).flatMap((one) => continueMove(one, outlook, reports)));
   // Compute how many more replica transfers may start. An existing transfer counts against the limit only if its
   // partition's leader has sent a report, because no data is transferred without a leader.
-  let free = MAX_CONCURRENT_REPLICA_REBUILDS - reported.filter(({ added }) => added !== undefined).length;
+  const { maxRebuilds = MAX_CONCURRENT_REPLICA_REBUILDS } = situation;
+  let free = maxRebuilds - reported.filter(({ added }) => added !== undefined).length;
   const lacksReplica = (one: Reported): number => Number(one.actors.some((actor) => isAway(one, actor, outlook)));
   const resting = reported.filter((one) => !isMoving(one));
   const held = heldBy(situation.topology);

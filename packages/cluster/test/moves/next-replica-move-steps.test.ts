@@ -16,6 +16,7 @@ import { changeReplicas } from '../../src/topology/replica-edits.ts';
 import type { PartitionPlacement, Topology } from '../../src/topology/topology.ts';
 
 interface Facts {
+  readonly maxRebuilds?: number;
   /**
    * `away` lists members that have been down long enough for spares to be used. `down` lists those down for less time.
    */
@@ -82,6 +83,7 @@ class Ring {
     rooms = {},
     lag = 0,
     served = false,
+    maxRebuilds = MAX_CONCURRENT_REPLICA_REBUILDS,
   }: Facts): boolean {
     const { placements, topology } = this;
     const up = topology.members.map(({ actor }) => actor).filter((actor) => ![...away, ...down].includes(actor));
@@ -92,6 +94,7 @@ class Ring {
       away: new Set(away),
       down: new Set([...away, ...down]),
       steady,
+      maxRebuilds,
     };
     const asked = new Set(partitionsThatMayNeedMoves(situation).map(({ partition }) => partition));
     const edits = nextReplicaMoveSteps(situation, {
@@ -223,6 +226,12 @@ describe('the steps of a replica move', () => {
     const ring = new Ring(['d/r/h1', 'd/r/h1', 'd/r/h2', 'd/r/h3'], 3);
     assert.deepEqual(ring.run({ away: [1] }), []);
     assert.ok(!hasSpareNodes(targetPlacementOf(new Ring(3).first)));
+  });
+
+  it('starts fewer rebuilds if the caller lowers the limit', () => {
+    const ring = new Ring(6, 8);
+    ring.step({ away: [1], maxRebuilds: 4 });
+    assert.equal(ring.texts.filter((text) => text.includes('(')).length, 4);
   });
 
   it('limits the number of concurrent rebuilds, and spreads them evenly over the spares', () => {

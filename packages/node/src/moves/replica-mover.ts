@@ -15,6 +15,7 @@ import {
 } from '@torc/cluster/moves/target-placement';
 import {
   type SimulatorPlantedReplicaMoveBugs,
+  MAX_CONCURRENT_REPLICA_REBUILDS,
   nextReplicaMoveSteps,
   type MemberDiskAndReplicaReports,
   type ReplicaMovePlanningInputs,
@@ -31,6 +32,7 @@ import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { Partitions } from '../replication/partitions.ts';
 import type { GossipHost } from '../membership/gossip-host.ts';
 import type { TopologyChangeProposer } from '../membership/topology-change-proposer.ts';
+import type { BackgroundWorkPacer } from '../pacing/background-work-pacer.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import {
   MemberQueries,
@@ -58,9 +60,17 @@ export const MIN_FORMAT_FOR_REPLICA_MOVES = 3;
 const POLL_MS = { resting: 500, moving: 200, movingFor: 2000 };
 const PROPOSE_MS = 5000;
 
+/**
+ * Every step of a move costs an election, which delays clients. While their latency is elevated, planned moves
+ * therefore slow down: to as few as `MIN_REBUILDS` at a time, and below this allowance to the resting interval.
+ */
+const STRAINED_ALLOWANCE = 0.5;
+const MIN_REBUILDS = 4;
+
 export interface ReplicaMoverDeps extends MemberQueriesDeps, PickNodeDependencies<'clock' | 'probe'> {
   readonly gossip: Pick<GossipHost, 'statusOf'>;
   readonly changes: TopologyChangeProposer;
+  readonly pacer: Pick<BackgroundWorkPacer, 'remoteAllowance'>;
   /** How long a member must be down before its replicas move to spare nodes. Infinity disables spares. */
   readonly spareAfterMs: number;
 }
@@ -77,6 +87,8 @@ export class ReplicaMover {
     | undefined;
   #timer: Timer | undefined;
   #steppedMs = Number.NEGATIVE_INFINITY;
+  /** The pacer's allowance at the last step, or 1 while a member is down. */
+  #allowance = 1;
   #isBusy = false;
   #isClosed = false;
 
@@ -105,7 +117,7 @@ export class ReplicaMover {
 
   begin(): void {
     const { clock } = this.#deps;
-    const isMoving = clock.monotonicMs() - this.#steppedMs < POLL_MS.movingFor;
+    const isMoving = clock.monotonicMs() - this.#steppedMs < POLL_MS.movingFor && this.#allowance >= STRAINED_ALLOWANCE;
     this.#timer = clock.setTimer(isMoving ? POLL_MS.moving : POLL_MS.resting, () => {
       this.begin();
       this.#poll();
@@ -161,11 +173,16 @@ export class ReplicaMover {
   }
 
   async #step(presence: MemberAvailability): Promise<void> {
-    const { changes, clock, probe, ring } = this.#deps;
-    const situationOf = (topology: Topology): ReplicaMovePlanningInputs => {
-      return { ...presence, topology, targetPlacement: this.#homePlanOf(topology), flaws: this.#plantedBugs };
-    };
+    const { changes, clock, pacer, probe, ring } = this.#deps;
+    const situationOf = (topology: Topology): ReplicaMovePlanningInputs => ({
+      ...presence,
+      topology,
+      targetPlacement: this.#homePlanOf(topology),
+      maxRebuilds: Math.max(Math.round(this.#allowance * MAX_CONCURRENT_REPLICA_REBUILDS), MIN_REBUILDS),
+      flaws: this.#plantedBugs,
+    });
     const asked = partitionsThatMayNeedMoves(situationOf(ring.topology)).slice(0, PEER_LIMITS.replicas);
+    this.#allowance = asked.length === 0 || presence.down.size > 0 ? 1 : pacer.remoteAllowance();
     if (asked.length === 0) return;
     const [partitions, bits] = [new Partitions(ring.topology), ring.topology.partitionBits];
     const numberOf: NumberOf = (placementClass, index) => partitions.numberAt(placementClass, index) ?? -1;

@@ -40,6 +40,12 @@ const ACTIVE_MS = 2 * LATENCY_WINDOW_MS;
  */
 const OCCASIONAL_KINDS = BACKGROUND_WORK_KINDS.filter((kind) => kind !== 'scrub' && kind !== 'expiry');
 
+/**
+ * During a node's first `windows` with at least `samples` samples, its code is still being compiled and the baseline is
+ * unknown. Compaction then gets its minimum share.
+ */
+const WARM_UP = { windows: 120, samples: 25 };
+
 class Lane {
   readonly waiting: (() => void)[] = [];
   restEndMs = 0;
@@ -75,6 +81,10 @@ export class BackgroundWorkPacer {
   /** The commit log batch whose commit latency is being measured, or 0. Only one batch is measured at a time. */
   #timedBatch = 0;
   #timedSinceMs = 0;
+  #busyWindows = 0;
+  #isWarmingUp = false;
+  /** When `remoteAllowance` was last called. */
+  #remoteMs: number = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock, probe: TestInstrumentationProbe) {
     this.#clock = clock;
@@ -149,6 +159,17 @@ export class BackgroundWorkPacer {
     return share;
   }
 
+  /**
+   * Returns the allowance, from 0 to 1, for background work that other nodes carry out. Call it at least twice a second
+   * while that work lasts, so that the latency which it causes does not become the baseline.
+   */
+  remoteAllowance(): number {
+    const nowMs = this.#clock.monotonicMs();
+    this.#endWindowIfDue(nowMs);
+    this.#remoteMs = nowMs;
+    return nowMs - this.#lastSampleMs > LATENCY_WINDOW_MS ? 1 : this.#state.allowance;
+  }
+
   /** Runs a slice of work now. Returns false if this kind of work is paused, in which case the caller retries later. */
   attempt(kind: BackgroundWorkKind, work: () => void): boolean {
     const beganMs = this.#clock.monotonicMs();
@@ -195,9 +216,8 @@ export class BackgroundWorkPacer {
   #shareAt(kind: BackgroundWorkKind, nowMs: number): number {
     this.#endWindowIfDue(nowMs);
     const isIdle = nowMs - this.#lastSampleMs > LATENCY_WINDOW_MS;
-    return backgroundWorkShareOf(kind, isIdle ? 'idle' : this.#state.allowance, (other) =>
-      this.#isActive(other, nowMs),
-    );
+    const allowance = kind === 'compaction' && this.#isWarmingUp ? 0 : this.#state.allowance;
+    return backgroundWorkShareOf(kind, isIdle ? 'idle' : allowance, (other) => this.#isActive(other, nowMs));
   }
 
   #isActive(kind: BackgroundWorkKind, nowMs: number): boolean {
@@ -210,9 +230,14 @@ export class BackgroundWorkPacer {
 
   #endWindow(): void {
     const p99Ms = this.#slowestMs[Math.min(Math.floor(this.#samples / 100), KEPT_SAMPLES - 1)] as number;
-    const hadBackgroundWork = OCCASIONAL_KINDS.some((kind) => this.#isActive(kind, this.#windowEndMs));
+    const hadBackgroundWork =
+      this.#windowEndMs - this.#remoteMs < 2 * ACTIVE_MS ||
+      OCCASIONAL_KINDS.some((kind) => this.#isActive(kind, this.#windowEndMs));
     this.#state = nextPacingState(this.#state, { p99Ms, lagMs: this.#lagMs, hadBackgroundWork });
     this.#p99Ms = p99Ms;
+    const isBusy = this.#samples >= WARM_UP.samples;
+    if (isBusy) this.#busyWindows += 1;
+    this.#isWarmingUp = isBusy && this.#busyWindows < WARM_UP.windows;
     this.#slowestMs.fill(0);
     this.#samples = 0;
     this.#lagMs = 0;

@@ -35,7 +35,7 @@ interface Bounds {
 export const BACKGROUND_WORK_SHARE_BOUNDS: Readonly<Record<BackgroundWorkKind, Bounds>> = {
   hints: { floor: 0.2, ceiling: 0.5, idle: 1 },
   'catch-up': { floor: 0.1, ceiling: 0.3, idle: 1 },
-  compaction: { floor: 0.25, ceiling: 1, idle: 1 },
+  compaction: { floor: 0.0625, ceiling: 1, idle: 1 },
   repair: { floor: 0.1, ceiling: 0.25, idle: 1 },
   expiry: { floor: 0.25, ceiling: 0.5, idle: 1 },
   'daily-repair': { floor: 0.02, ceiling: 0.05, idle: 0.2 },
@@ -83,9 +83,11 @@ export function nextPacingState(
   // Cap this window's p99 latency before it enters the baseline average, so that a single stall does not distort the
   // baseline.
   const countedMs = Math.min(p99Ms, 2 * beforeMs + SLOWER.slackMs);
+  // A much lower latency shows that the baseline is too high, whatever work was running. That is so after a cold start.
+  const isInformative = !hadBackgroundWork || p99Ms < beforeMs / 2;
   return {
     allowance: isStrained ? allowance / 2 : Math.min(allowance + ALLOWANCE_STEP, 1),
-    usualMs: beforeMs + (countedMs - beforeMs) * (hadBackgroundWork ? WEIGHT.withWork : WEIGHT.withoutWork),
+    usualMs: beforeMs + (countedMs - beforeMs) * (isInformative ? WEIGHT.withoutWork : WEIGHT.withWork),
   };
 }
 

@@ -92,3 +92,33 @@ test('the p99 latency of a window excludes its slowest 1% of samples', () => {
   clock.block(1000);
   assert.equal(pacer.figures.p99Ms, 296);
 });
+
+test('compaction gets its minimum share during the first 30 s of a steady load', async () => {
+  const world = new World();
+  world.commitMs = 0;
+  const serve = (): void => {
+    world.pacer.served(world.clock.monotonicMs());
+    world.clock.setTimer(5, serve);
+  };
+  serve();
+  await world.scheduler.runFor(25_000);
+  assert.equal(world.pacer.rateShare('compaction'), BACKGROUND_WORK_SHARE_BOUNDS.compaction.floor);
+  await world.scheduler.runFor(7000);
+  assert.equal(world.pacer.rateShare('compaction'), 1);
+});
+
+test('the latency caused by work on other nodes does not become the baseline while that work is reported', async () => {
+  const world = new World();
+  world.commitMs = 5;
+  await world.scheduler.runFor(1000);
+  assert.equal(world.pacer.remoteAllowance(), 1);
+  world.commitMs = 15;
+  for (let polls = 0; polls < 20; polls += 1) {
+    await world.scheduler.runFor(500);
+    world.pacer.remoteAllowance();
+  }
+  assert.ok(world.pacer.remoteAllowance() < 0.01);
+  world.commitMs = undefined;
+  await world.scheduler.runFor(1000);
+  assert.equal(world.pacer.remoteAllowance(), 1);
+});

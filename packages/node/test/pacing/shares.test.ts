@@ -39,6 +39,11 @@ test('a lasting rise in client latency becomes the baseline, even during continu
   assert.equal(after(USUAL, 1000, { p99Ms: 15, hadBackgroundWork: true }).allowance, 1);
 });
 
+test('a baseline from a cold start falls quickly, even during background work', () => {
+  const cold = after(INITIAL_PACING_STATE, 1, { p99Ms: 100 });
+  assert.ok((after(cold, 30, { hadBackgroundWork: true }).usualMs ?? 0) < 11);
+});
+
 test('only the highest-priority active kind of work gets more than its minimum share', () => {
   for (const [at, kind] of BACKGROUND_WORK_KINDS.entries()) {
     const { ceiling, floor } = BACKGROUND_WORK_SHARE_BOUNDS[kind];

@@ -22,6 +22,7 @@ import type { TableMeta } from '../sstable/table-meta.ts';
 import { isRangeMarkedDamagedOrIgnored, unionWithRange, coversKeyInterval } from '../version/key-ranges.ts';
 import { tableNumbers } from '../sstable/names.ts';
 import type { LiveTable, SortedRun } from '../version/version.ts';
+import type { Flusher } from './flusher.ts';
 import { compactionRateLimit } from './job-rate-limits.ts';
 import { PendingFullCompaction, type FullCompactionOutcome } from './pending-full-compaction.ts';
 import { freeDiskBytes, minGarbageBytesToReclaim, CompactionSpaceBudget, targetTableBytes } from './space-budget.ts';
@@ -63,6 +64,7 @@ interface StepConditions {
 
 export class Compactor {
   readonly #context: BackgroundContext;
+  readonly #flusher: Pick<Flusher, 'writeBytesPerSecond'>;
   #running: Promise<void> | undefined;
   #exclusiveQueue: Promise<unknown> = Promise.resolve();
   /** Number of `exclusively` calls whose work has not started. */
@@ -93,7 +95,8 @@ export class Compactor {
   bytesOut = 0;
   steps = 0;
 
-  constructor(context: BackgroundContext) {
+  constructor(context: BackgroundContext, flusher: Pick<Flusher, 'writeBytesPerSecond'>) {
+    this.#flusher = flusher;
     this.#context = context;
     this.replaced.begin(context.versionSet.current.runs, this.#liveValues());
   }
@@ -383,7 +386,13 @@ export class Compactor {
 
   #setRate(share: number): void {
     const { control, options, versionSet } = this.#context;
-    const need = { runs: versionSet.current.runs.length, isDiskFull: this.#isDiskFull, isAwaited: this.#waiting > 0 };
+    const need = {
+      runs: versionSet.current.runs.length,
+      tierBacklog: this.tierBacklog,
+      writeBytesPerSecond: this.#flusher.writeBytesPerSecond,
+      isDiskFull: this.#isDiskFull,
+      isAwaited: this.#waiting > 0,
+    };
     control.setRate('compaction', compactionRateLimit(options.compactionBytesPerSecond, share, need));
   }
 

@@ -32,8 +32,8 @@ export class Flusher {
   #nextRank: number;
   /** The number of operations that are waiting for the flushes to end. */
   #waiters = 0;
-  /** When the previous flush began. */
-  #previousMs = Number.NEGATIVE_INFINITY;
+  /** The size of the last flushed memtable, the time that it took to fill, and when its flush began. */
+  #last = { bytes: 0, fillMs: Number.POSITIVE_INFINITY, beganMs: Number.NEGATIVE_INFINITY };
   /** Updates the rate limit of the running flush, if there is one. */
   #updateRate: (() => void) | undefined;
 
@@ -45,6 +45,14 @@ export class Flusher {
 
   get bytesPerSecond(): number {
     return this.#bytesPerSecond;
+  }
+
+  /** The rate at which the last flushed memtable was filled, or the active one if that is higher. 0 before a flush. */
+  get writeBytesPerSecond(): number {
+    const { clock, memtables } = this.#context;
+    const { bytes, fillMs, beganMs } = this.#last;
+    const elapsedMs = Math.max(clock.monotonicMs() - beganMs, RATE_REVIEW_MS);
+    return 1000 * Math.max(bytes / Math.max(fillMs, elapsedMs), memtables.active.memtable.usedBytes / elapsedMs);
   }
 
   /** Bytes of the tables written so far. */
@@ -197,17 +205,15 @@ export class Flusher {
     isShortOfSpace: boolean,
     run: () => Promise<FlushResult>,
   ): Promise<FlushResult> {
-    const { clock, control, memtables, probe } = this.#context;
+    const { clock, control, probe } = this.#context;
     const bytes = held.memtable.usedBytes;
     const beganMs = clock.monotonicMs();
-    const earlierBytesPerMs = bytes / (beganMs - this.#previousMs);
-    this.#previousMs = beganMs;
+    this.#last = { bytes, fillMs: beganMs - this.#last.beganMs, beganMs };
     const pacing: { timer?: Timer; wasLimited: boolean } = { wasLimited: false };
     const updateRate = (): void => {
-      const elapsedMs = Math.max(clock.monotonicMs() - beganMs, RATE_REVIEW_MS);
       const rate = flushRateLimit({
         bytes,
-        writeBytesPerSecond: 1000 * Math.max(earlierBytesPerMs, memtables.active.memtable.usedBytes / elapsedMs),
+        writeBytesPerSecond: this.writeBytesPerSecond,
         fullBytesPerSecond: this.#bytesPerSecond,
         isUrgent: isShortOfSpace || this.#isUrgent(held),
       });

@@ -14,15 +14,27 @@ export type JobRateLimitScaleFunction = (job: RateLimitedJob) => number;
 export const RATE_REVIEW_MS = 250;
 
 /**
- * Compaction speeds up as the number of sorted runs grows. With more than `FEW_RUNS` runs, compaction is guaranteed a
- * minimum fraction of its configured rate, and that fraction grows with each additional run. With `BEHIND_RUNS` or more
- * runs, compaction has no rate limit. Client writes are throttled only with more runs than that (`pressure.ts`).
+ * Compaction speeds up as the number of sorted runs grows. With more than `FEW_RUNS` runs, it is guaranteed a fraction
+ * of its configured rate that grows with each run. From `MANY_RUNS` on, it has no limit.
  */
 const FEW_RUNS = 5;
-const BEHIND_RUNS = 10;
+const MANY_RUNS = 10;
+
+/**
+ * A large store always has many runs. While clients are being delayed, the guarantee is therefore limited to this
+ * multiple of the write rate, which exceeds the write amplification.
+ */
+const WRITE_RATE_MULTIPLE = 16;
+
+/** From this `tierBacklog` on, compaction never has a limit. Writes are throttled only beyond it (`pressure.ts`). */
+const BEHIND_MERGES = 1.5;
 
 export interface CompactionUrgency {
   readonly runs: number;
+  /** See `Compactor.tierBacklog`. */
+  readonly tierBacklog: number;
+  /** The recent rate at which memtables were filled. */
+  readonly writeBytesPerSecond: number;
   /** Whether the disk is full, so that compaction is needed to free space. */
   readonly isDiskFull: boolean;
   /**
@@ -34,9 +46,13 @@ export interface CompactionUrgency {
 
 /** Returns the compaction rate limit in bytes per second, or 0 for no limit. */
 export function compactionRateLimit(settingBytes: number, share: number, need: CompactionUrgency): number {
-  if (need.runs >= BEHIND_RUNS || need.isDiskFull) return 0;
-  const leastShare = need.isAwaited ? 1 : (need.runs - FEW_RUNS) / (BEHIND_RUNS - FEW_RUNS);
-  return Math.ceil(settingBytes * Math.max(share, leastShare));
+  const { runs, isAwaited } = need;
+  if (settingBytes === 0 || need.isDiskFull || need.tierBacklog >= BEHIND_MERGES) return 0;
+  const yieldsToClients = share < 1 && !isAwaited;
+  if (runs >= MANY_RUNS && !yieldsToClients) return 0;
+  const forRuns = runs >= MANY_RUNS ? Infinity : (settingBytes * (runs - FEW_RUNS)) / (MANY_RUNS - FEW_RUNS);
+  const guaranteed = isAwaited ? settingBytes : Math.min(forRuns, WRITE_RATE_MULTIPLE * need.writeBytesPerSecond);
+  return Math.ceil(Math.max(settingBytes * share, guaranteed));
 }
 
 export class JobRateLimits {

@@ -15,16 +15,20 @@ import {
 } from '../../src/jobs/job-codec.ts';
 import { JobThrottle } from '../../src/jobs/job-throttle.ts';
 
-const AT_EASE = { runs: 4, isDiskFull: false, isAwaited: false };
+const AT_EASE = { runs: 4, tierBacklog: 0, writeBytesPerSecond: 1000, isDiskFull: false, isAwaited: false };
 
-test('compaction ignores its rate limit at 10 sorted runs or on a full disk, and speeds up if a caller waits', () => {
-  assert.equal(compactionRateLimit(1000, 0.25, AT_EASE), 250);
+test('with many runs, compaction yields to clients only as far as the write rate allows', () => {
   assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, runs: 8 }), 600);
-  assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, runs: 10 }), 0);
-  assert.equal(
-    writePressureOf({ tierBacklog: 10 / 12, unflushedBytes: 0, memtableBytes: 1, flushBytesPerSecond: 1 }),
-    0,
-  );
+  assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, runs: 10 }), 16_000);
+  assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, runs: 30, writeBytesPerSecond: 20 }), 320);
+  assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, runs: 30, writeBytesPerSecond: 0 }), 250);
+  assert.equal(compactionRateLimit(1000, 1, { ...AT_EASE, runs: 10, writeBytesPerSecond: 0 }), 0);
+});
+
+test('compaction has no limit before writes are throttled or on a full disk, and speeds up if a caller waits', () => {
+  assert.equal(compactionRateLimit(1000, 0.25, AT_EASE), 250);
+  assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, tierBacklog: 1.5 }), 0);
+  assert.equal(writePressureOf({ tierBacklog: 1.5, unflushedBytes: 0, memtableBytes: 1, flushBytesPerSecond: 1 }), 0);
   assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, isDiskFull: true }), 0);
   assert.equal(compactionRateLimit(1000, 0.25, { ...AT_EASE, isAwaited: true }), 1000);
   assert.equal(compactionRateLimit(0, 0.25, AT_EASE), 0);
