@@ -115,8 +115,8 @@ function isInNewerData(key: EngineKey, newer: readonly SortedRun[], deps: KeyCou
 }
 
 /**
- * Whether a sorted run contains the key. It may block on disk reads, which is acceptable because it is called only for
- * the rare runs that were flushed during the compaction.
+ * Whether a sorted run contains the key. It may block on disk reads, which are normally of the run's Bloom filter
+ * blocks only.
  */
 function isInRun(run: SortedRun, bytes: Uint8Array, hash: number, blocks: BlockStore): boolean {
   const live = findTableForKey(run, bytes, 0, bytes.length);

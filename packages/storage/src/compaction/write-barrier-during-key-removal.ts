@@ -33,7 +33,7 @@ export class WriteBarrierDuringKeyRemoval {
 
   /**
    * Blocks writes to the given keys and key range while they are being removed. At most one such removal is active,
-   * because compaction steps and range drops are serialized.
+   * because each lasts for one manifest edit, and those are serialized even while merges run concurrently.
    */
   begin(keys: readonly Uint8Array[], range?: KeyRange): void {
     for (const key of keys) this.#keys.add(textOf(key));

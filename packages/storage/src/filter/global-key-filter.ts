@@ -71,12 +71,13 @@ export class GlobalKeyFilter {
   }
 
   /**
-   * Returns an empty filter to replace this one, if deleted keys have saturated it or if it has become useless.
-   * `entries` is the number of entries in the live tables that it covers.
+   * Returns an empty filter to replace this one, if any segment has too many false positives. Deleted keys cause that,
+   * and so does an import, whose size is not known in advance. `entries` is the number of entries in the live tables
+   * that the filter covers. If they need more memory than it has, it is replaced only when it has become useless.
    */
   replacement(entries: number): GlobalKeyFilter | undefined {
     const maxShare = bytesFor(entries) > this.#sizeBytes ? USELESS_SHARE : SATURATED_SHARE;
-    return (this.#segments.at(-1)?.setShare ?? 0) > maxShare ? new GlobalKeyFilter(this.#limits) : undefined;
+    return this.#segments.some(({ setShare }) => setShare > maxShare) ? new GlobalKeyFilter(this.#limits) : undefined;
   }
 
   /** Loads a key's bits into the CPU cache, ahead of `mayHave`. */

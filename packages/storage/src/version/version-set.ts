@@ -62,6 +62,7 @@ export class VersionSet {
   readonly #onClosed: (number: number) => void;
   readonly #removed: (path: string) => void;
   #keyFilter: GlobalKeyFilter;
+  #onFilterGrown: () => void = () => {};
   #inManifest: ReadonlySet<number> = new Set();
   #current: Version;
 
@@ -92,14 +93,21 @@ export class VersionSet {
     const isFiltered = ({ table }: LiveTable): boolean => table.keyFilter === this.#keyFilter;
     const replacement = this.#keyFilter.replacement(entriesOf(tables.filter(isFiltered)));
     if (replacement !== undefined) {
-      // Drop every reference to the replaced filter, so that its memory is freed.
+      // The memory of the replaced filter is freed once no running job or pinned version refers to it.
       this.#keyFilter = replacement;
       for (const { table } of this.#open.values()) table.keyFilter = undefined;
       this.#replaceCurrent(this.#current.runs);
     }
     const entries = entriesOf(tables.filter(isFiltered)) + entriesOf(sources.filter((live) => !isFiltered(live)));
+    const { sizeBytes } = this.#keyFilter;
     this.#keyFilter.reserve(this.canFilterAllTables ? entries : 0);
+    if (this.#keyFilter.sizeBytes > sizeBytes) this.#onFilterGrown();
     return this.#keyFilter;
+  }
+
+  /** Sets a callback that runs when the shared Bloom filter has taken more memory, which raises `pinnedBytes`. */
+  onFilterGrown(callback: () => void): void {
+    this.#onFilterGrown = callback;
   }
 
   /** Whether the shared Bloom filter has enough memory for the keys of all tables. */

@@ -82,3 +82,16 @@ test('a table that was loaded into a filter that has since been replaced is load
   assert.deepEqual(missingKeys(engine), []);
   assert.equal(readValue(engine, 'a 1'), 'old');
 });
+
+test('memory that the filter takes for a merge is charged to the budget before the merge ends', async () => {
+  const world = await restarted();
+  const jobs = new HeldJobs();
+  const engine = await jobs.open(world, SETTINGS);
+  jobs.holdsNext = 'compact';
+  const compacted = engine.parts.compactor.compactFully({});
+  await world.scheduler.runUntil(() => jobs.held.length === 1, 1000);
+  const filterBytes = engine.parts.versionSet.current.keyFilter.sizeBytes;
+  assert.ok(filterBytes > 0 && engine.parts.budget.report().pinnedBytes > filterBytes);
+  jobs.releaseAll();
+  assert.equal(await world.scheduler.settle(compacted), 'done');
+});

@@ -65,3 +65,12 @@ test('a filter that live keys overflow stays within its limit, and is kept while
   fill(filter, 2, entries);
   assert.equal(filter.replacement(2 * entries)?.sizeBytes, 0);
 });
+
+test('a filter is replaced if an older segment is saturated, as after a large import', () => {
+  const entries = 2 * MIN_BYTES;
+  const filter = filterFor(0);
+  fill(filter, 1, entries);
+  filter.reserve(entries);
+  assert.equal(new BlockedBloomFilter(filter.buffer).setShare, 0);
+  assert.equal(filter.replacement(entries)?.sizeBytes, 0);
+});
