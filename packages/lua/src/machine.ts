@@ -1,11 +1,11 @@
 /**
  * A Lua 5.1 interpreter with the libraries and the sandbox of Redis 7. This class is the host's entry point:
  *
- *     const machine = new Machine();
+ *     const machine = new LuaInterpreter();
  *     machine.defineLibrary('redis', { call: (args, runtime) => … });
  *     const script = machine.compile(source, 'user_script');
  *     machine.setGlobal('KEYS', new LuaTable(['a']));
- *     const reply = firstOf(machine.run(script, { onCheckpoint }));
+ *     const reply = firstResultOf(machine.run(script, { onCheckpoint }));
  *
  * `compile`, `run` and `call` throw a `LuaError`, a `ResourceLimitError`, or whatever a host function or `onCheckpoint`
  * threw. The machine stays usable after each of them. All strings that go in or come out are byte strings (Latin-1).

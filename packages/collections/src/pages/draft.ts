@@ -35,7 +35,7 @@ export class UncommittedPageDraft {
   /** The first splice that `#content` does not include yet. */
   #unapplied = NONE;
   /** `#content` is up to date below this offset. */
-  #currentBytes = MAX_SPLICED_BYTES;
+  #upToDateBytes = MAX_SPLICED_BYTES;
   #content: ByteRange;
   /** The capacity of the buffer behind `#content`, or 0 while `#content` is the read-only base. */
   #capacityBytes = 0;
@@ -62,7 +62,7 @@ export class UncommittedPageDraft {
     else words.setInt32(this.#last, at, true);
     this.#last = at;
     if (this.#unapplied === NONE) this.#unapplied = at;
-    if (offset < this.#currentBytes && removedBytes + insertedBytes > 0) this.#currentBytes = offset;
+    if (offset < this.#upToDateBytes && removedBytes + insertedBytes > 0) this.#upToDateBytes = offset;
     this.#count(removedBytes, insertedBytes);
     journal.grownBytes += insertedBytes - removedBytes;
     assert(this.peakBytes <= MAX_SPLICED_BYTES, 'a spliced page must be smaller than 64 KiB');
@@ -75,9 +75,9 @@ export class UncommittedPageDraft {
     return this.#content;
   }
 
-  /** Like `content`, but only the first `sizeBytes` are up to date. Splices behind them cause no assembly. */
+  /** Like `content`, but only the first `sizeBytes` are up to date. Splices after them cause no assembly. */
   contentUpTo(sizeBytes: number): ByteRange {
-    return sizeBytes <= this.#currentBytes ? this.#content : this.content();
+    return sizeBytes <= this.#upToDateBytes ? this.#content : this.content();
   }
 
   /** Writes the splices in the form of a patch, and returns the end offset. */
@@ -106,7 +106,7 @@ export class UncommittedPageDraft {
     if (this.#last === NONE) this.#first = NONE;
     else words.setInt32(this.#last, NONE, true);
     this.#unapplied = this.#first;
-    this.#currentBytes = 0;
+    this.#upToDateBytes = 0;
     this.#content = this.base;
     this.#capacityBytes = 0;
   }
@@ -144,7 +144,7 @@ export class UncommittedPageDraft {
       end += insertedBytes - removedBytes;
     }
     this.#unapplied = NONE;
-    this.#currentBytes = MAX_SPLICED_BYTES;
+    this.#upToDateBytes = MAX_SPLICED_BYTES;
     if (end !== this.#content.end) this.#content = new ByteRange(bytes, words, start, end);
   }
 

@@ -23,7 +23,7 @@ export function openHash(call: Call): Hash | undefined {
   return open(call, openCollection, call.node);
 }
 
-/** Like `openHash`, but it fixes the hash's time at once, so that a later expiry cannot pass during the command. */
+/** Like `openHash`, but reads the clock at once, so that an expiry set by the command cannot pass while it runs. */
 export function openHashToSetExpiries(call: Call): Hash | undefined {
   return open(call, openCollection, call.node.wallMs());
 }
@@ -38,9 +38,9 @@ function open(call: Call, opener: typeof openCollection, now: TimeOrClock): Hash
 }
 
 /**
- * Wraps the collection that was just opened for argument `arg`. If `now` is a time, it must have been read before. A
- * leader deletes the expired fields that the command finds in it before it replies. Locks learn of them too, so that no
- * long run brings one back.
+ * Wraps the collection that was just opened for argument `arg`. If `now` is a time, it must have been read before the
+ * collection was opened. A leader deletes the expired fields that the command finds in it before it replies. Locks
+ * learn of them too, so that no long run brings one back.
  */
 export function hashFromCollection(call: Call, arg: number, collection: Collection, now: TimeOrClock): Hash {
   const hash = new Hash(collection, now, call.view.expiresAtMs);

@@ -13,6 +13,7 @@ const MAX_SCRIPTS = 10_000;
 
 export const SHA1_HEX_LENGTH = 40;
 const RECENT_SLOTS = 256;
+/** The longest string whose characters V8 hashes. */
 const MAX_HASHED_LENGTH = 16_383;
 
 export class ScriptCache {

@@ -88,6 +88,7 @@ export function compileCallStatement(compiler: Compiler, node: Call): CompiledSt
 export function compileReturn(compiler: Compiler, nodes: readonly Expression[]): CompiledStatement {
   const only = nodes.length === 1 ? nodes[0] : undefined;
   if (only?.kind === 'call') return compileCallWith(compiler, only, tailCall);
+  // A frame starts with no results.
   if (nodes.length === 0) return () => RETURN_COMPLETION;
   if (only === undefined) {
     const list = new ExpressionList(compiler, nodes);

@@ -27,7 +27,10 @@ export class Condition {
   }
 }
 
-/** Such a comparison calls no metamethod, and reads the bytes of a string only if that is as short as the constant. */
+/**
+ * Matches `==` or `~=` with a constant other than a long string on the right. Such a comparison calls no metamethod,
+ * and reads the bytes of a string only if that is as short as the constant.
+ */
 export function comparisonWithConstantOf(
   node: Expression,
 ): { readonly operator: '==' | '~='; readonly left: Expression; readonly constant: Value } | undefined {

@@ -26,7 +26,10 @@ export interface Variable {
 export interface VariableReference {
   readonly kind: 'variable';
   readonly variable: Variable;
-  /** The index among the function's `captures`, or `undefined` for one of its own local variables. */
+  /**
+   * The index among the function's `captures`, `top-level` for a top-level variable that an inner function uses, or
+   * `undefined` for one of the function's own local variables.
+   */
   readonly upvalue: number | 'top-level' | undefined;
 }
 
