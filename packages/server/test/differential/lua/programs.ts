@@ -11,6 +11,7 @@ const TYPES: readonly Type[] = ['number', 'number', 'string', 'string', 'boolean
 
 const PRELUDE = `local trace = {}
 local function log(...) trace[#trace + 1] = {select('#', ...), ...} return ... end
+local function isLong(value) return type(value) == 'string' and #value > 1000 end
 local meta = {}
 for _, event in ipairs{'add', 'sub', 'mul', 'div', 'mod', 'pow', 'unm', 'concat', 'lt', 'eq', 'call', 'newindex'} do
   meta['__' .. event] = function(a, b) log(event, type(a), type(b)) return #trace end
@@ -92,13 +93,16 @@ export class ProgramGenerator {
     const target = this.#variable(type);
     const fill = (template: string): string => this.#fill(template);
     const loopBody = (): string => this.#block(depth - 1, 3, this.#random.pick(['', 'if $boolean then break; end']));
+    // A string that is doubled in nested loops would otherwise grow to gigabytes, and block redis-server.
+    const assign = (value: string): string =>
+      fill(`${target} = ${value} if isLong(${target}) then ${target} = 'cut' end`);
     const simple = [
       () => fill('log($values)'),
       () => fill('log($any, $values);'),
       () => this.#declaration(fill(` = $${type}`), type),
       () => this.#declaration(fill(`, extra = $${type}, $values`), type),
-      () => (target === undefined ? 'log()' : fill(`${target} = $${type}`)),
-      () => (target === undefined || type !== 'string' ? 'log()' : fill(`${target} = ${target} .. $string`)),
+      () => (target === undefined ? 'log()' : assign(`$${type}`)),
+      () => (target === undefined || type !== 'string' ? 'log()' : assign(`${target} .. $string`)),
       () => fill('do local t = $object; t.x, t[ $string ] = $values; log(t) end'),
       () => fill('do local t = $list; t[#t + 1] = $number; log(t, #t) end'),
     ];
