@@ -67,6 +67,12 @@ const PROPOSE_MS = 5000;
 const STRAINED_ALLOWANCE = 0.5;
 const MIN_REBUILDS = 4;
 
+/**
+ * Moves never slow down while the members together report fewer commands per second than this. Such a ring has capacity
+ * to spare, and its pacers mostly measure the commits of the moves themselves. A forwarded command counts twice.
+ */
+const LIGHT_LOAD_COMMANDS_PER_SECOND = 1500;
+
 export interface ReplicaMoverDeps extends MemberQueriesDeps, PickNodeDependencies<'clock' | 'probe'> {
   readonly gossip: Pick<GossipHost, 'statusOf'>;
   readonly changes: TopologyChangeProposer;
@@ -87,7 +93,7 @@ export class ReplicaMover {
     | undefined;
   #timer: Timer | undefined;
   #steppedMs = Number.NEGATIVE_INFINITY;
-  /** The pacer's allowance at the last step, or 1 while a member is down. */
+  /** The pacer's allowance at the last step, or 1 if moves need not yield to clients. */
   #allowance = 1;
   #isBusy = false;
   #isClosed = false;
@@ -182,7 +188,7 @@ export class ReplicaMover {
       flaws: this.#plantedBugs,
     });
     const asked = partitionsThatMayNeedMoves(situationOf(ring.topology)).slice(0, PEER_LIMITS.replicas);
-    this.#allowance = asked.length === 0 || presence.down.size > 0 ? 1 : pacer.remoteAllowance();
+    this.#allowance = asked.length > 0 && this.#yieldsToClients(presence) ? pacer.remoteAllowance() : 1;
     if (asked.length === 0) return;
     const [partitions, bits] = [new Partitions(ring.topology), ring.topology.partitionBits];
     const numberOf: NumberOf = (placementClass, index) => partitions.numberAt(placementClass, index) ?? -1;
@@ -206,6 +212,12 @@ export class ReplicaMover {
     if (!(await changes.propose(change, clock.monotonicMs() + PROPOSE_MS))) return;
     this.#steppedMs = clock.monotonicMs();
     for (const { kind } of steps) if (kind !== 'order') probe.reached(`moves: ${kind}`);
+  }
+
+  #yieldsToClients({ down }: MemberAvailability): boolean {
+    const { gossip, ring } = this.#deps;
+    const rates = ring.topology.members.map(({ actor }) => gossip.statusOf(actor).facts?.commandsPerSecond ?? 0);
+    return down.size === 0 && rates.reduce((sum, rate) => sum + rate, 0) >= LIGHT_LOAD_COMMANDS_PER_SECOND;
   }
 
   async #endChange({ down }: MemberAvailability): Promise<void> {

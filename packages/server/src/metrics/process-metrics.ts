@@ -56,7 +56,7 @@ export const PROCESS_METRICS: readonly Metric[] = defineMetrics({
       ]),
   },
   torc_job_duration_seconds: {
-    help: 'Duration of jobs in the worker thread. Compaction and scrub are rate-limited; flushes are not.',
+    help: 'Duration of jobs in the worker thread. Compaction and scrub are rate-limited, and so are flushes while writes arrive slowly.',
     labels: ['kind'],
     durations: ({ jobs }) => [...jobs].map(([kind, counts]) => [{ kind }, counts]),
   },

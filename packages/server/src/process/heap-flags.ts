@@ -7,7 +7,8 @@
  * 2. The old generation may grow to several times its live size, and its garbage retains off-heap arrays.
  *
  * Unlike heap size limits, these flags can be set after startup, because V8 reads them whenever the heap is about to
- * grow. They apply to the whole process, including workers, so embedded nodes do not set them.
+ * grow. They apply to the whole process, including workers, so embedded nodes do not set them. Before Node.js
+ * 24, starting a worker resets a growth factor of 1, and only the limit of `relaunch.ts` bounds the young generation.
  */
 import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
