@@ -67,6 +67,7 @@ export class ScenarioRunner {
     const { seconds, leadInSeconds, eventSeconds } = this.#options;
     const isShared = this.#deployments.length > 1;
     if (isShared) {
+      await readTables(deployment.folder);
       deployment.resume();
       // A ring renews its leases after a suspension, and may hold elections.
       const leadIn = await deployment.measure(deployment.isTorcRing ? leadInSeconds : Math.min(leadInSeconds, 0.5));
@@ -139,6 +140,12 @@ async function compact(ports: readonly number[]): Promise<void> {
     if (!status.includes('done')) throw new Error(`the compaction of the node at port ${port} failed: ${status}`);
   };
   await Promise.all(ports.map(compactNode));
+}
+
+/** Some kernels evict idle pages although memory is free, which would penalize a contender for its suspension. */
+async function readTables(folder: string): Promise<void> {
+  const tables = ['(', '-name', 'table-*', '-o', '-name', '*.sst', ')'];
+  await run('find', [folder, '-type', 'f', ...tables, '-exec', 'cksum', '{}', '+']);
 }
 
 function savedFolderOf({ folder }: Deployment): string {
