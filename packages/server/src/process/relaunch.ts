@@ -9,18 +9,18 @@
 import process from 'node:process';
 
 /**
- * The young generation may grow to two halves of 8 MiB (`heap-flags.ts` decides whether it does). A collection of that
- * size pauses for about 1 ms, and twice the size is no faster.
+ * The young generation may grow to two halves of 8 MiB (`heap-flags.ts` decides whether it does). Twice that size would
+ * take 16 MiB more, and its collections pause for up to 2 ms.
  *
- * One background thread marks, and one runs the optimizing compiler. V8's default of four each takes all cores of a
- * small machine from the event loop. An unknown flag would stop Node.js, so these are passed only to the version that
- * is known to have them.
+ * One thread runs the optimizing compiler. V8's default of four takes all cores of a small machine from the event loop.
+ * An unknown flag would stop Node.js, so this one is passed only to the version that is known to have it.
+ *
+ * The number of marking threads is deliberately left unchanged. With one, garbage collection falls behind on a busy
+ * machine, and the released buffers of large commands pile up (`half-sent.long.test.ts`).
  */
 export const V8_LAUNCH_FLAGS: readonly string[] = [
   '--max-semi-space-size=8',
-  ...(process.versions.node.startsWith('26.')
-    ? ['--concurrent-marking-max-worker-num=1', '--concurrent-turbofan-max-threads=1']
-    : []),
+  ...(process.versions.node.startsWith('26.') ? ['--concurrent-turbofan-max-threads=1'] : []),
 ];
 
 type Execve = (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => never;
