@@ -134,7 +134,7 @@ export class CollectionHeadRecord {
     return this.#draft === undefined ? this.#opened : this.#draft.content();
   }
 
-  /** Like `content`, for reading the type's own fields. The bytes after them may be outdated. */
+  /** Returns the head's bytes. Unlike with `content`, only the fields of the collection type are up to date. */
   fields(): ByteRange {
     this.assertNotReleased();
     return this.#draft === undefined ? this.#opened : this.#draft.contentUpTo(this.#identityAt);

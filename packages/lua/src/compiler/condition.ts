@@ -1,4 +1,4 @@
-/** A test of one operand: for truth, or for equality with a constant. It includes any `not` in front of it. */
+/** Compiles conditions of the forms `x` and `x == constant`, with any `not` in front of them. */
 import { isTruthy, type Value } from '../runtime/values.ts';
 import type { Expression } from '../syntax/tree.ts';
 import { shortStringConstantOf, type Compiler } from './code.ts';

@@ -62,7 +62,8 @@ const PROPOSE_MS = 5000;
 
 /**
  * Every step of a move costs an election, which delays clients. While their latency is elevated, planned moves
- * therefore slow down: to as few as `MIN_REBUILDS` at a time, and below this allowance to the resting interval.
+ * therefore slow down. The number of concurrent copies falls with the pacer's allowance, to `MIN_REBUILDS`. Below
+ * `STRAINED_ALLOWANCE`, steps are also taken only every `POLL_MS.resting`.
  */
 const STRAINED_ALLOWANCE = 0.5;
 const MIN_REBUILDS = 4;

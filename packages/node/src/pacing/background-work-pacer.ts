@@ -41,8 +41,8 @@ const ACTIVE_MS = 2 * LATENCY_WINDOW_MS;
 const OCCASIONAL_KINDS = BACKGROUND_WORK_KINDS.filter((kind) => kind !== 'scrub' && kind !== 'expiry');
 
 /**
- * During a node's first `windows` with at least `samples` samples, its code is still being compiled and the baseline is
- * unknown. Compaction then gets its minimum share.
+ * Compaction gets its minimum share for the first 30 s of load, while code is being compiled and the latency baseline
+ * is unknown. Only measurement windows with at least `samples` samples count towards the `windows` of that period.
  */
 const WARM_UP = { windows: 120, samples: 25 };
 

@@ -15,7 +15,7 @@ const LARGEST_INLINED_BYTES = 800;
 
 /**
  * Calls of a function before V8's most expensive compiler optimizes it (default: 3,000). That compiler needs over two
- * seconds of CPU time for a node's hot functions, in jobs of up to 80 ms, which take the core from the event loop on a
+ * seconds of CPU time for a node's hot functions, in jobs of up to 50 ms, which take the core from the event loop on a
  * small machine. At a moderate load, the higher threshold spreads the jobs over minutes, while the mid-tier compiler's
  * code runs. At a load that needs the fastest code, it is still reached within seconds.
  */

@@ -4,7 +4,7 @@ import { type PerformanceEntry, performance, PerformanceObserver } from 'node:pe
 import process from 'node:process';
 import { fallbackOnSystemError } from '../process/error-code.ts';
 
-/** Totals since the thread started. */
+/** The total time that the thread has run, and has waited for a CPU, since it started. */
 export interface SchedulerTimes {
   readonly runningMs: number;
   readonly runQueueMs: number;

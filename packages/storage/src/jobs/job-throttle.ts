@@ -50,7 +50,7 @@ export class JobThrottle {
   #beganMs: number;
   #bytes = 0;
 
-  /** `ownRate` is the limit in bytes per second that applies while the engine sets none in the `control` buffer. */
+  /** `ownRate` is the default rate limit, in bytes per second. A limit in the `control` buffer overrides it. */
   constructor(clock: Clock, control: SharedArrayBuffer, job: ThrottledJob, ownRate = 0) {
     this.#clock = clock;
     this.#control = new Int32Array(control);

@@ -18,7 +18,7 @@ export class PageLookupCache {
     this.#key = key;
   }
 
-  /** Returns the address of the page's newest entry. If there is none, returns 0 with the key aimed at the page. */
+  /** Returns the address of the page's newest entry. If there is none, sets the key to the page's and returns 0. */
   find(memtable: Memtable, db: number, id: CollectionId, number: number): number {
     if (memtable !== this.#memtable) {
       this.#memtable = memtable;
