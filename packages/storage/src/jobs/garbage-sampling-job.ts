@@ -4,9 +4,9 @@
  * estimates the fraction of superseded bytes for any mix of value sizes.
  */
 import { BlockCursor } from '../sstable/block-cursor.ts';
-import { BlockReadBuffers, readBlockInto } from '../sstable/block-io.ts';
+import { BlockReadBuffers, readBlockInto, type TypedBlockHandle } from '../sstable/block-io.ts';
 import { tableName } from '../sstable/names.ts';
-import { dataBlockAt, type TableBlock } from '../sstable/table-blocks.ts';
+import { dataBlockAt } from '../sstable/table-blocks.ts';
 import { Table } from '../sstable/table.ts';
 import { isKeyInRanges } from '../version/version.ts';
 import {
@@ -67,7 +67,7 @@ function* sampleTable(
   const table = Table.open(disk, tableName(number), number, compressor);
   const buffers = new BlockReadBuffers();
   try {
-    let last: { readonly block: TableBlock; readonly bytes: Uint8Array } | undefined;
+    let last: { readonly block: TypedBlockHandle; readonly bytes: Uint8Array } | undefined;
     for (const offset of offsets) {
       // Reuse the previous sample's block if it also contains this offset. In a small table many samples fall into the
       // same block, and finding it again would reread the index each time.
@@ -86,7 +86,7 @@ function* sampleTable(
 }
 
 /** Returns the entry at the same relative position in the decompressed block as `offset` has in the stored block. */
-function entryAt(table: Table, block: TableBlock, bytes: Uint8Array, offset: number): Entry {
+function entryAt(table: Table, block: TypedBlockHandle, bytes: Uint8Array, offset: number): Entry {
   const target = ((offset - block.offset) / block.storedBytes) * bytes.length;
   const cursor = new BlockCursor(table);
   cursor.load(bytes, block.offset, true);

@@ -100,15 +100,18 @@ export function keyRangeOfBlock(table: Table, offset: number, compressor: Compre
 }
 
 /** Returns the data block that contains a file offset, or else the nearest one before it. Reads one index. */
-export function dataBlockAt(table: Table, offset: number, compressor: Compressor): TableBlock {
+export function dataBlockAt(table: Table, offset: number, compressor: Compressor): TypedBlockHandle {
   let partition = partitionAt(table, 0);
   while (offset >= partition.index.offset + partition.index.storedBytes && partition.number + 1 < table.partitions) {
     partition = partitionAt(table, partition.number + 1);
   }
-  let found: TableBlock | undefined;
-  for (found of listedBlocks(partition, table, compressor)) if (offset < found.offset + found.storedBytes) break;
-  // The cast is safe: a valid index lists at least one block, so the loop has assigned `found`.
-  return found as TableBlock;
+  const bytes = readIndex(partition, table, compressor);
+  const count = indexEntryCount(bytes);
+  for (let i = 0; ; i += 1) {
+    const handle = handleAt(bytes, indexEntryAt(bytes, count, i), BLOCK_TYPE_DATA);
+    requireListed(table, partition.index, handle);
+    if (offset < handle.offset + handle.storedBytes || i === count - 1) return handle;
+  }
 }
 
 /** Returns the range from the table's first key to its last, inclusive. */
@@ -166,15 +169,9 @@ function dataBlocks(
 
 /** Yields a partition's data blocks lazily, so that a paused scan holds only the index and no object per block. */
 function* listedBlocks(partition: Partition, table: Table, compressor: Compressor): Generator<TableBlock> {
-  const { index, range, separator, number } = partition;
-  table.requireInside(index);
-  const bytes = readBlockSync(table.file, table, index, compressor);
-  if (!isValidIndex(bytes, INDEX_ENTRY_BYTES)) throw damaged(table, index, 'malformed index block');
+  const { index, range, number } = partition;
+  const bytes = readIndex(partition, table, compressor);
   const count = indexEntryCount(bytes);
-  const last = indexSeparatorKeyAt(bytes, count, count - 1, INDEX_ENTRY_BYTES);
-  if (!equalBytes(last, 0, last.length, separator, 0, separator.length)) {
-    throw damaged(table, index, 'an index block does not match the top-level index of the table');
-  }
   let { from } = range;
   for (let i = 0; i < count; i += 1) {
     const to = successorKey(indexSeparatorKeyAt(bytes, count, i, INDEX_ENTRY_BYTES));
@@ -185,6 +182,19 @@ function* listedBlocks(partition: Partition, table: Table, compressor: Compresso
     yield { offset, storedBytes, type: BLOCK_TYPE_DATA, partition: number, range: { from, to } };
     from = to;
   }
+}
+
+/** Reads and verifies a partition's index. A valid index lists at least one block. */
+function readIndex({ index, separator }: Partition, table: Table, compressor: Compressor): Uint8Array {
+  table.requireInside(index);
+  const bytes = readBlockSync(table.file, table, index, compressor);
+  if (!isValidIndex(bytes, INDEX_ENTRY_BYTES)) throw damaged(table, index, 'malformed index block');
+  const count = indexEntryCount(bytes);
+  const last = indexSeparatorKeyAt(bytes, count, count - 1, INDEX_ENTRY_BYTES);
+  if (!equalBytes(last, 0, last.length, separator, 0, separator.length)) {
+    throw damaged(table, index, 'an index block does not match the top-level index of the table');
+  }
+  return bytes;
 }
 
 /** Checks that a data block precedes its index and is inside the file. */
