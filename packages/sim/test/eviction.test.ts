@@ -127,3 +127,27 @@ test('keys with a TTL on other members do not let a database outgrow a volatile 
   await world.pass(2000);
   assert.match((await sendPipeline(world, first, `SELECT ${full}`, 'SET b 1'))[1] ?? '', /^OOM /);
 });
+
+test('after the policy is removed, a late hint is evicted only if it was written under the policy', async () => {
+  const { world } = createSmallRingFixture(1, 'removed', RING);
+  const [first, , apart] = world.members as [SimMember, SimMember, SimMember];
+  await world.start();
+  await sendPipeline(world, first, 'CONFIG SET maxmemory 10kb maxmemory-policy allkeys-lru');
+  const cut = world.network.isolate([apart.host]);
+  await world.pass(3000);
+  assert.deepEqual(await sendPipeline(world, apart, 'SET cached 1'), ['OK']);
+  await world.pass(6000);
+  const { settings } = first.running.node.evictor;
+  const writeBatch = async (prefix: string): Promise<void> => {
+    await sendPipeline(world, first, ...writes(prefix, 100));
+    await world.pass(2500);
+  };
+  for (let round = 0; round < 40 && settings.horizonOf(0) === 0; round += 1) await writeBatch(`k${round}.`);
+  assert.notEqual(settings.horizonOf(0), 0);
+  await sendPipeline(world, first, 'CONFIG SET maxmemory 0 maxmemory-policy noeviction');
+  assert.deepEqual(await sendPipeline(world, apart, 'SET kept 1'), ['OK']);
+  for (let round = 0; round < 4; round += 1) await writeBatch(`later${round}.`);
+  cut.heal();
+  await world.pass(5000);
+  assert.deepEqual(await sendPipeline(world, first, 'GET cached', 'GET kept'), ['null', '1']);
+});

@@ -324,7 +324,7 @@ export class Evictor {
     }
     this.#throttle();
     if (this.#ledger.isReportDue || isJump) this.#report(false);
-    if (this.#evicting === undefined && this.#evictors.some(({ isDue }) => isDue))
+    if (this.#evicting === undefined && this.#evictors.some((evictor) => evictor.checkDue()))
       this.#evicting = this.#inBackground(() => this.#evict());
   }
 
@@ -410,7 +410,7 @@ export class Evictor {
 
   #due(): PoolEvictor[] {
     this.#review();
-    return this.#state === 'open' ? this.#evictors.filter(({ isDue }) => isDue) : [];
+    return this.#state === 'open' ? this.#evictors.filter((evictor) => evictor.checkDue()) : [];
   }
 
   /** On a full disk the memtables cannot be flushed, so eviction does not wait for that. */

@@ -99,8 +99,8 @@ export class PoolEvictor {
     return this.peerColdness > 0 || (!this.isBlocked && !this.isExhausted);
   }
 
-  /** Whether `step` has work. */
-  get isDue(): boolean {
+  /** Decides whether `step` has work. Once eviction has started, it continues to `HYSTERESIS` below the limit. */
+  checkDue(): boolean {
     this.#isEvicting = this.#dueShards().length > 0;
     return this.#isEvicting;
   }
