@@ -42,7 +42,7 @@ export interface EngineOptions {
    * starts when the disk space that it would free reaches this fraction of the bottom sorted run's size.
    */
   readonly upperShare: number;
-  /** Rate limit of each merge while there are few sorted runs (`background/job-rate-limits.ts`). 0 means no limit. */
+  /** Total rate limit of merges while there are few sorted runs (`background/job-rate-limits.ts`), or 0 for none. */
   readonly compactionBytesPerSecond: number;
   /** Scrub rate limit. 0 disables automatic scrubbing. */
   readonly scrubBytesPerSecond: number;

@@ -6,7 +6,7 @@
  * Compaction steps, dropping a key range and marking a block as damaged all modify the same manifest entries, so
  * `exclusively` serializes them.
  */
-import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
+import { DamageError, DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import type { PendingKeyCountChange } from '../compaction/key-count-changes.ts';
 import { LowGarbageTables } from '../compaction/table-shrink.ts';
@@ -26,7 +26,7 @@ import type { Flusher } from './flusher.ts';
 import { compactionRateLimit } from './job-rate-limits.ts';
 import { PendingFullCompaction, type FullCompactionOutcome } from './pending-full-compaction.ts';
 import { freeDiskBytes, minGarbageBytesToReclaim, CompactionSpaceBudget, targetTableBytes } from './space-budget.ts';
-import { tableSettingsOf, type BackgroundContext } from './background-context.ts';
+import { isStorageFailure, tableSettingsOf, type BackgroundContext } from './background-context.ts';
 
 const RETRY_MS = 1000;
 
@@ -69,6 +69,8 @@ export class Compactor {
   #exclusiveQueue: Promise<unknown> = Promise.resolve();
   /** Number of `exclusively` calls whose work has not started. */
   #waiting = 0;
+  /** Number of merges in progress. They share the rate limit equally. */
+  #merges = 0;
   #retry: Timer | undefined;
   /**
    * While this timer is pending, the compaction that cleans up after dropped key ranges is postponed, because more
@@ -78,7 +80,7 @@ export class Compactor {
   /** Set while space is about to run out. Compaction then has no rate limit. */
   isUrgent = false;
   #isDiskFull = false;
-  readonly #spaceBudget = new CompactionSpaceBudget();
+  readonly #spaceBudget: CompactionSpaceBudget;
   /**
    * Numbers of the tables that were written by a compaction to remove expired entries. They are not compacted for that
    * reason again until the next restart.
@@ -100,6 +102,7 @@ export class Compactor {
   constructor(context: BackgroundContext, flusher: Pick<Flusher, 'writeBytesPerSecond'>) {
     this.#flusher = flusher;
     this.#context = context;
+    this.#spaceBudget = new CompactionSpaceBudget(context.clock);
     this.replaced.begin(context.versionSet.current.runs, this.#liveValues());
   }
 
@@ -193,27 +196,31 @@ export class Compactor {
   }
 
   async #compactAll(): Promise<void> {
-    const { isClosed, clock, probe } = this.#context;
+    const { isClosed } = this.#context;
     while (!isClosed()) {
       try {
         if (!(await this.exclusively(() => this.#step()))) return;
       } catch (error) {
         if (isClosed()) return;
-        if (error instanceof DamageError) {
-          if (await this.markDamage(error)) continue;
-        } else if (!(error instanceof DiskError || error instanceof ExecutorError || error instanceof Refusal)) {
-          throw error;
-        }
-        this.#context.failed(error);
-        probe.reached('compaction-failed');
-        if (!(error instanceof DiskError && error.code === 'full')) this.#requested.end('failed');
-        // Retry the failed compaction step later. If it ran out of space, the retry will be smaller. Do not put the
-        // engine into its disk-full state, because smaller client writes may still fit.
-        this.#retry?.cancel();
-        this.#retry = clock.setTimer(RETRY_MS, () => this.#context.inBackground(this.wake()));
+        if (!isStorageFailure(error)) throw error;
+        if (error instanceof DamageError && (await this.markDamage(error))) continue;
+        this.#retryLater(error);
         return;
       }
     }
+  }
+
+  /**
+   * Reports a failed merge, and schedules a retry. If the merge ran out of space, the retry will be smaller. The engine
+   * does not enter its disk-full state, because smaller client writes may still fit.
+   */
+  #retryLater(error: Error): void {
+    const { clock, probe } = this.#context;
+    this.#context.failed(error);
+    probe.reached('compaction-failed');
+    if (!(error instanceof DiskError && error.code === 'full')) this.#requested.end('failed');
+    this.#retry?.cancel();
+    this.#retry = clock.setTimer(RETRY_MS, () => this.#context.inBackground(this.wake()));
   }
 
   /** Cancels the timers and fails any pending request for a full compaction. */
@@ -267,7 +274,7 @@ export class Compactor {
    * alternates between the jobs. Returns or throws only when all have ended, so that exclusive work overlaps none.
    */
   async #runWithConcurrentMerges(plan: CompactionPlan, step: StepConditions): Promise<void> {
-    const { probe, isClosed } = this.#context;
+    const { isClosed } = this.#context;
     const state = { isRunning: true, resume: (): void => {} };
     const resume = (): void => state.resume();
     const merge = this.#runPinned(plan, step);
@@ -279,18 +286,30 @@ export class Compactor {
     try {
       while (state.isRunning && !isClosed()) {
         const next = this.#planBeside(plan, step);
-        if (next === undefined) {
-          await new Promise<void>((resolve) => {
-            state.resume = resolve;
-          });
-          continue;
-        }
-        probe.reached('merged-concurrently');
-        await this.#runWithConcurrentMerges(next.plan, next.step);
+        if (next !== undefined && (await this.#tryConcurrentMerge(next.plan, next.step))) continue;
+        // The running merge may have ended during a failed attempt, and would then not call `resume` again.
+        if (!state.isRunning) break;
+        await new Promise<void>((resolve) => {
+          state.resume = resolve;
+        });
       }
     } finally {
       this.#wakeListeners.delete(resume);
       await merge;
+    }
+  }
+
+  /** Returns false if the merge failed and will be retried. Throws on damage, since marking it is exclusive work. */
+  async #tryConcurrentMerge(plan: CompactionPlan, step: StepConditions): Promise<boolean> {
+    const { probe, isClosed } = this.#context;
+    probe.reached('merged-concurrently');
+    try {
+      await this.#runWithConcurrentMerges(plan, step);
+      return true;
+    } catch (error) {
+      if (isClosed() || !isStorageFailure(error) || error instanceof DamageError) throw error;
+      this.#retryLater(error);
+      return false;
     }
   }
 
@@ -313,6 +332,7 @@ export class Compactor {
   async #runPinned(plan: CompactionPlan, { rule, tableBytes, free }: StepConditions): Promise<void> {
     const version = this.#context.versionSet.current;
     version.pin();
+    this.#merges += 1;
     try {
       await this.#run(plan, rule, tableBytes);
       this.#spaceBudget.onSuccess();
@@ -320,6 +340,7 @@ export class Compactor {
       if (error instanceof DiskError && error.code === 'full') this.#spaceBudget.onOutOfSpace(plan.bytes, free);
       throw error;
     } finally {
+      this.#merges -= 1;
       version.unpin();
     }
   }
@@ -357,10 +378,10 @@ export class Compactor {
     const result = await this.paced(() =>
       control.run<CompactResult>('compact', job, addsKeys ? [keyFilter.buffer] : []),
     );
-    for (const { number } of result.metas) versionSet.prepare(number, hasAll || addsKeys ? keyFilter : undefined);
     let dropped: PendingKeyCountChange | undefined;
     let isDurable = false;
     try {
+      for (const { number } of result.metas) versionSet.prepare(number, hasAll || addsKeys ? keyFilter : undefined);
       await manifest.append(() => {
         // Subtract the expired values that this compaction dropped from each database's count of live keys. Do so
         // inside this callback, which runs just as the manifest edit is written. Flushes also record the counts in the
@@ -401,7 +422,8 @@ export class Compactor {
       isDiskFull: this.#isDiskFull || this.isUrgent,
       isAwaited: this.#waiting > 0,
     };
-    control.setRate('compaction', compactionRateLimit(options.compactionBytesPerSecond, share, need));
+    const totalRate = compactionRateLimit(options.compactionBytesPerSecond, share, need);
+    control.setRate('compaction', Math.ceil(totalRate / Math.max(this.#merges, 1)));
   }
 
   #jobOf(plan: CompactionPlan, rule: TombstonePurgeRule, tableBytes: number): CompactJob {

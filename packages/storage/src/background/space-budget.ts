@@ -4,6 +4,7 @@
  * because a large table cannot be rewritten in little space.
  */
 import { DiskError } from '@torc/base/errors';
+import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 
 /** Maximum size of a table, as a fraction of the free space. */
@@ -51,11 +52,23 @@ export function minGarbageBytesToReclaim({ memtableBytes }: { readonly memtableB
 const FREE_SPACE_GROWTH = 1.1;
 
 /**
+ * The limit is also lifted after this time. If another program filled the disk briefly, the free space only returns to
+ * its old level, and a merge of a tier cannot be made smaller.
+ */
+const STEP_LIMIT_MS = 30_000;
+
+/**
  * Computes the disk space that a compaction step may use. After a step runs out of space, the next step may be at most
- * half as large as the failed one. This limit is lifted when a step succeeds or the free space grows.
+ * half as large as the failed one. This limit is lifted when a step succeeds, when the free space grows, or after
+ * `STEP_LIMIT_MS`.
  */
 export class CompactionSpaceBudget {
-  #failed: { readonly bytes: number; readonly free: number } | undefined;
+  readonly #clock: Clock;
+  #failed: { readonly bytes: number; readonly free: number; readonly untilMs: number } | undefined;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   /**
    * Returns the bytes of disk space that the next compaction step may use. `free` is the free disk space. `kept` is how
@@ -64,11 +77,12 @@ export class CompactionSpaceBudget {
   availableBytes(free: number, kept: number): number {
     const room = Math.max(0, free - kept);
     if (this.#failed !== undefined && free > this.#failed.free * FREE_SPACE_GROWTH) this.#failed = undefined;
+    if (this.#failed !== undefined && this.#clock.monotonicMs() >= this.#failed.untilMs) this.#failed = undefined;
     return this.#failed === undefined ? room : Math.min(room, this.#failed.bytes / 2);
   }
 
   onOutOfSpace(bytes: number, free: number): void {
-    this.#failed = { bytes, free };
+    this.#failed = { bytes, free, untilMs: this.#clock.monotonicMs() + STEP_LIMIT_MS };
   }
 
   onSuccess(): void {

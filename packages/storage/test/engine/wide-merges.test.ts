@@ -18,6 +18,16 @@ async function growTo(world: World, engine: Engine, keys: number): Promise<void>
   }
 }
 
+/** Grows the store to `keys`, where a merge of six-key runs is due, and holds that merge back. */
+async function holdLargeMerge(world: World, engine: Engine, jobs: HeldJobs, keys: number): Promise<void> {
+  await growTo(world, engine, keys - 1);
+  // The next flush completes the first tier, whose merge completes the second.
+  jobs.holdsNext = 'compact';
+  await growTo(world, engine, keys);
+  jobs.holdsNext = 'compact';
+  jobs.releaseAll();
+}
+
 function keysPerRun({ parts }: Engine): number[] {
   return parts.versionSet.current.runs.map(({ tables }) =>
     tables.reduce((sum, { placed }) => sum + placed.meta.entries, 0),
@@ -44,12 +54,7 @@ for (const [kind, keys] of [
     const world = new World();
     const jobs = new HeldJobs();
     const engine = await jobs.open(world, SETTINGS);
-    await growTo(world, engine, keys - 1);
-    // The next flush completes the first tier, whose merge completes the second.
-    jobs.holdsNext = 'compact';
-    await growTo(world, engine, keys);
-    jobs.holdsNext = 'compact';
-    jobs.releaseAll();
+    await holdLargeMerge(world, engine, jobs, keys);
     await growTo(world, engine, keys + 17);
     assert.deepEqual(keysPerRun(engine).slice(0, 13), [1, 1, 1, 1, 1, 6, 6, 6, 6, 6, 6, 6, 6]);
     assert.equal(engine.log.throttledMs, 0);
@@ -68,6 +73,65 @@ for (const [kind, keys] of [
     for (let n = 0; n < keys + 18; n += 1) assert.equal(readValue(reopened, `key ${n}`), VALUE);
   });
 }
+
+for (const [code, retryMs] of [
+  ['io', 1000],
+  ['full', 30_000],
+] as const) {
+  test(`a concurrent merge that fails with the disk error '${code}' is retried during the large merge`, async () => {
+    const world = new World({ capacityBytes: 1 << 30 });
+    const jobs = new HeldJobs();
+    const engine = await jobs.open(world, SETTINGS);
+    await holdLargeMerge(world, engine, jobs, 36);
+    await growTo(world, engine, 41);
+    put(engine, keyOf('key 41'), recordOf(42, VALUE));
+    await world.scheduler.settle(engine.flush());
+    world.disk.faults.failNth('create', 1, code);
+    await world.scheduler.runFor(50);
+    assert.deepEqual(keysPerRun(engine), [1, 1, 1, 1, 1, 1, 6, 6, 6, 6, 6, 6]);
+
+    await world.scheduler.runFor(retryMs);
+    // A merge that ran out of space waits for the next flush.
+    if (code === 'full') await growTo(world, engine, 43);
+    assert.deepEqual(keysPerRun(engine), [code === 'full' ? 7 : 6, 6, 6, 6, 6, 6, 6]);
+    assert.equal(world.probe.counts.get('compaction-failed'), 1);
+    assert.equal(jobs.held.length, 1);
+  });
+}
+
+test('concurrent merges share the compaction rate', async (t) => {
+  const world = new World();
+  const jobs = new HeldJobs();
+  const engine = await jobs.open(world, { ...SETTINGS, compactionBytesPerSecond: 1e9 });
+  engine.parts.control.rates.share = (): number => 0.5;
+  const setRate = t.mock.method(engine.parts.control, 'setRate');
+  const ratePerMerge = (): number | undefined => setRate.mock.calls.at(-1)?.arguments[1];
+  await holdLargeMerge(world, engine, jobs, 36);
+  await growTo(world, engine, 41);
+  assert.equal(ratePerMerge(), 5e8);
+
+  jobs.holdsNext = 'compact';
+  await growTo(world, engine, 42);
+  assert.equal(ratePerMerge(), 2.5e8);
+
+  jobs.held.pop()?.();
+  await world.scheduler.runFor(1000);
+  assert.equal(ratePerMerge(), 5e8);
+});
+
+test('if an output table of a merge cannot be opened, the others are closed again', async () => {
+  const world = new World();
+  const jobs = new HeldJobs();
+  const engine = await jobs.open(world, { ...SETTINGS, tableBytes: 2000 });
+  jobs.holdsNext = 'compact';
+  await growTo(world, engine, 6);
+  const { pinnedBytes } = engine.parts.versionSet;
+  world.disk.faults.failNth('open', 2);
+  jobs.releaseAll();
+  await world.scheduler.runFor(50);
+  assert.equal(world.probe.counts.get('compaction-failed'), 1);
+  assert.equal(engine.parts.versionSet.pinnedBytes, pinnedBytes);
+});
 
 test('writes are throttled once a tier has more runs than two merges take', async () => {
   const world = new World();
