@@ -118,6 +118,12 @@ it('building a 122 KB string by 2,000 appends, with a comparison before each, fi
   assert.deepEqual(evaluate(source, { maxMemoryBytes: 1_000_000 }, machine), [121_999]);
 });
 
+it('searching for a method with a long name is charged by the length of the name', () => {
+  const name = 'm'.repeat(1000);
+  const objects = `local objects = {{${name} = type}, {x = 1, ${name} = type}}`;
+  assertEndsAt('steps', `${objects} for i = 1, 1000 do objects[i % 2 + 1]:${name}() end`, { maxSteps: 25_000 });
+});
+
 describe('a slow operation is charged extra steps, so a loop of 1,000 reaches the step limit', () => {
   const sparse = `local t = {${Array.from({ length: 41 }, (_, bits) => `[2^${bits}] = 1`).join()}}`;
   const lengths = ['#t', 'table.getn(t)', 'unpack(t, 1, 1)'];

@@ -21,14 +21,15 @@ export class FieldInlineCache {
     if (object instanceof LuaTable) {
       const { keys } = object;
       const isCached = this.#position < keys.length && keys[this.#position] === this.#name;
-      const value = isCached ? object.values[this.#position] : this.#search(object);
+      const value = isCached ? object.values[this.#position] : this.#search(frame, object);
       if (value !== undefined || object.metatable === undefined) return value;
     }
     frame.site = this.#site;
     return index(frame.runtime, object, this.#name);
   }
 
-  #search(table: LuaTable): Value {
+  #search(frame: Frame, table: LuaTable): Value {
+    frame.runtime.spendOnScan(this.#name);
     const position = table.entryOf(this.#name);
     if (position < 0) return undefined;
     this.#position = position;

@@ -4,7 +4,7 @@
  *
  * 1. Both parts have the sizes that they would have in Lua 5.1, and a traversal has Lua's order. Scripts depend on it,
  *    for example when they encode a table to look for a member that they have stored.
- * 2. The hash part is two parallel arrays. A `Map` indexes them once they are too long to scan. Keys never become
+ * 2. The hash part is two parallel arrays. A `KeyIndex` indexes them once they are too long to scan. Keys never become
  *    JavaScript property names, so `__proto__` is a key like any other.
  * 3. The order of the hash part is a `TableHashNodeLayout`. Most tables are never traversed, so it is computed only on
  *    demand, by replaying the insertions. Any change that a replay could not reproduce computes it first.
@@ -12,6 +12,7 @@
  *    keys, as Lua allows.
  */
 import { TableHashNodeLayout, hashOf, NO_ENTRY } from './hash-layout.ts';
+import { KeyIndex } from './key-index.ts';
 import { RehashKeyCounter, roundUpToPowerOfTwo } from './table-sizes.ts';
 import type { Value } from './values.ts';
 
@@ -45,7 +46,7 @@ export class LuaTable {
   /** The number of keys that the hash part has room for. Without a layout, it is the number before the replay. */
   #nodeCount: number;
   #layout: TableHashNodeLayout | undefined = undefined;
-  #entries: Map<Value, number> | undefined = undefined;
+  #index: KeyIndex | undefined = undefined;
 
   /** The table takes ownership of `array`. By default it has the sizes that appending these values would give it. */
   constructor(array: Value[] = [], arraySize: number = roundUpToPowerOfTwo(array.length), nodeCount = 0) {
@@ -132,7 +133,7 @@ export class LuaTable {
 
   /** Returns the index of a key in `keys`, or -1. */
   entryOf(key: Value): number {
-    if (this.#entries !== undefined) return this.#entries.get(key) ?? -1;
+    if (this.#index !== undefined) return this.#index.get(key);
     const keys = this.keys;
     for (let entry = 0; entry < keys.length; entry += 1) if (keys[entry] === key) return entry;
     return -1;
@@ -177,7 +178,8 @@ export class LuaTable {
     const hash = hashOf(key, keys.length);
     const occupant = layout.occupant(key, hash);
     if (occupant !== NO_ENTRY && this.values[occupant] === undefined) {
-      this.#entries?.delete(keys[occupant]);
+      this.#index?.delete(keys[occupant], occupant);
+      this.#index?.add(key, occupant);
       this.#putEntry(occupant, key, value);
       layout.replace(occupant, hash);
     } else if (keys.length < this.#nodeCount) {
@@ -250,7 +252,7 @@ export class LuaTable {
     const [keys, values] = [this.keys.splice(0), this.values.splice(0)];
     const layout = new TableHashNodeLayout(this.keys, this.#nodeCount);
     this.#layout = layout;
-    this.#entries = undefined;
+    this.#index = undefined;
     for (let entry = 0; entry < keys.length; entry += 1) this.#insert(keys[entry], values[entry], undefined);
     return layout;
   }
@@ -263,27 +265,25 @@ export class LuaTable {
       return;
     }
     const { keys } = this;
-    this.#entries?.set(key, keys.length);
+    this.#index?.add(key, keys.length);
     keys.push(key);
     this.values.push(value);
-    if (this.#entries === undefined && keys.length > MAX_SCANNED_KEYS) {
-      this.#entries = new Map();
-      for (let entry = 0; entry < keys.length; entry += 1) this.#entries.set(keys[entry], entry);
-    }
+    if (this.#index === undefined && keys.length > MAX_SCANNED_KEYS) this.#index = new KeyIndex(keys);
   }
 
   #putEntry(entry: number, key: Value, value: Value): void {
     this.keys[entry] = key;
     this.values[entry] = value;
-    this.#entries?.set(key, entry);
   }
 
   /** The last entry takes the place of the removed one. */
   #removeEntry(entry: number): void {
-    this.#entries?.delete(this.keys[entry]);
+    this.#index?.delete(this.keys[entry], entry);
     const key = this.keys.pop();
     const value = this.values.pop();
-    if (entry < this.keys.length) this.#putEntry(entry, key, value);
+    if (entry === this.keys.length) return;
+    this.#index?.move(key, this.keys.length, entry);
+    this.#putEntry(entry, key, value);
   }
 }
 
