@@ -10,8 +10,7 @@
  */
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
-import { type IncomingMessage, request as plainRequest } from 'node:http';
-import { request as tlsRequest } from 'node:https';
+import type { IncomingMessage } from 'node:http';
 import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/node/autoscale/provider';
 import { lookupHost } from '../net/host-resolver.ts';
 import { decodeTextFile } from '../process/decode-text-file.ts';
@@ -120,6 +119,8 @@ export class KubernetesProvider implements NodeProvider {
 
   async #request(method: 'GET' | 'PUT' | 'DELETE', url: URL, body?: string): Promise<ApiResponse> {
     const { caFile, timeoutMs, tokenFile } = this.#settings;
+    // Importing `node:http` also loads Node.js's `fetch`, which would slow down the start of every node.
+    const { request: send } = await (url.protocol === 'https:' ? import('node:https') : import('node:http'));
     const signal = AbortSignal.timeout(timeoutMs);
     try {
       const [token, ca] = await Promise.all([textIn(tokenFile), textIn(caFile)]);
@@ -130,7 +131,7 @@ export class KubernetesProvider implements NodeProvider {
       };
       // Use no HTTP agent, because Node.js's global agent may be configured to use a proxy.
       const options = { method, headers, ca, signal, agent: false, lookup: lookupHost };
-      const request = (url.protocol === 'https:' ? tlsRequest : plainRequest)(url, options);
+      const request = send(url, options);
       // An error after the response headers also fails the body stream, and is handled there.
       request.on('error', () => {});
       const [response] = (await once(request.end(body), 'response')) as [IncomingMessage];
