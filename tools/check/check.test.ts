@@ -7,7 +7,7 @@ import reporter from './reporter.ts';
 import { schedule } from './schedule.ts';
 import { selectSteps, type Step, stepsUpToTier } from './step.ts';
 import { emptyTestCounts, addTestCounts, summaryLine } from './tally.ts';
-import { readTestLines } from './test-lines.ts';
+import { readTestLines, type TestLine } from './test-lines.ts';
 
 function step(name: string, needs: readonly string[] = [], ok = true, log: string[] = []): Step {
   const run = async (): Promise<{ ok: boolean; output: string }> => {
@@ -107,6 +107,22 @@ describe("the reporter's JSON lines", () => {
     const report = readTestLines(lines.map((line) => `${JSON.stringify(line)}\n`).join(''));
     assert.deepEqual(report.tally, { passed: 1, failed: 1, skipped: ['x.test.ts: c (no redis)'] });
     assert.equal(report.failures, 'FAIL x.test.ts: b\n    Error: no\n      at x\n');
+  });
+
+  it('list the slowest file first, with the time of its hooks if that is known', () => {
+    const slowest = (lines: readonly TestLine[]): readonly string[] =>
+      readTestLines(lines.map((line) => JSON.stringify(line)).join('\n')).slowest.map((line) => line.trim());
+    const tests = [
+      { kind: 'pass', name: 'a', file: 'x', ms: 1500 },
+      { kind: 'pass', name: 'b', file: 'y', ms: 1000 },
+      { kind: 'pass', name: 'c', file: 'y', ms: 1000 },
+    ] as const;
+    const files = [
+      { kind: 'file', file: 'x', ms: 9000 },
+      { kind: 'file', file: 'y', ms: 2100 },
+    ] as const;
+    assert.deepEqual(slowest(tests), ['2.0 s  y', '1.5 s  x']);
+    assert.deepEqual(slowest([...tests, ...files]), ['9.0 s  x', '2.1 s  y']);
   });
 });
 

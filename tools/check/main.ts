@@ -20,11 +20,14 @@ npm test -- --deep              also run the long and the deep steps
 npm test -- --deep-part N       like --deep, with only part N of ${parts.length} of the deep steps, as CI does;
                                 a commit's hash in place of N chooses the part of that commit
 npm test -- --only tests,types  run only these steps and their prerequisites
-npm test -- --verbose           also print the output of steps that passed
+npm test -- --verbose           also print the output of steps that passed, and the time of every test file
 npm test -- --list              list the steps
 `;
 
 const lanes = 2;
+
+/** The number of slowest files that are listed for a step of the long or deep tier. */
+const SLOWEST_FILES = 10;
 
 async function main(): Promise<number> {
   const { values } = parseArgs({
@@ -93,6 +96,8 @@ function show({ step, result, seconds }: FinishedStep, verbose: boolean): void {
   process.stdout.write(
     `${result.ok ? 'ok  ' : 'FAIL'} ${step.name.padEnd(12)} ${seconds.toFixed(1).padStart(5)} s${counts}\n`,
   );
+  const listed = verbose ? Infinity : step.tier === undefined ? 0 : SLOWEST_FILES;
+  for (const line of result.slowest?.slice(0, listed) ?? []) process.stdout.write(`     ${line}\n`);
   if (verbose || !result.ok) process.stdout.write(result.output.replace(/\n?$/, '\n').replaceAll(/^(?=.)/gm, '     '));
 }
 

@@ -17,6 +17,7 @@ interface TestData {
   readonly skip?: string | boolean;
   readonly todo?: string | boolean;
   readonly message?: string;
+  readonly duration_ms?: number;
   readonly details?: {
     readonly type?: string;
     readonly duration_ms?: number;
@@ -48,6 +49,7 @@ function lineFor(type: string, data: TestData, parents: readonly string[]): Test
   if (type === 'test:diagnostic' && data.message?.includes('asynchronous activity after the test ended')) {
     return { kind: 'fail', name: 'activity after the end of a test', file, error: data.message };
   }
+  if (type === 'test:summary' && file !== '') return { kind: 'file', file, ms: Math.round(data.duration_ms ?? 0) };
   if (type !== 'test:pass' && type !== 'test:fail') return undefined;
   // Do not report a suite whose tests ran, because each of its tests is reported individually. A suite is reported only
   // if it was skipped or one of its hooks failed.

@@ -7,6 +7,8 @@ export interface StepResult {
   readonly output: string;
   /** The test counts. Present only for steps that run tests. */
   readonly tally?: TestCounts;
+  /** The slowest test files with their times, one line each, slowest first. */
+  readonly slowest?: readonly string[];
 }
 
 /**

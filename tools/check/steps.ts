@@ -5,10 +5,12 @@
 import { join } from 'node:path';
 import { binFolder } from '../root.ts';
 import { layers } from '../layers/table.ts';
+import { bundleCli, BUNDLED_MAIN } from './bundle.ts';
 import { runCommand } from './command.ts';
 import { needsOwnProcess } from './own-process.ts';
 import type { DeepTests, SeedRange } from './rotation.ts';
 import { runTests, type TestGroup } from './test-run.ts';
+import { SIMULATION_FLAGS } from '../sim/node-flags.ts';
 import { runSmoke } from '../smoke/step.ts';
 import { filesUnder, packageNames } from '../source/files.ts';
 import type { Step, StepResult, Tier } from './step.ts';
@@ -22,24 +24,28 @@ const stepLimitMs = 3_600_000;
  */
 const EXCLUSIVE_TEST_FILE = 'packages/cli/test/autoscale/demo.long.test.ts';
 
+/** The server's tests on virtual time. They can run at low priority, and need not take a slot of `long:shell`. */
+const SIMULATED_SERVER_FOLDER = 'packages/server/test/simulated-server/';
+
 const DEEP_SEEDS: SeedRange = { first: 16, count: 55 };
 
 const STEPS_OF_EVERY_CI_RUN: readonly Step[] = [
   command('build', 'tsc -b: types of the sources, and dist', 'tsc', ['-b', '--pretty', 'false']),
   tests('tests:pure', 'packages without I/O, and the tools', [], () => pureTests('short')),
-  tests('tests:shell', 'server, cli, package: tests that start processes', ['build'], () => shellTests('short')),
-  command('format', 'biome format', 'biome', ['format', '--colors=off', '.']),
-  command('lint', 'oxlint with type-aware rules', 'oxlint', ['--type-aware', '--deny-warnings']),
+  tests('tests:shell', 'server, cli, package: tests that start processes', ['build'], shortShellTests),
   tests('tests:inner', 'server, cli, package: all other tests', ['build'], innerTests),
+  long({ name: 'bundle', about: 'the CLI in a form that starts quickly', needs: [], run: bundleCli }),
   long(tests('long:pure', 'long tests without I/O', [], () => pureTests('long'))),
   // This step is listed after `long:pure` so that it starts later, and is less likely to overlap with the step
   // `tests:shell`. The two steps both run rings of real processes, and would compete for CPU.
-  long(tests('long:shell', 'long tests with I/O', ['build'], () => shellTests('long'))),
-  long(script('corpus', 'replay of every simulated run that ever failed', 'tools/corpus.ts')),
-  long(script('crash', 'crash enumeration and bit flips', 'tools/crash.ts')),
+  long(tests('long:shell', 'long tests with I/O', ['build', 'bundle'], longShellTests)),
+  long(tests('long:inner', 'long tests of the simulated server', [], simulatedServerTests)),
+  long(simulation('corpus', 'replay of every simulated run that ever failed', 'tools/corpus.ts')),
+  long(simulation('crash', 'crash enumeration and bit flips', 'tools/crash.ts')),
   seeds('sim', { first: 1, count: 1 }),
   long(seeds('long:sim', { first: 2, count: 14 })),
-  long(script('bugs', 'planted bugs are caught', 'tools/bugs.ts', ['--known'])),
+  long(simulation('bugs', 'planted bugs are caught', 'tools/bugs.ts', ['--known'])),
+  command('lint', 'oxlint with type-aware rules', 'oxlint', ['--type-aware', '--deny-warnings']),
   command('types', 'types of tests, tools and examples', 'tsc', ['-p', 'tsconfig.test.json', '--pretty', 'false']),
   script('tidy', 'style rules and layering', 'tools/tidy/main.ts'),
   command('knip', 'unused files, exports, dependencies', 'knip', [
@@ -47,6 +53,7 @@ const STEPS_OF_EVERY_CI_RUN: readonly Step[] = [
     '--no-progress',
     '--no-config-hints',
   ]),
+  command('format', 'biome format', 'biome', ['format', '--colors=off', '.']),
   { name: 'smoke', about: "built output on the machine's own Node", needs: ['build'], run: runSmoke },
   exclusive(
     long(
@@ -92,6 +99,10 @@ function script(name: string, about: string, file: string, args: readonly string
   return command(name, about, 'node', ['--conditions=torc-src', file, ...args]);
 }
 
+function simulation(name: string, about: string, file: string, args: readonly string[] = []): Step {
+  return command(name, about, 'node', ['--conditions=torc-src', ...SIMULATION_FLAGS, file, ...args]);
+}
+
 /**
  * Returns a step that simulates clusters with `count` consecutive seeds. The seeds are fixed, so that a new failure can
  * only come from a code change. `test:deep` and `sim:soak` use fresh seeds instead.
@@ -107,18 +118,28 @@ async function execute(file: string, args: readonly string[]): Promise<StepResul
 }
 
 function pureTests(tier: Tier): TestGroup {
-  return { isolation: 'none', files: pureFiles(tier), timeoutMs: stepLimitMs, yields: tier !== 'short' };
+  const files = pureFiles(tier);
+  return tier === 'short' ? { isolation: 'none', files, timeoutMs: stepLimitMs } : onVirtualTime(files);
 }
 
-/**
- * Returns the test files that do I/O and run in their own process. In the `short` tier, these are only the files that
- * need isolation. In the longer tiers, every file with I/O gets its own process, because startup is a small part of a
- * long test's time.
- */
-function shellTests(tier: Tier): TestGroup {
-  return inOwnProcesses(
-    shellFiles(tier).filter((file) => (tier === 'short' ? needsOwnProcess(file) : file !== EXCLUSIVE_TEST_FILE)),
+function simulatedServerTests(): TestGroup {
+  return onVirtualTime(shellFiles('long').filter((file) => file.startsWith(SIMULATED_SERVER_FOLDER)));
+}
+
+function onVirtualTime(files: readonly string[]): TestGroup {
+  return { isolation: 'none', files, nodeFlags: SIMULATION_FLAGS, timeoutMs: stepLimitMs, yields: true };
+}
+
+function shortShellTests(): TestGroup {
+  return inOwnProcesses(shellFiles('short').filter((file) => needsOwnProcess(file)));
+}
+
+/** Every long file with I/O gets its own process, because startup is a small part of a long test's time. */
+function longShellTests(): TestGroup {
+  const files = shellFiles('long').filter(
+    (file) => file !== EXCLUSIVE_TEST_FILE && !file.startsWith(SIMULATED_SERVER_FOLDER),
   );
+  return { ...inOwnProcesses(files), env: { TORC_TEST_BUNDLE: BUNDLED_MAIN } };
 }
 
 function innerTests(): TestGroup {

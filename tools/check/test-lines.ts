@@ -4,37 +4,40 @@ import { emptyTestCounts, addTestCounts, type TestCounts } from './tally.ts';
 export type TestLine =
   | { readonly kind: 'pass'; readonly name: string; readonly file: string; readonly ms?: number }
   | { readonly kind: 'skip'; readonly name: string; readonly file: string; readonly reason: string }
-  | { readonly kind: 'fail'; readonly name: string; readonly file: string; readonly error: string };
+  | { readonly kind: 'fail'; readonly name: string; readonly file: string; readonly error: string }
+  /** The whole time of a file that ran in its own process, which includes its hooks. */
+  | { readonly kind: 'file'; readonly file: string; readonly ms: number };
 
 export interface TestReport {
   readonly tally: TestCounts;
   /** Every failing test with its error, ready to print. */
   readonly failures: string;
-  /** The files whose tests took longest, ready to print. */
-  readonly slowest: string;
+  /** A line with the time of each file, slowest first. */
+  readonly slowest: readonly string[];
 }
-
-/** Number of slowest files to list. */
-const SLOWEST = 40;
 
 export function readTestLines(text: string): TestReport {
   let tally = emptyTestCounts;
   const failures: string[] = [];
-  const durationsMs = new Map<string, number>();
+  const testsMs = new Map<string, number>();
+  const filesMs = new Map<string, number>();
   for (const row of text.split('\n')) {
     if (row === '') continue;
     const line = JSON.parse(row) as TestLine;
     tally = addTestCounts(tally, tallyOf(line));
-    if (line.kind === 'pass') durationsMs.set(line.file, (durationsMs.get(line.file) ?? 0) + (line.ms ?? 0));
+    if (line.kind === 'pass') testsMs.set(line.file, (testsMs.get(line.file) ?? 0) + (line.ms ?? 0));
+    if (line.kind === 'file') filesMs.set(line.file, line.ms);
     if (line.kind === 'fail') failures.push(`FAIL ${line.file}: ${line.name}\n${indent(line.error)}`);
   }
-  const slowest = [...durationsMs].sort(([, a], [, b]) => b - a).slice(0, SLOWEST);
-  const times = slowest.map(([file, ms]) => `${(ms / 1000).toFixed(1).padStart(7)} s  ${file}\n`).join('');
+  const slowest = [...(filesMs.size > 0 ? filesMs : testsMs)].sort(([, a], [, b]) => b - a);
+  const times = slowest.map(([file, ms]) => `${(ms / 1000).toFixed(1).padStart(7)} s  ${file}`);
   return { tally, failures: failures.join('\n'), slowest: times };
 }
 
 function tallyOf(line: TestLine): TestCounts {
   switch (line.kind) {
+    case 'file':
+      return emptyTestCounts;
     case 'pass':
       return { passed: 1, failed: 0, skipped: [] };
     case 'fail':

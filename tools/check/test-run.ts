@@ -11,15 +11,14 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { tmpdir } from 'node:os';
 import { binFolder } from '../root.ts';
-import { runCommand } from './command.ts';
+import { type CommandOptions, runCommand } from './command.ts';
 import { readTestLines } from './test-lines.ts';
 import type { StepResult } from './step.ts';
 
-export interface TestGroup {
+export interface TestGroup extends CommandOptions {
   readonly isolation: 'none' | 'process';
   readonly files: readonly string[];
-  readonly timeoutMs: number;
-  readonly yields?: boolean;
+  readonly nodeFlags?: readonly string[];
 }
 
 export async function runTests(group: TestGroup): Promise<StepResult> {
@@ -29,25 +28,25 @@ export async function runTests(group: TestGroup): Promise<StepResult> {
     const lines = join(folder, 'lines');
     const done = await runCommand(join(binFolder, 'node'), argumentsFor(group, lines), group);
     const report = readTestLines(await readFile(lines, 'utf8').catch(() => ''));
-    const { tally } = report;
+    const { tally, slowest } = report;
     const output = `${report.failures}${done.output}`;
-    if (tally.failed > 0) return { ok: false, output, tally };
+    if (tally.failed > 0) return { ok: false, output, tally, slowest };
     if (done.code !== 0) {
       const why = `no test failed, but the runner exited with code ${done.code}:\n`;
       return { ok: false, output: why + output, tally: { ...tally, failed: 1 } };
     }
     if (tally.passed === 0) return { ...failed(`no test ran\n${output}`), tally: { ...tally, failed: 1 } };
-    return { ok: true, output: `${report.slowest}${output}`, tally };
+    return { ok: true, output, tally, slowest };
   } finally {
     await rm(folder, { recursive: true, force: true });
   }
 }
 
 function argumentsFor(group: TestGroup, lines: string): string[] {
-  const source = '--conditions=torc-src';
-  if (group.isolation === 'none') return [source, 'tools/check/one-process.ts', lines, ...group.files];
+  const flags = ['--conditions=torc-src', ...(group.nodeFlags ?? [])];
+  if (group.isolation === 'none') return [...flags, 'tools/check/one-process.ts', lines, ...group.files];
   return [
-    source,
+    ...flags,
     '--test',
     // Run two files at a time, because tests that start processes spend most of their time waiting.
     '--test-concurrency=2',

@@ -8,6 +8,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import type { ClusterPlan } from '@torc/sim/cluster/plan';
 import { seedResultFromException, type SeedResult } from '@torc/sim/cluster/seed-run';
 import { root } from '../root.ts';
+import { SIMULATION_FLAGS } from './node-flags.ts';
 
 /** The message that asks a worker process to simulate one plan, with the given deliberate bugs enabled. */
 export interface PoolTask {
@@ -23,11 +24,7 @@ export interface SeedPoolOptions {
   onRun(run: SeedResult): void;
 }
 
-/**
- * Node flags for the worker processes. They enlarge V8's young generation, which is faster because a simulation
- * allocates mostly short-lived objects.
- */
-const WORKER_FLAGS = ['--conditions=torc-src', '--min-semi-space-size=32'];
+const WORKER_FLAGS = ['--conditions=torc-src', ...SIMULATION_FLAGS];
 
 export class SeedPool {
   readonly #options: SeedPoolOptions;

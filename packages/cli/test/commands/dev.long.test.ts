@@ -12,6 +12,7 @@ import { fileURLToPath } from 'node:url';
 import { DirectoryLock } from '@torc/server/directory/directory-lock';
 import { logSegmentFileName } from '@torc/storage/commit-log/names';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
+import { torcArgs } from '@torc/testkit/processes/torc-command';
 
 const checkout = fileURLToPath(new URL('../../../../', import.meta.url));
 const NODES = ['n1', 'n2', 'n3'];
@@ -31,7 +32,7 @@ interface Dev {
 
 /** Starts `torc dev` and waits until its output matches `wanted`. */
 async function dev(port: number, wanted = /^torc cluster ready/m, data = folder): Promise<Dev> {
-  const args = ['--conditions=torc-src', 'packages/cli/src/main.ts', 'dev', '--port', String(port), '--data', data];
+  const args = torcArgs('dev', '--port', String(port), '--data', data);
   const child = spawn(process.execPath, args, { cwd: checkout, stdio: ['ignore', 'pipe', 'pipe'] });
   started.push(child);
   const running: Dev = { child, output: '' };
@@ -87,8 +88,7 @@ interface Ended {
 }
 
 function torc(...args: readonly string[]): Ended {
-  const command = ['--conditions=torc-src', 'packages/cli/src/main.ts', ...args];
-  const ended = spawnSync(process.execPath, command, { cwd: checkout, encoding: 'utf8', timeout: LIMIT_MS });
+  const ended = spawnSync(process.execPath, torcArgs(...args), { cwd: checkout, encoding: 'utf8', timeout: LIMIT_MS });
   return { code: ended.status, out: ended.stdout, err: ended.stderr };
 }
 

@@ -2,19 +2,18 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
+import { torcArgs } from '@torc/testkit/processes/torc-command';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { RespConnection } from '../differential/pair.ts';
 import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
 import { installPrograms } from './installed.ts';
 
-const TORC = ['--conditions=torc-src', fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url))];
 const FLAGS = ['--cluster-enabled', 'no'];
 const go = installPrograms('go');
 
@@ -33,7 +32,7 @@ async function outputOf(file: string, args: readonly string[], options: object):
 
 function torc(port: number, ...args: readonly string[]): Promise<string> {
   const env = { ...process.env, TORC_URL: `redis://127.0.0.1:${port}` };
-  return outputOf(process.execPath, [...TORC, ...args], { env });
+  return outputOf(process.execPath, torcArgs(...args), { env });
 }
 
 /** The replies to `QUERIES` in both protocols, and the modes in HELLO and INFO. */

@@ -5,12 +5,12 @@
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
 import { after, before, describe, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { TestCertificateAuthority } from '@torc/testkit/processes/certificates';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { redisCli, redisCliMissing } from '@torc/testkit/clients/redis-cli';
+import { torcArgs } from '@torc/testkit/processes/torc-command';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
@@ -18,7 +18,6 @@ import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 import { installPrograms } from './installed.ts';
 
 const LIMIT_MS = 120_000;
-const TORC = ['--conditions=torc-src', fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url))];
 
 /** An ACL file that follows `docs/operating/security.md`. */
 const USERS = 'user default off\nuser admin on >admin ~* +@all\nuser app on >secret ~app:* +@all -@dangerous +info\n';
@@ -66,7 +65,7 @@ for (const [mode, isTls] of [
     const pem = (name: string): string => `${authority.folder}/${name}`;
     const torc = (login: string, ...args: string[]): Promise<string> => {
       const tls = isTls && { TORC_TLS_CA: pem('ca.crt'), TORC_TLS_CERT: pem('app.crt'), TORC_TLS_KEY: pem('app.key') };
-      return outputOf(process.execPath, [...TORC, ...args], {
+      return outputOf(process.execPath, torcArgs(...args), {
         env: { ...process.env, ...tls, TORC_URL: urlOf(login) },
       });
     };

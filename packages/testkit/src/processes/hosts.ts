@@ -10,12 +10,11 @@ import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { awaitOutput } from './await-output.ts';
+import { torcShellCommand } from './torc-command.ts';
 import { until } from '../until.ts';
 
 const LIMIT_MS = 90_000;
-const MAIN = fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url));
 const PROBE = 'ip link add name a0 type veth peer name b0 && ip link add name c0 type bridge && nft list ruleset';
 
 /** A test's `skip` option: false if network namespaces can be created, otherwise the reason why not. */
@@ -146,7 +145,7 @@ export class NetNamespaceNetwork implements AsyncDisposable {
   static async of(names: readonly string[], domain: string = 'test'): Promise<NetNamespaceNetwork> {
     const network = new NetNamespaceNetwork(domain);
     mkdirSync(network.bin);
-    network.addCommand('torc', `exec '${process.execPath}' --conditions=torc-src '${MAIN}' "$@"`);
+    network.addCommand('torc', torcShellCommand());
     network.publishNames();
     network.#bridgePid = await network.#hold('ip link add name bridge0 up type bridge');
     for (const name of names) await network.#add(name);

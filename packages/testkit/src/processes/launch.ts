@@ -1,11 +1,13 @@
 /**
- * Builds the command that starts the server under test, which is normally Torc from source. With
+ * Builds the command that starts the server under test, which is normally Torc (`torc-command.ts`). With
  * TORC_TEST_SERVER=redis-server it is the real Redis. The end-to-end tests pass there too, which proves that they
  * expect Redis's behaviour and not merely Torc's. Torc-specific tests are skipped in that mode.
  */
 import { once } from 'node:events';
 import { createServer, type AddressInfo } from 'node:net';
 import { fileURLToPath } from 'node:url';
+import { V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
+import { torcArgs } from './torc-command.ts';
 
 export interface LaunchCommand {
   readonly file: string;
@@ -41,16 +43,15 @@ export async function launchCommandFor(
   checkout: string = REPOSITORY_ROOT,
 ): Promise<LaunchCommand> {
   if (isTestingRedis) return launchRedis(folder);
-  const args = [
-    '--conditions=torc-src',
-    ...(led ? ['packages/server/test/fixtures/led-node.ts'] : ['packages/cli/src/main.ts', 'start']),
-    '--port',
-    '0',
-    '--data',
-    folder,
-    ...flags,
-  ];
+  const args = [...startArgs(checkout), '--port', '0', '--data', folder, ...flags];
   return { file: process.execPath, args, cwd: checkout, ready: /^torc ready resp=\S+:(\d+)/m };
+}
+
+function startArgs(checkout: string): readonly string[] {
+  if (led) return ['--conditions=torc-src', 'packages/server/test/fixtures/led-node.ts'];
+  if (checkout !== REPOSITORY_ROOT) return ['--conditions=torc-src', 'packages/cli/src/main.ts', 'start'];
+  // With these flags, the node need not re-execute itself. Tests that use `TorcShellSandbox` cover that path.
+  return [...V8_LAUNCH_FLAGS, ...torcArgs('start')];
 }
 
 async function launchRedis(folder: string): Promise<LaunchCommand> {

@@ -7,12 +7,11 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { awaitOutput } from './await-output.ts';
 import { freePortRange } from './free-ports.ts';
 import { shardAllDatabasesByDefaultFlags } from './layout-flags.ts';
+import { torcArgs, torcShellCommand } from './torc-command.ts';
 
-const main = fileURLToPath(new URL('../../../cli/src/main.ts', import.meta.url));
 const LIMIT_MS = 120_000;
 
 const started = new Set<ChildProcess>();
@@ -33,8 +32,7 @@ export class TorcShellSandbox {
   readonly #running: TorcCliProcess[] = [];
 
   constructor() {
-    const script = `#!/bin/sh\nexec '${process.execPath}' --conditions=torc-src '${main}' "$@"\n`;
-    writeFileSync(join(this.folder, 'torc'), script, { mode: 0o755 });
+    writeFileSync(join(this.folder, 'torc'), `#!/bin/sh\n${torcShellCommand()}\n`, { mode: 0o755 });
   }
 
   /** Runs a command line in bash. Any `torc` command in it connects to the node at `port`. */
@@ -102,8 +100,7 @@ export class TorcCliProcess {
   output = '';
 
   constructor(cwd: string, args: readonly string[]) {
-    const command = ['--conditions=torc-src', main, ...args];
-    this.child = spawn(process.execPath, command, { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
+    this.child = spawn(process.execPath, torcArgs(...args), { cwd, stdio: ['ignore', 'pipe', 'pipe'] });
     started.add(this.child);
     this.ended = once(this.child, 'close').then(() => {
       started.delete(this.child);

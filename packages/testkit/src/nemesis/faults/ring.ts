@@ -4,15 +4,14 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import process from 'node:process';
-import { fileURLToPath } from 'node:url';
 import { freePorts } from '../../processes/free-ports.ts';
 import { shardAllDatabasesByDefaultFlags } from '../../processes/layout-flags.ts';
+import { torcArgs } from '../../processes/torc-command.ts';
 import { FaultInjectableMachine } from './fault-injectable-machine.ts';
 import { ProxiedNetwork } from './network.ts';
 
 const CONVERGE_SECONDS = 120;
 const COMMAND_MS = 600_000;
-const TORC = fileURLToPath(new URL('../../../../cli/src/main.ts', import.meta.url));
 
 export interface RingOptions {
   readonly nodes: number;
@@ -94,7 +93,7 @@ export class NemesisRing {
   }
 
   #torc(...words: readonly string[]): Promise<TorcCliCommandResult> {
-    const args = ['--conditions=torc-src', TORC, ...words, '--port', String(this.ports[0])];
+    const args = torcArgs(...words, '--port', String(this.ports[0]));
     const beganMs = performance.now();
     return new Promise((resolve) => {
       execFile(process.execPath, args, { timeout: COMMAND_MS }, (error, stdout, stderr) => {
