@@ -15,7 +15,7 @@ RUN for name in redis-server valkey-server; do ln -s torc-entrypoint /usr/local/
 RUN install --directory --owner=node --mode=0700 /data
 # A fallback for Kubernetes, where a service named torc-metrics overwrites TORC_METRICS_PORT.
 RUN echo 'metrics-port = 9464' > /etc/torc.toml
-# The default for a redis.conf without dir: see entrypoint.sh.
+# The data directory if a redis.conf has no `dir`. entrypoint.sh unsets TORC_DATA when a redis.conf is given.
 RUN echo 'data = "/data"' >> /etc/torc.toml
 USER node
 ENV TORC_DATA=/data TORC_METRICS_PORT=9464 TORC_CONFIG=/etc/torc.toml

@@ -1,7 +1,7 @@
 #!/bin/sh
 # The entry point of the image. It runs torc, and also accepts the command lines and passwords of Redis's images:
 #
-#   redis-server [FILE] [FLAG...]    also without the first word, and as a program of that name
+#   redis-server [FILE] [FLAG...]    the first word is optional; the script is also linked under that name
 #   REDIS_PASSWORD, REDIS_PASSWORD_FILE
 set -eu
 
@@ -19,12 +19,12 @@ case ${1-} in
 esac
 
 cd /data
-# The container would end with its first process.
+# Ignore `daemonize yes` in the file, because the container stops when its first process exits.
 export TORC_DAEMONIZE=no
 case ${1:--} in
   # An empty file selects Redis's default port and addresses.
   -*) set -- /dev/null "$@" ;;
-  # The image's variable would override the file's dir. /etc/torc.toml has the same default.
+  # Unset the image's own TORC_DATA, which would override the file's `dir`. /etc/torc.toml still defaults to /data.
   *) [ "${TORC_DATA-} ${TORC_CONFIG-}" != '/data /etc/torc.toml' ] || unset TORC_DATA ;;
 esac
 exec torc start "$@"

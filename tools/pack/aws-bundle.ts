@@ -1,6 +1,6 @@
 /**
  * Bundles the parts of the AWS SDK that backups use. Installed from npm, the SDK has thousands of files, and its
- * packages depend on ranges of each other whose later versions drop Node.js 20. The bundle has the tested versions.
+ * version ranges would pull in later releases that drop Node.js 20. The bundle pins the tested versions.
  */
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -19,7 +19,7 @@ export function embedAwsSdk(folder: string): void {
     platform: 'node',
     format: 'esm',
     target: 'node20.11',
-    // Unused code can be dropped only from the SDK's ES modules.
+    // Prefer the SDK's ES modules, because only they can be tree-shaken.
     mainFields: ['module', 'main'],
     conditions: ['module'],
     metafile: true,
@@ -30,7 +30,7 @@ export function embedAwsSdk(folder: string): void {
   writeFileSync(join(folder, MODULE), `/*!\n${notices([...new Set(packages)].sort())}\n*/\n${outputFiles[0]?.text}`);
 }
 
-/** Names each package, and adds each distinct licence text. Some of AWS's packages have no file of their own. */
+/** Lists the bundled packages, and each distinct licence text once. Some of AWS's packages have no licence file. */
 function notices(folders: readonly string[]): string {
   const texts = new Set<string>();
   const names = folders.map((folder) => {

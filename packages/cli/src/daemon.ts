@@ -11,8 +11,9 @@ import { SettingsError } from './settings/settings-error.ts';
 const INHERITED_DESCRIPTOR = /^\/(dev\/(stdin|fd\/)|proc\/self\/fd\/)/;
 
 /**
- * Runs this command again in a new session, and relays its output until the node listens. Resolves to 0 then, or to the
- * exit code of a failed start. `configFiles` are the files that the new process will read again.
+ * Runs this command again as a detached process, and relays its output until the node listens. Resolves to 0 on
+ * success, or to the child's exit code if it fails to start. The child reads `configFiles` again, so they cannot be
+ * pipes.
  */
 export async function startInBackground(configFiles: readonly (string | undefined)[]): Promise<number> {
   const piped = configFiles.find((path) => INHERITED_DESCRIPTOR.test(path ?? ''));
@@ -34,7 +35,7 @@ export async function startInBackground(configFiles: readonly (string | undefine
   return node.exitCode ?? 1;
 }
 
-/** Writes the file, and removes it at exit. As in Redis, a failure does not stop the node: it is returned as text. */
+/** Writes the pid file, and removes it at exit. Returns a warning on failure: as in Redis, the node keeps running. */
 export function writePidFile(path: string): string | undefined {
   try {
     writeFileSync(path, `${process.pid}\n`);
@@ -46,7 +47,7 @@ export function writePidFile(path: string): string | undefined {
   return undefined;
 }
 
-/** Throws a `SettingsError` if the log would be lost. Creates nothing. */
+/** Throws a `SettingsError` if the log file cannot be written. Does not create the file. */
 export function requireWritableLogFile(path: string): void {
   const refuse = (why: string): never => {
     throw new SettingsError([`logfile cannot be written: ${why}; use --logfile "" to log to standard error`]);

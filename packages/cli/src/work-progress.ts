@@ -58,7 +58,7 @@ export class LiveStatusLine {
   }
 }
 
-/** Prints a permanent line where a live one may be shown. That one returns with its next redraw. */
+/** Prints a line on standard error. It first erases the progress line, which reappears at its next redraw. */
 export function printAboveProgress(line: string): void {
   process.stderr.write(`${process.stderr.isTTY ? ERASE_LINE : ''}${line}\n`);
 }

@@ -39,7 +39,7 @@ export interface ClusterOverview {
   readonly nodes: readonly NodeSummary[];
   /** The number of partitions of all databases, or 0 on a standalone node. */
   readonly partitions: number;
-  /** How many of them hold one unsharded database each. */
+  /** The number of those partitions that are reserved for unsharded databases, one per database. */
   readonly unshardedPartitions: number;
   /** The leaders of equal parts of the sharded hash space, as indexes into `nodes`, or -1 where there is none. */
   readonly leaders: readonly number[];
@@ -90,7 +90,7 @@ export interface NodeSummary {
 export interface NodeLoadMetrics {
   readonly commandsPerSecond: number;
   readonly errorsPerSecond: number;
-  /** These four are 0 for a member of release 0.2. Hits and misses are reads of keys that exist, and that do not. */
+  /** These four are 0 for a member of release 0.2. A hit is a read of an existing key, a miss one of a missing key. */
   readonly hitsPerSecond: number;
   readonly missesPerSecond: number;
   readonly evictionsPerSecond: number;
@@ -103,7 +103,7 @@ export interface NodeLoadMetrics {
   readonly memoryBytes: number;
 }
 
-/** One point of the charts. Rates and clients are sums over the nodes. The other figures are the highest node's. */
+/** One point of the charts. Rates and clients are sums over all nodes, and the other fields are maximums. */
 export interface ChartSample extends Omit<NodeLoadMetrics, 'cores'> {
   readonly timeMs: number;
 }
@@ -119,10 +119,10 @@ export interface ChartMark {
 
 /** The error replies with one code in the last hour. */
 export interface ErrorSummary {
-  /** Null for all errors whose code is not known, or is beyond the limit. */
+  /** Null for the row that combines unknown codes, and codes beyond the limit on rows. */
   readonly code: string | null;
   readonly count: number;
-  /** The time, node and command of the latest one. An unknown command is null. */
+  /** The time, node and command of the most recent error. `command` is null if it is unknown. */
   readonly lastMs: number;
   readonly node: string;
   readonly command: string | null;
@@ -134,7 +134,7 @@ export interface BudgetUse {
   /** The limit on each node, or 0 for none. */
   readonly maxBytes: number;
   readonly policy: string;
-  /** The live data on the fullest node. Null if no node counts it. */
+  /** The live data on the fullest node. Null if no node reports it. */
   readonly liveBytes: number | null;
 }
 
@@ -143,9 +143,9 @@ export interface DatabaseSummary {
   readonly layout: 'sharded' | 'unsharded';
   /** Null for a sharded database, and on a standalone node. */
   readonly leader: string | null;
-  /** The figures of one copy. Null if none of its replicas answered. */
+  /** `keys` and `sizeBytes` count each key once, not once per replica. They are null if no replica answered. */
   readonly keys: number | null;
-  /** An estimate of the tables, as in `torc db`, plus the writes that are not flushed yet. */
+  /** The estimated size of the table files, as in `torc db`, plus the unflushed writes. */
   readonly sizeBytes: number | null;
   /** The live data on the fullest node. Null without a budget, because it is then not counted. */
   readonly liveBytes: number | null;

@@ -48,7 +48,7 @@ export interface StreamState {
   readonly lastId: EntryId;
   readonly maxDeletedId: EntryId;
   readonly entriesAdded: bigint;
-  /** Set if the source keeps no counters, as before Redis 7. They and those of the groups are then estimates. */
+  /** Set if the source predates Redis 7, and has no counters. `entriesAdded` and `entriesRead` are then estimates. */
   readonly isEstimated?: boolean;
 }
 

@@ -1,7 +1,8 @@
 /**
- * The numbers of the RDB format. Redis and Valkey share them up to version 11. Valkey then continued with version 80,
- * and both have since given different meanings to the same numbers. Dragonfly and KeyDB add their own numbers to the
- * shared versions, and Redis has since reused some of them. The meaning of a number thus depends on the version.
+ * The version numbers, value types and opcodes of the RDB format. Redis and Valkey share them up to version 11, after
+ * which Valkey jumped to version 80. The two have since assigned different meanings to the same codes. Dragonfly and
+ * KeyDB add their own codes to the shared versions, and Redis has since reused some of them. The meaning of a code
+ * therefore depends on the version.
  */
 export interface RdbFormat {
   readonly dialect: 'redis' | 'valkey';
@@ -75,7 +76,7 @@ export const KEYDB_VALUE_TYPE = { cronJob: 64 } as const;
 export const FIRST_OPCODE = 100;
 
 export const OPCODE = {
-  /** These two are Redis Enterprise's. */
+  /** These two opcodes are specific to Redis Enterprise. */
   ramIdleTime: 107,
   slotNumber: 121,
   /** Dragonfly reserves 200 to 240. */
@@ -117,7 +118,7 @@ export const STREAM_ENTRY_SAME_FIELDS = 2;
 /** The value of a group's number of read entries when it is unknown. */
 export const GROUP_ENTRIES_READ_UNKNOWN: bigint = (1n << 64n) - 1n;
 
-/** A DUMP payload has only a version, and does not name its server. */
+/** Infers the dialect from the version, because a DUMP payload has no header that names the server. */
 export function formatOfPayload(version: number): RdbFormat {
   return { dialect: version >= FIRST_VALKEY_RDB_VERSION ? 'valkey' : 'redis', version };
 }

@@ -20,7 +20,7 @@ export function appendDumpTrailer(out: RdbOutput): Uint8Array {
   return out.written;
 }
 
-/** Returns `undefined` if the checksum is wrong. Every version is accepted, because most of them only add types. */
+/** Returns `undefined` if the checksum is wrong. Unknown versions are accepted, because most only add new types. */
 export function parseDumpPayload(
   payload: Uint8Array,
 ): { readonly version: number; readonly value: Uint8Array } | undefined {

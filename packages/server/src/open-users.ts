@@ -78,7 +78,10 @@ export function loadUsersReadOnly(settings: StartSettings): Users {
   return new Users({ ...partsOf(settings), wallMs: () => Date.now(), stored: bytes && decodeUsersFile(bytes) });
 }
 
-/** Returns the user `default` as the ACL file or the `userLines` alone define it. Throws a `UsersError`. */
+/**
+ * Returns the user `default` as defined by `aclFile` or `userLines`, ignoring `requirepass` and the stored users.
+ * Throws a `UsersError` if the definitions are invalid.
+ */
 export function configuredDefaultUser(settings: UserSettings): User {
   return new Users({ ...partsOf(settings), requirepass: undefined, wallMs: () => Date.now() }).default.user;
 }

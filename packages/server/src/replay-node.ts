@@ -1,9 +1,9 @@
 /**
  * A temporary standalone node without a port, in which `torc import` replays an append-only file. Its data is on disk,
- * so its memory does not grow with the data.
+ * so its memory use does not grow with the data.
  *
- * Its expiry clock stands still at the start of 1970. As in a Redis server that loads such a file, a key therefore
- * exists until a command deletes it, even if its expiry has long passed.
+ * Its expiry clock is frozen at the start of 1970, so no key expires. This matches a Redis server that is loading such
+ * a file: a key exists until a command deletes it, even if its expiry time has long passed.
  */
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
@@ -26,7 +26,7 @@ import { NodeRuntime } from './runtime.ts';
 import { ScriptThreads } from './scripts/script-threads.ts';
 
 export const REPLAY_DATABASE_COUNT = 1024;
-/** The time that the expiry clock shows. */
+/** The Unix time at which the expiry clock is frozen. */
 export const REPLAY_CLOCK_MS = 1;
 
 const MIB = 1024 * 1024;
@@ -45,7 +45,7 @@ export class ReplayNode {
   readonly #host: EmbeddedHost;
   readonly #reply = new DecodingReplyBuffer();
   readonly #call: Call;
-  /** The latest log batch that has a command's writes. */
+  /** The newest commit log batch that contains writes of a replayed command. */
   #batch = 0;
   #hasLostWrites = false;
 
@@ -68,7 +68,7 @@ export class ReplayNode {
     };
   }
 
-  /** Creates a directory in the system's place for temporary files. `close` removes it. */
+  /** Creates the node in a new temporary directory, which `close` removes. */
   static async open(): Promise<ReplayNode> {
     const dataDirectory = await mkdtemp(join(tmpdir(), 'torc-import-'));
     let runtime: NodeRuntime | undefined;
@@ -107,8 +107,8 @@ export class ReplayNode {
   }
 
   /**
-   * Waits until the disk has taken all writes so far. Call it regularly, so that the node's background work keeps up.
-   * Resolves to false if any write has been lost, because the disk is full or has failed.
+   * Waits until all writes so far are durable. Call it regularly, so that flushes and compactions can keep up. Resolves
+   * to false if any write was lost because the disk is full or has failed.
    */
   async sync(): Promise<boolean> {
     if (!this.#hasLostWrites && this.#batch > this.#host.node.engine.durableBatch) {
@@ -132,7 +132,7 @@ export class ReplayNode {
     const waiting = execute(call, command, prepared);
     if (waiting !== undefined) return waiting.then((outcome) => this.#execute(command, outcome));
     this.#batch = Math.max(this.#batch, call.waitBatch);
-    // Nobody subscribes to the messages that it has published.
+    // Discard published messages, because this node has no subscribers.
     if (call.session.outbox.size > 0) call.session.outbox.take();
     return this.#reply.take();
   }

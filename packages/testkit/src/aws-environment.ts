@@ -15,8 +15,8 @@ process.on('exit', () => rmSync(root, { recursive: true, force: true }));
 export type AwsVariables = Readonly<Record<string, string | undefined>>;
 
 /**
- * Replaces all `AWS_*` variables of this process, and so of the processes that it starts. Every service is at
- * `endpoint`, which must be a server of the test. Returns the folder of the files `config` and `credentials`.
+ * Replaces all `AWS_*` variables of this process, which child processes inherit. All AWS services are redirected to
+ * `endpoint`, which must be a server of the test. Returns the folder with the files `config` and `credentials`.
  */
 export function isolateAws(endpoint: string, variables: AwsVariables = {}, config = ''): string {
   const folder = mkdtempSync(join(root, 'home-'));

@@ -73,7 +73,8 @@ export class BackupFolder {
     const { target } = this.#archive;
     const [manifest, running] = [`${this.id}/${MANIFEST_FILE}`, `${this.id}/${BACKUP_RUNNING_MARKER_FILE}`];
     const skipped = new Set([...kept, running]);
-    // A part that arrived after the clean-up would look like a finished backup that has lost its manifest.
+    // An upload with an unknown outcome could complete after the clean-up. The folder would then look like a finished
+    // backup that has lost its manifest, so leave it marked as running.
     if (kept.length === 0 && target.hasUnansweredWrites === true) {
       return this.#note(
         `an upload to ${this.#archive.pathOf(this.id)} may still arrive: torc backup prune will clean up`,
@@ -87,7 +88,8 @@ export class BackupFolder {
       await target.delete(running);
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
-      // A bucket that locks all objects also locks the file `running` of every successful backup.
+      // In a bucket that locks every object, the `running` marker can never be deleted. After a successful backup, that
+      // is not worth a warning.
       if (kept.length === 0 || !(error instanceof LockedFile)) this.#note(error.message);
     }
   }

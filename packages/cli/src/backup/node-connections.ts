@@ -16,9 +16,9 @@ import { sumBy } from './manifest.ts';
 
 const REPLY_TIMEOUT_MS = 30_000;
 const READ_BYTES: number = 512 * 1024;
-/** A node frees a snapshot or an unfinished collection after 60 s without a request for it. */
+/** Must be well below the 60 s after which a node frees an idle snapshot or a partially restored collection. */
 const KEEP_ALIVE_INTERVAL_MS = 15_000;
-/** The longest wait for a target during which a node keeps them. It exceeds the retries of an S3 request. */
+/** Keep-alives stop after this time. It is longer than the time limit for retrying an S3 request. */
 const MAX_KEEP_ALIVE_MS = 900_000;
 
 /** The errors that a retry cannot fix. */
@@ -97,8 +97,9 @@ export class NodeConnections {
   }
 
   /**
-   * Repeats a request while `work` is pending, so that the node does not free the state that the request names. With a
-   * `share`, it takes the same route as `read`. A failure is ignored, because the next ordinary request reports it.
+   * Sends `words` periodically while `work` is pending, so that the node does not free the snapshot or collection that
+   * they refer to. With `share`, they go to the same node as `read`. Errors are ignored, because the next regular
+   * request reports them.
    */
   async keepAliveDuring<T>(work: Promise<T>, words: Words, share?: BackupPlanPartition): Promise<T> {
     let waitedMs = 0;

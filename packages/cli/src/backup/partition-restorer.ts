@@ -43,7 +43,7 @@ export class PartitionRestorer {
   #place: Place = { db: 0, first: 0 };
   /** The entry that began the collection whose pages are being sent. */
   #owner: EncodedBackupEntry | undefined;
-  /** A request that adds nothing to the collection that the node is building, but keeps it alive. */
+  /** A RESTORE request without pages. It keeps the node from discarding a partially restored collection. */
   #keepAliveRequest: Words | undefined;
 
   constructor(job: RestoreJob, share: BackedUpPartition) {
@@ -74,7 +74,8 @@ export class PartitionRestorer {
         count += 1;
         readBytes += entry.bytes.length;
         const isSkipped = count <= this.#safeCount || !databases.includes(entry.db);
-        // Skipping may take minutes, so a collection that the node is building gets its head first.
+        // Skipping may take minutes, so first send the pending batch, which completes the partially restored
+        // collection.
         if (isSkipped && this.#keepAliveRequest !== undefined) await flush();
         if (isSkipped) continue;
         const place =

@@ -45,7 +45,7 @@ export interface PruneReport {
   readonly ofOtherStores: readonly string[];
   /** Includes unfinished backups. */
   readonly deleted: readonly string[];
-  /** The backups that a retention rule has kept from being deleted. A dry run does not find them. */
+  /** Backups that could not be deleted because of a retention rule. Always empty in a dry run. */
   readonly locked: readonly string[];
   readonly freedBytes: number;
 }
@@ -62,7 +62,8 @@ export async function prune(archive: BackupArchive, options: PruneOptions): Prom
       `the backup ${running.id} is running, or broke off less than ${ABANDONED_MS / 60_000} minutes ago: try again later`,
     );
   }
-  // A listing is not atomic. It can miss both the manifest and the file `running` of a backup that is just finishing.
+  // A listing is not atomic, so it can miss both the manifest and the `running` marker of a backup that is just
+  // finishing. List again, and continue only if nothing has changed.
   if (namesIn(await archive.folders()) !== namesIn(folders)) {
     throw new BackupError(
       `the files in ${archive.target.location} are changing, so nothing was deleted: try again later`,
@@ -87,7 +88,7 @@ export async function prune(archive: BackupArchive, options: PruneOptions): Prom
   };
 }
 
-/** Returns the names of the files that stay, because they are locked or belong to a backup that is. */
+/** Deletes `files`, except those that are locked or that a locked backup needs. Returns the names of those kept. */
 async function deleteUnlessLocked(
   archive: BackupArchive,
   files: readonly BackupTargetFileInfo[],
@@ -112,7 +113,8 @@ async function deleteUnlessLocked(
   }
   const needed = new Set(staying);
   await deleteAll((file) => file !== MANIFEST_FILE && file !== BACKUP_RUNNING_MARKER_FILE);
-  // Without this file, the locked parts of an unfinished backup would look like a backup that has lost its manifest.
+  // Keep the `running` marker of a folder with locked parts. Without it, an unfinished backup would look like a
+  // finished one that has lost its manifest.
   const lockedParts = [...staying].filter((name) => !needed.has(name));
   for (const name of lockedParts) staying.add(`${dirname(name)}/${BACKUP_RUNNING_MARKER_FILE}`);
   await deleteAll((file) => file === BACKUP_RUNNING_MARKER_FILE);

@@ -10,9 +10,9 @@ export interface BackupTargetFileInfo {
 export interface BackupTarget {
   /** The target as the user named it. */
   readonly location: string;
-  /** Whether a write has failed in such a way that it may still take effect, even after a later deletion. */
+  /** Whether the outcome of some write is unknown. Such a write may still take effect, even after a later deletion. */
   readonly hasUnansweredWrites?: boolean;
-  /** Whether a deletion has left the file as an old version, which still takes space. */
+  /** Whether the target is versioned, so that deleted files still take space. Known only after a deletion. */
   readonly keepsDeletedFiles?: boolean;
   /** Lists the files in the folders whose names match. A directory that does not exist has none. */
   list(folders: RegExp): Promise<BackupTargetFileInfo[]>;
@@ -22,6 +22,6 @@ export interface BackupTarget {
   put(name: string, chunks: readonly Uint8Array[]): Promise<void>;
   /** Deletes a file if it exists, or rejects with a `LockedFile`. No later change becomes durable before this one. */
   delete(name: string): Promise<void>;
-  /** Makes current and future operations fail with `reason` if they take more than a moment. */
+  /** Limits current and future operations to a short grace period, after which they fail with `reason`. */
   hurry?(reason: string): void;
 }

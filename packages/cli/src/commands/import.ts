@@ -79,7 +79,7 @@ async function runImport(texts: readonly string[], flags: ImportFlags): Promise<
   const [server] = texts.flatMap((text) => parseSourceServer(text, flags) ?? []);
   if (server !== undefined && texts.length > 1) throw new InvalidArgumentError('name either one server, or files');
   const only = flags.only ?? (server?.db === undefined ? undefined : [server.db]);
-  // The source is opened first, but prints its notes above the progress of the run.
+  // The source is created before the run, so its notes go to standard error until the run can print them.
   let note = (line: string): void => void process.stderr.write(`${line}\n`);
   const options = { only, scan: flags.scan, note: (line: string) => note(line) };
   const source = server === undefined ? filesOf(texts, flags, note) : await sourceAt(server, flags, options);

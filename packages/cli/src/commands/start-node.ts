@@ -28,8 +28,8 @@ interface FoundRing {
 
 /**
  * Starts the node and runs it until it is stopped. If `forming` is given, the node first creates or joins a ring,
- * unless its data directory shows that it is already a member. `onListening` is called once, before the first line that
- * announces the node.
+ * unless its data directory shows that it is already a member. `onListening` is called once, when the ports are bound
+ * and before `torc ready` or `torc forming` is printed.
  */
 export async function startNode(
   options: ServeOptions,

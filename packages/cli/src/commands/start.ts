@@ -40,7 +40,7 @@ export interface StartConfig {
 
 const REDIS_FLAGS_GROUP = 'Flags of redis-server (any directive can be a flag):';
 
-/** Commander cannot parse the flags of redis-server, so they are taken out first. */
+/** Commander cannot parse the flags of redis-server, so this class extracts them before it parses the rest. */
 export class StartCommand extends Command {
   redisFlags: Omit<SplitFlags, 'own'> = { directives: [], secrets: [] };
 
@@ -138,7 +138,7 @@ function startWithWarnings(
   if (redis.ignored.size > 0) log.emit('directives-ignored', { directives: [...redis.ignored.keys()].join(' ') });
   for (const warning of warnings) log.emit('config-warning', { warning });
   if (dataFiles !== undefined) log.emit('redis-files-ignored', { ...dataFiles });
-  // A start that fails must not overwrite the pid file of the running node.
+  // Write the pid file only once the node listens, so that a failed start does not overwrite that of a running node.
   return startNode(options, forming, () => {
     const warning = pidFile === undefined ? undefined : writePidFile(pidFile);
     if (warning !== undefined) log.emit('config-warning', { warning });

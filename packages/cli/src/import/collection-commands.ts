@@ -4,7 +4,7 @@ import type { CollectionItemsEvent, HashField, PendingEntry } from '@torc/rdb/ev
 import type { KeyType } from './key-sink.ts';
 import type { CommandArgument, CommandWriter } from './target/command-buffer.ts';
 
-/** An empty stream can only be created together with a group. */
+/** A temporary group for creating an empty stream, with XGROUP CREATE MKSTREAM. */
 const SCAFFOLD_GROUP = 'torc-import';
 
 export class CollectionCommands {
@@ -12,7 +12,9 @@ export class CollectionCommands {
   /** The number of elements or stream entries so far. */
   length = 0;
   hasFieldExpiries = false;
-  /** Whether to use XCLAIM, which drops the pending entries of deleted messages, instead of TORC.SETPENDING. */
+  /**
+   * Set for a target without TORC.SETPENDING. XCLAIM is used instead, and loses pending entries of deleted messages.
+   */
   usesClaims = false;
   readonly #type: KeyType;
   #group: CommandArgument = '';

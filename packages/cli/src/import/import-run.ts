@@ -36,7 +36,7 @@ const FOLLOW_ADVICE = '--follow needs it empty, so empty it with FLUSHDB, or cho
 export class ImportRun {
   /** The counts of the import or dry run so far. They are also needed after a failure. */
   readonly tally: ImportTally = new ImportTally((line) => this.note(line));
-  /** Set if only a verification can show that the target has every change. */
+  /** Set if `--follow` used keyspace notifications. They can miss changes, so the result must be verified. */
   needsVerification = false;
   readonly #options: ImportOptions;
   #superseded: SupersededKeys | undefined;

@@ -23,7 +23,10 @@ export class KeyFilter {
   readonly #maxValueBytes: number;
   readonly #superseded: SupersededKeys | undefined;
   readonly #openDatabases = new Set<number>();
-  /** The hash of the latest library with each first line. The masters of a cluster normally all have the same ones. */
+  /**
+   * Maps a library's first line, which has its name, to the hash of its code. This skips duplicates, because every
+   * master of a cluster normally has the same libraries.
+   */
   readonly #libraryHashes = new Map<string, string>();
   /** The collection that the sink is receiving. */
   #open: KeyToImport | undefined;
@@ -64,7 +67,7 @@ export class KeyFilter {
         }
       }
     } finally {
-      // `--follow` runs the filter again after a lost connection.
+      // Always reset the state, because `--follow` runs the filter again after a lost connection.
       const open = this.#takeOpen();
       if (!isInSink) {
         if (open !== undefined) await this.#sink.abort(open);

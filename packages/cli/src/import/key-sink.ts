@@ -6,7 +6,7 @@ export type KeyType = CollectionType | 'string';
 export const MAX_KEY_BYTES: number = 64 * 1024;
 
 export interface KeyToImport {
-  /** Counts the keys of the source, from 1. */
+  /** The ordinal of this key in the source, starting at 1. */
   readonly position: number;
   /** The database in the target. */
   readonly db: number;

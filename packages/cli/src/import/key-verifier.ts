@@ -271,12 +271,15 @@ export class KeyVerifier implements KeySink {
   }
 }
 
-/** Estimated counters do not include trimmed entries, so only their difference can be compared, if both know it. */
+/**
+ * Compares a group's `entries-read` with the target. If the source has no counters, their estimates exclude trimmed
+ * entries, so only the lag is compared, and only if both sides know it.
+ */
 function hasSameLag(group: Reply, { entriesRead }: ConsumerGroupState, stream: StreamState): boolean {
   const [read, lag] = [propertyOf(group, 'entries-read'), propertyOf(group, 'lag')];
   if (entriesRead === undefined) return read === null || stream.isEstimated === true;
   if (stream.isEstimated === true) return lag === null || Number(lag) === Number(stream.entriesAdded - entriesRead);
-  // Torc does not let a group have read more entries than were added.
+  // Torc caps `entries-read` at the number of entries added.
   return read !== null && Number(read) === Math.min(Number(entriesRead), Number(stream.entriesAdded));
 }
 

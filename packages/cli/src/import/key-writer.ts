@@ -28,12 +28,15 @@ import { TemporaryNames } from './temporary-names.ts';
 const PART_ITEMS = 1024;
 const PART_BYTES = 512 * 1024;
 const ALREADY_WRITTEN = /^(BUSYGROUP|ERR The ID specified in XADD is equal or smaller)/;
-/** The temporary key has expired, or an earlier attempt has renamed it. Otherwise it was evicted, which is an error. */
+/**
+ * The error of a RENAME whose temporary key is gone. It is expected if the key has expired, or if an earlier attempt
+ * has already renamed it. Otherwise the key was evicted, which is reported.
+ */
 const ALREADY_GONE = 'ERR no such key';
-/** Removes the temporary keys of an import that was killed. */
+/** The TTL of temporary keys, so that an import that is killed does not leave them behind forever. */
 const TEMPORARY_KEY_MS = String(24 * 60 * 60 * 1000);
 
-/** The subject of a request. `name` is the key that the request writes to. */
+/** Describes a request in the pipeline. `name` is the key that it writes, which may be a temporary key. */
 interface Write {
   readonly key: KeyToImport;
   readonly name: Uint8Array;
@@ -45,7 +48,7 @@ interface Write {
 /** The state of the collection that is being written. */
 interface Draft {
   readonly content: CollectionCommands;
-  /** Its open transaction, the buffer that has it, and the offset at which it starts. */
+  /** The open transaction: its description, the buffer that holds its commands, and its start offset in the buffer. */
   part: Write;
   commands: CommandBuffer;
   partStart: number;
@@ -58,15 +61,15 @@ export class KeyWriter implements KeySink {
   readonly #tally: ImportTally;
   readonly #databases: TargetDatabaseChecker;
   readonly #replaces: boolean;
-  /** A deletion has no subject. */
+  /** Deletions are tagged with `undefined`, because their replies are ignored. */
   readonly #pipeline: RequestPipeline<Write | undefined>;
   readonly #temporaryNames = new TemporaryNames();
   #draft: Draft | undefined;
-  /** Collections that have been settled, and must now be renamed or, if the target rejected a part, deleted. */
+  /** Collections whose parts have all been answered. Each must now be renamed, or deleted if a part was rejected. */
   readonly #settled: Write[] = [];
-  /** The complete collections whose RENAME has not been queued yet. */
+  /** The key IDs of collections that have been sent completely, but whose RENAME has not been queued yet. */
   readonly #unrenamed = new Set<string>();
-  /** Whether the target lacks TORC.SETPENDING. It is asked at the first pending entry. */
+  /** Whether the target lacks TORC.SETPENDING. Undefined until the first pending stream entry triggers the check. */
   #needsClaims: boolean | undefined;
   readonly #withLostPending = new WeakSet<KeyToImport>();
 
@@ -161,12 +164,12 @@ export class KeyWriter implements KeySink {
     } while (this.#settled.length > 0);
   }
 
-  /** Whether an earlier occurrence of the key has yet to be renamed, and would then overwrite this one. */
+  /** Whether an earlier occurrence of this key still awaits its RENAME, which would overwrite the newer value. */
   #wouldOvertake(key: KeyToImport): boolean {
     return this.#unrenamed.size > 0 && this.#unrenamed.has(keyId(key));
   }
 
-  /** An older release lacks the command. The invalid arguments make sure that the question changes nothing. */
+  /** Checks whether the target has TORC.SETPENDING. The arguments are deliberately invalid, so nothing is changed. */
   async #askForSetPending({ db, name }: KeyToImport): Promise<void> {
     const words = ['TORC.SETPENDING', name, '', '', 'READ', '', ''];
     this.#needsClaims = !(await this.#target.errorOf(db, ...words)).startsWith('ERR syntax error');
@@ -233,7 +236,7 @@ export class KeyWriter implements KeySink {
         'left out pending entries whose messages had been deleted: upgrade the target to keep them',
       );
     }
-    // An aborted collection has no last part, and deletes itself.
+    // An aborted collection has no last part, so it is not queued here. `abort` has already deleted it.
     const isUnfinished =
       step === 'last-part' ? this.#replaces || key.state === 'failed' : step === 'rename' && error !== undefined;
     if (isUnfinished) this.#settled.push(write);

@@ -1,4 +1,4 @@
-/** Takes the RESP2 replies of the source and the target apart. A reply of another shape counts as empty. */
+/** Accessors for RESP2 replies. A reply of an unexpected type is treated as empty. */
 import type { Reply } from '@torc/wire/resp/reply';
 
 export function itemsOf(reply: Reply | undefined): readonly Reply[] {

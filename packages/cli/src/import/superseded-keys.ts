@@ -1,6 +1,7 @@
 /**
- * The keys that a file repeats in an expired or empty form. The check of the file collects them, and the import then
- * leaves out their earlier occurrences. It must not delete such a key instead: another client may have written it.
+ * Records the keys that occur in a file as expired or empty. The last occurrence of a key wins, so earlier occurrences
+ * of these keys must not be imported. The checking pass collects them, and the import pass skips them. Importing and
+ * then deleting such a key would be unsafe, because another client may have written it.
  */
 import { keyId, type KeyToImport } from './key-sink.ts';
 
@@ -12,7 +13,7 @@ export class SupersededKeys {
   readonly #positions = new Map<string, number>();
   #sizeBytes = 0;
 
-  /** Beyond the limit of memory, the earlier occurrences of further keys are imported. */
+  /** Does nothing once the memory limit is reached. Earlier occurrences of that key are then imported. */
   add(key: KeyToImport): void {
     if (this.#sizeBytes > MAX_BYTES) return;
     this.#positions.set(keyId(key), key.position);

@@ -1,4 +1,7 @@
-/** Names the temporary keys in which `--replace` builds collections. RENAME needs them in the slot of the final key. */
+/**
+ * Generates names for the temporary keys in which `--replace` builds collections. Each name hashes to the same slot as
+ * the final key, as RENAME requires.
+ */
 import { randomBytes } from 'node:crypto';
 import { ringPositionOf, SLOT_COUNT, slotOf } from '@torc/base/position';
 import { MAX_KEY_BYTES } from './key-sink.ts';
@@ -9,7 +12,9 @@ export class TemporaryNames {
   /** A hash tag for each slot. It is computed on first use. */
   #tags: readonly string[] | undefined;
 
-  /** The result starts with the key if that is possible, so that an ACL pattern for the key allows it too. */
+  /**
+   * If possible, the name starts with `key`, so that an ACL prefix pattern that allows the key also allows the name.
+   */
   next(key: Uint8Array): Uint8Array {
     const slot = slotOfKey(key);
     this.#tags ??= hashTags();

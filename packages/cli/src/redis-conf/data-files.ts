@@ -1,8 +1,8 @@
 /**
  * Finds the snapshots and append-only files that Redis has left behind, and builds the command that imports them.
  *
- * A node does not start for the first time in a directory with such files, because its clients would take the empty
- * databases for their data. A directory that Torc already uses always starts, with a warning.
+ * Torc does not load these files, so clients would see empty databases. A node therefore refuses to start in a new data
+ * directory that contains them. If Torc already uses the directory, the node starts and logs a warning.
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -14,14 +14,14 @@ import { SettingsError } from '../settings/settings-error.ts';
 import type { StartPlan } from '../settings/start-plan.ts';
 
 export interface RedisDataFiles {
-  /** The paths, separated by commas. */
+  /** The paths of the files, separated by commas. */
   readonly files: string;
   readonly command: string;
 }
 
 /**
- * Searches the data directory, and also `redisDirectory`, where Redis would look. `values` has the directives. Throws a
- * `SettingsError` if the node must not start.
+ * Searches the data directory and `redisDirectory`, the directory that Redis would use. `values` maps each directive to
+ * its value. Returns `undefined` if there are no such files, and throws a `SettingsError` if the node must not start.
  */
 export function checkRedisDataFiles(
   plan: StartPlan,
@@ -41,7 +41,7 @@ export function checkRedisDataFiles(
   ]);
 }
 
-/** The first path is the one that Redis would load. */
+/** Returns the paths of Redis's non-empty data files, beginning with the one that Redis would load. */
 function dataFilesIn(directory: string, values: ReadonlyMap<string, string>): readonly string[] {
   const named = (directive: string, usual: string): string[] => [values.get(directive) ?? usual, usual];
   const snapshots = named('dbfilename', 'dump.rdb');
@@ -61,7 +61,7 @@ function hasContent(path: string): boolean {
 }
 
 function isUsedByTorc(directory: string): boolean {
-  // The error of an unreadable directory is reported when the node opens it.
+  // An unreadable directory counts as used, so that the node reports the real error when it opens the directory.
   return fallbackOnSystemError(true, () => {
     const names = readdirSync(directory);
     const isMember = statSync(join(directory, 'cluster'), { throwIfNoEntry: false })?.isDirectory() === true;

@@ -1,4 +1,4 @@
-/** Redis's defaults for the port and the addresses. They replace Torc's if a redis.conf is given, even an empty one. */
+/** Applies Redis's default port and bind addresses. They replace Torc's defaults whenever a redis.conf is given. */
 import { DamageError } from '@torc/base/errors';
 import { loadUsersReadOnly } from '@torc/server/open-users';
 import type { ResolvedSettings, SettingSource } from '../settings/resolve-settings.ts';
@@ -9,7 +9,7 @@ import { validateAclFile } from '../settings/user-settings.ts';
 const REDIS_PORT = '6379';
 const ALL_ADDRESSES = '* -::*';
 
-/** Throws a `SettingsError` if the node would listen nowhere. */
+/** Throws a `SettingsError` if the node would have no port or socket to listen on. */
 export function withRedisDefaults(given: ResolvedSettings, warn: (warning: string) => void): ResolvedSettings {
   const { options } = given;
   const hasNoPort = options.port === 0 && options.tlsPort === undefined;
@@ -29,7 +29,10 @@ export function sourceOf({ resolved }: ResolvedSettings, name: string): SettingS
   return resolved.find(({ setting }) => setting.name === name)?.source;
 }
 
-/** Sets the setting unless it has been given. Throws an `InvalidArgumentError`. */
+/**
+ * Gives the setting `name` the value `typed`, unless the user has set it. `where` names the origin of the value in
+ * `--print-config`. Throws an `InvalidArgumentError` if the value is invalid.
+ */
 export function withDefault(
   settings: ResolvedSettings,
   name: string,
@@ -46,7 +49,10 @@ export function withDefault(
   };
 }
 
-/** Stored users alone do not count, so that ACL SETUSER does not change the addresses at the next start. */
+/**
+ * Whether the configuration requires clients to authenticate. Users that exist only in the data directory do not count,
+ * because ACL SETUSER would otherwise change the bind addresses at the next start.
+ */
 function isPasswordSet(options: StartOptions): boolean {
   if ((options.requirepass ?? options.aclFile ?? options.userLines ?? '') === '') return false;
   validateAclFile(options);

@@ -1,12 +1,12 @@
 /**
- * The treatment of every directive of Redis 6.2 to 8.8 and Valkey 9.1. `docs/reference/redis-conf.md` is generated
- * from this table, and a test compares it with the real servers.
+ * Classifies every directive of Redis 6.2 to 8.8 and Valkey 9.1 as applied, refused or unnecessary (ignored).
+ * `docs/reference/redis-conf.md` is generated from this table, and a test compares the table with the real servers.
  *
- * 1. An applied directive sets a setting of `torc start`, so `--print-config` shows all that a redis.conf changes.
- * 2. A directive that restricts access or protects data is applied or refused. It is unnecessary only if Torc is at
- *    least as strict without it.
+ * 1. Each applied directive maps to a setting of `torc start`, so `--print-config` shows the full effect of a file.
+ * 2. A directive that restricts access or protects data must be applied or refused. It may be ignored only if Torc is
+ *    at least as strict without it.
  *
- * The texts are Markdown. Messages drop the backticks.
+ * The notes, reasons and advice are Markdown. Their backticks are removed in error messages.
  */
 import { MAX_CONFIGURABLE_VALUE_BYTES } from '@torc/server/serve-defaults';
 import { runtimeConfigBounds } from '@torc/server/settings/runtime-config';
@@ -17,7 +17,7 @@ export type DirectiveRow = AppliedRow | UnnecessaryRow | RefusedRow;
 
 export interface AppliedRow {
   readonly treatment: 'applied';
-  /** Separated by spaces. */
+  /** The directive and its aliases, separated by spaces. */
   readonly names: string;
   readonly setting: string;
   /** How the meaning differs from the setting's, or from Redis's. */
@@ -25,8 +25,8 @@ export interface AppliedRow {
   /** The value is a path, relative to `dir`. */
   readonly isPath?: boolean;
   /**
-   * Returns the value in the syntax of the setting, or `undefined` for none. Throws an `InvalidArgumentError`. Default:
-   * the value itself.
+   * Converts the value to the syntax of the setting. Returns `undefined` to leave the setting unset, and throws an
+   * `InvalidArgumentError` if the value is invalid. Default: no conversion.
    */
   readonly convert?: (value: string, context: DirectiveContext) => string | undefined;
 }
@@ -41,7 +41,7 @@ interface RefusedRow {
   readonly treatment: 'refused';
   readonly names: string;
   readonly advice: string;
-  /** The values that ask for nothing that Torc lacks, and are unnecessary. An empty value always is. */
+  /** Values that match Torc's behaviour, and are ignored instead of refused. An empty value is always ignored. */
   readonly unless?: Harmless;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Separates the flags of redis-server from those of `torc start`. Any directive can be a flag, followed by its words:
- * `--save 60 1`. A flag that both programs have goes to Torc, unless it has a form that only Redis knows.
+ * Separates the flags of redis-server from those of `torc start`. Any directive can be given as a flag followed by its
+ * arguments: `--save 60 1`. A flag that both programs have is treated as Torc's, unless it is written in a form that
+ * only Redis accepts, such as `--tls-cluster yes`.
  */
 import { Option } from 'commander';
 import { closestName } from '../settings/closest-name.ts';
@@ -11,11 +12,11 @@ export interface SplitFlags {
   /** The arguments for Torc's own parser. */
   readonly own: string[];
   readonly directives: readonly Directive[];
-  /** The flags that contain a password. */
+  /** The names of the given flags whose values may contain a password. */
   readonly secrets: readonly string[];
 }
 
-/** Options for the help and for shell completion. `splitRedisFlags` removes these flags before they are parsed. */
+/** These options exist only for `--help` and shell completion. Commander never parses them. */
 export function commonRedisOptions(): readonly Option[] {
   return [
     new Option('--dir <directory>', 'the same as --data'),
@@ -34,14 +35,14 @@ export function commonRedisOptions(): readonly Option[] {
   ];
 }
 
-/** `options` are Torc's own. */
+/** `options` lists the flags of `torc start` itself. */
 export function splitRedisFlags(args: readonly string[], options: readonly Option[]): SplitFlags {
   const own: string[] = [];
   const directives: Directive[] = [];
   const secrets: string[] = [];
   const rest = [...args];
   for (let arg = rest.shift(); arg !== undefined; arg = rest.shift()) {
-    // Like Redis, accept a flag and its value in one argument, as the lists of Kubernetes manifests often have them.
+    // Like Redis, accept a flag and its value in one argument. Kubernetes manifests often pass them that way.
     const words = /^--[\w-]+[ \t]/.test(arg) ? splitWords(arg) : undefined;
     if (words !== undefined) {
       rest.unshift(...words);
@@ -60,7 +61,7 @@ export function splitRedisFlags(args: readonly string[], options: readonly Optio
   return { own, directives, secrets };
 }
 
-/** A misspelled flag goes to the parser that knows the closest name, which then suggests it. */
+/** An unknown flag is assigned to the program with the most similar flag, so that the error can suggest that flag. */
 function isRedisFlag(name: string, options: readonly Option[]): boolean {
   if (DIRECTIVES.has(name) || name === 'include') return true;
   const ownNames = ['help', ...options.map((option) => option.long?.slice(2) ?? '')];
@@ -68,12 +69,12 @@ function isRedisFlag(name: string, options: readonly Option[]): boolean {
   return meant !== undefined && !ownNames.includes(meant);
 }
 
-/** Torc's switches take no value, and Redis's do: `--tls-cluster yes`. */
+/** Detects Redis's form of a boolean flag, `--tls-cluster yes`. Torc's boolean flags take no value. */
 function isSwitchWithAnswer(option: Option, next = ''): boolean {
   return option.isBoolean() && DIRECTIVES.has(option.name()) && /^(yes|no|local)$/i.test(next);
 }
 
-/** A list of values ends at the next flag, or at the name of a configuration file. */
+/** Removes a flag's values from `rest`, and returns them. They end at the next flag, or at a `.conf` file name. */
 function takeValues(rest: string[], isVariadic: boolean): string[] {
   const end = rest.findIndex(
     (word, index) => word.startsWith('--') || (isVariadic ? /^[^>~&%].*\.conf$/.test(word) : index > 0),

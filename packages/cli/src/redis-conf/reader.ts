@@ -1,7 +1,7 @@
 /**
- * Reads a redis.conf into a list of directives, by Redis's rules: one directive per line, names in any case, words
- * quoted as in an inline command, and comments only on lines of their own. `include` is replaced by the directives of
- * its files. Messages never quote a line, because it may hold a password.
+ * Parses a redis.conf into a list of directives, following Redis's syntax: one directive per line, case-insensitive
+ * names, the quoting of inline commands, and comments only on lines of their own. Each `include` is replaced by the
+ * directives of the included files. Error messages never quote a line, because it may contain a password.
  */
 import { readdirSync, realpathSync } from 'node:fs';
 import { join, resolve, sep } from 'node:path';
@@ -30,7 +30,7 @@ export function readRedisConf(path: string): readonly Directive[] {
   return reader.result();
 }
 
-/** Reads the files of the `include` flags among `flags`. Throws a `SettingsError`, like `readRedisConf`. */
+/** Replaces each `--include` flag by the directives of its files. Throws a `SettingsError`, like `readRedisConf`. */
 export function expandIncludes(flags: readonly Directive[]): readonly Directive[] {
   const reader = new Reader();
   for (const directive of flags) reader.add(directive);
@@ -57,10 +57,10 @@ class Reader {
   readonly #problems: string[] = [];
   /** Redis changes its working directory at each `dir`, which affects the relative paths of later lines. */
   #directory = '.';
-  /** The real paths of the files that are being read. */
+  /** The real paths of the files that are currently being read, to detect include cycles. */
   readonly #open = new Set<string>();
 
-  /** `prefix` begins the messages about the file as a whole. */
+  /** `prefix` is prepended to errors about the whole file. It locates the `include` line, if there is one. */
   read(path: string, prefix: string): void {
     const real = fallbackOnSystemError(path, () => realpathSync(path));
     if (this.#open.has(real)) return void this.#problems.push(`${prefix}${path} includes itself`);
@@ -110,7 +110,10 @@ class Reader {
 
 const WILDCARD = /[*?[]/;
 
-/** Expands an absolute pattern as glob(3) does. An unreadable directory is an error, because it may hold passwords. */
+/**
+ * Expands an absolute pattern like glob(3). An unreadable directory is an error, because skipping its files could drop
+ * the line that sets the password.
+ */
 function matchingPaths(pattern: string): readonly string[] {
   let paths: readonly string[] = [sep];
   for (const part of pattern.split(sep).slice(1)) {

@@ -1,6 +1,6 @@
 /**
- * Translates Redis's directives into settings of `torc start`, by the table in `directives.ts`. As in Redis, flags
- * count as further lines of the file, and the last line with a name wins.
+ * Translates Redis's directives into settings of `torc start`, using the table in `directives.ts`. As in Redis, flags
+ * are treated as lines appended to the file, and the last occurrence of a directive wins.
  */
 import { resolve } from 'node:path';
 import { hashPassword } from '@torc/server/acl/passwords';
@@ -23,14 +23,14 @@ export interface RedisConfig {
   /** The settings from the file and from the flags, by the name of the setting. */
   readonly file: ReadonlyMap<string, ConfigEntry>;
   readonly flags: ReadonlyMap<string, ConfigEntry>;
-  /** The last value of each directive, whatever its treatment. */
+  /** The last value of each directive, including the ignored ones. */
   readonly values: ReadonlyMap<string, string>;
-  /** Why each ignored directive is unnecessary, by its name. */
+  /** Maps the name of each ignored directive to the reason why it is unnecessary. */
   readonly ignored: ReadonlyMap<string, string>;
   readonly warnings: readonly string[];
 }
 
-/** Each line with one of these names adds to the earlier ones. */
+/** Every occurrence of these directives takes effect, not only the last. */
 const CUMULATIVE = new Set(['user', 'rename-command', 'loadmodule']);
 
 /** Throws a `SettingsError` that lists the unknown, invalid and refused directives. */
@@ -105,9 +105,9 @@ class Translation implements RedisConfig {
     }
   }
 
-  /** Returns all users so far, as the lines of an ACL file. */
+  /** Adds the user of a `user` directive, and returns all users so far as the text of an ACL file. */
   #addUser([name = '', ...rules]: readonly string[]): string {
-    // An ACL file has no quotes. Hashing the passwords preserves the spaces in them.
+    // ACL files do not support quoting, so passwords, which may contain spaces, are converted to their hashes.
     const hashed = rules.map((rule) =>
       /^[><]/.test(rule) ? `${rule.startsWith('>') ? '#' : '!'}${hashPassword(Buffer.from(rule.slice(1)))}` : rule,
     );
@@ -122,8 +122,8 @@ class Translation implements RedisConfig {
 }
 
 /**
- * Checks the name and the number of arguments. This applies to ignored directives too, because two lines that were
- * joined by mistake could hide a password.
+ * Checks the name and the number of arguments. Ignored directives are checked too: if `requirepass` were joined to such
+ * a line by mistake, it would otherwise be dropped silently.
  */
 function requireWellFormed({ name, args }: Directive): DirectiveRow {
   const row = DIRECTIVES.get(name);

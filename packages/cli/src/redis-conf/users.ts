@@ -12,11 +12,11 @@ import type { RedisConfig } from './translate.ts';
 type Warn = (warning: string) => void;
 
 /**
- * Applies two rules of a redis.conf, so that no revoked password works:
+ * Applies two rules of Redis, without which a revoked password would keep working:
  *
- * 1. A line for the user `default` overrides `requirepass`. Redis keeps an outdated `requirepass` in the file after ACL
- *    SETUSER has replaced the password.
- * 2. Removing the last `user` line deletes that user.
+ * 1. A `user default` line overrides `requirepass`. This matters because CONFIG REWRITE leaves the old `requirepass` in
+ *    the file after ACL SETUSER has changed the password.
+ * 2. A file without `user` lines defines an empty list of users, so removing the last line deletes that user too.
  */
 export function withRedisUsers(given: ResolvedSettings, { file }: RedisConfig, warn: Warn): ResolvedSettings {
   const { requirepass, ...others } = given.options;
@@ -34,8 +34,8 @@ export function withRedisUsers(given: ResolvedSettings, { file }: RedisConfig, w
 }
 
 /**
- * Takes the password from `REDIS_PASSWORD` or its file, if the entry point of the container image asks for that. Other
- * programs read these variables too, so they never override a setting.
+ * Reads the password from `REDIS_PASSWORD` or `REDIS_PASSWORD_FILE`, but only if the container's entry point has set
+ * `TORC_USE_REDIS_PASSWORD`. These variables may be meant for another program, so they never override a setting.
  */
 export function withImagePassword(
   given: ResolvedSettings,

@@ -1,4 +1,4 @@
-/** The settings that Torc takes over from Redis with their names and units: sockets, the process, and diagnostics. */
+/** Settings that have the same names and units as in Redis: connections, process management and diagnostics. */
 import { networkInterfaces } from 'node:os';
 import { MAX_SOCKET_PATH_BYTES } from '@torc/server/net/unix-socket';
 import { fallbackOnSystemError } from '@torc/server/process/error-code';
@@ -114,7 +114,7 @@ function socketMode(text: string): StartOptions {
   return unixSocketMode === 0 ? {} : { unixSocketMode };
 }
 
-/** A parameter that CONFIG SET can change later. */
+/** Defines an integer setting that CONFIG SET can change while the node runs. */
 function runtimeSetting(name: RuntimeConfigName, about: string, defaultValue: number): Setting {
   return integerSetting(name, about, defaultValue, runtimeConfigBounds(name), mapSettingToServerOption(name));
 }

@@ -18,7 +18,7 @@ export interface ResolvedSetting {
 
 export interface RawSettingsBySource {
   readonly flags: ReadonlyMap<string, string>;
-  /** The settings that flags of redis-server stand for, such as `--dir`. Torc's own flags take precedence. */
+  /** Settings given by flags of redis-server, such as `--dir` for `data`. Torc's own flags take precedence. */
   readonly redisFlags?: ReadonlyMap<string, ConfigEntry>;
   readonly environment: Readonly<Record<string, string | undefined>>;
   readonly file: ReadonlyMap<string, ConfigEntry>;

@@ -62,7 +62,7 @@ export interface Setting {
    */
   readonly tomlType: 'number' | 'switch' | 'list' | 'none';
   readonly choices?: readonly string[];
-  /** Marks a secret, such as a password. Its value is never printed, so `read` must accept any value. */
+  /** Marks a secret, such as a password. It is never printed. `read` must not throw, because errors quote the value. */
   readonly isSecret?: boolean;
   /** Normalizes the user's input to the form that `read` accepts. */
   readonly normalize: (typed: string) => string;

@@ -127,7 +127,9 @@ function requireMemory({ engine }: StartOptions): void {
   ]);
 }
 
-/** `protected-mode no` turns the error about clients without a password into a warning. */
+/**
+ * Returns a warning if the node may start only because `protected-mode no` allows remote clients without a password.
+ */
 function exposureWarnings({ start: { options, forming } }: ServerPlan): readonly string[] {
   if (options.allowsOpenClients !== true) return [];
   try {

@@ -87,7 +87,7 @@ export const TLS_SETTINGS: readonly Setting[] = [
   ),
 ];
 
-/** Like Redis, accepts the names of older versions. They are never enabled. */
+/** Parses `tls-protocols`. TLSv1 and TLSv1.1 may be listed, as in Redis, but are never enabled. */
 function tlsVersions(text: string): StartOptions {
   const names = text.toLowerCase().split(/[\s,]+/);
   const [minVersion, maxVersion = minVersion] = (['TLSv1.2', 'TLSv1.3'] as const).filter((version) =>

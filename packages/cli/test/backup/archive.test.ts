@@ -150,7 +150,7 @@ describe('pruning backups', () => {
     assert.equal(target.files.size, 1);
   });
 
-  test('keeps a backup whose manifest is locked, and keeps an abandoned one with locked parts unfinished', async () => {
+  test('keeps a backup whose manifest is locked, and the running marker of one with locked parts', async () => {
     const id = newBackupId(await copy().archive.folders(), 0);
     const locked = new Set([`${full}/manifest`, `${incremental}/running`, `${id}/000001.data`]);
     const target = new (class extends MemoryTarget {

@@ -118,7 +118,7 @@ test('every pass reads the file that was checked, and none starts if it has been
   await assert.rejects(readKeys(), /keys.jsonl has changed since the import began/);
 });
 
-test('a switch is safe only if the source was asked again, recently, after a quiet time', () => {
+test('a switch is safe only if a recent poll confirms a period without writes', () => {
   const detector = new QuietDetector();
   const observe = (askedMs: number, nowMs: number, activity: string, isCaughtUp = true): boolean => {
     detector.observe({ askedMs, nowMs, activity, isCaughtUp });

@@ -52,7 +52,7 @@ describe('torc import', { timeout: 900_000, skip: redisServerMissing }, () => {
     });
   }
 
-  test('--follow gives the results of the source, although the keys of its commands have expired meanwhile', async () => {
+  test('--follow matches the source even if keys expire in the target before their commands arrive', async () => {
     await using redis = await RedisProcess.start(...SOURCE_FLAGS, '--enable-debug-command', 'yes');
     const port = await place.node();
     using source = await RawRespClient.connect(redis.port);

@@ -90,7 +90,7 @@ describe('the syntax', () => {
     assert.match(warnings.join(), /line 2: proto-max-bulk-len: lowered to Torc's maximum/);
   });
 
-  test('the last line wins, also over another name of the directive, and each ignored name is reported once', () => {
+  test('the last line wins, also among aliases, and each ignored directive is reported once', () => {
     const { plan, redis } = fromFile(
       'busy-reply-threshold 1\nlua-time-limit 2\nsave 900 1\nsave 300 10\nreplicaof a 1\nreplicaof NO ONE',
     );
@@ -106,7 +106,7 @@ describe('the syntax', () => {
     assert.deepEqual([options.maxConnections, options.timeout, options.port], [2, 1, 3]);
   });
 
-  test('relative paths are below the last dir, wherever it stands', () => {
+  test('relative paths are resolved against the last dir, even a later one', () => {
     const { plan } = fromFile(`pidfile a.pid\nunixsocket a.sock\nlogfile ""\ndir ${root}\ndir sub`);
     assert.deepEqual(
       [plan.process.pidFile, plan.start.options.unixSocket, plan.process.logFile, plan.start.options.dataDirectory],

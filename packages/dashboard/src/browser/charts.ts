@@ -22,10 +22,10 @@ const MIN_SPAN_MS = 60_000;
 /** Samples that are further apart are not joined, because the node was stopped in between. */
 const MAX_GAP_MS = 15_000;
 
-/** Half the width of a time label, which is centred on its time and may be at the very end of the axis. */
+/** Right padding in pixels: half the width of a time label, so that a label at the end of the axis is not clipped. */
 const LABEL_OVERHANG = 26;
 
-/** The marks that are described below the charts. Older ones are only drawn. */
+/** The number of marks that are listed below the charts. Older ones are only drawn. */
 const LISTED_MARKS = 8;
 
 const MARK_TONES: Readonly<Record<ChartMark['kind'], string>> = { down: 'critical', up: 'ok', change: 'busy' };
@@ -135,7 +135,7 @@ function valueOf(sample: ChartSample, { field }: Metric): number | null {
   return reads === 0 ? null : sample.hitsPerSecond / reads;
 }
 
-/** Draws a dashed line for each mark. A mark after the start of the newest sample is drawn at the end of the axis. */
+/** Draws a dashed line for each mark. A mark that is newer than the last sample is drawn at the end of the axis. */
 function drawMarks(plot: UPlot, marks: readonly ChartMark[]): void {
   const { ctx, bbox, root } = plot;
   ctx.save();

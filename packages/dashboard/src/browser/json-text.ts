@@ -1,24 +1,24 @@
 /**
- * Indents JSON for display. Only the space between tokens changes: parsing and printing would round large numbers,
- * reorder numeric keys and drop repeated ones.
+ * Indents JSON for display, changing only the whitespace between tokens. `JSON.parse` and `JSON.stringify` would round
+ * large numbers, reorder numeric keys and drop duplicate keys.
  */
 
 const TOKEN = /\s*("(?:[^"\\]|\\.)*"|[{[]\s*[}\]]|[{}[\],:]|-?\d[\d.eE+-]*|true|false|null)/gy;
 
-/** The end of a value that the node has shortened. */
+/** The suffix that the server appends to a truncated value. */
 const OMISSION = /… \([\d,]+ more bytes\)$/;
 
-/** What may be left of the token at which a value was cut. */
+/** Matches an incomplete token at the end of a truncated value. */
 const CUT_TOKEN = /^(".*|-|[a-z]{0,4})$/s;
 
-/** The tokens after which a value follows, and those that follow a value. */
+/** The punctuation that can precede a value, and the punctuation that can follow one. */
 const BEFORE_VALUE = /^[{[,:]$/;
 const AFTER_VALUE = /^[}\],:]?$/;
 
 /** Deeper levels are not indented further, so that the text cannot grow quadratically. */
 const MAX_DEPTH = 16;
 
-/** Returns `undefined` unless the text is a JSON object or array, or the beginning of one that was shortened. */
+/** Returns `undefined` unless the text is a JSON object or array, which may be truncated. */
 export function indentedJson(text: string): string | undefined {
   if (!/^\s*[{[]/.test(text)) return undefined;
   const [omission = ''] = OMISSION.exec(text) ?? [];
@@ -39,7 +39,7 @@ export function indentedJson(text: string): string | undefined {
   return parts.join('') + rest + omission;
 }
 
-/** Values that only a space separates, as in `[1 2`, would be joined into one. */
+/** Whether truncated text looks like JSON. It rejects `[1 2`, which would be displayed as `[12` without its spaces. */
 function isCutJson(tokens: readonly string[], rest: string): boolean {
   const isSeparated = (token: string, at: number): boolean =>
     BEFORE_VALUE.test(token) || AFTER_VALUE.test(tokens[at + 1] ?? rest);

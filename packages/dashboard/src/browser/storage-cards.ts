@@ -1,4 +1,4 @@
-/** The room that is left on the disks and in each budget, and the databases that use it. */
+/** The cards that show disk usage, eviction budgets and databases. */
 import { sizeText } from '@torc/base/quantity-text';
 import type { BudgetUse, DashboardSnapshot, DatabaseSummary, NodeSummary } from '../model.ts';
 import {
@@ -13,7 +13,9 @@ import {
 } from './elements.ts';
 import { optionalSizeText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
 
-/** A bar turns into a warning from this share on, unless eviction keeps it there. */
+/**
+ * The usage from which a bar is shown as a warning. Budgets with eviction are exempt, because they are normally full.
+ */
 const NEARLY_FULL = 0.9;
 
 export function storageCards({ nodes, budgets, databases, partitions }: DashboardSnapshot): View {

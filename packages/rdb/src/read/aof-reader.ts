@@ -13,12 +13,12 @@ export interface AofCommand {
   readonly args: readonly Uint8Array[];
   /** An estimate of the memory that `args` takes. */
   readonly sizeBytes: number;
-  /** Whether an argument was too long, and is empty in `args`. */
+  /** Whether an argument exceeded the size limit. It is then replaced by an empty string in `args`. */
   readonly isOversized: boolean;
 }
 
 const MAX_COMMAND_BYTES: number = 256 * 1024 * 1024;
-/** The memory that an argument takes apart from its content. */
+/** The estimated memory overhead per argument. */
 const ARGUMENT_BYTES = 100;
 const MAX_DIGITS = 15;
 const [ANNOTATION, ARRAY, BULK, CR, LF, ZERO] = [0x23, 0x2a, 0x24, 0x0d, 0x0a, 0x30];
@@ -30,7 +30,7 @@ export class AofReader {
   /** The end of the latest complete command or annotation. */
   #end = 0;
 
-  /** `startOffset` is the size of the RDB preamble, for messages. */
+  /** `startOffset` is the size of the RDB preamble. It is added to the positions in error messages. */
   constructor(startOffset: number) {
     this.#startOffset = startOffset;
   }

@@ -32,7 +32,7 @@ export class CollectionItemBatch<Item> {
   }
 }
 
-/** Splits items into batches of the same limited size. */
+/** Splits items into batches, with the same limits on count and size as `CollectionItemBatch`. */
 export function* batchesOf<Item>(items: Iterable<Item>, sizeOf: (item: Item) => number): Generator<readonly Item[]> {
   let batch: Item[] = [];
   let sizeBytes = 0;

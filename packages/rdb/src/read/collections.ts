@@ -81,12 +81,12 @@ export function* readPackedSortedSet(input: RdbInput, unpack: Unpack): Collectio
 }
 
 /**
- * The fields of a large hash. The servers differ in where they put a field's expiry:
+ * Reads the fields of a large hash. The servers encode field expiries differently:
  *
- *     redis         the earliest expiry comes first; before each field, its distance from that time plus 1, or 0
- *     early-redis   before each field, the time or 0
- *     valkey        after each value, the time or -1
- *     dragonfly     after each value, seconds since February 2023 as a string, or -1
+ *     redis         the minimum expiry precedes all fields; before each field, expiry - minimum + 1, or 0 for none
+ *     early-redis   before each field, the expiry in ms, or 0 for none
+ *     valkey        after each value, the expiry in ms, or -1 for none
+ *     dragonfly     after each value, a string with the seconds since 1 February 2023, or -1 for none
  */
 export function* readLengthPrefixedHashFields(
   input: RdbInput,
@@ -108,8 +108,8 @@ export function* readLengthPrefixedHashFields(
 }
 
 /**
- * With expiries, each value is followed by its own, or by 0. The earliest one precedes the listpack, except in the
- * release candidates of Redis 7.4.
+ * Reads the fields of a packed hash. With expiries, each value is followed by its expiry, or by 0 for none. The minimum
+ * expiry precedes the listpack, except in the release candidates of Redis 7.4.
  */
 export function* readPackedHashFields(
   input: RdbInput,
@@ -129,7 +129,7 @@ export function* readPackedHashFields(
   yield* batch.flush();
 }
 
-/** Each member is followed by its expiry, which Torc's sets cannot have. */
+/** Reads a Dragonfly set, in which each member is followed by its expiry. Torc cannot store these expiries. */
 export function* readDragonflySet(input: RdbInput, key: RdbKey): CollectionParser {
   const batch = elementBatch();
   let hasExpiries = false;
@@ -149,7 +149,7 @@ function* dragonflyExpiryMs(input: RdbInput): ResumableParser<number> {
   return DRAGONFLY_EPOCH_MS + 1000 * Number(text);
 }
 
-/** An oversized string has no items. */
+/** Reads a packed string, and returns its items. An oversized string yields none. */
 export function* packedItems(input: RdbInput, unpack: Unpack): ResumableParser<PackedItems> {
   const bytes = input.tryString() ?? (yield* input.string());
   return bytes === OVERSIZED_STRING_SENTINEL ? noItems() : unpack(bytes);

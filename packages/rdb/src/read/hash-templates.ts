@@ -20,7 +20,7 @@ const FIELDS_AS_STRINGS = 1;
 
 const MAX_TEMPLATE_BYTES: number = 16 * 1024 * 1024;
 const MAX_TOTAL_BYTES: number = 128 * 1024 * 1024;
-/** The memory that a field takes apart from its name. */
+/** The estimated memory overhead per field. */
 const FIELD_BYTES = 100;
 
 class Template {
@@ -33,7 +33,7 @@ class Template {
     this.fieldCount += 1;
     this.sizeBytes += field.length + FIELD_BYTES;
     if (field === OVERSIZED_STRING_SENTINEL || this.sizeBytes > MAX_TEMPLATE_BYTES) this.fields = undefined;
-    // A view would keep its whole chunk of the input in memory.
+    // Copy the field, because a view would keep the whole input chunk in memory.
     this.fields?.push(field.slice());
   }
 }
@@ -85,7 +85,7 @@ function* ownTemplate(input: RdbInput): ResumableParser<Template> {
   const template = new Template();
   for (const item of yield* packedItems(input, listpackItems)) {
     template.add(itemAsBytes(item));
-    // A compressed listpack can have millions of fields, and this loop does not pause.
+    // Stop early: a compressed listpack can have millions of fields, and this loop never yields.
     if (template.fields === undefined) throw new CodecError('a hash template is too large');
   }
   if (template.fieldCount === 0) throw new CodecError('a hash template is empty or too large');

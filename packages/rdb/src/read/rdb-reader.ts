@@ -1,6 +1,6 @@
 /**
- * A streaming reader for the RDB files of Redis, Valkey, Redis Enterprise, KeyDB and Dragonfly. It tries a file of any
- * version, and stops at the first type or opcode that it does not know, because their lengths are unknown too.
+ * A streaming reader for the RDB files of Redis, Valkey, Redis Enterprise, KeyDB and Dragonfly. It accepts unknown
+ * versions, but fails at the first unknown type or opcode, which it cannot skip without knowing its length.
  *
  *     for await (const chunk of file) {
  *       reader.push(chunk);
@@ -38,7 +38,7 @@ type Events = Generator<RdbEvent | undefined, void, void>;
 const HEADER_BYTES = 9;
 const FIRST_VERSION_WITH_CHECKSUM = 5;
 const MAX_SHOWN_KEY_BYTES = 100;
-/** Redis Enterprise once had formats of its own, whose opcodes have other meanings. */
+/** Versions from here on are private formats of Redis Enterprise, whose opcodes have different meanings. */
 const FIRST_PRIVATE_VERSION = 1000;
 const DRAGONFLY_HAS_MEMCACHED_FLAGS = 2;
 
@@ -49,10 +49,10 @@ export class RdbReader {
   /** Its version is 0 until the header has been read. */
   #format: RdbFormat = { dialect: 'redis', version: 0 };
   #db = 0;
-  /** The expiry of the next key, and its data that is left out. Both precede its type. */
+  /** The next key's expiry, and a description of its unsupported metadata. Both precede the key in the file. */
   #expiresAtMs: number | undefined;
   #omission: string | undefined;
-  /** The latest key, until the expiries that KeyDB writes after it have been reported. */
+  /** The key that was read last. KeyDB writes member expiries after their key, and they are reported once for it. */
   #previousKey: RdbKey | undefined;
   /** The key whose value is being read. */
   #key: RdbKey | undefined;

@@ -43,8 +43,8 @@ export function* readStreamValue(input: RdbInput, key: RdbKey, layout: number): 
 }
 
 /**
- * Estimates a group's number of read entries for a stream without counters, as Redis does when it loads one. The number
- * is known only at the ends of the stream. `lastId` is the last ID that was ever added.
+ * Estimates a group's `entries-read` for a stream without counters, as Redis does when it loads one. Returns
+ * `undefined` unless the group is at the start or the end of the stream. `lastId` is the last ID that was ever added.
  */
 export function estimateEntriesRead(
   lastDeliveredId: EntryId,

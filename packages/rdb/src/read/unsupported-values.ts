@@ -1,4 +1,4 @@
-/** Skips the data that Torc has no type for: that of modules, and the types that only one server has. */
+/** Skips values that Torc cannot store: module data, and the types that are specific to one server. */
 import { CodecError } from '@torc/base/errors';
 import type { RdbInput, ResumableParser } from './input.ts';
 
@@ -64,8 +64,8 @@ export function* skipCronJob(input: RdbInput): ResumableParser<void> {
 }
 
 /**
- * Dragonfly's Bloom filter is its options, two doubles, three sizes, and a list of filters. A filter is a number of
- * hashes followed by a string or, if it is chunked, by a size and the strings that add up to it.
+ * Dragonfly's Bloom filter consists of an options field, two doubles, three sizes, and a list of filters. Each filter
+ * is a hash count followed by one string or, if chunked, by a total size and strings that add up to that size.
  */
 export function* skipBloomFilter(input: RdbInput, isChunked: boolean): ResumableParser<void> {
   yield* requireNoOptions(input);
@@ -101,7 +101,7 @@ export function* skipTopK(input: RdbInput): ResumableParser<void> {
   yield* input.skipRaw(yield* input.length());
 }
 
-/** Options are reserved for changes of the layout. */
+/** Dragonfly reserves the options field for future layouts, so a value with nonzero options cannot be skipped. */
 function* requireNoOptions(input: RdbInput): ResumableParser<void> {
   if ((yield* input.length()) !== 0) throw new CodecError('a value of Dragonfly has an unknown layout');
 }

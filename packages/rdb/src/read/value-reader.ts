@@ -38,7 +38,7 @@ export class ValueReader {
     }
   }
 
-  /** KeyDB appends the version that its replication uses. */
+  /** KeyDB appends the key's MVCC timestamp to a DUMP payload, as an aux field. */
   #endsWithKeyDbTimestamp(): boolean {
     const input = this.#input;
     const name = input.tryByte() === OPCODE.aux ? input.tryString()?.subarray(0, 16) : undefined;

@@ -46,7 +46,7 @@ type Collection = readonly [
   (input: RdbInput, key: RdbKey, templates: HashTemplates) => CollectionParser,
 ];
 
-/** A type that Torc lacks. Without `skip` its layout is unknown, so nothing after it can be read. */
+/** A type that Torc cannot store. If `skip` is absent, its layout is unknown, so parsing cannot continue after it. */
 interface Unsupported {
   readonly detail: string;
   readonly skip?: (input: RdbInput) => ResumableParser<void>;

@@ -20,7 +20,10 @@ const DECISIONS = 6;
 /** Measuring the data directory examines every file, so the result is reused for this long. */
 const DISK_MAX_AGE_MS = 10_000;
 
-/** A script can put anything in the place of a code, including values that the viewer may not read. */
+/**
+ * The form of error codes that are reported by name. The first word of a script's error can be anything, including
+ * stored data that the viewer is not allowed to read.
+ */
 const ERROR_CODE = /^[A-Z_]{1,24}$/;
 
 export interface MemberHealthReport {
@@ -45,10 +48,10 @@ export interface MemberHealthReport {
 }
 
 export interface ErrorCount {
-  /** Null for the errors without a usual code. */
+  /** Null for the errors whose code does not match `ERROR_CODE`. */
   readonly code: string | null;
   readonly count: number;
-  /** The name of the command that got the latest one, if it is known. */
+  /** The command that most recently failed with this code, if it is known. */
   readonly command: string | null;
 }
 

@@ -18,7 +18,7 @@ export interface DbAndConsistencyOptions {
 
 export class RequestCommandRunner {
   readonly user: string;
-  /** Set by the routes of the live page. */
+  /** Set for requests of the live page, whose commands are kept out of the slow log. */
   isLivePage = false;
   readonly #connection: HttpConnection;
   readonly #outgoing: ServerResponse;

@@ -27,7 +27,7 @@ export interface ClientSocketOptions {
   readonly unixSocket?: string | undefined;
   /** The permissions of the socket file. Default: from the umask. */
   readonly unixSocketMode?: number | undefined;
-  /** Leaves the client port closed, so that clients need the Unix socket. */
+  /** Disables the TCP client port, so that clients can connect only through the Unix socket. */
   readonly isPortClosed?: boolean | undefined;
   /** Idle time before TCP keepalive probes start; 0 disables them. */
   readonly keepaliveSeconds?: number | undefined;

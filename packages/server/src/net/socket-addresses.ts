@@ -23,7 +23,10 @@ export function localAddressOf(socket: SocketAddresses): string {
   return unixAddresses.get(socket) ?? endpointText({ host: socket.localAddress ?? '', port: socket.localPort ?? 0 });
 }
 
-/** The TCP address at which the client reaches this node. `otherwise` is the address that the node listens on. */
+/**
+ * The TCP address at which the client reaches this node. If the socket has none, as with a Unix socket, the listening
+ * address `otherwise` is used, with loopback in place of a wildcard.
+ */
 export function localEndpointOf(socket: SocketAddresses | undefined, otherwise: Endpoint): LocalEndpoint {
   const { localAddress: host = otherwise.host, localPort: port = otherwise.port } = socket ?? {};
   const loopback = host === '::' ? '::1' : '127.0.0.1';

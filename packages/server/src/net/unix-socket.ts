@@ -1,7 +1,7 @@
 /**
  * Listens on a Unix socket.
  *
- * 1. Only a socket that nothing listens on, such as one left by a killed process, is replaced. Other files are kept.
+ * 1. An existing file is replaced only if it is a stale socket, such as one left by a killed process.
  * 2. Other users cannot connect before the socket has its configured permissions.
  */
 import { once } from 'node:events';
@@ -12,7 +12,7 @@ import process from 'node:process';
 import { errorCodeOf } from '../process/error-code.ts';
 import { BACKLOG } from './listen.ts';
 
-/** The size of `sun_path`, less its final zero. Some versions of Node.js silently truncate a longer path. */
+/** The size of `sun_path` without the terminating NUL. Some versions of Node.js silently truncate a longer path. */
 export const MAX_SOCKET_PATH_BYTES: number = process.platform === 'linux' ? 107 : 103;
 
 const OWNER_ONLY_UMASK = 0o077;
@@ -44,11 +44,11 @@ export async function freeSocketPath(path: string): Promise<void> {
 export async function listenOnUnixSocket(server: Server, path: string, mode: number | undefined): Promise<void> {
   await freeSocketPath(path);
   try {
-    // libuv reports a missing directory as EACCES.
+    // Check the directory first, because libuv would report a missing one as EACCES.
     statSync(dirname(path));
     const umask = mode === undefined ? undefined : process.umask(OWNER_ONLY_UMASK);
     try {
-      // This binds synchronously.
+      // `listen` binds synchronously, so the umask can be restored right after it.
       server.listen({ path, backlog: BACKLOG });
     } finally {
       if (umask !== undefined) process.umask(umask);

@@ -75,7 +75,7 @@ export function hasUsableCiphers(options: TlsOptions): boolean {
   return fallbackOnSystemError(undefined, () => createSecureContext({ ciphers: cipherList(options) })) !== undefined;
 }
 
-/** Node.js takes both lists in one string, and tells the suites of TLS 1.3 by their prefix. */
+/** Joins both lists into the single string that Node.js expects. It recognizes TLS 1.3 suites by the prefix `TLS_`. */
 function cipherList({ tlsCiphers, tlsCipherSuites }: TlsOptions): string {
   const defaults = DEFAULT_CIPHERS.split(':');
   return [

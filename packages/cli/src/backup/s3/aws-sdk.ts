@@ -1,7 +1,7 @@
 /**
- * The only file that imports the AWS SDK, which finds credentials and endpoints, signs requests and parses listings.
- * Its transport and its retries are replaced. The npm package has this file bundled with the SDK
- * (`tools/pack/aws-bundle.ts`), so it must import nothing but types from Torc.
+ * Wraps the AWS SDK, and is the only file that imports it. The SDK resolves credentials and endpoints, signs requests
+ * and parses listings, while Torc supplies the HTTP transport and the retries. For the npm package, this file is
+ * bundled with the SDK (`tools/pack/aws-bundle.ts`), so it may import only types from the rest of Torc.
  */
 import { createHash, getFips } from 'node:crypto';
 import process from 'node:process';
@@ -19,10 +19,10 @@ import { buildQueryString, type HttpRequest as SdkRequest, HttpResponse } from '
 import type { BackupTargetFileInfo } from '../target.ts';
 import type { AttemptLimits, HttpReply, HttpRequest, Transport } from './transport.ts';
 
-// The warning is about future versions of the SDK, which users of the bundle cannot install.
+// The SDK warns that its future versions will drop older Node.js releases. That does not affect the bundled version.
 process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';
 
-/** With the mode `auto` in a profile, every client would ask the instance metadata service for its region. */
+/** Overrides `defaults_mode = auto` in a profile, with which every client would query the instance metadata service. */
 const CLIENT_DEFAULTS = { defaultsMode: 'legacy' } as const;
 
 export interface Credentials {
@@ -44,12 +44,12 @@ export interface BucketOptions {
   readonly isPathStyle: boolean;
   readonly credentials: Credentials;
   readonly transport: Transport;
-  /** Sees each reply before the SDK does, and throws if it is a failure. */
+  /** Called with each reply before the SDK parses it. Throws if the request has failed. */
   readonly checkReply: (request: HttpRequest, reply: HttpReply) => void;
 }
 
 export interface ListingPage {
-  /** The names are whole keys. */
+  /** Each `name` is the full object key, including the prefix. */
   readonly objects: readonly BackupTargetFileInfo[];
   readonly nextToken: string | undefined;
 }
@@ -60,8 +60,9 @@ export async function readProfile(name: string): Promise<Profile | undefined> {
 }
 
 /**
- * Returns AWS's default credential chain, which caches its result and renews it before it expires. The chain's own
- * error does not say why each source has failed, so `onSkipped` receives the reasons.
+ * Returns AWS's default credential chain, which caches credentials and renews them before they expire. The chain's
+ * final error does not say why each source failed, so the reasons are taken from its debug log and passed to
+ * `onSkipped`.
  */
 export function credentialChain(
   region: string,
@@ -81,7 +82,7 @@ export function credentialChain(
   });
 }
 
-/** Each method makes one attempt at one request. */
+/** A client for one bucket. Each method sends a single request, without retries. */
 export class Bucket {
   readonly #name: string;
   readonly #client: S3Client;
@@ -134,7 +135,7 @@ export class Bucket {
     return (await Body?.transformToByteArray()) ?? new Uint8Array(0);
   }
 
-  /** Object Lock demands a checksum. All providers accept MD5, but OpenSSL does not offer it in FIPS mode. */
+  /** Sends a checksum, which Object Lock requires. It is MD5, which all providers accept, except in FIPS mode. */
   async put(key: string, bytes: Uint8Array, limits: AttemptLimits): Promise<void> {
     const digest = (algorithm: string): string => createHash(algorithm).update(bytes).digest('base64');
     const checksum = getFips() === 1 ? { ChecksumSHA256: digest('sha256') } : { ContentMD5: digest('md5') };
@@ -142,14 +143,17 @@ export class Bucket {
     await this.#client.send(command, optionsOf(limits));
   }
 
-  /** Returns whether the bucket has kept the object as an old version. */
+  /** Returns true if the bucket is versioned, in which case the object remains as a noncurrent version. */
   async delete(key: string, limits: AttemptLimits): Promise<boolean> {
     const command = new DeleteObjectCommand({ Bucket: this.#name, Key: key });
     return (await this.#client.send(command, optionsOf(limits))).DeleteMarker === true;
   }
 }
 
-/** The SDK accepts only regions that fit into a host name, but other stores allow any name, such as `rack_1`. */
+/**
+ * Makes the client sign requests for a region name that the SDK would reject. The SDK requires a valid host name label,
+ * whereas other stores allow any name, such as `rack_1`.
+ */
 function signForRegion({ config }: S3Client, signingRegion: string): void {
   const resolve = config.endpointProvider;
   config.endpointProvider = (parameters, context) => {
@@ -159,7 +163,7 @@ function signForRegion({ config }: S3Client, signingRegion: string): void {
   };
 }
 
-/** The SDK adds the query parameter `x-id`, which Amazon does not need and some other stores reject. */
+/** Removes the SDK's query parameter `x-id`, which Amazon does not need and some other stores reject. */
 function omitOperationName({ middlewareStack }: S3Client): void {
   middlewareStack.add(
     (next) => (args) => {
@@ -170,7 +174,7 @@ function omitOperationName({ middlewareStack }: S3Client): void {
   );
 }
 
-/** The SDK passes these from `send` to the request handler. */
+/** The options that the SDK forwards from `S3Client.send` to the request handler. */
 interface HandlerOptions {
   readonly abortSignal?: AbortSignal;
   readonly requestTimeout?: number;
@@ -196,7 +200,7 @@ function requestHandler(transport: Transport, checkReply: BucketOptions['checkRe
     try {
       checkReply(request, reply);
     } catch (error) {
-      // The signer corrects its clock by the date of this response.
+      // The SDK's signer uses the Date header of `$response` to correct for clock skew.
       throw Object.assign(error as Error, { $response: response });
     }
     return { response };

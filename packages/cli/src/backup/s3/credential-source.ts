@@ -8,7 +8,7 @@ import { errorKindOf, S3Error } from './s3-error.ts';
 import type { S3Settings } from './settings.ts';
 import type { Transport } from './transport.ts';
 
-/** The chain's reasons for skipping a source that the user has not configured. */
+/** Matches the chain's messages about sources that are simply not configured. They are left out of error messages. */
 const NOT_CONFIGURED =
   /environment variable cred|^Skipping SSO|^AWS_PROFILE is set|\[default\]|^Profile default |not specified|disabled$/;
 
@@ -28,7 +28,7 @@ export class CredentialSource {
     this.#chain = this.#createChain();
   }
 
-  /** Rejects with an `InvalidArgumentError` if no source has ever had credentials, and otherwise with an `S3Error`. */
+  /** Rejects with an `InvalidArgumentError` if no credentials are found, and with an `S3Error` if a source fails. */
   async get(): Promise<Credentials> {
     const credentials = await this.#chain().catch((error: unknown) => {
       throw this.#explain(error as Error);
@@ -42,7 +42,7 @@ export class CredentialSource {
     return credentials;
   }
 
-  /** Call if the store says that credentials have expired. A new chain has no cache, and reads the files again. */
+  /** Drops credentials that the store has rejected as expired. Recreating the chain clears its cache. */
   discard({ sessionToken }: Credentials): void {
     if (sessionToken !== this.#latest?.sessionToken) return;
     this.#expiredToken = sessionToken;
@@ -61,7 +61,7 @@ export class CredentialSource {
     const status = error.$metadata?.httpStatusCode;
     const cause = status === undefined ? (isChainExhausted && reasons) || error.message : `${status} ${error}`;
     const message = `cannot ${isRenewal ? 'renew the' : 'get'} AWS credentials: ${cause}`;
-    // A source that has worked is likely to recover, for example when a token file is replaced.
+    // A failed renewal is retried, because a source that worked before is likely to recover.
     if (isRenewal || errorKindOf(status ?? 0, error.name) === 'transient') return new S3Error('transient', message);
     return new S3Error(error instanceof S3Error ? error.kind : 'refused', message);
   }

@@ -1,13 +1,13 @@
 /**
- * Checks the replies of S3 before the SDK reads them, and words their errors. S3 may send the status before it has done
- * the work, so a reply with status 200 can contain an error, or invalid XML. The SDK would take such a listing for a
- * complete one, and such a write or deletion for a success.
+ * Validates S3 replies before the SDK parses them, and turns failures into `S3Error`s. S3 may send the status line
+ * before it has finished the operation, so a reply with status 200 can contain an error or truncated XML. The SDK would
+ * treat such a listing as complete, and such a write or deletion as successful.
  */
 import { STATUS_CODES } from 'node:http';
 import { errorKindOf, S3Error, type S3ErrorKind } from './s3-error.ts';
 import type { HttpReply, HttpRequest } from './transport.ts';
 
-/** The start of an error document or of a web page, after any XML declaration. No file of a backup starts like this. */
+/** Matches the start of an S3 error document or an HTML page. No backup file starts like this. */
 const ERROR_DOCUMENT = /^\s*(<\?xml[^>]*>\s*)?<(Error|html|!DOCTYPE)[\s>]/i;
 const INSPECTED_BYTES = 16_384;
 const MAX_MESSAGE_CHARS = 600;
@@ -24,7 +24,7 @@ export function checkReply({ path, headers }: HttpRequest, reply: HttpReply): vo
   if (isListing) requireWholePage(reply.body.toString('utf8'));
 }
 
-/** Other elements than these are not shown, because some of them repeat the session token. */
+/** Builds the error from selected XML elements only, because others may echo the session token. */
 function errorIn(reply: HttpReply, xml: string, isListing: boolean, signedRegion: string | undefined): S3Error {
   const { status, headers } = reply;
   const [code, message, details, requestId = headers['x-amz-request-id'], region = headers['x-amz-bucket-region']] = [
@@ -46,7 +46,7 @@ function errorIn(reply: HttpReply, xml: string, isListing: boolean, signedRegion
   return new S3Error(kind, text.join(''), code, 1000 * (Number(headers['retry-after']) || 0));
 }
 
-/** A web page with status 404 comes from a proxy, and does not show that an object is missing. */
+/** A 404 whose body has no S3 error code comes from a proxy, so it does not prove that the object is missing. */
 function kindOf({ status, body }: HttpReply, code: string | undefined, isListing: boolean): S3ErrorKind {
   if (status < 300) return 'transient';
   if (status !== 404 || code === 'NoSuchBucket') return errorKindOf(status, code);
@@ -64,7 +64,9 @@ function invalid(problem: string): S3Error {
   return new S3Error('no-reply', problem);
 }
 
-/** Returns the content of an element as one line, or `undefined` if it is empty. */
+/**
+ * Decodes the XML entities in an element's content, and shortens it to one line. Returns `undefined` if it is empty.
+ */
 function textOf(content = ''): string | undefined {
   const text = content.replaceAll(/&(?:#(\d{1,5})|#x([\da-f]{1,4})|(\w+));/gi, (whole, decimal, hex, name: string) => {
     if (decimal === undefined && hex === undefined) return Object.hasOwn(ENTITIES, name) ? `${ENTITIES[name]}` : whole;
@@ -73,7 +75,7 @@ function textOf(content = ''): string | undefined {
   return text.replaceAll(/\s+/g, ' ').slice(0, MAX_MESSAGE_CHARS) || undefined;
 }
 
-/** Checks a reply to ListObjectsV2. */
+/** Throws an `S3Error` if a reply to ListObjectsV2 is malformed or incomplete. */
 function requireWholePage(xml: string): void {
   const [page] = elements(xml, 'ListBucketResult');
   if (page === undefined) throw invalid('the listing is cut off, or is not a listing');
@@ -96,7 +98,7 @@ function requireWholePage(xml: string): void {
   }
 }
 
-/** Returns the contents of the elements with this name. XML escapes `<` in text, so a key cannot imitate one. */
+/** Returns the content of each element with this name. An object key cannot fake a tag, because XML escapes `<`. */
 function elements(xml: string, name: string): string[] {
   const pattern = new RegExp(`<${name}(?:\\s[^>]*)?>(.*?)</${name}>`, 'gs');
   return Array.from(xml.matchAll(pattern), ([, content = '']) => content.trim());

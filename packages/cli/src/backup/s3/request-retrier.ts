@@ -1,10 +1,10 @@
 /**
- * Repeats the requests to an object store, which are all idempotent.
+ * Retries requests to an object store. All of them are idempotent.
  *
- * 1. Each request ends by its deadline, whatever its attempt is waiting for.
- * 2. Until the store has answered, a few failed connections end the request, because the endpoint is probably wrong.
- * 3. After a signal, or once a request has reached its deadline, all requests get only a short grace period. Otherwise
- *    the clean-up would wait for an unavailable store all over again.
+ * 1. Every request has a deadline, which covers all its attempts and the wait for credentials.
+ * 2. If the store has never responded, a request fails after a few attempts, because the endpoint is probably wrong.
+ * 3. After Ctrl-C, or once any request has missed its deadline, every request must finish within a short grace period.
+ *    Otherwise the clean-up would wait for the unavailable store a second time.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { durationText } from '@torc/base/quantity-text';
@@ -21,7 +21,7 @@ export interface RetryTiming extends Required<RetryPolicy> {
 /** These limits are published in `docs/reference/limits.md`. */
 export const RETRY_TIMING: RetryTiming = {
   pausesMs: [200, 500, 1000, 2000, 4000, 8000, 15_000],
-  // `torc backup prune` takes a backup for abandoned after 15 minutes without a write.
+  // This must stay below the 15 minutes without a write after which `torc backup prune` considers a backup abandoned.
   timeLimitMs: 600_000,
   idleTimeoutMs: IDLE_TIMEOUT_MS,
   graceMs: 2000,
@@ -77,7 +77,7 @@ export class RequestRetrier {
   async #retry<T>(subject: string, attempt: (limits: AttemptLimits) => Promise<T>, signal: AbortSignal): Promise<T> {
     const { timeLimitMs, idleTimeoutMs: firstTimeoutMs } = this.#timing;
     const backoff = new Backoff(this.#timing);
-    // An attempt that is waiting for credentials does not see the signal.
+    // The credential chain cannot be aborted, so each attempt is raced against the signal.
     const aborted = new Promise<undefined>((resolve) => signal.addEventListener('abort', () => resolve(undefined)));
     let [idleTimeoutMs, problem] = [firstTimeoutMs, 'the request is too slow'];
     for (let attemptCount = 1; !signal.aborted; attemptCount += 1) {
@@ -95,7 +95,7 @@ export class RequestRetrier {
           idleTimeoutMs = Math.min(2 * idleTimeoutMs, MAX_IDLE_TIMEOUT_FACTOR * firstTimeoutMs);
         problem = error.message;
         this.#noteRetry(`${subject}: ${problem}`, timeLimitMs - backoff.elapsedMs);
-        // The jitter keeps requests that failed together from returning together.
+        // Jitter prevents requests that failed at the same time from retrying at the same time.
         const pauseMs = (backoff.nextPauseMs() ?? timeLimitMs) * (0.5 + Math.random() / 2);
         const requestedMs = Math.min(error.retryAfterMs, MAX_RETRY_AFTER_MS);
         await Promise.allSettled([sleep(Math.max(pauseMs, requestedMs), undefined, { signal })]);

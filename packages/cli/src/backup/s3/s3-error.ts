@@ -1,11 +1,11 @@
-/** The failure of one attempt at a request, and what the providers' error codes mean for a backup. */
+/** The error of a failed S3 request, and the classification of the providers' error codes. */
 
 export type S3ErrorKind =
-  /** The store is overloaded, or has failed for the moment. */
+  /** The store is overloaded or temporarily unavailable. */
   | 'transient'
-  /** The connection has failed, or the reply is not one of S3. The endpoint may be wrong. */
+  /** The connection failed, or the reply is not a valid S3 reply. The endpoint may be wrong. */
   | 'no-reply'
-  /** Like `no-reply`, after a timeout. */
+  /** Connecting timed out, or the connection was idle for too long. */
   | 'stalled'
   | 'expired-token'
   | 'path-style-refused'
@@ -19,9 +19,9 @@ export type S3ErrorKind =
 export class S3Error extends Error {
   override readonly name = 'S3Error';
   readonly kind: S3ErrorKind;
-  /** The store's own error code. Without one, the store may still carry out the request. */
+  /** The store's error code. If there is none, the outcome is unknown: the request may still take effect. */
   readonly storeCode: string | undefined;
-  /** The pause that the store has asked for. */
+  /** The delay from the Retry-After header, or 0. */
   readonly retryAfterMs: number;
 
   constructor(kind: S3ErrorKind, message: string, storeCode?: string, retryAfterMs = 0) {
@@ -33,25 +33,25 @@ export class S3Error extends Error {
 }
 
 const CODES: readonly (readonly [S3ErrorKind, readonly string[]])[] = [
-  // These come with a status of 4xx.
+  // These are transient although they can have a 4xx status.
   ['transient', ['RequestTimeout', 'OperationAborted', 'ConditionalRequestConflict', 'SlowDown']],
-  // The body was damaged on its way.
+  // The request body was corrupted in transit.
   ['transient', ['IncompleteBody', 'BadDigest', 'XAmzContentSHA256Mismatch']],
-  // The next signature uses the store's time.
+  // The SDK corrects for the clock skew when it signs the retry.
   ['transient', ['RequestTimeTooSkewed']],
-  // STS.
+  // Errors of STS, the service that issues the credentials of roles.
   ['transient', ['Throttling', 'ThrottlingException', 'IDPCommunicationErrorException']],
   ['expired-token', ['ExpiredToken', 'TokenRefreshRequired']],
-  // Alibaba and Tencent, then Huawei and CoreWeave.
+  // The first row has the codes of Alibaba and Tencent, the second those of Huawei and CoreWeave.
   ['path-style-refused', ['SecondLevelDomainForbidden', 'PathStyleDomainForbidden']],
   ['path-style-refused', ['VirtualHostDomainRequired', 'PathStyleRequestNotAllowed']],
   ['no-such-key', ['NoSuchKey']],
   ['no-such-bucket', ['NoSuchBucket']],
-  // Google, then Cloudflare. With Amazon's Object Lock a deletion succeeds, and leaves the locked version.
+  // The codes of Google and Cloudflare. Amazon's Object Lock has none: a deletion succeeds, and the version remains.
   ['locked', ['RetentionPolicyNotMet', 'ObjectUnderActiveHold', 'ObjectLockedByBucketPolicy']],
 ];
 
-/** Status 501 means "not implemented", and 507 "insufficient storage". */
+/** Server errors are transient, except for 501 (not implemented) and 507 (insufficient storage). */
 export function errorKindOf(status: number, code: string | undefined): S3ErrorKind {
   const known = CODES.find(([, codes]) => codes.includes(code ?? ''));
   if (known !== undefined) return known[0];

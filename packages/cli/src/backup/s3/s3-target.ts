@@ -1,4 +1,6 @@
-/** Stores backups in S3-compatible storage, at `s3://bucket/prefix`. Every file is one object, and one request. */
+/**
+ * Stores backups in S3-compatible storage at `s3://bucket/prefix`. Each file is one object, uploaded in one request.
+ */
 import { InvalidArgumentError } from 'commander';
 import { BackupError, LockedFile } from '../backup-error.ts';
 import type { BackupTargetFileInfo, BackupTarget } from '../target.ts';
@@ -11,7 +13,7 @@ import { type Addressing, readS3Settings, type S3Settings } from './settings.ts'
 import { type AttemptLimits, createTransport, type Transport } from './transport.ts';
 
 export interface S3TargetOptions {
-  /** Receives a line about retries every few seconds. */
+  /** Receives messages about retries, at most one every few seconds. */
   readonly note: (line: string) => void;
   readonly addressing?: Addressing | undefined;
   readonly timing?: RetryTiming;
@@ -27,7 +29,7 @@ export class S3Target implements BackupTarget {
   readonly #credentials: CredentialSource;
   readonly #retrier: RequestRetrier;
   #isPathStyle: boolean;
-  /** The client for the latest credentials and address style. */
+  /** The cached client. It is replaced when the credentials or the addressing style change. */
   #client: { readonly identity: string; readonly bucket: Bucket } | undefined;
   #unansweredWriteCount = 0;
 
@@ -52,7 +54,7 @@ export class S3Target implements BackupTarget {
   async list(folders: RegExp): Promise<BackupTargetFileInfo[]> {
     const files: BackupTargetFileInfo[] = [];
     const tokens = new Set<string | undefined>();
-    // Some stores return keys in another encoding, so the length of the prefix in them is unknown.
+    // Strip the prefix by counting slashes, not characters, because some stores return keys in a different encoding.
     const prefixDepth = this.#settings.prefix.split('/').length - 1;
     let token: string | undefined;
     do {
@@ -85,14 +87,14 @@ export class S3Target implements BackupTarget {
         this.#unansweredWriteCount -= 1;
       } catch (error) {
         if (error instanceof S3Error && error.storeCode !== undefined) this.#unansweredWriteCount -= 1;
-        // An earlier attempt may have stored the object, and thereby locked it.
+        // An earlier attempt whose reply was lost may have created the locked object. Equal content means success.
         const stored = isKind(error, 'locked') ? await unlessMissing(bucket.get(key, limits)) : undefined;
         if (stored === undefined || !bytes.equals(stored)) throw error;
       }
     });
   }
 
-  /** Amazon confirms the deletion of a missing object, but Google answers with status 404. */
+  /** Deleting a missing object succeeds. Amazon reports success for it, but Google returns 404. */
   async delete(name: string): Promise<void> {
     const isKept = await this.#request('delete', name, (bucket, key, limits) =>
       unlessMissing(bucket.delete(key, limits)),

@@ -17,9 +17,13 @@ export interface S3Settings {
   readonly addressing: Addressing | undefined;
   /** The certificate authorities to trust, in PEM format. */
   readonly ca: string | undefined;
-  /** The keys in the environment. They outrank AWS_PROFILE, as in AWS's command line but not in its SDK. */
+  /**
+   * The access keys from the environment. They take precedence over AWS_PROFILE, as in the AWS CLI (unlike the SDK).
+   */
   readonly keys: Credentials | undefined;
-  /** With keys in the environment, the default profile is ignored: it may be for another account or provider. */
+  /**
+   * Whether a profile applies. With keys in the environment, the default one does not: it may be for another account.
+   */
   readonly usesProfile: boolean;
 }
 
@@ -32,7 +36,7 @@ export async function readS3Settings(location: string, addressing: Addressing | 
   const [keys, profileName] = [keysInEnvironment(), variable('AWS_PROFILE')];
   const usesProfile = keys === undefined || profileName !== undefined;
   const profile = usesProfile ? await readProfile(profileName ?? 'default') : undefined;
-  // The SDK would go on to the machine's role, which is another identity than the user has asked for.
+  // The SDK would silently fall back to the machine's role, which is not the identity that the user asked for.
   if (profile === undefined && profileName !== undefined && keys === undefined) {
     throw new InvalidArgumentError(`there is no AWS profile "${profileName}": check AWS_PROFILE and AWS_CONFIG_FILE`);
   }

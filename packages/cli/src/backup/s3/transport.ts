@@ -1,6 +1,6 @@
 /**
- * Sends one HTTP request to an object store or a token service, and reads the whole reply. The SDK's own transport
- * stops watching a request once the headers of the reply have arrived, so a download could hang forever.
+ * Sends one HTTP request to an object store or a token service, and reads the whole reply. It replaces the SDK's
+ * transport, whose timeout ends when the response headers arrive, so that a download could hang forever.
  */
 import { lookup } from 'node:dns';
 import { type ClientRequest, request as httpRequest, type IncomingMessage } from 'node:http';
@@ -12,10 +12,10 @@ import { S3Error } from './s3-error.ts';
 
 export const IDLE_TIMEOUT_MS = 30_000;
 const CONNECT_TIMEOUT_MS = 10_000;
-/** A body is written in pieces, because each completed write counts as activity. */
+/** The body is written in chunks of this size. Each completed write resets the idle timeout of a slow upload. */
 const WRITE_BYTES: number = 64 * 1024;
 
-/** OpenSSL's codes for a certificate that is not trusted, and Node's for one with other names. */
+/** Matches the error codes for an untrusted certificate, and for one that does not match the host name. */
 const BAD_CERTIFICATE = /CERT|^UNABLE_TO_(GET|VERIFY)_/;
 
 export interface HttpRequest {
@@ -23,7 +23,7 @@ export interface HttpRequest {
   readonly hostname: string;
   readonly port: number | undefined;
   readonly method: string;
-  /** Escaped, and with the query. */
+  /** URL-encoded, including the query string. */
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
@@ -62,7 +62,7 @@ export function createTransport(ca: string | undefined): Transport {
       lookup: lookupWithLocalSubdomains,
       timeout: CONNECT_TIMEOUT_MS,
     });
-    // This timeout replaces the first one when the socket has connected.
+    // Once the socket has connected, this idle timeout replaces the connect timeout.
     outgoing.setTimeout(idleTimeoutMs, () => {
       const problem = outgoing.socket?.connecting
         ? `no connection to ${hostname} within ${CONNECT_TIMEOUT_MS / 1000} s`
@@ -98,13 +98,13 @@ function replyTo(outgoing: ClientRequest): Promise<HttpReply> {
 
 function networkError(hostname: string, error: Error): S3Error {
   const code = errorCodeOf(error) ?? '';
-  // If several addresses were tried, the error has only a code.
+  // If several addresses were tried, Node.js throws an AggregateError, which has a code but no message.
   const text = `the connection to ${hostname} failed: ${error.message.trim() || code}`;
   if (!BAD_CERTIFICATE.test(code)) return new S3Error('no-reply', text);
   return new S3Error('refused', `${text}; check the endpoint, or set AWS_CA_BUNDLE to the file of its authority`);
 }
 
-/** `bucket.localhost` means this machine (RFC 6761), but many resolvers would send the name to DNS. */
+/** Resolves names such as `bucket.localhost` to loopback (RFC 6761). Many system resolvers would query DNS instead. */
 const lookupWithLocalSubdomains: LookupFunction = (host, options, callback) =>
   lookup(host.endsWith('.localhost') ? 'localhost' : host, options, callback);
 

@@ -1,4 +1,7 @@
-/** A way of learning the source's changes after the first copy, and of applying them to the target. */
+/**
+ * The interface through which `--follow` copies the source, and then applies its changes to the target. It is
+ * implemented with replication (`ReplicationFeed`) and with keyspace notifications (`NotificationFeed`).
+ */
 import type { Reply } from '@torc/wire/resp/reply';
 import type { DatabaseMap } from '../database-map.ts';
 import type { KeyFilter } from '../key-filter.ts';
@@ -9,7 +12,7 @@ import type { ImportTally } from '../tally.ts';
 import type { TargetDatabaseChecker } from '../target/target-database-checker.ts';
 import type { ImportTarget } from '../target/target.ts';
 
-/** The parts of the import that write the first copy. */
+/** The components that write to the target. The initial copy and the later changes share them. */
 export interface FollowTarget {
   readonly target: ImportTarget;
   readonly map: DatabaseMap;
@@ -24,30 +27,33 @@ export interface FollowTarget {
 export interface SourcePosition {
   /** See `writeCounterOf`. */
   readonly writeCounter: string | undefined;
-  /** Whether the target has all changes up to here. */
+  /** Whether the target has applied all changes up to this position. */
   isReached(): boolean;
 }
 
 export interface ChangeFeed {
   readonly changeCount: number;
-  /** The changes received so far that cannot be expiries. */
+  /** The number of changes so far that were certainly made by a client, and not by expiry. */
   readonly writeCount: number;
   /** False while it is unknown whether the source reports its changes at all. */
   readonly isWorking: boolean;
   /** For the status line, such as "lag 4 KiB". */
   readonly lagText: string;
-  /** Reads all keys. The changes follow from its start. */
+  /** Reads all keys. Every change made after this copy has started is delivered by `apply`. */
   firstCopy(progress: ReadProgress, stop: AbortSignal): RdbEventBatches;
   /** Applies changes until `close`. */
   apply(): Promise<void>;
-  /** Throws a `SourceConnectionError` if the source cannot be reached. With `isLast`, no other poll follows. */
+  /**
+   * Fetches the source's current position. `isLast` marks the final poll before the import ends. Throws a
+   * `SourceConnectionError` if the source cannot be reached.
+   */
   poll(isLast: boolean): Promise<SourcePosition>;
   close(): void;
 }
 
 /**
- * Returns the source's own count of writes. It includes a client's deletions, which look like expiries in a feed. On a
- * replica it also includes expiries, and is useless.
+ * Returns the source's write counter from INFO. The counter reveals deletions by clients, which a feed cannot tell from
+ * expiries. Returns `undefined` for a replica, whose counter includes expiries too.
  */
 export function writeCounterOf(info: Reply): string | undefined {
   return infoField(info, 'role') === 'master' ? infoField(info, 'rdb_changes_since_last_save') : undefined;

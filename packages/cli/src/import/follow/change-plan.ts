@@ -1,12 +1,12 @@
 /**
- * Decides how a command of the replication stream is applied to the target. It is either *replayed*, or its keys are
- * *copied* from the source again. Copying is right for every command, including those that Torc lacks, but takes time
- * in proportion to the key's size. Only commands whose result depends on nothing but their own keys are replayed.
+ * Decides how a command of the replication stream is applied to the target. Either the command is *replayed*, or its
+ * keys are *copied* from the source again. Copying is correct for every command, including those that Torc lacks, but
+ * takes time in proportion to the key's size. Only commands whose result depends solely on their own keys are replayed.
  *
- * The target lags, and expires keys by its own clock. It may thus have dropped a key that the source still had when it
- * ran a command. A command on a key that has had an expiry is therefore replayed together with a test that the key
- * exists, and the key is copied if it does not. Each key of the target is thus either right, or missing because it has
- * expired.
+ * The target lags behind the source, and expires keys by its own clock. A key may therefore have expired in the target
+ * although it still existed when the source ran the command. To detect this, a command on a key that has ever had an
+ * expiry is replayed in a transaction with an existence check, and the key is copied if the check fails. As a result,
+ * each key in the target is either correct, or missing because it has expired.
  */
 import { upperCaseArgument } from '../reply-fields.ts';
 import type { CommandArgument } from '../target/command-buffer.ts';
@@ -17,17 +17,17 @@ export interface SourceDbAndKey {
 }
 
 export interface CommandReplayStep {
-  /** The keys that it changes. */
+  /** The keys that the command changes. */
   readonly keys: readonly SourceDbAndKey[];
-  /** The command to replay. Without one, the keys are copied. They also are if it fails or returns null. */
+  /** The command to replay. The keys are copied instead if it is absent, fails or returns null. */
   readonly words?: readonly CommandArgument[];
   /** Whether a reply of 0 is a failure, too. The source replicates only commands that had an effect. */
   readonly needsEffect?: boolean;
-  /** Set if its result does not depend on the former values, or if it fails without them. */
+  /** Skips the existence check, for a command that ignores the old value, or that fails if the key is missing. */
   readonly needsNoTest?: boolean;
-  /** A field of the first key on which its result depends. */
+  /** A hash field whose old value the command reads. The existence check then tests this field. */
   readonly field?: Uint8Array | undefined;
-  /** Whether it gives its key an expiry, or passes that of the first key on to the second. */
+  /** `sets`: the command sets an expiry on its key. `moves`: it transfers the first key's expiry to the second. */
   readonly expiry?: 'sets' | 'moves' | undefined;
 }
 
@@ -42,7 +42,10 @@ const ONE_KEY = new Set(
   ].flatMap((line) => line.split(' ')),
 );
 const TWO_KEYS = new Set(['LMOVE', 'RPOPLPUSH', 'SMOVE']);
-/** Commands that change only their first key. Listing them saves a question to the source, and needless copies. */
+/**
+ * Commands that are not replayed, and change only their first key. Listing them avoids a COMMAND GETKEYS request, and
+ * avoids copying the keys that they only read.
+ */
 const COPY_FIRST_KEY = new Set(
   [
     'SETEX PSETEX EXPIRE PEXPIRE EXPIREAT RESTORE PFADD HPEXPIREAT HPERSIST HSETEX',
@@ -97,7 +100,7 @@ export function planCommandReplay(
   }
 }
 
-/** Redis 6 replicates a duration, which would be too long by the lag. */
+/** A SET with a relative expiry, as Redis 6 replicates it, is copied: replaying it would extend the TTL by the lag. */
 function planSet(key: SourceDbAndKey, args: readonly Uint8Array[]): CommandReplayStep {
   const options = args.slice(3).map(upperCaseArgument);
   if (options.includes('EX') || options.includes('PX')) return { keys: [key] };

@@ -1,20 +1,20 @@
 /**
- * The keys of the source that have had an expiry, as a Bloom filter of a fixed size. It may name other keys too, which
- * only causes needless copies.
+ * A fixed-size Bloom filter of the source keys that have ever had an expiry. A false positive only causes an
+ * unnecessary existence check or copy.
  */
 import { hash32 } from '@torc/base/hash';
 import type { RdbEvent, RdbKey } from '@torc/rdb/events';
 import type { RdbEventBatches } from '../source/source.ts';
 import type { SourceDbAndKey } from './change-plan.ts';
 
-/** A hash with expiring fields also disappears with its last field, so it is listed in both ways. */
+/** A hash with expiring fields is added as both `key` and `fields`, because it disappears with its last field. */
 export type ExpiringPart = 'key' | 'fields';
 
 const BIT_COUNT = 2 ** 26;
 
 export class ExpiringKeys {
   readonly #bits = new Uint8Array(BIT_COUNT / 8);
-  /** The collection whose events are being watched. */
+  /** The key of the collection that is currently being read. */
   #open: RdbKey | undefined;
 
   add(key: SourceDbAndKey, part: ExpiringPart): void {
@@ -27,7 +27,7 @@ export class ExpiringKeys {
     return ((this.#bits[bit >>> 3] as number) & (1 << (bit & 7))) !== 0;
   }
 
-  /** Passes the events on, and adds their keys. */
+  /** Passes the events through unchanged, and records the keys that have an expiry. */
   async *watch(source: RdbEventBatches): RdbEventBatches {
     for await (const events of source) yield this.#watched(events);
   }

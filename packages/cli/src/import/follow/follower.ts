@@ -22,7 +22,7 @@ export class SourceFollower {
   #isStopping = false;
   #isOver = false;
 
-  /** The feed has delivered its first copy. */
+  /** `feed.firstCopy` must have completed. */
   constructor(feed: ChangeFeed) {
     this.#feed = feed;
   }

@@ -1,6 +1,7 @@
 /**
- * Keeps the lag of consumer groups right. Before Redis 7.2, XREADGROUP is replicated as XCLAIM with LASTID, which moves
- * the group, but leaves its count of read entries behind. That count is therefore fetched from the source.
+ * Keeps the `entries-read` counter of consumer groups correct, and thus their lag. Before Redis 7.2, XREADGROUP is
+ * replicated as XCLAIM with LASTID, which advances the group's last delivered ID but not this counter. The counter is
+ * therefore fetched from the source.
  */
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { keyId } from '../key-sink.ts';
@@ -10,7 +11,7 @@ import type { CommandReplayStep, SourceDbAndKey } from './change-plan.ts';
 
 interface MovedGroups {
   readonly key: SourceDbAndKey;
-  /** The last delivered ID of each group, by its name in Latin-1. */
+  /** Maps each group's name, decoded as Latin-1, to its last delivered ID. */
   readonly lastIds: Map<string, string>;
 }
 
@@ -26,7 +27,7 @@ export class GroupCounters {
     return this.#streams.size > 0 && this.#streams.has(keyId(key));
   }
 
-  /** Takes note of a replayed command. */
+  /** Records the groups that a replayed command advances, resets or destroys. */
   observe(name: string, key: SourceDbAndKey, args: readonly Uint8Array[]): void {
     if (name === 'XCLAIM' && upperCaseArgument(args.at(-2)) === 'LASTID') {
       const stream = this.#streams.get(keyId(key)) ?? { key, lastIds: new Map<string, string>() };
@@ -40,7 +41,10 @@ export class GroupCounters {
     }
   }
 
-  /** Returns the steps that correct the counts. A group that has moved on meanwhile will be observed again. */
+  /**
+   * Returns the commands that correct the counters. A group that has advanced further on the source is skipped, because
+   * its later XCLAIM will be observed too.
+   */
   async fetch(connection: ServerConnection): Promise<CommandReplayStep[]> {
     const steps = await Promise.all([...this.#streams.values()].map((stream) => stepsFor(connection, stream)));
     this.#streams.clear();
@@ -53,7 +57,8 @@ async function stepsFor(connection: ServerConnection, { key, lastIds }: MovedGro
     connection.pipelined(['SELECT', String(key.db)]),
     connection.pipelined(['XINFO', 'GROUPS', key.name]),
   ]);
-  // The stream may have been renamed. After a copy, the RENAME is not replayed, and its destination is copied too.
+  // The stream may have been renamed on the source since. Copy the key: the later RENAME is then not replayed, and its
+  // destination is copied with the correct counters.
   if (groups instanceof ErrorReply) return [{ keys: [key] }];
   return itemsOf(groups).flatMap((group) => {
     const name = propertyOf(group, 'name') as Uint8Array;

@@ -1,6 +1,6 @@
 /**
- * A subscription to the source's keyspace notifications, and the keys that they have named. The server does not repeat
- * a notification, so a lost connection is final.
+ * Subscribes to the source's keyspace notifications, and collects the changed keys. Missed notifications cannot be
+ * recovered, so a lost connection fails the import.
  */
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ImportError, stripControlCharacters } from '../import-error.ts';
@@ -13,14 +13,14 @@ const PATTERNS = { E: '__keyevent@*__:*', K: '__keyspace@*__:*' } as const;
 const CHANNEL = /^__key(event|space)@(\d+)__:/;
 /** The classes of events that `A` stands for, except expiries: the target expires keys itself. */
 const NEEDED_CLASSES = 'g$lshzte';
-/** The events that no client has caused. */
+/** Events that the server causes itself. They do not count as writes. */
 const EXPIRIES = new Set(['expired', 'hexpired', 'evicted']);
 const KEEPALIVE_MS = 5000;
 const MAX_SET_BYTES = 128 * 1024 * 1024;
 const ENTRY_BYTES = 64;
 const ALTERNATIVE = 'or stop the writers and import without --follow';
 
-/** A set of keys with a limit on its memory. */
+/** A set of keys. `add` throws an `ImportError` once the set exceeds its memory limit. */
 export class KeySet {
   readonly #ids = new Set<string>();
   #sizeBytes = 0;
@@ -53,16 +53,16 @@ export class KeySet {
 }
 
 export class KeyNotifications {
-  /** Whether the source's setting could be read. If so, it covers every class of events. */
+  /** Whether `notify-keyspace-events` could be read from the source, and is thus known to enable all needed events. */
   readonly isConfirmed: boolean;
-  /** The notifications so far, and those among them that are not expiries. */
+  /** `count` is the number of notifications received. `writeCount` excludes expiries and evictions. */
   count = 0;
   writeCount = 0;
   changed: KeySet = new KeySet();
   readonly #connection: ServerConnection;
   readonly #includes: (db: number) => boolean;
   readonly #keepalive = setInterval(() => void this.sync(), KEEPALIVE_MS);
-  /** The callers of `sync`, in the order of their PINGs. */
+  /** The resolve functions of pending `sync` calls, in the order of their PINGs. */
   readonly #waiting: (() => void)[] = [];
   #failure: Error | undefined;
   #isClosed = false;
@@ -80,7 +80,7 @@ export class KeyNotifications {
     });
   }
 
-  /** Throws if the source is known to have its notifications off. */
+  /** Throws an `ImportError` if the source refuses the subscription, or is known to have needed events disabled. */
   static async subscribe(server: SourceServer, includes: (db: number) => boolean): Promise<KeyNotifications> {
     const connection = await ServerConnection.open(server);
     try {
@@ -133,7 +133,7 @@ export class KeyNotifications {
     if (prefix === undefined) return;
     const [rest, payload] = [channel.subarray(prefix.length), message as Uint8Array];
     const [event, name] = kind === 'event' ? [textOfReply(rest), payload] : [textOfReply(payload), rest];
-    // The copy of a deleted key causes a miss.
+    // A miss is not a change. The import causes misses itself when it tries to copy a deleted key.
     if (event === 'keymiss') return;
     this.count += 1;
     if (!EXPIRIES.has(event)) this.writeCount += 1;

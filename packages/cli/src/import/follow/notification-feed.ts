@@ -1,9 +1,10 @@
 /**
- * Follows a source that forbids replication. It subscribes to keyspace notifications before the scan, and copies each
- * key that they name again, whole.
+ * Follows a source that forbids replication. It subscribes to keyspace notifications before the initial scan, and
+ * copies a key again in full whenever a notification names it.
  *
- * Some changes have no notification. Deliveries and acknowledgements in consumer groups, and new libraries, are copied
- * at the end. FLUSHDB and SWAPDB are found by the verification that must follow.
+ * Some changes send no notification. To catch deliveries and acknowledgements in consumer groups, and new function
+ * libraries, those streams and the libraries are copied again at the end. FLUSHDB and SWAPDB are detected only by the
+ * verification, which is therefore mandatory.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { RdbEvent, RdbKey } from '@torc/rdb/events';
@@ -140,7 +141,7 @@ export class NotificationFeed implements ChangeFeed {
     const db = map.targetOf(sourceDb) as number;
     if (db < DATABASE_COUNT) await databases.claim(db);
     await this.#copyConnection.run((connection) => {
-      // A key may no longer exist, or no longer fit.
+      // Delete each key first, because the copy writes nothing for a key that is gone or has become too large.
       for (const name of db < DATABASE_COUNT ? names : []) {
         this.#streamsWithGroups.delete({ db: sourceDb, name });
         writer.delete(db, name);

@@ -1,12 +1,12 @@
-/** Decides when a switch is safe: the target has caught up, and the source has been seen without writes for a while. */
+/** Decides when clients can safely switch to Torc: the target has caught up, and the source has no recent writes. */
 
 export const QUIET_MS = 2000;
 
 export interface SourceObservation {
-  /** The time at which the source was asked, and the present time. */
+  /** `askedMs` is the time at which the source was polled, and `nowMs` the current time. */
   readonly askedMs: number;
   readonly nowMs: number;
-  /** A text that changes with every write. */
+  /** An opaque value that changes with every write to the source. */
   readonly activity: string;
   /** Whether the target has everything that the source had when it answered. */
   readonly isCaughtUp: boolean;
@@ -20,7 +20,7 @@ export class QuietDetector {
   observe({ askedMs, nowMs, activity, isCaughtUp }: SourceObservation): void {
     if (activity !== this.#activity) [this.#activity, this.#changedMs] = [activity, nowMs];
     if (!isCaughtUp || askedMs - this.#changedMs < QUIET_MS) this.isSafe = false;
-    // If this process was suspended since it asked, the answer says nothing about the present.
+    // Ignore an outdated poll result, which occurs if this process was suspended after the poll.
     else if (nowMs - askedMs < QUIET_MS) this.isSafe = true;
   }
 }

@@ -28,7 +28,7 @@ export class ReplicationFeed implements ChangeFeed {
   #sourceOffset: number;
   #isClosed = false;
 
-  /** The link has been started. */
+  /** `link.start` must have succeeded. */
   constructor(server: SourceServer, link: ReplicationLink, to: FollowTarget) {
     this.#link = link;
     this.#to = to;

@@ -25,7 +25,7 @@ import type { SourceControlConnection } from './source-control-connection.ts';
 
 interface Outcome {
   readonly change: CommandReplayStep;
-  /** Whether it was sent in a transaction, after tests for its keys. */
+  /** Whether the command was sent in a transaction, preceded by existence checks for its keys. */
   isTested: boolean;
   isApplied: boolean;
 }
@@ -45,7 +45,7 @@ const MAX_AHEAD_BYTES = 16 * 1024 * 1024;
 const AHEAD_ENTRY_BYTES = 64;
 
 export class SourceChangeApplier {
-  /** The commands with data that have been received, and those among them that are not deletions. */
+  /** `changeCount` is the number of write commands received. `writeCount` excludes deletions, which may be expiries. */
   changeCount = 0;
   writeCount = 0;
   readonly #to: FollowTarget;
@@ -65,7 +65,7 @@ export class SourceChangeApplier {
   /** Problems that would otherwise be reported for each command. */
   readonly #reported = new Set<string>();
 
-  /** `snapshot` has the version of the snapshot, and the database in which the commands start. */
+  /** `snapshot` gives the snapshot's RDB version, and the database that is selected when the command stream starts. */
   constructor(
     to: FollowTarget,
     source: SourceControlConnection,
@@ -141,7 +141,7 @@ export class SourceChangeApplier {
       if (this.#expiring.mayHave(first, part)) this.#expiring.add(second, part);
   }
 
-  /** Resolves to whether the command is replayed. */
+  /** Sends the command to the target and resolves to true, unless it must be skipped or its keys must be copied. */
   async #queue(planned: CommandReplayStep, offset: number): Promise<boolean> {
     const keys = planned.keys.filter(({ db }) => this.#targetOf(db) !== undefined);
     const aheadCount = this.#ahead.size === 0 ? 0 : keys.filter((key) => this.#isAhead(key, offset)).length;
@@ -167,7 +167,7 @@ export class SourceChangeApplier {
     return true;
   }
 
-  /** Returns the commands that reply 1 unless a key or a field may have expired too early in the target. */
+  /** Returns the existence checks for a command. A reply of 0 means that a key or field may have expired too early. */
   #testsFor({ keys, needsNoTest, field }: CommandReplayStep): (readonly CommandArgument[])[] {
     if (needsNoTest === true) return [];
     return keys
@@ -181,7 +181,8 @@ export class SourceChangeApplier {
 
   #isSuccess({ needsEffect, words }: CommandReplayStep, reply: Reply): boolean {
     if (reply === null || (needsEffect === true && reply === 0)) return false;
-    // Redis 6 lets a consumer claim an entry whose message has been deleted. Torc drops the entry, as Redis 7 does.
+    // Redis 6 lets XCLAIM take a pending entry whose message was deleted. Torc, like Redis 7, drops the entry and
+    // returns an empty array. That counts as a failure, so that the stream is copied.
     const isEmpty = Array.isArray(reply) && reply.length === 0;
     return !(isEmpty && this.#rdbVersion < REDIS_7_0_RDB_VERSION && upperCaseArgument(words?.[0]) === 'XCLAIM');
   }
@@ -189,7 +190,7 @@ export class SourceChangeApplier {
   async #copy(keys: readonly SourceDbAndKey[]): Promise<void> {
     const { databases, filter, writer } = this.#to;
     const offset = await this.#source.run(async (connection) => {
-      // A key may no longer exist, or no longer fit.
+      // Delete each key first, because the copy writes nothing for a key that is gone or has become too large.
       for (const { db, name } of keys) {
         await databases.claim(this.#targetOf(db) as number);
         writer.delete(this.#targetOf(db) as number, name);

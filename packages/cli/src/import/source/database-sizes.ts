@@ -8,7 +8,7 @@ export interface DatabaseSize {
   readonly keyCount: number;
 }
 
-/** A proxy may accept any number. */
+/** Bounds the probing, because a proxy may accept SELECT with any number. */
 const MAX_PROBED_DATABASES = 1024;
 
 /** Parses the reply to INFO KEYSPACE. */

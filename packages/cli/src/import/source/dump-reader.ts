@@ -1,4 +1,4 @@
-/** Reads the replies to DUMP. A long payload is parsed as it arrives, so its size does not matter. */
+/** Reads the replies to DUMP. A large payload is parsed as it arrives, so it need not fit into memory. */
 import { readU16 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { RdbEvent, RdbKey } from '@torc/rdb/events';
@@ -13,7 +13,10 @@ const WHOLE_PAYLOAD_BYTES = 1024 * 1024;
 const LINE_END_BYTES = 2;
 
 export class DumpReader {
-  /** The RDB version of the server. It stands at the end of a payload, although it decides how to read its start. */
+  /**
+   * The server's RDB version. Parsing depends on it, but a payload states it only at its end. A large payload is
+   * therefore parsed with the version of the previous one, or with a guess.
+   */
   #version: number | undefined;
 
   constructor(version?: number) {
@@ -43,7 +46,7 @@ export class DumpReader {
   }
 }
 
-/** Throws unless the error concerns only this key. */
+/** Converts an error that concerns only this key into a `skipped` event. Throws for any other error. */
 export function refusedKey(connection: ServerConnection, key: RdbKey, error: ErrorReply): RdbEvent {
   if (!['ERR', 'NOPERM', 'WRONGTYPE', 'NOGROUP'].includes(error.code)) connection.require('to read a key', error);
   return { kind: 'skipped', key, reason: 'unreadable', detail: `a value that the source refuses (${error.text})` };
@@ -54,7 +57,7 @@ function likelyVersionOf(typeNumber: number): number {
   return isValkey ? FIRST_VALKEY_RDB_VERSION : REDIS_8_10_RDB_VERSION;
 }
 
-/** Unlike in a file, the next key can be found after a value that cannot be parsed. */
+/** Parses one payload. Its length is known, so a parse error skips only this key, whereas in a file it is fatal. */
 class PayloadParser {
   readonly #reader: ValueReader;
   readonly #key: RdbKey;

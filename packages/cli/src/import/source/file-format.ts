@@ -1,4 +1,4 @@
-/** Recognizes the format of a file by its first bytes, after any gzip compression. */
+/** Detects the format of a file from its first bytes, after decompressing it if it is gzipped. */
 import { pipeline } from 'node:stream';
 import { createGunzip } from 'node:zlib';
 import { latin1Text } from '@torc/base/bytes';
@@ -10,9 +10,9 @@ import { parseRdbChunk } from './source.ts';
 export type Chunks = AsyncIterable<Uint8Array>;
 
 export interface FileContent {
-  /** `aof-base` is RDB data that starts an append-only file of Redis 7, and `aof-preamble` one of an older Redis. */
+  /** `aof-base` is the RDB base file of a Redis 7 AOF. `aof-preamble` is an older AOF that begins with RDB data. */
   readonly format: 'empty' | 'json-lines' | 'rdb' | 'aof-base' | 'aof-preamble' | 'commands';
-  /** The first bytes. `chunks` has them too. */
+  /** The first bytes of the content. `chunks` also begins with them. */
   readonly start: Uint8Array;
   readonly chunks: Chunks;
 }
@@ -23,7 +23,7 @@ const MAGIC_BYTES = 6;
 const HEADER_BYTES = 512;
 const GZIP = '\x1f\x8b';
 
-/** The offset and the bytes that identify a format, and the step that makes it readable. */
+/** Formats that cannot be imported: the offset of the magic bytes, those bytes, and the message for the user. */
 const FOREIGN_FORMATS: readonly (readonly [at: number, magic: string, description: string])[] = [
   [257, 'ustar', 'a tar archive: unpack it with tar -xf, and import the files in it'],
   [0, 'PK\x03\x04', 'a zip archive: unpack it with unzip, and import the files in it'],
@@ -43,7 +43,7 @@ export async function recognize(input: Chunks): Promise<FileContent> {
   let { start, chunks } = await peek(input, MAGIC_BYTES);
   if (latin1Text(start).startsWith(GZIP)) ({ start, chunks } = await peek(unzipped(chunks), MAGIC_BYTES));
   if (start.length === 0) return { format: 'empty', start, chunks };
-  // A program that writes lines to a pipe must not have to write more before the first is imported.
+  // Detect JSON Lines before reading further, so that a short first line from a pipe is imported without delay.
   if (latin1Text(start).startsWith('{')) return { format: 'json-lines', start, chunks };
   ({ start, chunks } = await peek(chunks, HEADER_BYTES));
   const text = latin1Text(start);
@@ -62,13 +62,13 @@ function rdbFormatOf(start: Uint8Array): FileContent['format'] {
       if (event.name === 'aof-base' || event.name === 'aof-preamble') return event.name;
     }
   } catch (error) {
-    // The file's own reader reports it.
+    // The error is reported later, when the whole file is parsed.
     if (!(error instanceof CodecError)) throw error;
   }
   return 'rdb';
 }
 
-/** Reads up to `sizeBytes`. `chunks` still has the whole input. */
+/** Returns up to `sizeBytes` from the start of the input without consuming them: `chunks` yields the whole input. */
 async function peek(input: Chunks, sizeBytes: number): Promise<Pick<FileContent, 'start' | 'chunks'>> {
   const iterator = input[Symbol.asyncIterator]();
   let start: Uint8Array = new Uint8Array(0);
@@ -88,7 +88,7 @@ async function peek(input: Chunks, sizeBytes: number): Promise<Pick<FileContent,
   return { start: start.subarray(0, sizeBytes), chunks: chunks() };
 }
 
-/** A generator runs its `finally` only if it has been started. */
+/** Closes the input. The generator is started first, because its `finally` block would not run otherwise. */
 async function close(chunks: Chunks): Promise<void> {
   const iterator = chunks[Symbol.asyncIterator]();
   await iterator.next();
@@ -97,7 +97,7 @@ async function close(chunks: Chunks): Promise<void> {
 
 async function* unzipped(chunks: Chunks): Chunks {
   try {
-    // A failure also destroys the last stream, so it is thrown here and not in the callback.
+    // An error also destroys the gunzip stream, whose iterator then throws it. The callback can thus ignore it.
     yield* pipeline(chunks, createGunzip({ chunkSize: CHUNK_BYTES }), () => {}) as Chunks;
   } catch (error) {
     if (error instanceof ImportError) throw error;

@@ -21,7 +21,7 @@ const AOF_BASE_NAME = /\.\d+\.base\.aof$/;
 
 export class FileSource implements ImportSource {
   readonly databases: readonly [] = [];
-  /** Whether JSON Lines have been read, in which a key may occur twice. */
+  /** Set once a JSON Lines file has been read, because that format may contain a key more than once. */
   mayRepeatKeys = false;
   readonly #inputs: readonly Input[];
   /** Append-only files are replayed once, and their result serves every pass. */
@@ -42,7 +42,7 @@ export class FileSource implements ImportSource {
     return this.#readAll(this.#inputs, progress, stop);
   }
 
-  /** Like `read`, without the pipes. */
+  /** Like `read`, but skips pipes, which can be read only once. */
   preview(progress: ReadProgress, stop: AbortSignal): RdbEventBatches {
     return this.#readAll(this.#inputs.filter(isRereadable), progress, stop);
   }
@@ -82,7 +82,7 @@ export class FileSource implements ImportSource {
         return yield* jsonLinesEvents(start, chunks);
       }
     }
-    // It is loaded on demand, because it contains a whole node.
+    // This module is loaded lazily, because it imports the whole server.
     const replay = await (await import('./aof/aof-replay.ts')).AofReplay.open();
     this.#replays.set(input, replay);
     const commandCount = await replay.add(content, increments.length === 0, stop);
@@ -131,7 +131,7 @@ function sizeOf(inputs: readonly Input[]): number {
   return inputs.flatMap(({ files }) => files).reduce((sum, { sizeBytes = 0 }) => sum + sizeBytes, 0);
 }
 
-/** An export of an empty database is an empty file of JSON Lines. */
+/** Throws for an empty pipe or RDB file. Other empty files are valid: exporting an empty database produces one. */
 function requireValidIfEmpty({ path, sizeBytes }: InputFile): void {
   if (sizeBytes === undefined) throw new CodecError('the input is empty: check the command that writes to the pipe');
   if (RDB_NAME.test(path)) throw new CodecError('the RDB file is empty');

@@ -59,12 +59,12 @@ function fileAt(path: string): InputFile {
   return { path, sizeBytes: stats?.isFile() === true ? stats.size : undefined };
 }
 
-/** Prefers append-only files to a snapshot, as Redis does when it has them enabled. */
+/** Chooses the file to import from a directory. Append-only files are preferred to a snapshot, as in Redis. */
 function fileIn(directory: string, note: (line: string) => void): string {
   const paths = entriesOf(directory);
   const ending = (suffix: string, among = paths): string[] =>
     among.filter((path) => path.endsWith(suffix) && !basename(path).startsWith('temp-'));
-  // Redis's appenddirname may differ from the usual one.
+  // If there is no `appendonlydir`, search all subdirectories, because `appenddirname` can change that name.
   const usual = join(directory, 'appendonlydir');
   const nested = paths.includes(usual) ? entriesOf(usual) : paths.flatMap(entriesIfDirectory);
   const choices = [ending(MANIFEST), ending(MANIFEST, nested), ending('.aof'), ending('.rdb')];
@@ -82,7 +82,10 @@ function fileIn(directory: string, note: (line: string) => void): string {
   return path;
 }
 
-/** Each line has pairs of words, such as `file NAME seq 1 type b`. The types are base, increment and history. */
+/**
+ * Returns the base file and the incremental files of a manifest, in replay order. Each line consists of key-value
+ * pairs, such as `file NAME seq 1 type b`. The types are `b` (base), `i` (incremental) and `h` (history, ignored).
+ */
 function pathsInManifest(manifest: string): string[] {
   const invalid = (): Error => usageError(`${manifest} is not a valid manifest of append-only files`);
   if (statOf(manifest).size > MAX_MANIFEST_BYTES) throw invalid();

@@ -1,6 +1,6 @@
 /**
- * A file that stays open for all passes of an import. They thus read the same data even if the path is given to another
- * file meanwhile, as happens whenever Redis saves.
+ * A file that stays open for all passes of an import. Every pass thus reads the same data, even if another file is
+ * renamed to its path in the meantime, as happens whenever Redis saves.
  */
 import type { BigIntStats } from 'node:fs';
 import { type FileHandle, open } from 'node:fs/promises';
@@ -26,7 +26,7 @@ export class OpenFile {
     return size !== this.#stats.size || mtimeNs !== this.#stats.mtimeNs;
   }
 
-  /** Reads the file from its start. A stream would close the handle when it is stopped. */
+  /** Reads the file from its start. A read stream is not used, because destroying it would close the handle. */
   async *chunks(): Chunks {
     for (let position = 0; ; ) {
       const { buffer, bytesRead } = await this.#handle.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, position);

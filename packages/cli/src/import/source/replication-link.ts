@@ -36,8 +36,8 @@ export class ReplicationLink {
   }
 
   /**
-   * Connects, and asks for a snapshot. With `wantsCommands`, the link can be read on after it. If the source refuses,
-   * it resolves to the reason.
+   * Connects, and requests a snapshot. With `wantsCommands`, the command stream follows the snapshot. Resolves to
+   * `undefined` on success, or to the reason if the source refuses.
    */
   async start(wantsCommands: boolean, stop: AbortSignal): Promise<string | undefined> {
     const connection = await this.#connect();
@@ -53,7 +53,7 @@ export class ReplicationLink {
       [this.#replicationId, this.offset] = [id, Number(offset)];
       return undefined;
     } catch (error) {
-      // Some proxies close the connection at a command that they lack.
+      // Some proxies close the connection when they receive an unsupported command. Treat that as a refusal.
       if (!(error instanceof SourceConnectionError) || stop.aborted) throw error;
       return error.message;
     }

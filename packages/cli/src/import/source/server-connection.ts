@@ -20,7 +20,7 @@ export interface SourceServer {
   readonly host: string;
   readonly port: number;
   readonly credentials: Credentials;
-  /** The same server without a TLS server name. It is tried if the certificate lacks that name. */
+  /** A fallback without the TLS server name, used if the certificate does not match that name. */
   readonly byAddress?: SourceServer;
 }
 
@@ -48,7 +48,7 @@ export class ServerConnection {
   #silenceMs = CONNECT_MS;
   /** The database that `attemptSelect` has chosen. */
   #db = 0;
-  /** The latest reply that `pipelined` waits for. */
+  /** The promise for the last pipelined reply. The next reply is read after it, which keeps them in order. */
   #lastReply: Promise<unknown> = Promise.resolve();
 
   private constructor({ host, port, credentials: { tls } }: SourceServer) {
@@ -93,7 +93,10 @@ export class ServerConnection {
     return this.reply();
   }
 
-  /** Like `attempt`, but calls may overlap, and those of one turn share a write. No other read may overlap them. */
+  /**
+   * Like `attempt`, but may be called concurrently. Commands from the same tick are sent in one write. No other method
+   * may read from the connection while these replies are pending.
+   */
   pipelined(words: readonly CommandArgument[]): Promise<Reply> {
     if (this.#socket.writableCorked === 0) {
       this.#socket.cork();
@@ -135,7 +138,7 @@ export class ServerConnection {
     throw isBusy(reply) ? new SourceBusy(message) : new ImportError(message);
   }
 
-  /** Reads a RESP2 reply. A string that is longer than any value of Torc is replaced by the sentinel. */
+  /** Reads a RESP2 reply. A string above `MAX_BULK_BYTES` is skipped, and returned as `OVERSIZED_STRING_SENTINEL`. */
   async reply(depth = 0): Promise<Reply> {
     const line = await this.line();
     const [type, rest] = [line[0], line.slice(1)];
@@ -157,7 +160,7 @@ export class ServerConnection {
     return items;
   }
 
-  /** Reads only the start of a string or an array: its length, or -1 for null. */
+  /** Reads only the header of a bulk string or an array, and returns its length, or -1 for null. */
   async length(): Promise<number | ErrorReply> {
     const line = await this.line();
     if (line.startsWith('-')) return new ErrorReply(line.slice(1));

@@ -36,7 +36,7 @@ export class ServerSource implements ImportSource {
   readonly databases: DatabaseSize[] = [];
   readonly #options: ServerSourceOptions;
   #mustScan: boolean;
-  /** Each master and each pass would repeat the same notes. */
+  /** The notes printed so far. Each is printed once, instead of once per master and pass. */
   readonly #noted = new Set<string>();
 
   private constructor(server: SourceServer, isCluster: boolean, options: ServerSourceOptions) {
@@ -128,7 +128,10 @@ export class ServerSource implements ImportSource {
   }
 }
 
-/** A cluster usually lists its masters by address, while their certificates have the name that the user gave. */
+/**
+ * Returns the connection settings for a master. A cluster usually lists its masters by IP address, while their
+ * certificates contain the host name that the user gave. That name is tried first, and then the address.
+ */
 function masterOf(seed: SourceServer, { host, port }: SlotRange): SourceServer {
   const master = { ...seed, host, port };
   const { tls } = seed.credentials;
@@ -136,7 +139,9 @@ function masterOf(seed: SourceServer, { host, port }: SlotRange): SourceServer {
   return { ...master, credentials: { ...seed.credentials, tls: { ...tls, serverName: seed.host } }, byAddress: master };
 }
 
-/** INFO is among the dangerous commands that many users lack, whereas every user may run HELLO. */
+/**
+ * Falls back to HELLO, which every user may run, because INFO is in the ACL category @dangerous and is often denied.
+ */
 async function isClusterNode(connection: ServerConnection): Promise<boolean> {
   const info = await connection.attempt('INFO', 'cluster');
   if (!(info instanceof ErrorReply)) return infoField(info, 'cluster_enabled') === '1';

@@ -11,7 +11,7 @@ export interface RetryableFailure {
   readonly isUncertain: boolean;
 }
 
-/** An error reply that would affect all later requests. */
+/** A fatal error reply, such as NOAUTH or DISKFULL, with which all later requests would fail too. */
 export class TargetRefusal extends ImportError {}
 
 const NOT_RUN = new Set(['UNAVAILABLE', 'TIMEOUT', 'LOADING', 'BUSY', 'OVERLOADED', 'OOM', 'IOERR', 'MOVED']);

@@ -78,7 +78,10 @@ export class ImportTarget {
     return accepted(name, await this.attempt(db, name, ...args));
   }
 
-  /** Sends a command that is expected to fail, and returns its error, even if that would end an import. */
+  /**
+   * Sends a command that is expected to fail, and returns the error text. Even fatal errors such as NOPERM are
+   * returned.
+   */
   async errorOf(db: number, ...words: readonly CommandArgument[]): Promise<string> {
     try {
       const reply = await this.attempt(db, ...words);

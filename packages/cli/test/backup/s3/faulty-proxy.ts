@@ -19,7 +19,7 @@ aws_access_key_id = ${MINIO_KEYS.AWS_ACCESS_KEY_ID}
 aws_secret_access_key = ${MINIO_KEYS.AWS_SECRET_ACCESS_KEY}
 `;
 
-/** Every fifth request gets the next of these. A rejection closes the connection. */
+/** The faults that every fifth request gets, in rotation. A rejected promise closes the connection. */
 const FAULTS: readonly ((forward: () => Promise<S3Reply>) => Promise<S3Reply>)[] = [
   async () => errorReply(400, 'RequestTimeout'),
   async () => errorReply(503, 'SlowDown'),

@@ -22,7 +22,7 @@ export interface Minio {
   readonly place: TorcShellSandbox;
 }
 
-/** The bucket is named `bucket`. The environment of this process then leads to the server, with its root keys. */
+/** Starts MinIO with a bucket named `bucket`, and points this process's AWS variables at it, with its root keys. */
 export async function startMinio(context: TestContext): Promise<Minio> {
   const place = new TorcShellSandbox();
   const [port = 0, consolePort = 0] = await freePorts(2);

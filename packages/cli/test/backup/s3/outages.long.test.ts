@@ -21,7 +21,7 @@ const server = new MockS3();
 const endpoint = await server.listen();
 const source = await place.node();
 await writeLargeList(source);
-// Another part's worth of keys follows the list.
+// Add enough keys after the list to fill one more backup part.
 await sendCommands(source, ['SELECT', '3'], ...arrayOf(10, (index) => ['SET', `key${index}`, 'x'.repeat(500_000)]));
 
 beforeEach(() => {
@@ -41,7 +41,9 @@ function createBackup(archive: BackupArchive, link: NodeConnections): Promise<Ma
   return new BackupCreator(link, archive, { note: assert.fail }).run().finally(() => link.close());
 }
 
-/** Connects with a short keep-alive interval, and holds each request for `file` until the node has had 60 more. */
+/**
+ * Connects with a short keep-alive interval, and delays S3 requests for `file` until the node has run 60 more commands.
+ */
 function stallAt(file: string, port: number, command: string): NodeConnections {
   const callCount = async (): Promise<number> => {
     const [info] = await sendCommands(port, ['INFO', 'commandstats']);
@@ -50,7 +52,7 @@ function stallAt(file: string, port: number, command: string): NodeConnections {
   };
   server.intercept = async ({ key }, serve) => {
     if (!key.endsWith(file)) return serve();
-    // The command has at most two parts to copy before it must wait, so the count then rises by keep-alives only.
+    // The command blocks after at most two more parts, so only keep-alives can raise the count this far.
     const wanted = (await callCount()) + 60;
     await until('keep-alives', 20_000, async () => (await callCount()) >= wanted || undefined);
     return serve();
@@ -58,7 +60,7 @@ function stallAt(file: string, port: number, command: string): NodeConnections {
   return new NodeConnections({ host: '127.0.0.1', port, credentials: {} }, 10);
 }
 
-test('a backup and a restore keep asking for their state on the node while the store stalls', async () => {
+test('a backup and a restore send keep-alives to the node while the store stalls', async () => {
   const archive = await openArchive();
   const manifest = await createBackup(archive, stallAt('000001.data', source, 'digests'));
   const target = await place.node();

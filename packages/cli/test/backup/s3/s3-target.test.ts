@@ -170,7 +170,7 @@ describe('an S3 request for an object', () => {
     for (const { url } of server.requests) assert.ok(url.includes(escaped), url);
   });
 
-  test('counts as written if its own lost attempt has locked the object', async () => {
+  test('succeeds if the locked object was written by an attempt whose reply was lost', async () => {
     server.intercept = ({ operation }, serve) =>
       operation === 'PUT' ? errorReply(403, 'RetentionPolicyNotMet') : serve();
     await target.put('folder/0', [Buffer.from('folder/0')]);
@@ -215,7 +215,7 @@ describe('a failed S3 request', () => {
     assert.ok(server.requests.length <= 1);
   });
 
-  test('ends soon after a signal, as do later ones', async () => {
+  test('is aborted soon after a signal, and so are later requests', async () => {
     target = await open(undefined, { graceMs: 10 });
     server.intercept = neverReply;
     const writing = requests.write();
@@ -250,7 +250,7 @@ describe('a failed S3 request', () => {
     assert.ok(!target.hasUnansweredWrites);
   });
 
-  test("names the bucket's region if that is another one", async () => {
+  test("names the bucket's region if the configured one is wrong", async () => {
     replyWith(
       { ...errorReply(301, 'PermanentRedirect'), headers: { 'x-amz-bucket-region': 'eu-west-1' } },
       errorReply(400, 'AuthorizationHeaderMalformed', 'Wrong region', '<Region>eu-north-1</Region>'),

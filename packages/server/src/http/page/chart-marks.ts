@@ -1,4 +1,4 @@
-/** The events of the last hour that explain a step in the charts: outages, restarts, and changes by operators. */
+/** Records the last hour's events that the charts mark: outages, restarts, and changes of members and settings. */
 import { sizeText } from '@torc/base/quantity-text';
 import { CHART_HISTORY_MS, type ChartMark } from '@torc/dashboard/model';
 import { unshardedDatabaseUsage } from '@torc/node/admin/database-api';
@@ -14,7 +14,7 @@ export const MAX_CHART_MARKS = 100;
 
 export interface Observation extends Pick<CollectedMemberHealthReports, 'missing'> {
   readonly reports: ReadonlyMap<string, { readonly runId: string }>;
-  /** One sentence for each setting, always in the same order. A sentence that changes becomes a mark. */
+  /** A description of each setting's value, always in the same order. When one changes, it becomes a mark's text. */
   readonly settings: readonly string[];
 }
 
@@ -30,7 +30,7 @@ export class ChartMarks {
   #members: ReadonlyMap<string, Member> = new Map();
   #settings: readonly string[] | undefined;
 
-  /** Compares a poll with the previous one. */
+  /** Adds a mark for each difference between this poll and the previous one. */
   observe(nowMs: number, { reports, missing, settings }: Observation): void {
     const members = new Map<string, Member>();
     const mark = (kind: ChartMark['kind'], text: string): void => void this.#marks.push({ timeMs: nowMs, kind, text });
@@ -52,7 +52,7 @@ export class ChartMarks {
     this.#marks = recent(this.#marks, nowMs);
   }
 
-  /** Oldest first. The ring records the times of its membership changes itself. */
+  /** Returns the marks, oldest first. Membership changes are not polled, because `changes` has their exact times. */
   list(nowMs: number, changes: readonly MembershipChangeStatus[]): ChartMark[] {
     const ofChanges = changes.flatMap((change): ChartMark[] => {
       const title = `Change ${change.id} (${membershipChangeText(change)})`;

@@ -1,8 +1,10 @@
-/** The error replies of the last hour by code, from the counters in the nodes' consecutive reports. */
+/** Counts the last hour's error replies by code, from the differences between each node's consecutive reports. */
 import { CHART_HISTORY_MS, type ErrorSummary } from '@torc/dashboard/model';
 import type { ErrorCount, MemberHealthReport } from '../../health/member-report.ts';
 
-/** Further codes share one row, because scripts can invent any. Published in `docs/reference/limits.md`. */
+/**
+ * Additional codes share one row, because scripts can return arbitrary ones. Published in `docs/reference/limits.md`.
+ */
 export const MAX_ERROR_CODES = 20;
 
 const MINUTE_MS = 60_000;
@@ -12,12 +14,12 @@ type Code = ErrorSummary['code'];
 
 interface Row {
   readonly latest: Omit<ErrorSummary, 'count'>;
-  /** The number of errors by the start of their minute. */
+  /** Maps the start time of each minute to its number of errors. */
   readonly counts: Map<number, number>;
 }
 
 export class ErrorHistory {
-  /** By node name. A node that misses a poll keeps its entry, so that its errors in between are counted later. */
+  /** Each node's last counters. They are kept if the node misses a poll, so that no errors are lost. */
   readonly #counters = new Map<string, Counters>();
   readonly #rows = new Map<Code, Row>();
 
@@ -54,7 +56,7 @@ export class ErrorHistory {
     this.#rows.set(code, { latest: { ...latest, code }, counts });
   }
 
-  /** Counts from the future exist after the clock was set back. */
+  /** Drops counts older than an hour, and counts in the future, which exist after the clock has been set back. */
   #expire(nowMs: number): void {
     for (const [code, { counts }] of this.#rows) {
       for (const minuteMs of counts.keys()) {

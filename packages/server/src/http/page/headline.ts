@@ -39,7 +39,7 @@ export function healthHeadlineOf(condition: HealthSummary): ClusterStatusHeadlin
   return { ...headline, more: [...headline.more.slice(0, MAX_PROBLEMS), ...(unchecked.length > 0 ? [note] : [])] };
 }
 
-/** Healthy nodes can still reject what clients send, so "All is well" names the recent errors. */
+/** Adds recent errors to the "All is well" headline, because clients can get errors from healthy nodes too. */
 export function withRecentErrors(
   headline: ClusterStatusHeadline,
   errors: readonly Pick<ErrorSummary, 'code' | 'lastMs'>[],

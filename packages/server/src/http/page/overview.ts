@@ -122,7 +122,7 @@ function nodeViews(
   });
 }
 
-/** A member of release 0.2 has the figure only in its status. */
+/** A member of release 0.2 reports its free disk space only within `status`. */
 function freeDiskBytesOf(node: string, { reports }: CollectedMemberHealthReports): number | null {
   const details = reports.get(node)?.details;
   return details?.freeDiskBytes ?? details?.status.ring?.databases?.freeBytes ?? null;

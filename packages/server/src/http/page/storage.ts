@@ -1,9 +1,9 @@
-/** Summarizes the budgets and the databases. A budget limits each node, so the fullest node's use is the one shown. */
+/** Summarizes eviction budgets and databases. A budget applies per node, so the fullest node's usage is shown. */
 import type { BudgetUse, DatabaseSummary } from '@torc/dashboard/model';
 import type { DatabaseStatus } from '../../status.ts';
 import type { HealthReportDetailsByNode } from './activity.ts';
 
-/** The budgets are those that `self` knows. `maxmemory` is left out while it has no effect. */
+/** Lists the budgets that the node `self` reports. `maxmemory` is omitted if it has neither a limit nor a policy. */
 export function budgetUses(self: string, details: HealthReportDetailsByNode): BudgetUse[] {
   const budgets = details.get(self)?.eviction?.budgets ?? [];
   const reported = [...details.values()].flatMap(({ eviction }) => eviction?.budgets ?? []);
@@ -31,7 +31,7 @@ export function databaseSummaries(
     }));
 }
 
-/** The nodes together hold several copies, so their sum is scaled to the `keys` of one. */
+/** Estimates the unflushed bytes of one replica: the average per key over all nodes, multiplied by `keys`. */
 function unflushedBytesOf(db: number, keys: number, details: HealthReportDetailsByNode): number {
   const sizes = [...details.values()].flatMap(({ unflushed = [] }) => unflushed.filter((one) => one.db === db));
   const sum = (figure: 'keys' | 'bytes'): number => sizes.reduce((total, one) => total + one[figure], 0);

@@ -1,6 +1,6 @@
 /**
- * Redis's `timeout`: closes the connections of clients that have been idle for longer. Without a timeout, no timer
- * runs. With one, all connections are checked every second, so that commands do no work for it.
+ * Implements Redis's `timeout` setting, which disconnects idle clients. One timer checks all connections every second,
+ * so the timeout adds no cost per command. The timer does not run while the timeout is disabled.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Session } from '@torc/commands/session';
@@ -22,7 +22,7 @@ interface IdleHost {
 
 export class IdleTimeout {
   readonly #host: IdleHost;
-  /** When a check last found a connection in use. A long wait for a reply must not count as idle time afterwards. */
+  /** When each connection was last seen in use, so that time spent waiting for a reply does not count as idle time. */
   readonly #lastInUseMs = new WeakMap<IdleCandidate, number>();
   #seconds = 0;
   #timer: Timer | undefined;
@@ -49,7 +49,8 @@ export class IdleTimeout {
     const { clock } = this.#host;
     return clock.setTimer(CHECK_INTERVAL_MS, () => {
       this.#timer = this.#schedule();
-      // Timers run before sockets are read. After a stall, the commands that arrived meanwhile must count.
+      // Timers run before sockets are read. Check at the end of the turn, so that commands that arrived during an event
+      // loop stall count as activity.
       clock.onTurnEnd(() => this.#closeIdle());
     });
   }

@@ -1,8 +1,8 @@
 /**
  * Replays append-only files into a temporary store, whose keys are then imported like those of an RDB file. The
- * commands never reach the target, so a FLUSHALL or a DEL cannot touch its keys, and its slots do not matter.
+ * commands never reach the target, so a FLUSHALL or DEL cannot delete its keys, and multi-key commands may span slots.
  *
- * As in Redis, no key expires during the replay, a transaction counts only if it has its EXEC, and only the last file
+ * As in Redis, no key expires during the replay, a transaction without its EXEC is discarded, and only the last file
  * may be truncated.
  */
 import { setImmediate as nextTurn } from 'node:timers/promises';
@@ -28,12 +28,15 @@ import {
 } from './logged-commands.ts';
 import { ReplayStore } from './replay-store.ts';
 
-/** A larger transaction is applied before its EXEC has been read. */
+/** Memory limit for a buffered transaction. Beyond it, the commands are applied without waiting for the EXEC. */
 const MAX_QUEUED_BYTES = 64 * 1024 * 1024;
 const MAX_OMISSIONS = 1000;
 const COMMANDS_PER_SYNC = 8192;
 const BATCHES_PER_TURN = 1024;
-/** The start of 2009, before Redis existed. An earlier expiry is a duration that a script has added to the clock. */
+/**
+ * The start of 2009, before Redis existed. An earlier expiry time comes from a script that set a TTL relative to the
+ * replay node's frozen clock, and is treated as a duration.
+ */
 const FIRST_REAL_TIME_MS = 1_230_768_000_000;
 
 interface Transaction {
@@ -45,7 +48,7 @@ interface Transaction {
 export class AofReplay {
   readonly #store: ReplayStore;
   readonly #nowMs = Date.now();
-  /** The data that is left out. Commands cause the same omission many times. */
+  /** The reports of omitted data. Those without a key are deduplicated by their text. */
   readonly #omissions = new Map<string, RdbEvent>();
   #db = 0;
   #transaction: Transaction | undefined;
@@ -53,7 +56,7 @@ export class AofReplay {
   #open: { readonly key: RdbKey; readonly content: CollectionCommands } | undefined;
   #runCount = 0;
   #hasRunScripts = false;
-  /** The number of batches in the result, once it has been read. */
+  /** The number of batches that `result` yields. Known after its first complete run, and then used for progress. */
   #batchCount: number | undefined;
 
   private constructor(store: ReplayStore) {
@@ -102,7 +105,9 @@ export class AofReplay {
     });
   }
 
-  /** From the second call on, `onProgress` receives the share of the result that has been read. */
+  /**
+   * Yields the replayed data. `onProgress` receives the fraction read, except in the first call, which lacks a total.
+   */
   async *result(stop: AbortSignal, onProgress: (share: number) => void): RdbEventBatches {
     yield [...this.#omissions.values()];
     let count = 0;
@@ -110,7 +115,7 @@ export class AofReplay {
       yield this.#hasRunScripts ? [...events].map((event) => this.#withRealExpiry(event)) : events;
       count += 1;
       if (this.#batchCount !== undefined) onProgress(count / this.#batchCount);
-      // The store answers from memory, so signals and the progress would otherwise wait.
+      // Reads may complete without any I/O, so yield to the event loop for signal handlers and the progress line.
       if (count % BATCHES_PER_TURN === 0) await nextTurn();
       requireRunning(stop);
     }
@@ -220,7 +225,10 @@ export class AofReplay {
     if (this.#runCount % COMMANDS_PER_SYNC === 0) await this.#store.sync();
   }
 
-  /** Redis logs only commands that have changed something, so the keys of a command that fails here would be wrong. */
+  /**
+   * Handles a command that could not be replayed. Redis logs only commands that changed data, so its keys now differ
+   * from the source, and are marked to be skipped.
+   */
   async #fail(db: number, words: Words, error: string): Promise<void> {
     const name = upperCaseArgument(words[0]);
     const keys = this.#store.changedKeysOf(words);

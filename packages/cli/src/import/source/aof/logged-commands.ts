@@ -1,11 +1,13 @@
-/** Adapts the commands of an append-only file to the replay node, whose clock stands still, and which is not Redis. */
+/**
+ * Rewrites commands of an append-only file to account for the replay node's frozen clock, and for Torc's differences.
+ */
 import { REPLAY_CLOCK_MS } from '@torc/server/replay-node';
 import { upperCaseArgument } from '../../reply-fields.ts';
 import type { CommandArgument } from '../../target/command-buffer.ts';
 
 export type Words = readonly CommandArgument[];
 
-/** Commands that only change data that Torc has no place for, and a description of that data. */
+/** Commands that only affect data that Torc cannot store. Each maps to a description of that data for the report. */
 export const COMMANDS_LEFT_OUT: ReadonlyMap<string, string> = new Map([
   ['XCFGSET', 'the IDs by which XADD IDMP detects duplicates'],
   ['XIDMPRECORD', 'the IDs by which XADD IDMP detects duplicates'],
@@ -13,14 +15,14 @@ export const COMMANDS_LEFT_OUT: ReadonlyMap<string, string> = new Map([
   ['PEXPIREMEMBERAT', "the expiries that KeyDB's EXPIREMEMBER has given to members"],
 ]);
 
-/** The unit, in ms, of the duration in argument 2. Redis 7 logs absolute times instead. */
+/** Commands whose second argument is a TTL, with its unit in ms. Redis 7 logs absolute times instead. */
 const DURATION_UNITS: ReadonlyMap<string, number> = new Map(
   Object.entries({ EXPIRE: 1000, SETEX: 1000, HEXPIRE: 1000, PEXPIRE: 1, PSETEX: 1, HPEXPIRE: 1, RESTORE: 1 }),
 );
 const OPTION_UNITS: ReadonlyMap<string, number> = new Map(Object.entries({ EX: 1000, PX: 1 }));
 /** The index of the first option, for commands that take EX and PX. */
 const FIRST_OPTIONS: ReadonlyMap<string, number> = new Map(Object.entries({ SET: 3, GETEX: 2, HSETEX: 2, HGETEX: 2 }));
-/** The number of arguments of each option of XADD. MAXLEN and MINID may have an operator before theirs. */
+/** The number of arguments of each XADD option, not counting the `=` or `~` that may follow MAXLEN and MINID. */
 const XADD_OPTIONS: ReadonlyMap<string, number> = new Map(
   Object.entries({
     NOMKSTREAM: 0,
@@ -36,7 +38,10 @@ const XADD_OPTIONS: ReadonlyMap<string, number> = new Map(
 );
 const NEVER_IDLE_MS = String(Number.MAX_SAFE_INTEGER);
 
-/** Lengthens a duration, so that it counts from `nowMs`, as it would in a Redis server that loads the file now. */
+/**
+ * Rewrites a relative TTL so that it counts from `nowMs` instead of the frozen clock. The key then expires as it would
+ * in a Redis server that loaded the file now.
+ */
 export function withDurationFrom(nowMs: number, name: string, words: Words): Words {
   let [at, unitMs] = [2, DURATION_UNITS.get(name)];
   if (name === 'RESTORE' && words.slice(4).some((word) => upperCaseArgument(word) === 'ABSTTL')) return words;
@@ -54,7 +59,7 @@ export function withDurationFrom(nowMs: number, name: string, words: Words): Wor
   return words.with(at, String(BigInt(amount) + BigInt(Math.ceil((nowMs - REPLAY_CLOCK_MS) / unitMs))));
 }
 
-/** Returns the same array if the XADD has neither IDMP nor IDMPAUTO. */
+/** Removes the IDMP or IDMPAUTO option from an XADD. Returns `words` itself if there is none. */
 export function withoutIdempotence(words: Words): Words {
   for (let at = 2; ; ) {
     const option = upperCaseArgument(words[at]);
@@ -66,9 +71,13 @@ export function withoutIdempotence(words: Words): Words {
 }
 
 /**
- * Redis logs each delivery as `XCLAIM key group consumer 0 id TIME t RETRYCOUNT n FORCE JUSTID LASTID id`. Run as it
- * is, that would lose the time, which is in the node's future, and the group's count of read entries. A rewritten file
- * has the same command without LASTID, also for messages that have been deleted.
+ * Translates a logged XCLAIM into TORC.SETPENDING. Redis logs each delivery to a consumer as
+ *
+ *     XCLAIM key group consumer 0 id TIME t RETRYCOUNT n FORCE JUSTID LASTID id
+ *
+ * Replaying that unchanged would lose the delivery time, which lies in the future of the frozen clock, and would not
+ * update the group's `entries-read`. An AOF rewrite logs pending entries in the same form without LASTID, including
+ * those whose messages have been deleted.
  */
 export function commandsForClaim(words: Words): readonly Words[] {
   const texts = words.map(upperCaseArgument);
@@ -78,6 +87,7 @@ export function commandsForClaim(words: Words): readonly Words[] {
   const owner = words.slice(1, 4);
   const lastId = texts.at(-2) === 'LASTID' ? texts.at(-1) : undefined;
   const delivery = ['TORC.SETPENDING', ...owner, ...(lastId === id ? ['READ'] : []), id, time, count];
-  // This XCLAIM takes nothing. It moves the group, and drops the pending entry if its message has been deleted.
+  // The huge minimum idle time keeps this XCLAIM from claiming anything. It only advances the last delivered ID, and
+  // drops the pending entry if its message has been deleted.
   return lastId === undefined ? [delivery] : [delivery, ['XCLAIM', ...owner, NEVER_IDLE_MS, id, 'LASTID', lastId]];
 }

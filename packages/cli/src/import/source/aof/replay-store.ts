@@ -1,10 +1,10 @@
 /**
- * The data of an append-only file while it is replayed, in a temporary node.
+ * Holds the data of an append-only file in a temporary node during the replay.
  *
- * A key that cannot be reproduced, such as one that a module has changed, is replaced by a *marker*: a stream with a
- * group of a secret name, whose one consumer is named after the cause. Later commands then rename, move or delete the
- * marker as they would the key, and a command that reads it fails, which marks its own keys. The markers that are left
- * at the end are the keys to report.
+ * A key that cannot be reproduced, such as one that a module has changed, is replaced by a *marker*. A marker is a
+ * stream with a randomly named consumer group, whose only consumer's name states the reason. Later commands rename,
+ * move or delete the marker just as they would the key. A command that reads it fails, so the keys that this command
+ * writes are marked in turn. The markers that remain at the end are reported as skipped keys.
  */
 import { randomBytes } from 'node:crypto';
 import type { KeyValueParseEvent, RdbEvent, RdbKey } from '@torc/rdb/events';
@@ -20,7 +20,7 @@ import type { Words } from './logged-commands.ts';
 
 const DISK_ERRORS = new Set(['DISKFULL', 'IOERR', 'DAMAGED', 'STOPPED', 'OOM']);
 const DISK_ADVICE = 'set TMPDIR to a directory with room for twice the data';
-/** Source databases below this keep their number until a SWAPDB, so that a script's own SELECT finds them. */
+/** Databases below this number keep their number in the node until a SWAPDB, so that SELECT in a script works. */
 const FIXED_DATABASES = 16;
 const PAGE_KEYS = '1000';
 
@@ -60,7 +60,7 @@ export class ReplayStore {
     this.#databases.set(a, second).set(b, first);
   }
 
-  /** An error about the command itself is returned. */
+  /** Returns the reply, which may be an error reply. Throws an `ImportError` if the store itself has failed. */
   async run(sourceDb: number, words: Words): Promise<Reply> {
     const reply = await this.#node.run(this.databaseFor(sourceDb), words);
     if (reply instanceof ErrorReply && DISK_ERRORS.has(reply.code)) {
@@ -73,7 +73,10 @@ export class ReplayStore {
     return this.#node.changedKeysOf(words);
   }
 
-  /** `detail` is a noun phrase. A key keeps its first cause. Resolves to false if the name is too long for a key. */
+  /**
+   * Replaces a key by a marker, unless it already is one. `detail` is the reason, as a noun phrase. Resolves to false
+   * if `name` is too long to be a key.
+   */
   async mark(db: number, name: CommandArgument, detail: string): Promise<boolean> {
     const group = this.#markerGroup;
     if (!((await this.run(db, ['XINFO', 'CONSUMERS', name, group])) instanceof ErrorReply)) return true;

@@ -1,4 +1,6 @@
-/** The number of items to request at once. It starts small, and grows until their replies reach a certain size. */
+/**
+ * An adaptive batch size. It starts small, and at most doubles each time until a batch's replies total `targetBytes`.
+ */
 export interface CountLimits {
   readonly first: number;
   readonly max: number;
@@ -14,7 +16,7 @@ export class AdaptiveCount {
     this.count = limits.first;
   }
 
-  /** Records that `itemCount` items had `sizeBytes`. */
+  /** Adjusts `count` after a batch of `itemCount` items whose replies totalled `sizeBytes`. */
   observe(itemCount: number, sizeBytes: number): void {
     const { max, targetBytes } = this.#limits;
     const fitting = sizeBytes === 0 ? max : Math.floor((targetBytes * itemCount) / sizeBytes);

@@ -1,6 +1,6 @@
 /**
- * Reads a server that forbids replication: SCAN lists the keys, and DUMP or the commands of each type read them. Keys
- * are requested in batches whose size follows that of their values, because the server buffers all their replies.
+ * Reads a server that forbids replication. SCAN lists the keys, and DUMP or type-specific commands read their values.
+ * The batch size adapts to the size of the values, because the server buffers all replies of a batch in memory.
  */
 import type { RdbEvent } from '@torc/rdb/events';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
@@ -16,7 +16,10 @@ import { expiryOf, readByType, type SourceCommands } from './type-reader.ts';
 
 const PAGE_KEYS = '1000';
 const BATCH = { first: 4, max: 512, targetBytes: 4 * 1024 * 1024 };
-/** A name for trying commands. It need not exist, and it must not contain "command". */
+/**
+ * The key for probing which commands are allowed. It need not exist. It must not contain "command", because
+ * `isForbidden` searches error messages for that word.
+ */
 const PROBE = 'torc-import-probe';
 
 export class KeyScanner {
@@ -38,7 +41,7 @@ export class KeyScanner {
     only: readonly number[] | undefined,
     note: (line: string) => void,
   ): Promise<KeyScanner> {
-    // The slots and the key counts of a Torc node describe its ring in other ways than those of Redis.
+    // Torc's CLUSTER SLOTS and key counts do not mean the same as Redis's, so this scan cannot rely on them.
     if (infoField(await connection.attempt('INFO', 'server'), 'torc_version') !== undefined) {
       throw new ImportError('the source is a Torc node: use torc export or torc backup there');
     }
@@ -121,18 +124,19 @@ export class KeyScanner {
     const baseMs = hasExpiryTimes ? 0 : Date.now();
     for (const name of names) {
       const reply = await connection.reply();
-      // If the key itself is forbidden, DUMP says so too. After another error, DUMP may succeed without the expiry.
+      // If an ACL denies this key, DUMP fails too, and the key is reported. Any other error must be thrown, because
+      // DUMP could still succeed, and the key would be imported without its expiry.
       const isKeyForbidden = reply instanceof ErrorReply && reply.code === 'NOPERM' && !isForbidden(reply);
       if (!isKeyForbidden) connection.require('to read an expiry', reply);
       const expiry = expiryOf(reply, baseMs);
       const key = { db, name, expiresAtMs: expiry === 'missing' ? undefined : expiry };
-      // A key that was created between the two commands has an unknown expiry.
+      // Discard a key that was created between the two commands, because its expiry is unknown.
       for await (const events of this.#dumps.read(connection, key)) if (expiry !== 'missing') yield events;
     }
   }
 }
 
-/** Whether the server lacks or forbids the command, as opposed to its key. */
+/** Whether the error means that the command is unknown or denied, as opposed to access to the key being denied. */
 function isForbidden(reply: Reply): reply is ErrorReply {
   if (!(reply instanceof ErrorReply)) return false;
   return reply.code === 'ERR' || (reply.code === 'NOPERM' && reply.text.includes(' command'));

@@ -1,6 +1,7 @@
 /**
- * Reads keys with the commands of their types, for a server that forbids DUMP. The keys of a batch are started
- * together, so that small ones share their round trips. The rest of a large key is read when it is its turn.
+ * Reads keys with type-specific commands such as LRANGE and HSCAN, for a server that forbids DUMP. The beginnings of
+ * all keys in a batch are prefetched concurrently, so that small keys share round trips. The remainder of each large
+ * key is then read sequentially.
  */
 import { itemAsScore } from '@torc/rdb/encodings/packed-item';
 import { entryIdText, parseEntryId, ZERO_ENTRY_ID } from '@torc/rdb/entry-id';
@@ -27,14 +28,14 @@ export interface SourceCommands {
 type Events = AsyncGenerator<RdbEvent, void, void>;
 
 const PAGE = { first: 32, max: 1000, targetBytes: 1024 * 1024 };
-/** A key is read ahead of its turn until it has this size. */
+/** Prefetching of a key stops once this many bytes have been read. */
 const READ_AHEAD_BYTES = 16 * 1024;
-/** A key that changes its type, or loses a group, while it is read ahead is read again. */
+/** Attempts to prefetch a key. One can fail if the key changes its type or loses a consumer group meanwhile. */
 const MAX_ATTEMPTS = 3;
 const NO_KEY = -2;
 const MAX_SEQUENCE = (1n << 64n) - 1n;
 
-/** Ends the reading of one key. */
+/** Aborts the reading of one key. `event` reports the key as skipped. */
 class KeyFailure extends Error {
   readonly event: RdbEvent;
 
@@ -44,7 +45,10 @@ class KeyFailure extends Error {
   }
 }
 
-/** Interprets the reply to PEXPIRETIME, or to PTTL with the time of the request as `baseMs`. */
+/**
+ * Converts a reply to PEXPIRETIME or PTTL into an absolute time, or `undefined` if there is no expiry. `baseMs` is 0
+ * for PEXPIRETIME, and the time of the request for PTTL.
+ */
 export function expiryOf(reply: Reply, baseMs: number): number | undefined | 'missing' {
   if (reply === NO_KEY) return 'missing';
   const isTime = (typeof reply === 'number' || typeof reply === 'bigint') && reply >= 0;
@@ -160,7 +164,7 @@ class KeyReader {
     const times = this.#commands.hasFieldExpiries ? itemsOf(await this.#ask(...words)) : [];
     return pairs.map(([field, value], at) => {
       const expiry = expiryOf(times[at] ?? null, 0);
-      // A field that has just expired or been deleted is given a time in the past.
+      // A field that has disappeared since HSCAN gets an expiry in the past, so that the import drops it.
       return { field, value, expiresAtMs: expiry === 'missing' ? 1 : expiry };
     });
   }
@@ -174,7 +178,7 @@ class KeyReader {
       seen.count += all.length;
       for (const entries of batchesOf(all, ({ strings }) => sizeOf(strings))) yield { kind: 'entries', entries };
     }
-    // The state is read after the entries, so that it covers them.
+    // Read the stream's metadata after its entries, so that its last ID is not below that of any entry read.
     const [state, groups] = await Promise.all([this.#ask('XINFO', 'STREAM', name), this.#ask('XINFO', 'GROUPS', name)]);
     const [added, maxDeleted] = [propertyOf(state, 'entries-added'), propertyOf(state, 'max-deleted-entry-id')];
     const [lastId, isEstimated] = [idOf(propertyOf(state, 'last-generated-id')), added === undefined];
@@ -205,7 +209,7 @@ class KeyReader {
       const seenAtMs = Math.max(0, nowMs - Number(propertyOf(consumer, 'idle')));
       yield { kind: 'consumer', name: propertyOf(consumer, 'name') as Uint8Array, seenAtMs };
     }
-    // The whole group is listed, because entries that XNACK has released belong to no consumer.
+    // Query the whole group instead of each consumer, because entries that XNACK has released have no consumer.
     for await (const page of this.#ranges((start, count) => ['XPENDING', name, group, start, '+', count])) {
       const byOwner = new Map<string, PendingEntry[]>();
       const readAtMs = Date.now();
